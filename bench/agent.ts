@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { until } from '../lab/util/until.ts'
-import type { ShowRequest } from '../src/model/protocol/local-api.ts'
+import type { QueryRequest } from '../src/model/protocol/local-api.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { withNamespacedCluster } from './clusters.ts'
 import { addPort, HOST, withNodeAgent } from './node-agent.ts'
@@ -75,7 +75,7 @@ async function measure(phase: string, pid: number, windows: number, report: Benc
 }
 
 async function countRoutes(socket: string): Promise<number> {
-  const request: ShowRequest = { question: 'ip-routes', hostname: HOST, args: { count: true, json: true } }
+  const request: QueryRequest = { question: 'ip-routes', hostname: HOST, args: { count: true, json: true } }
   return (await callDaemon<{ count: number }>(socket, '/v1/show', request)).count
 }
 

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { createLabAgent } from '../lab/cluster/synthetic-agent.ts'
 import { waitForStopSignal } from '../lab/util/wait-signal.ts'
 import type { Agent } from '../src/agent/agent.ts'
-import { isRowChange, parsePayload } from '../src/model/protocol/batch.ts'
+import { isRowChange, parseBatchPayload } from '../src/model/protocol/batch.ts'
 import { createSyntheticSource, type NodeProfile } from './synthetic-node.ts'
 
 export interface AgentGroupSpec {
@@ -76,7 +76,7 @@ class CountingAgent {
       },
       observer: {
         spooled: ({ seq, payload }) => {
-          const changes = parsePayload(payload).filter(isRowChange).length
+          const changes = parseBatchPayload(payload).filter(isRowChange).length
           this.made += changes
           this.inFlight.push({ seq, changes, bytes: payload.length })
         },

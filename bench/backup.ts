@@ -5,13 +5,13 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { backUpHistory } from '../src/history/backup/create.ts'
 import { HistoryImporter } from '../src/history/backup/import.ts'
-import { compactHost } from '../src/history/ingest/compactor.ts'
+import { compactHostLog } from '../src/history/ingest/compactor.ts'
 import { readStateAt } from '../src/history/read/snapshot-reader.ts'
 import { HistoryDb } from '../src/history/storage/history-db.ts'
 import { createLog } from '../src/platform/log.ts'
-import { type Paths, resolvePaths } from '../src/platform/paths.ts'
-import { findHistoryBackups, stageHistory } from '../src/server/backup/history.ts'
-import { buildStoreKeys, computeStoreDigest } from '../src/store/client/keys.ts'
+import { type InstallPaths, resolvePaths } from '../src/platform/paths.ts'
+import { findHistoryBackups, stageHistoryRestore } from '../src/server/backup/history.ts'
+import { buildStoreKeys, computeStoreIdDigest } from '../src/store/client/keys.ts'
 import { type HistoryBackup, sumFileSizes } from '../src/store/history-backup.ts'
 import type { Bench, BenchReport } from './report.ts'
 import { generateChange, writeMonth } from './synthetic-history.ts'
@@ -37,7 +37,7 @@ export const backup: Bench = {
       using file = open(paths)
       file.metadata.setCheckpoint({
         ...file.metadata.readCheckpoint()!,
-        store: computeStoreDigest(buildStoreKeys(PREFIX)),
+        store: computeStoreIdDigest(buildStoreKeys(PREFIX)),
       })
       report.add('history database', 'MB', file.bytes() / 1e6)
       let previous = await measureBackup('full backup', paths, undefined, report)
@@ -53,7 +53,7 @@ export const backup: Bench = {
   },
 }
 
-function open({ history }: Paths): HistoryDb & Disposable {
+function open({ history }: InstallPaths): HistoryDb & Disposable {
   mkdirSync(dirname(history), { recursive: true })
   const file = new HistoryDb(history)
   return Object.assign(file, { [Symbol.dispose]: () => file.close() })
@@ -65,14 +65,14 @@ function recordInterval(file: HistoryDb, hosts: number, interval: number, nowMs:
     const text = Array.from({ length: CHANGES_PER_INTERVAL }, generateChange).join('\n')
     file.appendEntry({ id: `${nowMs}-${n}`, host: `leaf${n}`, seq: interval, changed: nowMs, text })
     if ((n + interval) % COMPACTION_INTERVALS === 0)
-      compactHost(file, `leaf${n}`, nowMs - COMPACTION_INTERVALS * INTERVAL_MS)
+      compactHostLog(file, `leaf${n}`, nowMs - COMPACTION_INTERVALS * INTERVAL_MS)
   }
   file.metadata.setCheckpoint({ ...file.metadata.readCheckpoint()!, until: nowMs })
 }
 
 async function measureBackup(
   name: string,
-  { history: source, historyBackups: root }: Paths,
+  { history: source, historyBackups: root }: InstallPaths,
   previous: HistoryBackup | undefined,
   report: BenchReport,
 ): Promise<HistoryBackup> {
@@ -91,9 +91,9 @@ async function measureBackup(
 
 /** Imports the backup into an empty history, with the pauses that netq-history makes. */
 async function measureRestore(
-  from: Paths,
+  from: InstallPaths,
   original: HistoryDb,
-  to: Paths,
+  to: InstallPaths,
   report: BenchReport,
 ): Promise<void> {
   using file = open(to)
@@ -105,7 +105,11 @@ async function measureRestore(
     restored: 'bench',
   })
   const startMs = performance.now()
-  await stageHistory(to, findHistoryBackups(to, join(from.backup, 'store.gz'), PREFIX).backups, 'bench')
+  await stageHistoryRestore(
+    to,
+    findHistoryBackups(to, join(from.backup, 'store.gz'), PREFIX).backups,
+    'bench',
+  )
   report.add('restore: copy and verify', 's', (performance.now() - startMs) / 1000)
   const importer = new HistoryImporter(dirname(to.history), log, async () => {})
   for (let waitMs = await importer.step(file); waitMs !== undefined; waitMs = await importer.step(file))

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import type { LabServer } from '../lab/cluster/server.ts'
-import type { ShowRequest } from '../src/model/protocol/local-api.ts'
+import type { QueryRequest } from '../src/model/protocol/local-api.ts'
 import { checkSpecs } from '../src/model/queries/check-specs.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { Clos } from './clos.ts'
@@ -25,7 +25,7 @@ export const checks: Bench = {
       report.note(`${rows} rows of ${clos.leaves.length} leaves and their spines`)
       const netqd = readPid(server!, 'netqd')
       /** Records a query's latency and its CPU time in netqd, which is less sensitive to other load. */
-      const timed = async (label: string, query: string, args: ShowRequest['args'] = {}) => {
+      const timed = async (label: string, query: string, args: QueryRequest['args'] = {}) => {
         const [startedAt, before] = [performance.now(), readUsage(netqd).cpuSeconds]
         const response = await sendQuery(server!, { question: query, args: { ...args, json: true } })
         report.add(label, 'ms', performance.now() - startedAt)
@@ -69,7 +69,7 @@ interface TracePath {
   readonly hops: readonly unknown[]
 }
 
-function sendQuery({ paths }: LabServer, request: ShowRequest): Promise<Record<string, unknown>> {
+function sendQuery({ paths }: LabServer, request: QueryRequest): Promise<Record<string, unknown>> {
   return callDaemon(paths.netqdSocket, '/v1/show', request, 60_000, LIMITS)
 }
 

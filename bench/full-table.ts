@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { until } from '../lab/util/until.ts'
-import type { ShowRequest } from '../src/model/protocol/local-api.ts'
+import type { QueryRequest } from '../src/model/protocol/local-api.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { connectToStore, withNamespacedCluster } from './clusters.ts'
 import { addPort, HOST, withNodeAgent } from './node-agent.ts'
@@ -28,7 +28,7 @@ export const fullTable: Bench = {
       const { redis, keys } = await connectToStore(server)
       /** After sending all rows within its quota, the agent reports how many it left out. */
       const isComplete = async () => {
-        const request: ShowRequest = { question: 'agents', hostname: HOST, args: { json: true } }
+        const request: QueryRequest = { question: 'agents', hostname: HOST, args: { json: true } }
         const { notes = [] } = await callDaemon<{ notes?: { code: string }[] }>(
           server.paths.netqdSocket,
           '/v1/show',

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import type { Redis } from 'ioredis'
 import { iterateLog } from '../lab/verify/read-log.ts'
-import { splitPayload } from '../src/model/protocol/batch.ts'
+import { splitPayloadLines } from '../src/model/protocol/batch.ts'
 import { REDIS_PORT } from '../src/store/client/constants.ts'
 import { type AgentGroup, drainAgents, withAgents } from './agents.ts'
 import { ADDRESSES, connectToStore, withFormedCluster } from './clusters.ts'
@@ -129,6 +129,6 @@ async function measureRawRate(host: string, clients: number, value: string, gues
 async function countLoggedChanges(redis: Redis, log: string, hosts: ReadonlySet<string>): Promise<number> {
   let lines = 0
   for await (const { host, text } of iterateLog(redis, log))
-    if (hosts.has(host)) lines += splitPayload(text).length
+    if (hosts.has(host)) lines += splitPayloadLines(text).length
   return lines
 }

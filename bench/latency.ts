@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import type { ShowRequest } from '../src/model/protocol/local-api.ts'
+import type { QueryRequest } from '../src/model/protocol/local-api.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { withNamespacedCluster } from './clusters.ts'
 import { HOST, withNodeAgent } from './node-agent.ts'
@@ -54,7 +54,7 @@ export const latency: Bench = {
 
 /** Sends the query of `netq leaf01 show interfaces swp1 json`; undefined while the interface is unknown. */
 async function fetchLinkState(socket: string): Promise<string | undefined> {
-  const request: ShowRequest = {
+  const request: QueryRequest = {
     question: 'interfaces',
     hostname: HOST,
     args: { 'remote-interface': INTERFACE, json: true },

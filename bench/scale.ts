@@ -3,7 +3,7 @@ import type { Redis } from 'ioredis'
 import type { LabCluster } from '../lab/cluster/cluster.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
-import type { ShowRequest } from '../src/model/protocol/local-api.ts'
+import type { QueryRequest } from '../src/model/protocol/local-api.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { type AgentGroup, withAgents } from './agents.ts'
 import { ADDRESSES, connectToStore, withFormedCluster } from './clusters.ts'
@@ -137,13 +137,13 @@ async function measureQueries(
   )
 }
 
-const buildRequest = (question: string, args: ShowRequest['args'], hostname?: string): ShowRequest => ({
+const buildRequest = (question: string, args: QueryRequest['args'], hostname?: string): QueryRequest => ({
   question,
   args,
   ...(hostname === undefined ? {} : { hostname }),
 })
 
-async function timeQuery(socket: string, request: ShowRequest): Promise<number> {
+async function timeQuery(socket: string, request: QueryRequest): Promise<number> {
   const startedAt = performance.now()
   await callDaemon(socket, '/v1/show', request, 60_000, { maxBytes: MAX_RESPONSE_BYTES })
   return performance.now() - startedAt

@@ -1,10 +1,10 @@
 import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import type { StoredAgent } from '../src/history/ingest/agent-snapshots.ts'
-import { compactHost, RECORDED_TABLE_LIST } from '../src/history/ingest/compactor.ts'
+import type { RecordedAgentStatus } from '../src/history/ingest/agent-snapshots.ts'
+import { compactHostLog, RECORDED_TABLE_LIST } from '../src/history/ingest/compactor.ts'
 import { HistoryDb } from '../src/history/storage/history-db.ts'
-import { batchLines, parseBatchLine } from '../src/model/protocol/batch.ts'
+import { batchLineEncoders, parseBatchLine } from '../src/model/protocol/batch.ts'
 import { formatRowKey } from '../src/tables/core/table.ts'
 import { findTable } from '../src/tables/index.ts'
 import { OBJECTS, type ObjectTable, objectRow } from './synthetic-node.ts'
@@ -18,7 +18,7 @@ const CHANGING_TABLES: readonly ObjectTable[] = ['route', 'route', 'route', 'nei
 /** Hosts with distinct history; the others are copies. */
 const DISTINCT_HOSTS = 100
 
-const agent = (begin: number): StoredAgent => ({
+const agent = (begin: number): RecordedAgentStatus => ({
   skew: 0,
   initialized: begin,
   info: {
@@ -88,7 +88,7 @@ function writeHost(file: HistoryDb, host: string, changes: number, begin: number
           Array.from({ length: CHANGES_PER_ENTRY }, () => generateChange()),
         )
     })
-    compactHost(file, host, begin + (day + 1) * DAY_MS)
+    compactHostLog(file, host, begin + (day + 1) * DAY_MS)
   }
 }
 
@@ -120,5 +120,5 @@ export function generateChange(): string {
 
 function put(name: ObjectTable, i: number, round: number): string {
   const row = objectRow(name, i, round)
-  return batchLines.put(name, formatRowKey(findTable(name)!, row), JSON.stringify(row))
+  return batchLineEncoders.put(name, formatRowKey(findTable(name)!, row), JSON.stringify(row))
 }

@@ -2,11 +2,11 @@ import type { LabCluster } from '../lab/cluster/cluster.ts'
 import { expectSuccess } from '../lab/cluster/form.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
-import { KnownServers } from '../src/http/known-servers.ts'
+import { PinnedServerCertificates } from '../src/http/known-servers.ts'
 import { createLog } from '../src/platform/log.ts'
 import { resolvePaths } from '../src/platform/paths.ts'
 import { REDIS_PORT, toTlsPort } from '../src/store/client/constants.ts'
-import { createAgentDialer, type Dialer, dialPlaintext } from '../src/store/ingest/dial.ts'
+import { createAgentDialer, dialPlaintext, type RedisDialer } from '../src/store/ingest/dial.ts'
 import { drainAgents, withAgents } from './agents.ts'
 import { ADDRESSES, connectToStore, waitUntilHealthy, withFormedCluster } from './clusters.ts'
 import { measureRate } from './ingest.ts'
@@ -22,7 +22,10 @@ export const tls: Bench = {
   async run({ trials = 5, agents: count = 4 }, report) {
     await withFormedCluster(async (cluster) => {
       const master = await cluster.master()
-      const known = new KnownServers(resolvePaths(cluster.folder).agentServers, createLog('bench', 'error'))
+      const known = new PinnedServerCertificates(
+        resolvePaths(cluster.folder).agentServers,
+        createLog('bench', 'error'),
+      )
       for (let n = 0; n < trials; n++) {
         const measured = []
         for (const mode of ['over', 'in-clear', 'only'] as const) {
@@ -66,7 +69,7 @@ export const tls: Bench = {
 }
 
 /** Returns Redis's CPU time for one connection and its first command, in microseconds. */
-async function measureConnectCost(dial: Dialer, master: LabServer): Promise<number> {
+async function measureConnectCost(dial: RedisDialer, master: LabServer): Promise<number> {
   const used = startCpuMeter(new Map([['redis', readPid(master, 'redis')]]))
   const startedAt = performance.now()
   for (let i = 0; i < HANDSHAKES; i++) {

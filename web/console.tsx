@@ -14,11 +14,11 @@ import {
 import { useQueryCatalog } from './lib/openapi.ts'
 import { navigate, useLocation } from './lib/router.ts'
 import { ClusterPage } from './pages/cluster/cluster.tsx'
-import { ComparePage } from './pages/compare.tsx'
+import { CompareTimesPage } from './pages/compare.tsx'
 import { EventsPage } from './pages/events.tsx'
 import { LoginPage } from './pages/login.tsx'
 import { NodePage } from './pages/node/node.tsx'
-import { NetworkPage } from './pages/tables.tsx'
+import { NetworkTablesPage } from './pages/tables.tsx'
 import { TerminalPage } from './pages/terminal.tsx'
 import { TopologyPage } from './pages/topology/topology.tsx'
 import { TracePage } from './pages/trace/trace.tsx'
@@ -35,11 +35,11 @@ const PAGES = [
   // Live pages poll for updates.
   { path: '/cluster', title: 'Cluster', Page: ClusterPage, isLive: true },
   { path: '/topology', title: 'Topology', Page: TopologyPage, isLive: true },
-  { path: '/network', title: 'Network', Page: withQueryCatalog(NetworkPage) },
+  { path: '/network', title: 'Network', Page: withQueryCatalog(NetworkTablesPage) },
   { path: '/validation', title: 'Validation', Page: withQueryCatalog(ValidationPage) },
   { path: '/events', title: 'Events', Page: withQueryCatalog(EventsPage) },
   { path: '/trace', title: 'Trace', Page: TracePage },
-  { path: '/compare', title: 'Compare', Page: withQueryCatalog(ComparePage) },
+  { path: '/compare', title: 'Compare', Page: withQueryCatalog(CompareTimesPage) },
   { path: '/terminal', title: 'Terminal', Page: TerminalPage },
   // Reached through hostname links.
   { path: '/node', title: 'Node', Page: withQueryCatalog(NodePage), isHidden: true },

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createChildProcessSupervisor, type ServiceSupervisor } from '../../src/platform/daemon/supervisor.ts'
-import { type Paths, resolvePaths } from '../../src/platform/paths.ts'
+import { type InstallPaths, resolvePaths } from '../../src/platform/paths.ts'
 import { until } from '../util/until.ts'
 import { type CommandOutput, type RunningCommand, runNetqInProcess, spawnCommand } from './run-cli.ts'
 import { LabServer, stopServers } from './server.ts'
@@ -14,7 +14,7 @@ import { transcript } from './transcript.ts'
 export class LabCluster {
   readonly folder: string
   readonly servers: LabServer[]
-  readonly node: Paths
+  readonly node: InstallPaths
   readonly nodeServices: ServiceSupervisor
   /** The file that lists the servers and the node for `netq --on`. */
   targetsFile: string

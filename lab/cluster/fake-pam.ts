@@ -1,11 +1,11 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Paths } from '../../src/platform/paths.ts'
+import type { InstallPaths } from '../../src/platform/paths.ts'
 
 export const PASSWORD = 'geheim "ß" $x'
 
 /** Configures a fake PAM service under this root that accepts `password` for every user. */
-export function installFakePam(password: string, paths: Paths): void {
+export function installFakePam(password: string, paths: InstallPaths): void {
   const check = join(paths.root, 'check')
   mkdirSync(paths.root, { recursive: true })
   writeFileSync(check, `#!/bin/sh\nread -r password\n[ "$password" = '${password}' ]\n`)
@@ -19,7 +19,7 @@ export function installFakePam(password: string, paths: Paths): void {
 }
 
 /** Writes the PAM service file that netq authenticates with. */
-export function writePamConfig(paths: Paths, ...lines: string[]): void {
+export function writePamConfig(paths: InstallPaths, ...lines: string[]): void {
   mkdirSync(paths.pam, { recursive: true })
   writeFileSync(join(paths.pam, 'netq'), `${lines.join('\n')}\n`)
 }

@@ -1,11 +1,11 @@
 import { execFileSync } from 'node:child_process'
 import { createServer } from 'node:net'
-import { HEALTH_PORT, SHOW_PORT } from '../../src/model/protocol/local-api.ts'
+import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../src/model/protocol/local-api.ts'
 import { PEER_PORT } from '../../src/model/protocol/peer.ts'
 import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../src/store/client/constants.ts'
 
 const STORE_PORTS = [REDIS_PORT, SENTINEL_PORT].flatMap((port) => [port, toTlsPort(port)])
-const REQUIRED_PORTS = [...STORE_PORTS, PEER_PORT, SHOW_PORT, HEALTH_PORT]
+const REQUIRED_PORTS = [...STORE_PORTS, PEER_PORT, QUERY_HTTPS_PORT, HEALTH_PORT]
 
 /** Returns one message for each required port that cannot be bound. */
 export async function findPortsInUse(

@@ -9,7 +9,7 @@ import {
 } from '../../src/platform/daemon/supervisor.ts'
 import { replaceFile } from '../../src/platform/files.ts'
 import { callDaemon } from '../../src/platform/net/rpc-client.ts'
-import { type Paths, resolvePaths } from '../../src/platform/paths.ts'
+import { type InstallPaths, resolvePaths } from '../../src/platform/paths.ts'
 import { filterServices, listServicesInStopOrder } from '../../src/platform/service-catalog.ts'
 import { renderInfluxConfig } from '../../src/stats/influx/config.ts'
 import { killProcessesUnder } from '../util/cleanup.ts'
@@ -20,7 +20,7 @@ import { transcript } from './transcript.ts'
 export class LabServer {
   readonly name: string
   readonly address: string
-  readonly paths: Paths
+  readonly paths: InstallPaths
   readonly services: ServiceSupervisor
   /** Optional services to start, in order. */
   extras: readonly ServiceName[] = []

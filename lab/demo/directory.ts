@@ -2,12 +2,12 @@
 import { createHash } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { belongsToAnotherUser, fitsDemoSockets } from '../../src/platform/installation.ts'
+import { belongsToAnotherUser, canFitDemoSocketPaths } from '../../src/platform/installation.ts'
 import { errorMessage } from '../../src/platform/log.ts'
 
 /** Where `--check` runs: below the demo's directory, unless that is too long for the sockets of a backup. */
 export function chooseCheckDirectory(demoDirectory: string): string {
-  if (fitsDemoSockets(demoDirectory)) return join(demoDirectory, 'check')
+  if (canFitDemoSocketPaths(demoDirectory)) return join(demoDirectory, 'check')
   // The name is stable, so that the next run finds the processes of one that was killed.
   const digest = createHash('sha256').update(`${process.getuid?.()}:${demoDirectory}`).digest('hex')
   return `/tmp/netq-check-${digest.slice(0, 12)}`

@@ -1,4 +1,4 @@
-import { type Batch, isRowChange, parsePayload } from '../../src/model/protocol/batch.ts'
+import { type Batch, isRowChange, parseBatchPayload } from '../../src/model/protocol/batch.ts'
 
 /** One event of an agent. `time` is from `monotonicMs`. */
 export type JournalEntry =
@@ -79,7 +79,7 @@ export class AgentJournal {
     let changes = 0
     for (let seq = from; seq <= Math.min(to, this.acknowledged); seq++) {
       const payload = this.batches.get(seq)?.at(-1)?.payload ?? ''
-      changes += parsePayload(payload).filter(isRowChange).length
+      changes += parseBatchPayload(payload).filter(isRowChange).length
     }
     return changes
   }

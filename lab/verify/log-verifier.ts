@@ -1,10 +1,10 @@
 import {
   type Batch,
-  batchLines,
-  type LogEntry,
+  batchLineEncoders,
+  type ChangeLogEntry,
   parseBatchLine,
   parseStoredRowText,
-  splitPayload,
+  splitPayloadLines,
 } from '../../src/model/protocol/batch.ts'
 import { parseEntryTime } from '../../src/model/protocol/entry-id.ts'
 import type { AgentJournal } from './agent-journal.ts'
@@ -68,7 +68,7 @@ export interface AppliedBatch {
  */
 export function verifyLog(
   journal: AgentJournal,
-  log: readonly LogEntry[],
+  log: readonly ChangeLogEntry[],
   appliedSeq: number,
   base: VerifiedPrefix,
   permitted: AllowedLoss,
@@ -104,10 +104,10 @@ class LogVerifier {
     this.permitted = permitted
   }
 
-  entry(entry: LogEntry): void {
+  entry(entry: ChangeLogEntry): void {
     const { host } = this.journal
     const { prev, seq } = entry
-    const lines = splitPayload(entry.text)
+    const lines = splitPayloadLines(entry.text)
     this.at = parseEntryTime(entry.id)
     if (seq <= this.appliedSeq || prev < this.appliedSeq) {
       this.duplicated += lines.length
@@ -141,9 +141,9 @@ class LogVerifier {
     this.lost += this.journal.countAcknowledged(from, to)
   }
 
-  private batch({ id, seq, prev, text }: LogEntry): void {
+  private batch({ id, seq, prev, text }: ChangeLogEntry): void {
     const { journal, model } = this
-    const lines = splitPayload(text)
+    const lines = splitPayloadLines(text)
     const skipped = journal.countAcknowledged(prev + 1, seq - 1)
     if (skipped > 0) {
       this.faults.push(
@@ -186,7 +186,7 @@ class LogVerifier {
     } else if (!permitted.diskFull && !restored) {
       this.faults.push(`${journal.host}: unexplained gap ${from}-${to} (${reason})`)
     }
-    this.apply(batchLines.gap(from, to, reason))
+    this.apply(batchLineEncoders.gap(from, to, reason))
   }
 
   /** True if the journal has this payload under another sequence number. */

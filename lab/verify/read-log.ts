@@ -1,8 +1,8 @@
 import type { Redis } from 'ioredis'
-import { type LogEntry, parseLogEntry, type RawStreamEntry } from '../../src/model/protocol/batch.ts'
+import { type ChangeLogEntry, parseLogEntry, type RawStreamEntry } from '../../src/model/protocol/batch.ts'
 
 /** A log entry with its raw fields, for comparison between servers. */
-export interface RawLogEntry extends LogEntry {
+export interface RawLogEntry extends ChangeLogEntry {
   readonly raw: string
 }
 

@@ -1,4 +1,4 @@
-import { batchLines, parseBatchLine, splitPayload } from '../../src/model/protocol/batch.ts'
+import { batchLineEncoders, parseBatchLine, splitPayloadLines } from '../../src/model/protocol/batch.ts'
 
 /**
  * An independent model of how the store applies one agent's batches. It is the reference for
@@ -11,7 +11,7 @@ export class StateModel {
 
   /** Applies a payload. @returns the lines that the log must record */
   apply(payload: string): string[] {
-    return splitPayload(payload).flatMap((text) => this.line(text))
+    return splitPayloadLines(payload).flatMap((text) => this.line(text))
   }
 
   /** Returns the result of `apply` without changing the model. */
@@ -46,7 +46,7 @@ export class StateModel {
         this.fullSyncs.get(table)?.add(id)
         if (this.rows.get(id) === row) return []
         this.rows.set(id, row)
-        return [batchLines.put(table, key, row)]
+        return [batchLineEncoders.put(table, key, row)]
       }
       case 'E':
         return this.endFullSync(change.table)
@@ -65,7 +65,7 @@ export class StateModel {
     this.fullSyncs.delete(table)
     const gone = [...this.rows.keys()].filter((id) => id.startsWith(`${table}\t`) && !seen.has(id))
     for (const id of gone) this.rows.delete(id)
-    return gone.map((id) => batchLines.delete(table, id.slice(table.length + 1)))
+    return gone.map((id) => batchLineEncoders.delete(table, id.slice(table.length + 1)))
   }
 }
 

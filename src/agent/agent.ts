@@ -1,24 +1,24 @@
 import { PROTOCOL_VERSION } from '../model/protocol/version.ts'
-import type { AgentInfo } from '../model/queries/store-reader.ts'
-import type { Log } from '../platform/log.ts'
-import type { Paths } from '../platform/paths.ts'
+import type { AgentReportedInfo } from '../model/queries/store-reader.ts'
+import type { Logger } from '../platform/log.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 import { VERSION } from '../version.ts'
 import { COUNTER_SAMPLE_INTERVAL_MS } from './collect/counters.ts'
 import { BatchWriter } from './diff/batch-writer.ts'
-import { AgentState } from './identity/agent-state.ts'
-import { readUptimeMs, StartTime } from './identity/clock.ts'
+import { PersistentAgentState } from './identity/agent-state.ts'
+import { ClockAdjustedStartTime, readUptimeMs } from './identity/clock.ts'
 import type { HeartbeatSource, PipelineObserver, RowSink, RowSource } from './pipeline.ts'
 import { Pusher } from './push/pusher.ts'
-import { Outbox } from './spool/outbox.ts'
+import { BatchOutbox } from './spool/outbox.ts'
 
 export interface AgentOptions {
-  readonly paths: Paths
+  readonly paths: InstallPaths
   readonly host: string
   /** The configured servers. The list that the cluster reports takes precedence. */
   readonly servers: readonly string[]
   readonly port: number
   readonly heartbeatMs: number
-  readonly log: Log
+  readonly log: Logger
   /** VRF through which the servers are reached; the default VRF if omitted. */
   readonly vrf?: string
   /** Overrides the ID from identity/machine-id.ts. */
@@ -36,11 +36,11 @@ const SPOOL_CAP_BYTES = 256 * 1024 * 1024
 export class Agent implements HeartbeatSource {
   private readonly options: AgentOptions
   private readonly createdAt = performance.now()
-  private readonly agentStart = new StartTime(() => performance.now() - this.createdAt)
-  private readonly systemStart = new StartTime(readUptimeMs)
+  private readonly agentStart = new ClockAdjustedStartTime(() => performance.now() - this.createdAt)
+  private readonly systemStart = new ClockAdjustedStartTime(readUptimeMs)
   private source: RowSource | undefined
   private writer: BatchWriter | undefined
-  private outbox: Outbox | undefined
+  private outbox: BatchOutbox | undefined
   private pusher: Pusher | undefined
   private sampleTimer: NodeJS.Timeout | undefined
 
@@ -53,9 +53,9 @@ export class Agent implements HeartbeatSource {
     const { options } = this
     const { paths, log, sample } = options
     // The spool lock also protects the state file, so the spool is opened first.
-    const outbox = new Outbox(paths.spool, options.spoolCapBytes ?? SPOOL_CAP_BYTES, log)
+    const outbox = new BatchOutbox(paths.spool, options.spoolCapBytes ?? SPOOL_CAP_BYTES, log)
     this.outbox = outbox
-    const state = new AgentState(options)
+    const state = new PersistentAgentState(options)
     const writer = new BatchWriter(outbox, log, options.observer)
     this.writer = writer
     this.source = options.createSource(writer)
@@ -85,7 +85,7 @@ export class Agent implements HeartbeatSource {
     return this.pusher?.replayed ?? 0
   }
 
-  getAgentInfo(): AgentInfo {
+  getAgentInfo(): AgentReportedInfo {
     return {
       version: VERSION,
       protocol: PROTOCOL_VERSION,

@@ -1,4 +1,4 @@
-import { describeError, type Log } from '../platform/log.ts'
+import { describeError, type Logger } from '../platform/log.ts'
 import { normalizeHostname } from '../text/net/hostname.ts'
 
 /** Hostnames of machines that DHCP or an administrator has not named yet. */
@@ -16,7 +16,7 @@ export interface HostnameWatcherOptions {
   /** Returns the current hostname; '' or '(none)' if it is not set. */
   readonly readHostname: () => string
   readonly createAgent: (name: string) => Startable
-  readonly log: Log
+  readonly log: Logger
   /** Called periodically while there is no hostname, to show that the idle process is alive. */
   readonly onWaiting?: () => void
   readonly intervalMs?: number

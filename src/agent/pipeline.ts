@@ -4,10 +4,10 @@
  */
 
 import type { Batch } from '../model/protocol/batch.ts'
-import type { AgentInfo, CollectionFailure } from '../model/queries/store-reader.ts'
+import type { AgentReportedInfo, CollectionFailure } from '../model/queries/store-reader.ts'
 import type { Row, Table } from '../tables/core/table.ts'
 
-/** Produces table rows for a RowSink: the Collector on a node, or synthetic data in tests and benchmarks. */
+/** Produces table rows for a RowSink: the TableCollector on a node, or synthetic data in tests and benchmarks. */
 export interface RowSource {
   start(): void
   /** Emits a snapshot of every table soon. */
@@ -42,7 +42,7 @@ export interface DeliveryListener {
 }
 
 export interface HeartbeatSource {
-  getAgentInfo(): AgentInfo
+  getAgentInfo(): AgentReportedInfo
 }
 
 /** Observes the pipeline without affecting it: for the systemd watchdog and for consistency checkers. */

@@ -1,13 +1,13 @@
-import type { Log } from '../platform/log.ts'
+import type { Logger } from '../platform/log.ts'
 
 const REPEAT_INTERVAL_MS = 60 * 60_000
 
 /** Logs each distinct warning at most once an hour. */
 export class ThrottledLog {
-  private readonly log: Log
+  private readonly log: Logger
   private readonly loggedAt = new Map<string, number>()
 
-  constructor(log: Log) {
+  constructor(log: Logger) {
     this.log = log
   }
 

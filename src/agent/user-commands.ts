@@ -1,7 +1,7 @@
 import type { UserCommand } from '../config/user-commands.ts'
 import { readFileIfExists, replaceFile } from '../platform/files.ts'
-import { errorMessage, type Log } from '../platform/log.ts'
-import { type ExecCommand, scriptSource } from '../tables/core/source.ts'
+import { errorMessage, type Logger } from '../platform/log.ts'
+import { defineScriptSource, type ExecCommand } from '../tables/core/source.ts'
 import { execCommand } from './sources/exec.ts'
 
 /** A command with a shorter period is killed just before its next run. */
@@ -21,7 +21,7 @@ interface UserCommandRunnerOptions {
   /** Status file, read by operators and by the services table. */
   readonly file: string
   readonly server: string
-  readonly log: Log
+  readonly log: Logger
 }
 
 /**
@@ -67,7 +67,7 @@ export class UserCommandRunner {
     const isActive =
       command.always ||
       (await exec({ argv: ['systemctl', 'is-active', '--quiet', command.service] })).kind === 'output'
-    const script = scriptSource(name, `exec >/dev/null\n${command.command}`)
+    const script = defineScriptSource(name, `exec >/dev/null\n${command.command}`)
     const result = isActive ? await exec(script) : undefined
     if (this.abortController.signal.aborted) return
     const previous = this.results.get(name)

@@ -22,7 +22,7 @@ import {
   createRemoteMasterStore,
   handleNotifierRequest,
 } from '../notifier/store/master-proxy.ts'
-import { NotifierConnections } from '../notifier/store/notifier-store.ts'
+import { NotifierRedisConnections } from '../notifier/store/notifier-store.ts'
 import { NotifierSettingsSync } from '../notifier/store/settings-sync.ts'
 import { readAdminGroupId, readServiceAccount } from '../platform/accounts.ts'
 import { Daemon, type DaemonDeps, startLoop } from '../platform/daemon/daemon.ts'
@@ -30,15 +30,15 @@ import { BackgroundLoop } from '../platform/daemon/loop.ts'
 import { takeActivationSockets } from '../platform/daemon/sd-notify.ts'
 import { createSupervisor, type ServiceSupervisor } from '../platform/daemon/supervisor.ts'
 import { DamagedFileError, quarantineFile } from '../platform/files.ts'
-import { errorMessage, type Log } from '../platform/log.ts'
+import { errorMessage, type Logger } from '../platform/log.ts'
 import { loadPeerCredentialsReader } from '../platform/native/ffi.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import { listenOnGroupSocket, listenOnPublicSocket } from '../platform/net/unix-listen.ts'
-import type { Paths } from '../platform/paths.ts'
-import { requireSupportedFiles } from '../platform/versioned-files.ts'
+import type { InstallPaths } from '../platform/paths.ts'
+import { requireSupportedFileFormats } from '../platform/versioned-files.ts'
 import { CustomCheckLoader } from '../query/checks/custom/loader.ts'
 import { evaluateLiveness } from '../query/core/agent-liveness.ts'
-import { handleStageRequest } from '../server/api/cluster/remote-staging.ts'
+import { handleRestoreStagingRequest } from '../server/api/cluster/remote-staging.ts'
 import { writeSettingLocally } from '../server/api/core/master-forward.ts'
 import { createAdminApi } from '../server/api/routes.ts'
 import { CustomCheckPublisher, registerCheckInputRoutes } from '../server/api/settings/check-inputs.ts'
@@ -46,9 +46,9 @@ import { removeHostsLocally } from '../server/api/settings/decommission.ts'
 import { registerEnrollmentRoutes } from '../server/api/settings/enrollment.ts'
 import { registerLimitRoutes } from '../server/api/settings/limits.ts'
 import { registerNamedSettingRoutes } from '../server/api/settings/named-settings.ts'
-import { registerClearTextRoutes } from '../server/api/settings/tls-mode.ts'
+import { registerClearTextSettingRoutes } from '../server/api/settings/tls-mode.ts'
 import { fetchClusterView } from '../server/api/status/cluster-view.ts'
-import type { AgentSummary } from '../server/api/status/show-servers.ts'
+import type { AgentHealthSummary } from '../server/api/status/show-servers.ts'
 import { requireAdminForWrites } from '../server/auth/authorize.ts'
 import { CallerResolver } from '../server/auth/callers.ts'
 import { registerLoginRoutes } from '../server/auth/login.ts'
@@ -57,20 +57,20 @@ import { BackupMonitor } from '../server/backup/service.ts'
 import { ActionExecutor } from '../server/control/act/executor.ts'
 import { ClusterController, withWatchdog } from '../server/control/controller.ts'
 import { collectReports } from '../server/control/decide/cluster-facts.ts'
-import type { ControlView } from '../server/control/decide/types.ts'
+import type { ControlDecisionInput } from '../server/control/decide/types.ts'
 import { checkClusterHealth } from '../server/health/cluster-check.ts'
 import { createHealthServer } from '../server/health/http.ts'
-import { LoopObserver } from '../server/health/loop-observer.ts'
+import { ControlLoopObserver } from '../server/health/loop-observer.ts'
 import { StoreStatsReader } from '../server/health/store-stats.ts'
 import type { HealthSnapshot } from '../server/health/types.ts'
 import { PeerClient } from '../server/peers/client.ts'
 import { ClusterState } from '../server/peers/cluster-state.ts'
 import { listLocalAddresses, waitForLocalAddress } from '../server/peers/local-address.ts'
 import { createPeerServer } from '../server/peers/server.ts'
-import { loadIdentity } from '../server/pki/identity.ts'
+import { loadOrCreateTlsIdentity } from '../server/pki/identity.ts'
 import { ensureHttpsCertificate, ensureRedisCertificate } from '../server/pki/service-certificates.ts'
 import { ConnectionLimiter } from '../server/ratelimit/connection-limiter.ts'
-import { NftPolicer } from '../server/ratelimit/nft-policer.ts'
+import { NftablesRateLimiter } from '../server/ratelimit/nft-policer.ts'
 import { ThrottledClients } from '../server/ratelimit/throttled-clients.ts'
 import { AdminConnections } from '../server/redis/admin-connections.ts'
 import { findOutdatedServices } from '../server/redis/config.ts'
@@ -110,8 +110,8 @@ export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
 
 async function start(deps: ClusterDaemonDeps): Promise<void> {
   const { paths, configuredAddress, log, systemd, shutdownHooks } = deps
-  requireSupportedFiles(paths, 'cts-auth')
-  const identity = loadIdentity(paths, log.warning)
+  requireSupportedFileFormats(paths, 'cts-auth')
+  const identity = loadOrCreateTlsIdentity(paths, log.warning)
   const httpsFingerprint = ensureHttpsCertificate(paths, identity, log.warning)
   const state = new ClusterState(paths)
   state.load(log.warning)
@@ -144,10 +144,10 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const executor = new ActionExecutor({ ...shared, paths, address, secrets, admin, outdated })
   const { fingerprint, certificate } = identity
   const httpsField = httpsFingerprint ? { doorFingerprint: httpsFingerprint } : {}
-  const observer = new LoopObserver<ControlView>()
+  const observer = new ControlLoopObserver<ControlDecisionInput>()
   const members = () => [self, ...(state.desired?.order ?? [])]
   const connectionLimiter = new ConnectionLimiter(local, log)
-  const policer = new NftPolicer(paths, address, members, () => connectionLimiter.slowPrograms, log)
+  const policer = new NftablesRateLimiter(paths, address, members, () => connectionLimiter.slowPrograms, log)
   const throttled = new ThrottledClients()
   const backups = new BackupMonitor(paths)
   const sessions = new SessionManager(() => controller.secrets.key)
@@ -193,7 +193,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     check: () => checkClusterHealth(snapshot()),
   })
   const snapshot = () => buildHealthSnapshot(observer, controller, connectionLimiter.stats)
-  const notifierStore = new NotifierConnections(paths)
+  const notifierStore = new NotifierRedisConnections(paths)
   shutdownHooks.add('Redis notifier connections', () => notifierStore.close())
   const view = () => fetchClusterView({ self, controller, local })
   const settingsSync = new NotifierSettingsSync(paths, log)
@@ -215,7 +215,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   registerCheckInputRoutes(api, settingsDeps, customChecks)
   registerEnrollmentRoutes(api, settingsDeps)
   registerLimitRoutes(api, settingsDeps)
-  registerClearTextRoutes(api, settingsDeps)
+  registerClearTextSettingRoutes(api, settingsDeps)
   throttled.registerRoute(api)
   await openSockets(api, callers, deps)
   const statsStore = new InfluxStore(toInfluxEndpoint(paths))
@@ -242,7 +242,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     candidates,
     stage: async (request) => {
       state.requireMember()
-      await handleStageRequest(request, local, controller.secrets.prefix)
+      await handleRestoreStagingRequest(request, local, controller.secrets.prefix)
     },
     notifier: async (request) => {
       state.requireMember()
@@ -257,7 +257,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
       return writeSettingLocally({ local, controller }, kind, edit)
     },
     stats: (request) => handleStatsPeerRequest(statsStore, request),
-    past: (request) =>
+    readHistory: (request) =>
       callDaemon(paths.historySocket, '/v1/past', request, undefined, { maxBytes: MAX_HISTORY_BODY_BYTES }),
   })
   logThrottledClients(server.server, `port ${PEER_PORT}`, log, throttled.add)
@@ -321,7 +321,7 @@ function mergeLogouts(
 }
 
 /** Returns undefined if the secrets are missing or corrupt: a member can fetch them from its peers again. */
-function readMemberSecrets(paths: Paths, log: Log): ClusterSecrets | undefined {
+function readMemberSecrets(paths: InstallPaths, log: Logger): ClusterSecrets | undefined {
   try {
     return readSecrets(paths)
   } catch (error) {
@@ -332,7 +332,11 @@ function readMemberSecrets(paths: Paths, log: Log): ClusterSecrets | undefined {
 }
 
 /** Generates a new admin password and stops the services that use the lost one; the loop restarts them. */
-async function resetAdminPassword(paths: Paths, services: ServiceSupervisor, log: Log): Promise<string> {
+async function resetAdminPassword(
+  paths: InstallPaths,
+  services: ServiceSupervisor,
+  log: Logger,
+): Promise<string> {
   const password = generateAdminPassword(paths, log.warning)
   for (const service of ['sentinel', 'redis'] as const) {
     if (!hasAdminSocket(paths, service) || !(await services.running(service))) continue
@@ -342,7 +346,7 @@ async function resetAdminPassword(paths: Paths, services: ServiceSupervisor, log
   return password
 }
 
-async function readAgentSummary(store: StoreStatsReader): Promise<AgentSummary | undefined> {
+async function readAgentSummary(store: StoreStatsReader): Promise<AgentHealthSummary | undefined> {
   const stats = await store.readStats().catch(() => undefined)
   if (!stats) return undefined
   const { fresh, waiting, rotten } = stats.agents

@@ -3,9 +3,9 @@ import { appendFileSync, mkdirSync, statSync } from 'node:fs'
 import { type BackupSettings, readNetqConfig } from '../config/netq-yml.ts'
 import { readServiceSecrets } from '../config/secrets.ts'
 import { backUpHistory } from '../history/backup/create.ts'
-import { EXIT } from '../model/messages/exit.ts'
-import { createLog, errorMessage, isStderrJournal, type Log } from '../platform/log.ts'
-import type { Paths } from '../platform/paths.ts'
+import { EXIT_STATUS } from '../model/messages/exit.ts'
+import { createLog, errorMessage, isStderrJournal, type Logger } from '../platform/log.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 import { createBackup } from '../server/backup/create.ts'
 import { listBackups } from '../server/backup/files.ts'
 import { readSpareDiskBytes } from '../server/backup/retention.ts'
@@ -27,37 +27,41 @@ const HISTORY_RESERVE_FRACTION = 0.1
  * if the interval has passed or `netq config ts backup` requested one.
  * @returns the exit status
  */
-export async function runBackupCommand(argv: readonly string[], paths: Paths): Promise<number> {
+export async function runBackupCommand(argv: readonly string[], paths: InstallPaths): Promise<number> {
   if (argv.some((arg) => arg !== '--due')) {
     process.stderr.write('Usage: cts-backup [--due]\n')
-    return EXIT.failed
+    return EXIT_STATUS.failed
   }
   const log = createLog('cts-backup', 'info', (line) => appendToLogFile(paths, line))
   try {
     return await runBackups(paths, log, argv.includes('--due') && !consumeBackupRequest(paths))
   } catch (error) {
     log.error(`backup failed: ${errorMessage(error)}`)
-    return EXIT.negative
+    return EXIT_STATUS.negative
   }
 }
 
-async function runBackups(paths: Paths, log: Log, ifDue: boolean): Promise<number> {
+async function runBackups(paths: InstallPaths, log: Logger, ifDue: boolean): Promise<number> {
   const { backup: settings } = await readNetqConfig(paths)
   const secrets = readServiceSecrets(paths)
   if (!secrets) throw new Error('this host is not a telemetry server: cts-auth has never run on it')
-  let status: number = EXIT.success
+  let status: number = EXIT_STATUS.success
   const afterBackup = (): Promise<void> =>
     runHistoryBackup(paths, settings, log).catch((error: unknown) => {
       log.error(`history backup failed: ${errorMessage(error)}`)
-      status = EXIT.negative
+      status = EXIT_STATUS.negative
     })
   const result = await createBackup({ paths, secrets, settings, log, ifDue, afterBackup })
   if (typeof result !== 'string' || ifDue) return status
   log.info(`backup skipped: ${result}`)
-  return EXIT.negative
+  return EXIT_STATUS.negative
 }
 
-async function runHistoryBackup(paths: Paths, { maxAgeMs }: BackupSettings, log: Log): Promise<void> {
+async function runHistoryBackup(
+  paths: InstallPaths,
+  { maxAgeMs }: BackupSettings,
+  log: Logger,
+): Promise<void> {
   await backUpHistory({
     source: paths.history,
     root: paths.historyBackups,
@@ -72,7 +76,7 @@ async function runHistoryBackup(paths: Paths, { maxAgeMs }: BackupSettings, log:
 }
 
 /** Under systemd, rsyslog saves standard error. A manual run has to write the log file itself. */
-function appendToLogFile({ ctsLogs, backupLog }: Paths, line: string): void {
+function appendToLogFile({ ctsLogs, backupLog }: InstallPaths, line: string): void {
   if (isStderrJournal()) return
   try {
     mkdirSync(ctsLogs, { recursive: true })

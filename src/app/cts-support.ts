@@ -1,8 +1,8 @@
 import { hostname } from 'node:os'
 import { readSecrets } from '../config/secrets.ts'
-import { EXIT } from '../model/messages/exit.ts'
+import { EXIT_STATUS } from '../model/messages/exit.ts'
 import { errorMessage } from '../platform/log.ts'
-import type { Paths } from '../platform/paths.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 import { createSupportArchive } from '../support/archive.ts'
 
 /**
@@ -12,12 +12,12 @@ import { createSupportArchive } from '../support/archive.ts'
  */
 export async function runSupportCommand(
   argv: readonly string[],
-  paths: Paths,
+  paths: InstallPaths,
   address: string | undefined,
 ): Promise<number> {
   if (argv.length > 0) {
     process.stderr.write('Usage: cts-support\n')
-    return EXIT.failed
+    return EXIT_STATUS.failed
   }
   try {
     const source = { paths, address, secrets: readSecrets(paths) }
@@ -25,9 +25,9 @@ export async function runSupportCommand(
     process.stdout.write(
       `${archive}\nThe archive contains this server's configuration, logs and state. It contains no passwords or keys.\n`,
     )
-    return EXIT.success
+    return EXIT_STATUS.success
   } catch (error) {
     process.stderr.write(`Cannot create the support archive: ${errorMessage(error)}\n`)
-    return EXIT.negative
+    return EXIT_STATUS.negative
   }
 }

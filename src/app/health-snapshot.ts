@@ -3,17 +3,17 @@ import {
   collectMemberReports,
   collectReports,
   findSentinelMaster,
-  getHeartbeatClock,
+  getMasterClockTime,
 } from '../server/control/decide/cluster-facts.ts'
-import type { ControlView } from '../server/control/decide/types.ts'
-import { buildServerRows } from '../server/control/observe/server-status.ts'
-import type { LoopObserver } from '../server/health/loop-observer.ts'
+import type { ControlDecisionInput } from '../server/control/decide/types.ts'
+import { buildServerStatusRows } from '../server/control/observe/server-status.ts'
+import type { ControlLoopObserver } from '../server/health/loop-observer.ts'
 import type { HealthSnapshot } from '../server/health/types.ts'
 import type { ConnectionLimiter } from '../server/ratelimit/connection-limiter.ts'
 
 /** Builds the input of the health endpoints and `netq config ts check` from the control loop's last round. */
 export function buildHealthSnapshot(
-  observer: Pick<LoopObserver<ControlView>, 'last' | 'rounds' | 'roundAgeMs' | 'gapMs'>,
+  observer: Pick<ControlLoopObserver<ControlDecisionInput>, 'last' | 'rounds' | 'roundAgeMs' | 'gapMs'>,
   { activity }: Pick<ClusterController, 'activity'>,
   connections: ConnectionLimiter['stats'],
 ): HealthSnapshot {
@@ -25,11 +25,11 @@ export function buildHealthSnapshot(
   const { ageMs } = last
   const policed = mine.policed ? { policed: mine.policed } : {}
   const sentinelMaster = mine.desired && findSentinelMaster(collectMemberReports(last.view))?.ip
-  const servers = buildServerRows({ mine, peers, roles: new Map(), now })
+  const servers = buildServerStatusRows({ mine, peers, roles: new Map(), now })
   const reports = collectReports({ mine, peers })
   const formed = mine.desired?.formed === true
   const master = formed ? servers.find(({ role }) => role === 'master')?.server : undefined
-  const heartbeatClock = getHeartbeatClock(mine, reports.get(master ?? ''), now - ageMs) + ageMs
+  const heartbeatClock = getMasterClockTime(mine, reports.get(master ?? ''), now - ageMs) + ageMs
   const observation = { ageMs, self, mine, reports, formed, activity, servers, sentinelMaster }
   return { ...loop, ...policed, now: heartbeatClock, observation }
 }

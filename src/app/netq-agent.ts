@@ -1,7 +1,7 @@
 import { unwatchFile, watchFile } from 'node:fs'
 import { hostname } from 'node:os'
 import { Agent } from '../agent/agent.ts'
-import { Collector } from '../agent/collect/collector.ts'
+import { TableCollector } from '../agent/collect/collector.ts'
 import { readCounterSample } from '../agent/collect/counters.ts'
 import { HostnameWatcher } from '../agent/hostname-watcher.ts'
 import { UserCommandRunner } from '../agent/user-commands.ts'
@@ -9,7 +9,7 @@ import { readNetqConfig } from '../config/netq-yml.ts'
 import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'
 import { errorMessage, type LogLevel } from '../platform/log.ts'
 import { toVrfDevice } from '../platform/native/vrf.ts'
-import { requireSupportedFiles } from '../platform/versioned-files.ts'
+import { requireSupportedFileFormats } from '../platform/versioned-files.ts'
 import { linuxTables } from '../tables/linux/index.ts'
 import { VERSION } from '../version.ts'
 
@@ -24,7 +24,7 @@ const CONFIG_POLL_INTERVAL_MS = 2000
 export class AgentDaemon extends Daemon<AgentDaemonDeps> {
   async start(): Promise<void> {
     const { paths, log, systemd, shutdownHooks, logLevel } = this.deps
-    requireSupportedFiles(paths, 'netq-agent')
+    requireSupportedFileFormats(paths, 'netq-agent')
     const { agent: config, userCommands } = await readNetqConfig(paths)
     logLevel(config.logLevel)
     const vrf = toVrfDevice(config.vrf)
@@ -38,7 +38,7 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
         heartbeatMs: config.heartbeatSeconds * 1000,
         log,
         createSource: (sink) =>
-          new Collector({ tables: linuxTables, sink, log, maxRows: config.rowsPerTable }),
+          new TableCollector({ tables: linuxTables, sink, log, maxRows: config.rowsPerTable }),
         // Polls feed systemd's watchdog, at least every 15 s. An unreachable server must not cause a restart.
         observer: { collected: () => systemd.alive() },
         ...(config.stats ? { sample: { lines: readCounterSample } } : {}),

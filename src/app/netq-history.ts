@@ -2,9 +2,13 @@ import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { requireServiceSecrets } from '../config/secrets.ts'
 import { HistoryImporter } from '../history/backup/import.ts'
-import { LogConsumer } from '../history/ingest/log-consumer.ts'
-import { isUnusableFileError, openHistory, replaceHistory } from '../history/maintenance/recover.ts'
-import { removeCorruptChunk, runRemovingCorruptChunks, Scrubber } from '../history/maintenance/scrub.ts'
+import { ChangeLogConsumer } from '../history/ingest/log-consumer.ts'
+import {
+  isUnusableFileError,
+  openHistory,
+  quarantineAndResetHistory,
+} from '../history/maintenance/recover.ts'
+import { ChunkScrubber, removeCorruptChunk, runRemovingCorruptChunks } from '../history/maintenance/scrub.ts'
 import { enforceSizeLimit } from '../history/maintenance/size-retention.ts'
 import { enforceRetention, readRetentionCutoff } from '../history/maintenance/time-retention.ts'
 import { migrateHistory } from '../history/storage/migration.ts'
@@ -33,7 +37,7 @@ export class HistoryDaemon extends Daemon {
     const secrets = () => requireServiceSecrets(paths)
     const connection = createReaderConnection({ paths, secrets, commandMs: 5000 })
     shutdownHooks.add('Redis connection', () => connection.close())
-    let consumer = new LogConsumer(connection, file, log)
+    let consumer = new ChangeLogConsumer(connection, file, log)
     /** Wraps a step so that it drops a corrupt chunk, or replaces a corrupt database, and then retries. */
     const withRecovery = (step: () => Promise<number> | number) => async () => {
       try {
@@ -41,8 +45,8 @@ export class HistoryDaemon extends Daemon {
       } catch (error) {
         if (!isUnusableFileError(error)) throw error
         file.close()
-        file = replaceHistory(paths.history, error, log)
-        consumer = new LogConsumer(connection, file, log)
+        file = quarantineAndResetHistory(paths.history, error, log)
+        consumer = new ChangeLogConsumer(connection, file, log)
         return 0
       }
     }
@@ -57,7 +61,7 @@ export class HistoryDaemon extends Daemon {
       enforceSizeLimit(file, paths.history, log)
       return SIZE_CHECK_INTERVAL_MS
     })
-    const scrubber = new Scrubber(log)
+    const scrubber = new ChunkScrubber(log)
     const scrub = withRecovery(() => scrubber.step(file))
     startLoop(this.deps, 'history scrub', scrub)
     const removeChunk = (id: number) => removeCorruptChunk(file, id, log)

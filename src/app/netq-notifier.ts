@@ -1,7 +1,7 @@
 import { Notifier } from '../notifier/notifier.ts'
 import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'
 import type { LogLevel } from '../platform/log.ts'
-import { requireSupportedFiles } from '../platform/versioned-files.ts'
+import { requireSupportedFileFormats } from '../platform/versioned-files.ts'
 import { evaluateLiveness } from '../query/core/agent-liveness.ts'
 import { listUnreadableTables } from '../query/core/collection-warnings.ts'
 import { VERSION } from '../version.ts'
@@ -15,7 +15,7 @@ interface NotifierDaemonDeps extends DaemonDeps {
 export class NotifierDaemon extends Daemon<NotifierDaemonDeps> {
   async start(): Promise<void> {
     const { log, systemd, shutdownHooks, ...deps } = this.deps
-    requireSupportedFiles(deps.paths, 'netq-notifier')
+    requireSupportedFileFormats(deps.paths, 'netq-notifier')
     const onPollEnd = () => systemd.alive()
     const notifier = new Notifier({
       ...deps,

@@ -1,11 +1,19 @@
-import type { AccountRequest, AccountResponse, LoginRequest, LoginResponse } from '../model/protocol/login.ts'
+import type {
+  AccountLookupRequest,
+  AccountLookupResponse,
+  LoginRequest,
+  LoginResponse,
+} from '../model/protocol/login.ts'
 import { isAdministrator } from '../platform/accounts.ts'
 import { lookUpUnixAccount } from '../platform/native/ffi.ts'
 import { checkPamLogin, INVALID_CREDENTIALS_MESSAGE } from '../platform/native/pam.ts'
-import type { Paths } from '../platform/paths.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 
 /** Handles a login or account request given as JSON. Rejects if the result cannot be determined. */
-export async function handlePamRequest(json: string, paths: Paths): Promise<LoginResponse | AccountResponse> {
+export async function handlePamRequest(
+  json: string,
+  paths: InstallPaths,
+): Promise<LoginResponse | AccountLookupResponse> {
   const request = parseRequest(json)
   if ('account' in request) return { administers: await hasAdminRights(request.account, paths) }
   const { user, password } = request
@@ -16,14 +24,14 @@ export async function handlePamRequest(json: string, paths: Paths): Promise<Logi
   return { ok: true, user, administers: await hasAdminRights(user, paths) }
 }
 
-async function hasAdminRights(user: string, paths: Paths): Promise<boolean> {
+async function hasAdminRights(user: string, paths: InstallPaths): Promise<boolean> {
   const account = await lookUpUnixAccount(user)
   return account !== undefined && isAdministrator(account.uid, account.groups, paths)
 }
 
-function parseRequest(json: string): LoginRequest | AccountRequest {
+function parseRequest(json: string): LoginRequest | AccountLookupRequest {
   try {
-    return JSON.parse(json) as LoginRequest | AccountRequest
+    return JSON.parse(json) as LoginRequest | AccountLookupRequest
   } catch {
     // No `cause`: the parser's message would quote the password.
     throw new Error('the request is not valid JSON')

@@ -1,14 +1,14 @@
 import { readNetqConfig } from '../config/netq-yml.ts'
 import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
 import { errorMessage } from '../platform/log.ts'
-import { requireSupportedFiles } from '../platform/versioned-files.ts'
+import { requireSupportedFileFormats } from '../platform/versioned-files.ts'
 import { StatsBackfill } from '../stats/backfill.ts'
 import { INFLUX_PROXY_PORT, resolveInfluxHost } from '../stats/influx/constants.ts'
 import { ensureInfluxPassword, toInfluxEndpoint } from '../stats/influx/credentials.ts'
 import { InfluxReadProxy } from '../stats/influx/read-proxy.ts'
 import { InfluxStore } from '../stats/influx/store.ts'
 import { createStatsPeers } from '../stats/peer-client.ts'
-import { StatsStream } from '../stats/stream.ts'
+import { StatsStreamReader } from '../stats/stream.ts'
 import { StatsWriter } from '../stats/writer.ts'
 import { VERSION } from '../version.ts'
 
@@ -16,12 +16,12 @@ import { VERSION } from '../version.ts'
 export class StatsDaemon extends Daemon {
   async start(): Promise<void> {
     const { paths, address, log, systemd, shutdownHooks } = this.deps
-    requireSupportedFiles(paths, 'netq-stats-pushd')
+    requireSupportedFileFormats(paths, 'netq-stats-pushd')
     const { retentionDays } = (await readNetqConfig(paths)).stats
     const store = new InfluxStore(toInfluxEndpoint(paths))
     const passwords = () =>
       [ensureInfluxPassword(paths.influxPassword), ensureInfluxPassword(paths.grafanaPassword)] as const
-    const stream = new StatsStream(paths)
+    const stream = new StatsStreamReader(paths)
     shutdownHooks.add('Redis connection', () => stream.close())
     const peers = createStatsPeers(paths.ctsAuthSocket)
     const backfill = new StatsBackfill({ store, peers, retentionDays, log })

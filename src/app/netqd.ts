@@ -2,11 +2,11 @@ import { existsSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { readNetqConfig } from '../config/netq-yml.ts'
 import { getClientId, limitConnectionsPerUser, logThrottledClients } from '../http/connection-limiter.ts'
-import { KnownServers } from '../http/known-servers.ts'
+import { PinnedServerCertificates } from '../http/known-servers.ts'
 import { type HttpReply, toProblemReply } from '../http/reply.ts'
-import { ResponseBudget } from '../http/response-budget.ts'
+import { ResponseMemoryBudget } from '../http/response-budget.ts'
 import { createProblem } from '../model/messages/problem.ts'
-import type { ShowRequest } from '../model/protocol/local-api.ts'
+import type { QueryRequest } from '../model/protocol/local-api.ts'
 import { Daemon, type DaemonDeps, startLoop } from '../platform/daemon/daemon.ts'
 import { loadPeerCredentialsReader } from '../platform/native/ffi.ts'
 import { toVrfDevice } from '../platform/native/vrf.ts'
@@ -14,12 +14,12 @@ import { callDaemon } from '../platform/net/rpc-client.ts'
 import { listenOnPublicSocket } from '../platform/net/unix-listen.ts'
 import { QueryRelay, readUpstreamServers } from '../query/relay/relay.ts'
 import { createRestListener } from '../query/rest/handler.ts'
-import { WatchManager } from '../query/rest/watch.ts'
+import { QueryWatchManager } from '../query/rest/watch.ts'
 import { QueryDispatcher } from '../query/service/dispatcher.ts'
 import { createQueryHttpsServer, routeByPath } from '../query/service/https-server.ts'
 import { createQueryRpcListener } from '../query/service/rpc-handler.ts'
 import { QueryScheduler } from '../query/service/scheduler.ts'
-import type { QueryClass } from '../tables/core/table.ts'
+import type { QueryQueueClass } from '../tables/core/table.ts'
 import { VERSION } from '../version.ts'
 
 const SELF_CHECK_INTERVAL_MS = 2000
@@ -41,10 +41,10 @@ export class QueryDaemon extends Daemon {
     const { paths, address, log, systemd, shutdownHooks } = this.deps
     shutdownHooks.add('Redis connection', () => this.dispatcher.close())
     const shared = {
-      show: (request: ShowRequest, queryClass: QueryClass) => this.show(request, queryClass),
+      show: (request: QueryRequest, queryClass: QueryQueueClass) => this.show(request, queryClass),
       log,
       scheduler: new QueryScheduler(),
-      responseBudget: new ResponseBudget(),
+      responseBudget: new ResponseMemoryBudget(),
     }
     const listener = createQueryRpcListener(shared)
     const peerOf = await loadPeerCredentialsReader()
@@ -70,7 +70,7 @@ export class QueryDaemon extends Daemon {
       show: (request, queryClass) => this.dispatcher.show(request, queryClass),
       token: (text) => this.dispatcher.token(text),
       // Watches are not offered on the Unix socket: the console uses it, and cannot end a watch at logout.
-      watches: new WatchManager(),
+      watches: new QueryWatchManager(),
     })
     const httpsServer = createQueryHttpsServer({ paths, address, log }, listener, rest)
     shutdownHooks.add('HTTPS server', () => httpsServer.close())
@@ -85,7 +85,7 @@ export class QueryDaemon extends Daemon {
   }
 
   /** Uses the local store once cts-auth has set up this host as a server; otherwise relays to a server. */
-  private async show(request: ShowRequest, queryClass: QueryClass): Promise<HttpReply> {
+  private async show(request: QueryRequest, queryClass: QueryQueueClass): Promise<HttpReply> {
     const { paths, log } = this.deps
     if (existsSync(paths.serviceSecrets)) return this.dispatcher.show(request, queryClass)
     if (this.relay) return this.relay.show(request)
@@ -96,7 +96,7 @@ export class QueryDaemon extends Daemon {
       return toProblemReply(createProblem(503, 'told-of-no-server', problem))
     }
     const currentServers = () => readUpstreamServers(paths.agentStatus, servers)
-    const knownServers = new KnownServers(paths.knownServers, log)
+    const knownServers = new PinnedServerCertificates(paths.knownServers, log)
     this.relay = new QueryRelay(currentServers, knownServers, log, toVrfDevice(vrf))
     return this.relay.show(request)
   }

@@ -1,14 +1,10 @@
-import { EXIT } from '../model/messages/exit.ts'
-import type {
-  ConsoleActionRequest,
-  ConsoleActionResult,
-  ConsoleActionStep,
-} from '../model/protocol/console.ts'
+import { EXIT_STATUS } from '../model/messages/exit.ts'
+import type { AdminActionRequest, AdminActionResult, AdminActionStep } from '../model/protocol/console.ts'
 import type { QueryArguments } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
 import { VERSION } from '../version.ts'
 import { buildEmbeddedCommands } from './commands/index.ts'
-import { getGrammar } from './core/command.ts'
+import { getCommandGrammar } from './core/command.ts'
 import { type CommandIo, NOT_CONFIRMED_ERROR, printResult, printThrownError } from './core/io.ts'
 import { runRemoteCommand } from './core/request.ts'
 import type { CliTargets } from './core/targets.ts'
@@ -43,7 +39,7 @@ export async function runEmbeddedCli(
       throw new Error('`--on` and `--watch` are not available in the console.')
     const targets = toTargets(caller)
     const parsed = await parseCommandOrReport(commands, rest, () => targets, io)
-    if (!parsed) return EXIT.failed
+    if (!parsed) return EXIT_STATUS.failed
     const { command, args } = parsed
     parsedArgs = args
     const context = { io, targets, commands, session: caller.session }
@@ -57,12 +53,12 @@ export async function runEmbeddedCli(
 const PREVIEW_END_CODES: readonly string[] = ['dry-run', NOT_CONFIRMED_ERROR.code]
 
 /** Runs or previews an administrative command for a console form, and reports its progress as typed steps. */
-export async function runEmbeddedAction(
-  { words, preview }: ConsoleActionRequest,
+export async function runEmbeddedAdminAction(
+  { words, preview }: AdminActionRequest,
   caller: ConsoleCaller,
-  onStep: (step: ConsoleActionStep) => Promise<void>,
-): Promise<ConsoleActionResult> {
-  const reject = async (sentence: string): Promise<ConsoleActionResult> => {
+  onStep: (step: AdminActionStep) => Promise<void>,
+): Promise<AdminActionResult> {
+  const reject = async (sentence: string): Promise<AdminActionResult> => {
     await onStep({ code: 'not-understood', facts: {}, sentence })
     return { outcome: 'failed' }
   }
@@ -71,7 +67,7 @@ export async function runEmbeddedAction(
   const { command } = found
   if (command.handledBy !== 'cts-auth' || !command.mutates)
     return reject('This command is not an administrative action. Run it on the Terminal page.')
-  const hasDryRun = getGrammar(command).keywords.has('dry-run')
+  const hasDryRun = getCommandGrammar(command).keywords.has('dry-run')
   if (preview && !hasDryRun && !command.needsConfirmation)
     return reject('This action has no preview. Nothing was changed.')
 
@@ -90,13 +86,13 @@ export async function runEmbeddedAction(
   })
   const context = { io, targets: toTargets(caller), commands, session: caller.session }
   const exit = await runRemoteCommand(command, args, context)
-  if (exit === EXIT.indeterminate) return { outcome: 'unknown' }
-  if (isPreviewed && exit !== EXIT.failed) return { outcome: 'previewed' }
-  return { outcome: exit === EXIT.success ? 'succeeded' : 'failed' }
+  if (exit === EXIT_STATUS.indeterminate) return { outcome: 'unknown' }
+  if (isPreviewed && exit !== EXIT_STATUS.failed) return { outcome: 'previewed' }
+  return { outcome: exit === EXIT_STATUS.success ? 'succeeded' : 'failed' }
 }
 
 /** Decodes the JSON lines of cts-auth into steps. Text from the CLI itself becomes a step without details. */
-function createStepDecoder(onStep: (step: ConsoleActionStep) => Promise<void>): CommandIo {
+function createStepDecoder(onStep: (step: AdminActionStep) => Promise<void>): CommandIo {
   const decoder = new TextDecoder()
   let partialLine = ''
   return {
@@ -105,7 +101,7 @@ function createStepDecoder(onStep: (step: ConsoleActionStep) => Promise<void>): 
       const lines = (partialLine + text).split('\n')
       partialLine = lines.pop()!
       for (const line of lines.filter(Boolean)) {
-        const { code, facts = {}, sentence } = JSON.parse(line) as Partial<ConsoleActionStep>
+        const { code, facts = {}, sentence } = JSON.parse(line) as Partial<AdminActionStep>
         // The last line holds only the exit status.
         if (code !== undefined && sentence !== undefined) await onStep({ code, facts, sentence })
       }

@@ -1,4 +1,4 @@
-import { EXIT } from '../model/messages/exit.ts'
+import { EXIT_STATUS } from '../model/messages/exit.ts'
 import { tables } from '../tables/index.ts'
 import { VERSION } from '../version.ts'
 import { demoCommand, isDemoCommand } from './commands/demo.ts'
@@ -32,7 +32,7 @@ export async function runCommandLine(
     const parsed = isDemoCommand(rest)
       ? { command: demoCommand, args: {} }
       : await parseCommandOrReport(commands, rest, () => readCliTargets(env), io)
-    if (!parsed) return EXIT.failed
+    if (!parsed) return EXIT_STATUS.failed
     const { command, args } = parsed
     parsedArgs = args
     const targets = readCliTargets(env)

@@ -1,11 +1,11 @@
 import { createProcessIo } from '../cli/core/io.ts'
 import { runCommandLine } from '../cli/main.ts'
-import { EXIT } from '../model/messages/exit.ts'
+import { EXIT_STATUS } from '../model/messages/exit.ts'
 
 // No top-level await: the bundle is CommonJS, which starts faster than an ES module.
 runCommandLine(process.argv.slice(2), process.env, createProcessIo())
   // Standard error is not writable, so the failure cannot be reported.
-  .catch(() => EXIT.failed)
+  .catch(() => EXIT_STATUS.failed)
   .then((status) => {
     process.exitCode = status
   })

@@ -1,5 +1,5 @@
 import { parentPort, workerData } from 'node:worker_threads'
-import type { ServerLocation } from '../query/service/executor.ts'
+import type { ServerPathsAndAddress } from '../query/service/executor.ts'
 import { serveWorkerQueries } from '../query/service/worker.ts'
 
-serveWorkerQueries(parentPort!, workerData as ServerLocation)
+serveWorkerQueries(parentPort!, workerData as ServerPathsAndAddress)

@@ -4,7 +4,7 @@ import {
   type ConfigIssue,
   createConfigIssue,
   parseYamlFile,
-  sectionSchema,
+  strictMappingSchema,
   toConfigIssues,
 } from './yml-file.ts'
 
@@ -20,7 +20,7 @@ const NON_EDGE_STATEMENT = new RegExp(`^((strict\\s+)?graph(\\s+${NAME})?|${NAME
  * JSON whose `links` are pairs of {node, interface}.
  * @throws ConfigError with all issues
  */
-export async function parseBlueprint(path: string, text: string): Promise<ExpectedCable[]> {
+export async function parseCablingBlueprint(path: string, text: string): Promise<ExpectedCable[]> {
   const parsed = text.trimStart().startsWith('{') ? await parseJson(path, text) : parseDot(path, text)
   const issues = [...parsed.issues, ...findDuplicateEndpoints(parsed.cables)]
   if (issues.length > 0) throw new ConfigError(issues)
@@ -66,7 +66,7 @@ async function parseJson(path: string, text: string): Promise<ParsedLinks> {
   const file = await parseYamlFile(path, text)
   const name = (key: string) => z.string(`\`${key}\` must be a name`).min(1, `\`${key}\` must be a name`)
   const endpointKeys = { node: name('node'), interface: name('interface') }
-  const endpoint = sectionSchema(z, endpointKeys, 'a link endpoint must be {node, interface}')
+  const endpoint = strictMappingSchema(z, endpointKeys, 'a link endpoint must be {node, interface}')
   const link = z.tuple([endpoint, endpoint], 'a link must be a pair of endpoints')
   const links = z.array(link, '`links` must be a list of pairs')
   const content = z.object({ links }, '`content` must contain `links`')

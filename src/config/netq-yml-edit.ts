@@ -1,7 +1,7 @@
 import { realpathSync, statSync } from 'node:fs'
 import { readFileIfExists, replaceFile } from '../platform/files.ts'
 import type { LogLevel } from '../platform/log.ts'
-import type { Paths } from '../platform/paths.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 import { ConfigError, parseYamlFile } from './yml-file.ts'
 
 /** The servers that an agent reports to. An omitted key is reset to its default. */
@@ -13,17 +13,20 @@ export interface AgentServers {
 
 const AGENT_SECTION = 'netq-agent'
 
-export function writeAgentServers(paths: Paths, { servers, port, vrf }: AgentServers): Promise<boolean> {
+export function writeAgentServers(
+  paths: InstallPaths,
+  { servers, port, vrf }: AgentServers,
+): Promise<boolean> {
   return writeAgentKeys(paths, { servers, port, vrf })
 }
 
 /** Enables or disables the sampling of interface counters. */
-export function writeAgentStats(paths: Paths, enabled: boolean): Promise<boolean> {
+export function writeAgentStatsEnabled(paths: InstallPaths, enabled: boolean): Promise<boolean> {
   return writeAgentKeys(paths, { stats: enabled ? true : undefined })
 }
 
 /** Passing undefined restores the default level. */
-export function writeAgentLogLevel(paths: Paths, level: LogLevel | undefined): Promise<boolean> {
+export function writeAgentLogLevel(paths: InstallPaths, level: LogLevel | undefined): Promise<boolean> {
   return writeAgentKeys(paths, { log_level: level })
 }
 
@@ -33,7 +36,10 @@ export function writeAgentLogLevel(paths: Paths, level: LogLevel | undefined): P
  * @returns true if the file changed
  * @throws ConfigError for invalid YAML, or a file system error; the file is then unchanged
  */
-async function writeAgentKeys(paths: Paths, values: Readonly<Record<string, unknown>>): Promise<boolean> {
+async function writeAgentKeys(
+  paths: InstallPaths,
+  values: Readonly<Record<string, unknown>>,
+): Promise<boolean> {
   const path = paths.netqConfig
   const text = readFileIfExists(path)
   const { document } = await parseYamlFile(path, text ?? '')

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { z } from 'zod'
 import { readFileIfExists } from '../platform/files.ts'
 import type { LogLevel } from '../platform/log.ts'
-import type { Paths } from '../platform/paths.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 import { parseDuration } from '../text/parse/time.ts'
 import { findServerListProblem } from './servers.ts'
 import { toUserCommands, type UserCommand, userCommandsSchema } from './user-commands.ts'
@@ -15,7 +15,7 @@ import {
   isNotifierSection,
   type ParsedYamlFile,
   parseYamlFile,
-  sectionSchema,
+  strictMappingSchema,
   toConfigIssues,
 } from './yml-file.ts'
 
@@ -61,7 +61,7 @@ const MIN_BACKUP_INTERVAL_MS = 5 * 60_000
  * and are allowed only in netq.yml, the file that the servers share.
  * @throws ConfigError with the issues of all files, or a file system error
  */
-export async function readNetqConfig(paths: Paths): Promise<NetqConfig> {
+export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
   const { z } = await import('zod')
   const schema = createSchema(z)
   const issues: ConfigIssue[] = []
@@ -107,7 +107,7 @@ export async function readNetqConfig(paths: Paths): Promise<NetqConfig> {
 }
 
 /** Lists the config files in order of increasing precedence. */
-export function listConfigFiles({ netqConfig, netqConfigDir }: Paths): string[] {
+export function listConfigFiles({ netqConfig, netqConfigDir }: InstallPaths): string[] {
   try {
     const names = readdirSync(netqConfigDir).filter((name) => name.endsWith('.yml') && !name.startsWith('.'))
     return [netqConfig, ...names.sort().map((name) => join(netqConfigDir, name))]
@@ -133,7 +133,7 @@ type Section<Name extends keyof ConfigFile> = NonNullable<ConfigFile[Name]>
 function createSchema(zod: typeof z) {
   const { string, array, number, literal, boolean } = zod
   const section = <Shape extends z.core.$ZodLooseShape>(name: string, shape: Shape) =>
-    sectionSchema(zod, shape, `\`${name}\` must be a mapping of keys to values`).partial().nullish()
+    strictMappingSchema(zod, shape, `\`${name}\` must be a mapping of keys to values`).partial().nullish()
   const integer = (key: string, min: number, max: number) => {
     const message = `\`${key}\` must be an integer from ${min} to ${max}`
     return number(message).int(message).min(min, message).max(max, message)

@@ -9,7 +9,7 @@ import {
   replaceFile,
   writeRecoveryCopy,
 } from '../platform/files.ts'
-import type { Paths } from '../platform/paths.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 import { parseJsonObject, readVersionedFile } from '../platform/versioned-files.ts'
 
 /** The Redis and Sentinel passwords and the Redis key prefix of a cluster, all derived from one key. */
@@ -44,7 +44,7 @@ export function deriveSecrets(key: string): ClusterSecrets {
 }
 
 /** Reads this server's secrets, generating them on the first start. Throws if the file is corrupt. */
-export function ensureSecrets(paths: Paths, warn: Warn = () => {}): ClusterSecrets {
+export function ensureSecrets(paths: InstallPaths, warn: Warn = () => {}): ClusterSecrets {
   const secrets = readSecrets(paths)
   if (!secrets) return generateSecrets(paths, warn)
   // The services' file may be missing (build f0105f5) or outdated (a crash between the two writes).
@@ -55,14 +55,14 @@ export function ensureSecrets(paths: Paths, warn: Warn = () => {}): ClusterSecre
 }
 
 /** Generates and stores new secrets, replacing any existing ones. */
-export function generateSecrets(paths: Paths, warn?: Warn): ClusterSecrets {
+export function generateSecrets(paths: InstallPaths, warn?: Warn): ClusterSecrets {
   const key = randomBytes(32).toString('hex')
   writeSecrets(paths, key, warn)
   return deriveSecrets(key)
 }
 
 /** Returns undefined before the server's first start. Throws if the file is corrupt. */
-export function readSecrets(paths: Paths): ClusterSecrets | undefined {
+export function readSecrets(paths: InstallPaths): ClusterSecrets | undefined {
   const text = readVersionedFile('secrets', paths.secrets, readFileIfExists)
   if (text === undefined) return undefined
   const key = parseKey(text)
@@ -89,7 +89,7 @@ const parseKey = (text: string | undefined) => parseField(text, 'key', KEY_PATTE
  * Restores a corrupt secrets file from its recovery copy. Without the key, a standalone server cannot find
  * its stored data, and a cluster member has to rejoin.
  */
-export function repairSecrets(paths: Paths, warn: Warn): void {
+export function repairSecrets(paths: InstallPaths, warn: Warn): void {
   const { secrets, secretsCopy } = paths
   if (!lstatSync(secrets, { throwIfNoEntry: false })) return
   const [primary, copy] = [secrets, secretsCopy].map((path) => readVersionedFile('secrets', path))
@@ -105,7 +105,7 @@ export function repairSecrets(paths: Paths, warn: Warn): void {
 }
 
 /** Writes the key, readable only by root, and the derived service secrets. */
-export function writeSecrets(paths: Paths, key: string, warn?: Warn): void {
+export function writeSecrets(paths: InstallPaths, key: string, warn?: Warn): void {
   // Write the copy first, so that it never holds the key of a previous cluster.
   const text = `{"key":"${key}"}\n`
   writeRecoveryCopy(paths.secretsCopy, text)
@@ -121,7 +121,7 @@ function parseServiceSecrets(text: string | undefined): ServiceSecrets | undefin
 }
 
 /** Returns undefined before the first start of cts-auth. Throws if the file is corrupt. */
-export function readServiceSecrets(paths: Paths): ServiceSecrets | undefined {
+export function readServiceSecrets(paths: InstallPaths): ServiceSecrets | undefined {
   const text = readVersionedFile('service-secrets', paths.serviceSecrets, readFileIfExists)
   if (text === undefined) return undefined
   const secrets = parseServiceSecrets(text)
@@ -131,13 +131,13 @@ export function readServiceSecrets(paths: Paths): ServiceSecrets | undefined {
 }
 
 /** Like readServiceSecrets, but throws if cts-auth has not created the secrets yet. */
-export function requireServiceSecrets(paths: Paths): ServiceSecrets {
+export function requireServiceSecrets(paths: InstallPaths): ServiceSecrets {
   const secrets = readServiceSecrets(paths)
   if (!secrets) throw new Error('this server is not set up yet: cts-auth has not run on it')
   return secrets
 }
 
-function writeServiceSecrets(paths: Paths, secrets: ClusterSecrets, warn: Warn = () => {}): void {
+function writeServiceSecrets(paths: InstallPaths, secrets: ClusterSecrets, warn: Warn = () => {}): void {
   const gid = readServiceAccount(paths)?.gid
   quarantineIfDirectory(paths.serviceSecrets, warn)
   const owner = gid === undefined ? undefined : { uid: 0, gid }
@@ -151,11 +151,11 @@ const formatServiceSecrets = ({ prefix, reader, notifier }: ServiceSecrets) =>
  * Reads the admin password of the local Redis and Sentinel; undefined if it is missing or corrupt. The
  * password is random, is not derived from the cluster key, and never leaves this server.
  */
-export function readAdminPassword(paths: Paths): string | undefined {
+export function readAdminPassword(paths: InstallPaths): string | undefined {
   return parseField(readVersionedFile('admin-password', paths.adminPassword), 'password', PASSWORD_PATTERN)
 }
 
-export function generateAdminPassword(paths: Paths, warn: Warn = () => {}): string {
+export function generateAdminPassword(paths: InstallPaths, warn: Warn = () => {}): string {
   const password = randomBytes(20).toString('hex')
   quarantineIfDirectory(paths.adminPassword, warn)
   replaceFile(paths.adminPassword, `{"password":"${password}"}\n`, 0o600)

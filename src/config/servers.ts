@@ -10,7 +10,7 @@ const USAGE: Readonly<Record<ServerListKind, string>> = {
 }
 
 /** Requires the right number of distinct IPv4 addresses. `problem` is a full message, with the usage. */
-export function validateServers(
+export function validateServerList(
   addresses: readonly string[],
   kind: ServerListKind = 'ts',
 ): { addresses: string[] } | { problem: string } {

@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { sectionSchema } from './yml-file.ts'
+import { strictMappingSchema } from './yml-file.ts'
 
 /** An operator-defined command that the agent runs periodically and reports as a service. */
 export interface UserCommand {
@@ -28,7 +28,7 @@ export function userCommandsSchema(zod: typeof z) {
   }
   const period = '`period` must be a whole number of seconds from 10 to 86400'
   const command = '`command` must be a shell command line, or a list with a program and its arguments'
-  const commandSchema = sectionSchema(
+  const commandSchema = strictMappingSchema(
     zod,
     {
       period: union([number(), string()], period)
@@ -41,7 +41,7 @@ export function userCommandsSchema(zod: typeof z) {
     'a command must have the keys period, key and command',
   )
   const commands = '`commands` must be a list of commands'
-  const service = sectionSchema(
+  const service = strictMappingSchema(
     zod,
     { service: nameSchema('service'), commands: array(commandSchema, commands) },
     'expected a list of services with their commands',

@@ -18,7 +18,11 @@ export const isNotifierSection = (name: string): name is NotifierSection =>
 export function configFileSchema<Shape extends z.core.$ZodLooseShape>(zod: typeof z, validated: Shape) {
   const names = ['netq-agent', ...NOTIFIER_SECTIONS, 'netq-stats', 'netq-backup', 'user-commands']
   const known = Object.fromEntries(names.map((name) => [name, zod.unknown().optional()]))
-  return sectionSchema(zod, { ...known, ...validated } as Shape, 'expected sections such as `netq-agent:`')
+  return strictMappingSchema(
+    zod,
+    { ...known, ...validated } as Shape,
+    'expected sections such as `netq-agent:`',
+  )
 }
 
 /** A validation error at one location in a config file. */
@@ -84,7 +88,7 @@ export function createConfigIssue(
   return createIssueAtOffset(file.path, file.lines, findKeyOffset(file.document, keys), message)
 }
 
-/** Converts a schema issue. For an unknown key, the message lists the valid ones (see sectionSchema). */
+/** Converts a schema issue. For an unknown key, the message lists the valid ones (see strictMappingSchema). */
 export function toConfigIssues(issue: z.core.$ZodIssue, file: ParsedYamlFile): ConfigIssue[] {
   if (issue.code !== 'unrecognized_keys') return [createConfigIssue(file, issue.path, issue.message)]
   return issue.keys.map((key) =>
@@ -93,7 +97,7 @@ export function toConfigIssues(issue: z.core.$ZodIssue, file: ParsedYamlFile): C
 }
 
 /** Schema of a mapping that allows only these keys. `typeMessage` is the error for a non-mapping. */
-export function sectionSchema<Shape extends z.core.$ZodLooseShape>(
+export function strictMappingSchema<Shape extends z.core.$ZodLooseShape>(
   { strictObject }: typeof z,
   shape: Shape,
   typeMessage: string,

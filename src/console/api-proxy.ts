@@ -1,13 +1,13 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
-import { EXIT_HEADER } from '../model/protocol/local-api.ts'
+import { EXIT_STATUS_HEADER } from '../model/protocol/local-api.ts'
 import { requestUnixSocket } from '../platform/net/unix-http-client.ts'
-import type { Paths } from '../platform/paths.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 
 /** Covers the 55 s that netqd allows a queued query. */
 const QUERY_TIMEOUT_MS = 60_000
 /** Only these response headers are passed on to the browser. */
-const FORWARDED_HEADERS = ['content-type', 'cache-control', 'retry-after', EXIT_HEADER]
+const FORWARDED_HEADERS = ['content-type', 'cache-control', 'retry-after', EXIT_STATUS_HEADER]
 
 /**
  * Forwards a REST request to the local netqd over its unix socket, and streams the response back. Rejects if
@@ -15,7 +15,7 @@ const FORWARDED_HEADERS = ['content-type', 'cache-control', 'retry-after', EXIT_
  * @param user identifies the client for fair queuing; netqd trusts the identity given on this socket
  */
 export async function proxyToNetqd(
-  paths: Paths,
+  paths: InstallPaths,
   user: string,
   incoming: IncomingMessage,
   response: ServerResponse,

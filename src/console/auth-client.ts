@@ -1,9 +1,9 @@
 import { callDaemon } from '../platform/net/rpc-client.ts'
-import type { Paths } from '../platform/paths.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 
 /** Calls the local cts-auth on its public socket. Errors have messages suitable for the browser. */
 export async function callCtsAuth<T>(
-  paths: Paths,
+  paths: InstallPaths,
   path: string,
   body: object,
   timeoutMs?: number,

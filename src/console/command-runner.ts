@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { ConsoleCaller } from '../cli/embedded.ts'
-import type { ConsoleActionEvent, ConsoleActionRequest, ConsoleOutput } from '../model/protocol/console.ts'
+import type { AdminActionEvent, AdminActionRequest, CommandOutputChunk } from '../model/protocol/console.ts'
 import { MAX_ARGUMENT_CHARS } from '../model/protocol/local-api.ts'
 import { readBodyText } from '../platform/net/body.ts'
 import { toSafeJson } from '../text/format/json.ts'
@@ -14,9 +14,9 @@ const MAX_CONCURRENT = { total: 16, perUser: 4 }
 const loadCli = () => import('../cli/embedded.ts')
 
 export type ConsoleRequestKind = 'command' | 'action'
-type Send = (message: ConsoleOutput | ConsoleActionEvent) => Promise<void>
+type Send = (message: CommandOutputChunk | AdminActionEvent) => Promise<void>
 
-async function streamCommand({ words }: ConsoleActionRequest, caller: ConsoleCaller, send: Send) {
+async function streamCommand({ words }: AdminActionRequest, caller: ConsoleCaller, send: Send) {
   const decoder = new TextDecoder()
   const cli = await loadCli()
   const exit = await cli.runEmbeddedCli(words, caller, {
@@ -29,9 +29,9 @@ async function streamCommand({ words }: ConsoleActionRequest, caller: ConsoleCal
   await send({ exit })
 }
 
-async function streamAction(body: ConsoleActionRequest, caller: ConsoleCaller, send: Send) {
+async function streamAction(body: AdminActionRequest, caller: ConsoleCaller, send: Send) {
   const cli = await loadCli()
-  await send({ result: await cli.runEmbeddedAction(body, caller, (step) => send({ step })) })
+  await send({ result: await cli.runEmbeddedAdminAction(body, caller, (step) => send({ step })) })
 }
 
 /** Runs `netq` commands in-process, without a shell and with the permissions of the user's session. */
@@ -81,7 +81,7 @@ const isWordList = (words: unknown): words is string[] =>
   words.length <= MAX_WORDS &&
   words.every((word) => typeof word === 'string' && word.length <= MAX_ARGUMENT_CHARS)
 
-function parseBody(kind: ConsoleRequestKind, text = ''): ConsoleActionRequest | undefined {
+function parseBody(kind: ConsoleRequestKind, text = ''): AdminActionRequest | undefined {
   try {
     const { words, preview } = JSON.parse(text) as Record<string, unknown>
     // An action has no default for `preview`, so that nothing is confirmed by omission.

@@ -4,9 +4,9 @@ import { TokenBucket } from '../http/token-bucket.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../http/unexpected-error.ts'
 import { createProblem, PROBLEM_CONTENT_TYPE } from '../model/messages/problem.ts'
 import type { ConsoleCompletion, ConsoleSession } from '../model/protocol/console.ts'
-import { errorMessage, type Log } from '../platform/log.ts'
+import { errorMessage, type Logger } from '../platform/log.ts'
 import { readBodyText } from '../platform/net/body.ts'
-import type { Paths } from '../platform/paths.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 import { toSafeJson } from '../text/format/json.ts'
 import { ensurePeriod } from '../text/format/prose.ts'
 import { VERSION } from '../version.ts'
@@ -38,10 +38,10 @@ const SECURITY_HEADERS = {
 }
 
 export interface ConsoleHandlerDeps {
-  readonly paths: Paths
+  readonly paths: InstallPaths
   readonly sessions: Pick<ConsoleSessionCache, 'logIn' | 'fetchAccount' | 'logOut'>
   readonly staticFiles: StaticFiles
-  readonly log: Log
+  readonly log: Logger
 }
 
 /**

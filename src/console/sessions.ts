@@ -1,7 +1,7 @@
 import { OverloadedError } from '../http/request-queue.ts'
 import { TokenBucket } from '../http/token-bucket.ts'
 import type { LoginSessionResponse, SessionLookupResponse } from '../model/protocol/login.ts'
-import type { Paths } from '../platform/paths.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 import { callCtsAuth } from './auth-client.ts'
 
 /** PAM and directory services can be slow to verify a password. */
@@ -23,12 +23,12 @@ export type ConsoleAccount = Extract<SessionLookupResponse, { user: string }>
 
 /** Caches the sessions issued by cts-auth. The console itself lacks the privileges to verify credentials. */
 export class ConsoleSessionCache {
-  private readonly paths: Paths
+  private readonly paths: InstallPaths
   private readonly cache = new Map<string, { readonly account: ConsoleAccount; readonly expiresAt: number }>()
   private readonly lookupRate = new TokenBucket(LOOKUP_RATE.burst, LOOKUP_RATE.perSecond)
   private readonly addressRate = new TokenBucket(ADDRESS_RATE.burst, ADDRESS_RATE.perSecond)
 
-  constructor(paths: Paths) {
+  constructor(paths: InstallPaths) {
     this.paths = paths
   }
 

@@ -1,4 +1,4 @@
-import { findValueType } from './values.ts'
+import { findPlaceholderType } from './values.ts'
 
 /**
  * A parsed usage line. One usage line defines the parser, help and completion of a command:
@@ -45,7 +45,7 @@ export function compileUsage(usage: string): UsageGrammar {
     takesHostname,
     keywords: new Set(rest.flatMap(collectKeywords)),
     values: [...new Set(collectValueNames(root))],
-    typedValues: rest.flatMap(collectValueNames).filter((name) => findValueType(name)?.resembles),
+    typedValues: rest.flatMap(collectValueNames).filter((name) => findPlaceholderType(name)?.resembles),
     prefixes: collectPrefixes(fixed),
   }
 }

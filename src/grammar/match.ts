@@ -1,9 +1,9 @@
 import type { QueryArguments } from '../tables/core/table.ts'
 import type { GrammarNode, UsageGrammar } from './grammar.ts'
-import { findValueType, isPlainWord } from './values.ts'
+import { findPlaceholderType, isPlainWord } from './values.ts'
 
 /** One valid interpretation of the words. */
-export interface UsageParse {
+export interface UsageInterpretation {
   readonly args: QueryArguments
   /** The words with abbreviations expanded. */
   readonly words: readonly string[]
@@ -11,7 +11,7 @@ export interface UsageParse {
 }
 
 export interface UsageMatch {
-  readonly parses: readonly UsageParse[]
+  readonly parses: readonly UsageInterpretation[]
   /** The largest number of words that any interpretation consumed. */
   readonly consumed: number
   /** Keywords that would be valid at that position. */
@@ -22,7 +22,7 @@ export interface UsageMatch {
   readonly typeErrors: readonly string[]
 }
 
-interface MatchState extends UsageParse {
+interface MatchState extends UsageInterpretation {
   readonly position: number
 }
 
@@ -39,7 +39,7 @@ export function matchUsage(
   isCommandPrefix: (words: readonly string[]) => boolean,
   abbreviate = false,
 ): UsageMatch {
-  const parses = new Map<string, UsageParse>()
+  const parses = new Map<string, UsageInterpretation>()
   let consumed = 0
   let expected = new Set<string>()
   let values = new Set<string>()
@@ -114,10 +114,12 @@ export function matchUsage(
   function validateValue(name: string, typed: string, state: MatchState): string | undefined {
     const commandWords = state.words.slice(grammar.takesHostname && state.args.hostname !== undefined ? 1 : 0)
     if (isCommandPrefix([...commandWords, typed]) || grammar.keywords.has(typed)) return ''
-    const type = findValueType(name)
+    const type = findPlaceholderType(name)
     if (type) return type.accepts(typed) ? undefined : type.expected
     if (!isPlainWord(typed)) return ''
-    return grammar.typedValues.some((name) => findValueType(name)?.resembles?.test(typed)) ? '' : undefined
+    return grammar.typedValues.some((name) => findPlaceholderType(name)?.resembles?.test(typed))
+      ? ''
+      : undefined
   }
 
   walk(grammar.root, { position: 0, args: {}, words: [], abbreviated: 0 }, (state) => {

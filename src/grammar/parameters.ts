@@ -1,13 +1,13 @@
 import { compileUsage, type GrammarNode } from './grammar.ts'
-import { matchUsage, type UsageParse } from './match.ts'
-import { findValueHelp, findValueType, isPlainWord, parseRangeName } from './values.ts'
+import { matchUsage, type UsageInterpretation } from './match.ts'
+import { findPlaceholderHelp, findPlaceholderType, isPlainWord, parseRangePlaceholder } from './values.ts'
 
 /**
  * A named REST parameter derived from a usage line: `asn <number-asn>` becomes `asn=65020`,
  * `[<remote-interface>]` becomes `remote-interface=swp1`, `type (bond|bridge)` becomes `type=bond`, and the
  * bare keyword `[origin]` becomes `origin=true`.
  */
-export interface UsageParameter {
+export interface RestParameter {
   readonly name: string
   readonly required: boolean
   /** Names of the values that it accepts, if any: `ip` accepts `<ip>` or `<ip/prefixlen>`. */
@@ -18,9 +18,9 @@ export interface UsageParameter {
   readonly description: string
 }
 
-export interface UsageParameters {
+export interface RestParameterMapping {
   /** In usage-line order. */
-  readonly list: readonly UsageParameter[]
+  readonly list: readonly RestParameter[]
   /**
    * Converts parameter values to the arguments of the equivalent command line.
    * @throws InvalidParametersError if they do not match the usage line
@@ -41,7 +41,10 @@ interface Slot {
 }
 
 /** @param fixedWords trailing keywords, such as `json`, that are always supplied and are not parameters */
-export function deriveParameters(usage: string, fixedWords: readonly string[] = []): UsageParameters {
+export function deriveRestParameters(
+  usage: string,
+  fixedWords: readonly string[] = [],
+): RestParameterMapping {
   const grammar = compileUsage(usage)
   const slots = collectSlots(withFixedWords(grammar.root, fixedWords), true).filter(
     ({ parameter = '' }) => !fixedWords.includes(parameter),
@@ -85,7 +88,7 @@ function collectSlots(node: GrammarNode, required: boolean): Slot[] {
     if (inner.kind !== 'word') slots.push(...collectSlots(inner, required))
     else if (
       next?.kind === 'value' &&
-      !(required && isCommandPrefix(node.nodes, i) && !parseRangeName(next.name))
+      !(required && isCommandPrefix(node.nodes, i) && !parseRangePlaceholder(next.name))
     ) {
       slots.push({ parameter: inner.word, required, words: [inner], value: next.name })
       i++
@@ -120,17 +123,17 @@ function toChoice(node: GrammarNode | undefined): Pick<Slot, 'choices' | 'value'
   return { choices, ...(value === undefined ? {} : { value }) }
 }
 
-function toParameter(name: string, slots: readonly Slot[]): UsageParameter {
+function toParameter(name: string, slots: readonly Slot[]): RestParameter {
   const values = slots.flatMap(({ value }) => (value === undefined ? [] : [value]))
   const choices = slots.flatMap((slot) => slot.choices ?? [])
-  const descriptions = values.flatMap((value) => findValueHelp(value)?.description ?? [])
+  const descriptions = values.flatMap((value) => findPlaceholderHelp(value)?.description ?? [])
   const words = choices.length > 0 ? choices.join(', ') : `same as \`${name}\` on the command line`
   const description = [...(choices.length > 0 ? [words] : []), ...descriptions].join('; or ') || words
   return { name, required: slots.some(({ required }) => required), values, choices, description }
 }
 
 /** Throws if a parameter is unknown, has an invalid value, or is required and missing. */
-function validateParameters(parameters: readonly UsageParameter[], input: ReadonlyMap<string, string>): void {
+function validateParameters(parameters: readonly RestParameter[], input: ReadonlyMap<string, string>): void {
   for (const [name, text] of input) {
     const parameter = parameters.find((item) => item.name === name)
     if (!parameter) {
@@ -146,12 +149,12 @@ function validateParameters(parameters: readonly UsageParameter[], input: Readon
 }
 
 /** Returns the text that follows `Parameter x must`, or undefined if the value is valid. */
-function findValueError({ values, choices }: UsageParameter, text: string): string | undefined {
+function findValueError({ values, choices }: RestParameter, text: string): string | undefined {
   if (choices.includes(text)) return undefined
   if (choices.length > 0 && values.length === 0) return `be one of: ${choices.join(', ')}`
   if (values.length === 0) return ['true', 'false'].includes(text) ? undefined : 'be true or false'
-  if (values.some((value) => findValueType(value)?.accepts(text) ?? isPlainWord(text))) return undefined
-  const expected = values.flatMap((value) => findValueType(value)?.expected ?? [])
+  if (values.some((value) => findPlaceholderType(value)?.accepts(text) ?? isPlainWord(text))) return undefined
+  const expected = values.flatMap((value) => findPlaceholderType(value)?.expected ?? [])
   return expected.length > 0 ? `be ${expected.join(' or ')}` : 'not be empty or start with a dash'
 }
 
@@ -166,7 +169,11 @@ function toCommandLine(slots: readonly Slot[], input: ReadonlyMap<string, string
       if (text === undefined || used.has(parameter)) continue
       if (value === undefined && !choices && text === 'false') continue
       // `<ip>` and `<ip/prefixlen>` share a parameter name; use the slot whose type fits.
-      if (value !== undefined && !choices?.includes(text) && !(findValueType(value)?.accepts(text) ?? true))
+      if (
+        value !== undefined &&
+        !choices?.includes(text) &&
+        !(findPlaceholderType(value)?.accepts(text) ?? true)
+      )
         continue
       used.add(parameter)
     }
@@ -182,7 +189,7 @@ function toCommandLine(slots: readonly Slot[], input: ReadonlyMap<string, string
   return { words, args }
 }
 
-function haveSameEntries(a: UsageParse['args'], b: UsageParse['args']): boolean {
+function haveSameEntries(a: UsageInterpretation['args'], b: UsageInterpretation['args']): boolean {
   const names = Object.keys(a)
   return names.length === Object.keys(b).length && names.every((name) => a[name] === b[name])
 }

@@ -8,12 +8,12 @@ import {
   parseDuration,
   parseIsoTime,
   parseTime,
-  TIME_EXAMPLES,
+  TIME_FORMAT_EXAMPLES,
   TIME_OR_SNAPSHOT_EXAMPLES,
 } from '../text/parse/time.ts'
 
 /** Help text and completion source for a `<value>` in a usage line. */
-export interface ValueHelp {
+export interface PlaceholderHelp {
   /** One line of help, including any limits, without a trailing period. */
   readonly description: string
   /** The list of names to complete from. With `chosen`, the preceding keyword selects the list. */
@@ -37,7 +37,7 @@ export interface ValueHelp {
 }
 
 /** The format of a `<value>`, which its name in the usage line determines. */
-export interface ValueType {
+export interface PlaceholderType {
   accepts(word: string): boolean
   /** A noun phrase that follows `x is not`. */
   readonly expected: string
@@ -50,25 +50,25 @@ export interface ValueType {
 
 const ADDRESS_LIKE = /^(\d+\.[\d.]*|[\da-f.]*:[\da-f:.]*)(\/[\d.]*)?$/i
 
-const hostType: ValueType = {
+const hostType: PlaceholderType = {
   accepts: (word) => /^[\w.*?[\]!-]+$/.test(word) && isPlainWord(word),
   expected: 'a hostname',
 }
-const macType: ValueType = {
+const macType: PlaceholderType = {
   accepts: (word) => /^[\da-f]{2}(:[\da-f]{2}){5}$/i.test(word),
   expected: 'a MAC address such as 00:02:00:00:00:11',
   resembles: /^[\da-f]{1,4}([:.-][\da-f]{1,4}){2,5}$/i,
 }
-const timeType: ValueType = {
+const timeType: PlaceholderType = {
   accepts: (word) => parseTime(word, 0) !== undefined,
-  expected: `a time: ${TIME_EXAMPLES}`,
+  expected: `a time: ${TIME_FORMAT_EXAMPLES}`,
 }
-const timeOrSnapshotType: ValueType = {
+const timeOrSnapshotType: PlaceholderType = {
   accepts: (word) => timeType.accepts(word) || isSnapshotName(word),
   expected: `a time: ${TIME_OR_SNAPSHOT_EXAMPLES}`,
 }
 
-const VALUE_TYPES: Readonly<Record<string, ValueType>> = {
+const VALUE_TYPES: Readonly<Record<string, PlaceholderType>> = {
   ip: { accepts: (word) => isIP(word) !== 0, expected: 'an IP address', resembles: ADDRESS_LIKE },
   'ip/prefixlen': {
     accepts: (word) => word.includes('/') && parsePrefix(word) !== undefined,
@@ -120,11 +120,11 @@ const VALUE_TYPES: Readonly<Record<string, ValueType>> = {
   },
 }
 
-const timeHelp: ValueHelp = { description: timeOrSnapshotType.expected, completeFrom: 'moments' }
-const interfaceHelp: ValueHelp = { description: "interface name or pattern: swp1, 'swp*', 'swp[1-4]'" }
+const timeHelp: PlaceholderHelp = { description: timeOrSnapshotType.expected, completeFrom: 'moments' }
+const interfaceHelp: PlaceholderHelp = { description: "interface name or pattern: swp1, 'swp*', 'swp[1-4]'" }
 
 /** Help for value names shared by several commands. A command's own `values` take precedence. */
-const VALUE_HELP: Readonly<Record<string, ValueHelp>> = {
+const VALUE_HELP: Readonly<Record<string, PlaceholderHelp>> = {
   hostname: { description: "hostname or pattern: leaf01, 'leaf*', 'leaf0[1-3]'", completeFrom: 'hosts' },
   hostnames: {
     description: "comma-separated hostnames or patterns: leaf01,leaf02,'spine*'",
@@ -166,22 +166,24 @@ const VALUE_HELP: Readonly<Record<string, ValueHelp>> = {
 }
 
 /** Returns the default help for a value name, if there is any. */
-export function findValueHelp(name: string): ValueHelp | undefined {
+export function findPlaceholderHelp(name: string): PlaceholderHelp | undefined {
   const known = Object.hasOwn(VALUE_HELP, name) ? VALUE_HELP[name] : undefined
-  const type = known ? undefined : findValueType(name)
+  const type = known ? undefined : findPlaceholderType(name)
   return type ? { description: type.expected } : known
 }
 
 /** Parses a value name such as `1-4096`. Returns undefined if the name is not a range. */
-export function parseRangeName(name: string): { readonly low: number; readonly high: number } | undefined {
+export function parseRangePlaceholder(
+  name: string,
+): { readonly low: number; readonly high: number } | undefined {
   const [, low, high] = /^(\d+)-(\d+)$/.exec(name) ?? []
   return low === undefined ? undefined : { low: Number(low), high: Number(high) }
 }
 
 /** Returns the type for a value name (`1-4096` is an integer range), or undefined if any word is valid. */
-export function findValueType(name: string): ValueType | undefined {
+export function findPlaceholderType(name: string): PlaceholderType | undefined {
   const known = VALUE_TYPES[name]
-  const range = known ? undefined : parseRangeName(name)
+  const range = known ? undefined : parseRangePlaceholder(name)
   if (!range) return known
   const { low, high } = range
   return {

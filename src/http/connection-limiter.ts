@@ -1,7 +1,7 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
 import { createProblem, PROBLEM_CONTENT_TYPE } from '../model/messages/problem.ts'
-import type { Log } from '../platform/log.ts'
+import type { Logger } from '../platform/log.ts'
 import type { PeerCredentials } from '../platform/native/ffi.ts'
 import { TokenBucket } from './token-bucket.ts'
 
@@ -108,7 +108,7 @@ const THROTTLED_EVENT = 'throttled'
 export function logThrottledClients(
   server: Server,
   endpoint: string,
-  log: Pick<Log, 'warning'>,
+  log: Pick<Logger, 'warning'>,
   onThrottled?: (clientId: string) => void,
 ): void {
   const logRate = new TokenBucket(1, 1 / 60)

@@ -4,9 +4,9 @@ import { createServer, type Server } from 'node:https'
 import type { Duplex } from 'node:stream'
 import { createProblem, PROBLEM_CONTENT_TYPE } from '../model/messages/problem.ts'
 import { readFileIfExists } from '../platform/files.ts'
-import type { Log } from '../platform/log.ts'
+import type { Logger } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
-import type { Paths } from '../platform/paths.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 import {
   limitConnections,
   logThrottledClients,
@@ -26,12 +26,12 @@ const REQUEST_TIMEOUT_MS = 5000
 const [IDLE_SOCKET_TIMEOUT_MS, ERROR_LINGER_MS] = [60_000, 1000]
 
 export interface HttpsServerOptions {
-  readonly paths: Paths
+  readonly paths: InstallPaths
   /** The listen address, or undefined for all addresses. */
   readonly address: string | undefined
   readonly port: number
   readonly listener: RequestListener
-  readonly log: Log
+  readonly log: Logger
 }
 
 /**

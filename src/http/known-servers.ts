@@ -1,20 +1,20 @@
 import { readFileIfExists, replaceFile } from '../platform/files.ts'
-import { errorMessage, type Log } from '../platform/log.ts'
+import { errorMessage, type Logger } from '../platform/log.ts'
 import { readVersionedFile } from '../platform/versioned-files.ts'
 
 /**
  * A node's pinned server certificates, trusted on first use or published by the cluster. The file has one
  * `<address> <SHA-256 fingerprint>` line per server. Operators may remove lines or add them in advance.
  */
-export class KnownServers {
+export class PinnedServerCertificates {
   private readonly file: string
-  private readonly log: Log
+  private readonly log: Logger
   /** Pins that could not be written to the file. */
   private readonly unsavedPins = new Map<string, string>()
   /** The latest rejected fingerprint by address, so that each is logged only once. */
   private readonly rejected = new Map<string, string>()
 
-  constructor(file: string, log: Log) {
+  constructor(file: string, log: Logger) {
     this.file = file
     this.log = log
   }

@@ -4,8 +4,8 @@ import { finished, pipeline } from 'node:stream/promises'
 import { errorToProblem } from '../model/messages/error-http.ts'
 import { ApiError } from '../model/messages/errors.ts'
 import { createProblem, PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../model/messages/problem.ts'
-import { EXIT_HEADER, WARNING_HEADER } from '../model/protocol/local-api.ts'
-import { errorMessage, type Log } from '../platform/log.ts'
+import { EXIT_STATUS_HEADER, WARNING_HEADER } from '../model/protocol/local-api.ts'
+import { errorMessage, type Logger } from '../platform/log.ts'
 import { toSafeJson } from '../text/format/json.ts'
 import { ensurePeriod } from '../text/format/prose.ts'
 import { OverloadedError } from './request-queue.ts'
@@ -38,7 +38,7 @@ export function toProblemReply(
 const RETRY_AFTER_SECONDS = 5
 
 /** Converts a request's error to its response: 503 for overload or an outage, and 500 for a bug. */
-export function toErrorReply(error: unknown, log: Pick<Log, 'warning' | 'error'>): HttpReply {
+export function toErrorReply(error: unknown, log: Pick<Logger, 'warning' | 'error'>): HttpReply {
   if (error instanceof ApiError) return toProblemReply(errorToProblem(error))
   if (isUnexpectedError(error)) return toProblemReply(reportUnexpectedError(error, log))
   const [code, seconds] =
@@ -52,13 +52,13 @@ export function toErrorReply(error: unknown, log: Pick<Log, 'warning' | 'error'>
 }
 
 /** Converts an error to plain text for older clients, which would print a problem document as is. */
-export function negotiateReply({ headers }: IncomingMessage, reply: HttpReply): HttpReply {
+export function negotiateErrorFormat({ headers }: IncomingMessage, reply: HttpReply): HttpReply {
   if (!reply.problem || headers.accept?.includes(PROBLEM_CONTENT_TYPE)) return reply
   return { ...reply, type: 'text/plain', body: `${reply.problem.detail}\n` }
 }
 
 /** Closes a response that can no longer carry an error. Unless that is a bug, the client has gone away. */
-export function abortResponse(response: ServerResponse, error: unknown, log: Log): void {
+export function abortResponse(response: ServerResponse, error: unknown, log: Logger): void {
   if (isUnexpectedError(error)) reportUnexpectedError(error, log)
   else log.debug(errorMessage(error))
   response.destroy()
@@ -71,7 +71,7 @@ export async function sendReply(response: ServerResponse, reply: HttpReply): Pro
   response.setHeader('content-type', type)
   for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
   if (warningText !== undefined) response.setHeader(WARNING_HEADER, encodeWarningHeader(warningText))
-  if (exitStatus !== undefined) response.setHeader(EXIT_HEADER, exitStatus)
+  if (exitStatus !== undefined) response.setHeader(EXIT_STATUS_HEADER, exitStatus)
   if (typeof body !== 'string') return pipeline(body, response)
   response.end(body)
   await finished(response)

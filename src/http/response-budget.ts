@@ -14,7 +14,7 @@ interface BufferedResponse {
  * Bounds the memory held by responses that clients have not read yet. Over the budget, the client that holds
  * the most loses its oldest response, so a slow reader cannot harm other clients.
  */
-export class ResponseBudget {
+export class ResponseMemoryBudget {
   private readonly maxChars: number
   private readonly inFlight = new Map<ServerResponse, BufferedResponse>()
 

@@ -1,5 +1,5 @@
 import { createProblem, type ProblemDetails } from '../model/messages/problem.ts'
-import { describeUnexpectedError, isProgrammingError, type Log } from '../platform/log.ts'
+import { describeUnexpectedError, isProgrammingError, type Logger } from '../platform/log.ts'
 
 /** Marks a failure as a bug when its type does not, such as one that a worker thread reported. */
 export class UnexpectedError extends Error {}
@@ -16,7 +16,7 @@ export function isUnexpectedError(error: unknown): boolean {
  * Logs a bug with its stack and returns the problem to send. The problem omits the error's text, because the
  * client may be unauthenticated.
  */
-export function reportUnexpectedError(error: unknown, log: Pick<Log, 'error'>): ProblemDetails {
+export function reportUnexpectedError(error: unknown, log: Pick<Logger, 'error'>): ProblemDetails {
   log.error(`internal error while handling a request: ${describeUnexpectedError(error)}`)
   return createProblem(500, 'internal-error', 'Internal error in netq. See the service log for details.')
 }

@@ -14,13 +14,13 @@ export const serverListSchema = z.array(ipv4Schema).max(3)
 export const serverOrderSchema = serverListSchema.min(1)
 
 /** Schemas for message facts and peer data. Strings are sanitized, since they are printed on terminals. */
-export const safeText = z.string().max(2000).transform(toPrintable)
-export const safeName = z.string().max(100).transform(toPrintable)
-export const nameList = z.array(safeName).max(10).readonly()
-export const numberFact = z.number()
-export const optional = <T extends z.ZodType>(schema: T) => z.exactOptional(schema)
-export const booleanFact = z.boolean()
-export const textList = z.array(safeText).max(1000).readonly()
+export const safeTextSchema = z.string().max(2000).transform(toPrintable)
+export const safeNameSchema = z.string().max(100).transform(toPrintable)
+export const nameListSchema = z.array(safeNameSchema).max(10).readonly()
+export const numberFactSchema = z.number()
+export const optionalField = <T extends z.ZodType>(schema: T) => z.exactOptional(schema)
+export const booleanFactSchema = z.boolean()
+export const textListSchema = z.array(safeTextSchema).max(1000).readonly()
 
 /** A field that older versions omit, and that is validated separately if present. */
 export const uncheckedField = z.unknown().optional()
@@ -34,7 +34,7 @@ export type SchemaShape<T> = Record<keyof T, z.ZodType>
 
 type DeepReadonly<T> = { readonly [K in keyof T]: DeepReadonly<T[K]> }
 /** The immutable type of the values that a schema produces. */
-export type Parsed<S extends z.ZodType> = DeepReadonly<z.infer<S>>
+export type SchemaOutput<S extends z.ZodType> = DeepReadonly<z.infer<S>>
 
 /** Parses and validates untrusted JSON. An error has `description` and the first invalid field. */
 export function parseJsonWithSchema<T>(schema: z.ZodType<T>, text: string, description: string): T {

@@ -3,45 +3,49 @@ import type { FastifyInstance } from 'fastify'
 import { ConfigError } from '../config/yml-file.ts'
 import { validateRequest } from '../model/messages/error-http.ts'
 import { ApiError, apiErrors } from '../model/messages/errors.ts'
-import { EXIT } from '../model/messages/exit.ts'
+import { EXIT_STATUS } from '../model/messages/exit.ts'
 import { type CommandResult, commandResults, formatCommandResults } from '../model/messages/results.ts'
 import {
   type ClusterView,
   type CompletionNames,
-  EXIT_HEADER,
-  type JsonRequest,
-  type NotifierEdit,
+  EXIT_STATUS_HEADER,
+  type JsonFlagRequest,
+  type NotifierConfigEdit,
   type NotifierExplainRequest,
   type NotifierServiceRequest,
   type NotifierTestRequest,
 } from '../model/protocol/local-api.ts'
 import { MAX_NOTIFIER_BODY_BYTES, peerRequestSchemas } from '../model/protocol/peer.ts'
 import type { ServiceSupervisor } from '../platform/daemon/supervisor.ts'
-import type { Log } from '../platform/log.ts'
-import type { Paths } from '../platform/paths.ts'
+import type { Logger } from '../platform/log.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 import { EVENT_TYPES } from '../tables/core/table.ts'
 import { createChannel, listReceivers } from './channels/index.ts'
 import { type Event, SEVERITIES } from './channels/types.ts'
-import { applyNotifierEdit, type EditableSections } from './config/edits.ts'
+import { applyNotifierEdit, type RawNotifierSections } from './config/edits.ts'
 import { type NotifierSections, parseNotifierSections } from './config/parse.ts'
 import { explainRouting } from './dispatch/routing.ts'
 import { formatNotifierOverview, toRedactedOverview } from './render.ts'
 import { readNotifierStatus } from './status.ts'
-import { type MasterStore, type NotifierConnections, VersionConflictError } from './store/notifier-store.ts'
+import {
+  type MasterStoreOperations,
+  type NotifierRedisConnections,
+  VersionConflictError,
+} from './store/notifier-store.ts'
 import { type NotifierSettingsSync, readNotifierSettings, serializeSections } from './store/settings-sync.ts'
 
 export interface NotifierApiDeps {
-  readonly paths: Paths
-  readonly local: NotifierConnections
+  readonly paths: InstallPaths
+  readonly local: NotifierRedisConnections
   readonly services: ServiceSupervisor
-  readonly log: Log
+  readonly log: Logger
   readonly settingsSync: NotifierSettingsSync
   view(): Promise<ClusterView>
   /** Returns the store of the master in this view. Rejects if there is no master. */
-  master(view: ClusterView): Promise<MasterStore>
+  master(view: ClusterView): Promise<MasterStoreOperations>
 }
 
-type JsonRoute<Body> = { Body: Body & JsonRequest }
+type JsonRoute<Body> = { Body: Body & JsonFlagRequest }
 
 const TEST_TIMEOUT_MS = 10_000
 
@@ -49,10 +53,10 @@ const TEST_TIMEOUT_MS = 10_000
 export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierApiDeps): void {
   const { paths, services, local, log } = deps
   const text = 'text/plain'
-  server.post<JsonRoute<NotifierEdit>>('/v1/notifier/edit', async (request, reply) => {
+  server.post<JsonRoute<NotifierConfigEdit>>('/v1/notifier/edit', async (request, reply) => {
     return reply.type(text).send(formatCommandResults(request.body, await editSettings(deps, request.body)))
   })
-  server.post<{ Body: JsonRequest }>('/v1/notifier/show', async (request, reply) => {
+  server.post<{ Body: JsonFlagRequest }>('/v1/notifier/show', async (request, reply) => {
     const store = await local.store()
     const settings = await readNotifierSettings(store)
     const running = await services.running('netq-notifier')
@@ -107,10 +111,10 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
     const name = 'netq-notifier'
     const { do: action } = request.body
     const running = await services.running(name)
-    const exit = action === 'status' && !running ? EXIT.negative : EXIT.success
+    const exit = action === 'status' && !running ? EXIT_STATUS.negative : EXIT_STATUS.success
     const respond = (result: CommandResult) =>
       reply
-        .header(EXIT_HEADER, exit)
+        .header(EXIT_STATUS_HEADER, exit)
         .type(text)
         .send(formatCommandResults(request.body, [result], exit))
     if (running && action === 'status')
@@ -126,7 +130,7 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
 }
 
 /** Applies an edit to the cluster-wide settings, after syncing any manual change to the local netq.yml. */
-async function editSettings(deps: NotifierApiDeps, change: NotifierEdit): Promise<CommandResult[]> {
+async function editSettings(deps: NotifierApiDeps, change: NotifierConfigEdit): Promise<CommandResult[]> {
   const { settingsSync } = deps
   for (;;) {
     const store = await deps.local.store()
@@ -137,7 +141,7 @@ async function editSettings(deps: NotifierApiDeps, change: NotifierEdit): Promis
     try {
       const master = await deps.master(view)
       const { version, text } = await master.settings()
-      const sections = (text === '' ? {} : JSON.parse(text)) as EditableSections
+      const sections = (text === '' ? {} : JSON.parse(text)) as RawNotifierSections
       const result = applyNotifierEdit(sections, change, Date.now())
       const published = await validateSections(sections)
       await master.publish(version, published)
@@ -151,7 +155,7 @@ async function editSettings(deps: NotifierApiDeps, change: NotifierEdit): Promis
 }
 
 /** Validates and serializes the sections. Errors have no file or line, because the input is a command. */
-async function validateSections(sections: EditableSections): Promise<string> {
+async function validateSections(sections: RawNotifierSections): Promise<string> {
   try {
     const parsed = await parseNotifierSections(serializeSections(sections as NotifierSections), 'command')
     return serializeSections(parsed.sections)

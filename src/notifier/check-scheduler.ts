@@ -3,16 +3,16 @@ import { VALIDATION_KEY_PREFIX } from '../model/events/system-events.ts'
 import {
   isQuietValidation,
   isValidationDue,
-  type Validation,
+  type ScheduledValidation,
   type ValidationResult,
   withBuiltinValidations,
 } from '../model/settings/validation.ts'
-import { describeUnexpectedError, errorMessage, isProgrammingError, type Log } from '../platform/log.ts'
+import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
-import type { Paths } from '../platform/paths.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 import { formatValidationResultField } from '../store/settings/read.ts'
 import { CLUSTER_PSEUDO_HOST } from './observer.ts'
-import type { NotifierConnections, Observation } from './store/notifier-store.ts'
+import type { NotifierRedisConnections, ObservedStatusRow } from './store/notifier-store.ts'
 
 const POLL_INTERVAL_MS = 2000
 /** netqd aborts a check after 30 s, and other checks may be queued ahead of it. */
@@ -40,11 +40,11 @@ type CheckOutcome = Pick<ValidationResult, 'verdict' | 'judged' | 'failed' | 'un
  * notifications, history and the replicas.
  */
 export class CheckScheduler {
-  private readonly paths: Paths
-  private readonly local: NotifierConnections
-  private readonly log: Log
+  private readonly paths: InstallPaths
+  private readonly local: NotifierRedisConnections
+  private readonly log: Logger
 
-  constructor(paths: Paths, local: NotifierConnections, log: Log) {
+  constructor(paths: InstallPaths, local: NotifierRedisConnections, log: Logger) {
     this.paths = paths
     this.local = local
     this.log = log
@@ -78,7 +78,7 @@ export class CheckScheduler {
   }
 
   /** Runs a check through netqd. A failed request gives an unknown result with the error as its reason. */
-  private async runCheck({ check, args }: Validation): Promise<CheckOutcome> {
+  private async runCheck({ check, args }: ScheduledValidation): Promise<CheckOutcome> {
     const query = { question: `check-${check}`, args: { ...args, json: true } }
     try {
       const options = { schema: checkResponseSchema }
@@ -106,7 +106,7 @@ function parseResults(observed: Readonly<Record<string, string>>): Map<string, V
 }
 
 function toValidationResult(
-  validation: Validation,
+  validation: ScheduledValidation,
   outcome: CheckOutcome,
   last: ValidationResult | undefined,
   at: number,
@@ -123,7 +123,7 @@ function toValidationResult(
   }
 }
 
-const toObservation = (name: string, row: ValidationResult | undefined): Observation => ({
+const toObservation = (name: string, row: ValidationResult | undefined): ObservedStatusRow => ({
   ...{ table: 'cluster', host: CLUSTER_PSEUDO_HOST, key: `${VALIDATION_KEY_PREFIX}${name}`, row },
 })
 

@@ -2,15 +2,15 @@ import { clusterViewSchema } from '../model/cluster/view.ts'
 import type { ClusterView } from '../model/protocol/local-api.ts'
 import { BackgroundLoop } from '../platform/daemon/loop.ts'
 import { readFileIfExists, replaceFile } from '../platform/files.ts'
-import type { Log, LogLevel } from '../platform/log.ts'
+import type { Logger, LogLevel } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
-import type { Paths } from '../platform/paths.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 import { CheckScheduler } from './check-scheduler.ts'
 import { NotificationDispatcher } from './dispatch/dispatcher.ts'
-import { PendingRecords } from './dispatch/pending-records.ts'
-import { type AgentStatusGetter, ClusterObserver, type UnreadableTableLister } from './observer.ts'
+import { DeliveryRecordBuffer } from './dispatch/pending-records.ts'
+import { type AgentStatusGetter, StatusChangeObserver, type UnreadableTableLister } from './observer.ts'
 import type { NotifierStatus } from './status.ts'
-import { NotifierConnections } from './store/notifier-store.ts'
+import { NotifierRedisConnections } from './store/notifier-store.ts'
 import { readNotifierSettings } from './store/settings-sync.ts'
 import { findLiveMaster, getWriteOutageReason, type WriteOutage, WriteOutageAlarm } from './write-outage.ts'
 
@@ -18,8 +18,8 @@ import { findLiveMaster, getWriteOutageReason, type WriteOutage, WriteOutageAlar
 const POLL_INTERVAL_MS = 2000
 
 export interface NotifierDeps {
-  readonly paths: Paths
-  readonly log: Log
+  readonly paths: InstallPaths
+  readonly log: Logger
   readonly getAgentStatus: AgentStatusGetter
   readonly listUnreadableTables: UnreadableTableLister
   /** Applies the configured log level. */
@@ -35,20 +35,20 @@ export interface NotifierDeps {
  */
 export class Notifier {
   private readonly deps: NotifierDeps
-  private readonly local: NotifierConnections
-  private readonly observer: ClusterObserver
+  private readonly local: NotifierRedisConnections
+  private readonly observer: StatusChangeObserver
   private alarm = new WriteOutageAlarm()
   private readonly dispatcher: NotificationDispatcher
-  private readonly pendingRecords: PendingRecords
+  private readonly pendingRecords: DeliveryRecordBuffer
   private loops: readonly BackgroundLoop[] = []
   /** The time of the latest master heartbeat seen here, in milliseconds since the epoch. */
   private lastHeartbeatMs = 0
 
   constructor(deps: NotifierDeps) {
     this.deps = deps
-    this.local = new NotifierConnections(deps.paths)
-    this.observer = new ClusterObserver(deps.getAgentStatus, deps.listUnreadableTables)
-    this.pendingRecords = new PendingRecords(deps.paths.notifierUnrecorded, deps.log)
+    this.local = new NotifierRedisConnections(deps.paths)
+    this.observer = new StatusChangeObserver(deps.getAgentStatus, deps.listUnreadableTables)
+    this.pendingRecords = new DeliveryRecordBuffer(deps.paths.notifierUnrecorded, deps.log)
     this.dispatcher = new NotificationDispatcher(this.local, deps.log, deps.paths.notifierLog, (records) =>
       this.pendingRecords.add(records),
     )

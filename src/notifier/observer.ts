@@ -1,12 +1,12 @@
-import { computeFreeFractions, LOW_FREE_FRACTION } from '../model/cluster/view.ts'
-import { LIMIT_REACHED_KEY, UNREADABLE_KEY_PREFIX } from '../model/events/system-events.ts'
-import { LIMIT_ACTIVE_MS, type QuotaViolation, quotaReasons } from '../model/messages/quota-reasons.ts'
+import { computeFreeSpaceFractions, LOW_FREE_SPACE_FRACTION } from '../model/cluster/view.ts'
+import { LIMIT_REACHED_KEY, UNREADABLE_TABLE_KEY_PREFIX } from '../model/events/system-events.ts'
+import { QUOTA_VIOLATION_TTL_MS, type QuotaViolation, quotaReasons } from '../model/messages/quota-reasons.ts'
 import { serverStatuses, stripVolatileFacts } from '../model/messages/server-status.ts'
 import type { ClusterView } from '../model/protocol/local-api.ts'
 import type { AgentRecord, StoreHealth } from '../model/queries/store-reader.ts'
 import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../model/settings/enrollment.ts'
 import { findTable } from '../tables/index.ts'
-import type { Observation } from './store/notifier-store.ts'
+import type { ObservedStatusRow } from './store/notifier-store.ts'
 
 /** Returns an agent's status, such as Fresh or Rotten. See query/core/agent-liveness.ts. */
 export type AgentStatusGetter = (agent: AgentRecord, health: StoreHealth, now: number) => { status: string }
@@ -20,7 +20,7 @@ export type UnreadableTableLister = (agents: readonly AgentRecord[]) => readonly
 }[]
 
 /** The state that the master's notifier sees in one poll. Times are milliseconds since the epoch. */
-export interface ObserverSnapshot {
+export interface ObservedClusterState {
   readonly agents: readonly AgentRecord[]
   readonly asking: readonly PendingAgent[]
   readonly health: StoreHealth
@@ -31,7 +31,7 @@ export interface ObserverSnapshot {
 /** Rows as JSON, keyed by `<table>\t<host>\t<key>`. */
 type StoredRows = Readonly<Record<string, string>>
 type ObservedRow = Readonly<Record<string, unknown>>
-type AgentObservation = Omit<Observation, 'table'>
+type AgentObservation = Omit<ObservedStatusRow, 'table'>
 
 /** Low memory or disk space recovers only above this free ratio, to prevent flapping. */
 const RECOVERED_FREE_RATIO = 0.15
@@ -50,7 +50,7 @@ export const CLUSTER_PSEUDO_HOST = 'cluster'
  * status must be the same in two consecutive polls, which hides transient states during startup and
  * switchover.
  */
-export class ClusterObserver {
+export class StatusChangeObserver {
   private readonly getAgentStatus: AgentStatusGetter
   private readonly listUnreadableTables: UnreadableTableLister
   private previousServerRows = new Map<string, string>()
@@ -62,8 +62,8 @@ export class ClusterObserver {
     this.listUnreadableTables = listUnreadableTables
   }
 
-  findChanges(snapshot: ObserverSnapshot, observed: StoredRows): Observation[] {
-    const desired = new Map<string, Observation>()
+  findChanges(snapshot: ObservedClusterState, observed: StoredRows): ObservedStatusRow[] {
+    const desired = new Map<string, ObservedStatusRow>()
     const put = (table: string, host: string, key: string, row: object | undefined) =>
       desired.set(`${table}\t${host}\t${key}`, { table, host, key, row })
     for (const agent of snapshot.agents) {
@@ -82,7 +82,7 @@ export class ClusterObserver {
       put('cluster', row.server, `server ${row.server}`, row.row)
     for (const { server, room } of snapshot.view.servers) {
       if (!room) continue
-      const { memory, disk } = computeFreeFractions(room)
+      const { memory, disk } = computeFreeSpaceFractions(room)
       put('cluster', server, `memory ${server}`, toCapacityRow(memory, known(server, `memory ${server}`)))
       put('cluster', server, `disk ${server}`, toCapacityRow(disk, known(server, `disk ${server}`)))
     }
@@ -100,15 +100,15 @@ export class ClusterObserver {
       const writeGap = gap === undefined ? {} : { gapMs: gap, exact, stopped }
       put('cluster', CLUSTER_PSEUDO_HOST, 'master', { master: to, why, gapMs: null, ...writeGap, at: time })
     }
-    const isChanged = ({ table, host, key, row }: Observation) =>
+    const isChanged = ({ table, host, key, row }: ObservedStatusRow) =>
       (observed[`${table}\t${host}\t${key}`] ?? '') !== (row ? JSON.stringify(row) : '')
     return [...this.findRemovedRows(snapshot, observed), ...desired.values()].filter(isChanged)
   }
 
   /** Returns the tables that became unreadable or recovered. */
-  private findCollectionChanges(snapshot: ObserverSnapshot, observed: StoredRows): AgentObservation[] {
+  private findCollectionChanges(snapshot: ObservedClusterState, observed: StoredRows): AgentObservation[] {
     const unreadable = this.listUnreadableTables(snapshot.agents)
-    const toKey = (table: string) => `${UNREADABLE_KEY_PREFIX}${table}`
+    const toKey = (table: string) => `${UNREADABLE_TABLE_KEY_PREFIX}${table}`
     const isReported = (host: string, key: string) =>
       parseObservedRow(observed, `agent\t${host}\t${key}`)?.state === 'unreadable'
     const fresh = new Set(
@@ -128,7 +128,12 @@ export class ClusterObserver {
     const recoveries = Object.keys(observed).flatMap((field): AgentObservation[] => {
       const [table, host = '', key = ''] = field.split('\t')
       const agent = agents.get(host)
-      if (table !== 'agent' || !key.startsWith(UNREADABLE_KEY_PREFIX) || !agent || !isReported(host, key))
+      if (
+        table !== 'agent' ||
+        !key.startsWith(UNREADABLE_TABLE_KEY_PREFIX) ||
+        !agent ||
+        !isReported(host, key)
+      )
         return []
       const tableKey = `${host}\t${key}`
       // An unresponsive host gives no evidence of recovery.
@@ -160,7 +165,7 @@ export class ClusterObserver {
   }
 
   /** Returns deletions for the rows of removed agents and replaced servers. */
-  private findRemovedRows({ agents, view }: ObserverSnapshot, observed: StoredRows): Observation[] {
+  private findRemovedRows({ agents, view }: ObservedClusterState, observed: StoredRows): ObservedStatusRow[] {
     const hosts = new Set(agents.map(({ hostname }) => hostname))
     const servers = new Set(view.servers.map(({ server }) => server))
     return Object.keys(observed).flatMap((field) => {
@@ -172,7 +177,11 @@ export class ClusterObserver {
 }
 
 /** Splits the agents pending approval into those that claim a known hostname and those with a new one. */
-function groupPendingAgents({ asking, agents, now }: ObserverSnapshot): { key: string; hosts: string[] }[] {
+function groupPendingAgents({
+  asking,
+  agents,
+  now,
+}: ObservedClusterState): { key: string; hosts: string[] }[] {
   const known = new Set(agents.map(({ hostname }) => hostname))
   const recent = asking
     .filter((entry) => now - entry.asked < PENDING_AGENT_ACTIVE_MS)
@@ -196,7 +205,7 @@ function toHostListRow(activeState: 'asked' | 'held', hosts: readonly string[], 
 
 /** Returns a host's quota state, or undefined if it has never reached a limit. */
 function toLimitRow(limited: QuotaViolation | undefined, now: number, previous?: ObservedRow) {
-  const isLimited = limited !== undefined && now - limited.last < LIMIT_ACTIVE_MS
+  const isLimited = limited !== undefined && now - limited.last < QUOTA_VIOLATION_TTL_MS
   if (!isLimited) return previous && { state: 'free' }
   // The limit that was hit can change with every batch, so keep the first reason.
   if (previous?.state === 'limited') return previous
@@ -204,7 +213,7 @@ function toLimitRow(limited: QuotaViolation | undefined, now: number, previous?:
 }
 
 function toCapacityRow(free: number, previous?: ObservedRow): object {
-  const low = free < LOW_FREE_FRACTION || (previous?.state === 'low' && free < RECOVERED_FREE_RATIO)
+  const low = free < LOW_FREE_SPACE_FRACTION || (previous?.state === 'low' && free < RECOVERED_FREE_RATIO)
   if ((previous?.state === 'low') === low && previous) return previous
   return { state: low ? 'low' : 'ok', detail: `${Math.max(0, Math.round(free * 100))} % free` }
 }

@@ -1,4 +1,4 @@
-import type { Paths } from '../platform/paths.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 import { readVersionedFile } from '../platform/versioned-files.ts'
 import type { ReceiverStatus } from './dispatch/receiver-queue.ts'
 
@@ -16,13 +16,13 @@ export interface NotifierStatus {
 const MAX_SILENCE_MS = 30_000
 
 /** Returns the age of a stale notifier status. A notifier that has not run since boot is not stale. */
-export function readNotifierSilenceSeconds(paths: Paths, now = Date.now()): number | undefined {
+export function readNotifierSilenceSeconds(paths: InstallPaths, now = Date.now()): number | undefined {
   const { updated = now } = readNotifierStatus(paths) ?? {}
   return now - updated > MAX_SILENCE_MS ? Math.round((now - updated) / 1000) : undefined
 }
 
 /** Returns undefined if the file is missing, corrupt or in a newer format. */
-export function readNotifierStatus(paths: Paths): NotifierStatus | undefined {
+export function readNotifierStatus(paths: InstallPaths): NotifierStatus | undefined {
   try {
     return JSON.parse(readVersionedFile('notifier-status', paths.notifierStatus) ?? 'null') ?? undefined
   } catch {

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { fchownSync, lstatSync, mkdirSync, openSync, readdirSync, rmdirSync, unlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { type FileOwner, readFileIfExists, useAndClose } from './files.ts'
-import type { Paths } from './paths.ts'
+import type { InstallPaths } from './paths.ts'
 
 /** Members of this group have the same administrative rights as root. The packages create it. */
 const ADMIN_GROUP = 'netq'
@@ -10,32 +10,32 @@ const ADMIN_GROUP = 'netq'
 const SERVICE_USER = 'netqd'
 
 /** Returns true for root and for members of the admin group. */
-export function isAdministrator(uid: number, groups: readonly number[], paths: Paths): boolean {
+export function isAdministrator(uid: number, groups: readonly number[], paths: InstallPaths): boolean {
   if (uid === 0) return true
   const [adminGid] = readAccountIds(ADMIN_GROUP, paths.groups) ?? []
   return adminGid !== undefined && groups.includes(adminGid)
 }
 
 /** Returns undefined if the group does not exist or this process is not root. */
-export function readAdminGroupId(paths: Paths): number | undefined {
+export function readAdminGroupId(paths: InstallPaths): number | undefined {
   return isRoot() ? readAccountIds(ADMIN_GROUP, paths.groups)?.[0] : undefined
 }
 
 /** Returns undefined if the services run as the user who started them, as in a checkout. */
-export function readServiceAccount(paths: Paths): FileOwner | undefined {
+export function readServiceAccount(paths: InstallPaths): FileOwner | undefined {
   const [uid, gid] = (isRoot() && readAccountIds(SERVICE_USER, paths.users)) || []
   return uid === undefined || gid === undefined ? undefined : { uid, gid }
 }
 
 /** Returns the argv prefix that runs a command as the service user; empty if no switch is needed. */
-export function serviceUserCommandPrefix(paths: Paths): string[] {
+export function serviceUserCommandPrefix(paths: InstallPaths): string[] {
   const account = readServiceAccount(paths)
   if (!account) return []
   return ['setpriv', `--reuid=${account.uid}`, `--regid=${account.gid}`, '--clear-groups', '--no-new-privs']
 }
 
 /** Creates a missing log file for the service user, who cannot create files in the root-owned directory. */
-export function ensureServiceLogFile(paths: Paths, path: string): void {
+export function ensureServiceLogFile(paths: InstallPaths, path: string): void {
   mkdirSync(dirname(path), { recursive: true })
   const account = readServiceAccount(paths)
   if (!account || lstatSync(path, { throwIfNoEntry: false })) return
@@ -46,7 +46,7 @@ export function ensureServiceLogFile(paths: Paths, path: string): void {
  * Removes a directory whose parent is owned by root and whose contents belong to the service user. That user
  * deletes the contents, because it could plant a symlink for root to follow. The next call retries leftovers.
  */
-export function removeAsServiceUser(paths: Paths, directory: string): void {
+export function removeAsServiceUser(paths: InstallPaths, directory: string): void {
   const [command = '', ...args] = [...serviceUserCommandPrefix(paths), 'rm', '-rf', '--', directory]
   spawnSync(command, args, { stdio: 'ignore' })
   try {
@@ -59,7 +59,7 @@ export function removeAsServiceUser(paths: Paths, directory: string): void {
 }
 
 /** Falls back to `uid 1000` if the passwd file has no entry. */
-export function readUserName(uid: number, paths: Paths): string {
+export function readUserName(uid: number, paths: InstallPaths): string {
   const line = readLines(paths.users).find((entry) => entry.split(':')[2] === String(uid))
   return line?.split(':')[0] ?? `uid ${uid}`
 }

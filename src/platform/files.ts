@@ -85,7 +85,7 @@ export function listDirectory(directory: string): string[] {
 }
 
 /** Durably renames a complete temp file. If it cannot be synced or renamed, both paths are unchanged. */
-export function publishFile(tempPath: string, path: string): void {
+export function commitTempFile(tempPath: string, path: string): void {
   useAndClose(openSync(tempPath, 'r'), fsyncSync)
   renameSync(tempPath, path)
   syncDirectory(dirname(path))

@@ -20,7 +20,7 @@ export const INSTALLATION_KIND: 'checkout' | 'npm' | 'debian' =
 const MAX_DEMO_DIRECTORY_BYTES = 44
 
 /** Returns true if all unix socket paths of a demo fit under this directory. */
-export const fitsDemoSockets = (directory: string): boolean =>
+export const canFitDemoSocketPaths = (directory: string): boolean =>
   Buffer.byteLength(directory) <= MAX_DEMO_DIRECTORY_BYTES
 
 /**
@@ -36,7 +36,7 @@ export function findUserDemoDirectory(env: NodeJS.ProcessEnv): string {
   const { XDG_STATE_HOME = '', HOME = '', TMPDIR = '' } = env
   const stateHome = isAbsolute(XDG_STATE_HOME) ? XDG_STATE_HOME : join(HOME, '.local/state')
   const temporaryName = `netq-${process.getuid?.()}`
-  const isUsable = (path: string) => isAbsolute(path) && fitsDemoSockets(path) && isWritable(path)
+  const isUsable = (path: string) => isAbsolute(path) && canFitDemoSocketPaths(path) && isWritable(path)
   return [join(stateHome, 'netq'), join(TMPDIR, temporaryName)].find(isUsable) ?? join('/tmp', temporaryName)
 }
 

@@ -1,11 +1,11 @@
 import { linkSync, readFileSync, renameSync, rmSync, unlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { readFileIfExists } from './files.ts'
-import { errorMessage, type Log } from './log.ts'
+import { errorMessage, type Logger } from './log.ts'
 import { parseProcStat } from './process.ts'
 
 /** Wording for lock errors. */
-export interface LockDescription {
+export interface LockErrorWording {
   /** E.g. `the spool directory`. */
   readonly label: string
   /** Advice for the operator when another process holds the lock. */
@@ -17,7 +17,7 @@ export interface LockDescription {
  * time and boot ID, because pids are reused. A stale lock is taken over. Throws if a live process, including
  * this one, holds the lock.
  */
-export function lockDirectory(directory: string, log: Log, description: LockDescription): () => void {
+export function lockDirectory(directory: string, log: Logger, description: LockErrorWording): () => void {
   const path = join(directory, 'lock')
   const lockText = `${process.pid} ${readStartTime(process.pid)} ${readBootId()}\n`
   const tempPath = join(directory, `lock.${process.pid}`)
@@ -52,7 +52,12 @@ export function lockDirectory(directory: string, log: Log, description: LockDesc
 }
 
 /** Renames the lock and checks it again, because another process may just have replaced the stale one. */
-function removeStale(directory: string, path: string, stalePath: string, description: LockDescription): void {
+function removeStale(
+  directory: string,
+  path: string,
+  stalePath: string,
+  description: LockErrorWording,
+): void {
   try {
     renameSync(path, stalePath)
   } catch (error) {
@@ -79,7 +84,7 @@ function tryLink(from: string, to: string): boolean {
   }
 }
 
-function throwIfHeld(directory: string, text: string | undefined, description: LockDescription): void {
+function throwIfHeld(directory: string, text: string | undefined, description: LockErrorWording): void {
   const [pid = '', start = '', boot = ''] = (text ?? '').trim().split(' ')
   if (!/^\d+$/.test(pid) || start === '' || boot !== readBootId() || readStartTime(Number(pid)) !== start)
     return

@@ -4,7 +4,7 @@ import { toPrintable } from '../text/format/table.ts'
 const LEVELS = ['debug', 'info', 'warning', 'error'] as const
 export type LogLevel = (typeof LEVELS)[number]
 
-export type Log = Record<LogLevel, (message: string) => void>
+export type Logger = Record<LogLevel, (message: string) => void>
 
 /** Level prefixes from sd-daemon(3). The journal strips them, so they do not reach the log file. */
 const JOURNAL_PRIORITIES = { debug: '<7>', info: '<6>', warning: '<4>', error: '<3>' }
@@ -20,7 +20,7 @@ export function createLog(
   program: string,
   threshold: LogLevel | (() => LogLevel) = 'info',
   onLine: (line: string) => void = () => {},
-): Log {
+): Logger {
   const useJournal = isStderrJournal()
   const writer = (level: LogLevel) => (message: string) => {
     const minLevel = typeof threshold === 'string' ? threshold : threshold()

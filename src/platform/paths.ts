@@ -98,4 +98,4 @@ export function resolvePaths(root: string) {
   }
 }
 
-export type Paths = ReturnType<typeof resolvePaths>
+export type InstallPaths = ReturnType<typeof resolvePaths>

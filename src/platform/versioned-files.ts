@@ -1,12 +1,12 @@
 import { readIfRegularFile } from './files.ts'
-import type { Paths } from './paths.ts'
+import type { InstallPaths } from './paths.ts'
 import type { ServiceName } from './service-catalog.ts'
 import { requireSupportedVersion, type StorageFormat } from './storage-format.ts'
 
-type FileKey = Exclude<keyof Paths, 'logs'>
+type FileKey = Exclude<keyof InstallPaths, 'logs'>
 
 /** The text files that each daemon would repair or rewrite, and their formats. */
-export const FILES_BY_DAEMON = {
+export const VERSIONED_FILES_BY_DAEMON = {
   'cts-auth': {
     clusterState: 'cluster-state',
     clusterStateCopy: 'cluster-state',
@@ -35,8 +35,11 @@ export const FILES_BY_DAEMON = {
  * Throws NewerFormatError if a later release wrote one of the daemon's files. A daemon calls this before it
  * writes anything, so a refusal leaves all of them as they were.
  */
-export function requireSupportedFiles(paths: Paths, daemon: keyof typeof FILES_BY_DAEMON): void {
-  for (const [key, format] of Object.entries(FILES_BY_DAEMON[daemon])) {
+export function requireSupportedFileFormats(
+  paths: InstallPaths,
+  daemon: keyof typeof VERSIONED_FILES_BY_DAEMON,
+): void {
+  for (const [key, format] of Object.entries(VERSIONED_FILES_BY_DAEMON[daemon])) {
     const path = paths[key as FileKey]
     let text: string | undefined
     try {

@@ -1,6 +1,6 @@
-import { errorMessage, type Log } from '../platform/log.ts'
+import { errorMessage, type Logger } from '../platform/log.ts'
 import { pluralize } from '../text/format/prose.ts'
-import type { SampleRange, StatsStore } from './store.ts'
+import type { SampleTimeRange, StatsStore } from './store.ts'
 
 /** Adjacent minutes are fetched together up to this many points, which is about 2 MB. */
 const MAX_POINTS_PER_FETCH = 10_000
@@ -14,7 +14,7 @@ const MAX_SAMPLE_SKEW_MS = MINUTE_MS
 type MinuteCounts = readonly (readonly [minute: number, count: number])[]
 
 /** The sample counts that a server's InfluxDB has for a time range. */
-export interface SampleInventory {
+export interface StoredSampleCounts {
   readonly counts: MinuteCounts
   /** The time up to which the server has written the stream, in epoch milliseconds. */
   readonly upTo: number
@@ -23,8 +23,8 @@ export interface SampleInventory {
 /** Access to the statistics on the other cluster members. */
 export interface StatsPeers {
   list(): Promise<readonly string[]>
-  fetchInventory(server: string, range: SampleRange): Promise<SampleInventory>
-  fetchPoints(server: string, range: SampleRange): Promise<readonly string[]>
+  fetchInventory(server: string, range: SampleTimeRange): Promise<StoredSampleCounts>
+  fetchPoints(server: string, range: SampleTimeRange): Promise<readonly string[]>
 }
 
 /**
@@ -35,9 +35,9 @@ export function findRangesToFetch(
   local: MinuteCounts,
   remote: MinuteCounts,
   maxPoints = MAX_POINTS_PER_FETCH,
-): SampleRange[] {
+): SampleTimeRange[] {
   const localCounts = new Map(local)
-  const ranges: SampleRange[] = []
+  const ranges: SampleTimeRange[] = []
   let points = 0
   for (const [minute, count] of remote) {
     if (localCounts.get(minute) === count) continue
@@ -59,7 +59,7 @@ export function findRangesToFetch(
  * peer has been queried, because any one of them may have been down as well.
  */
 export class StatsBackfill {
-  private readonly deps: { store: StatsStore; peers: StatsPeers; retentionDays: number; log: Log }
+  private readonly deps: { store: StatsStore; peers: StatsPeers; retentionDays: number; log: Logger }
   /** The completed fetches, as `<gap time> <server>`. */
   private readonly completed = new Set<string>()
   /** Incremented for each new gap, which invalidates the fetches that are in progress. */

@@ -1,6 +1,6 @@
-import type { Log } from '../platform/log.ts'
+import type { Logger } from '../platform/log.ts'
 import { toPrintable } from '../text/format/table.ts'
-import type { StatsEntry } from './influx/line-protocol.ts'
+import type { StatsStreamEntry } from './influx/line-protocol.ts'
 
 /** A large switch has a few hundred physical interfaces. */
 export const MAX_INTERFACES_PER_HOST = 2000
@@ -17,15 +17,15 @@ interface HostInterfaces {
  * rejects new ones from every host, and a client on the network can invent 10,000 per second.
  */
 export class CardinalityLimiter {
-  private readonly log: Log
+  private readonly log: Logger
   private readonly hosts = new Map<string, HostInterfaces>()
 
-  constructor(log: Log) {
+  constructor(log: Logger) {
     this.log = log
   }
 
   /** Returns the entry without the samples of interfaces beyond the limit. */
-  limit(entry: StatsEntry): StatsEntry {
+  limit(entry: StatsStreamEntry): StatsStreamEntry {
     const { host } = entry
     const tracked = this.hosts.get(host) ?? { names: new Set(), hasWarned: false }
     this.hosts.delete(host)

@@ -3,8 +3,8 @@ import { ApiError, apiErrors } from '../model/messages/errors.ts'
 import { parseEntryTime } from '../model/protocol/entry-id.ts'
 import { fetchPeerAddresses } from '../platform/net/peer-addresses.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
-import type { SampleInventory, StatsPeers } from './backfill.ts'
-import type { SampleRange, StatsStore } from './store.ts'
+import type { StatsPeers, StoredSampleCounts } from './backfill.ts'
+import type { SampleTimeRange, StatsStore } from './store.ts'
 
 /** Allows for counting a day's samples, or transferring a few thousand. */
 const REQUEST_TIMEOUT_MS = 30_000
@@ -21,7 +21,7 @@ const responseSchemas = {
   points: z.object({ points: z.array(z.string()) }),
 }
 
-type StatsPeerRequest = SampleRange & { readonly what: 'holding' | 'points' }
+type StatsPeerRequest = SampleTimeRange & { readonly what: 'holding' | 'points' }
 
 /** Serves a peer's backfill request from the local store. */
 export async function handleStatsPeerRequest(store: StatsStore, request: StatsPeerRequest): Promise<object> {
@@ -33,7 +33,7 @@ export async function handleStatsPeerRequest(store: StatsStore, request: StatsPe
   const range = { from, to }
   if (what === 'points') return { points: await store.readPoints(range) }
   const [counts, checkpoint] = await Promise.all([store.countByMinute(range), store.readCheckpoint()])
-  return { counts, upTo: parseEntryTime(checkpoint?.id ?? '0-0') } satisfies SampleInventory
+  return { counts, upTo: parseEntryTime(checkpoint?.id ?? '0-0') } satisfies StoredSampleCounts
 }
 
 /** Queries the peers through the local cts-auth, the only process with the key to authenticate to them. */

@@ -9,7 +9,7 @@ export interface StatsCheckpoint {
 }
 
 /** A time range in epoch milliseconds. `to` is exclusive. */
-export interface SampleRange {
+export interface SampleTimeRange {
   readonly from: number
   readonly to: number
 }
@@ -48,8 +48,8 @@ export interface StatsStore {
   listGaps(): Promise<number[]>
   closeGap(gap: number): Promise<void>
   /** Counts the samples in each minute of the range, omitting empty minutes. */
-  countByMinute(range: SampleRange): Promise<[minute: number, count: number][]>
-  readPoints(range: SampleRange): Promise<string[]>
+  countByMinute(range: SampleTimeRange): Promise<[minute: number, count: number][]>
+  readPoints(range: SampleTimeRange): Promise<string[]>
   /** Throws ApiError if the range has too many samples. */
-  readUsage(range: SampleRange, filter: InterfaceFilter): Promise<InterfaceUsage[]>
+  readUsage(range: SampleTimeRange, filter: InterfaceFilter): Promise<InterfaceUsage[]>
 }

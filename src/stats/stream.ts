@@ -1,10 +1,10 @@
 import { requireServiceSecrets } from '../config/secrets.ts'
 import type { RawStreamEntry } from '../model/protocol/batch.ts'
-import type { Paths } from '../platform/paths.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 import { createReaderConnection, type LocalRedisConnection } from '../store/client/local-connection.ts'
 import { AdaptivePageSize } from '../store/client/paging.ts'
 import { type RedisStreamPage, readStreamPage } from '../store/client/stream.ts'
-import type { StatsEntry } from './influx/line-protocol.ts'
+import type { StatsStreamEntry } from './influx/line-protocol.ts'
 
 /** For switches with 54 ports, this is 2,700 points. */
 const MAX_ENTRIES_PER_READ = 50
@@ -12,16 +12,16 @@ const MAX_ENTRIES_PER_READ = 50
 /** A page of the statistics stream. */
 interface StatsPage extends Omit<RedisStreamPage, 'entries'> {
   /** The entries after the requested ID, in order. */
-  readonly entries: readonly StatsEntry[]
+  readonly entries: readonly StatsStreamEntry[]
   readonly isLastPage: boolean
 }
 
 /** Reads the statistics stream from the local Redis, as the read-only user. */
-export class StatsStream {
+export class StatsStreamReader {
   private readonly connection: LocalRedisConnection
   private readonly pageSize = new AdaptivePageSize(MAX_ENTRIES_PER_READ)
 
-  constructor(paths: Paths) {
+  constructor(paths: InstallPaths) {
     const secrets = () => requireServiceSecrets(paths)
     this.connection = createReaderConnection({ paths, secrets, commandMs: 5000 })
   }
@@ -45,7 +45,7 @@ export class StatsStream {
   }
 }
 
-function parseEntry([id, fields]: RawStreamEntry): StatsEntry {
+function parseEntry([id, fields]: RawStreamEntry): StatsStreamEntry {
   const names = fields.filter((_, i) => i % 2 === 0)
   const value = (name: string) => fields[2 * names.indexOf(name) + 1] ?? ''
   return { id, host: value('h'), time: value('t'), lines: value('d') }

@@ -1,9 +1,9 @@
 import { isEntryBefore, parseEntryTime } from '../model/protocol/entry-id.ts'
-import type { Log } from '../platform/log.ts'
+import type { Logger } from '../platform/log.ts'
 import { CardinalityLimiter } from './cardinality-limit.ts'
-import { entryToPoints } from './influx/line-protocol.ts'
+import { entryToLineProtocol } from './influx/line-protocol.ts'
 import type { StatsCheckpoint, StatsStore } from './store.ts'
-import type { StatsStream } from './stream.ts'
+import type { StatsStreamReader } from './stream.ts'
 
 /** The poll interval once the writer has caught up. */
 const IDLE_INTERVAL_MS = 1000
@@ -16,14 +16,14 @@ const FAILOVER_REWIND_MS = 10 * 60 * 1000
 const INITIAL_CHECKPOINT: StatsCheckpoint = { id: '0-0', replid: '' }
 
 interface StatsWriterDeps {
-  readonly stream: StatsStream
+  readonly stream: StatsStreamReader
   readonly store: StatsStore
   /** Returns the passwords of the InfluxDB users, generating them if necessary. */
   passwords(): readonly [admin: string, reader: string]
   readonly retentionDays: number
   /** Called just before a gap is recorded. */
   onGap(): void
-  readonly log: Log
+  readonly log: Logger
 }
 
 /**
@@ -68,7 +68,7 @@ export class StatsWriter {
     if (masterChanged) log.info('the master changed; rewriting the last ten minutes of the statistics stream')
     const { entries, isLastPage } = masterChanged ? await stream.readAfter(rewind(previous.id)) : page
     const last = entries.at(-1)
-    if (last) await this.writeAll(entries.flatMap((entry) => entryToPoints(this.limiter.limit(entry))))
+    if (last) await this.writeAll(entries.flatMap((entry) => entryToLineProtocol(this.limiter.limit(entry))))
     if (gap !== undefined) onGap()
     const next: StatsCheckpoint = { replid, id: last?.id ?? gap ?? previous.id }
     if (next.id !== previous.id || replid !== previous.replid || gap !== undefined)

@@ -40,7 +40,7 @@ export type HistoryManifest = z.infer<typeof manifestSchema>
 /** A directory with one full backup of a history database and the increments since. */
 export interface HistoryBackupChain {
   readonly directory: string
-  /** The digest of the store that the history belongs to (`computeStoreDigest`). */
+  /** The digest of the store that the history belongs to (`computeStoreIdDigest`). */
   readonly store: string
   readonly databaseId: string
   readonly startedMs: number
@@ -50,7 +50,7 @@ export interface HistoryBackup extends HistoryBackupChain {
   readonly manifest: HistoryManifest
 }
 
-export const formatChainName = (chain: Omit<HistoryBackupChain, 'directory'>): string =>
+export const formatBackupChainName = (chain: Omit<HistoryBackupChain, 'directory'>): string =>
   `${chain.store}_${chain.databaseId}_${chain.startedMs}`
 
 /** Lists the chains below `root`, newest first. */
@@ -65,7 +65,7 @@ export function listBackupChains(root: string): HistoryBackupChain[] {
 }
 
 /** Lists the file names of a chain's manifests, newest first. A chain without one was never completed. */
-export const listManifests = ({ directory }: HistoryBackupChain): string[] =>
+export const listBackupManifests = ({ directory }: HistoryBackupChain): string[] =>
   listDirectory(directory)
     .filter((name) => MANIFEST_NAME.test(name))
     .sort()
@@ -100,7 +100,7 @@ export function readCompleteBackup(chain: HistoryBackupChain, manifestName: stri
 export function findNewestHistoryBackup(root: string): HistoryBackup | undefined {
   for (const chain of listBackupChains(root)) {
     try {
-      const [name] = listManifests(chain)
+      const [name] = listBackupManifests(chain)
       if (name !== undefined) return { ...chain, manifest: readManifest(chain, name) }
     } catch {
       // An unreadable manifest is not a backup; the age of the previous one then raises the alarm.
@@ -122,11 +122,11 @@ export async function hashFile(path: string): Promise<string> {
  * The name under which cts-auth hands one backup file to netq-history, in the directory of the history
  * database. `job` is `<restore id>_<number of the backup>`; part 0 is the base.
  */
-export const formatStagedFileName = (job: string, part: number): string =>
+export const formatStagedBackupName = (job: string, part: number): string =>
   `restore_${job}.${String(part).padStart(6, '0')}`
 
 /** Lists staged files in the order in which they are applied. */
-export function listStagedFiles(directory: string): { path: string; job: string; restoreId: string }[] {
+export function listStagedBackupFiles(directory: string): { path: string; job: string; restoreId: string }[] {
   return listDirectory(directory)
     .sort()
     .flatMap((name) => {
@@ -136,7 +136,7 @@ export function listStagedFiles(directory: string): { path: string; job: string;
 }
 
 /** Checks whether netq-history still has staged files to import, for one restore or for any. */
-export const isImportPending = (directory: string, restoreId = ''): boolean =>
+export const isHistoryImportPending = (directory: string, restoreId = ''): boolean =>
   listDirectory(directory).some((name) => name.startsWith(`restore_${restoreId}`))
 
 /** cts-auth reads as root from a directory that the service user owns, so links are not followed. */

@@ -3,9 +3,9 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:f
 import { dirname, join } from 'node:path'
 import { listConfigFiles } from '../config/netq-yml.ts'
 import { parseYamlFile } from '../config/yml-file.ts'
-import { publishFile, readFileIfExists } from '../platform/files.ts'
+import { commitTempFile, readFileIfExists } from '../platform/files.ts'
 import { collectSupportFiles, type SupportContext } from './collect.ts'
-import { Redactor } from './redact.ts'
+import { SecretRedactor } from './redact.ts'
 
 /**
  * Collects the support files, redacts secrets and packs them into one archive. On a file system error it
@@ -15,7 +15,7 @@ import { Redactor } from './redact.ts'
  */
 export async function createSupportArchive(context: SupportContext, name: string): Promise<string> {
   const { paths } = context
-  const redactor = new Redactor(context.secrets)
+  const redactor = new SecretRedactor(context.secrets)
   for (const path of listConfigFiles(paths)) {
     const text = readFileIfExists(path) ?? ''
     const parsed = await parseYamlFile(path, text).catch(() => undefined)
@@ -36,7 +36,7 @@ export async function createSupportArchive(context: SupportContext, name: string
     const tempArchive = join(tempDir, 'archive')
     execFileSync('tar', ['-czf', tempArchive, '-C', tempDir, title], { stdio: 'pipe' })
     chmodSync(tempArchive, 0o640)
-    publishFile(tempArchive, archive)
+    commitTempFile(tempArchive, archive)
     return archive
   } finally {
     rmSync(tempDir, { recursive: true, force: true })

@@ -7,7 +7,7 @@ import { createSupervisor } from '../platform/daemon/supervisor.ts'
 import { listDirectory, openUntrustedFile } from '../platform/files.ts'
 import { errorMessage } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
-import type { Paths } from '../platform/paths.ts'
+import type { InstallPaths } from '../platform/paths.ts'
 import { filterServices } from '../platform/service-catalog.ts'
 import { connectAsAdmin } from '../store/client/admin-connection.ts'
 import { SENTINEL_MASTER_NAME } from '../store/client/constants.ts'
@@ -25,7 +25,7 @@ export interface SupportFile {
 }
 
 export interface SupportContext {
-  readonly paths: Paths
+  readonly paths: InstallPaths
   readonly address: string | undefined
   readonly secrets: ClusterSecrets | undefined
 }
@@ -104,7 +104,7 @@ async function capture(path: string, text: () => string | Promise<string>): Prom
 }
 
 /** Lists the configuration files, except those that hold only secrets (the cluster key and the identity). */
-function listConfigFiles(paths: Paths): string[] {
+function listConfigFiles(paths: InstallPaths): string[] {
   const dropIns = [paths.netqConfigDir, paths.checks].flatMap((directory) =>
     listDirectory(directory).map((name) => join(directory, name)),
   )
@@ -118,7 +118,7 @@ function listConfigFiles(paths: Paths): string[] {
   ]
 }
 
-function listLogFiles(paths: Paths): string[] {
+function listLogFiles(paths: InstallPaths): string[] {
   const directories = [paths.ctsLogs, dirname(paths.logs.netqd)]
   // Include the previous log too, in case it was just rotated.
   const logName = /^(cts|netq)[\w-]*\.log(\.1)?$/
@@ -144,7 +144,7 @@ function readTail(path: string): string {
   }
 }
 
-async function describeServices(paths: Paths): Promise<string> {
+async function describeServices(paths: InstallPaths): Promise<string> {
   const services = createSupervisor(paths)
   const lines = filterServices(() => true).map(async (name) => {
     const running = await services.running(name).catch(() => undefined)
@@ -174,5 +174,5 @@ function run(command: string, ...args: string[]): Promise<string> {
 }
 
 const toJson = (value: unknown) => `${JSON.stringify(value, null, 2)}\n`
-const relativeToRoot = (paths: Paths, path: string) =>
+const relativeToRoot = (paths: InstallPaths, path: string) =>
   path.startsWith(paths.root) ? path.slice(paths.root.length).replace(/^\//, '') : basename(path)

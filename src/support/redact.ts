@@ -26,7 +26,7 @@ const SECRET_PATTERNS: readonly (readonly [RegExp, string])[] = [
  * Removes secrets from text: the cluster secrets and their Redis ACL hashes, and the values of secret
  * configuration keys, wherever they appear.
  */
-export class Redactor {
+export class SecretRedactor {
   private readonly known = new Set<string>()
 
   constructor(secrets: ClusterSecrets | undefined) {

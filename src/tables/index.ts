@@ -13,10 +13,10 @@ import { vxlanTable } from './l2/vxlan.ts'
 import { addressTable } from './l3/address.ts'
 import { neighborTable } from './l3/neighbor.ts'
 import { routeTable } from './l3/route.ts'
-import { ruleTable } from './l3/rule.ts'
+import { ipRuleTable } from './l3/rule.ts'
 import { linkTable } from './link/link.ts'
 import { lldpTable } from './link/lldp.ts'
-import { portTable } from './link/port.ts'
+import { physicalPortTable } from './link/port.ts'
 import { bfdTable } from './routing/bfd.ts'
 import { bgpDetailsTable, bgpPrefixesTable, bgpTable } from './routing/bgp.ts'
 import { evpnTable } from './routing/evpn.ts'
@@ -24,7 +24,7 @@ import { ospfTable } from './routing/ospf.ts'
 
 /** All network tables. */
 export const tables: readonly Table[] = [
-  ...[linkTable, portTable, addressTable, routeTable, ruleTable, neighborTable, macTable, stpTable],
+  ...[linkTable, physicalPortTable, addressTable, routeTable, ipRuleTable, neighborTable, macTable, stpTable],
   ...[clagTable, vlanTable, vxlanTable, lldpTable, bgpTable, bgpPrefixesTable, bgpDetailsTable, ospfTable],
   ...[bfdTable, evpnTable, servicesTable, sensorsTable, ntpTable, ...dockerTables, containerdTable],
   ...inventoryTables,
@@ -46,10 +46,10 @@ export function getTableTitle(name: string): string {
 }
 
 /** The tables with their own queries. Join-only tables, such as BGP prefix counts, change constantly. */
-export const visibleTables: readonly Table[] = tables.filter(({ shows }) => shows.length > 0)
+export const queryableTables: readonly Table[] = tables.filter(({ shows }) => shows.length > 0)
 
-export const visibleTableTitles: readonly string[] = [
-  ...new Set(visibleTables.map(({ name, title = name }) => title)),
+export const queryableTableTitles: readonly string[] = [
+  ...new Set(queryableTables.map(({ name, title = name }) => title)),
 ]
 
 export function findTable(name: string): Table | undefined {
@@ -67,6 +67,6 @@ export function findTableQuery(queryName: string): { table: Table; show: TableQu
 
 /** Returns the tables whose title is a keyword in the arguments, or all visible tables if there is none. */
 export function selectTables(args: QueryArguments): readonly Table[] {
-  const title = visibleTableTitles.find((name) => args[name] === true)
-  return visibleTables.filter(({ name }) => title === undefined || getTableTitle(name) === title)
+  const title = queryableTableTitles.find((name) => args[name] === true)
+  return queryableTables.filter(({ name }) => title === undefined || getTableTitle(name) === title)
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findMachineBlocker } from '../../lab/machines/base-image.ts'
-import { PROTOCOL, PROTOCOL_VERSION } from '../../src/model/protocol/version.ts'
+import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../src/model/protocol/version.ts'
 import { VERSION } from '../../src/version.ts'
 import { skip } from '../setup/skip.ts'
 import { MachineCluster, SERVERS } from '../support/machine-cluster.ts'
@@ -11,7 +11,7 @@ import { packageFile, saveLogsOnFailure } from '../support/machines.ts'
 import { buildRelease } from '../support/release.ts'
 import { until } from '../support/until.ts'
 
-const PREVIOUS = { commit: '4e69027', version: '0.1.0', protocol: PROTOCOL.localAdministration }
+const PREVIOUS = { commit: '4e69027', version: '0.1.0', protocol: PROTOCOL_VERSIONS.localAdministration }
 const CURRENT = { version: VERSION, protocol: PROTOCOL_VERSION }
 /** Three agents push 40 interfaces each. */
 const PUSHED_INTERFACES = 120

@@ -9,10 +9,10 @@ import { WriteRecorder } from '../../lab/verify/recorder.ts'
 import { readSecrets } from '../../src/config/secrets.ts'
 import {
   type Batch,
-  batchLines,
-  parsePayload,
+  batchLineEncoders,
+  parseBatchPayload,
   parseStoredRowText,
-  splitPayload,
+  splitPayloadLines,
 } from '../../src/model/protocol/batch.ts'
 import type { connectRedis } from '../../src/store/client/connection.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
@@ -107,8 +107,8 @@ export class RecordingAgents extends WriteRecorder {
       const faults: string[] = []
       for (const [host, batches] of this.batches) {
         const own = entries.filter((entry) => entry.host === host)
-        const lines = own.flatMap(({ text }) => splitPayload(text))
-        const gaps = own.flatMap(({ text }) => parsePayload(text)).filter((change) => change.op === 'G')
+        const lines = own.flatMap(({ text }) => splitPayloadLines(text))
+        const gaps = own.flatMap(({ text }) => parseBatchPayload(text)).filter((change) => change.op === 'G')
         const counts = new Map<string, number>()
         for (const text of lines) counts.set(text, (counts.get(text) ?? 0) + 1)
         for (const [text, count] of counts)
@@ -118,11 +118,11 @@ export class RecordingAgents extends WriteRecorder {
           const gone = gaps.some(({ from, to }) => seq >= from && seq <= to)
           if (gone && seq <= (backedUpSeqs.get(host) ?? 0))
             faults.push(`${host}: batch ${seq} predates the backup but is missing`)
-          for (const change of parsePayload(payload)) {
+          for (const change of parseBatchPayload(payload)) {
             if (change.op !== 'P' && change.op !== 'S') continue
             const { op, table, key, row } = change
             state.set(key, row)
-            if (!gone && op === 'P' && !counts.has(batchLines.put(table, key, row)))
+            if (!gone && op === 'P' && !counts.has(batchLineEncoders.put(table, key, row)))
               faults.push(`${host}: batch ${seq} is not in the log`)
           }
         }

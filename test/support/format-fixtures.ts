@@ -8,21 +8,21 @@ import { expect, onTestFinished } from 'vitest'
 import { Agent } from '../../src/agent/agent.ts'
 import { readStateAt } from '../../src/history/read/snapshot-reader.ts'
 import { HistoryDb } from '../../src/history/storage/history-db.ts'
-import type { Log } from '../../src/platform/log.ts'
-import { type Paths, resolvePaths } from '../../src/platform/paths.ts'
+import type { Logger } from '../../src/platform/log.ts'
+import { type InstallPaths, resolvePaths } from '../../src/platform/paths.ts'
 import type { StorageFormat } from '../../src/platform/storage-format.ts'
 import { BEGIN_MS, CHANGES, END_MS, GAP, replayLinks } from './history-scenario.ts'
 
 export const FIXTURES = join(import.meta.dirname, '../fixtures/formats')
 
 /** The paths of an empty machine that is removed when the test ends. */
-export function createRoot(): Paths {
+export function createRoot(): InstallPaths {
   const root = mkdtempSync(join(tmpdir(), 'formats-'))
   onTestFinished(() => rmSync(root, { recursive: true, force: true }))
   return resolvePaths(root)
 }
 
-export function createLog(): Log & { readonly lines: string[] } {
+export function createLog(): Logger & { readonly lines: string[] } {
   const lines: string[] = []
   const record = (line: string) => void lines.push(line)
   return { lines, debug: () => {}, info: record, warning: record, error: record }
@@ -41,7 +41,7 @@ export function readTree(directory: string): Record<string, string> {
 }
 
 /** A machine with the files that 4e69027 wrote for these formats. */
-export function createRootWith(...formats: StorageFormat[]): Paths {
+export function createRootWith(...formats: StorageFormat[]): InstallPaths {
   const paths = createRoot()
   for (const format of formats) cpSync(join(FIXTURES, format, '1/4e69027'), paths.root, { recursive: true })
   return paths
@@ -51,7 +51,7 @@ export const readJson = (path: string) => JSON.parse(readFileSync(path, 'utf8'))
 
 /** Starts and stops an agent, which reads agent.json and writes it again. Its servers hang up on it. */
 export async function restartAgent(
-  paths: Paths,
+  paths: InstallPaths,
   servers: readonly string[],
   log = createLog(),
 ): Promise<void> {

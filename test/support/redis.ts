@@ -6,8 +6,8 @@ import type { Redis } from 'ioredis'
 import { endChild } from '../../lab/util/child.ts'
 import { deriveSecrets } from '../../src/config/secrets.ts'
 import { NotifierStore } from '../../src/notifier/store/notifier-store.ts'
-import { type Paths, resolvePaths } from '../../src/platform/paths.ts'
-import { loadIdentity } from '../../src/server/pki/identity.ts'
+import { type InstallPaths, resolvePaths } from '../../src/platform/paths.ts'
+import { loadOrCreateTlsIdentity } from '../../src/server/pki/identity.ts'
 import { ensureRedisCertificate } from '../../src/server/pki/service-certificates.ts'
 import { buildDefaultUserAcl } from '../../src/server/redis/acl.ts'
 import { formatRedisConfig } from '../../src/server/redis/config.ts'
@@ -30,7 +30,7 @@ export async function startStore() {
   }
   const secrets = deriveSecrets('ab'.repeat(32))
   const [address] = freshAddresses()
-  ensureRedisCertificate(paths, loadIdentity(paths))
+  ensureRedisCertificate(paths, loadOrCreateTlsIdentity(paths))
   const config = join(root, 'redis.conf')
   writeFileSync(
     config,
@@ -72,7 +72,7 @@ export async function startStore() {
       secrets,
       address,
       /** Links this Redis's socket into another server's paths. */
-      ownedBy: (theirs: Paths): Paths => {
+      ownedBy: (theirs: InstallPaths): InstallPaths => {
         mkdirSync(dirname(theirs.redisSocket), { recursive: true })
         symlinkSync(paths.redisSocket, theirs.redisSocket)
         return theirs

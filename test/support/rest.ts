@@ -5,14 +5,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import type { HttpsServer } from '../../src/http/https-server.ts'
-import { ResponseBudget } from '../../src/http/response-budget.ts'
-import { SHOW_PORT } from '../../src/model/protocol/local-api.ts'
+import { ResponseMemoryBudget } from '../../src/http/response-budget.ts'
+import { QUERY_HTTPS_PORT } from '../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../src/platform/paths.ts'
 import { createRestListener, type RestDeps } from '../../src/query/rest/handler.ts'
 import { createQueryHttpsServer } from '../../src/query/service/https-server.ts'
 import { createQueryRpcListener } from '../../src/query/service/rpc-handler.ts'
 import { QueryScheduler } from '../../src/query/service/scheduler.ts'
-import { loadIdentity } from '../../src/server/pki/identity.ts'
+import { loadOrCreateTlsIdentity } from '../../src/server/pki/identity.ts'
 import { ensureHttpsCertificate } from '../../src/server/pki/service-certificates.ts'
 import { freshAddresses } from './addresses.ts'
 
@@ -47,7 +47,7 @@ export function openRest(
   return new Promise((resolve, reject) => {
     const call = request({
       host,
-      port: SHOW_PORT,
+      port: QUERY_HTTPS_PORT,
       path,
       method,
       rejectUnauthorized: false,
@@ -78,10 +78,15 @@ export class TestQueryServer {
     this.address = address
     this.folder = mkdtempSync(join(tmpdir(), 'rest-'))
     const paths = resolvePaths(this.folder)
-    ensureHttpsCertificate(paths, loadIdentity(paths))
+    ensureHttpsCertificate(paths, loadOrCreateTlsIdentity(paths))
     const keep = (sentence: string) => void this.logged.push(sentence)
     const log = { debug: keep, info: keep, warning: keep, error: keep }
-    const shared = { ...deps, log, scheduler: new QueryScheduler(), responseBudget: new ResponseBudget() }
+    const shared = {
+      ...deps,
+      log,
+      scheduler: new QueryScheduler(),
+      responseBudget: new ResponseMemoryBudget(),
+    }
     this.server = createQueryHttpsServer(
       { paths, address, log },
       createQueryRpcListener(shared),

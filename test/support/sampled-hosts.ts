@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { Agent } from '../../src/agent/agent.ts'
 import { createLog } from '../../src/platform/log.ts'
 import { resolvePaths } from '../../src/platform/paths.ts'
-import { entryToPoints } from '../../src/stats/influx/line-protocol.ts'
+import { entryToLineProtocol } from '../../src/stats/influx/line-protocol.ts'
 
 /** Real agents that sample synthetic counters, and the points that InfluxDB must receive. */
 export class SampledHosts {
@@ -69,7 +69,7 @@ export class SampledHosts {
         spooled: ({ seq, time, payload }) => {
           mark.spooled = seq
           const lines = payload.replaceAll('A\tinterface-stats\t', '')
-          this.made.push(...entryToPoints({ id: '', host, time: String(time), lines }))
+          this.made.push(...entryToLineProtocol({ id: '', host, time: String(time), lines }))
         },
         acknowledged: (seq) => {
           mark.acknowledged = Math.max(mark.acknowledged, seq)

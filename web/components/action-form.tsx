@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { ConsoleActionResult, ConsoleActionStep } from '../../src/model/protocol/console.ts'
-import { runConsoleAction, useCompletions } from '../lib/command.ts'
+import type { AdminActionResult, AdminActionStep } from '../../src/model/protocol/console.ts'
+import { runAdminAction, useCompletions } from '../lib/command.ts'
 import { joinShellWords } from '../lib/shell-words.ts'
 import { StatusBadge, type StatusLevel } from './common.tsx'
 
@@ -34,13 +34,13 @@ export interface AdminAction {
 
 interface ActionRun {
   readonly isPreview: boolean
-  readonly steps: readonly ConsoleActionStep[]
+  readonly steps: readonly AdminActionStep[]
   /** Undefined while the command is running. */
-  readonly outcome?: ConsoleActionResult['outcome']
+  readonly outcome?: AdminActionResult['outcome']
 }
 
 /** A successful preview has no badge, because the submit button follows it. */
-const OUTCOME_BADGES: Partial<Record<ConsoleActionResult['outcome'], readonly [StatusLevel, string]>> = {
+const OUTCOME_BADGES: Partial<Record<AdminActionResult['outcome'], readonly [StatusLevel, string]>> = {
   succeeded: ['good', 'Done'],
   failed: ['bad', 'Failed'],
   unknown: ['unknown', 'Outcome unknown'],
@@ -54,7 +54,7 @@ interface ActionFormProps {
 }
 
 /** The form for one action: its fields, an optional preview, the progress steps and the outcome. */
-export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
+export function AdminActionForm({ action, onClose, onDone }: ActionFormProps) {
   const { title, description, fields = {}, hasPreview = false, isDestructive } = action
   const heading = useRef<HTMLHeadingElement>(null)
   const [values, setValues] = useState<FieldValues>(() =>
@@ -64,10 +64,10 @@ export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
   const words = action.toWords(values)
   const start = async (isPreview: boolean) => {
     setRun({ isPreview, steps: [] })
-    const addStep = (step: ConsoleActionStep) =>
+    const addStep = (step: AdminActionStep) =>
       setRun((previous) => previous && { ...previous, steps: appendStep(previous.steps, step) })
-    const { outcome } = await runConsoleAction({ words, preview: isPreview }, addStep).catch(
-      (error: Error): ConsoleActionResult => {
+    const { outcome } = await runAdminAction({ words, preview: isPreview }, addStep).catch(
+      (error: Error): AdminActionResult => {
         addStep({ code: 'unanswered', facts: {}, sentence: error.message })
         return { outcome: 'unknown' }
       },
@@ -171,10 +171,7 @@ function FieldInput({ field, value, disabled, onChange }: FieldInputProps) {
 }
 
 /** Appends a step. A repeated "still waiting" step replaces the previous one. */
-function appendStep(
-  steps: readonly ConsoleActionStep[],
-  step: ConsoleActionStep,
-): readonly ConsoleActionStep[] {
+function appendStep(steps: readonly AdminActionStep[], step: AdminActionStep): readonly AdminActionStep[] {
   const last = steps.at(-1)
   const isSame = last?.code === step.code && last.facts.server === step.facts.server
   return isSame && step.facts.seconds !== undefined ? [...steps.slice(0, -1), step] : [...steps, step]

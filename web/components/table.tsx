@@ -13,17 +13,17 @@ export interface TableCell {
 }
 
 /** Builds the cells of a row on demand, because few of 50,000 rows are ever displayed. */
-export type LazyRow = (column: number) => TableCell
+export type LazyTableRow = (column: number) => TableCell
 
 export const toLazyRow =
-  (cells: readonly TableCell[]): LazyRow =>
+  (cells: readonly TableCell[]): LazyTableRow =>
   (column) =>
     cells[column]!
 
 export interface DataTableProps {
   readonly name: string
   readonly headers: readonly string[]
-  readonly rows: readonly LazyRow[]
+  readonly rows: readonly LazyTableRow[]
   /** The sort column, prefixed with `-` for descending order. Empty keeps the original order. */
   readonly sort: string
   readonly onSort: (sort: string) => void
@@ -145,7 +145,7 @@ export function DataTable({ name, headers, rows, sort, onSort }: DataTableProps)
 }
 
 interface TableRowProps {
-  readonly row: LazyRow
+  readonly row: LazyTableRow
   readonly index: number
   readonly headers: readonly string[]
   /** Column widths in characters. */

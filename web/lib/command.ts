@@ -1,12 +1,12 @@
 import { useEffect, useState } from 'preact/hooks'
 import type {
-  ConsoleActionEvent,
-  ConsoleActionRequest,
-  ConsoleActionResult,
-  ConsoleActionStep,
-  ConsoleCommand,
+  AdminActionEvent,
+  AdminActionRequest,
+  AdminActionResult,
+  AdminActionStep,
+  CommandOutputChunk,
+  ConsoleCommandRequest,
   ConsoleCompletion,
-  ConsoleOutput,
 } from '../../src/model/protocol/console.ts'
 import { FetchError, fetchConsoleJson, fetchOrThrow } from './api.ts'
 
@@ -18,10 +18,10 @@ const INTERRUPTED_MESSAGE = 'The connection was interrupted. The command may or 
  */
 export async function runConsoleCommand(
   words: readonly string[],
-  onOutput: (message: Exclude<ConsoleOutput, { exit: number }>) => void,
+  onOutput: (message: Exclude<CommandOutputChunk, { exit: number }>) => void,
   signal?: AbortSignal,
 ): Promise<number> {
-  for await (const message of postAndStream<ConsoleOutput>('/console/command', { words }, signal)) {
+  for await (const message of postAndStream<CommandOutputChunk>('/console/command', { words }, signal)) {
     if ('exit' in message) return message.exit
     onOutput(message)
   }
@@ -29,11 +29,11 @@ export async function runConsoleCommand(
 }
 
 /** Runs or previews an administrative action on the server, and resolves to its result. Throws FetchError. */
-export async function runConsoleAction(
-  request: ConsoleActionRequest,
-  onStep: (step: ConsoleActionStep) => void,
-): Promise<ConsoleActionResult> {
-  for await (const event of postAndStream<ConsoleActionEvent>('/console/action', request)) {
+export async function runAdminAction(
+  request: AdminActionRequest,
+  onStep: (step: AdminActionStep) => void,
+): Promise<AdminActionResult> {
+  for await (const event of postAndStream<AdminActionEvent>('/console/action', request)) {
     if ('result' in event) return event.result
     onStep(event.step)
   }
@@ -43,7 +43,7 @@ export async function runConsoleAction(
 /** Yields the JSON lines of a response until it ends or is interrupted. */
 async function* postAndStream<T>(
   path: string,
-  request: ConsoleCommand,
+  request: ConsoleCommandRequest,
   signal?: AbortSignal,
 ): AsyncGenerator<T> {
   const body = JSON.stringify(request)

@@ -1,7 +1,7 @@
 import { EPOCH_SECONDS_DESCRIPTION } from '../../src/model/protocol/console.ts'
 import { formatIsoSeconds } from '../../src/text/parse/time.ts'
 import { type FetchError, useFetch } from './api.ts'
-import { resolvePageTime, type UrlParams } from './router.ts'
+import { resolveSelectedTime, type UrlParams } from './router.ts'
 
 /** The subset of an OpenAPI schema that the console uses. */
 interface Schema {
@@ -105,7 +105,7 @@ export function toTimeParams(
   const hasParameter = (name: string) => query.parameters.some((parameter) => parameter.name === name)
   if (around === undefined || params.between || params.changes) return [{}]
   if (hasParameter('around')) return [{ around }]
-  const until = hasParameter('between') ? resolvePageTime(around) : undefined
+  const until = hasParameter('between') ? resolveSelectedTime(around) : undefined
   if (until === undefined) return [{}, `This view is not available for ${around}; showing current data.`]
   return [{ between: formatIsoSeconds(until - rangeMs), and: formatIsoSeconds(until) }]
 }

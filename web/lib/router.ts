@@ -14,7 +14,7 @@ let visitedAt = Date.now()
 /**
  * Resolves a time to epoch milliseconds. A relative time such as `2h` stays fixed until the next navigation.
  */
-export const resolvePageTime = (around: string) => parseTime(around, visitedAt)
+export const resolveSelectedTime = (around: string) => parseTime(around, visitedAt)
 
 export interface PageLocation {
   readonly visit: number

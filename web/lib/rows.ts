@@ -1,7 +1,7 @@
 import { formatAge } from '../../src/text/format/duration.ts'
 import { formatIsoSeconds } from '../../src/text/parse/time.ts'
 import type { StatusLevel } from '../components/common.tsx'
-import type { LazyRow, TableCell } from '../components/table.tsx'
+import type { LazyTableRow, TableCell } from '../components/table.tsx'
 import { getDisplayValue } from './display-value.ts'
 import { type FieldSchemas, isTimestampField } from './openapi.ts'
 
@@ -93,7 +93,7 @@ export function toLazyRows(
   headers: readonly string[],
   rows: readonly ApiRow[],
   now: number,
-): LazyRow[] {
+): LazyTableRow[] {
   const toCell = (field: string, value: unknown): TableCell => {
     if (typeof value === 'number' && isTimestampField(fields[field] ?? {}))
       return {
@@ -112,7 +112,7 @@ export function toLazyRows(
     }
   }
   return rows.map(
-    (row): LazyRow =>
+    (row): LazyTableRow =>
       (column) =>
         toCell(headers[column]!, getDisplayValue(row, headers[column]!)),
   )
@@ -122,7 +122,7 @@ export function toLazyRows(
 const isFormula = (text: string) => /^[=+@\t\r-]/.test(text) && Number.isNaN(Number(text))
 
 /** Formats rows as RFC 4180 CSV, with ISO 8601 timestamps. */
-export function formatTableCsv(headers: readonly string[], rows: readonly LazyRow[]): string {
+export function formatTableCsv(headers: readonly string[], rows: readonly LazyTableRow[]): string {
   const quote = (text: string) => `"${(isFormula(text) ? `'${text}` : text).replaceAll('"', '""')}"`
   const cells = rows.map((row) => headers.map((_, i) => row(i)))
   const lines = [

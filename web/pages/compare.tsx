@@ -26,7 +26,7 @@ const COLUMNS = ['difference', 'table', 'hostname', 'what', 'change', 'lastChang
 const DEFAULT_FROM = '1h'
 
 /** Shows the differences between two points in time. The URL holds both, so it can be shared. */
-export function ComparePage() {
+export function CompareTimesPage() {
   const { path, search, around } = useLocation()
   const {
     from = DEFAULT_FROM,

@@ -24,7 +24,7 @@ const HIDDEN_PARAMS = ['around', 'count']
 const toPagePath = (name: string) => `/network/${name}`
 
 /** Offers a parameter form and a result table for every query in the catalog. */
-export function NetworkPage() {
+export function NetworkTablesPage() {
   const { path } = useLocation()
   // Checks have their own page.
   const queries = getQueryCatalog().filter(({ name }) => !name.startsWith('check-'))

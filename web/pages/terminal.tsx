@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { EXIT } from '../../src/model/messages/exit.ts'
+import { EXIT_STATUS } from '../../src/model/messages/exit.ts'
 import { colorize } from '../../src/text/format/color.ts'
 import { wrapText } from '../../src/text/format/wrap.ts'
 import { WarningBanner } from '../components/common.tsx'
@@ -65,7 +65,10 @@ export function TerminalPage() {
     const words = splitShellWords(typed)
     setEntries((previous) => [...previous, { line: typed, output: [] }])
     if (!words)
-      return updateLast((entry) => ({ ...appendOutput(entry, UNCLOSED_QUOTE_MESSAGE), exit: EXIT.failed }))
+      return updateLast((entry) => ({
+        ...appendOutput(entry, UNCLOSED_QUOTE_MESSAGE),
+        exit: EXIT_STATUS.failed,
+      }))
     abortController.current = new AbortController()
     const exit = await runConsoleCommand(
       words[0] === 'netq' ? words.slice(1) : words,
@@ -78,7 +81,7 @@ export function TerminalPage() {
       updateLast((entry) =>
         appendOutput(entry, abortController.current?.signal.aborted ? '^C' : error.message),
       )
-      return EXIT.indeterminate
+      return EXIT_STATUS.indeterminate
     })
     updateLast((entry) => ({ ...entry, exit }))
   }
@@ -207,14 +210,14 @@ function EntryView({
           return color === '' || color === '0' ? rest : <b class={`color-${color}`}>{rest}</b>
         })}
       </pre>
-      {exit !== undefined && exit !== EXIT.success && <p class="muted">exit status {exit}</p>}
+      {exit !== undefined && exit !== EXIT_STATUS.success && <p class="muted">exit status {exit}</p>}
     </>
   )
 }
 
 /** Leaving the page aborts a running command. */
 const markInterrupted = (entry: Entry): Entry =>
-  entry.exit === undefined ? { ...appendOutput(entry, '^C'), exit: EXIT.indeterminate } : entry
+  entry.exit === undefined ? { ...appendOutput(entry, '^C'), exit: EXIT_STATUS.indeterminate } : entry
 
 function appendOutput(entry: Entry, text: string, isError = true): Entry {
   const last = entry.output.at(-1)

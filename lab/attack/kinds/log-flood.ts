@@ -1,4 +1,4 @@
-import { batchLines } from '../../../src/model/protocol/batch.ts'
+import { batchLineEncoders } from '../../../src/model/protocol/batch.ts'
 import { pushBatches } from './push-loop.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 
@@ -9,6 +9,6 @@ const ROW_LENGTH = 1000
 export function runLogFlood(sockets: AttackSockets, target: AttackTarget): Promise<void> {
   return pushBatches(sockets, target, ['noisy'], (seq) => {
     const row = `{"a":"${String(seq).padEnd(ROW_LENGTH, 'x')}"}`
-    return Array.from({ length: ROWS }, (_, i) => batchLines.put('link', `swp${i}`, row)).join('\n')
+    return Array.from({ length: ROWS }, (_, i) => batchLineEncoders.put('link', `swp${i}`, row)).join('\n')
   })
 }

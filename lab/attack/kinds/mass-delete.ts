@@ -1,10 +1,10 @@
-import { batchLines } from '../../../src/model/protocol/batch.ts'
-import { LIMITS } from '../../../src/model/settings/limits.ts'
+import { batchLineEncoders } from '../../../src/model/protocol/batch.ts'
+import { LIMIT_DEFINITIONS } from '../../../src/model/settings/limits.ts'
 import { pushBatches } from './push-loop.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 
 const ROWS = 1000
-const BATCHES = LIMITS.rows.amount / ROWS
+const BATCHES = LIMIT_DEFINITIONS.rows.amount / ROWS
 
 const HOSTS = ['vanishing1', 'vanishing2', 'vanishing3', 'vanishing4']
 
@@ -15,7 +15,9 @@ const HOSTS = ['vanishing1', 'vanishing2', 'vanishing3', 'vanishing4']
 export function runMassDelete(sockets: AttackSockets, target: AttackTarget): Promise<void> {
   return pushBatches(sockets, target, HOSTS, (seq) => {
     const batch = seq % (BATCHES + 1)
-    if (batch === 0) return `${batchLines.beginSync('t')}\n${batchLines.endSync('t')}`
-    return Array.from({ length: ROWS }, (_, i) => batchLines.put('t', `${batch}.${i}`, '{}')).join('\n')
+    if (batch === 0) return `${batchLineEncoders.beginSync('t')}\n${batchLineEncoders.endSync('t')}`
+    return Array.from({ length: ROWS }, (_, i) => batchLineEncoders.put('t', `${batch}.${i}`, '{}')).join(
+      '\n',
+    )
   })
 }

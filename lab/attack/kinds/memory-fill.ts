@@ -1,4 +1,4 @@
-import { batchLines } from '../../../src/model/protocol/batch.ts'
+import { batchLineEncoders } from '../../../src/model/protocol/batch.ts'
 import { pushBatches } from './push-loop.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 
@@ -10,6 +10,6 @@ const ROW_LENGTH = 10_000
 export function runMemoryFill(sockets: AttackSockets, target: AttackTarget): Promise<void> {
   const row = `{"a":"${'x'.repeat(ROW_LENGTH)}"}`
   return pushBatches(sockets, target, HOSTS, (seq) =>
-    Array.from({ length: ROWS }, (_, i) => batchLines.put('made-up', `k${seq}-${i}`, row)).join('\n'),
+    Array.from({ length: ROWS }, (_, i) => batchLineEncoders.put('made-up', `k${seq}-${i}`, row)).join('\n'),
   )
 }

@@ -1,6 +1,6 @@
 import { Agent, request } from 'node:https'
 import { setTimeout as pause } from 'node:timers/promises'
-import { SHOW_PORT } from '../../../src/model/protocol/local-api.ts'
+import { QUERY_HTTPS_PORT } from '../../../src/model/protocol/local-api.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 
 /** Connections per server, below the per-address limit of 48. */
@@ -13,7 +13,7 @@ export async function runQueryFlood(sockets: AttackSockets, { servers, from }: A
   const headers = { 'content-type': 'application/json', 'content-length': body.length }
   const sendQuery = (host: string) =>
     new Promise<void>((resolve) => {
-      const options = { agent, host, port: SHOW_PORT, path: '/v1/show', method: 'POST', headers }
+      const options = { agent, host, port: QUERY_HTTPS_PORT, path: '/v1/show', method: 'POST', headers }
       const call = request(options, (response) => response.resume().on('close', resolve))
       call.on('error', () => resolve())
       call.end(body)

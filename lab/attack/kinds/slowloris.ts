@@ -1,4 +1,4 @@
-import { HEALTH_PORT, SHOW_PORT } from '../../../src/model/protocol/local-api.ts'
+import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../../src/model/protocol/local-api.ts'
 import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 
@@ -8,7 +8,7 @@ const CONNECTIONS = 300
 /** Fills the peer, query and health ports of every server with idle connections. */
 export function runSlowloris(sockets: AttackSockets, { servers }: AttackTarget): Promise<void> {
   const endpoints = servers.flatMap((host) =>
-    [PEER_PORT, SHOW_PORT, HEALTH_PORT].map((port) => ({ host, port })),
+    [PEER_PORT, QUERY_HTTPS_PORT, HEALTH_PORT].map((port) => ({ host, port })),
   )
   return sockets.hold(endpoints, CONNECTIONS, true)
 }

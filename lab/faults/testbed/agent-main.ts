@@ -5,7 +5,7 @@
  */
 import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs'
 import { RowDiffer } from '../../../src/agent/diff/differ.ts'
-import { parsePayload } from '../../../src/model/protocol/batch.ts'
+import { parseBatchPayload } from '../../../src/model/protocol/batch.ts'
 import { findTable } from '../../../src/tables/index.ts'
 import { createSyntheticAgent, FINE_GRAINED } from '../../cluster/synthetic-agent.ts'
 import type { AgentSettings } from './agent-settings.ts'
@@ -41,7 +41,7 @@ if (kind === 'agent') {
   process.on('message', (message) => {
     if (message === 'resume') return resume()
     pause()
-    const changes = new RowDiffer().full(findTable('link')!, rows()).flatMap(parsePayload)
+    const changes = new RowDiffer().full(findTable('link')!, rows()).flatMap(parseBatchPayload)
     const held = changes.filter((change) => change.op === 'S')
     journal.holds(new Map(held.map(({ table, key, row }) => [`${table}\t${key}`, row])))
   })
@@ -49,7 +49,7 @@ if (kind === 'agent') {
 } else {
   let row = ''
   const spooled = (batch: { prev: number; seq: number; payload: string }) => {
-    row = parsePayload(batch.payload).find((change) => change.op === 'P')!.row
+    row = parseBatchPayload(batch.payload).find((change) => change.op === 'P')!.row
     watch.spooled(batch)
   }
   const writer = new NaiveWriter(host, servers, { ...settings, watch: { ...watch, spooled } })

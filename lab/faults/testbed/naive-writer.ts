@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { Redis } from 'ioredis'
-import { type Batch, batchLines } from '../../../src/model/protocol/batch.ts'
+import { type Batch, batchLineEncoders } from '../../../src/model/protocol/batch.ts'
 import { connectRedis } from '../../../src/store/client/connection.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { MasterFinder } from '../../../src/store/ingest/master-discovery.ts'
@@ -72,7 +72,7 @@ export class NaiveWriter {
     let [, appliedSeq] = (await redis.call('FCALL', 'netq_hello', 0, this.host, id, session, 1)) as string[]
     if (this.last > Number(appliedSeq)) {
       // The store accepts only the next sequence number, so report the lost range as a gap.
-      const gap = batchLines.gap(Number(appliedSeq) + 1, this.last, 'forgotten')
+      const gap = batchLineEncoders.gap(Number(appliedSeq) + 1, this.last, 'forgotten')
       await redis.call('FCALL', 'netq_apply', 0, this.host, session, appliedSeq!, this.last, Date.now(), gap)
       appliedSeq = String(this.last)
     }
@@ -81,7 +81,7 @@ export class NaiveWriter {
       const [prev, seq, time] = [Number(appliedSeq), this.last, Date.now()]
       const payload =
         (resends ? this.unanswered : undefined) ??
-        batchLines.put('link', 'swp1', `{"interface":"swp1","mtu":${seq}}`)
+        batchLineEncoders.put('link', 'swp1', `{"interface":"swp1","mtu":${seq}}`)
       this.unanswered = payload
       const pipeline = redis.pipeline()
       pipeline.call('FCALL', 'netq_apply', 0, this.host, session, prev, seq, time, payload)

@@ -1,20 +1,20 @@
 import type { CollectionFailure } from '../../model/queries/store-reader.ts'
-import type { Log } from '../../platform/log.ts'
+import type { Logger } from '../../platform/log.ts'
 import type { KernelEvent, TableSource } from '../../tables/core/source.ts'
-import type { LinuxTable } from '../../tables/linux/core/linux-table.ts'
+import type { LinuxTableDefinition } from '../../tables/linux/core/linux-table.ts'
 import type { RowSink, RowSource } from '../pipeline.ts'
-import { type ChangeWatch, createChangeWatch, toWatchKey } from '../sources/change-watch.ts'
-import { type KernelListener, listTriggers, NetlinkMonitor } from '../sources/netlink-monitor.ts'
+import { createChangeWatch, type DaemonChangeWatch, toWatchKey } from '../sources/change-watch.ts'
+import { type KernelEventListener, listPollTriggers, NetlinkMonitor } from '../sources/netlink-monitor.ts'
 import { ThrottledLog } from '../throttled-log.ts'
 import { CollectionHealth } from './collection-health.ts'
-import { PollGroup } from './poll-group.ts'
+import { TablePollGroup } from './poll-group.ts'
 import { toSourceKey } from './source-state.ts'
-import { type PollScheduler, TableOrdering } from './table-ordering.ts'
+import { CausalOrdering, type PollScheduler } from './table-ordering.ts'
 
-export interface CollectorOptions {
-  readonly tables: readonly LinuxTable[]
+export interface TableCollectorOptions {
+  readonly tables: readonly LinuxTableDefinition[]
   readonly sink: RowSink
-  readonly log: Log
+  readonly log: Logger
   /** Interval of the periodic poll; default 15 s. */
   readonly periodMs?: number
   /** Timeout per source; default 10 s. */
@@ -27,20 +27,20 @@ export interface CollectorOptions {
 
 /**
  * The collect stage. Polls all sources every 15 s (expensive ones less often), and the affected sources
- * immediately when netlink or a watched daemon reports a change. Rows go from a PollGroup through
- * TableOrdering, or through an IncrementalTable for large tables, to the sink. If a source fails, hangs or
+ * immediately when netlink or a watched daemon reports a change. Rows go from a TablePollGroup through
+ * CausalOrdering, or through an KernelObjectCache for large tables, to the sink. If a source fails, hangs or
  * disappears, its tables keep their rows and become unreadable. A source that was never installed has no
  * rows.
  */
-export class Collector implements RowSource, KernelListener, PollScheduler {
-  private readonly options: CollectorOptions
+export class TableCollector implements RowSource, KernelEventListener, PollScheduler {
+  private readonly options: TableCollectorOptions
   private readonly health: CollectionHealth
-  private groups: readonly PollGroup[] = []
+  private groups: readonly TablePollGroup[] = []
   private netlink: NetlinkMonitor | undefined
-  private watches: readonly ChangeWatch[] = []
+  private watches: readonly DaemonChangeWatch[] = []
   private pollTimer: NodeJS.Timeout | undefined
 
-  constructor(options: CollectorOptions) {
+  constructor(options: TableCollectorOptions) {
     this.options = options
     this.health = new CollectionHealth(options.tables, () => options.sink.onHealthChange())
   }
@@ -50,12 +50,12 @@ export class Collector implements RowSource, KernelListener, PollScheduler {
     const { options, health } = this
     const { tables, sink, log, periodMs = 15_000, timeoutMs = 10_000, maxRows = 100_000 } = options
     const sources = tables.flatMap((table) => table.sources)
-    const triggers = listTriggers(sources)
+    const triggers = listPollTriggers(sources)
     const netlink = new NetlinkMonitor(triggers, this, log, options.netlinkBufferBytes)
-    const ordering = new TableOrdering(tables, { scheduler: this, netlink, sink })
+    const ordering = new CausalOrdering(tables, { scheduler: this, netlink, sink })
     const shared = { timeoutMs, maxRows, netlink, ordering, sink, health, log: new ThrottledLog(log) }
     this.netlink = netlink
-    this.groups = groupBySharedSources(tables).map((group) => new PollGroup(group, shared))
+    this.groups = groupBySharedSources(tables).map((group) => new TablePollGroup(group, shared))
     this.watches = this.createWatches(sources)
     for (const watch of this.watches) watch.ensureStarted()
     this.pollTimer = setInterval(() => {
@@ -99,7 +99,7 @@ export class Collector implements RowSource, KernelListener, PollScheduler {
     for (const group of this.groups) group.resync(triggers)
   }
 
-  hasPendingChanges(table: LinuxTable): boolean {
+  hasPendingChanges(table: LinuxTableDefinition): boolean {
     return this.groups.some((group) => group.hasPendingChanges(table))
   }
 
@@ -108,7 +108,7 @@ export class Collector implements RowSource, KernelListener, PollScheduler {
   }
 
   /** Creates one watch per daemon that announces its changes. */
-  private createWatches(sources: readonly TableSource[]): ChangeWatch[] {
+  private createWatches(sources: readonly TableSource[]): DaemonChangeWatch[] {
     return [...Map.groupBy(sources, toWatchKey).values()].flatMap((watched) => {
       const onChange = () => {
         for (const group of this.groups) group.markDue((source) => watched.includes(source))
@@ -119,8 +119,8 @@ export class Collector implements RowSource, KernelListener, PollScheduler {
 }
 
 /** Groups tables that share a source, directly or transitively. Each incremental table is its own group. */
-function groupBySharedSources(tables: readonly LinuxTable[]): LinuxTable[][] {
-  let groups: LinuxTable[][] = []
+function groupBySharedSources(tables: readonly LinuxTableDefinition[]): LinuxTableDefinition[][] {
+  let groups: LinuxTableDefinition[][] = []
   for (const table of tables.filter(({ incremental }) => !incremental)) {
     const names = new Set(table.sources.map(toSourceKey))
     const sharing = groups.filter((group) =>

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { batchLines } from '../../model/protocol/batch.ts'
+import { batchLineEncoders } from '../../model/protocol/batch.ts'
 
 export const COUNTER_SAMPLE_INTERVAL_MS = 15_000
 
@@ -36,7 +36,7 @@ export function toCounterSampleLines(procNetDev: string, shouldSample: (name: st
     const json = COLUMNS.flatMap((counter, i) =>
       counter && fields[i] !== '0' ? `"${counter}":${fields[i]}` : [],
     )
-    return [batchLines.sample(name, `{${json.join()}}`)]
+    return [batchLineEncoders.sample(name, `{${json.join()}}`)]
   })
 }
 

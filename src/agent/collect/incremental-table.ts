@@ -2,9 +2,9 @@ import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import type { JsonObject, KernelEvent, KernelObjectKind, NetlinkSource } from '../../tables/core/source.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { JsonArrayStream } from '../../tables/linux/core/json-stream.ts'
-import type { LinuxTable } from '../../tables/linux/core/linux-table.ts'
+import type { LinuxTableDefinition } from '../../tables/linux/core/linux-table.ts'
 import type { RowSink } from '../pipeline.ts'
-import type { OutputSink, SourceResult } from '../sources/exec.ts'
+import type { CommandOutputSink, SourceReadResult } from '../sources/exec.ts'
 
 /** A slice takes about 10 ms. Snapshots yield to the event loop between slices. */
 const NAMES_PER_SLICE = 1000
@@ -15,8 +15,8 @@ const REDUMP_FREE_FRACTION = 0.1
 type ObjectsByName = Map<string, string>
 
 /** Holds the kernel objects of a large table: a dump, kept current by netlink events. */
-export class IncrementalTable {
-  private readonly table: LinuxTable
+export class KernelObjectCache {
+  private readonly table: LinuxTableDefinition
   private readonly sink: RowSink
   private readonly maxNames: number
   private readonly objectsByKind = new Map<KernelObjectKind, ObjectsByName>()
@@ -25,7 +25,7 @@ export class IncrementalTable {
   private toRows: ((name: string, items: readonly JsonObject[]) => Row[]) | undefined
 
   /** @param maxNames limit on stored object names; the host's own objects are exempt */
-  constructor(table: LinuxTable, sink: RowSink, maxNames: number) {
+  constructor(table: LinuxTableDefinition, sink: RowSink, maxNames: number) {
     this.table = table
     this.sink = sink
     this.maxNames = maxNames
@@ -36,7 +36,10 @@ export class IncrementalTable {
   }
 
   /** Replaces a source's objects with the dump that `run` streams. A failed dump changes nothing. */
-  async dump(source: NetlinkSource, run: (sink: OutputSink) => Promise<SourceResult>): Promise<SourceResult> {
+  async dump(
+    source: NetlinkSource,
+    run: (sink: CommandOutputSink) => Promise<SourceReadResult>,
+  ): Promise<SourceReadResult> {
     const kind = source.objectKind
     const stream = new JsonArrayStream(source)
     const previous = this.objectsByKind.get(kind)

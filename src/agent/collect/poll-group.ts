@@ -1,15 +1,15 @@
 import { describeError, errorMessage } from '../../platform/log.ts'
 import type { KernelEvent, TableSource } from '../../tables/core/source.ts'
-import type { LinuxTable } from '../../tables/linux/core/linux-table.ts'
+import type { LinuxTableDefinition } from '../../tables/linux/core/linux-table.ts'
 import type { RowSink } from '../pipeline.ts'
 import { execCommand } from '../sources/exec.ts'
-import { type NetlinkEventQueue, TRIGGER_BY_KIND } from '../sources/netlink-monitor.ts'
+import { type NetlinkEventQueue, POLL_TRIGGER_BY_OBJECT_KIND } from '../sources/netlink-monitor.ts'
 import { readTableSource } from '../sources/read-source.ts'
 import type { ThrottledLog } from '../throttled-log.ts'
 import type { CollectionHealth } from './collection-health.ts'
-import { IncrementalTable } from './incremental-table.ts'
-import { SourceState, toSourceKey } from './source-state.ts'
-import type { PollScheduler, TableOrdering } from './table-ordering.ts'
+import { KernelObjectCache } from './incremental-table.ts'
+import { SourcePollState, toSourceKey } from './source-state.ts'
+import type { CausalOrdering, PollScheduler } from './table-ordering.ts'
 
 interface PollGroupOptions {
   readonly timeoutMs: number
@@ -18,7 +18,7 @@ interface PollGroupOptions {
   readonly maxRows: number
   readonly netlink: NetlinkEventQueue
   /** Receives parsed snapshots. Incremental tables wait for it, then write to `sink` directly. */
-  readonly ordering: TableOrdering
+  readonly ordering: CausalOrdering
   readonly sink: RowSink
 }
 
@@ -47,11 +47,11 @@ const getObjectKind = (source: TableSource) => (source.kind === 'netlink' ? sour
  * running poll, and for a due poll of the context that rows are built from (a route may name a new
  * interface). Events that a dump already reflects are replayed, and the latest one wins.
  */
-export class PollGroup implements PollScheduler {
-  private readonly tables: readonly LinuxTable[]
-  private readonly sources: ReadonlyMap<string, SourceState>
+export class TablePollGroup implements PollScheduler {
+  private readonly tables: readonly LinuxTableDefinition[]
+  private readonly sources: ReadonlyMap<string, SourcePollState>
   private readonly options: PollGroupOptions
-  private readonly incremental: IncrementalTable | undefined
+  private readonly incremental: KernelObjectCache | undefined
   private readonly abortController = new AbortController()
   private timer: NodeJS.Timeout | undefined
   private running: Promise<void> | undefined
@@ -61,13 +61,13 @@ export class PollGroup implements PollScheduler {
   private queuedEvents: KernelEvent[] = []
   private dependencyWait: Promise<void> | undefined
 
-  constructor(tables: readonly LinuxTable[], options: PollGroupOptions) {
+  constructor(tables: readonly LinuxTableDefinition[], options: PollGroupOptions) {
     const sources = tables.flatMap((table) => table.sources)
     const [table] = tables
     this.tables = tables
     this.options = options
-    this.sources = new Map(sources.map((source) => [toSourceKey(source), new SourceState(source)]))
-    this.incremental = table?.incremental && new IncrementalTable(table, options.sink, options.maxRows)
+    this.sources = new Map(sources.map((source) => [toSourceKey(source), new SourcePollState(source)]))
+    this.incremental = table?.incremental && new KernelObjectCache(table, options.sink, options.maxRows)
   }
 
   /** Polls every source soon, including those that were not installed. */
@@ -93,7 +93,7 @@ export class PollGroup implements PollScheduler {
     this.markDue((source) => source.triggers.some((name) => triggers.has(name)))
   }
 
-  hasPendingChanges(table: LinuxTable): boolean {
+  hasPendingChanges(table: LinuxTableDefinition): boolean {
     return this.tables.includes(table) && this.getStates(table).some((state) => state.hasPendingChanges)
   }
 
@@ -108,7 +108,9 @@ export class PollGroup implements PollScheduler {
   /** Like trigger(), but also dumps the objects again, because their events were lost or not understood. */
   resync(triggers: ReadonlySet<string>): void {
     this.trigger(triggers)
-    this.markDue((source) => source.kind === 'netlink' && triggers.has(TRIGGER_BY_KIND[source.objectKind]))
+    this.markDue(
+      (source) => source.kind === 'netlink' && triggers.has(POLL_TRIGGER_BY_OBJECT_KIND[source.objectKind]),
+    )
   }
 
   /** Queues netlink events for the incremental table, in kernel order. */
@@ -117,7 +119,7 @@ export class PollGroup implements PollScheduler {
     const kinds = this.tables[0]!.sources.map(getObjectKind)
     for (const event of events) if (kinds.includes(event.kind)) this.queuedEvents.push(event)
     if (this.queuedEvents.length > MAX_QUEUED_EVENTS) {
-      this.resync(new Set(this.queuedEvents.map(({ kind }) => TRIGGER_BY_KIND[kind])))
+      this.resync(new Set(this.queuedEvents.map(({ kind }) => POLL_TRIGGER_BY_OBJECT_KIND[kind])))
       this.queuedEvents = []
     }
     this.applyQueuedEvents()
@@ -129,7 +131,7 @@ export class PollGroup implements PollScheduler {
     await this.running
   }
 
-  private getStates(table: LinuxTable): SourceState[] {
+  private getStates(table: LinuxTableDefinition): SourcePollState[] {
     return table.sources.map((source) => this.sources.get(toSourceKey(source))!)
   }
 
@@ -149,7 +151,7 @@ export class PollGroup implements PollScheduler {
    * together after the longer cooldown. Run separately, they would parse their table twice as often, which
    * costs half a core for 10,000 changing routes.
    */
-  private getStartTime({ isDue, source }: SourceState): number {
+  private getStartTime({ isDue, source }: SourcePollState): number {
     if (!isDue) return Number.POSITIVE_INFINITY
     const related = [...this.sources.values()].filter(
       (other) =>
@@ -164,7 +166,7 @@ export class PollGroup implements PollScheduler {
     const now = performance.now()
     const { requestedPoll } = this
     const netlinkMode = this.options.netlink.isListening && (this.incremental ? 'incremental' : 'triggers')
-    const isScheduled = (state: SourceState) => this.cycle % state.cyclesPerPoll(netlinkMode) === 0
+    const isScheduled = (state: SourcePollState) => this.cycle % state.cyclesPerPoll(netlinkMode) === 0
     const selected = [...this.sources.values()].filter(
       (state) =>
         requestedPoll === 'all' ||
@@ -192,16 +194,16 @@ export class PollGroup implements PollScheduler {
     })
   }
 
-  private async poll(selected: readonly SourceState[], isTriggered: boolean): Promise<void> {
+  private async poll(selected: readonly SourcePollState[], isTriggered: boolean): Promise<void> {
     const startedAt = performance.now()
-    const durations = new Map<SourceState, number>()
-    const run = async (state: SourceState) => {
+    const durations = new Map<SourcePollState, number>()
+    const run = async (state: SourcePollState) => {
       const result = await this.runSource(state)
       durations.set(state, performance.now() - startedAt)
       if (!this.abortController.signal.aborted) state.recordResult(result, this.options.log)
     }
     const runs = new Map(selected.map((state) => [state, run(state)]))
-    const emitTable = async (table: LinuxTable) => {
+    const emitTable = async (table: LinuxTableDefinition) => {
       const states = this.getStates(table)
       const polled = states.filter((state) => runs.has(state))
       await Promise.all(polled.map((state) => runs.get(state)))
@@ -218,14 +220,18 @@ export class PollGroup implements PollScheduler {
     this.releaseOutputs()
   }
 
-  private runSource({ source }: SourceState) {
+  private runSource({ source }: SourcePollState) {
     const { timeoutMs } = this.options
     const { signal } = this.abortController
     if (!this.incremental || source.kind !== 'netlink') return readTableSource(source, timeoutMs, signal)
     return this.incremental.dump(source, (sink) => execCommand(source, timeoutMs, signal, sink))
   }
 
-  private async parseAndEmit(table: LinuxTable, states: SourceState[], startedAt: number): Promise<void> {
+  private async parseAndEmit(
+    table: LinuxTableDefinition,
+    states: SourcePollState[],
+    startedAt: number,
+  ): Promise<void> {
     const { ordering, health, maxRows } = this.options
     const problem = states.find((state) => state.problem !== undefined)?.problem
     if (problem !== undefined) return health.recordFailure(table, startedAt, problem)
@@ -246,7 +252,7 @@ export class PollGroup implements PollScheduler {
     }
   }
 
-  private handleFailure(table: LinuxTable, startedAt: number, error: unknown): void {
+  private handleFailure(table: LinuxTableDefinition, startedAt: number, error: unknown): void {
     // The emitted state of an incremental table is now unknown, so dump it again in the next cycle.
     if (this.incremental) for (const state of this.sources.values()) state.status = 'unread'
     this.options.log.warn(
@@ -277,7 +283,8 @@ export class PollGroup implements PollScheduler {
     try {
       const needsDump = incremental.applyEvents(events)
       this.options.health.recordDropped(table, incremental.droppedCount)
-      if (needsDump.size > 0) this.resync(new Set([...needsDump].map((kind) => TRIGGER_BY_KIND[kind])))
+      if (needsDump.size > 0)
+        this.resync(new Set([...needsDump].map((kind) => POLL_TRIGGER_BY_OBJECT_KIND[kind])))
     } catch (error) {
       this.handleFailure(table, performance.now(), error)
     }

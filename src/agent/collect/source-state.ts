@@ -1,5 +1,5 @@
 import type { TableSource } from '../../tables/core/source.ts'
-import type { SourceResult } from '../sources/exec.ts'
+import type { SourceReadResult } from '../sources/exec.ts'
 import type { ThrottledLog } from '../throttled-log.ts'
 
 /** A burst of triggers causes one poll, this long after the last one or MAX_DEBOUNCE_MS after the first. */
@@ -13,7 +13,7 @@ const ABSENT_POLL_CYCLES = 4
 const MAX_RETRY_CYCLES = 2
 
 /** Poll state of one source, which several tables may share. Times are in performance.now() milliseconds. */
-export class SourceState {
+export class SourcePollState {
   readonly source: TableSource
   /** The latest output, retained only for tables with several sources. Undefined if not installed. */
   output: string | undefined
@@ -69,7 +69,7 @@ export class SourceState {
   }
 
   /** Records the result of a poll and logs any failure. */
-  recordResult(result: SourceResult, log: ThrottledLog): void {
+  recordResult(result: SourceReadResult, log: ThrottledLog): void {
     this.isServingTrigger = false
     const program = getProgramName(this.source)
     if (result.kind === 'absent') {

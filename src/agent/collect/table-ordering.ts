@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Row } from '../../tables/core/table.ts'
-import type { LinuxTable } from '../../tables/linux/core/linux-table.ts'
+import type { LinuxTableDefinition } from '../../tables/linux/core/linux-table.ts'
 import type { RowSink } from '../pipeline.ts'
 import type { NetlinkEventQueue } from '../sources/netlink-monitor.ts'
 
@@ -9,10 +9,10 @@ const MAX_DEFER_MS = 5000
 /** Incremental tables wait less, because their events pile up meanwhile. */
 const INCREMENTAL_WAIT = { maxMs: 1000, pollMs: 20 }
 
-/** The scheduling operations that TableOrdering uses. */
+/** The scheduling operations that CausalOrdering uses. */
 export interface PollScheduler {
   /** Returns true if the table was triggered and has not been emitted since. */
-  hasPendingChanges(table: LinuxTable): boolean
+  hasPendingChanges(table: LinuxTableDefinition): boolean
   /** Polls the sources that depend on a table, after giving their daemons time to react. */
   pollDependents(tableName: string): void
 }
@@ -28,21 +28,21 @@ interface TableOrderingDeps {
  * snapshot of a dependent table is discarded while its dependency has pending changes, and is polled again
  * afterwards.
  */
-export class TableOrdering {
-  private readonly tables: readonly LinuxTable[]
+export class CausalOrdering {
+  private readonly tables: readonly LinuxTableDefinition[]
   private readonly deps: TableOrderingDeps
   /** The last emitted rows of each table that has dependents. */
   private readonly lastRowsJson = new Map<string, string>()
   /** Time of the first discarded snapshot, per table. */
   private readonly deferredSince = new Map<string, number>()
 
-  constructor(tables: readonly LinuxTable[], deps: TableOrderingDeps) {
+  constructor(tables: readonly LinuxTableDefinition[], deps: TableOrderingDeps) {
     this.tables = tables
     this.deps = deps
   }
 
   /** Passes a snapshot to the sink, unless it would overtake a pending change of a table it depends on. */
-  emit(table: LinuxTable, rows: readonly Row[]): void {
+  emit(table: LinuxTableDefinition, rows: readonly Row[]): void {
     if (this.shouldDefer(table)) return
     this.deps.sink.onRows(table, rows)
     this.recordEmitted(table, rows)
@@ -52,7 +52,7 @@ export class TableOrdering {
    * Resolves when the rows of an incremental table may be emitted. On carrier loss, the kernel reports the
    * removed routes before the link change, and polling the link takes about 130 ms.
    */
-  async waitForDependency({ incremental }: LinuxTable): Promise<void> {
+  async waitForDependency({ incremental }: LinuxTableDefinition): Promise<void> {
     const dependency = this.tables.find(({ name }) => name === incremental?.dependsOn)
     if (!dependency) return
     const deadline = performance.now() + INCREMENTAL_WAIT.maxMs
@@ -62,7 +62,7 @@ export class TableOrdering {
     } while (performance.now() < deadline && this.deps.scheduler.hasPendingChanges(dependency))
   }
 
-  private shouldDefer({ name, sources }: LinuxTable): boolean {
+  private shouldDefer({ name, sources }: LinuxTableDefinition): boolean {
     const dependencyNames = new Set(sources.flatMap(({ dependsOn }) => dependsOn?.table ?? []))
     if (dependencyNames.size === 0) return false
     this.deps.netlink.drain()
@@ -77,7 +77,7 @@ export class TableOrdering {
   }
 
   /** Polls the dependents of a table if it changed or if any snapshot was deferred. */
-  private recordEmitted({ name }: LinuxTable, rows: readonly Row[]): void {
+  private recordEmitted({ name }: LinuxTableDefinition, rows: readonly Row[]): void {
     if (!this.tables.some(({ sources }) => sources.some(({ dependsOn }) => dependsOn?.table === name))) return
     const [previous, current] = [this.lastRowsJson.get(name), JSON.stringify(rows)]
     this.lastRowsJson.set(name, current)

@@ -24,7 +24,7 @@ interface QueuedPayload {
  * Queued payloads are in memory only, for at most a minute. If the agent is killed, the next full sync
  * restores the current state, but intermediate changes are lost, as they are while no agent runs.
  */
-export class Backlog {
+export class PacedUpdateBacklog {
   private readonly spool: (payload: string, ageMs: number) => void
   private readonly queue: QueuedPayload[] = []
   private readonly countByTable = new Map<string, number>()

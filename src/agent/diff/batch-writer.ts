@@ -1,14 +1,14 @@
-import { PayloadBuilder } from '../../model/protocol/batch.ts'
-import type { AgentInfo, CollectionFailure } from '../../model/queries/store-reader.ts'
-import { describeError, type Log } from '../../platform/log.ts'
+import { BatchPayloadBuilder } from '../../model/protocol/batch.ts'
+import type { AgentReportedInfo, CollectionFailure } from '../../model/queries/store-reader.ts'
+import { describeError, type Logger } from '../../platform/log.ts'
 import type { Row, Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { truncateToFitHeartbeat } from '../collect/collection-health.ts'
 import { NtpSyncState } from '../identity/clock.ts'
 import type { DeliveryListener, PipelineObserver, RowSink, RowSource } from '../pipeline.ts'
-import type { Outbox } from '../spool/outbox.ts'
+import type { BatchOutbox } from '../spool/outbox.ts'
 import { ThrottledLog } from '../throttled-log.ts'
-import { Backlog } from './backlog.ts'
+import { PacedUpdateBacklog } from './backlog.ts'
 import { RowDiffer } from './differ.ts'
 
 /** Samples are skipped once the spool is fuller than this, because state changes matter more. */
@@ -16,12 +16,12 @@ const MAX_SPOOL_FRACTION_FOR_SAMPLES = 0.5
 
 /** The diff stage: turns collected rows into batches and appends them to the outbox. */
 export class BatchWriter implements RowSink, DeliveryListener {
-  private readonly outbox: Outbox
+  private readonly outbox: BatchOutbox
   private readonly log: ThrottledLog
   private readonly observer: PipelineObserver
   private readonly ntp = new NtpSyncState()
   private readonly differ = new RowDiffer()
-  private readonly backlog = new Backlog((payload, ageMs) => this.append(payload, ageMs))
+  private readonly backlog = new PacedUpdateBacklog((payload, ageMs) => this.append(payload, ageMs))
   /** Tables whose next snapshot is sent in full. */
   private readonly fullSyncTables = new Set<string>()
   /**
@@ -31,7 +31,7 @@ export class BatchWriter implements RowSink, DeliveryListener {
   private readonly recovering = new Map<string, { readonly failure: CollectionFailure; lastSeq?: number }>()
   private source: RowSource | undefined
 
-  constructor(outbox: Outbox, log: Log, observer: PipelineObserver = {}) {
+  constructor(outbox: BatchOutbox, log: Logger, observer: PipelineObserver = {}) {
     this.outbox = outbox
     this.log = new ThrottledLog(log)
     this.observer = observer
@@ -71,7 +71,7 @@ export class BatchWriter implements RowSink, DeliveryListener {
       )
       return
     }
-    const payloads = new PayloadBuilder()
+    const payloads = new BatchPayloadBuilder()
     try {
       for (const line of sampler.lines()) payloads.add(line)
     } catch (error) {
@@ -105,7 +105,10 @@ export class BatchWriter implements RowSink, DeliveryListener {
   }
 
   /** The heartbeat fields that describe the collected and queued data. */
-  getHealth(): Pick<AgentInfo, 'spooledBatches' | 'spooledBytes' | 'unreadable' | 'leftOut' | 'ntpSync'> {
+  getHealth(): Pick<
+    AgentReportedInfo,
+    'spooledBatches' | 'spooledBytes' | 'unreadable' | 'leftOut' | 'ntpSync'
+  > {
     const { spool } = this.outbox
     const { isSynchronized } = this.ntp
     const { unreadable, leftOut = {} } = this.source ?? {}

@@ -1,4 +1,4 @@
-import { batchLines, MAX_KEY_BYTES, PayloadBuilder } from '../../model/protocol/batch.ts'
+import { BatchPayloadBuilder, batchLineEncoders, MAX_ROW_KEY_BYTES } from '../../model/protocol/batch.ts'
 import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
 
 /**
@@ -36,10 +36,10 @@ export class RowDiffer {
     const current = new Map<string, string>()
     const full = () => {
       this.rowsByTable.set(table.name, current)
-      const lines = new PayloadBuilder()
-      lines.add(batchLines.beginSync(table.name))
-      for (const [key, text] of current) lines.add(batchLines.syncRow(table.name, key, text))
-      lines.add(batchLines.endSync(table.name))
+      const lines = new BatchPayloadBuilder()
+      lines.add(batchLineEncoders.beginSync(table.name))
+      for (const [key, text] of current) lines.add(batchLineEncoders.syncRow(table.name, key, text))
+      lines.add(batchLineEncoders.endSync(table.name))
       return lines.finish()
     }
     return {
@@ -54,15 +54,15 @@ export class RowDiffer {
       full,
       changes: () => {
         if (!previous) return full()
-        const lines = new PayloadBuilder()
+        const lines = new BatchPayloadBuilder()
         for (const key of previous.keys())
-          if (!current.has(key)) lines.add(batchLines.delete(table.name, key))
+          if (!current.has(key)) lines.add(batchLineEncoders.delete(table.name, key))
         for (const [key, text] of current) {
           const previousText = previous.get(key)
           if (previousText === text) continue
           if (previousText !== undefined && isWithinTolerance(table, previousText, text))
             current.set(key, previousText)
-          else lines.add(batchLines.put(table.name, key, text))
+          else lines.add(batchLineEncoders.put(table.name, key, text))
         }
         this.rowsByTable.set(table.name, current)
         return lines.finish()
@@ -75,14 +75,14 @@ export class RowDiffer {
     const storedRows = this.rowsByTable.get(table.name)
     if (!storedRows) return []
     const current = new Map(after.map((row) => [toValidKey(table, row), serializeRow(table, row)]))
-    const lines = new PayloadBuilder()
+    const lines = new BatchPayloadBuilder()
     for (const key of new Set(before.map((row) => formatRowKey(table, row)))) {
-      if (!current.has(key) && storedRows.delete(key)) lines.add(batchLines.delete(table.name, key))
+      if (!current.has(key) && storedRows.delete(key)) lines.add(batchLineEncoders.delete(table.name, key))
     }
     for (const [key, text] of current) {
       if (storedRows.get(key) === text) continue
       storedRows.set(key, text)
-      lines.add(batchLines.put(table.name, key, text))
+      lines.add(batchLineEncoders.put(table.name, key, text))
     }
     return lines.finish()
   }
@@ -107,7 +107,7 @@ const invalidRowError = (table: Table, problem: string) =>
 
 function toValidKey(table: Table, row: Row): string {
   const key = formatRowKey(table, row)
-  if (key === '' || Buffer.byteLength(key) > MAX_KEY_BYTES)
+  if (key === '' || Buffer.byteLength(key) > MAX_ROW_KEY_BYTES)
     throw invalidRowError(table, `a key of ${key.length} characters, which the store would reject`)
   return key
 }

@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { KnownServers } from '../../http/known-servers.ts'
+import { PinnedServerCertificates } from '../../http/known-servers.ts'
 import { readFileIfExists, replaceFile } from '../../platform/files.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
-import type { Paths } from '../../platform/paths.ts'
+import { errorMessage, type Logger } from '../../platform/log.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import { parseJsonObject } from '../../platform/versioned-files.ts'
 import type { ClusterInfo } from '../../store/ingest/cluster-info.ts'
 import type { AgentCredentials } from '../../store/ingest/session.ts'
@@ -23,18 +23,18 @@ const stateSchema = z.looseObject({
 })
 
 interface AgentStateOptions {
-  readonly paths: Paths
+  readonly paths: InstallPaths
   readonly host: string
   readonly servers: readonly string[]
   readonly machineId?: string
-  readonly log: Log
+  readonly log: Logger
 }
 
 /** The agent's persistent identity and cluster membership: its ID, secret, servers and their certificates. */
-export class AgentState {
+export class PersistentAgentState {
   readonly configuredServers: readonly string[]
   readonly secret: AgentSecret
-  readonly certificates: KnownServers
+  readonly certificates: PinnedServerCertificates
   private readonly options: AgentStateOptions
   private stored: z.infer<typeof stateSchema>
 
@@ -44,7 +44,7 @@ export class AgentState {
     this.options = options
     this.configuredServers = servers
     this.secret = new AgentSecret(paths, log)
-    this.certificates = new KnownServers(paths.agentServers, log)
+    this.certificates = new PinnedServerCertificates(paths.agentServers, log)
     const text = readFileIfExists(paths.agentState)
     const parsed = text === undefined ? undefined : stateSchema.safeParse(parseJsonObject(text))
     if (parsed?.success === false) log.warning(`${paths.agentState} is corrupt; recreating it`)

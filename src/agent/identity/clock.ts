@@ -49,7 +49,7 @@ const STEP_THRESHOLD_MS = 2_000
  * A start time expressed in the current wall clock. A timestamp taken at the start would be off by decades on
  * a switch whose clock is set after the agent starts. The value is stable until the clock steps.
  */
-export class StartTime {
+export class ClockAdjustedStartTime {
   private readonly elapsedMs: () => number
   private reportedTime = 0
 
@@ -70,7 +70,7 @@ export class StartTime {
  * Timestamps batches, and adjusts spooled ones after a wall-clock step. This is needed because the store
  * corrects a batch by the agent's clock skew at the time of receipt.
  */
-export class BatchClock {
+export class BatchTimestamper {
   private readonly elapsedMs: () => number
   private readonly onStep: (stepMs: number) => void
   /** Wall-clock time at `elapsedMs` = 0, as of the last detected step. */

@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { readFileIfExists, replaceFile } from '../../platform/files.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
-import type { Paths } from '../../platform/paths.ts'
+import { errorMessage, type Logger } from '../../platform/log.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import type { AgentCredentials } from '../../store/ingest/session.ts'
 import { formatAgentFingerprint } from '../../text/net/fingerprint.ts'
 
@@ -13,12 +13,12 @@ const OWNER_ONLY_MODE = 0o600
  * the secret with each hello, and the store keeps its SHA-1.
  */
 export class AgentSecret {
-  private readonly paths: Pick<Paths, 'agentSecret' | 'agentToken'>
-  private readonly log: Log
+  private readonly paths: Pick<InstallPaths, 'agentSecret' | 'agentToken'>
+  private readonly log: Logger
   private secret: string | undefined
   private isDiscarded = false
 
-  constructor(paths: Pick<Paths, 'agentSecret' | 'agentToken'>, log: Log) {
+  constructor(paths: Pick<InstallPaths, 'agentSecret' | 'agentToken'>, log: Logger) {
     this.paths = paths
     this.log = log
   }

@@ -1,6 +1,6 @@
 import { fetchClusterInfo } from '../../store/ingest/cluster-info.ts'
-import type { Dialer } from '../../store/ingest/dial.ts'
-import type { AgentState } from '../identity/agent-state.ts'
+import type { RedisDialer } from '../../store/ingest/dial.ts'
+import type { PersistentAgentState } from '../identity/agent-state.ts'
 
 /**
  * Asks the pinned servers whether the cluster trusts a certificate that the agent has rejected. The master
@@ -10,8 +10,8 @@ import type { AgentState } from '../identity/agent-state.ts'
  */
 export async function refreshCertificatePins(
   servers: readonly string[],
-  state: Pick<AgentState, 'certificates' | 'requireOwnCluster'>,
-  dial: Dialer,
+  state: Pick<PersistentAgentState, 'certificates' | 'requireOwnCluster'>,
+  dial: RedisDialer,
   port: number,
 ): Promise<boolean> {
   const { certificates } = state

@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Batch } from '../../model/protocol/batch.ts'
 import { HEALTHY_PROBE_INTERVAL_MS } from '../../model/protocol/heartbeat.ts'
-import { describeUnexpectedError, errorMessage, isProgrammingError, type Log } from '../../platform/log.ts'
-import { createAgentDialer, type Dialer, probeTlsSupport } from '../../store/ingest/dial.ts'
+import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'
+import { createAgentDialer, probeTlsSupport, type RedisDialer } from '../../store/ingest/dial.ts'
 import {
   type DiscoveryAttempts,
   type MasterConnection,
@@ -17,9 +17,9 @@ import {
   RestoreInProgressError,
   RetryLaterError,
 } from '../../store/ingest/session.ts'
-import type { AgentState } from '../identity/agent-state.ts'
+import type { PersistentAgentState } from '../identity/agent-state.ts'
 import type { DeliveryListener, HeartbeatSource } from '../pipeline.ts'
-import type { Outbox } from '../spool/outbox.ts'
+import type { BatchOutbox } from '../spool/outbox.ts'
 import { ThrottledLog } from '../throttled-log.ts'
 import { AckTracker } from './ack-tracker.ts'
 import { refreshCertificatePins } from './pin-refresh.ts'
@@ -50,12 +50,12 @@ interface PusherOptions {
   readonly statusFile: string
   /** Shown in the status file. */
   readonly hasStats: boolean
-  readonly log: Log
+  readonly log: Logger
 }
 
 interface PusherDeps {
-  readonly outbox: Outbox
-  readonly state: AgentState
+  readonly outbox: BatchOutbox
+  readonly state: PersistentAgentState
   readonly listener: DeliveryListener
   readonly heartbeat: HeartbeatSource
 }
@@ -74,7 +74,7 @@ interface PusherDeps {
 export class Pusher {
   private readonly options: PusherOptions
   private readonly deps: PusherDeps
-  private readonly dial: Dialer
+  private readonly dial: RedisDialer
   private readonly acks: AckTracker
   private readonly status: PushStatusReporter
   private readonly bugLog: ThrottledLog

@@ -1,25 +1,25 @@
-import type { AgentStatus } from '../../model/protocol/local-api.ts'
+import type { AgentStatusFile } from '../../model/protocol/local-api.ts'
 import { replaceFile } from '../../platform/files.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
+import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { DiscoveryAttempts, MasterConnection } from '../../store/ingest/master-discovery.ts'
-import type { AgentState } from '../identity/agent-state.ts'
-import { StartTime } from '../identity/clock.ts'
+import type { PersistentAgentState } from '../identity/agent-state.ts'
+import { ClockAdjustedStartTime } from '../identity/clock.ts'
 import type { Spool } from '../spool/spool.ts'
 import type { AckTracker } from './ack-tracker.ts'
 
 /** An unchanged status is rewritten at most this often, to refresh the spool size. */
 const REFRESH_INTERVAL_MS = 2000
 
-type ConnectionDetails = Pick<AgentStatus, 'master' | 'secure' | 'asks'>
-type ConnectionStatus = ConnectionDetails & Pick<AgentStatus, 'state' | 'sentence' | 'servers' | 'tried'>
+type ConnectionDetails = Pick<AgentStatusFile, 'master' | 'secure' | 'asks'>
+type ConnectionStatus = ConnectionDetails & Pick<AgentStatusFile, 'state' | 'sentence' | 'servers' | 'tried'>
 
 interface StatusReporterDeps {
   readonly statusFile: string
   readonly hasStats: boolean
-  readonly state: AgentState
+  readonly state: PersistentAgentState
   readonly spool: Spool
   readonly acks: AckTracker
-  readonly log: Log
+  readonly log: Logger
 }
 
 /** Writes the connection state to the status file for `netq config show server`, and logs its changes. */
@@ -27,7 +27,7 @@ export class PushStatusReporter {
   private readonly deps: StatusReporterDeps
   current: ConnectionStatus | undefined
   private reportedAt = Number.NEGATIVE_INFINITY
-  private stateSince: StartTime | undefined
+  private stateSince: ClockAdjustedStartTime | undefined
   /** In milliseconds since the Unix epoch. */
   private lastResponseAt = 0
 
@@ -48,7 +48,7 @@ export class PushStatusReporter {
 
   /** @param tried the result of the latest attempt to reach each server */
   report(
-    state: AgentStatus['state'],
+    state: AgentStatusFile['state'],
     message: string,
     tried: DiscoveryAttempts,
     details: ConnectionDetails = {},
@@ -59,7 +59,7 @@ export class PushStatusReporter {
       current?.state === state && current.master === details.master && current.secure === details.secure
     if (isSameState && current.sentence === message && now - this.reportedAt < REFRESH_INTERVAL_MS) return
     this.reportedAt = now
-    if (!isSameState) this.stateSince = new StartTime(() => performance.now() - now)
+    if (!isSameState) this.stateSince = new ClockAdjustedStartTime(() => performance.now() - now)
     if (!isSameState || (state === 'refused' && message !== current.sentence))
       deps.log[state === 'connected' ? 'info' : 'warning'](message)
     this.publish({ state, sentence: message, servers: deps.state.servers, tried, ...details })
@@ -70,7 +70,7 @@ export class PushStatusReporter {
     const { statusFile, hasStats, state, spool, acks, log } = this.deps
     const fingerprint = connection.asks && state.secret.fingerprint
     this.current = connection
-    const status: AgentStatus = {
+    const status: AgentStatusFile = {
       pid: process.pid,
       updated: Date.now(),
       configured: state.configuredServers,

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs'
 import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
-import type { SocketEndpoint, TableSource, WatchCommand } from '../../tables/core/source.ts'
+import type { ChangeWatchCommand, TableSource, UnixHttpEndpoint } from '../../tables/core/source.ts'
 import { execCommand } from './exec.ts'
 
 /** A subscription to a daemon's change notifications. They only trigger polls; their content is ignored. */
-export interface ChangeWatch {
+export interface DaemonChangeWatch {
   /** Subscribes if the daemon is running. Call it periodically, because the daemon may restart. */
   ensureStarted(): void
   /** Resolves once any subprocess has exited. */
@@ -12,7 +12,7 @@ export interface ChangeWatch {
 }
 
 /** Returns undefined if the source's daemon does not announce its changes. */
-export function createChangeWatch(source: TableSource, onChange: () => void): ChangeWatch | undefined {
+export function createChangeWatch(source: TableSource, onChange: () => void): DaemonChangeWatch | undefined {
   const endpoint = getEventsEndpoint(source)
   if (endpoint) return watchSocket(endpoint, onChange)
   return source.watch && watchProcess(source.watch, onChange)
@@ -22,7 +22,7 @@ export function createChangeWatch(source: TableSource, onChange: () => void): Ch
 export const toWatchKey = (source: TableSource): string =>
   JSON.stringify([getEventsEndpoint(source), source.watch])
 
-function getEventsEndpoint(source: TableSource): SocketEndpoint | undefined {
+function getEventsEndpoint(source: TableSource): UnixHttpEndpoint | undefined {
   if (source.kind !== 'socket' || source.eventsPath === undefined) return undefined
   return { name: source.name, path: source.eventsPath, socket: source.socket, pidFile: source.pidFile }
 }
@@ -31,7 +31,7 @@ function getEventsEndpoint(source: TableSource): SocketEndpoint | undefined {
 const MAX_TIMEOUT_MS = 2 ** 31 - 1
 
 /** Runs a long-lived program that prints whenever something changes. */
-function watchProcess(command: WatchCommand, onChange: () => void): ChangeWatch {
+function watchProcess(command: ChangeWatchCommand, onChange: () => void): DaemonChangeWatch {
   const abortController = new AbortController()
   let running: Promise<void> | undefined
   return {
@@ -50,7 +50,10 @@ function watchProcess(command: WatchCommand, onChange: () => void): ChangeWatch 
 }
 
 /** Reads a daemon's streaming HTTP endpoint. Errors are ignored, because the daemon's sources report them. */
-function watchSocket({ name, path, socket, pidFile }: SocketEndpoint, onChange: () => void): ChangeWatch {
+function watchSocket(
+  { name, path, socket, pidFile }: UnixHttpEndpoint,
+  onChange: () => void,
+): DaemonChangeWatch {
   /** Aborted unless a subscription is open or being opened. */
   let current: AbortController | undefined
   const listen = async (signal: AbortSignal) => {

@@ -3,7 +3,7 @@ import { type SpawnedProcess, spawnProcess } from '../../platform/native/spawn.t
 import { type ExecCommand, formatExecCommand } from '../../tables/core/source.ts'
 
 /** Result of reading a source once. */
-export type SourceResult =
+export type SourceReadResult =
   | { readonly kind: 'output'; readonly text: string }
   /** The program is not installed. A script reports a missing program with exit status 127. */
   | { readonly kind: 'absent' }
@@ -20,7 +20,7 @@ const KILL_WAIT_MS = 2000
 const stuckCommands = new Set<string>()
 
 /** Consumes output as a stream. If a method throws, the program is killed. */
-export interface OutputSink {
+export interface CommandOutputSink {
   write(bytes: Buffer): void
   /** Called only if the program succeeded. */
   end(): void
@@ -40,8 +40,8 @@ export async function execCommand(
   command: ExecCommand,
   timeoutMs: number,
   signal: AbortSignal,
-  sink?: OutputSink,
-): Promise<SourceResult> {
+  sink?: CommandOutputSink,
+): Promise<SourceReadResult> {
   if (stuckCommands.has(command.argv.join(' ')))
     return toFailure(command, 'was killed but is stuck in the kernel')
   try {
@@ -52,7 +52,7 @@ export async function execCommand(
   }
 }
 
-function toFailure(command: ExecCommand, problem: string): SourceResult {
+function toFailure(command: ExecCommand, problem: string): SourceReadResult {
   return { kind: 'failed', message: `${formatExecCommand(command)} ${problem}` }
 }
 
@@ -61,8 +61,8 @@ async function collectResult(
   command: ExecCommand,
   timeoutMs: number,
   signal: AbortSignal,
-  sink: OutputSink | undefined,
-): Promise<SourceResult> {
+  sink: CommandOutputSink | undefined,
+): Promise<SourceReadResult> {
   const output: Buffer[] = []
   let bytes = 0
   let stderrText = ''

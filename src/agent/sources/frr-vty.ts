@@ -3,9 +3,13 @@ import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { errorMessage } from '../../platform/log.ts'
 import { findExecutable } from '../../platform/native/spawn.ts'
-import { toVtyshCommand, type VtySource } from '../../tables/core/source.ts'
-import { formatNoDaemonLine, formatPathspaceLine, VTYSH_NO_DAEMON } from '../../tables/linux/core/frr.ts'
-import { commandEnvironment, execCommand, MAX_OUTPUT_BYTES, type SourceResult } from './exec.ts'
+import { type FrrVtySource, toVtyshCommand } from '../../tables/core/source.ts'
+import {
+  formatDaemonNotRunningLine,
+  formatFrrPathspaceHeader,
+  VTYSH_NO_DAEMON_PATTERN,
+} from '../../tables/linux/core/frr.ts'
+import { commandEnvironment, execCommand, MAX_OUTPUT_BYTES, type SourceReadResult } from './exec.ts'
 
 /** Holds the vty sockets of the FRR daemons. Each pathspace has a subdirectory. */
 const FRR_RUN_DIR = '/run/frr'
@@ -19,11 +23,11 @@ const HUNG_DAEMON_ERRORS = /TimeoutError|EAGAIN/
  * daemons: on SONiC it is a script that runs in a container.
  */
 export async function readVtySource(
-  source: VtySource,
+  source: FrrVtySource,
   timeoutMs: number,
   signal: AbortSignal,
   runDir = FRR_RUN_DIR,
-): Promise<SourceResult> {
+): Promise<SourceReadResult> {
   try {
     const sockets = await findVtySockets(source.daemon, runDir)
     if (!sockets) return await readViaVtysh(source, timeoutMs, signal)
@@ -31,10 +35,12 @@ export async function readVtySource(
     const responses = await Promise.all(
       sockets.map(async ({ path, pathspace }) => {
         const response = await queryDaemon(path, source.command, deadline)
-        return response === undefined ? '' : `${pathspace ? formatPathspaceLine(pathspace) : ''}${response}\n`
+        return response === undefined
+          ? ''
+          : `${pathspace ? formatFrrPathspaceHeader(pathspace) : ''}${response}\n`
       }),
     )
-    return { kind: 'output', text: responses.join('') || formatNoDaemonLine(source.daemon) }
+    return { kind: 'output', text: responses.join('') || formatDaemonNotRunningLine(source.daemon) }
   } catch (error) {
     const isHung = HUNG_DAEMON_ERRORS.test((error as Error).name + (error as NodeJS.ErrnoException).code)
     const reason = isHung ? `no response within ${timeoutMs / 1000} s` : errorMessage(error)
@@ -44,22 +50,22 @@ export async function readVtySource(
 
 /** A wrapper such as `docker exec` starts several processes per call, so a result is cached for 3 polls. */
 const VTYSH_CACHE_MS = 40_000
-const vtyshCache = new Map<string, { readonly at: number; readonly result: SourceResult }>()
+const vtyshCache = new Map<string, { readonly at: number; readonly result: SourceReadResult }>()
 
 async function readViaVtysh(
-  source: VtySource,
+  source: FrrVtySource,
   timeoutMs: number,
   signal: AbortSignal,
-): Promise<SourceResult> {
+): Promise<SourceReadResult> {
   const { daemon, command } = source
-  const noDaemonResult: SourceResult = { kind: 'output', text: formatNoDaemonLine(daemon) }
+  const noDaemonResult: SourceReadResult = { kind: 'output', text: formatDaemonNotRunningLine(daemon) }
   const vtysh = await findScript('vtysh')
   if (vtysh === undefined) return noDaemonResult
   const key = [vtysh, daemon, command].join('\n')
   const cached = vtyshCache.get(key)
   if (cached && performance.now() - cached.at < VTYSH_CACHE_MS) return cached.result
   const result = await execCommand(toVtyshCommand(source), timeoutMs, signal)
-  const isDaemonMissing = result.kind === 'failed' && VTYSH_NO_DAEMON.test(result.message)
+  const isDaemonMissing = result.kind === 'failed' && VTYSH_NO_DAEMON_PATTERN.test(result.message)
   const response = isDaemonMissing ? noDaemonResult : result
   if (response.kind === 'output') vtyshCache.set(key, { at: performance.now(), result: response })
   else vtyshCache.delete(key)

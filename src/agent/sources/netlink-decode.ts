@@ -10,7 +10,7 @@ export type NetlinkMessage =
 type Attributes = Map<number, Buffer>
 
 /** Resolves kernel numbers to the names that iproute2 prints. */
-export interface KernelNames {
+export interface KernelNameResolver {
   /** Returns undefined if the interface no longer exists. */
   interface(index: number): string | undefined
   protocol(number: number): string | undefined
@@ -31,7 +31,7 @@ const AF_INET = 2
 const AF_INET6 = 10
 const NLM_F_REPLACE = 0x100
 
-export function* decodeNetlinkMessages(bytes: Buffer, names: KernelNames): Generator<NetlinkMessage> {
+export function* decodeNetlinkMessages(bytes: Buffer, names: KernelNameResolver): Generator<NetlinkMessage> {
   for (let offset = 0; offset + 16 <= bytes.length; ) {
     const length = bytes.readUInt32LE(offset)
     if (length < 16) return
@@ -78,7 +78,11 @@ const IGNORED_RTA = { METRICS: 8, CACHEINFO: 12, PREF: 20, EXPIRES: 23, PAD: 29 
 const ROUTE_ATTRIBUTES = new Set(Object.values({ ...RTA, ...IGNORED_RTA }))
 const NEXTHOP_ATTRIBUTES = new Set([RTA.OIF, RTA.GATEWAY, RTA.VIA])
 
-function decodeRoute(body: Buffer, op: KernelEvent['op'], names: KernelNames): NetlinkMessage | undefined {
+function decodeRoute(
+  body: Buffer,
+  op: KernelEvent['op'],
+  names: KernelNameResolver,
+): NetlinkMessage | undefined {
   const [family = 0, dstLength = 0, srcLength = 0, tos = 0] = body
   const [table = 0, protocol = 0, scope = 0, type = 0] = body.subarray(4)
   if (family !== AF_INET && family !== AF_INET6) return undefined
@@ -117,7 +121,7 @@ function formatPrefix(address: Buffer | undefined, length: number, family: numbe
 }
 
 /** Decodes ECMP next hops. Returns undefined if one of them has an unsupported attribute. */
-function decodeMultipath(bytes: Buffer, names: KernelNames): JsonObject[] | undefined {
+function decodeMultipath(bytes: Buffer, names: KernelNameResolver): JsonObject[] | undefined {
   const hops: JsonObject[] = []
   for (let offset = 0; offset + 8 <= bytes.length; ) {
     const length = bytes.readUInt16LE(offset)
@@ -139,7 +143,11 @@ const decodeFlags = (bits: number, masks: Readonly<Record<string, number>>) =>
   Object.keys(masks).filter((name) => bits & masks[name]!)
 
 /** Returns undefined if the next hop's interface no longer exists. */
-function decodeNexthop(attributes: Attributes, flags: number, names: KernelNames): JsonObject | undefined {
+function decodeNexthop(
+  attributes: Attributes,
+  flags: number,
+  names: KernelNameResolver,
+): JsonObject | undefined {
   const gateway = attributes.get(RTA.GATEWAY)
   const via = attributes.get(RTA.VIA)
   const index = attributes.get(RTA.OIF)?.readInt32LE()
@@ -169,7 +177,11 @@ const NEIGHBOR_STATES = {
 const FDB_FLAGS = { self: 0x02, extern_learn: 0x10, offload: 0x20, sticky: 0x40 }
 const FDB_STATES: Readonly<Record<number, string>> = { 4: 'stale', 64: 'static', 128: 'permanent' }
 
-function decodeNeighbor(body: Buffer, op: KernelEvent['op'], names: KernelNames): NetlinkMessage | undefined {
+function decodeNeighbor(
+  body: Buffer,
+  op: KernelEvent['op'],
+  names: KernelNameResolver,
+): NetlinkMessage | undefined {
   const family = body[0]
   if (family !== AF_BRIDGE && family !== AF_INET && family !== AF_INET6) return undefined
   const kind: KernelObjectKind = family === AF_BRIDGE ? 'fdb' : 'neighbor'

@@ -1,4 +1,4 @@
-import { describeError, type Log } from '../../platform/log.ts'
+import { describeError, type Logger } from '../../platform/log.ts'
 import {
   createInterfaceNameCache,
   type InterfaceNameCache,
@@ -20,7 +20,7 @@ const SOCKET_GROUPS: readonly Readonly<Record<string, readonly number[]>>[] = [
 
 const TRIGGER_NAMES: readonly string[] = SOCKET_GROUPS.flatMap((socket) => Object.keys(socket))
 
-export const TRIGGER_BY_KIND: Readonly<Record<KernelObjectKind, string>> = {
+export const POLL_TRIGGER_BY_OBJECT_KIND: Readonly<Record<KernelObjectKind, string>> = {
   'ipv4-route': 'route',
   'ipv6-route': 'route',
   neighbor: 'neigh',
@@ -28,7 +28,7 @@ export const TRIGGER_BY_KIND: Readonly<Record<KernelObjectKind, string>> = {
 }
 
 /** Returns the triggers that these sources need. Throws if one of them is unknown. */
-export function listTriggers(sources: readonly TableSource[]): ReadonlySet<string> {
+export function listPollTriggers(sources: readonly TableSource[]): ReadonlySet<string> {
   const declared = sources.flatMap((source) => source.triggers)
   const unknown = declared.find((name) => !TRIGGER_NAMES.includes(name))
   if (unknown !== undefined)
@@ -36,7 +36,7 @@ export function listTriggers(sources: readonly TableSource[]): ReadonlySet<strin
       `a table declares the unknown trigger '${unknown}'; valid triggers: ${TRIGGER_NAMES.join(', ')}`,
     )
   const kinds = sources.filter((source) => source.kind === 'netlink').map(({ objectKind }) => objectKind)
-  return new Set([...declared, ...kinds.map((kind) => TRIGGER_BY_KIND[kind])])
+  return new Set([...declared, ...kinds.map((kind) => POLL_TRIGGER_BY_OBJECT_KIND[kind])])
 }
 
 /** The part of NetlinkMonitor that its consumers use. */
@@ -46,7 +46,7 @@ export interface NetlinkEventQueue {
   drain(): void
 }
 
-export interface KernelListener {
+export interface KernelEventListener {
   /** Reports the triggers that fired, and the per-object events in kernel order. */
   onEvents(triggers: ReadonlySet<string>, events: readonly KernelEvent[]): void
   /** Events for these triggers were lost or not understood, so the affected tables need a poll. */
@@ -59,13 +59,18 @@ export interface KernelListener {
  */
 export class NetlinkMonitor implements NetlinkEventQueue {
   private readonly triggers: ReadonlySet<string>
-  private readonly listener: KernelListener
-  private readonly log: Log
+  private readonly listener: KernelEventListener
+  private readonly log: Logger
   private readonly bufferBytes: number | undefined
   private sockets: NetlinkSocket[] = []
   private stopped = false
 
-  constructor(triggers: ReadonlySet<string>, listener: KernelListener, log: Log, bufferBytes?: number) {
+  constructor(
+    triggers: ReadonlySet<string>,
+    listener: KernelEventListener,
+    log: Logger,
+    bufferBytes?: number,
+  ) {
     this.triggers = triggers
     this.listener = listener
     this.log = log
@@ -121,12 +126,12 @@ export class NetlinkMonitor implements NetlinkEventQueue {
     const listener: NetlinkListener = {
       onMessage: (bytes) => {
         for (const message of decodeNetlinkMessages(bytes, resolver)) {
-          if ('needsDump' in message) missed.add(TRIGGER_BY_KIND[message.needsDump])
+          if ('needsDump' in message) missed.add(POLL_TRIGGER_BY_OBJECT_KIND[message.needsDump])
           else if ('changed' in message) {
             if (message.changed === 'link') interfaces.clear()
             changed.add(message.changed)
           } else {
-            changed.add(TRIGGER_BY_KIND[message.kind])
+            changed.add(POLL_TRIGGER_BY_OBJECT_KIND[message.kind])
             events.push(message)
           }
         }

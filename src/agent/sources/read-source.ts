@@ -2,15 +2,15 @@ import { existsSync } from 'node:fs'
 import { errorMessage } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
-import type { SocketEndpoint, TableSource } from '../../tables/core/source.ts'
-import { execCommand, MAX_OUTPUT_BYTES, type SourceResult } from './exec.ts'
+import type { TableSource, UnixHttpEndpoint } from '../../tables/core/source.ts'
+import { execCommand, MAX_OUTPUT_BYTES, type SourceReadResult } from './exec.ts'
 import { readVtySource } from './frr-vty.ts'
 
 /**
  * Returns the body of a GET request whatever the status, because errors are JSON too. Never rejects. The
  * output is empty if the daemon is stopped (which may remove its socket) or not installed.
  */
-async function fetchFromSocket(endpoint: SocketEndpoint, signal: AbortSignal): Promise<SourceResult> {
+async function fetchFromSocket(endpoint: UnixHttpEndpoint, signal: AbortSignal): Promise<SourceReadResult> {
   const { name, path, socket, pidFile } = endpoint
   if (!existsSync(socket) || !existsSync(pidFile)) return { kind: 'output', text: '' }
   try {
@@ -29,7 +29,7 @@ export function readTableSource(
   source: TableSource,
   timeoutMs: number,
   signal: AbortSignal,
-): Promise<SourceResult> {
+): Promise<SourceReadResult> {
   if (source.kind === 'vty') return readVtySource(source, timeoutMs, signal)
   if (source.kind !== 'socket') return execCommand(source, timeoutMs, signal)
   return fetchFromSocket(source, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))

@@ -1,5 +1,5 @@
 /** Sequence numbers from..to (inclusive) whose batches will never be sent. */
-export interface LostRange {
+export interface LostBatchRange {
   readonly from: number
   readonly to: number
   /** Time of the loss, in milliseconds since the Unix epoch. */
@@ -8,19 +8,19 @@ export interface LostRange {
 }
 
 /** Sorted, disjoint ranges of lost sequence numbers. Adjacent ranges with the same reason are merged. */
-export class LostRanges {
-  private ranges: LostRange[] = []
+export class LostBatchRanges {
+  private ranges: LostBatchRange[] = []
 
-  get all(): readonly LostRange[] {
+  get all(): readonly LostBatchRange[] {
     return this.ranges
   }
 
   /** Adds a range and returns the merged range that contains it. In an overlap, the new reason wins. */
-  add(lost: LostRange): LostRange {
+  add(lost: LostBatchRange): LostBatchRange {
     // The reason becomes a field of a gap line, so it must be nonempty and free of tabs and newlines.
     const reason = lost.reason.replace(/[\x00-\x1f]+/g, ' ').trim() || 'no reason given'
-    let merged: LostRange = { ...lost, reason }
-    const remaining: LostRange[] = []
+    let merged: LostBatchRange = { ...lost, reason }
+    const remaining: LostBatchRange[] = []
     for (const range of this.ranges) {
       const touches = range.to + 1 >= merged.from && range.from <= merged.to + 1
       if (touches && range.reason === merged.reason) {
@@ -39,7 +39,7 @@ export class LostRanges {
     return merged
   }
 
-  at(seq: number): LostRange | undefined {
+  at(seq: number): LostBatchRange | undefined {
     return this.ranges.find((range) => range.from <= seq && seq <= range.to)
   }
 

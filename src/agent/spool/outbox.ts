@@ -1,15 +1,15 @@
 import type { Batch } from '../../model/protocol/batch.ts'
-import type { Log } from '../../platform/log.ts'
+import type { Logger } from '../../platform/log.ts'
 import { formatAge } from '../../text/format/duration.ts'
-import { BatchClock } from '../identity/clock.ts'
+import { BatchTimestamper } from '../identity/clock.ts'
 import { Spool } from './spool.ts'
 
 /**
  * The handoff between the diff and push stages: the spool, its timestamps, and the signals for the pusher.
  */
-export class Outbox {
+export class BatchOutbox {
   readonly spool: Spool
-  readonly clock: BatchClock
+  readonly clock: BatchTimestamper
   /** The spool has lost batches. Cleared by the writer when it starts a full sync. */
   hasLostBatches = false
   /** Send a heartbeat as soon as the store has caught up. Cleared by the pusher. */
@@ -20,8 +20,8 @@ export class Outbox {
   wake: () => void = () => {}
 
   /** Throws if the spool cannot be opened. */
-  constructor(directory: string, capBytes: number, log: Log) {
-    this.clock = new BatchClock((stepMs) => {
+  constructor(directory: string, capBytes: number, log: Logger) {
+    this.clock = new BatchTimestamper((stepMs) => {
       const step = `${formatAge(Math.abs(stepMs))} ${stepMs > 0 ? 'forward' : 'back'}`
       log.warning(`the system clock was stepped ${step}; adjusting the timestamps of spooled batches`)
       this.hasClockStepped = true

@@ -1,7 +1,7 @@
 import { readdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Log } from '../../platform/log.ts'
-import type { LostRanges } from './lost-ranges.ts'
+import type { Logger } from '../../platform/log.ts'
+import type { LostBatchRanges } from './lost-ranges.ts'
 import { SEGMENT_HEADER_BYTES, Segment, type SegmentHeader } from './segment.ts'
 
 const SEGMENT_FILE_NAME = /^(\d{10})\.seg$/
@@ -17,7 +17,7 @@ export class SegmentSet {
    * Loads all segments, truncates corrupt tails, and adds the recorded losses to `losses`. Throws
    * NewerFormatError or a file system error.
    */
-  constructor(directory: string, losses: LostRanges, log: Log) {
+  constructor(directory: string, losses: LostBatchRanges, log: Logger) {
     this.directory = directory
     const names = readdirSync(directory)
       .filter((name) => SEGMENT_FILE_NAME.test(name))

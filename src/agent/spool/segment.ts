@@ -13,7 +13,7 @@ import { crc32 } from 'node:zlib'
 import type { Batch } from '../../model/protocol/batch.ts'
 import { useAndClose } from '../../platform/files.ts'
 import { FORMAT_VERSIONS, requireSupportedVersion } from '../../platform/storage-format.ts'
-import type { LostRange } from './lost-ranges.ts'
+import type { LostBatchRange } from './lost-ranges.ts'
 
 /**
  * A record in a segment file: `length u32 | crc32 u32 | kind u8 | a f64 | b f64 | c f64 | text utf8`, little
@@ -29,7 +29,7 @@ const FIXED_BYTES = 25
 const KIND_BATCH = 1
 const KIND_LOST = 2
 
-export function encodeRecord(record: SpoolRecord): Buffer {
+export function encodeBatchRecord(record: SpoolRecord): Buffer {
   const textBytes = Buffer.byteLength(record.text)
   const frame = Buffer.allocUnsafe(PREFIX_BYTES + FIXED_BYTES + textBytes)
   const isBatch = record.kind === 'batch'
@@ -160,12 +160,14 @@ export class Segment {
    * Loads a segment from an earlier run and truncates it at the first bad record. `lost` has the recorded
    * lost ranges, before `shift`. Returns undefined if the header is invalid.
    */
-  static load(path: string): { segment: Segment; lost: LostRange[]; truncatedBytes: number } | undefined {
+  static load(
+    path: string,
+  ): { segment: Segment; lost: LostBatchRange[]; truncatedBytes: number } | undefined {
     const bytes = readFileSync(path)
     const header = decodeSegmentHeader(bytes)
     if (!header) return undefined
     const offsets: number[] = []
-    const lost: LostRange[] = []
+    const lost: LostBatchRange[] = []
     let end = SEGMENT_HEADER_BYTES
     for (let next = decodeRecord(bytes, end); next; next = decodeRecord(bytes, end)) {
       const { record } = next
@@ -204,7 +206,7 @@ export class Segment {
   /** If the write fails, throws and keeps the end position, so the next record overwrites the torn one. */
   append(record: SpoolRecord): void {
     if (this.fd === undefined) throw new Error(`${this.path} is not open for writing`)
-    const frame = encodeRecord(record)
+    const frame = encodeBatchRecord(record)
     try {
       writeFully(this.fd, frame, this.end)
     } catch (error) {

@@ -1,12 +1,12 @@
 import { mkdirSync } from 'node:fs'
 import { type Batch, createGapBatch } from '../../model/protocol/batch.ts'
 import { lockDirectory } from '../../platform/lock.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
+import { errorMessage, type Logger } from '../../platform/log.ts'
 import { pluralize } from '../../text/format/prose.ts'
-import { type LostRange, LostRanges } from './lost-ranges.ts'
-import { CorruptSegmentError, encodeRecord, SEGMENT_HEADER_BYTES } from './segment.ts'
+import { type LostBatchRange, LostBatchRanges } from './lost-ranges.ts'
+import { CorruptSegmentError, encodeBatchRecord, SEGMENT_HEADER_BYTES } from './segment.ts'
 import { SegmentSet } from './segment-set.ts'
-import { TailCache } from './tail-cache.ts'
+import { RecentBatchCache } from './tail-cache.ts'
 
 export interface SpoolOptions {
   /** Disk space limit. Beyond it, the oldest batches become a gap. */
@@ -18,10 +18,10 @@ export interface SpoolOptions {
    * Schedule the full sync for after the store has accepted the gap: while nothing can be sent, it would only
    * evict more data from a full spool.
    */
-  readonly onLoss?: (lost: LostRange) => void
+  readonly onLoss?: (lost: LostBatchRange) => void
 }
 
-export interface ReconcileResult {
+export interface SpoolReconcileResult {
   /** True if batches may be sent. If false (the numbering could not be persisted), retry later. */
   readonly ready: boolean
   /** True if the store's state of this node is unreliable until a full sync. */
@@ -74,13 +74,13 @@ const MEMORY_ONLY = 'changes are kept in memory only, up to 4 MB'
  */
 export class Spool {
   private readonly segments: SegmentSet
-  private readonly losses = new LostRanges()
+  private readonly losses = new LostBatchRanges()
   private readonly options: Required<SpoolOptions>
-  private readonly log: Log
+  private readonly log: Logger
   private readonly unlock: () => void
-  private readonly cache = new TailCache()
+  private readonly cache = new RecentBatchCache()
   /** Losses that still have to be written to disk, so that their reason survives a restart. */
-  private readonly unsavedLosses = new LostRanges()
+  private readonly unsavedLosses = new LostBatchRanges()
   private finalized = false
   private generation: number
   /** The last sequence number before this generation. */
@@ -91,7 +91,7 @@ export class Spool {
   private trimmedSeq = 0
   private isDiskFailing = false
 
-  private constructor(directory: string, options: SpoolOptions, log: Log, unlock: () => void) {
+  private constructor(directory: string, options: SpoolOptions, log: Logger, unlock: () => void) {
     const { capBytes, segmentBytes = DEFAULT_SEGMENT_BYTES, onLoss = () => {} } = options
     this.options = { capBytes, segmentBytes: Math.min(segmentBytes, Math.floor(capBytes / 4)), onLoss }
     this.segments = new SegmentSet(directory, this.losses, log)
@@ -108,7 +108,7 @@ export class Spool {
   }
 
   /** Creates the directory if needed and locks it until close(). Throws if it is locked or unusable. */
-  static open(directory: string, options: SpoolOptions, log: Log): Spool {
+  static open(directory: string, options: SpoolOptions, log: Logger): Spool {
     const unlock = lockSpoolDirectory(directory, log)
     try {
       return new Spool(directory, options, log, unlock)
@@ -170,7 +170,7 @@ export class Spool {
   }
 
   /** Aligns the spool with the store's last applied batch. Call it on each connection before sending. */
-  reconcile(appliedSeq: number): ReconcileResult {
+  reconcile(appliedSeq: number): SpoolReconcileResult {
     if (!Number.isSafeInteger(appliedSeq) || appliedSeq < 0) {
       const message = `the store reported an invalid sequence number: ${appliedSeq}`
       return { ready: false, needsFullSync: false, message }
@@ -259,7 +259,7 @@ export class Spool {
     this.unlock()
   }
 
-  private finalize(appliedSeq: number): ReconcileResult {
+  private finalize(appliedSeq: number): SpoolReconcileResult {
     const shift = Math.max(0, appliedSeq - this.base)
     const files = this.segments.all.filter((segment) => segment.header.generation === this.generation)
     for (const [i, segment] of files.entries()) {
@@ -309,7 +309,7 @@ export class Spool {
 
   private write(batch: Batch): void {
     const record = { kind: 'batch', seq: batch.seq, time: batch.time, text: batch.payload } as const
-    const bytes = encodeRecord(record).length
+    const bytes = encodeBatchRecord(record).length
     if (bytes + SEGMENT_HEADER_BYTES > this.options.capBytes) {
       this.reportLoss(batch.seq, batch.seq, 'the batch exceeds the spool size limit')
       return
@@ -348,7 +348,7 @@ export class Spool {
     this.options.onLoss(merged)
   }
 
-  private recordLoss(lost: LostRange): LostRange {
+  private recordLoss(lost: LostBatchRange): LostBatchRange {
     this.unsavedLosses.add(lost)
     return this.losses.add(lost)
   }
@@ -427,7 +427,7 @@ export class Spool {
   }
 }
 
-function lockSpoolDirectory(directory: string, log: Log): () => void {
+function lockSpoolDirectory(directory: string, log: Logger): () => void {
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 })
   } catch (error) {

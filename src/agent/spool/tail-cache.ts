@@ -4,7 +4,7 @@ import type { Batch } from '../../model/protocol/batch.ts'
 const BATCH_OVERHEAD_BYTES = 100
 
 /** Holds the newest batches in sequence order, so that they need not be read back from disk. */
-export class TailCache {
+export class RecentBatchCache {
   private items: Batch[] = []
   /** Index of the first live item, which makes removal from the front O(1). */
   private head = 0

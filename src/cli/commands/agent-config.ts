@@ -7,15 +7,15 @@ import {
   type AgentServers,
   writeAgentLogLevel,
   writeAgentServers,
-  writeAgentStats,
+  writeAgentStatsEnabled,
 } from '../../config/netq-yml-edit.ts'
-import { validateServers } from '../../config/servers.ts'
+import { validateServerList } from '../../config/servers.ts'
 import { ConfigError } from '../../config/yml-file.ts'
-import { EXIT, UserError } from '../../model/messages/exit.ts'
+import { EXIT_STATUS, UserError } from '../../model/messages/exit.ts'
 import { createSupervisor, type ServiceName } from '../../platform/daemon/supervisor.ts'
-import { publishFile, replaceFile } from '../../platform/files.ts'
+import { commitTempFile, replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
-import { type Paths, resolvePaths } from '../../platform/paths.ts'
+import { type InstallPaths, resolvePaths } from '../../platform/paths.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import { formatTable } from '../../text/format/table.ts'
@@ -41,7 +41,7 @@ const getNodePaths = ({ targets, on }: CommandContext) =>
  * file permissions decide.
  * @param command the command line without `netq`, for the sudo hint
  */
-function requireRoot(paths: Paths, command: string): void {
+function requireRoot(paths: InstallPaths, command: string): void {
   if (paths.root !== '/' || process.getuid?.() === 0) return
   throw new RootRequiredError(`this command requires root. Nothing was changed. Run: sudo netq ${command}`)
 }
@@ -51,7 +51,7 @@ function requireRoot(paths: Paths, command: string): void {
  * not world-readable.
  * @param command the command line without `netq`, for the sudo hint
  */
-async function readAgentConfig(paths: Paths, command: string): Promise<AgentConfig> {
+async function readAgentConfig(paths: InstallPaths, command: string): Promise<AgentConfig> {
   try {
     return (await readNetqConfig(paths)).agent
   } catch (error) {
@@ -62,12 +62,12 @@ async function readAgentConfig(paths: Paths, command: string): Promise<AgentConf
 
 /** These print one line, on standard output or standard error, and return the exit status. */
 const succeed = (io: CommandIo, text: string) => printResult(io, `${text}\n`)
-const fail = (io: CommandIo, text: string) => io.err(`${text}\n`).then(() => EXIT.negative)
+const fail = (io: CommandIo, text: string) => io.err(`${text}\n`).then(() => EXIT_STATUS.negative)
 
 const RESTART_HINT = 'Run: netq config restart agent'
 const SAVED_BUT_INVALID = 'The change was saved, but netq-agent will reject its configuration'
 
-function formatWriteError(error: unknown, paths: Paths): string {
+function formatWriteError(error: unknown, paths: InstallPaths): string {
   if (error instanceof ConfigError)
     return `${error.message}\nNothing was changed. Fix the file and try again.`
   const { code } = error as NodeJS.ErrnoException
@@ -82,7 +82,7 @@ const formatConfigError = (error: unknown) =>
 /** Defines a `config show` command, which prints the rendered configuration or the reason it is invalid. */
 function defineShowCommand(
   command: string,
-  render: (agent: AgentConfig, json: boolean, paths: Paths) => Promise<string>,
+  render: (agent: AgentConfig, json: boolean, paths: InstallPaths) => Promise<string>,
 ): CommandHandler {
   return async (args, context) => {
     const paths = getNodePaths(context)
@@ -93,13 +93,13 @@ function defineShowCommand(
       if (error instanceof RootRequiredError) throw error
       const sentence = `The netq-agent configuration is invalid:\n${formatConfigError(error)}`
       const failure = { code: 'bad-configuration', facts: {}, sentence }
-      return printCommandError(context.io, args, failure, EXIT.negative)
+      return printCommandError(context.io, args, failure, EXIT_STATUS.negative)
     }
     return succeed(context.io, await render(agent, args.json === true, paths))
   }
 }
 
-const readAgentState = async (paths: Paths) =>
+const readAgentState = async (paths: InstallPaths) =>
   readLocalAgentState(paths, (await createSupervisor(paths).running('netq-agent'))?.pid)
 
 /** Lists the effective settings, defaults included, by their netq.yml keys. */
@@ -110,11 +110,14 @@ export const showAgentSettings = defineShowCommand('config show agent', async (a
   return json ? toSafeJson({ agent }, 4) : formatTable(['Setting', 'Value'], rows) + footer
 })
 
-export const showAgentStats = defineShowCommand('config show agent stats', async ({ stats }, json, paths) => {
-  const collecting = (await readAgentState(paths)).status?.stats === true
-  if (json) return JSON.stringify({ stats: { configured: stats, collecting } }, null, 4)
-  return `Interface statistics: ${describeStats(stats, collecting)}`
-})
+export const showAgentStatsSetting = defineShowCommand(
+  'config show agent stats',
+  async ({ stats }, json, paths) => {
+    const collecting = (await readAgentState(paths)).status?.stats === true
+    if (json) return JSON.stringify({ stats: { configured: stats, collecting } }, null, 4)
+    return `Interface statistics: ${describeStats(stats, collecting)}`
+  },
+)
 
 function describeStats(configured: boolean, collecting: boolean): string {
   if (configured && collecting) return 'collected every 15 s'
@@ -145,11 +148,11 @@ export const showAgentLogLevel: CommandHandler = async ({ json }, context) => {
   return succeed(context.io, json ? toSafeJson({ loglevel: logLevel }, 4) : `Log level: ${logLevel}`)
 }
 
-export const setAgentStats: CommandHandler = async (args, context) => {
+export const setAgentStatsEnabled: CommandHandler = async (args, context) => {
   const paths = getNodePaths(context)
   const on = args.add === true
   requireRoot(paths, `config ${on ? 'add' : 'del'} agent stats`)
-  const problem = await applySetting(paths, writeAgentStats(paths, on), ({ stats }) => stats === on)
+  const problem = await applySetting(paths, writeAgentStatsEnabled(paths, on), ({ stats }) => stats === on)
   const message = `Interface statistics will be ${on ? 'enabled' : 'disabled'} after a restart.`
   return problem ? fail(context.io, problem) : succeed(context.io, `${message} ${RESTART_HINT}`)
 }
@@ -167,7 +170,7 @@ export const setAgentLogLevel: CommandHandler = async (args, context) => {
 
 /** Awaits an edit of netq.yml. Returns an error message if it fails or does not take effect. */
 async function applySetting(
-  paths: Paths,
+  paths: InstallPaths,
   write: Promise<unknown>,
   isEffective: (agent: AgentConfig) => boolean,
 ): Promise<string | undefined> {
@@ -187,7 +190,7 @@ async function applySetting(
 const SECRET_FILE_MODE = 0o600
 
 export const addAgentServers: CommandHandler = async (args, context) => {
-  const validation = validateServers(String(args.server).split(' '), 'agent')
+  const validation = validateServerList(String(args.server).split(' '), 'agent')
   if ('problem' in validation) throw new UserError(validation.problem)
   const port = args.port === true ? Number(args['1025-65535']) : undefined
   if (port !== undefined && validation.addresses.length > 1)
@@ -229,7 +232,7 @@ async function updateServers(
     rmSync(stagedToken, { force: true })
     return fail(io, formatWriteError(error, paths))
   }
-  if (token !== undefined) publishFile(stagedToken, paths.agentToken)
+  if (token !== undefined) commitTempFile(stagedToken, paths.agentToken)
   if (desired.servers === undefined) {
     rmSync(paths.agentToken, { force: true })
     if (!changed) await io.out(`${paths.netqConfig} has no server configured. Nothing was changed.\n`)
@@ -239,7 +242,7 @@ async function updateServers(
   const hasNetqd = (await services.running('netqd')) !== undefined
   const status = hasNetqd
     ? await runWithProgress(io, 'Restarting netqd', () => services.restart('netqd'))
-    : EXIT.success
+    : EXIT_STATUS.success
   return status | (await reportEffectiveServers(paths, desired, { quiet: hasNetqd, changed }, context))
 }
 
@@ -250,7 +253,7 @@ async function updateServers(
  *   restart; `changed`: whether netq.yml was modified
  */
 async function reportEffectiveServers(
-  paths: Paths,
+  paths: InstallPaths,
   desired: AgentServers,
   { quiet, changed }: Readonly<Record<'quiet' | 'changed', boolean>>,
   { io }: CommandContext,
@@ -266,7 +269,7 @@ async function reportEffectiveServers(
     agent.servers.join() === (desired.servers ?? ['127.0.0.1']).join() &&
     agent.port === (desired.port ?? 6379) &&
     agent.vrf === (desired.vrf ?? 'default')
-  if (isEffective && quiet) return EXIT.success
+  if (isEffective && quiet) return EXIT_STATUS.success
   const port = agent.port === 6379 ? '' : ` port ${agent.port}`
   const vrf = agent.vrf === 'default' ? '' : ` vrf ${agent.vrf}`
   const servers = agent.servers.join(', ')
@@ -275,12 +278,12 @@ async function reportEffectiveServers(
     await io.err(
       `VRF ${agent.vrf} does not exist on this node. netq-agent and netqd cannot reach any server until it is created.\n`,
     )
-  if (isEffective) return EXIT.success
+  if (isEffective) return EXIT_STATUS.success
   const overrides = listConfigFiles(paths).slice(1).join(', ')
   return fail(io, `The setting in ${paths.netqConfig} is overridden by ${overrides}. Change it there.`)
 }
 
-export const controlAgent: CommandHandler = async (args, context) => {
+export const controlAgentService: CommandHandler = async (args, context) => {
   const { io } = context
   const paths = getNodePaths(context)
   const services = createSupervisor(paths)
@@ -295,7 +298,7 @@ export const controlAgent: CommandHandler = async (args, context) => {
   if (args.stop) return succeed(io, 'netq-agent is not running.')
   if (!running) {
     await io.out('netq-agent is not running. To start it, run: netq config start agent\n')
-    return EXIT.negative
+    return EXIT_STATUS.negative
   }
   const { status } = readLocalAgentState(paths, running.pid)
   const since = status ? `: ${status.sentence} (for ${formatAge(Date.now() - status.since)})` : ''
@@ -307,7 +310,7 @@ export const controlAgent: CommandHandler = async (args, context) => {
  * Starts or restarts the agent, and reports success once it has written its status or has survived
  * STARTUP_WAIT_MS. An invalid configuration is rejected first, so that a running agent keeps running.
  */
-async function launchAgent(paths: Paths, io: CommandIo, label: string, action: () => Promise<void>) {
+async function launchAgent(paths: InstallPaths, io: CommandIo, label: string, action: () => Promise<void>) {
   try {
     await readNetqConfig(paths)
   } catch (error) {

@@ -1,7 +1,7 @@
 import { HEALTHY_PROBE_INTERVAL_MS } from '../../model/protocol/heartbeat.ts'
-import type { AgentStatus } from '../../model/protocol/local-api.ts'
+import type { AgentStatusFile } from '../../model/protocol/local-api.ts'
 import { readFileIfExists } from '../../platform/files.ts'
-import type { Paths } from '../../platform/paths.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import { NewerFormatError } from '../../platform/storage-format.ts'
 import { parseJsonObject, readVersionedFile } from '../../platform/versioned-files.ts'
 import { formatAge } from '../../text/format/duration.ts'
@@ -13,7 +13,7 @@ export interface LocalAgentState {
   /** Undefined if the agent is not running. */
   readonly pid?: number
   /** Undefined until the running agent has written its status file. */
-  readonly status?: AgentStatus
+  readonly status?: AgentStatusFile
   /** Format version of a status file written by a newer release. */
   readonly newerFormat?: number
 }
@@ -22,12 +22,12 @@ export interface LocalAgentState {
 const MAX_STATUS_AGE_MS = 2 * HEALTHY_PROBE_INTERVAL_MS
 
 /** @param pid PID of the running agent; a status file left by an earlier process is ignored */
-export function readLocalAgentState(paths: Paths, pid: number | undefined): LocalAgentState {
+export function readLocalAgentState(paths: InstallPaths, pid: number | undefined): LocalAgentState {
   if (pid === undefined) return {}
   try {
     // A corrupt status file is ignored; the agent will rewrite it.
     const status = parseJsonObject(readVersionedFile('agent-status', paths.agentStatus, readFileIfExists))
-    return status?.pid === pid ? { pid, status: status as unknown as AgentStatus } : { pid }
+    return status?.pid === pid ? { pid, status: status as unknown as AgentStatusFile } : { pid }
   } catch (error) {
     if (error instanceof NewerFormatError) return { pid, newerFormat: error.found }
     throw error
@@ -103,7 +103,12 @@ export function listAgentWarnings(
 }
 
 /** Describes the spooled batches: those awaiting acknowledgment, or else those retained after it. */
-function describeSpool({ spooledBatches, spooledBytes, waitingBatches, inCluster }: AgentStatus): string[] {
+function describeSpool({
+  spooledBatches,
+  spooledBytes,
+  waitingBatches,
+  inCluster,
+}: AgentStatusFile): string[] {
   if (spooledBatches === 0) return []
   const size = pluralize(spooledBytes, 'byte')
   if (waitingBatches > 0)

@@ -1,5 +1,9 @@
 import { createUnknownHealth, formatClusterHealth } from '../../model/cluster/health.ts'
-import type { AddServersRequest, DecommissionRequest, TrustRequest } from '../../model/protocol/local-api.ts'
+import type {
+  AddServersRequest,
+  DecommissionRequest,
+  TrustServerRequest,
+} from '../../model/protocol/local-api.ts'
 import { ENROLLMENT_MODES } from '../../model/settings/enrollment.ts'
 import * as limits from '../../model/settings/limits.ts'
 import { isGlobPattern } from '../../text/parse/glob.ts'
@@ -8,7 +12,7 @@ import type { AdminCommandSpecs } from '../core/command.ts'
 /** cts-auth serves the health check from local state, so a slower response means that health is unknown. */
 const CHECK_TIMEOUT_MS = 2000
 
-const LIMIT_CHOICES = limits.limitNames.map(limits.toLimitLabel).join('|')
+const LIMIT_CHOICES = limits.limitNames.map(limits.toLimitCliName).join('|')
 const LIMIT_RANGE = `1-${limits.MAX_LIMIT_VALUE}`
 const TABLE_CHOICES = limits.historyTableNames.join('|')
 
@@ -34,7 +38,7 @@ export const clusterCommands: AdminCommandSpecs = {
     },
     examples: ['netq config ts trust server 10.0.0.7 fingerprint 0A:1B:2C:3D:4E:5F:60:71'],
     path: '/v1/servers/trust',
-    body: (args): TrustRequest => ({ server: String(args.ip), fingerprint: String(args.fingerprint) }),
+    body: (args): TrustServerRequest => ({ server: String(args.ip), fingerprint: String(args.fingerprint) }),
   },
   'config ts show server [<ip>]': {
     summary: 'Show the role and status of each server in the cluster, and its time in that state',
@@ -118,7 +122,7 @@ export const clusterCommands: AdminCommandSpecs = {
     examples: ['netq config ts set limit rows 2000000', 'netq config ts set limit history-days 7 route'],
     path: '/v1/limits/set',
     body: (args) => ({
-      name: limits.limitNames.find((name) => args[limits.toLimitLabel(name)]),
+      name: limits.limitNames.find((name) => args[limits.toLimitCliName(name)]),
       amount: args[LIMIT_RANGE] && Number(args[LIMIT_RANGE]),
       table: limits.historyTableNames.find((name) => args[name]),
     }),

@@ -1,4 +1,4 @@
-import type { ShowRequest } from '../../model/protocol/local-api.ts'
+import type { QueryRequest } from '../../model/protocol/local-api.ts'
 import { checkSpecs, toCheckName } from '../../model/queries/check-specs.ts'
 import { builtinQueries, listQuerySpecs } from '../../model/queries/specs.ts'
 import type { QuerySpec, Table } from '../../tables/core/table.ts'
@@ -57,7 +57,7 @@ function toQueryCommand(spec: QuerySpec): CliCommand {
     handledBy: 'netqd',
     queryName: question,
     request({ hostname, ...args }) {
-      const body: ShowRequest = { question, ...(typeof hostname === 'string' ? { hostname } : {}), args }
+      const body: QueryRequest = { question, ...(typeof hostname === 'string' ? { hostname } : {}), args }
       return { path: '/v1/show', body }
     },
   }
@@ -100,13 +100,13 @@ const nodeCommands: readonly CliCommand[] = [
   {
     usage: 'config (start|stop|status|restart) agent',
     summary: "Start, stop or restart this node's agent, or show its status",
-    ...runOnNode('controlAgent'),
+    ...runOnNode('controlAgentService'),
   },
   {
     usage: 'config (add|del) [agent] stats',
     displayUsage: ['config (add|del) agent stats', 'config (add|del) stats'],
     summary: 'Enable or disable interface statistics on this node',
-    ...runOnNode('setAgentStats'),
+    ...runOnNode('setAgentStatsEnabled'),
   },
   {
     usage: 'config show agent [json]',
@@ -116,7 +116,7 @@ const nodeCommands: readonly CliCommand[] = [
   {
     usage: 'config show agent stats [json]',
     summary: "Show whether this node's agent collects interface statistics",
-    ...runOnNode('showAgentStats'),
+    ...runOnNode('showAgentStatsSetting'),
   },
   {
     usage: 'config add agent loglevel [debug|info|warning|error]',

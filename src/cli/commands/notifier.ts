@@ -1,5 +1,5 @@
-import { RULE_KEYS, SEVERITIES } from '../../model/events/notifications.ts'
-import type { NotifierEdit } from '../../model/protocol/local-api.ts'
+import { FILTER_RULE_KEYS, SEVERITIES } from '../../model/events/notifications.ts'
+import type { NotifierConfigEdit } from '../../model/protocol/local-api.ts'
 import { EVENT_TYPES, type QueryArguments } from '../../tables/core/table.ts'
 import { parseDuration, parseIsoTime } from '../../text/parse/time.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
@@ -19,7 +19,7 @@ const INTEGRATION_HELP = {
   },
 }
 const RULE_HELP = {
-  key: { description: RULE_KEYS.join(', '), choices: RULE_KEYS },
+  key: { description: FILTER_RULE_KEYS.join(', '), choices: FILTER_RULE_KEYS },
   value: `regular expression that matches the whole value: leaf-.*; event types are ${EVENT_TYPES.join(', ')}`,
 }
 const EXISTING_NAME_HELP = 'name, as listed by `show notifier`'
@@ -29,7 +29,7 @@ const findChoice = <Word extends string>(args: QueryArguments, words: readonly W
   words.find((word) => args[word] === true)
 
 /** The request of a command that edits the notifier settings on all servers. */
-const edit = (body: (args: QueryArguments) => NotifierEdit) => ({ path: '/v1/notifier/edit', body })
+const edit = (body: (args: QueryArguments) => NotifierConfigEdit) => ({ path: '/v1/notifier/edit', body })
 
 type IntegrationType = 'slack' | 'pagerduty' | 'webhook' | 'email'
 
@@ -37,7 +37,7 @@ type IntegrationType = 'slack' | 'pagerduty' | 'webhook' | 'email'
 const addIntegration = (type: IntegrationType, toKeys: (args: QueryArguments) => object) =>
   edit((args) => {
     const keys = { ...toKeys(args), severity: args.severity }
-    return { do: 'add-integration', type, name: String(args.name), keys } as NotifierEdit
+    return { do: 'add-integration', type, name: String(args.name), keys } as NotifierConfigEdit
   })
 
 /** Parses `mail.example.net`, `mail.example.net:587` or `[2001:db8::25]:587` into netq.yml keys. */

@@ -1,4 +1,4 @@
-import { EXIT } from '../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../model/messages/exit.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { annotateAddresses } from '../../text/net/annotate.ts'
@@ -38,7 +38,7 @@ export async function runResolveFilter(args: QueryArguments, context: CommandCon
 
 class AddressAnnotator {
   /** Exit status of the lookups. No further lookups are made after a failure. */
-  status: number = EXIT.success
+  status: number = EXIT_STATUS.success
   private readonly args: QueryArguments
   private readonly context: CommandContext
   /** Maps an address to its owner, or to '' if it has none. */
@@ -60,7 +60,7 @@ class AddressAnnotator {
     const uncached = new Set<string>()
     annotateAddresses(text, (address) => void (this.cache.has(address) || uncached.add(address)))
     const addresses = [...uncached]
-    for (let i = 0; i < addresses.length && this.status === EXIT.success; i += ADDRESSES_PER_QUERY)
+    for (let i = 0; i < addresses.length && this.status === EXIT_STATUS.success; i += ADDRESSES_PER_QUERY)
       await this.fetchOwners(addresses.slice(i, i + ADDRESSES_PER_QUERY))
     return Buffer.from(
       annotateAddresses(text, (address) => this.cache.get(address) || undefined),

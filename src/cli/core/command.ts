@@ -1,5 +1,5 @@
 import { compileUsage, type UsageGrammar } from '../../grammar/grammar.ts'
-import { findValueHelp, type ValueHelp } from '../../grammar/values.ts'
+import { findPlaceholderHelp, type PlaceholderHelp } from '../../grammar/values.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { CommandIo } from './io.ts'
 import type { CliTargets } from './targets.ts'
@@ -27,7 +27,7 @@ interface CommandHelp {
   readonly aliases?: Readonly<Record<string, string>>
   readonly summary: string
   /** Help for values whose names are not described in grammar/values.ts. */
-  readonly values?: Readonly<Record<string, ValueHelp | string>>
+  readonly values?: Readonly<Record<string, PlaceholderHelp | string>>
   /** Complete example command lines, including `netq`. */
   readonly examples?: readonly string[]
 }
@@ -86,7 +86,7 @@ export function toAdminCommands(specs: AdminCommandSpecs): CliCommand[] {
 
 const grammarCache = new WeakMap<CliCommand, UsageGrammar>()
 
-export function getGrammar(command: CliCommand): UsageGrammar {
+export function getCommandGrammar(command: CliCommand): UsageGrammar {
   const grammar = grammarCache.get(command) ?? compileUsage(command.usage)
   grammarCache.set(command, grammar)
   return grammar
@@ -97,8 +97,8 @@ export function formatUsageLines(command: CliCommand): string[] {
   return (command.displayUsage ?? [command.usage]).map((line) => `netq ${line}`)
 }
 
-export function getValueHelp(command: CliCommand, name: string): ValueHelp | undefined {
-  const help = command.values?.[name] ?? findValueHelp(name)
+export function getValueHelp(command: CliCommand, name: string): PlaceholderHelp | undefined {
+  const help = command.values?.[name] ?? findPlaceholderHelp(name)
   return typeof help === 'string' ? { description: help } : help
 }
 
@@ -125,11 +125,12 @@ function matchesLeadingKeywords({ usage }: CliCommand, words: readonly string[])
 /** Tests whether the words are leading keywords of some command, so that the last cannot be a value. */
 export type CommandPrefixTest = (words: readonly string[]) => boolean
 
-export function createPrefixTest(commands: readonly CliCommand[]): CommandPrefixTest {
+export function createCommandPrefixTest(commands: readonly CliCommand[]): CommandPrefixTest {
   return (words) => {
     const text = words.join(' ')
     return commands.some(
-      (command) => matchesLeadingKeywords(command, words) && getGrammar(command).prefixes.includes(text),
+      (command) =>
+        matchesLeadingKeywords(command, words) && getCommandGrammar(command).prefixes.includes(text),
     )
   }
 }

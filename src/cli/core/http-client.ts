@@ -1,5 +1,5 @@
 import { PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
-import { EXIT_HEADER, WARNING_HEADER } from '../../model/protocol/local-api.ts'
+import { EXIT_STATUS_HEADER, WARNING_HEADER } from '../../model/protocol/local-api.ts'
 import { requestUnixSocket, type UnixHttpResponse } from '../../platform/net/unix-http-client.ts'
 
 /** A streamed HTTP response from a local daemon. */
@@ -50,7 +50,7 @@ export async function postToDaemon(
   const request = { path, headers, body: JSON.stringify(json), ...timeouts }
   try {
     const { getHeader, ...response } = await requestUnixSocket(socketPath, request)
-    const [warning, exit] = [getHeader(WARNING_HEADER), getHeader(EXIT_HEADER)]
+    const [warning, exit] = [getHeader(WARNING_HEADER), getHeader(EXIT_STATUS_HEADER)]
     return {
       ...response,
       contentType: getHeader('content-type') ?? '',

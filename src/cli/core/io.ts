@@ -1,14 +1,14 @@
-import { EXIT, UserError } from '../../model/messages/exit.ts'
+import { EXIT_STATUS, UserError } from '../../model/messages/exit.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { colorize } from '../../text/format/color.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import { ensurePeriod } from '../../text/format/prose.ts'
 import { TextWrapper } from '../../text/format/wrap.ts'
-import type { ParsedProblem } from '../../text/parse/problem.ts'
+import type { ParsedErrorResponse } from '../../text/parse/problem.ts'
 
 /** Reported when a command requires confirmation and the user cannot be prompted. */
-export const NOT_CONFIRMED_ERROR: ParsedProblem = {
+export const NOT_CONFIRMED_ERROR: ParsedErrorResponse = {
   code: 'not-confirmed',
   facts: {},
   sentence: 'Nothing was changed. To confirm, run the command again with `yes` at the end.',
@@ -16,7 +16,7 @@ export const NOT_CONFIRMED_ERROR: ParsedProblem = {
 
 /** Prints the final output of a successful command, and returns its exit status. */
 export const printResult = (io: CommandIo, text: string): Promise<number> =>
-  io.out(text).then(() => EXIT.success)
+  io.out(text).then(() => EXIT_STATUS.success)
 
 /**
  * Prints a command error on standard error. With `json`, prints it on standard output instead, as one JSON
@@ -27,7 +27,7 @@ export const printResult = (io: CommandIo, text: string): Promise<number> =>
 export async function printCommandError(
   io: CommandIo,
   args: QueryArguments,
-  failure: ParsedProblem,
+  failure: ParsedErrorResponse,
   exit: number,
   prefix = '',
 ): Promise<number> {
@@ -41,7 +41,7 @@ export async function printCommandError(
 /** Prints an error that a command has thrown, and returns the exit status. */
 export function printThrownError(io: CommandIo, args: QueryArguments, error: unknown): Promise<number> {
   const failure = { code: 'said', facts: {}, sentence: ensurePeriod(errorMessage(error)) }
-  const exit = error instanceof UserError ? EXIT.negative : EXIT.failed
+  const exit = error instanceof UserError ? EXIT_STATUS.negative : EXIT_STATUS.failed
   return printCommandError(io, args, failure, exit, 'netq: ')
 }
 

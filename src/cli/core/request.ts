@@ -1,6 +1,6 @@
 /** Sends a command to netqd or cts-auth, with fallback to other servers, and prints the response. */
 
-import { EXIT } from '../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../model/messages/exit.ts'
 import { HTTP_RETRY_STATUS } from '../../model/messages/problem.ts'
 import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../model/protocol/local-api.ts'
 import { formatDemoCommand } from '../../platform/installation.ts'
@@ -8,11 +8,11 @@ import { TruncatedResponseError } from '../../platform/net/unix-http-client.ts'
 import { resolvePaths } from '../../platform/paths.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { ensurePeriod } from '../../text/format/prose.ts'
-import { type ParsedProblem, parseProblem } from '../../text/parse/problem.ts'
+import { type ParsedErrorResponse, parseErrorResponse } from '../../text/parse/problem.ts'
 import type { CliCommand, CommandContext } from './command.ts'
 import { DaemonConnectError, type DaemonResponse, postToDaemon } from './http-client.ts'
 import { type CommandIo, NOT_CONFIRMED_ERROR, printCommandError } from './io.ts'
-import { type CliTarget, formatTarget, getTargetByName } from './targets.ts'
+import { type CliTarget, formatTargetName, getTargetByName } from './targets.ts'
 
 /**
  * Avoids printing a plan twice. After confirmation the daemon is called again and repeats its plan; only
@@ -81,10 +81,11 @@ export async function fetchQueryJson<T>(
   }
   const status = await runRemoteCommand(jsonCommand, args, { ...context, io: { ...io, out } })
   // With exit status 1 there may still be a response, whose warnings explain what is missing.
-  if (status !== EXIT.success && (status !== EXIT.negative || chunks.length === 0)) return status
+  if (status !== EXIT_STATUS.success && (status !== EXIT_STATUS.negative || chunks.length === 0))
+    return status
   const response = JSON.parse(Buffer.concat(chunks).toString()) as T & WithWarnings
   for (const { sentence } of response.notes ?? []) await io.err(`${sentence}\n`)
-  return status === EXIT.success ? response : status
+  return status === EXIT_STATUS.success ? response : status
 }
 
 type RemoteCommand = Extract<CliCommand, { handledBy: 'netqd' | 'cts-auth' }>
@@ -118,7 +119,7 @@ export async function runRemoteCommand(
     // JSON callers are never prompted: they either pass `yes` or receive the plan.
     const status = await sendCommand(command, args, context)
     return status === EXIT_NEEDS_CONFIRMATION
-      ? printCommandError(io, args, NOT_CONFIRMED_ERROR, EXIT.negative)
+      ? printCommandError(io, args, NOT_CONFIRMED_ERROR, EXIT_STATUS.negative)
       : status
   }
   const deduper = new OutputDeduper(io)
@@ -127,9 +128,9 @@ export async function runRemoteCommand(
   if (status !== EXIT_NEEDS_CONFIRMATION) return status
   const confirmed = await io.confirm('Continue?')
   if (confirmed) return sendCommand(command, { ...args, yes: true }, withOutput(deduper.printUnseen))
-  if (confirmed === undefined) return printCommandError(io, args, NOT_CONFIRMED_ERROR, EXIT.negative)
+  if (confirmed === undefined) return printCommandError(io, args, NOT_CONFIRMED_ERROR, EXIT_STATUS.negative)
   await io.err('Nothing was changed.\n')
-  return EXIT.negative
+  return EXIT_STATUS.negative
 }
 
 async function sendCommand(
@@ -163,11 +164,11 @@ async function sendCommand(
       if (failures.length > 0)
         await io.err(failures.map((failure) => formatFallbackWarning(failure, target)).join(''))
       if (response.warning !== undefined) await io.err(`${response.warning}\n`)
-      return printResponse(response, io, command, formatTarget(target))
+      return printResponse(response, io, command, formatTargetName(target))
     }
     const apiError = await readErrorResponse(response)
     if (!command.onUnreachable && (response.status < 500 || servers.length === 1)) {
-      const exit = response.exit ?? (response.status < 500 ? EXIT.negative : EXIT.failed)
+      const exit = response.exit ?? (response.status < 500 ? EXIT_STATUS.negative : EXIT_STATUS.failed)
       return printCommandError(io, args, { ...apiError, sentence: ensurePeriod(apiError.sentence) }, exit)
     }
     failures.push({ target, reason: apiError.sentence, notRunning: false })
@@ -179,7 +180,7 @@ async function sendCommand(
     return fallback.status
   }
   const sentence = formatUnreachableError(command, failures, context)
-  const exit = mayHaveChanged(command, failures) ? EXIT.indeterminate : EXIT.failed
+  const exit = mayHaveChanged(command, failures) ? EXIT_STATUS.indeterminate : EXIT_STATUS.failed
   return printCommandError(io, args, { code: 'unanswered', facts: { problem }, sentence }, exit, 'netq: ')
 }
 
@@ -238,7 +239,7 @@ function formatFallbackWarning(failure: RequestFailure, responder: CliTarget): s
 }
 
 const formatFailure = ({ handledBy }: RemoteCommand, { target, reason }: RequestFailure) =>
-  `${handledBy} on ${formatTarget(target)} is not responding (${reason})`
+  `${handledBy} on ${formatTargetName(target)} is not responding (${reason})`
 
 /** A daemon that received the request may have applied the change before it failed to respond. */
 function mayHaveChanged(command: RemoteCommand, failures: readonly RequestFailure[]): boolean {
@@ -288,7 +289,7 @@ function formatUnreachableError(
     ? [`${formatFailure(command, onlyFailure)}.`]
     : [
         `${daemon} is not responding on any server:`,
-        ...failures.map((failure) => `  ${formatTarget(failure.target)}: ${failure.reason}`),
+        ...failures.map((failure) => `  ${formatTargetName(failure.target)}: ${failure.reason}`),
       ]
   const noneRunning = failures.every(({ notRunning }) => notRunning)
   if (mayHaveChanged(command, failures)) {
@@ -308,14 +309,14 @@ function formatUnreachableError(
   return lines.join('\n')
 }
 
-async function readErrorResponse(response: DaemonResponse): Promise<ParsedProblem> {
+async function readErrorResponse(response: DaemonResponse): Promise<ParsedErrorResponse> {
   const chunks: Buffer[] = []
   try {
     for await (const chunk of response.body) chunks.push(chunk)
   } catch {
     // A partial error message is better than none.
   }
-  const apiError = parseProblem(Buffer.concat(chunks).toString())
+  const apiError = parseErrorResponse(Buffer.concat(chunks).toString())
   const fallbackMessage = `The request failed with HTTP status ${response.status} and no error message.`
   return { ...apiError, sentence: apiError.sentence || fallbackMessage }
 }
@@ -353,8 +354,9 @@ async function printResponse(
     : undefined
   const status = /^(\d{1,3})\s*$/.exec(trailerText ?? '')?.[1]
   if (status !== undefined) return Number(status)
-  if (response.delimited && interruption === '' && trailer.length === 0) return response.exit ?? EXIT.success
+  if (response.delimited && interruption === '' && trailer.length === 0)
+    return response.exit ?? EXIT_STATUS.success
   const reason = interruption || 'the response was interrupted'
   await io.err(`netq: ${reason}: the output from ${targetName} is incomplete.\n`)
-  return command.mutates ? EXIT.indeterminate : EXIT.failed
+  return command.mutates ? EXIT_STATUS.indeterminate : EXIT_STATUS.failed
 }

@@ -74,7 +74,7 @@ export function getTargetByName(targets: CliTargets, on: string): CliTarget {
 }
 
 /** Returns `ts01 (127.0.0.5)` in a demo, and `this server` otherwise. */
-export function formatTarget(target: CliTarget): string {
+export function formatTargetName(target: CliTarget): string {
   if (target.name === undefined) return 'this server'
   return target.address ? `${target.name} (${target.address})` : target.name
 }

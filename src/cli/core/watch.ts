@@ -1,5 +1,5 @@
 import type { WriteStream } from 'node:tty'
-import { EXIT } from '../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../model/messages/exit.ts'
 import { colorize } from '../../text/format/color.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { wrapText } from '../../text/format/wrap.ts'
@@ -44,7 +44,7 @@ export async function watchCommand(
   for (const signal of signals) process.on(signal, stop)
 
   let lastGood: RunOutput | undefined
-  let last: RunOutput = { text: '', status: EXIT.success, at: performance.now() }
+  let last: RunOutput = { text: '', status: EXIT_STATUS.success, at: performance.now() }
   let startedAt = 0
   const draw = () => {
     if (isTerminal && !stopped) stdout.write(renderScreen({ title, lastGood, last, startedAt }, stdout))
@@ -60,7 +60,7 @@ export async function watchCommand(
       startedAt = 0
       if (!output) break
       last = output
-      if (output.status !== EXIT.failed) lastGood = output
+      if (output.status !== EXIT_STATUS.failed) lastGood = output
       if (isTerminal) draw()
       else await io.out(output.text)
       const pause = Promise.withResolvers<void>()
@@ -97,7 +97,7 @@ interface WatchState {
 function renderScreen({ title, lastGood, last, startedAt }: WatchState, terminal: WriteStream): string {
   const { columns, rows } = terminal
   const now = performance.now()
-  const failed = last.status === EXIT.failed
+  const failed = last.status === EXIT_STATUS.failed
   const isSlow = startedAt > 0 && now - startedAt > SLOW_RESPONSE_MS
   const slowNotice = isSlow ? `no response for ${formatAge(now - startedAt)}` : undefined
   const problem = slowNotice ?? (failed ? last.text.trim() : undefined)

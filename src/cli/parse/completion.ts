@@ -1,9 +1,9 @@
-import type { CompletionNames, ShowRequest } from '../../model/protocol/local-api.ts'
-import { COMPLETION_QUERY, SNAPSHOT_ARGUMENT } from '../../model/queries/specs.ts'
+import type { CompletionNames, QueryRequest } from '../../model/protocol/local-api.ts'
+import { COMPLETION_QUERY, SNAPSHOT_COMPLETION_ARGUMENT } from '../../model/queries/specs.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { resolvePaths } from '../../platform/paths.ts'
 import { toPrintable } from '../../text/format/table.ts'
-import { type CliCommand, getGrammar, getValueHelp } from '../core/command.ts'
+import { type CliCommand, getCommandGrammar, getValueHelp } from '../core/command.ts'
 import { type CliTarget, type CliTargets, getTargetByName, listTargetNames } from '../core/targets.ts'
 import { findPartialMatches } from './match.ts'
 
@@ -104,7 +104,7 @@ export async function completeCommandLine(
 }
 
 type NameLookup =
-  | { readonly daemon: 'netqd'; readonly body: ShowRequest }
+  | { readonly daemon: 'netqd'; readonly body: QueryRequest }
   | { readonly daemon: 'cts-auth'; readonly path: string; readonly list: string }
 
 /** Returns the daemon request that lists the candidates for a value, or undefined if there is none. */
@@ -117,19 +117,19 @@ function planLookup(
   const list = getValueHelp(command, name)?.completeFrom
   if (list === 'hosts') return toNetqdLookup({ prefix: typed })
   // Snapshot names are valid wherever a time is, including on nodes, which have no cts-auth.
-  if (list === 'moments') return toNetqdLookup({ prefix: typed, argument: SNAPSHOT_ARGUMENT })
+  if (list === 'moments') return toNetqdLookup({ prefix: typed, argument: SNAPSHOT_COMPLETION_ARGUMENT })
   if (list === 'chosen') return { daemon: 'cts-auth', path: '/v1/notifier/names', list: before.at(-1)! }
   if (list === 'integrations' || list === 'filter')
     return { daemon: 'cts-auth', path: '/v1/notifier/names', list }
   if (list) return { daemon: 'cts-auth', path: '/v1/names', list }
   if (!('queryName' in command) || command.queryName === undefined) return undefined
-  const { takesHostname, prefixes } = getGrammar(command)
+  const { takesHostname, prefixes } = getCommandGrammar(command)
   const [first = ''] = before
   const hostname = takesHostname && !prefixes[0]!.startsWith(first) ? first : undefined
   return toNetqdLookup({ prefix: typed, of: command.queryName, argument: name }, hostname)
 }
 
-function toNetqdLookup(args: ShowRequest['args'], hostname?: string): NameLookup {
+function toNetqdLookup(args: QueryRequest['args'], hostname?: string): NameLookup {
   const body = { question: COMPLETION_QUERY, args, ...(hostname === undefined ? {} : { hostname }) }
   return { daemon: 'netqd', body }
 }

@@ -1,16 +1,22 @@
-import { EXIT } from '../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../model/messages/exit.ts'
 import { demoCommand, hasDemo } from '../commands/demo.ts'
 import {
   type CliCommand,
   type CommandContext,
   type CommandHandler,
   formatUsageLines,
-  getGrammar,
+  getCommandGrammar,
   getValueHelp,
 } from '../core/command.ts'
 import { type CommandIo, printResult } from '../core/io.ts'
 import { listAllSpellings } from './aliases.ts'
-import { findCommand, findContinuations, formatUsageProblem, joinAlternatives, quoteWords } from './match.ts'
+import {
+  findCommand,
+  findCommandContinuations,
+  formatUsageProblem,
+  joinAlternatives,
+  quoteWordsForError,
+} from './match.ts'
 
 const DEMO_LINE = '  netq demo                           run three servers and an agent locally\n'
 
@@ -59,7 +65,7 @@ export const printHelp: CommandHandler = async (args, { io, commands }) => {
   const found = byUsage.length > 0 ? byUsage : search(({ summary }) => summary)
   if (found.length > 0) return printCommands(found, io)
   await io.err(`netq: no command matches ${JSON.stringify(args.keywords)}. Run: netq help list\n`)
-  return EXIT.negative
+  return EXIT_STATUS.negative
 }
 
 export const printHelpList: CommandHandler = (_args, { io, commands }) =>
@@ -74,21 +80,21 @@ export async function printContextHelp(
   { io, commands }: Pick<CommandContext, 'io' | 'commands'>,
 ): Promise<number> {
   if (words.length === 0) return printResult(io, formatIntro(offersDemo(commands)))
-  const { matching, next } = findContinuations(commands, words)
+  const { matching, next } = findCommandContinuations(commands, words)
   if (matching.length === 0) {
     await io.err(formatUsageProblem(findCommand(commands, words)))
-    return EXIT.failed
+    return EXIT_STATUS.failed
   }
   await printCommands(matching, io)
   const hint = next.length > 0 ? `can be followed by ${joinAlternatives(next)}` : 'takes no further arguments'
-  return printResult(io, `\n${quoteWords(words)} ${hint}.\n`)
+  return printResult(io, `\n${quoteWordsForError(words)} ${hint}.\n`)
 }
 
 const printCommands = (commands: readonly CliCommand[], io: CommandIo) =>
   printResult(io, commands.map(formatCommandHelp).join(''))
 
 function formatCommandHelp(command: CliCommand): string {
-  const values = getGrammar(command).values.flatMap((name) => {
+  const values = getCommandGrammar(command).values.flatMap((name) => {
     const description = getValueHelp(command, name)?.description
     return description === undefined ? [] : [[`<${name}>`, description] as const]
   })

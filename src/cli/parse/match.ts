@@ -1,17 +1,17 @@
-import { matchUsage, type UsageMatch, type UsageParse } from '../../grammar/match.ts'
-import { findValueType } from '../../grammar/values.ts'
+import { matchUsage, type UsageInterpretation, type UsageMatch } from '../../grammar/match.ts'
+import { findPlaceholderType } from '../../grammar/values.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import {
   type CliCommand,
   type CommandPrefixTest,
-  createPrefixTest,
+  createCommandPrefixTest,
   formatUsageLines,
-  getGrammar,
+  getCommandGrammar,
   mayMatchCommand,
 } from '../core/command.ts'
 import { containsAlias, spellWithAliases, toCanonicalArgs, toCanonicalCommand } from './aliases.ts'
-import { findNearestWord, measureCommandDistance, suggestOmittedWords, suggestWord } from './suggest.ts'
+import { findNearestWord, measureCommandEditDistance, suggestOmittedWords, suggestWord } from './suggest.ts'
 
 type Commands = readonly CliCommand[]
 type Words = readonly string[]
@@ -64,9 +64,9 @@ function matchSpelling(
   abbreviate: boolean,
   candidates = abbreviate ? commands : commands.filter((command) => mayMatchCommand(command, words)),
 ): CommandMatch | undefined {
-  const isCommandPrefix = createPrefixTest(commands)
+  const isCommandPrefix = createCommandPrefixTest(commands)
   const hits = candidates.flatMap((command) => {
-    const { parses } = matchUsage(getGrammar(command), words, isCommandPrefix, abbreviate)
+    const { parses } = matchUsage(getCommandGrammar(command), words, isCommandPrefix, abbreviate)
     return parses.map((parse) => ({ command, parse }))
   })
   const fewestAbbreviations = Math.min(...hits.map((hit) => hit.parse.abbreviated))
@@ -85,7 +85,10 @@ export function listNextKeywords(commands: Commands, words: Words): string[] {
 }
 
 /** Finds the commands that the words start or complete, and the keywords and `<values>` that may follow. */
-export function findContinuations(commands: Commands, words: Words): { matching: Commands; next: Words } {
+export function findCommandContinuations(
+  commands: Commands,
+  words: Words,
+): { matching: Commands; next: Words } {
   const matches = isMistypedKeyword(commands, words) ? [] : findPartialMatches(commands, words, () => true)
   const next = (pick: (match: UsageMatch) => Words) => sortUnique(matches.flatMap(({ match }) => pick(match)))
   return {
@@ -108,12 +111,12 @@ export function findPartialMatches(
 ): PartialMatch[] {
   for (const abbreviate of [false, true]) {
     for (const spelling of [commands, spellWithAliases(commands)]) {
-      const isCommandPrefix = createPrefixTest(spelling)
+      const isCommandPrefix = createCommandPrefixTest(spelling)
       const matches = (spelling === commands ? spelling : spelling.filter(hasAliases))
         .filter((command) => abbreviate || mayMatchCommand(command, words))
         .map((command) => ({
           command,
-          match: matchUsage(getGrammar(command), words, isCommandPrefix, abbreviate),
+          match: matchUsage(getCommandGrammar(command), words, isCommandPrefix, abbreviate),
         }))
         .filter(({ match }) => match.consumed === words.length)
       if (matches.some(isUseful)) return matches
@@ -126,13 +129,13 @@ const sortUnique = (words: Words) => [...new Set(words)].sort()
 
 /** A first word one edit away from a keyword is treated as a typo, not as a hostname. */
 function isMistypedKeyword(commands: Commands, [first = '']: readonly string[]): boolean {
-  const keywords = commands.map((command) => getGrammar(command).prefixes[0]!)
+  const keywords = commands.map((command) => getCommandGrammar(command).prefixes[0]!)
   return findNearestWord(first, keywords)?.distance === 1
 }
 
 interface Hit {
   readonly command: CliCommand
-  readonly parse: UsageParse
+  readonly parse: UsageInterpretation
 }
 
 /** Unhyphenated keywords win: `int` means `interfaces`, not `interface-stats`. */
@@ -158,19 +161,19 @@ function findAmbiguity(commands: Commands, words: Words, best: readonly Hit[]): 
     }
   }
   if (best.length === 1) return undefined
-  return { problem: `${quoteWords(words)} matches more than one usage.`, usage }
+  return { problem: `${quoteWordsForError(words)} matches more than one usage.`, usage }
 }
 
 function diagnoseUnknown(commands: Commands, words: Words): UsageProblem {
   if (words.length === 0) return { problem: 'no command given.', usage: [] }
-  const isCommandPrefix = createPrefixTest(commands)
+  const isCommandPrefix = createCommandPrefixTest(commands)
   const formatUnknown = (...suggestions: readonly (string | undefined)[]) =>
-    `unknown command ${quoteWords(words)}.${formatSuggestion(...suggestions)}`
+    `unknown command ${quoteWordsForError(words)}.${formatSuggestion(...suggestions)}`
   if (words.length === 1 && !isCommandPrefix(words)) {
     const [word = ''] = words
     // The caller can ask the servers whether this is really a host.
-    const host = findValueType('hostname')!.accepts(word) ? { host: word } : {}
-    const allPrefixes = new Set(commands.flatMap((command) => getGrammar(command).prefixes))
+    const host = findPlaceholderType('hostname')!.accepts(word) ? { host: word } : {}
+    const allPrefixes = new Set(commands.flatMap((command) => getCommandGrammar(command).prefixes))
     const suggestion = suggestWord(word, [...allPrefixes], (text) => text.split(' ').at(-1)!)
     return { problem: formatUnknown(suggestion), usage: [], ...host }
   }
@@ -179,28 +182,28 @@ function diagnoseUnknown(commands: Commands, words: Words): UsageProblem {
   if (lowercaseMatch && 'command' in lowercaseMatch)
     return { problem: formatUnknown(lowercased.join(' ')), usage: formatUsageLines(lowercaseMatch.command) }
   const [first = '', ...rest] = words
-  const hostless = findValueType('hostname')!.accepts(first) ? matchCommand(commands, rest) : undefined
-  if (hostless && 'command' in hostless && !getGrammar(hostless.command).takesHostname) {
-    const problem = `${quoteWords(rest)} does not take a hostname. Omit ${quoteWords([first])}.`
+  const hostless = findPlaceholderType('hostname')!.accepts(first) ? matchCommand(commands, rest) : undefined
+  if (hostless && 'command' in hostless && !getCommandGrammar(hostless.command).takesHostname) {
+    const problem = `${quoteWordsForError(rest)} does not take a hostname. Omit ${quoteWordsForError([first])}.`
     return { problem, usage: formatUsageLines(hostless.command) }
   }
   const mistyped = isMistypedKeyword(commands, words)
   const fullCommands = mistyped ? [] : suggestFullCommands(commands, words, isCommandPrefix)
   if (fullCommands.length > 0) {
     const isSuggested = (command: CliCommand) =>
-      getGrammar(command).prefixes.some((text) => fullCommands.some((path) => path.endsWith(text)))
+      getCommandGrammar(command).prefixes.some((text) => fullCommands.some((path) => path.endsWith(text)))
     const usage = commands.filter(isSuggested).flatMap(formatUsageLines).slice(0, MAX_USAGE_LINES)
     return { problem: formatUnknown(...fullCommands.slice(0, 3)), usage }
   }
   const ranked = commands
     .map((command) => {
-      const { takesHostname, prefixes } = getGrammar(command)
+      const { takesHostname, prefixes } = getCommandGrammar(command)
       // Otherwise the typo would be parsed as a hostname.
       const match =
         mistyped && takesHostname
           ? { ...NO_MATCH, expectedKeywords: prefixes.slice(0, 1) }
-          : matchUsage(getGrammar(command), words, isCommandPrefix)
-      const cost = measureCommandDistance(command, words, mistyped ? 3 : 0.25)
+          : matchUsage(getCommandGrammar(command), words, isCommandPrefix)
+      const cost = measureCommandEditDistance(command, words, mistyped ? 3 : 0.25)
       return { command, match, rank: cost - 1.5 * match.consumed }
     })
     .sort((a, b) => a.rank - b.rank)
@@ -220,9 +223,9 @@ function diagnoseUnknown(commands: Commands, words: Words): UsageProblem {
 function suggestFullCommands(commands: Commands, words: Words, isCommandPrefix: CommandPrefixTest): string[] {
   const [host = '', ...rest] = words
   const direct = isCommandPrefix(words.slice(0, 2)) ? [] : suggestOmittedWords(commands, words)
-  const isHost = !isCommandPrefix([host]) && findValueType('hostname')!.accepts(host)
+  const isHost = !isCommandPrefix([host]) && findPlaceholderType('hostname')!.accepts(host)
   if (direct.length > 0 || !isHost || isCommandPrefix(rest.slice(0, 2))) return direct
-  const hostCommands = commands.filter((command) => getGrammar(command).takesHostname)
+  const hostCommands = commands.filter((command) => getCommandGrammar(command).takesHostname)
   return suggestOmittedWords(hostCommands, rest).map((text) => `${host} ${text}`)
 }
 
@@ -231,19 +234,19 @@ const NO_MATCH = { parses: [], consumed: 0, expectedValues: [], typeErrors: [] }
 /** @param matches the closest matches, which have all consumed the same number of words */
 function describeMismatch(commands: Commands, words: Words, matches: readonly UsageMatch[]): string {
   const { consumed } = matches[0]!
-  const listExpected = (count: number) => findContinuations(commands, words.slice(0, count)).next
+  const listExpected = (count: number) => findCommandContinuations(commands, words.slice(0, count)).next
   const unique = (pick: (match: UsageMatch) => readonly string[]) => [...new Set(matches.flatMap(pick))]
   const keywords = unique((match) => match.expectedKeywords)
   const next = [...keywords, ...unique((match) => match.expectedValues)]
   const typed = words[consumed]
   if (typed === undefined) {
-    return `${quoteWords(words)} is incomplete${next.length > 0 ? `: expected ${joinAlternatives(next)}` : ''}.`
+    return `${quoteWordsForError(words)} is incomplete${next.length > 0 ? `: expected ${joinAlternatives(next)}` : ''}.`
   }
   const suggestion = suggestWord(typed, keywords)
   const typeErrors = unique((match) => match.typeErrors)
   if (typeErrors.length > 0)
-    return `${quoteWords([typed])} is not ${joinAlternatives(typeErrors)}.${formatSuggestion(suggestion)}`
-  if (consumed < 2) return `unknown command ${quoteWords(words)}.${formatSuggestion(suggestion)}`
+    return `${quoteWordsForError([typed])} is not ${joinAlternatives(typeErrors)}.${formatSuggestion(suggestion)}`
+  if (consumed < 2) return `unknown command ${quoteWordsForError(words)}.${formatSuggestion(suggestion)}`
   // The typo may have been parsed as a value: in `show bgp arround 1h`, as a peer name.
   const before = words[consumed - 1]!
   const corrected = suggestWord(before, listExpected(consumed - 1))
@@ -251,17 +254,17 @@ function describeMismatch(commands: Commands, words: Words, matches: readonly Us
   const [firstExpected, secondExpected] = listExpected(consumed)
   const expectation =
     intended === undefined && firstExpected && !secondExpected ? `: expected ${firstExpected}` : ''
-  return `unexpected ${quoteWords([typed])} after ${quoteWords(words.slice(0, consumed))}${expectation}.${formatSuggestion(intended)}`
+  return `unexpected ${quoteWordsForError([typed])} after ${quoteWordsForError(words.slice(0, consumed))}${expectation}.${formatSuggestion(intended)}`
 }
 
 /** Returns ` Did you mean ...?`, or '' if there are no suggestions. */
 const formatSuggestion = (...intended: readonly (string | undefined)[]) => {
-  const quotedWords = intended.flatMap((text) => (text === undefined ? [] : [quoteWords([text])]))
+  const quotedWords = intended.flatMap((text) => (text === undefined ? [] : [quoteWordsForError([text])]))
   return quotedWords.length === 0 ? '' : ` Did you mean ${joinAlternatives(quotedWords)}?`
 }
 
 /** Quotes user input for an error message, sanitized and limited to 200 characters. */
-export function quoteWords(words: Words): string {
+export function quoteWordsForError(words: Words): string {
   const text = toPrintable(words.join(' '))
   return `\`${text.length > 200 ? `${text.slice(0, 200)}...` : text}\``
 }

@@ -1,4 +1,4 @@
-import { EXIT } from '../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../model/messages/exit.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { CliCommand } from '../core/command.ts'
 import { type CommandIo, printCommandError } from '../core/io.ts'
@@ -70,7 +70,7 @@ export async function parseCommandOrReport(
   const outputFlags = detectJsonFlag(words)
   const failure = { code: 'not-understood', facts: {}, sentence }
   if (isKnownHost || outputFlags.json)
-    await printCommandError(io, outputFlags, failure, EXIT.failed, 'netq: ')
+    await printCommandError(io, outputFlags, failure, EXIT_STATUS.failed, 'netq: ')
   else await io.err(formatUsageProblem(problem))
   return undefined
 }

@@ -1,4 +1,4 @@
-import { type CliCommand, getGrammar } from '../core/command.ts'
+import { type CliCommand, getCommandGrammar } from '../core/command.ts'
 
 /* "Did you mean" suggestions, based on edit distance. */
 
@@ -28,12 +28,12 @@ export function findNearestWord(typed: string, words: readonly string[], getKey 
 }
 
 /** Edit distance between the words and a command's leading keywords. Missing trailing words cost little. */
-export function measureCommandDistance(
+export function measureCommandEditDistance(
   command: CliCommand,
   words: readonly string[],
   hostnameCost: number,
 ): number {
-  const { prefixes, takesHostname } = getGrammar(command)
+  const { prefixes, takesHostname } = getCommandGrammar(command)
   const longest = Math.max(...prefixes.map((text) => text.split(' ').length))
   const costs = prefixes
     .map((text) => text.split(' '))
@@ -83,7 +83,7 @@ export function suggestOmittedWords(commands: readonly CliCommand[], words: read
   const [first = '', second = ''] = words
   if (second.length < 3) return []
   const found = new Map<string, number>()
-  for (const prefix of commands.flatMap((command) => getGrammar(command).prefixes)) {
+  for (const prefix of commands.flatMap((command) => getCommandGrammar(command).prefixes)) {
     const path = prefix.split(' ')
     const omitted = path.length - 2
     const matches = path.slice(0, -1).includes(first) && path.at(-1)!.startsWith(second)

@@ -1,24 +1,24 @@
 import { chmodSync, existsSync, mkdirSync, rmSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { listDirectory, publishFile, replaceFile, syncDirectory } from '../../platform/files.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
+import { commitTempFile, listDirectory, replaceFile, syncDirectory } from '../../platform/files.ts'
+import { errorMessage, type Logger } from '../../platform/log.ts'
 import { FORMAT_VERSIONS, NewerFormatError } from '../../platform/storage-format.ts'
 import {
-  formatChainName,
+  formatBackupChainName,
   type HistoryBackup,
   type HistoryBackupChain,
   type HistoryBackupFile,
   hashFile,
-  isImportPending,
+  isHistoryImportPending,
   listBackupChains,
-  listManifests,
+  listBackupManifests,
   readCompleteBackup,
   sumFileSizes,
 } from '../../store/history-backup.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { readUsedBytes } from '../maintenance/size-retention.ts'
 import { HistoryDb } from '../storage/history-db.ts'
-import { type BackupCoverage, verifyDatabase, writeBase, writeIncrement } from './files.ts'
+import { type BackupCoverage, verifyDatabase, writeFullBackup, writeIncrementalBackup } from './files.ts'
 
 /** A chain ends when its deltas reach this fraction of its base, and at least the minimum size. */
 const MAX_DELTA_FRACTION = 0.25
@@ -35,7 +35,7 @@ export interface HistoryBackupOptions {
   readonly source: string
   /** The directory that holds the chains. */
   readonly root: string
-  readonly log: Log
+  readonly log: Logger
   /** A backup of another history database is deleted if it was last updated before this time. */
   readonly expireBeforeMs: number
   /** Returns how many bytes may still be written below `root`. */
@@ -56,7 +56,7 @@ export async function backUpHistory(options: HistoryBackupOptions): Promise<Hist
   const { root, log } = options
   if (!existsSync(options.source)) return undefined
   // A half-imported history is not worth a backup, which would take the space that the import needs.
-  if (isImportPending(dirname(options.source))) {
+  if (isHistoryImportPending(dirname(options.source))) {
     log.warning('the history was not backed up: a restore is importing it')
     return undefined
   }
@@ -66,7 +66,8 @@ export async function backUpHistory(options: HistoryBackupOptions): Promise<Hist
     const source = describeSource(db)
     if (!source) return undefined
     mkdirSync(root, { recursive: true, mode: 0o750 })
-    for (const chain of listBackupChains(root)) if (listManifests(chain).length === 0) removeChain(chain)
+    for (const chain of listBackupChains(root))
+      if (listBackupManifests(chain).length === 0) removeChain(chain)
     const isOfThisDatabase = (chain: HistoryBackupChain): boolean => chain.databaseId === source.databaseId
     const localChains = listBackupChains(root).filter(isOfThisDatabase)
     const previous = localChains[0] && readUsableBackup(localChains[0], log)
@@ -110,9 +111,9 @@ function estimateIncrement(db: HistoryDb, seq: number) {
 }
 
 /** Returns the chain's newest backup if an increment can build on it. */
-function readUsableBackup(chain: HistoryBackupChain, log: Log): HistoryBackup | undefined {
+function readUsableBackup(chain: HistoryBackupChain, log: Logger): HistoryBackup | undefined {
   try {
-    const backup = readCompleteBackup(chain, listManifests(chain)[0] ?? '')
+    const backup = readCompleteBackup(chain, listBackupManifests(chain)[0] ?? '')
     return backup.manifest.historyVersion === FORMAT_VERSIONS.history ? backup : undefined
   } catch (error) {
     if (error instanceof NewerFormatError) throw error
@@ -139,7 +140,7 @@ async function extendChain(
   const { deltaBytes, tailBytes } = estimateIncrement(source.db, position.seq)
   if (deltaBytes > Math.min(MAX_DELTA_BYTES, toDeltaLimitBytes(files))) return undefined
   await requireSpace(options, deltaBytes + tailBytes)
-  const run = formatRun(Number.parseInt(listManifests(previous)[0] ?? '', 10) + 1)
+  const run = formatRun(Number.parseInt(listBackupManifests(previous)[0] ?? '', 10) + 1)
   const delta = join(previous.directory, `${run}.delta.new`)
   const tail = join(previous.directory, `${run}.tail.new`)
   const removePartialFiles = (): void => {
@@ -147,7 +148,7 @@ async function extendChain(
   }
   removePartialFiles()
   try {
-    const coverage = writeIncrement(options.source, position, { delta, tail })
+    const coverage = writeIncrementalBackup(options.source, position, { delta, tail })
     if (!coverage) return undefined
     const added = coverage.position.seq === position.seq ? ['tail'] : ['delta', 'tail']
     const retained = files.filter(({ name }) => !name.endsWith('.tail'))
@@ -175,12 +176,12 @@ async function startChain(
   // Later than any existing chain even if the clock was set back, because chains sort by this time.
   const startedMs = Math.max(Date.now(), (localChains[0]?.startedMs ?? 0) + 1)
   const identity = { store, databaseId, startedMs }
-  const chain = { ...identity, directory: join(options.root, formatChainName(identity)) }
+  const chain = { ...identity, directory: join(options.root, formatBackupChainName(identity)) }
   mkdirSync(chain.directory, { mode: 0o750 })
   try {
     syncDirectory(options.root)
     const run = formatRun(0)
-    const coverage = writeBase(options.source, join(chain.directory, `${run}.base.new`))
+    const coverage = writeFullBackup(options.source, join(chain.directory, `${run}.base.new`))
     return await commitRun(chain, run, coverage, [], ['base'])
   } catch (error) {
     removeChain(chain)
@@ -201,7 +202,7 @@ async function commitRun(
     const name = `${run}.${kind}`
     const path = join(chain.directory, name)
     chmodSync(`${path}.new`, 0o640)
-    publishFile(`${path}.new`, path)
+    commitTempFile(`${path}.new`, path)
     files.push({ name, bytes: statSync(path).size, sha256: await hashFile(path) })
   }
   const manifest = {
@@ -216,7 +217,7 @@ async function commitRun(
 }
 
 function removeSupersededFiles(chain: HistoryBackupChain): void {
-  for (const name of listManifests(chain).slice(RETAINED_MANIFESTS))
+  for (const name of listBackupManifests(chain).slice(RETAINED_MANIFESTS))
     for (const file of [name.replace('.json', '.tail'), name])
       rmSync(join(chain.directory, file), { force: true })
 }

@@ -18,7 +18,7 @@ const formatNoJournalPragmas = (schema: string): string =>
   `pragma ${schema}.journal_mode = off; pragma ${schema}.synchronous = off`
 
 /** Copies the whole database in one read transaction, while netq-history keeps writing. */
-export function writeBase(source: string, path: string): BackupCoverage {
+export function writeFullBackup(source: string, path: string): BackupCoverage {
   using db = new DatabaseSync(source, { readOnly: true, timeout: 5000 })
   db.prepare('vacuum into ?').run(path)
   using base = new DatabaseSync(path)
@@ -33,7 +33,7 @@ export function writeBase(source: string, path: string): BackupCoverage {
  * Writes the changes after `since` as a delta and a tail, in one read transaction.
  * @returns undefined if the journal no longer has `since`; only a new base can follow then
  */
-export function writeIncrement(
+export function writeIncrementalBackup(
   source: string,
   since: Position,
   paths: { readonly delta: string; readonly tail: string },
@@ -59,7 +59,7 @@ export function writeIncrement(
 }
 
 /** Applies a delta or a tail to a base, atomically. Applying the same file again changes nothing. */
-export function applyIncrement(base: string, increment: string): void {
+export function applyIncrementalBackup(base: string, increment: string): void {
   using db = new DatabaseSync(base)
   db.prepare('attach ? as increment').run(`${pathToFileURL(increment)}?mode=ro`)
   db.exec('begin')

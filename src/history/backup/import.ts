@@ -1,14 +1,14 @@
 import { existsSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { listDirectory, publishFile } from '../../platform/files.ts'
-import { describeError, errorMessage, type Log } from '../../platform/log.ts'
-import { listStagedFiles } from '../../store/history-backup.ts'
-import { SCRUB_INTERVAL_MS, Scrubber } from '../maintenance/scrub.ts'
+import { commitTempFile, listDirectory } from '../../platform/files.ts'
+import { describeError, errorMessage, type Logger } from '../../platform/log.ts'
+import { listStagedBackupFiles } from '../../store/history-backup.ts'
+import { ChunkScrubber, SCRUB_INTERVAL_MS } from '../maintenance/scrub.ts'
 import { readRetentionCutoff } from '../maintenance/time-retention.ts'
 import { HistoryDb } from '../storage/history-db.ts'
 import { BACKFILL_IDLE_MS, HistoryBackfill } from '../sync/backfill.ts'
-import { readAvailability, readExportPage } from '../sync/export.ts'
-import { applyIncrement } from './files.ts'
+import { readExportableRanges, readExportPage } from '../sync/export.ts'
+import { applyIncrementalBackup } from './files.ts'
 
 /** Staged files of a restore that never took place are deleted after this time. */
 const STAGED_EXPIRY_MS = 3_600_000
@@ -20,7 +20,7 @@ interface Import {
   readonly backup: HistoryDb
   readonly backfill: HistoryBackfill
   /** Undefined once the backup has been scrubbed. */
-  scrub: Scrubber | undefined
+  scrub: ChunkScrubber | undefined
 }
 
 /**
@@ -35,13 +35,13 @@ interface Import {
  */
 export class HistoryImporter {
   private readonly directory: string
-  private readonly log: Log
+  private readonly log: Logger
   private readonly migrate: (path: string) => Promise<void>
   private current: Import | undefined
   private failures = 0
 
   /** @param migrate converts a database to the current format version */
-  constructor(directory: string, log: Log, migrate: (path: string) => Promise<void>) {
+  constructor(directory: string, log: Logger, migrate: (path: string) => Promise<void>) {
     this.directory = directory
     this.log = log
     this.migrate = migrate
@@ -75,9 +75,9 @@ export class HistoryImporter {
   private async advance(job: string, db: HistoryDb): Promise<number> {
     const path = this.toDatabasePath(job)
     if (!this.current) {
-      const increment = listStagedFiles(this.directory).find((staged) => staged.job === job)
+      const increment = listStagedBackupFiles(this.directory).find((staged) => staged.job === job)
       if (increment) {
-        applyIncrement(path, increment.path)
+        applyIncrementalBackup(path, increment.path)
         rmSync(increment.path)
         return 0
       }
@@ -108,7 +108,7 @@ export class HistoryImporter {
       {
         listServers: async () => ['the backup'],
         fetchAvailability: async () => ({
-          ...readAvailability(backup),
+          ...readExportableRanges(backup),
           settled: untilMs,
           restoredUntil: untilMs,
         }),
@@ -116,7 +116,7 @@ export class HistoryImporter {
       },
       this.log,
     )
-    return { backup, backfill, scrub: new Scrubber(this.log) }
+    return { backup, backfill, scrub: new ChunkScrubber(this.log) }
   }
 
   /** Jobs are accepted only while none is, so this returns the same job until that one is removed. */
@@ -130,10 +130,10 @@ export class HistoryImporter {
     // The history's own time, not the clock: after a long stop it has yet to learn of the restore.
     const { restored = '', until = 0 } = db.metadata.readCheckpoint() ?? {}
     const [completedRestoreId] = restored.split(' ')
-    for (const { path, job, restoreId } of listStagedFiles(this.directory)) {
+    for (const { path, job, restoreId } of listStagedBackupFiles(this.directory)) {
       if (existsSync(this.toDatabasePath(job))) continue
       // The first file of a job is its base.
-      if (restoreId === completedRestoreId) publishFile(path, this.toDatabasePath(job))
+      if (restoreId === completedRestoreId) commitTempFile(path, this.toDatabasePath(job))
       else if (until - statSync(path).mtimeMs > STAGED_EXPIRY_MS) rmSync(path)
     }
     return this.findAcceptedJob()
@@ -142,7 +142,7 @@ export class HistoryImporter {
   private remove(job: string): void {
     this.close()
     this.failures = 0
-    for (const staged of listStagedFiles(this.directory)) if (staged.job === job) rmSync(staged.path)
+    for (const staged of listStagedBackupFiles(this.directory)) if (staged.job === job) rmSync(staged.path)
     for (const suffix of ['-journal', '-wal', '-shm', ''])
       rmSync(this.toDatabasePath(job) + suffix, { force: true })
   }

@@ -4,7 +4,7 @@ import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import { RedisInfo } from '../../store/client/info.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { scanHash } from '../../store/client/paging.ts'
-import { encodeChunk, type TableState } from '../storage/chunk.ts'
+import { encodeChunk, type TableRowsByKey } from '../storage/chunk.ts'
 import type { EncodedChunk, HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
 import { RECORDED_TABLES } from './compactor.ts'
 
@@ -22,7 +22,7 @@ interface Baseline {
  * Reads the current rows host by host while writes continue. The log is later replayed from `newest`, and
  * every change carries the full row, so the state is consistent as of `startMs`.
  */
-export async function readBaseline({ redis, keys }: StoreHandle, db: HistoryDb): Promise<Baseline> {
+export async function readBaselineRows({ redis, keys }: StoreHandle, db: HistoryDb): Promise<Baseline> {
   const [raw] = (await redis.xrevrange(keys.log, '+', '-', 'COUNT', 1)) as RawStreamEntry[]
   const chunks: EncodedChunk[] = []
   const previousByHost = Map.groupBy(db.listSeries(), ({ host }) => host)
@@ -63,8 +63,8 @@ function parseObservedRows(fields: Readonly<Record<string, string>>) {
 }
 
 /** HSCAN returns every row that exists throughout the scan, possibly twice. */
-async function readTableState({ redis }: Pick<StoreHandle, 'redis'>, key: string): Promise<TableState> {
-  const state: TableState = new Map()
+async function readTableState({ redis }: Pick<StoreHandle, 'redis'>, key: string): Promise<TableRowsByKey> {
+  const state: TableRowsByKey = new Map()
   for await (const [field, text] of scanHash(redis, key)) state.set(field, parseStoredRowText(text))
   return state
 }

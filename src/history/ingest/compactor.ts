@@ -1,11 +1,17 @@
 import { SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
 import { tables } from '../../tables/index.ts'
-import { type Chunk, createEmptyChunk, encodeChunk, type RowChange, sliceChunk } from '../storage/chunk.ts'
+import {
+  createEmptyChunk,
+  encodeChunk,
+  type HistoryChunk,
+  type RowChange,
+  trimChunkStart,
+} from '../storage/chunk.ts'
 import type { HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
 import { affectsTable, parseRowChanges } from '../storage/row-changes.ts'
 
 /** Younger entries are not compacted, because a failover can discard the old master's last writes. */
-export const FINALITY_DELAY_MS = 15 * 60_000
+export const COMPACTION_DELAY_MS = 15 * 60_000
 /** A chunk holds this many changes, or as many as its base has rows: a read costs at most twice the base. */
 const MIN_CHUNK_CHANGES = 500
 /** A chunk holds this many characters of changes, or half its base. It must fit in memory. */
@@ -18,12 +24,12 @@ export const RECORDED_TABLE_LIST = [...tables.map(({ name }) => name), ...SERVER
 export const RECORDED_TABLES: ReadonlySet<string> = new Set(RECORDED_TABLE_LIST.split(' '))
 
 /** Compacts a host's log entries up to `until` into per-table chunks. */
-export function compactHost(db: HistoryDb, host: string, until: number): void {
-  while (compactBatch(db, host, until));
+export function compactHostLog(db: HistoryDb, host: string, until: number): void {
+  while (compactLogBatch(db, host, until));
 }
 
 /** Compacts one batch. Returns false if nothing was left to compact. */
-export function compactBatch(db: HistoryDb, host: string, until: number): boolean {
+export function compactLogBatch(db: HistoryDb, host: string, until: number): boolean {
   const entries = db.readHostEntries(host, until, COMPACTION_BATCH_BYTES)
   const last = entries.at(-1)
   if (!last) return false
@@ -67,14 +73,14 @@ function appendChanges(db: HistoryDb, host: string, table: string, changes: read
       isNew = false
       rest = rest.slice(fitting.length)
     } else {
-      chunk = sliceChunk(chunk, Number.POSITIVE_INFINITY)
+      chunk = trimChunkStart(chunk, Number.POSITIVE_INFINITY)
       isNew = true
     }
   }
 }
 
 /** Returns how many pending changes fit into a chunk. An empty chunk accepts at least one. */
-function countFitting({ base, changes }: Chunk, pending: readonly RowChange[]): number {
+function countFitting({ base, changes }: HistoryChunk, pending: readonly RowChange[]): number {
   const maxChanges = Math.max(0, Math.max(MIN_CHUNK_CHANGES, base.size) - changes.length)
   let chars = Math.max(MIN_CHUNK_CHARS, countChars(base.values()) / 2) - countChars(changes)
   const end = pending.slice(0, maxChanges).findIndex(({ row = '' }) => {

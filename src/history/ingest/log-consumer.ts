@@ -1,19 +1,19 @@
-import { type LogEntry, parseLogEntry, type RawStreamEntry } from '../../model/protocol/batch.ts'
+import { type ChangeLogEntry, parseLogEntry, type RawStreamEntry } from '../../model/protocol/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../model/protocol/entry-id.ts'
 import type { HistoryGap } from '../../model/queries/store-reader.ts'
-import type { Log } from '../../platform/log.ts'
-import { computeStoreDigest, requireSupportedStore } from '../../store/client/keys.ts'
+import type { Logger } from '../../platform/log.ts'
+import { computeStoreIdDigest, requireSupportedStoreFormat } from '../../store/client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../../store/client/local-connection.ts'
 import { AdaptivePageSize } from '../../store/client/paging.ts'
 import { type RedisStreamPage, readStreamPage } from '../../store/client/stream.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { ClusterMismatchError, type HistoryDb, type StoredLogEntry } from '../storage/history-db.ts'
-import { type CorruptRange, type HistoryCheckpoint, OPEN_END } from '../storage/metadata.ts'
-import { recordAgents, recordHostMembership } from './agent-snapshots.ts'
-import { readBaseline } from './baseline.ts'
+import { type CorruptRange, type HistoryCheckpoint, OPEN_RANGE_END } from '../storage/metadata.ts'
+import { recordAgentStatuses, recordHostMembership } from './agent-snapshots.ts'
+import { readBaselineRows } from './baseline.ts'
 import { ClockStepDetector } from './clock-step.ts'
-import { compactBatch, compactHost, FINALITY_DELAY_MS, RECORDED_TABLE_LIST } from './compactor.ts'
+import { COMPACTION_DELAY_MS, compactHostLog, compactLogBatch, RECORDED_TABLE_LIST } from './compactor.ts'
 
 const BATCH_ENTRIES = 500
 /** Batch size when searching for the last common entry after a failover, which is never far back. */
@@ -22,7 +22,7 @@ const IDLE_WAIT_MS = 500
 const AGENT_POLL_INTERVAL_MS = 15_000
 const COMPACTION_INTERVAL_MS = 10_000
 /** A host's entries are compacted once the oldest reaches this age. */
-const COMPACTION_AGE_MS = 2 * FINALITY_DELAY_MS
+const COMPACTION_AGE_MS = 2 * COMPACTION_DELAY_MS
 /**
  * A host with more uncompacted bytes is compacted after NOISY_HOST_AGE_MS, because queries scan all
  * uncompacted entries. If a failover discards more than that, the history gets a gap.
@@ -34,17 +34,17 @@ const NOISY_HOST_AGE_MS = 20_000
  * Copies the change log from the local Redis into the history database. Each step resumes from the stored
  * checkpoint, so a crash neither loses nor duplicates entries.
  */
-export class LogConsumer {
+export class ChangeLogConsumer {
   private readonly connection: Pick<LocalRedisConnection, 'get'>
   private readonly db: HistoryDb
-  private readonly log: Log
+  private readonly log: Logger
   private lastAgentPollMs = Number.NEGATIVE_INFINITY
   private lastCompactionScanMs = Number.NEGATIVE_INFINITY
   private compactionQueue: { readonly host: string; readonly until: number }[] = []
   private readonly pageSize = new AdaptivePageSize(BATCH_ENTRIES)
   private readonly clockSteps = new ClockStepDetector()
 
-  constructor(connection: Pick<LocalRedisConnection, 'get'>, db: HistoryDb, log: Log) {
+  constructor(connection: Pick<LocalRedisConnection, 'get'>, db: HistoryDb, log: Logger) {
     this.connection = connection
     this.db = db
     this.log = log
@@ -56,7 +56,7 @@ export class LogConsumer {
     const { redis, keys } = handle
     // Read the master's time first: the log read afterwards then includes every entry up to that time.
     const [time, restoreId, format] = await redis.hmget(keys.cluster, 'marker-time', 'restored', 'format')
-    requireSupportedStore(format)
+    requireSupportedStoreFormat(format)
     const { metadata } = this.db
     const checkpoint = metadata.readCheckpoint()
     const [now, restored] = [Number(time ?? 0), restoreId ?? '']
@@ -64,7 +64,7 @@ export class LogConsumer {
     // A new server has no master heartbeat yet, and so no time to record anything at.
     if (now === 0) return IDLE_WAIT_MS
     if (!checkpoint) return rebaseline()
-    const store = computeStoreDigest(keys)
+    const store = computeStoreIdDigest(keys)
     if (checkpoint.store !== undefined && checkpoint.store !== store)
       throw new ClusterMismatchError("it belongs to this server's previous cluster")
     if (checkpoint.restored !== restored) return rebaseline('a backup was restored')
@@ -82,11 +82,11 @@ export class LogConsumer {
     this.storeEntries(newEntries, { ...checkpoint, store, replid: page.replid, until })
     if (!isLastPage) return 0
     // Rebaseline only after catching up, or the intact tables would lose the rest of the log.
-    if (metadata.readCorruptRanges().some((range) => range.until === OPEN_END))
+    if (metadata.readCorruptRanges().some((range) => range.until === OPEN_RANGE_END))
       return rebaseline('part of the history was corrupt')
     if (performance.now() - this.lastAgentPollMs > AGENT_POLL_INTERVAL_MS) {
       // Keep the records in order even if the master's clock is set back.
-      await recordAgents(new LocalStoreReader(this.connection), this.db, until)
+      await recordAgentStatuses(new LocalStoreReader(this.connection), this.db, until)
       this.lastAgentPollMs = performance.now()
     }
     return this.compactNext(now) ? 0 : IDLE_WAIT_MS
@@ -103,7 +103,7 @@ export class LogConsumer {
     return { page, isLastPage }
   }
 
-  private storeEntries(entries: readonly LogEntry[], checkpoint: HistoryCheckpoint): void {
+  private storeEntries(entries: readonly ChangeLogEntry[], checkpoint: HistoryCheckpoint): void {
     const last = entries.at(-1)
     const position = last && { cursor: last.id, until: Math.max(checkpoint.until, parseEntryTime(last.id)) }
     this.db.sql.writeTransaction(() => {
@@ -145,22 +145,23 @@ export class LogConsumer {
 
   /** Takes a new baseline. `gapReason` explains the gap since the last checkpoint, if there is one. */
   private async rebaseline(handle: StoreHandle, restored: string, gapReason = ''): Promise<number> {
-    const { chunks, startMs, newest, replid } = await readBaseline(handle, this.db)
+    const { chunks, startMs, newest, replid } = await readBaselineRows(handle, this.db)
     const { metadata } = this.db
     const previous = metadata.readCheckpoint()
     const gap = previous && { from: previous.until, until: startMs, why: gapReason }
-    await recordAgents(new LocalStoreReader(this.connection), this.db, startMs)
+    await recordAgentStatuses(new LocalStoreReader(this.connection), this.db, startMs)
     // Compact first, so that older entries are not replayed on top of the baseline.
     for (const { host } of this.db.listUncompactedHosts(Number.MAX_SAFE_INTEGER))
-      compactHost(this.db, host, Number.MAX_SAFE_INTEGER)
+      compactHostLog(this.db, host, Number.MAX_SAFE_INTEGER)
     this.db.sql.writeTransaction(() => {
       for (const chunk of chunks) this.db.addChunk(chunk)
       if (newest) this.db.appendEntry(newest)
       if (gap) metadata.addGap(gap)
       else metadata.setStartTime(startMs)
-      const close = (range: CorruptRange) => (range.until === OPEN_END ? { ...range, until: startMs } : range)
+      const close = (range: CorruptRange) =>
+        range.until === OPEN_RANGE_END ? { ...range, until: startMs } : range
       metadata.setCorruptRanges(metadata.readCorruptRanges().map(close))
-      const [cursor, store] = [newest?.id ?? '0-0', computeStoreDigest(handle.keys)]
+      const [cursor, store] = [newest?.id ?? '0-0', computeStoreIdDigest(handle.keys)]
       metadata.setCheckpoint({ cursor, replid, restored, tables: RECORDED_TABLE_LIST, until: startMs, store })
     })
     if (gap) this.logGap(gap)
@@ -180,7 +181,7 @@ export class LogConsumer {
       this.lastCompactionScanMs = performance.now()
     }
     const [first] = this.compactionQueue
-    if (first && !compactBatch(this.db, first.host, first.until)) this.compactionQueue.shift()
+    if (first && !compactLogBatch(this.db, first.host, first.until)) this.compactionQueue.shift()
     return this.compactionQueue.length > 0
   }
 
@@ -190,7 +191,9 @@ export class LogConsumer {
     const noisyUntil = Math.min(now - NOISY_HOST_AGE_MS, newest)
     return this.db.listUncompactedHosts(noisyUntil).flatMap(({ host, bytes, first }) => {
       if (bytes > NOISY_HOST_BYTES) return { host, until: noisyUntil }
-      return first < now - COMPACTION_AGE_MS ? { host, until: Math.min(now - FINALITY_DELAY_MS, newest) } : []
+      return first < now - COMPACTION_AGE_MS
+        ? { host, until: Math.min(now - COMPACTION_DELAY_MS, newest) }
+        : []
     })
   }
 }
@@ -200,7 +203,7 @@ function findNewEntries(
   { entries, oldestRetainedId }: RedisStreamPage,
   newest: StoredLogEntry | undefined,
   cursor: string,
-): LogEntry[] | 'gap' | 'fork' {
+): ChangeLogEntry[] | 'gap' | 'fork' {
   const [first, ...rest] = entries.map(parseLogEntry)
   if (!newest) return first ? [first, ...rest] : []
   if (isSameEntry(newest, first)) return rest
@@ -209,6 +212,6 @@ function findNewEntries(
 }
 
 /** Compares contents too: two masters can assign the same ID within one millisecond. */
-function isSameEntry(stored: StoredLogEntry, logged: LogEntry | undefined): boolean {
+function isSameEntry(stored: StoredLogEntry, logged: ChangeLogEntry | undefined): boolean {
   return (['id', 'host', 'seq', 'text'] as const).every((field) => logged?.[field] === stored[field])
 }

@@ -1,5 +1,5 @@
 import { renameSync, rmSync } from 'node:fs'
-import { errorMessage, type Log } from '../../platform/log.ts'
+import { errorMessage, type Logger } from '../../platform/log.ts'
 import { ClusterMismatchError, CorruptFileError, HistoryDb } from '../storage/history-db.ts'
 
 /** SQLITE_CORRUPT, SQLITE_NOTADB and SQLITE_CANTOPEN. */
@@ -12,17 +12,17 @@ export const toQuarantinePath = (path: string) => `${path}.aside`
  * Opens the history database. An unreadable file is quarantined and replaced by an empty one, which peers
  * then backfill. A file of another format version is intact: it is left in place, and this throws.
  */
-export function openHistory(path: string, log: Log): HistoryDb {
+export function openHistory(path: string, log: Logger): HistoryDb {
   try {
     return new HistoryDb(path)
   } catch (error) {
     if (!isUnusableFileError(error)) throw error
-    return replaceHistory(path, error, log)
+    return quarantineAndResetHistory(path, error, log)
   }
 }
 
 /** Quarantines the database, which must be closed, and opens a new one. */
-export function replaceHistory(path: string, cause: unknown, log: Log): HistoryDb {
+export function quarantineAndResetHistory(path: string, cause: unknown, log: Logger): HistoryDb {
   // A mismatch is normal: every server runs standalone before it joins a cluster.
   const level = cause instanceof ClusterMismatchError ? 'info' : 'error'
   const target = toQuarantinePath(path)

@@ -1,8 +1,8 @@
-import type { Log } from '../../platform/log.ts'
+import type { Logger } from '../../platform/log.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { CorruptChunkError, isChunkIntact } from '../storage/chunk.ts'
 import { CorruptFileError, type HistoryDb } from '../storage/history-db.ts'
-import { MAX_CORRUPT_RANGES, OPEN_END } from '../storage/metadata.ts'
+import { MAX_CORRUPT_RANGES, OPEN_RANGE_END } from '../storage/metadata.ts'
 
 /** At one step per second, this is 3.8 GB per hour. */
 const BYTES_PER_STEP = 2 ** 20
@@ -11,11 +11,11 @@ const STEP_INTERVAL_MS = 1000
 export const SCRUB_INTERVAL_MS = 86_400_000
 
 /** Verifies every chunk once a day, so that corruption is found while peers still have the data. */
-export class Scrubber {
-  private readonly log: Log
+export class ChunkScrubber {
+  private readonly log: Logger
   private lastChunkId = 0
 
-  constructor(log: Log) {
+  constructor(log: Logger) {
     this.log = log
   }
 
@@ -33,7 +33,7 @@ export class Scrubber {
  * nothing if the chunk is intact or gone.
  * @throws CorruptFileError if so many chunks are corrupt that the file cannot be trusted
  */
-export function removeCorruptChunk(db: HistoryDb, id: number, log: Log): void {
+export function removeCorruptChunk(db: HistoryDb, id: number, log: Logger): void {
   const [chunk] = db.readChunksAfterId(id - 1, 1)
   if (chunk?.id !== id || isChunkIntact(chunk.bytes)) return
   const corruptRanges = db.metadata.readCorruptRanges()
@@ -42,7 +42,7 @@ export function removeCorruptChunk(db: HistoryDb, id: number, log: Log): void {
   const { host, table, ms } = chunk
   // Start 1 ms early: the chunk also holds the changes of its first millisecond.
   const from = Math.max(ms - 1, db.metadata.readStartTime() ?? 0)
-  const until = db.readChunkEnd(chunk) ?? OPEN_END
+  const until = db.readChunkEnd(chunk) ?? OPEN_RANGE_END
   db.sql.writeTransaction(() => {
     db.deleteChunk(id)
     if (from < until) db.metadata.setCorruptRanges([...corruptRanges, { host, table, from, until }])
@@ -57,7 +57,7 @@ export function removeCorruptChunk(db: HistoryDb, id: number, log: Log): void {
 export async function runRemovingCorruptChunks(
   step: () => Promise<number> | number,
   db: HistoryDb,
-  log: Log,
+  log: Logger,
 ): Promise<number> {
   try {
     return await step()

@@ -1,8 +1,8 @@
 import { rmSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { BYTES_PER_GB, resolveLimits } from '../../model/settings/limits.ts'
-import type { Log } from '../../platform/log.ts'
-import { CLUSTER_HOST, PLACEHOLDER_AGENT } from '../ingest/agent-snapshots.ts'
+import type { Logger } from '../../platform/log.ts'
+import { CLUSTER_STATUS_PSEUDO_HOST, PLACEHOLDER_AGENT_STATUS } from '../ingest/agent-snapshots.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 import { toQuarantinePath } from './recover.ts'
 import { pruneBefore } from './time-retention.ts'
@@ -28,7 +28,7 @@ function readDiskBudget(db: HistoryDb, path: string): number {
 }
 
 /** Prunes the history to its size limit and returns free pages to the file system. */
-export function enforceSizeLimit(db: HistoryDb, path: string, log: Log): void {
+export function enforceSizeLimit(db: HistoryDb, path: string, log: Logger): void {
   if (readUsedBytes(db) > readDiskBudget(db, path))
     rmSync(toQuarantinePath(path), { force: true, recursive: true })
   const limitBytes = readSizeLimit(db, path)
@@ -44,9 +44,9 @@ export function enforceSizeLimit(db: HistoryDb, path: string, log: Log): void {
  * Prunes the hosts with the most history until the total is `bytes`. A noisy host thus loses its own history,
  * not that of other hosts.
  */
-export function pruneLargestHosts(db: HistoryDb, bytes: number, log: Log): void {
+export function pruneLargestHosts(db: HistoryDb, bytes: number, log: Logger): void {
   const sizes = readHostSizes(db)
-  sizes.delete(CLUSTER_HOST)
+  sizes.delete(CLUSTER_STATUS_PSEUDO_HOST)
   // Indexes, uncompacted entries and the cluster's records cannot be pruned per host.
   const overheadBytes = [...sizes.values()].reduce((remaining, size) => remaining - size, readUsedBytes(db))
   const quota = computeFairQuota([...sizes.values()], bytes - overheadBytes)
@@ -61,7 +61,7 @@ export function pruneLargestHosts(db: HistoryDb, bytes: number, log: Log): void 
   log.warning(`history size limit reached; pruned the oldest data of ${first}${suffix}`)
 }
 
-/** Returns the bytes of history per host, including CLUSTER_HOST. */
+/** Returns the bytes of history per host, including CLUSTER_STATUS_PSEUDO_HOST. */
 export function readHostSizes(db: HistoryDb): Map<string, number> {
   const rows = db.sql.all(
     `select host, sum(size) as size from (select host, length(bytes) as size from piece
@@ -115,7 +115,7 @@ export function pruneHostBefore(db: HistoryDb, host: string, cutoff: number): nu
   const [oldestRecord] = db.sql.all('select ms, record from agent where host = ? order by ms limit 1', host)
   if (!oldestRecord || Number(first?.ms) >= cutoff) return chunks
   db.sql.run('delete from agent where host = ? and ms = ?', host, Number(oldestRecord.ms))
-  db.agents.add(host, Number(first?.ms), JSON.stringify(PLACEHOLDER_AGENT))
+  db.agents.add(host, Number(first?.ms), JSON.stringify(PLACEHOLDER_AGENT_STATUS))
   db.agents.add(host, Math.max(cutoff, Number(oldestRecord.ms)), String(oldestRecord.record))
   return chunks
 }

@@ -1,21 +1,21 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import {
   applyChange,
-  type Chunk,
   createEmptyChunk,
+  type HistoryChunk,
   type RowChange,
   replayChunk,
-  type TableState,
+  type TableRowsByKey,
 } from '../storage/chunk.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 import { indexChangesByTable } from '../storage/row-changes.ts'
-import { NewestBuffer } from './newest-buffer.ts'
+import { NewestChangesBuffer } from './newest-buffer.ts'
 
 /** Long scans yield to the event loop this often. */
-export const TIME_SLICE_MS = 10
+export const SCAN_YIELD_INTERVAL_MS = 10
 
 /** A change of one row. `before` is absent for a new row, `after` for a deleted one. */
-export interface Transition {
+export interface RowTransition {
   readonly hostname: string
   readonly table: string
   readonly key: string
@@ -35,8 +35,8 @@ export interface HistoryRange {
   readonly to: number
 }
 
-type Series = Pick<Transition, 'hostname' | 'table'>
-type Emit = (transition: Transition) => void
+type Series = Pick<RowTransition, 'hostname' | 'table'>
+type Emit = (transition: RowTransition) => void
 
 /** Emits a host's changes table by table, each in log order, as far back as the table is retained. */
 export function forEachTransition(
@@ -114,8 +114,8 @@ function emitChanges(
   emit: Emit,
 ): void {
   const later = db.readChunksBetween(hostname, table, from, to)
-  let chunk: Chunk = db.readChunkAt(hostname, table, from) ?? createEmptyChunk()
-  let state: TableState | undefined
+  let chunk: HistoryChunk = db.readChunkAt(hostname, table, from) ?? createEmptyChunk()
+  let state: TableRowsByKey | undefined
   for (let ms = from + 1; ; ) {
     const next = later.next()
     const changes = next.done ? [...chunk.changes, ...uncompacted] : chunk.changes
@@ -140,7 +140,13 @@ function emitChanges(
   }
 }
 
-function emitDifferences(series: Series, oldState: TableState, newState: TableState, at: number, emit: Emit) {
+function emitDifferences(
+  series: Series,
+  oldState: TableRowsByKey,
+  newState: TableRowsByKey,
+  at: number,
+  emit: Emit,
+) {
   const { hostname, table } = series
   for (const [key, { row: before }] of oldState)
     if (!newState.has(key)) emit({ hostname, table, key, at, changed: at, before })
@@ -159,7 +165,7 @@ export async function forEachHost(hosts: readonly string[], deadline: number, vi
   let lastYieldMs = performance.now()
   for (const host of hosts) {
     visit(host)
-    if (performance.now() - lastYieldMs < TIME_SLICE_MS) continue
+    if (performance.now() - lastYieldMs < SCAN_YIELD_INTERVAL_MS) continue
     if (performance.now() > deadline) return false
     await yieldToEventLoop()
     lastYieldMs = performance.now()
@@ -187,10 +193,10 @@ export async function findNewestChanges<T>(
   db: HistoryDb,
   request: HistoryRange & { readonly hosts: readonly string[]; readonly tables: readonly string[] },
   { limit, timeoutMs, countAll }: { limit: number; timeoutMs: number; countAll: boolean },
-  select: (change: Transition) => T | undefined,
+  select: (change: RowTransition) => T | undefined,
 ): Promise<NewestChanges<T>> {
   const deadline = performance.now() + timeoutMs
-  const buffer = new NewestBuffer<T>(limit)
+  const buffer = new NewestChangesBuffer<T>(limit)
   let [since, count] = [request.to, 0]
   for (let windowMs = FIRST_WINDOW_MS; since > request.from && (countAll || !buffer.isFull); windowMs *= 4) {
     const range = { from: Math.max(request.from, since - windowMs), to: since }

@@ -15,7 +15,7 @@ interface Entry<T> {
 }
 
 /** Bounded buffer that retains the newest N changes, up to MAX_CHARS of row data. */
-export class NewestBuffer<T> {
+export class NewestChangesBuffer<T> {
   private readonly capacity: number
   private entries: Entry<T>[] = []
   private chars = 0

@@ -6,19 +6,23 @@ import type {
   StoreReader,
 } from '../../model/queries/store-reader.ts'
 import type { ValidationStatus } from '../../model/settings/validation.ts'
-import { RowBuffer } from '../../store/read/row-buffer.ts'
+import { BoundedRowBuffer } from '../../store/read/row-buffer.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
-import { getTableTitle, visibleTableTitles } from '../../tables/index.ts'
+import { getTableTitle, queryableTableTitles } from '../../tables/index.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import { CLUSTER_HOST, type StoredAgent, type StoredCluster } from '../ingest/agent-snapshots.ts'
-import { CorruptChunkError, replayChunk, type TableState } from '../storage/chunk.ts'
+import {
+  CLUSTER_STATUS_PSEUDO_HOST,
+  type RecordedAgentStatus,
+  type RecordedClusterStatus,
+} from '../ingest/agent-snapshots.ts'
+import { CorruptChunkError, replayChunk, type TableRowsByKey } from '../storage/chunk.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 import type { CorruptRange } from '../storage/metadata.ts'
 import { parseTableChanges } from '../storage/row-changes.ts'
 import { forEachHost } from './change-scan.ts'
 
 /** A StoreReader that shows the store as it was at one point in time, from the local history. */
-export class SnapshotReader implements StoreReader {
+export class PointInTimeReader implements StoreReader {
   private readonly db: HistoryDb
   private readonly at: number
   private readonly server: string
@@ -32,11 +36,11 @@ export class SnapshotReader implements StoreReader {
 
   async agents(matches: (hostname: string) => boolean = () => true): Promise<AgentRecord[]> {
     const agents: AgentRecord[] = []
-    const pruned = readPrunedAt(this.db, this.at)
+    const pruned = readPrunedHistory(this.db, this.at)
     const corruptByHost = Map.groupBy(this.db.metadata.readCorruptRangesAt(this.at), ({ host }) => host)
-    const isRequested = (hostname: string) => hostname !== CLUSTER_HOST && matches(hostname)
+    const isRequested = (hostname: string) => hostname !== CLUSTER_STATUS_PSEUDO_HOST && matches(hostname)
     for (const [hostname, record] of this.db.agents.readAllAt(this.at, isRequested)) {
-      const { info, ...agent } = JSON.parse(record) as StoredAgent
+      const { info, ...agent } = JSON.parse(record) as RecordedAgentStatus
       const corrupt = (corruptByHost.get(hostname) ?? []).map((range) => toUnreadableEntry(range, agent.skew))
       const prunedTables = toUnreadableTables(pruned, hostname, this.at)
       const unreadable = { ...info.unreadable, ...Object.fromEntries(corrupt), ...prunedTables }
@@ -57,7 +61,7 @@ export class SnapshotReader implements StoreReader {
     onMissing?: MissingRowsCallback,
     isWanted: (key: string) => boolean = () => true,
   ): Promise<StoredRow[][]> {
-    const buffer = new RowBuffer(tables.length, onMissing)
+    const buffer = new BoundedRowBuffer(tables.length, onMissing)
     await forEachHost(hostnames, Number.POSITIVE_INFINITY, (host) => {
       for (const [table, name] of tables.entries())
         for (const [key, stored] of readStateAt(this.db, host, name, this.at))
@@ -67,8 +71,8 @@ export class SnapshotReader implements StoreReader {
   }
 
   async health(): Promise<StoreHealth> {
-    const cluster = this.db.agents.readAt(CLUSTER_HOST, this.at)
-    const { writableSince } = cluster ? (JSON.parse(cluster) as StoredCluster) : { writableSince: 0 }
+    const cluster = this.db.agents.readAt(CLUSTER_STATUS_PSEUDO_HOST, this.at)
+    const { writableSince } = cluster ? (JSON.parse(cluster) as RecordedClusterStatus) : { writableSince: 0 }
     const gap = this.db.metadata.readGaps().find(({ from, until }) => from < this.at && this.at < until)
     return {
       markerTime: Math.min(this.at, this.db.metadata.readCheckpoint()?.until ?? 0),
@@ -105,7 +109,7 @@ interface PrunedHistory {
 }
 
 /** Returns what retention has pruned at a time that the history otherwise covers. */
-export function readPrunedAt(db: HistoryDb, at: number): PrunedHistory {
+export function readPrunedHistory(db: HistoryDb, at: number): PrunedHistory {
   const describe = (subject: string, since: number, why: string) =>
     `history of ${subject} before ${formatIsoSeconds(since)} was pruned (${why})`
   const [tables, hosts] = [new Map<string, string>(), new Map<string, string>()]
@@ -123,7 +127,7 @@ export function readPrunedAt(db: HistoryDb, at: number): PrunedHistory {
 function toUnreadableTables({ tables, hosts }: PrunedHistory, host: string, at: number) {
   const hostReason = hosts.get(host)
   const reasons =
-    hostReason === undefined ? tables : new Map(visibleTableTitles.map((table) => [table, hostReason]))
+    hostReason === undefined ? tables : new Map(queryableTableTitles.map((table) => [table, hostReason]))
   return Object.fromEntries(
     [...reasons].map(([table, why]) => [table, { since: at, why, forgotten: true } as const]),
   )
@@ -136,7 +140,7 @@ function toUnreadableEntry({ table, from }: CorruptRange, skew: number) {
 }
 
 /** Returns the rows of one table of one host at a point in time. */
-export function readStateAt(db: HistoryDb, host: string, table: string, at: number): TableState {
+export function readStateAt(db: HistoryDb, host: string, table: string, at: number): TableRowsByKey {
   const [chunk, entries] = db.sql.readTransaction(() => [
     db.readChunkAt(host, table, at),
     db.hasChunkAfter(host, table, at) ? [] : db.readTableEntries(host, table, at),

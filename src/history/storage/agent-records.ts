@@ -2,7 +2,7 @@ import type { GapRange } from './metadata.ts'
 import type { SqliteDatabase } from './sqlite.ts'
 
 /** The `agent` table: each agent's status as JSON, one record per change. Times are in ms since the epoch. */
-export class AgentRecords {
+export class AgentStatusHistory {
   private readonly sql: SqliteDatabase
 
   constructor(sql: SqliteDatabase) {

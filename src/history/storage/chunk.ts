@@ -2,7 +2,7 @@ import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import type { StoredRowText } from '../../model/protocol/batch.ts'
 
 /** The rows of one table of one host, by key. */
-export type TableState = Map<string, StoredRowText>
+export type TableRowsByKey = Map<string, StoredRowText>
 
 /** A change of one row. */
 export interface RowChange {
@@ -20,8 +20,8 @@ export interface RowChange {
  * A time slice of one table of one host: the rows at its start, and the changes since. A chunk is
  * self-contained, so the oldest can be deleted.
  */
-export interface Chunk {
-  readonly base: TableState
+export interface HistoryChunk {
+  readonly base: TableRowsByKey
   readonly changes: readonly RowChange[]
 }
 
@@ -39,7 +39,7 @@ const COMPRESS_OPTIONS = { params: { [constants.ZSTD_c_checksumFlag]: 1 } }
  * Stores each distinct row once, since a flapping object has few, and sorts the rows so that similar ones
  * compress together. That is a third smaller than log order. The base rows are encoded as the first changes.
  */
-export function encodeChunk({ base, changes }: Chunk, maxBytes = MAX_TEXT_BYTES): Buffer {
+export function encodeChunk({ base, changes }: HistoryChunk, maxBytes = MAX_TEXT_BYTES): Buffer {
   const rows = [...base].map(([key, { taken: at, changed, row }]) => ({ at, changed, key, row }))
   const records: readonly RowChange[] = [...rows, ...changes]
   const lines = formatLines(records, maxBytes - MAX_NUMBER_BYTES_PER_ROW * records.length)
@@ -77,11 +77,11 @@ function formatLines(records: readonly RowChange[], maxBytes: number): string[] 
  * @param id the chunk's row ID, for the error
  * @throws CorruptChunkError
  */
-export function decodeChunk(bytes: Uint8Array, id?: number): Chunk {
+export function decodeChunk(bytes: Uint8Array, id?: number): HistoryChunk {
   try {
     return parseChunk(new ChunkTextReader(zstdDecompressSync(bytes, DECOMPRESS_OPTIONS)))
   } catch (error) {
-    throw isDataError(error) ? new CorruptChunkError(id, error) : error
+    throw isCorruptDataError(error) ? new CorruptChunkError(id, error) : error
   }
 }
 
@@ -95,12 +95,12 @@ export function isChunkIntact(bytes: Uint8Array): boolean {
 }
 
 /** False for out-of-memory errors: the chunk may be intact and must not be deleted. */
-export const isDataError = (error: unknown) =>
+export const isCorruptDataError = (error: unknown) =>
   !['ERR_MEMORY_ALLOCATION_FAILED', 'ZSTD_error_memory_allocation'].includes(
     (error as { code?: string }).code ?? '',
   ) && !(error instanceof RangeError && !('code' in error))
 
-function parseChunk(reader: ChunkTextReader): Chunk {
+function parseChunk(reader: ChunkTextReader): HistoryChunk {
   const [rowCount = 0, changeCount = 0] = reader.readNumbers(2)
   const times = reader.readNumbers(2 * (rowCount + changeCount))
   const lineIndexes = reader.readNumbers(rowCount + changeCount)
@@ -111,7 +111,7 @@ function parseChunk(reader: ChunkTextReader): Chunk {
     if (lineKey !== key) key = lineKey
     return { key, row: end < 0 ? undefined : line.slice(end + 1) }
   })
-  const base: TableState = new Map()
+  const base: TableRowsByKey = new Map()
   const changes: RowChange[] = []
   for (let i = 0, at = 0; i < lineIndexes.length; i++) {
     at += times[2 * i]!
@@ -171,23 +171,27 @@ export class CorruptChunkError extends Error {
   }
 }
 
-export function applyChange(state: TableState, { at, changed, key, row }: RowChange): void {
+export function applyChange(state: TableRowsByKey, { at, changed, key, row }: RowChange): void {
   if (row !== undefined) state.set(key, { taken: at, changed, row })
   else if (key === '') state.clear()
   else state.delete(key)
 }
 
-export const createEmptyChunk = (): Chunk => ({ base: new Map(), changes: [] })
+export const createEmptyChunk = (): HistoryChunk => ({ base: new Map(), changes: [] })
 
 /** Returns the state at `at`, from a chunk and the changes that are not compacted yet. */
-export function replayChunk(chunk: Chunk | undefined, tail: readonly RowChange[], at: number): TableState {
-  const state: TableState = new Map(chunk?.base)
+export function replayChunk(
+  chunk: HistoryChunk | undefined,
+  tail: readonly RowChange[],
+  at: number,
+): TableRowsByKey {
+  const state: TableRowsByKey = new Map(chunk?.base)
   for (const changes of [chunk?.changes ?? [], tail])
     for (const change of changes) if (change.at <= at) applyChange(state, change)
   return state
 }
 
 /** Returns a chunk that starts at `ms`, with the earlier changes folded into its base. */
-export function sliceChunk(chunk: Chunk | undefined, ms: number): Chunk {
+export function trimChunkStart(chunk: HistoryChunk | undefined, ms: number): HistoryChunk {
   return { base: replayChunk(chunk, [], ms), changes: chunk?.changes.filter(({ at }) => at > ms) ?? [] }
 }

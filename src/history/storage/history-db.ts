@@ -1,8 +1,8 @@
-import type { LogEntry } from '../../model/protocol/batch.ts'
-import { AgentRecords } from './agent-records.ts'
-import { type Chunk, decodeChunk } from './chunk.ts'
-import { installJournal } from './journal.ts'
-import { type GapRange, HistoryMetadata, type HistorySeries } from './metadata.ts'
+import type { ChangeLogEntry } from '../../model/protocol/batch.ts'
+import { AgentStatusHistory } from './agent-records.ts'
+import { decodeChunk, type HistoryChunk } from './chunk.ts'
+import { installChangeJournal } from './journal.ts'
+import { type GapRange, HistoryMetadata, type HostTableSeries } from './metadata.ts'
 import { SqliteDatabase } from './sqlite.ts'
 
 /**
@@ -24,10 +24,10 @@ create table mark (name text primary key, value text not null) without rowid;
 `
 
 /** A log entry, stored verbatim until no failover can discard it. */
-export type StoredLogEntry = Pick<LogEntry, 'id' | 'host' | 'seq' | 'changed' | 'text'>
+export type StoredLogEntry = Pick<ChangeLogEntry, 'id' | 'host' | 'seq' | 'changed' | 'text'>
 
 /** A compressed chunk. `ms` is its start time. */
-export interface EncodedChunk extends HistorySeries {
+export interface EncodedChunk extends HostTableSeries {
   readonly ms: number
   readonly bytes: Uint8Array
 }
@@ -43,16 +43,16 @@ export interface StoredChunk extends EncodedChunk {
 export class HistoryDb {
   readonly sql: SqliteDatabase
   readonly metadata: HistoryMetadata
-  readonly agents: AgentRecords
+  readonly agents: AgentStatusHistory
 
   /** Throws if the file cannot be opened or is not a history database. */
   constructor(path: string, readOnly = false) {
     this.sql = new SqliteDatabase(path, readOnly, SCHEMA)
     this.metadata = new HistoryMetadata(this.sql)
-    this.agents = new AgentRecords(this.sql)
+    this.agents = new AgentStatusHistory(this.sql)
     if (readOnly) return
     try {
-      installJournal(this.sql)
+      installChangeJournal(this.sql)
     } catch (error) {
       this.close()
       throw error
@@ -115,7 +115,7 @@ export class HistoryDb {
   }
 
   /** Returns the chunk that covers `at`; undefined if the table had no rows yet. */
-  readChunkAt(host: string, table: string, at: number): Chunk | undefined {
+  readChunkAt(host: string, table: string, at: number): HistoryChunk | undefined {
     const [row] = this.sql.all(
       'select id, bytes from piece where host = ? and tbl = ? and ms <= ? order by ms desc, id desc limit 1',
       ...[host, table, at],
@@ -199,7 +199,7 @@ export class HistoryDb {
   }
 
   /** Returns every host and table pair that has chunks. */
-  listSeries(): HistorySeries[] {
+  listSeries(): HostTableSeries[] {
     const rows = this.sql.all('select distinct host, tbl from piece')
     return rows.map(({ host, tbl }) => ({ host: String(host), table: String(tbl) }))
   }

@@ -17,7 +17,7 @@ export const JOURNALED_TABLES = {
  * A power loss can roll back rows that a backup has seen, and their sequence numbers are then used again. The
  * nonce lets the next backup detect that. The mark `id` identifies this database among those of a cluster.
  */
-export function installJournal(database: SqliteDatabase): void {
+export function installChangeJournal(database: SqliteDatabase): void {
   if (database.all("select 1 from mark where name = 'id'").length > 0) return
   database.writeTransaction(() => {
     database.run(

@@ -18,7 +18,7 @@ export interface HistoryCheckpoint {
 }
 
 /** One table of one host. */
-export interface HistorySeries {
+export interface HostTableSeries {
   readonly host: string
   readonly table: string
 }
@@ -26,10 +26,10 @@ export interface HistorySeries {
 export type GapRange = Pick<HistoryGap, 'from' | 'until'>
 
 /** A time range that was lost to a corrupt chunk (scrub.ts). */
-export interface CorruptRange extends HistorySeries, GapRange {}
+export interface CorruptRange extends HostTableSeries, GapRange {}
 
 /** The `until` of a corrupt range in a table's newest chunk, until a new baseline closes it. */
-export const OPEN_END = Number.MAX_SAFE_INTEGER
+export const OPEN_RANGE_END = Number.MAX_SAFE_INTEGER
 export const MAX_CORRUPT_RANGES = 1000
 
 /** The `mark` and `gap` tables: which time ranges the history covers. Times are in ms since the epoch. */

@@ -3,16 +3,16 @@ import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { zstdDecompressSync } from 'node:zlib'
 import { parseStoredRowText } from '../../model/protocol/batch.ts'
 import type { SystemdNotifier } from '../../platform/daemon/sd-notify.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
+import { errorMessage, type Logger } from '../../platform/log.ts'
 import { FORMAT_VERSIONS } from '../../platform/storage-format.ts'
 import { pluralize } from '../../text/format/prose.ts'
-import { isUnusableFileError, replaceHistory } from '../maintenance/recover.ts'
-import { type Chunk, encodeChunk, isDataError, type TableState } from './chunk.ts'
+import { isUnusableFileError, quarantineAndResetHistory } from '../maintenance/recover.ts'
+import { encodeChunk, type HistoryChunk, isCorruptDataError, type TableRowsByKey } from './chunk.ts'
 import { probeFormatVersion } from './sqlite.ts'
 
 type OnProgress = () => Promise<void>
 /** Converts the open database by one version. It awaits `onProgress` after each unit of work. */
-type Migration = (db: DatabaseSync, log: Log, onProgress: OnProgress) => Promise<void>
+type Migration = (db: DatabaseSync, log: Logger, onProgress: OnProgress) => Promise<void>
 
 /** By the version that each one converts from. */
 const MIGRATIONS: Readonly<Record<number, Migration>> = { 1: migrateFromVersion1 }
@@ -23,7 +23,7 @@ const MIGRATIONS: Readonly<Record<number, Migration>> = { 1: migrateFromVersion1
  */
 export async function migrateHistory(
   path: string,
-  log: Log,
+  log: Logger,
   manager: Pick<SystemdNotifier, 'ready' | 'alive'>,
 ): Promise<void> {
   const from = probeFormatVersion(path)
@@ -46,11 +46,11 @@ export async function migrateHistory(
           'again when netq-history starts',
         { cause: error },
       )
-    replaceHistory(path, error, log).close()
+    quarantineAndResetHistory(path, error, log).close()
   }
 }
 
-async function runMigrations(path: string, from: number, log: Log, onProgress: OnProgress): Promise<void> {
+async function runMigrations(path: string, from: number, log: Logger, onProgress: OnProgress): Promise<void> {
   // Closing rolls back a transaction that is still open.
   using db = new DatabaseSync(path)
   db.exec('pragma busy_timeout = 5000; pragma synchronous = full; begin immediate')
@@ -60,7 +60,7 @@ async function runMigrations(path: string, from: number, log: Log, onProgress: O
 }
 
 /** Version 2 has the same tables. It encodes chunks differently and stores retention among the limits. */
-async function migrateFromVersion1(db: DatabaseSync, log: Log, onProgress: OnProgress): Promise<void> {
+async function migrateFromVersion1(db: DatabaseSync, log: Logger, onProgress: OnProgress): Promise<void> {
   const selectNext = db.prepare('select id, bytes from piece where id > ? order by id limit 1')
   const update = db.prepare('update piece set bytes = ? where id = ?')
   let corrupt = 0
@@ -87,16 +87,16 @@ function decompressChunk(bytes: Uint8Array): string | undefined {
   try {
     return zstdDecompressSync(bytes).toString('utf8')
   } catch (error) {
-    if (isDataError(error)) return undefined
+    if (isCorruptDataError(error)) return undefined
     throw error
   }
 }
 
 /** The lines are: both counts, the snapshot rows, then the times, the keys and the rows of the changes. */
-function parseVersion1Chunk(text: string): Chunk {
+function parseVersion1Chunk(text: string): HistoryChunk {
   const [header = '', ...lines] = text.split('\n')
   const [rowCount = 0, changeCount = 0] = header.split(' ').map(Number)
-  const base: TableState = new Map()
+  const base: TableRowsByKey = new Map()
   for (const line of lines.slice(0, rowCount)) {
     const tab = line.indexOf('\t')
     base.set(line.slice(0, tab), parseStoredRowText(line.slice(tab + 1)))

@@ -1,5 +1,5 @@
-import { isAuthorizedWriter, SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
-import { parsePayload } from '../../model/protocol/batch.ts'
+import { canWriteTable, SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
+import { parseBatchPayload } from '../../model/protocol/batch.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import type { RowChange } from './chunk.ts'
 import type { StoredLogEntry } from './history-db.ts'
@@ -12,8 +12,8 @@ export interface TableRowChange extends RowChange {
 /** Returns the changes in log order. */
 export function parseRowChanges({ id, seq, changed, text }: StoredLogEntry): TableRowChange[] {
   const at = parseEntryTime(id)
-  return parsePayload(text).flatMap((change): TableRowChange[] => {
-    if ('table' in change && !isAuthorizedWriter(change.table, seq)) return []
+  return parseBatchPayload(text).flatMap((change): TableRowChange[] => {
+    if ('table' in change && !canWriteTable(change.table, seq)) return []
     if (change.op === 'P') return [{ table: change.table, at, changed, key: change.key, row: change.row }]
     if (change.op === 'D') return [{ table: change.table, at, changed, key: change.key }]
     return change.op === 'X' ? [{ table: undefined, at, changed, key: '' }] : []

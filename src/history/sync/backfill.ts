@@ -1,20 +1,25 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { HistoryGap } from '../../model/queries/store-reader.ts'
-import { describeError, errorMessage, type Log } from '../../platform/log.ts'
+import { describeError, errorMessage, type Logger } from '../../platform/log.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { RECORDED_TABLES } from '../ingest/compactor.ts'
 import { pruneHostBefore } from '../maintenance/size-retention.ts'
 import {
-  type Chunk,
   CorruptChunkError,
   createEmptyChunk,
   decodeChunk,
   encodeChunk,
-  sliceChunk,
+  type HistoryChunk,
+  trimChunkStart,
 } from '../storage/chunk.ts'
 import type { EncodedChunk, HistoryDb } from '../storage/history-db.ts'
-import { type GapRange, type HistorySeries, OPEN_END } from '../storage/metadata.ts'
-import { type ExportPage, type ExportRequest, type HistoryAvailability, matchesSeries } from './export.ts'
+import { type GapRange, type HostTableSeries, OPEN_RANGE_END } from '../storage/metadata.ts'
+import {
+  type ExportPage,
+  type ExportRequest,
+  type HistoryAvailability,
+  matchesSeriesFilter,
+} from './export.ts'
 
 const [MINUTE_MS, HOUR_MS] = [60_000, 3_600_000]
 /** The wait while nothing is missing, or no peer has what is missing. */
@@ -34,7 +39,7 @@ export interface HistoryPeers {
 
 /** A gap in the history. With `only`, it affects a single table of one host. */
 interface MissingRange extends HistoryGap {
-  readonly only?: HistorySeries
+  readonly only?: HostTableSeries
 }
 
 /** A transfer in progress. Stored as JSON, so that it resumes after a restart. */
@@ -53,12 +58,12 @@ interface Transfer extends GapRange {
  */
 export class HistoryBackfill {
   private readonly peers: HistoryPeers
-  private readonly log: Log
+  private readonly log: Logger
   private failures = 0
   /** When each failed peer may be tried again, on the performance.now() clock. */
   private readonly backoffUntil = new Map<string, number>()
 
-  constructor(peers: HistoryPeers, log: Log) {
+  constructor(peers: HistoryPeers, log: Logger) {
     this.peers = peers
     this.log = log
   }
@@ -102,7 +107,7 @@ export class HistoryBackfill {
       const added = damages.filter((range) => !local.some((other) => isDeepStrictEqual(range, other)))
       db.metadata.setCorruptRanges([...local, ...added])
       for (const part of parts)
-        if (matchesSeries(only, part)) importChunk(db, part, { from, until: gap.until })
+        if (matchesSeriesFilter(only, part)) importChunk(db, part, { from, until: gap.until })
       db.metadata.setTransfer(next && JSON.stringify({ ...transfer, after: next }))
       if (next) return
       clearUnreceived(db, { from, until: gap.until }, only)
@@ -153,14 +158,17 @@ function adoptCutoffs(db: HistoryDb, availability: HistoryAvailability, { from, 
 }
 
 /** Narrows a peer's availability to one table of one host. */
-function narrowToSeries(availability: HistoryAvailability, only?: HistorySeries): HistoryAvailability {
+function narrowToSeries(availability: HistoryAvailability, only?: HostTableSeries): HistoryAvailability {
   if (!only) return availability
   const cutoffs = [
     ...availability.shortened.filter(({ host }) => host === only.host),
     ...availability.tables.filter(({ table }) => table === only.table),
   ]
   const begin = Math.max(availability.begin, ...cutoffs.map(({ since }) => since))
-  const gaps = [...availability.gaps, ...availability.damages.filter((range) => matchesSeries(only, range))]
+  const gaps = [
+    ...availability.gaps,
+    ...availability.damages.filter((range) => matchesSeriesFilter(only, range)),
+  ]
   return { ...availability, begin, gaps: gaps.sort((a, b) => a.from - b.from) }
 }
 
@@ -180,7 +188,7 @@ function readMissingRanges(db: HistoryDb, oldest: number): MissingRange[] {
   if (begin === undefined) return []
   const corrupt = db.metadata
     .readCorruptRanges()
-    .flatMap(({ from, until, ...only }) => (until === OPEN_END ? [] : { from, until, why: '', only }))
+    .flatMap(({ from, until, ...only }) => (until === OPEN_RANGE_END ? [] : { from, until, why: '', only }))
   const beforeStart = { from: 0, until: begin, why: 'this server was not recording yet' }
   return [beforeStart, ...db.metadata.readGaps(), ...corrupt].filter(({ until }) => until > oldest)
 }
@@ -218,7 +226,9 @@ function markFilled(db: HistoryDb, { gap, from, until }: Transfer): void {
   if (only) {
     const unaffected = db.metadata
       .readCorruptRanges()
-      .filter((range) => !matchesSeries(only, range) || range.from !== gap.from || range.until !== gap.until)
+      .filter(
+        (range) => !matchesSeriesFilter(only, range) || range.from !== gap.from || range.until !== gap.until,
+      )
     const remainders = [
       { ...only, from: gap.from, until: from },
       { ...only, from: until, until: gap.until },
@@ -252,10 +262,10 @@ function importChunk(db: HistoryDb, part: EncodedChunk, within: GapRange): void 
  * Deletes the local chunks of a table inside a gap, which may hold writes that were lost in a failover. The
  * state at the end of the gap is preserved.
  */
-function clearSeries(db: HistoryDb, { host, table }: HistorySeries, { from, until }: GapRange): void {
+function clearSeries(db: HistoryDb, { host, table }: HostTableSeries, { from, until }: GapRange): void {
   const after = db.readChunkAt(host, table, until)
   if (!db.hasChunkAfter(host, table, until - 1, until))
-    db.addChunk({ host, table, ms: until, bytes: encodeChunk(sliceChunk(after, until)) })
+    db.addChunk({ host, table, ms: until, bytes: encodeChunk(trimChunkStart(after, until)) })
   db.deleteChunks(host, table, { from, until })
   const before = db.readChunkAt(host, table, from)
   if (!before?.changes.some(({ at }) => at > from)) return
@@ -273,7 +283,13 @@ function clearUnreceived(db: HistoryDb, within: GapRange, only: MissingRange['on
 }
 
 /** Replaces an agent's records inside a gap with those of the chunk. */
-function importAgentRecords(db: HistoryDb, host: string, ms: number, chunk: Chunk, gap: GapRange): void {
+function importAgentRecords(
+  db: HistoryDb,
+  host: string,
+  ms: number,
+  chunk: HistoryChunk,
+  gap: GapRange,
+): void {
   const { from, until } = gap
   if (ms === from) {
     const [after] = db.agents.readBetween(host, until, until, 1)

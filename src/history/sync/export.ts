@@ -1,9 +1,9 @@
 import type { HistoryPeerRequest } from '../../model/protocol/peer.ts'
-import { FINALITY_DELAY_MS, RECORDED_TABLES } from '../ingest/compactor.ts'
-import { TIME_SLICE_MS } from '../read/change-scan.ts'
-import { decodeChunk, encodeChunk, type RowChange, sliceChunk } from '../storage/chunk.ts'
+import { COMPACTION_DELAY_MS, RECORDED_TABLES } from '../ingest/compactor.ts'
+import { SCAN_YIELD_INTERVAL_MS } from '../read/change-scan.ts'
+import { decodeChunk, encodeChunk, type RowChange, trimChunkStart } from '../storage/chunk.ts'
 import type { EncodedChunk, HistoryDb } from '../storage/history-db.ts'
-import { type CorruptRange, type HistorySeries, MAX_CORRUPT_RANGES } from '../storage/metadata.ts'
+import { type CorruptRange, type HostTableSeries, MAX_CORRUPT_RANGES } from '../storage/metadata.ts'
 import { indexChangesByTable } from '../storage/row-changes.ts'
 
 /** A page ends with the first chunk that reaches either limit. */
@@ -33,7 +33,7 @@ export interface HistoryAvailability {
   readonly damages: readonly CorruptRange[]
 }
 
-export function readAvailability(db: HistoryDb): HistoryAvailability {
+export function readExportableRanges(db: HistoryDb): HistoryAvailability {
   const { metadata } = db
   const [gaps, begin, checkpoint] = [metadata.readGaps(), metadata.readStartTime(), metadata.readCheckpoint()]
   if (begin === undefined || !checkpoint)
@@ -46,7 +46,10 @@ export function readAvailability(db: HistoryDb): HistoryAvailability {
     begin: Math.max(begin, ...unlisted.map((range) => range?.until ?? 0)),
     // Use the log position, not the clock: a failed master that returns an hour later still has its last,
     // unreplicated writes.
-    settled: Math.max(until - FINALITY_DELAY_MS, Math.min(until, restoredUntil ?? Number.NEGATIVE_INFINITY)),
+    settled: Math.max(
+      until - COMPACTION_DELAY_MS,
+      Math.min(until, restoredUntil ?? Number.NEGATIVE_INFINITY),
+    ),
     ...(restoredUntil === undefined ? {} : { restoredUntil }),
     gaps: gaps.slice(-MAX_GAPS).map(({ from, until }) => ({ from, until })),
     shortened: metadata.readHostCutoffs(),
@@ -56,7 +59,7 @@ export function readAvailability(db: HistoryDb): HistoryAvailability {
 }
 
 /** Without `only`, everything matches. */
-export const matchesSeries = (only: HistorySeries | undefined, { host, table }: HistorySeries) =>
+export const matchesSeriesFilter = (only: HostTableSeries | undefined, { host, table }: HostTableSeries) =>
   !only || (only.host === host && only.table === table)
 
 /** Returns the corrupt ranges, clipped to the requested range. */
@@ -64,7 +67,7 @@ function readCorruptRangesWithin(db: HistoryDb, { from, until, only }: Omit<Expo
   return db.metadata
     .readCorruptRanges()
     .map((range) => ({ ...range, from: Math.max(range.from, from), until: Math.min(range.until, until) }))
-    .filter((range) => range.from < range.until && matchesSeries(only, range))
+    .filter((range) => range.from < range.until && matchesSeriesFilter(only, range))
 }
 
 /** One page of exported chunks, ordered by host, table and time. */
@@ -82,7 +85,7 @@ export interface ExportPage {
 
 export function readExportPage(db: HistoryDb, request: ExportRequest, maxBytes = MAX_PAGE_BYTES): ExportPage {
   return db.sql.readTransaction(() => {
-    const deadline = performance.now() + 5 * TIME_SLICE_MS
+    const deadline = performance.now() + 5 * SCAN_YIELD_INTERVAL_MS
     const parts: EncodedChunk[] = []
     const damages = readCorruptRangesWithin(db, request)
     let bytes = 0
@@ -121,7 +124,7 @@ function* listHostsFrom(db: HistoryDb, first: string): Generator<string> {
   for (let host: string | undefined = first; host !== undefined; host = db.findNextHost(host)) yield host
 }
 
-interface SeriesRange extends HistorySeries {
+interface SeriesRange extends HostTableSeries {
   readonly from: number
   readonly until: number
   /** Chunks before this time were sent in earlier pages. */
@@ -134,7 +137,7 @@ function* exportTableChunks(db: HistoryDb, range: SeriesRange, uncompacted: read
   const first = next === undefined ? db.readChunkAt(host, table, from) : undefined
   let pending: (EncodedChunk & { readonly id?: number }) | undefined
   if (next === undefined && (first || tail.length > 0 || db.hasChunkAfter(host, table, from)))
-    pending = { host, table, ms: from, bytes: encodeChunk(sliceChunk(first, from)) }
+    pending = { host, table, ms: from, bytes: encodeChunk(trimChunkStart(first, from)) }
   for (const chunk of db.readStoredChunksBetween(host, table, (next ?? from + 1) - 1, until)) {
     if (pending) yield pending
     pending = chunk
@@ -142,7 +145,7 @@ function* exportTableChunks(db: HistoryDb, range: SeriesRange, uncompacted: read
   if (!pending) return
   const { base, changes } = decodeChunk(pending.bytes, pending.id)
   const last = { base, changes: [...changes, ...tail].filter(({ at }) => at <= until) }
-  yield { ...pending, bytes: encodeChunk(pending.ms === from ? sliceChunk(last, from) : last) }
+  yield { ...pending, bytes: encodeChunk(pending.ms === from ? trimChunkStart(last, from) : last) }
 }
 
 /** Encodes an agent's status records as a table with a single row. */
@@ -154,7 +157,7 @@ function* exportAgentRecords(db: HistoryDb, { host, table, from, until, next }: 
     const changes = records.map(({ ms: at, record }): RowChange => {
       return { at, changed: at, key: '', ...(record === '' ? {} : { row: record }) }
     })
-    yield { host, table, ms, bytes: encodeChunk(sliceChunk({ base: new Map(), changes }, ms)) }
+    yield { host, table, ms, bytes: encodeChunk(trimChunkStart({ base: new Map(), changes }, ms)) }
     ms = records.length === MAX_RECORDS_PER_CHUNK ? records.at(-1)!.ms : undefined
   }
 }

@@ -1,19 +1,19 @@
 import { createServer, type Server } from 'node:http'
 import { createProblem, PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
 import {
-  CORRUPT_CHUNK_PATH,
-  corruptChunkSchema,
+  corruptChunkReportSchema,
   HISTORY_STATS_PATH,
   type HistoryStats,
+  REPORT_CORRUPT_CHUNK_PATH,
 } from '../../model/protocol/history-stats.ts'
 import { type HistoryPeerResponse, peerRequestSchemas } from '../../model/protocol/peer.ts'
 import { parseJsonWithSchema } from '../../model/schemas.ts'
-import { describeUnexpectedError, errorMessage, isProgrammingError, type Log } from '../../platform/log.ts'
+import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { readSizeLimit, readUsedBytes } from '../maintenance/size-retention.ts'
 import { readRetentionCutoff } from '../maintenance/time-retention.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
-import { readAvailability, readExportPage } from './export.ts'
+import { readExportableRanges, readExportPage } from './export.ts'
 
 const MAX_REQUEST_BYTES = 4096
 
@@ -25,13 +25,13 @@ const MAX_REQUEST_BYTES = 4096
 export function createHistoryRpcServer(
   getDb: () => HistoryDb,
   path: string,
-  log: Log,
+  log: Logger,
   onCorruptChunk: (id: number) => void,
 ): Server {
   const route = (url: string | undefined, text: string) => {
     if (url === HISTORY_STATS_PATH) return readHistoryStats(getDb(), path)
-    if (url !== CORRUPT_CHUNK_PATH) return handlePeerRequest(getDb(), text)
-    onCorruptChunk(parseJsonWithSchema(corruptChunkSchema, text, 'invalid chunk ID').id)
+    if (url !== REPORT_CORRUPT_CHUNK_PATH) return handlePeerRequest(getDb(), text)
+    onCorruptChunk(parseJsonWithSchema(corruptChunkReportSchema, text, 'invalid chunk ID').id)
     return {}
   }
   return createServer(async (request, response) => {
@@ -77,7 +77,7 @@ function readHistoryStats(db: HistoryDb, path: string): HistoryStats {
 
 function handlePeerRequest(db: HistoryDb, text: string): HistoryPeerResponse {
   const request = parseJsonWithSchema(peerRequestSchemas.past, text, 'invalid history request')
-  if (request.what === 'span') return { ...readAvailability(db) }
+  if (request.what === 'span') return { ...readExportableRanges(db) }
   const { parts, ...rest } = readExportPage(db, request)
   const toBase64 = (bytes: Uint8Array) => Buffer.from(bytes).toString('base64')
   return {

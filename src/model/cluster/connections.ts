@@ -25,7 +25,7 @@ export const HTTPS_CERT_SUBJECT = 'CN=netq-telemetry-door'
 export const MAX_THROTTLED_ADDRESSES = 20
 
 /** The client addresses that a server is throttling for sending too much traffic. */
-export interface PolicingStatus {
+export interface ClientThrottlingStatus {
   readonly held: readonly string[]
   /** The reason that kernel rate limiting is unavailable for Redis and Sentinel. */
   readonly off?: string

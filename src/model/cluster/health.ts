@@ -1,5 +1,5 @@
 import { toSafeJson } from '../../text/format/json.ts'
-import type { Message } from '../messages/catalog.ts'
+import type { MessageJson } from '../messages/catalog.ts'
 
 /** The result of `netq config ts check`. This is also its JSON output. */
 export interface ClusterHealth {
@@ -10,7 +10,7 @@ export interface ClusterHealth {
   readonly writesTaken: boolean | null
   readonly master: string | null
   /** Messages from health-reasons.ts, without a final period. Cluster-wide reasons come first. */
-  readonly reasons: readonly Message[]
+  readonly reasons: readonly MessageJson[]
   /** The age of the observation; null if there is no recent one. */
   readonly ageSeconds: number | null
 }
@@ -19,7 +19,7 @@ export interface ClusterHealth {
 export const CLUSTER_HEALTH_STATES = ['in order', 'degraded', 'no writes', 'not known'] as const
 
 /** The result when the cluster state cannot be determined, which never counts as healthy. */
-export function createUnknownHealth(reason: Message): ClusterHealth {
+export function createUnknownHealth(reason: MessageJson): ClusterHealth {
   return { state: 'not known', exit: 2, writesTaken: null, master: null, reasons: [reason], ageSeconds: null }
 }
 

@@ -6,15 +6,15 @@ import {
   idSchema,
   ipv4Schema,
   lenientEnum,
-  optional,
-  type Parsed,
+  optionalField,
+  type SchemaOutput,
   type SchemaShape,
-  safeName,
-  safeText,
+  safeNameSchema,
+  safeTextSchema,
   serverListSchema,
   serverOrderSchema,
 } from '../schemas.ts'
-import { MAX_THROTTLED_ADDRESSES, type PolicingStatus } from './connections.ts'
+import { type ClientThrottlingStatus, MAX_THROTTLED_ADDRESSES } from './connections.ts'
 
 /**
  * The state that each server reports to its peers. Every cts-auth builds its own report, fetches those of its
@@ -24,7 +24,7 @@ import { MAX_THROTTLED_ADDRESSES, type PolicingStatus } from './connections.ts'
 const clusterId = z.string().max(100)
 
 /** The configuration from `add server` and the progress of formation. Persisted with fsync. */
-export type DesiredConfig = Parsed<typeof desiredConfig>
+export type DesiredClusterConfig = SchemaOutput<typeof desiredConfig>
 const desiredConfig = z.object({
   /** The servers in the operator's order. The first becomes the master at formation. */
   order: serverOrderSchema,
@@ -37,11 +37,11 @@ const desiredConfig = z.object({
 })
 
 /** The server list at one generation. In a dissolved cluster it has only the server that kept the data. */
-export type ClusterMembership = Parsed<typeof membershipSchema>
+export type ClusterMembership = SchemaOutput<typeof membershipSchema>
 export const membershipSchema = z.object({ clusterId, generation: counterSchema, order: serverOrderSchema })
 
 /** A change to a formed cluster. An operator requests it on any server, and the master applies it. */
-export type Proposal = Parsed<typeof proposal>
+export type ClusterChangeProposal = SchemaOutput<typeof proposal>
 const proposal = z.object({
   id: idSchema,
   order: serverOrderSchema,
@@ -50,7 +50,7 @@ const proposal = z.object({
   /** The time of the request, in epoch milliseconds. */
   at: z.number(),
   /** For a restore, the name of the backup. Its data is already staged, and `order` is unchanged. */
-  restore: safeText.optional(),
+  restore: safeTextSchema.optional(),
   /** The server where the change was canceled. The master rejects it unless it is already applied. */
   cancelled: ipv4Schema.optional(),
 })
@@ -62,11 +62,11 @@ export interface ProposalRejection {
 }
 
 /** A server's progress in archiving its data before a restore replaces it. */
-export type ArchiveStatus = Parsed<typeof archiveStatus>
-const archiveStatus = z.object({ id: idSchema, done: z.boolean(), problem: optional(safeText) })
+export type PreRestoreArchiveStatus = SchemaOutput<typeof archiveStatus>
+const archiveStatus = z.object({ id: idSchema, done: z.boolean(), problem: optionalField(safeTextSchema) })
 
 /** The master's memory usage in bytes: `taken` of `most`. Rows use whatever `log` and `stats` do not. */
-export type MemoryBreakdown = Parsed<typeof memoryBreakdown>
+export type MemoryBreakdown = SchemaOutput<typeof memoryBreakdown>
 const memoryBreakdown = z.object({ taken: z.number(), most: z.number(), log: z.number(), stats: z.number() })
 
 /** Resource usage, for display only. Sizes are in bytes; `connections` counts clients of every type. */
@@ -80,29 +80,29 @@ const load = z.object({
   connections: z.number(),
 })
 
-export type RedisReport = Parsed<typeof redisReport>
+export type RedisReport = SchemaOutput<typeof redisReport>
 const redisReport = z.object({
   role: z.enum(['master', 'replica']),
   /** The address of this replica's master. Undefined for a master and for a fenced replica. */
-  follows: optional(safeName),
+  follows: optionalField(safeNameSchema),
   linkUp: z.boolean(),
   /** True once the replica has connected to its master. Until then it has only its on-disk data. */
   everLinked: z.boolean(),
   /** Time since the master last sent anything, which it does every second. Set while the link is up. */
-  silentSeconds: optional(z.number()),
+  silentSeconds: optionalField(z.number()),
   /** The master's failure, if known: `refuses` if Redis is stopped, `silent` if the machine is down. */
-  lost: optional(lenientEnum('refuses', 'silent')),
+  lost: optionalField(lenientEnum('refuses', 'silent')),
   loading: z.boolean(),
   /** True while the default Redis user is disabled, which is from startup until the data is loaded. */
-  closed: optional(z.boolean()),
+  closed: optionalField(z.boolean()),
   /** True if the legacy login is enabled, which a master of build f0105f5 needs to switch over. */
-  letsFormerIn: optional(z.boolean()),
+  letsFormerIn: optionalField(z.boolean()),
   /** Progress of a full sync, in percent. */
-  syncing: optional(z.number()),
+  syncing: optionalField(z.number()),
   offset: z.number(),
-  load: optional(load),
+  load: optionalField(load),
   /** The online replicas of this master, with their lag in seconds. */
-  replicas: z.array(z.object({ ip: safeName, lag: z.number(), offset: z.number() })).max(50),
+  replicas: z.array(z.object({ ip: safeNameSchema, lag: z.number(), offset: z.number() })).max(50),
   minReplicas: z.number(),
   /** To find the newest data, compare `epoch`, then `marker`, then `applied`. */
   epoch: counterSchema,
@@ -115,64 +115,64 @@ const redisReport = z.object({
   servers: serverListSchema,
   priority: z.number(),
   /** True if Redis accepts TLS connections. */
-  tls: optional(z.boolean()),
+  tls: optionalField(z.boolean()),
   /** True if Redis accepts only TLS connections and replicates over TLS. */
-  onlyTls: optional(z.boolean()),
+  onlyTls: optionalField(z.boolean()),
   /** The clear-text setting recorded in the data. Absent means allowed. */
-  clearText: optional(lenientEnum('refused')),
+  clearText: optionalField(lenientEnum('refused')),
   /** The certificate pins published to the agents (netq_vouch). */
-  certificates: optional(z.string().max(2000)),
+  certificates: optionalField(z.string().max(2000)),
   /** The backup being staged. `fenced`: agent writes are paused. `at`: last activity, in epoch ms. */
-  staged: optional(z.object({ id: idSchema, ready: z.boolean(), fenced: z.boolean(), at: z.number() })),
+  staged: optionalField(z.object({ id: idSchema, ready: z.boolean(), fenced: z.boolean(), at: z.number() })),
   /** The most recent restore: the proposal ID, the time in epoch milliseconds, and the backup name. */
-  restored: optional(z.object({ id: idSchema, time: z.number(), name: safeText })),
+  restored: optionalField(z.object({ id: idSchema, time: z.number(), name: safeTextSchema })),
   /** False if the last disk write failed. A master with a full disk rejects writes. */
   diskOk: z.boolean(),
   /** True at the memory limit, where a master rejects rows until memory is freed. */
-  memoryFull: optional(z.boolean()),
-  filled: optional(memoryBreakdown),
+  memoryFull: optionalField(z.boolean()),
+  filled: optionalField(memoryBreakdown),
 })
 
-export type SentinelReport = Parsed<typeof sentinelReport>
+export type SentinelReport = SchemaOutput<typeof sentinelReport>
 const sentinelReport = z.object({
-  master: safeName,
+  master: safeNameSchema,
   epoch: counterSchema,
   /** The number of usable replicas, and of other Sentinels. */
   replicas: z.number(),
   others: z.number(),
   /** The addresses of all replicas and Sentinels that it tracks, including dead ones. */
-  knows: z.array(safeName).max(100),
+  knows: z.array(safeNameSchema).max(100),
   quorum: z.boolean(),
   /** Time without a quorum. A Sentinel briefly has none after it starts or stalls. */
   noQuorumMs: z.number(),
   /** The replica priority of the local Redis, as last read by this Sentinel. */
-  ownPriority: optional(z.number()),
+  ownPriority: optionalField(z.number()),
   /** True if it polls roles and priorities at the slow default rate, because cts-auth did not start it. */
-  slow: optional(z.boolean()),
+  slow: optionalField(z.boolean()),
   tilt: z.boolean(),
   failover: z.boolean(),
   masterDown: z.boolean(),
   /** True if it uses only TLS, for both incoming and outgoing connections. */
-  onlyTls: optional(z.boolean()),
+  onlyTls: optionalField(z.boolean()),
 })
 
 /** A server's backup status. Times are in epoch milliseconds, by that server's clock. */
-export type BackupStatus = Parsed<typeof backupStatusSchema>
+export type BackupStatus = SchemaOutput<typeof backupStatusSchema>
 export const backupStatusSchema = z.object({
   /** The backup interval in milliseconds. */
   every: z.number(),
   /** The time when backup monitoring started. */
   since: z.number(),
   /** The time of the newest backup; absent if there is none. */
-  last: optional(z.number()),
+  last: optionalField(z.number()),
   /** The newest history backup. Absent if the server has no history, or its release does not back it up. */
-  history: optional(z.object({ last: optional(z.number()) })),
+  history: optionalField(z.object({ last: optionalField(z.number()) })),
   /** True if backups are made only on the master. */
-  onMaster: optional(z.boolean()),
+  onMaster: optionalField(z.boolean()),
 })
 
 /** A console session that was logged out, with its original expiry in epoch milliseconds. */
-export type RevokedSession = Parsed<typeof revokedSession>
+export type RevokedSession = SchemaOutput<typeof revokedSession>
 const revokedSession = z.object({ id: z.string().max(100), until: z.number() })
 
 /** A report includes at most this many revoked sessions, the most recent ones. */
@@ -180,8 +180,8 @@ export const MAX_REVOKED_SESSIONS = 200
 
 const policingStatus = z.object({
   held: z.array(ipv4Schema).max(MAX_THROTTLED_ADDRESSES),
-  off: optional(safeText),
-} satisfies SchemaShape<PolicingStatus>)
+  off: optionalField(safeTextSchema),
+} satisfies SchemaShape<ClientThrottlingStatus>)
 
 const redisProcess = lenientEnum('redis', 'sentinel')
 const redisProcesses = z
@@ -192,47 +192,47 @@ const redisProcesses = z
 /** The fields of a report that are sent as they are. protocol/peer-report.ts encodes the others. */
 export const reportFieldsSchema = z.object({
   ip: ipv4Schema,
-  version: safeName,
-  fingerprint: safeName,
+  version: safeNameSchema,
+  fingerprint: safeNameSchema,
   /** The certificate with that fingerprint, as PEM. Absent if the server's Redis does not support TLS. */
-  certificate: optional(z.string().max(4000)),
+  certificate: optionalField(z.string().max(4000)),
   /** The HTTPS certificate (9002, 9443). Absent in build f0105f5, which uses the peer certificate. */
-  doorFingerprint: optional(safeName),
+  doorFingerprint: optionalField(safeNameSchema),
   /** The server's clock when it built the report, in epoch milliseconds. Absent in build f0105f5. */
-  clock: optional(z.number()),
-  desired: optional(desiredConfig),
-  proposal: optional(proposal),
-  aside: optional(archiveStatus),
+  clock: optionalField(z.number()),
+  desired: optionalField(desiredConfig),
+  proposal: optionalField(proposal),
+  aside: optionalField(archiveStatus),
   /**
    * Set for a while after a step-down request, so that other servers are preferred as master. `to` is the
    * target while the switchover is in progress.
    */
-  stepsDown: optional(z.object({ to: optional(ipv4Schema) })),
+  stepsDown: optionalField(z.object({ to: optionalField(ipv4Schema) })),
   /** Reachable joining servers that have the proposed list. A departing master cannot see them itself. */
   greets: z.array(ipv4Schema).max(10),
   /** The cluster that `del server` dissolved on this server. */
-  left: optional(membershipSchema),
+  left: optionalField(membershipSchema),
   /** The highest epoch in which this server has voted. */
   voted: counterSchema,
   /** Absent if Redis is stopped or unresponsive; `redisProblem` is set in the second case. */
-  redis: optional(redisReport),
-  redisProblem: optional(safeText),
-  sentinel: optional(sentinelReport),
-  sentinelProblem: optional(safeText),
+  redis: optionalField(redisReport),
+  redisProblem: optionalField(safeTextSchema),
+  sentinel: optionalField(sentinelReport),
+  sentinelProblem: optionalField(safeTextSchema),
   /** Processes with the configuration of another netq version. They are restarted when that is safe. */
-  outdated: optional(redisProcesses),
+  outdated: optionalField(redisProcesses),
   /** Time since the notifier's last status update. Absent while it is responsive, or if it is disabled. */
-  notifierSilentSeconds: optional(z.number()),
+  notifierSilentSeconds: optionalField(z.number()),
   /** The process that hit its connection limit in the last few seconds. */
-  refuses: optional(redisProcess),
-  policed: optional(policingStatus),
+  refuses: optionalField(redisProcess),
+  policed: optionalField(policingStatus),
   /** Absent until cts-auth has checked the backups, and in versions that do not monitor them. */
-  backups: optional(backupStatusSchema),
+  backups: optionalField(backupStatusSchema),
   /** Console sessions that were logged out on any server. */
-  loggedOut: optional(z.array(revokedSession).max(MAX_REVOKED_SESSIONS)),
+  loggedOut: optionalField(z.array(revokedSession).max(MAX_REVOKED_SESSIONS)),
 })
 
-export interface ServerReport extends Parsed<typeof reportFieldsSchema> {
+export interface ServerReport extends SchemaOutput<typeof reportFieldsSchema> {
   /** See model/protocol/version.ts. */
   readonly protocol: number
   /** The reason for the control loop's latest decision, or the error that blocks it. */
@@ -241,7 +241,7 @@ export interface ServerReport extends Parsed<typeof reportFieldsSchema> {
 }
 
 /** The result of polling a peer: its report, or the reason that there is none. */
-export type PeerObservation = (
+export type PeerPollResult = (
   | { readonly report: ServerReport }
   /** `stranger`: the peer rejects this server as unlisted, or for a certificate mismatch. */
   | { readonly unreachable: UnreachableReason; readonly stranger?: true }

@@ -1,7 +1,7 @@
 import type { EventDraft, Row } from '../../tables/core/table.ts'
 import { findTable } from '../../tables/index.ts'
 import type { Event } from './notifications.ts'
-import { type KeyedChange, toAgentEvent, toClusterEvent } from './system-events.ts'
+import { type KeyedRowChange, toAgentEvent, toClusterEvent } from './system-events.ts'
 
 /** A row change from the log. The rows are unvalidated JSON text from the network. */
 interface LoggedChange {
@@ -13,7 +13,7 @@ interface LoggedChange {
 }
 
 /** An event that has not been assigned its ID yet. */
-export type UnidentifiedEvent = Omit<Event, 'id'>
+export type EventWithoutId = Omit<Event, 'id'>
 
 /**
  * Returns the event for a change, or undefined if the change is malformed or not worth reporting.
@@ -22,7 +22,7 @@ export type UnidentifiedEvent = Omit<Event, 'id'>
 export function changeToEvent(
   { hostname, table, key, ...texts }: LoggedChange,
   time: number,
-): UnidentifiedEvent | undefined {
+): EventWithoutId | undefined {
   const [before, after] = [parseRow(texts.before), parseRow(texts.after)]
   // A malformed new row must not be mistaken for a deletion.
   if (texts.after !== undefined && !after) return undefined
@@ -31,14 +31,14 @@ export function changeToEvent(
   return draft && draftToEvent(hostname, time, draft)
 }
 
-function toEventDraft(table: string, change: KeyedChange): EventDraft | undefined {
+function toEventDraft(table: string, change: KeyedRowChange): EventDraft | undefined {
   if (table === 'agent') return toAgentEvent(change)
   if (table === 'cluster') return toClusterEvent(change)
   return findTable(table)?.toEvent?.(change)
 }
 
 /** @param time in epoch milliseconds */
-export function draftToEvent(hostname: string, time: number, draft: EventDraft): UnidentifiedEvent {
+export function draftToEvent(hostname: string, time: number, draft: EventDraft): EventWithoutId {
   const { type, severity, message, about, recovers } = draft
   const subject = `${type} ${hostname} ${about}`
   return { time, hostname, type, severity, message, subject, recovers: recovers === true }

@@ -4,8 +4,8 @@ export const SEVERITIES = ['INFO', 'WARNING', 'ERROR', 'CRITICAL'] as const
 export type Severity = (typeof SEVERITIES)[number]
 
 /** The event fields that a rule can match. `ifname` is the affected object on the host, such as swp1. */
-export const RULE_KEYS = ['hostname', 'type', 'severity', 'ifname', 'message'] as const
-export type RuleKey = (typeof RULE_KEYS)[number]
+export const FILTER_RULE_KEYS = ['hostname', 'type', 'severity', 'ifname', 'message'] as const
+export type FilterRuleKey = (typeof FILTER_RULE_KEYS)[number]
 
 /** An event as it is delivered to operators. */
 export interface Event {

@@ -1,15 +1,15 @@
 import {
   createEventBuilder,
   type EventBuilder,
-  fieldChange,
-  fieldText,
+  formatFieldForEvent,
+  getFieldChange,
 } from '../../tables/core/event-builder.ts'
 import type { EventDraft, Row, TableChange } from '../../tables/core/table.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { formatWriteGap } from '../../text/format/write-gap.ts'
 import { parseMasterChangeCause } from '../messages/failover-causes.ts'
-import { decodeStatusCode, type ServerStatus, toStatusLevel } from '../messages/server-status.ts'
+import { decodeStatusCode, type ServerStatus, toStatusSeverity } from '../messages/server-status.ts'
 import type { ValidationResult, ValidationStatus } from '../settings/validation.ts'
 
 /*
@@ -35,21 +35,21 @@ function toValidationEvent(key: string, { before, after }: TableChange): EventDr
   const [wasAlerting, isNowAlerting] = [isAlerting(before), isAlerting(after)]
   if (wasAlerting === isNowAlerting) return undefined
   const buildEvent = createEventBuilder('Validation', `VALIDATION: ${name}`, name)
-  const check = fieldText(after, 'check') ?? name
-  const [checked, failed] = ['judged', 'failed'].map((field) => fieldText(after, field) ?? '?')
+  const check = formatFieldForEvent(after, 'check') ?? name
+  const [checked, failed] = ['judged', 'failed'].map((field) => formatFieldForEvent(after, field) ?? '?')
   if (isNowAlerting) {
-    const firstFailure = fieldText(after, 'what')
+    const firstFailure = formatFieldForEvent(after, 'what')
     const text = `failed for ${failed} of ${checked}${firstFailure ? `, first ${firstFailure}` : ''}`
     return buildEvent('ERROR', `${text}; for details: netq check ${check}`)
   }
-  if (fieldText(after, 'verdict') === 'passed')
+  if (formatFieldForEvent(after, 'verdict') === 'passed')
     return buildEvent('INFO', `passed again: ${checked} checked`, true)
   return buildEvent('INFO', 'is not scheduled any more; its last result was a failure', true)
 }
 
 const isAlerting = (row: Row | undefined) => typeof row?.since === 'number' && row.quiet !== true
 
-export interface KeyedChange extends TableChange {
+export interface KeyedRowChange extends TableChange {
   /** The row's key in the store, which the row itself may not contain. */
   readonly key: string
 }
@@ -61,11 +61,11 @@ export const SERVER_WRITTEN_TABLES: readonly string[] = ['agent', 'cluster']
  * others. This stops a client on the network from forging agent or cluster events.
  * @param seq the batch sequence number; 0 for an entry that the servers wrote
  */
-export const isAuthorizedWriter = (table: string, seq: number) =>
+export const canWriteTable = (table: string, seq: number) =>
   SERVER_WRITTEN_TABLES.includes(table) === (seq === 0)
 
 /** The key prefix of rows that record a collection failure. The table name follows it. */
-export const UNREADABLE_KEY_PREFIX = 'unreadable '
+export const UNREADABLE_TABLE_KEY_PREFIX = 'unreadable '
 
 /** The key of the row that records whether a host has reached a limit. It is not a valid hostname. */
 export const LIMIT_REACHED_KEY = 'limit reached'
@@ -79,15 +79,15 @@ export const LIMIT_REACHED_KEY = 'limit reached'
  * | `unreadable <table>` | {state: 'unreadable' or 'readable', why} |
  * | `limit reached` | {state: 'limited' or 'free', why} |
  */
-export function toAgentEvent(change: KeyedChange): EventDraft | undefined {
-  if (change.key.startsWith(UNREADABLE_KEY_PREFIX)) return toCollectionEvent(change)
+export function toAgentEvent(change: KeyedRowChange): EventDraft | undefined {
+  if (change.key.startsWith(UNREADABLE_TABLE_KEY_PREFIX)) return toCollectionEvent(change)
   if (change.key === LIMIT_REACHED_KEY) return toLimitEvent(change)
   const name = truncatePrintable(change.key)
   const buildEvent = createEventBuilder('Agent', `AGENT: ${name}`, name)
-  const oldStatus = fieldText(change.before, 'status')
+  const oldStatus = formatFieldForEvent(change.before, 'status')
   if (oldStatus !== undefined && !change.after)
     return buildEvent('INFO', `is not watched any more; it was ${oldStatus}`, oldStatus === 'Rotten')
-  const status = fieldChange(change, 'status')
+  const status = getFieldChange(change, 'status')
   if (!status) return undefined
   const transition = `status changed from ${status.from} to ${status.to}${formatDetail(change.after, 'reason')}`
   if (status.to === 'Fresh') return buildEvent('INFO', transition, true)
@@ -96,10 +96,10 @@ export function toAgentEvent(change: KeyedChange): EventDraft | undefined {
   return buildEvent('INFO', `${transition}; no problem with the agent has been detected`)
 }
 
-function toLimitEvent({ hostname, before, after }: KeyedChange): EventDraft | undefined {
+function toLimitEvent({ hostname, before, after }: KeyedRowChange): EventDraft | undefined {
   const buildEvent = createEventBuilder('Agent', `AGENT: ${truncatePrintable(hostname)}`, 'limit')
-  const wasLimited = fieldText(before, 'state') === 'limited'
-  const isLimited = fieldText(after, 'state') === 'limited'
+  const wasLimited = formatFieldForEvent(before, 'state') === 'limited'
+  const isLimited = formatFieldForEvent(after, 'state') === 'limited'
   if (wasLimited === isLimited) return undefined
   if (!isLimited)
     return buildEvent('INFO', 'is below its limits again; the agent is sending its spooled changes', true)
@@ -107,11 +107,11 @@ function toLimitEvent({ hostname, before, after }: KeyedChange): EventDraft | un
   return buildEvent('ERROR', `${text}; updates are rejected and spooled on the agent`)
 }
 
-function toCollectionEvent({ hostname, key, before, after }: KeyedChange): EventDraft | undefined {
-  const table = truncatePrintable(key.slice(UNREADABLE_KEY_PREFIX.length))
+function toCollectionEvent({ hostname, key, before, after }: KeyedRowChange): EventDraft | undefined {
+  const table = truncatePrintable(key.slice(UNREADABLE_TABLE_KEY_PREFIX.length))
   const buildEvent = createEventBuilder('Agent', `AGENT: ${truncatePrintable(hostname)}`, table)
-  const wasUnreadable = fieldText(before, 'state') === 'unreadable'
-  const isUnreadable = fieldText(after, 'state') === 'unreadable'
+  const wasUnreadable = formatFieldForEvent(before, 'state') === 'unreadable'
+  const isUnreadable = formatFieldForEvent(after, 'state') === 'unreadable'
   if (wasUnreadable === isUnreadable) return undefined
   if (isUnreadable) {
     const text = `${table} cannot be read${formatDetail(after, 'why')}`
@@ -134,7 +134,7 @@ function toCollectionEvent({ hostname, key, before, after }: KeyedChange): Event
  * | `held <ip>` | {state: 'held' or 'quiet', detail: the throttled addresses} |
  * | `validation <name>` | ValidationResult (validation.ts) |
  */
-export function toClusterEvent(change: KeyedChange): EventDraft | undefined {
+export function toClusterEvent(change: KeyedRowChange): EventDraft | undefined {
   if (change.key.startsWith(VALIDATION_KEY_PREFIX)) return toValidationEvent(change.key, change)
   const key = truncatePrintable(change.key)
   const [kind = '', ip = ''] = key.split(' ')
@@ -149,12 +149,12 @@ export function toClusterEvent(change: KeyedChange): EventDraft | undefined {
 }
 
 function toMasterEvent(buildEvent: EventBuilder, { before, after }: TableChange) {
-  const to = fieldText(after, 'master')
+  const to = formatFieldForEvent(after, 'master')
   if (to === undefined) return undefined
-  const from = fieldText(before, 'master')
-  const cause = fieldText(after, 'why')
+  const from = formatFieldForEvent(before, 'master')
+  const cause = formatFieldForEvent(after, 'why')
   // The write gap is added shortly after the change of master, which is not a new event.
-  if (from === to && (cause === undefined || cause === fieldText(before, 'why'))) return undefined
+  if (from === to && (cause === undefined || cause === formatFieldForEvent(before, 'why'))) return undefined
   const gapSuffix = formatGapSuffix(after)
   const causeSuffix = cause ? ` (${cause})` : ''
   if (from === undefined) return buildEvent('INFO', `${to} is the master${causeSuffix}`)
@@ -177,27 +177,27 @@ function formatGapSuffix(after: Row | undefined): string {
 }
 
 function readStatusCode(row: Row | undefined) {
-  const status = fieldText(row, 'status')
+  const status = formatFieldForEvent(row, 'status')
   return status === undefined ? 'unknown' : decodeStatusCode({ status, code: row?.code })
 }
 
 function toServerEvent(buildEvent: EventBuilder, ip: string, { before, after }: TableChange) {
-  const from = fieldText(before, 'status')
+  const from = formatFieldForEvent(before, 'status')
   const code = readStatusCode(after)
-  const [previousLevel, level] = [toStatusLevel(readStatusCode(before)), toStatusLevel(code)]
+  const [previousLevel, level] = [toStatusSeverity(readStatusCode(before)), toStatusSeverity(code)]
   if (previousLevel === undefined) return undefined
   // Name a failing server by the role that it had, and a recovered server by the role that it has now.
-  const role = fieldText(level === 0 ? after : before, 'role') ?? 'unknown'
+  const role = formatFieldForEvent(level === 0 ? after : before, 'role') ?? 'unknown'
   const server = `${role === 'unknown' ? 'server' : role} ${ip}`
   if (!after) return buildEvent('INFO', `${server} left the cluster; it was ${from}`, previousLevel > 0)
   if (level === 0 && previousLevel > 0)
     return buildEvent('INFO', `${server}: status changed from ${from} to ok`, true)
   // A bad status may change often, as a sync percentage does. Report it only when its level gets worse.
   if (level === undefined || level <= previousLevel) return undefined
-  const text = `${server}: status changed from ${from} to ${fieldText(after, 'status')}`
+  const text = `${server}: status changed from ${from} to ${formatFieldForEvent(after, 'status')}`
   if (level === 1) return buildEvent('WARNING', text)
   if (CRITICAL_IMPACTS[code]) return buildEvent('CRITICAL', `${text}: ${CRITICAL_IMPACTS[code]}`)
-  return buildEvent('ERROR', `${text}; ${describeImpact(role, fieldText(after, 'role'))}`)
+  return buildEvent('ERROR', `${text}; ${describeImpact(role, formatFieldForEvent(after, 'role'))}`)
 }
 
 const CRITICAL_IMPACTS: Partial<Record<ServerStatus['code'], string>> = {
@@ -234,9 +234,9 @@ function formatOutageLength(before: Row, after: Row): string | undefined {
 }
 
 function toPendingAgentsEvent(buildEvent: EventBuilder, kind: 'names' | 'enrolment', change: TableChange) {
-  const state = fieldChange(change, 'state')
+  const state = getFieldChange(change, 'state')
   if (!state) return undefined
-  const detail = fieldText(change.after, 'detail') ?? 'some'
+  const detail = formatFieldForEvent(change.after, 'detail') ?? 'some'
   const hint = 'for details: netq config ts show enrollment'
   if (kind === 'enrolment') {
     if (state.to !== 'asked') return buildEvent('INFO', 'no new host waits any more', true)
@@ -248,10 +248,12 @@ function toPendingAgentsEvent(buildEvent: EventBuilder, kind: 'names' | 'enrolme
 }
 
 function toThrottlingEvent(buildEvent: EventBuilder, ip: string, { before, after }: TableChange) {
-  const [wasThrottling, isThrottling] = [before, after].map((row) => fieldText(row, 'state') === 'held')
+  const [wasThrottling, isThrottling] = [before, after].map(
+    (row) => formatFieldForEvent(row, 'state') === 'held',
+  )
   if (wasThrottling === isThrottling) return undefined
   if (!isThrottling) return buildEvent('INFO', `server ${ip} holds no address back any more`, true)
-  const text = `server ${ip} holds back what sends too much: ${fieldText(after, 'detail') ?? 'some'}`
+  const text = `server ${ip} holds back what sends too much: ${formatFieldForEvent(after, 'detail') ?? 'some'}`
   return buildEvent(
     'WARNING',
     `${text}; these addresses are rate-limited, and other clients are not affected`,
@@ -269,9 +271,9 @@ function toFreeSpaceEvent(
   ip: string,
   change: TableChange,
 ) {
-  const state = fieldChange(change, 'state')
+  const state = getFieldChange(change, 'state')
   if (!state) return undefined
-  const detail = fieldText(change.after, 'detail')
+  const detail = formatFieldForEvent(change.after, 'detail')
   const text = `server ${ip}: ${kind} changed from ${state.from} to ${state.to}${detail ? ` (${detail})` : ''}`
   if (state.to === 'ok') return buildEvent('INFO', text, true)
   return buildEvent(kind === 'disk' ? 'ERROR' : 'WARNING', `${text}; ${LOW_SPACE_ADVICE[kind]}`)
@@ -279,6 +281,6 @@ function toFreeSpaceEvent(
 
 /** Returns `: <value>`, or '' if the field is missing or empty. */
 function formatDetail(row: Row | undefined, field: string): string {
-  const value = fieldText(row, field)
+  const value = formatFieldForEvent(row, field)
   return value ? `: ${value}` : ''
 }

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { safeName } from '../schemas.ts'
+import { safeNameSchema } from '../schemas.ts'
 
 /**
  * A catalog defines related messages as values: a stable code and its facts. Text is rendered only for
@@ -28,7 +28,7 @@ type FactsArgument<F> =
   Record<string, never> extends F ? (string extends keyof F ? [] : [facts?: F]) : [facts: F]
 
 /** The JSON form of a value: its code, its facts and the rendered text. */
-export interface Message {
+export interface MessageJson {
   readonly code: string
   readonly facts: object
   readonly sentence: string
@@ -38,14 +38,14 @@ interface Catalog<K extends Templates> {
   /** Returns the whole union, because narrower types cost ten CPU seconds of type checking in total. */
   create<C extends keyof K & string>(code: C, ...facts: FactsArgument<Facts<K, C>>): CodedValue<K>
   format(value: CodedValue<K>): string
-  toMessage(value: CodedValue<K>): Message
+  toMessage(value: CodedValue<K>): MessageJson
   readonly codes: readonly (keyof K & string)[]
   /** Validates a value from the network. Codes that a newer version added are rejected. */
   readonly schema: z.ZodType<CodedValue<K>>
 }
 
 /** Defines a message with the given facts. */
-export function template<S extends z.ZodRawShape>(
+export function defineMessage<S extends z.ZodRawShape>(
   facts: S,
   format: (facts: z.infer<z.ZodObject<S>>) => string,
 ): Template<S> {
@@ -53,13 +53,13 @@ export function template<S extends z.ZodRawShape>(
 }
 
 /** Defines a message without facts. */
-export function fixedText(text: string): Template<Record<never, never>> {
-  return template({}, () => text)
+export function fixedMessage(text: string): Template<Record<never, never>> {
+  return defineMessage({}, () => text)
 }
 
 /** Defines a message whose only fact is a server's address. */
-export const serverText = (format: (facts: { server: string }) => string) =>
-  template({ server: safeName }, format)
+export const serverMessage = (format: (facts: { server: string }) => string) =>
+  defineMessage({ server: safeNameSchema }, format)
 
 export function defineCatalog<K extends Templates>(templates: K): Catalog<K> {
   const choices = Object.entries(templates).map(([code, { facts }]) =>

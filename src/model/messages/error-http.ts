@@ -1,7 +1,7 @@
 import type { z } from 'zod'
 import { validateWithSchema } from '../schemas.ts'
 import { ApiError, apiErrors, type ErrorValue, errorCodeToHttpStatus } from './errors.ts'
-import { EXIT } from './exit.ts'
+import { EXIT_STATUS } from './exit.ts'
 import { createProblem, type ProblemDetails } from './problem.ts'
 import { explainWriteRejection } from './write-errors.ts'
 
@@ -27,7 +27,7 @@ const RETRY_LATER_CODES: readonly string[] = [
 
 /** Returns the exit status for a problem, or undefined if it follows from the HTTP status. */
 export const problemToExitStatus = ({ code }: ProblemDetails) =>
-  RETRY_LATER_CODES.includes(code) ? EXIT.indeterminate : undefined
+  RETRY_LATER_CODES.includes(code) ? EXIT_STATUS.indeterminate : undefined
 
 /** Converts an error to its HTTP response. An unexpected error keeps its own message. */
 export function errorToProblem(error: unknown): ProblemDetails {

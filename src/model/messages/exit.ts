@@ -1,5 +1,5 @@
 /** The exit statuses of all commands, as documented in docs/operations.md, the man page and `netq help`. */
-export const EXIT = {
+export const EXIT_STATUS = {
   success: 0,
   /** The request was rejected, its subject was not found, or a check failed. Nothing was changed. */
   negative: 1,
@@ -10,7 +10,7 @@ export const EXIT = {
 } as const
 
 /**
- * A valid command that is rejected, with exit status `EXIT.negative`. The message tells the operator what is
- * wrong, that nothing was changed, and what to do. Any other error exits with `EXIT.failed`.
+ * A valid command that is rejected, with exit status `EXIT_STATUS.negative`. The message tells the operator what is
+ * wrong, that nothing was changed, and what to do. Any other error exits with `EXIT_STATUS.failed`.
  */
 export class UserError extends Error {}

@@ -2,22 +2,30 @@ import { formatAge } from '../../text/format/duration.ts'
 import { ensurePeriod, pluralize, stripPeriod } from '../../text/format/prose.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import { booleanFact, nameList, numberFact, optional, safeName, safeText, textList } from '../schemas.ts'
+import {
+  booleanFactSchema,
+  nameListSchema,
+  numberFactSchema,
+  optionalField,
+  safeNameSchema,
+  safeTextSchema,
+  textListSchema,
+} from '../schemas.ts'
 import { changeBlockers } from './blockers.ts'
-import { type CatalogValue, defineCatalog, fixedText, serverText, template } from './catalog.ts'
+import { type CatalogValue, defineCatalog, defineMessage, fixedMessage, serverMessage } from './catalog.ts'
 import { controllerReasons } from './controller-reasons.ts'
 import { apiErrors, noMasterMessage } from './errors.ts'
 import { unreachableReasons } from './unreachable.ts'
 
-const server = { server: safeName }
+const server = { server: safeNameSchema }
 const reason = { reason: controllerReasons.schema }
-const seconds = optional(numberFact)
+const seconds = optionalField(numberFactSchema)
 /** The suffix of a waiting message, which is repeated every few seconds. */
 const elapsed = (f: { readonly seconds?: number | undefined }) =>
   f.seconds === undefined ? '' : ` (${f.seconds} s so far)`
 const joinAnd = (servers: readonly string[]) => servers.join(' and ')
 /** The first few hostnames, and the number of hosts omitted. */
-const hosts = { hosts: textList, more: numberFact }
+const hosts = { hosts: textListSchema, more: numberFactSchema }
 interface HostSample {
   readonly hosts: readonly string[]
   readonly more: number
@@ -27,158 +35,172 @@ const formatHosts = ({ hosts, more }: HostSample) =>
 const inflect = ({ hosts, more }: HostSample, singular: string, plural: string) =>
   hosts.length + more === 1 ? singular : plural
 const unfinished = (summary: string) =>
-  template(reason, (f) => `${summary}: ${controllerReasons.format(f.reason)}.`)
+  defineMessage(reason, (f) => `${summary}: ${controllerReasons.format(f.reason)}.`)
 const addServerCommand = (order: readonly string[]) => `netq config ts add server ${order.join(' ')}`
 
 /** The output of long-running commands: the plan, the progress (indented) and the outcome. */
 export const progressSteps = defineCatalog({
   // All commands.
   /** The latest decision of the master or the local server. */
-  doing: template(
+  doing: defineMessage(
     { ...server, ...reason, seconds },
     (f) => `  ${f.server}: ${controllerReasons.format(f.reason)}${elapsed(f)}`,
   ),
-  'waiting-for-master': template({ seconds }, (f) => `  waiting for a master to be elected${elapsed(f)}`),
-  refused: template(
+  'waiting-for-master': defineMessage(
+    { seconds },
+    (f) => `  waiting for a master to be elected${elapsed(f)}`,
+  ),
+  refused: defineMessage(
     { why: changeBlockers.schema },
     (f) => `${changeBlockers.format(f.why)}. Nothing was changed.`,
   ),
-  'not-made': template(reason, (f) => `${controllerReasons.format(f.reason)}.`),
+  'not-made': defineMessage(reason, (f) => `${controllerReasons.format(f.reason)}.`),
   'not-done-yet': unfinished('The operation has not finished yet'),
-  'goes-on': fixedText('The operation continues in the background. To follow it: netq config ts show server'),
-  'goes-on-or-back': fixedText(
+  'goes-on': fixedMessage(
+    'The operation continues in the background. To follow it: netq config ts show server',
+  ),
+  'goes-on-or-back': fixedMessage(
     'The change continues in the background; follow it with netq config ts show server. To cancel it: netq config ts cancel',
   ),
-  declined: template({ why: apiErrors.schema }, (f) => ensurePeriod(apiErrors.format(f.why))),
+  declined: defineMessage({ why: apiErrors.schema }, (f) => ensurePeriod(apiErrors.format(f.why))),
   /** An unexpected error, verbatim. */
-  failed: template({ problem: safeText }, (f) => ensurePeriod(f.problem)),
-  'not-known': fixedText('The change may or may not have been applied. To check: netq config ts show server'),
+  failed: defineMessage({ problem: safeTextSchema }, (f) => ensurePeriod(f.problem)),
+  'not-known': fixedMessage(
+    'The change may or may not have been applied. To check: netq config ts show server',
+  ),
 
   // add server: forming a cluster.
-  'cluster-told': fixedText('The cluster is expecting this server; joining it.'),
-  configured: template(
-    { told: numberFact, servers: numberFact },
+  'cluster-told': fixedMessage('The cluster is expecting this server; joining it.'),
+  configured: defineMessage(
+    { told: numberFactSchema, servers: numberFactSchema },
     (f) => `${f.told} of ${f.servers} servers are configured.`,
   ),
-  'in-another-cluster': template(
-    { ...server, order: nameList },
+  'in-another-cluster': defineMessage(
+    { ...server, order: nameListSchema },
     (f) =>
       `${f.server} belongs to the cluster ${f.order.join(' ')}. Run the same command there; this server then joins automatically.`,
   ),
-  'other-list': template(
-    { ...server, order: nameList },
+  'other-list': defineMessage(
+    { ...server, order: nameListSchema },
     (f) =>
       `${f.server} has a different server list: ${f.order.join(' ')}. The cluster forms once all three lists match.`,
   ),
-  'not-believed': template(
+  'not-believed': defineMessage(
     { ...server, why: unreachableReasons.schema },
     (f) => `${f.server}: ${unreachableReasons.format(f.why)}`,
   ),
-  'run-on-others': template(
-    { servers: nameList },
+  'run-on-others': defineMessage(
+    { servers: nameListSchema },
     (f) =>
       `Now run the same command on ${joinAnd(f.servers)}, in any order. There is no need to wait in between.`,
   ),
-  forming: template(
-    { servers: numberFact },
+  forming: defineMessage(
+    { servers: numberFactSchema },
     (f) => `${f.servers} of ${f.servers} servers are configured; forming the cluster.`,
   ),
-  unformable: template(reason, (f) => `${controllerReasons.format(f.reason)}. Nothing was changed.`),
-  follows: template({ ...server, master: safeName }, (f) => `  ${f.server} is replicating from ${f.master}`),
-  copies: serverText((f) => `  ${f.server} is syncing`),
-  'ha-on': template(
-    { master: safeName, replicas: nameList },
+  unformable: defineMessage(reason, (f) => `${controllerReasons.format(f.reason)}. Nothing was changed.`),
+  follows: defineMessage(
+    { ...server, master: safeNameSchema },
+    (f) => `  ${f.server} is replicating from ${f.master}`,
+  ),
+  copies: serverMessage((f) => `  ${f.server} is syncing`),
+  'ha-on': defineMessage(
+    { master: safeNameSchema, replicas: nameListSchema },
     (f) => `HA mode is on: ${f.master} is the master, ${joinAnd(f.replicas)} are its replicas.`,
   ),
   'cluster-incomplete': unfinished('The cluster is not fully formed yet'),
 
   // add server: reconfiguring a cluster.
-  'list-kept': template(
-    { order: nameList, master: optional(safeName) },
+  'list-kept': defineMessage(
+    { order: nameListSchema, master: optionalField(safeNameSchema) },
     (f) =>
       `The server list is already ${f.order.join(' ')}; ${f.master === undefined ? 'there is no master' : `${f.master} is the master`}. Nothing was changed.` +
       (f.master === undefined || f.master === f.order[0]
         ? ''
         : ` To switch the master, run on ${f.master}: netq config ts step-down`),
   ),
-  'ha-to-be-on': template(
-    { master: safeName, replicas: nameList },
+  'ha-to-be-on': defineMessage(
+    { master: safeNameSchema, replicas: nameListSchema },
     (f) => `HA would be turned on with ${f.master} as the master and ${joinAnd(f.replicas)} as its replicas.`,
   ),
-  'master-to-be': template(
-    { from: optional(safeName), to: safeName, lagSeconds: optional(numberFact) },
+  'master-to-be': defineMessage(
+    { from: optionalField(safeNameSchema), to: safeNameSchema, lagSeconds: optionalField(numberFactSchema) },
     (f) =>
       `${f.from === undefined ? 'There is no master' : `The current master is ${f.from}`}; the new master will be ${f.to}${f.lagSeconds === undefined ? '' : ` (replication lag: ${f.lagSeconds} s)`}.`,
   ),
-  'takes-place': template({ ...server, of: safeName }, (f) => `${f.server} replaces ${f.of}.`),
-  'keeps-data': serverText(
+  'takes-place': defineMessage({ ...server, of: safeNameSchema }, (f) => `${f.server} replaces ${f.of}.`),
+  'keeps-data': serverMessage(
     (f) => `${f.server} has its own data, which will be archived in var/lib/cts/archive.`,
   ),
-  'order-only': template(
-    { master: safeName },
+  'order-only': defineMessage(
+    { master: safeNameSchema },
     (f) => `${f.master} remains the master; only the order of the server list changes.`,
   ),
-  'run-there': template(
-    { ...server, order: nameList },
+  'run-there': defineMessage(
+    { ...server, order: nameListSchema },
     (f) => `Now run the same command on ${f.server}: ${addServerCommand(f.order)}`,
   ),
-  'made-later': fixedText('The change is then applied automatically. There is no need to wait here.'),
-  'change-lost': fixedText('This server is no longer a cluster member: another change was applied first.'),
-  agreed: template(
-    { master: safeName, replicas: nameList },
+  'made-later': fixedMessage('The change is then applied automatically. There is no need to wait here.'),
+  'change-lost': fixedMessage('This server is no longer a cluster member: another change was applied first.'),
+  agreed: defineMessage(
+    { master: safeNameSchema, replicas: nameListSchema },
     (f) => `${f.master} is the master, ${joinAnd(f.replicas)} are its replicas; all three agree.`,
   ),
-  'agreed-but': template(
-    { master: safeName, replicas: nameList, absent: nameList },
+  'agreed-but': defineMessage(
+    { master: safeNameSchema, replicas: nameListSchema, absent: nameListSchema },
     (f) =>
       `${f.master} is the master, ${joinAnd(f.replicas)} is its replica, and both agree. ${joinAnd(f.absent)} is unreachable and will apply the change when it returns.`,
   ),
   incomplete: unfinished('The change is not complete yet'),
 
   // Decommissioning hosts.
-  'no-such-host': template(
-    { hostname: safeText },
+  'no-such-host': defineMessage(
+    { hostname: safeTextSchema },
     (f) => `Unknown host ${f.hostname}. Nothing was changed. To list the hosts: netq show agents`,
   ),
-  'hosts-heard': template(
+  'hosts-heard': defineMessage(
     hosts,
     (f) =>
       `${formatHosts(f)} ${inflect(f, 'is still reporting and cannot', 'are still reporting and cannot')} be decommissioned. Stop the agent (netq config stop agent), then wait until netq show agents lists it as Rotten.`,
   ),
-  'heard-and-full': template(
-    { hostname: safeText },
+  'heard-and-full': defineMessage(
+    { hostname: safeTextSchema },
     (f) =>
       `${f.hostname} is still reporting, but can be decommissioned because the store's memory is full. Its agent will report again, within its quota.`,
   ),
-  'hosts-to-go': template(
+  'hosts-to-go': defineMessage(
     hosts,
     (f) =>
       `${formatHosts(f)} would be removed, with all of ${inflect(f, 'its', 'their')} current data. The history is retained.`,
   ),
-  'hosts-gone': template(hosts, (f) => `Decommissioned ${formatHosts(f)}.`),
+  'hosts-gone': defineMessage(hosts, (f) => `Decommissioned ${formatHosts(f)}.`),
   'none-to-remove-at': noMasterMessage('decommission'),
 
   // Approving agents.
-  'nobody-asks': template(
-    { hostname: safeText },
+  'nobody-asks': defineMessage(
+    { hostname: safeTextSchema },
     (f) =>
       `No agent named ${f.hostname} is waiting for approval. Nothing was changed. To list pending agents: netq config ts show enrollment`,
   ),
-  'name-to-go': template(
-    { hostname: safeText, fingerprint: optional(safeText), address: optional(safeText) },
+  'name-to-go': defineMessage(
+    {
+      hostname: safeTextSchema,
+      fingerprint: optionalField(safeTextSchema),
+      address: optionalField(safeTextSchema),
+    },
     (f) =>
       `The hostname ${f.hostname} would be reassigned to the pending agent ${f.fingerprint === undefined ? 'that has no secret' : `with fingerprint ${f.fingerprint}`}${f.address === undefined ? '' : ` (self-reported address ${f.address})`}, and the previous agent would be rejected. The stored data is kept until the new agent completes a full sync.`,
   ),
-  'hosts-to-come': template(hosts, (f) => `${formatHosts(f)} would be approved.`),
-  'host-to-come': template(
-    { hostname: safeText, fingerprint: safeText },
+  'hosts-to-come': defineMessage(hosts, (f) => `${formatHosts(f)} would be approved.`),
+  'host-to-come': defineMessage(
+    { hostname: safeTextSchema, fingerprint: safeTextSchema },
     (f) => `${f.hostname} would be approved in advance, with fingerprint ${f.fingerprint}.`,
   ),
-  'agents-accepted': template(
+  'agents-accepted': defineMessage(
     hosts,
     (f) => `Approved ${formatHosts(f)}. Pending agents connect within 10 s.`,
   ),
-  'asker-changed': template(
+  'asker-changed': defineMessage(
     hosts,
     (f) =>
       `The pending agent for ${formatHosts(f)} has changed or is gone. Nothing was changed for ${inflect(f, 'this host', 'these hosts')}. To list pending agents: netq config ts show enrollment`,
@@ -186,251 +208,268 @@ export const progressSteps = defineCatalog({
   'none-to-accept-at': noMasterMessage('approve agents'),
 
   // Trusting a new server certificate.
-  'certificate-unseen': template(
+  'certificate-unseen': defineMessage(
     { ...server, why: unreachableReasons.schema },
     (f) =>
       `Cannot retrieve the certificate of ${f.server}: ${unreachableReasons.format(f.why)}. Nothing was changed. Run the command again when the server is reachable.`,
   ),
-  'certificate-differs': template(
-    { ...server, shown: safeName, typed: safeName },
+  'certificate-differs': defineMessage(
+    { ...server, shown: safeNameSchema, typed: safeNameSchema },
     (f) =>
       `Fingerprint mismatch: ${f.server} presents ${f.shown}, which does not start with ${f.typed}. Nothing was changed.`,
   ),
-  'certificate-known': serverText((f) => `The certificate of ${f.server} is already trusted.`),
-  'certificate-believed': serverText((f) => `The new certificate of ${f.server} is now trusted.`),
-  'believed-there': template({ ...server, on: nameList }, (f) => `It is also trusted on ${joinAnd(f.on)}.`),
-  'untold-there': template(
-    { on: safeName, problem: safeText },
+  'certificate-known': serverMessage((f) => `The certificate of ${f.server} is already trusted.`),
+  'certificate-believed': serverMessage((f) => `The new certificate of ${f.server} is now trusted.`),
+  'believed-there': defineMessage(
+    { ...server, on: nameListSchema },
+    (f) => `It is also trusted on ${joinAnd(f.on)}.`,
+  ),
+  'untold-there': defineMessage(
+    { on: safeNameSchema, problem: safeTextSchema },
     (f) => `Could not update ${f.on}: ${stripPeriod(f.problem)}. Run the same command there.`,
   ),
 
   // add server: dry run.
-  'dry-run': fixedText('This was a dry run: nothing was changed.'),
-  obstacle: template(
+  'dry-run': fixedMessage('This was a dry run: nothing was changed.'),
+  obstacle: defineMessage(
     { why: changeBlockers.schema },
     (f) => `The change could not start now: ${changeBlockers.format(f.why)}.`,
   ),
-  'not-askable': serverText((f) => `Cannot contact ${f.server}: this server has no address configured yet.`),
-  unreachable: template(
+  'not-askable': serverMessage(
+    (f) => `Cannot contact ${f.server}: this server has no address configured yet.`,
+  ),
+  unreachable: defineMessage(
     { ...server, why: unreachableReasons.schema },
     (f) => `Cannot contact ${f.server}: ${unreachableReasons.format(f.why)}.`,
   ),
-  'member-away': template(
+  'member-away': defineMessage(
     { ...server, why: unreachableReasons.schema },
     (f) =>
       `${f.server} is unreachable and will apply the change when it returns: ${unreachableReasons.format(f.why)}.`,
   ),
-  'reachable-stranger': template(
-    { ...server, order: nameList },
+  'reachable-stranger': defineMessage(
+    { ...server, order: nameListSchema },
     (f) =>
       `${f.server} is reachable, but its server list does not include this server: run ${addServerCommand(f.order)} there too.`,
   ),
-  reachable: template(
-    { ...server, version: safeName },
+  reachable: defineMessage(
+    { ...server, version: safeNameSchema },
     (f) => `${f.server} is reachable and runs version ${f.version}.`,
   ),
-  'reachable-told': template(
-    { ...server, version: safeName },
+  'reachable-told': defineMessage(
+    { ...server, version: safeNameSchema },
     (f) => `${f.server} is reachable, runs version ${f.version} and has this server list.`,
   ),
-  'reachable-untold': template(
-    { ...server, version: safeName, order: nameList },
+  'reachable-untold': defineMessage(
+    { ...server, version: safeNameSchema, order: nameListSchema },
     (f) =>
       `${f.server} is reachable and runs version ${f.version}, but does not have this server list: run ${addServerCommand(f.order)} there too.`,
   ),
 
   // Turning HA off (del server).
-  'ha-off-before': template(
-    { waited: booleanFact },
+  'ha-off-before': defineMessage(
+    { waited: booleanFactSchema },
     (f) =>
       `HA is already off on this server. ${f.waited ? 'It is no longer waiting to form a cluster.' : 'Nothing was changed.'}`,
   ),
   'none-to-go-on': noMasterMessage('turn HA off'),
-  'goes-on-alone': serverText((f) => `${f.server} continues as a standalone server with all the data.`),
-  'become-single': template(
-    { servers: nameList },
+  'goes-on-alone': serverMessage((f) => `${f.server} continues as a standalone server with all the data.`),
+  'become-single': defineMessage(
+    { servers: nameListSchema },
     (f) =>
       `${joinAnd(f.servers)} become empty standalone servers; their data is archived in var/lib/cts/archive.`,
   ),
-  'learns-later': serverText((f) => `${f.server} is unreachable and will apply the change when it returns.`),
-  'ha-off': fixedText('HA mode is off.'),
+  'learns-later': serverMessage(
+    (f) => `${f.server} is unreachable and will apply the change when it returns.`,
+  ),
+  'ha-off': fixedMessage('HA mode is off.'),
 
   // Canceling a change.
-  'waiting-for-others': fixedText(
+  'waiting-for-others': fixedMessage(
     'This server is waiting for the other servers to form a cluster, so there is no change to cancel. To stop waiting: netq config ts del server',
   ),
-  'nothing-waits': fixedText('No change is pending on the reachable servers. Nothing was changed.'),
-  'asked-there-unknown': template(
-    { servers: nameList },
+  'nothing-waits': fixedMessage('No change is pending on the reachable servers. Nothing was changed.'),
+  'asked-there-unknown': defineMessage(
+    { servers: nameListSchema },
     (f) => `Cannot reach ${joinAnd(f.servers)}, where a change may be pending.`,
   ),
-  'not-taken-back': template(
-    { problem: safeText },
+  'not-taken-back': defineMessage(
+    { problem: safeTextSchema },
     (f) => `Could not cancel the change: ${stripPeriod(f.problem)}. Nothing was changed.`,
   ),
-  'taking-back-unconfirmed': template(
-    { ...server, problem: safeText },
+  'taking-back-unconfirmed': defineMessage(
+    { ...server, problem: safeTextSchema },
     (f) =>
       `${f.server} has not confirmed the cancellation: ${stripPeriod(f.problem)}. To check: netq config ts show server`,
   ),
-  'waiting-for-refusal': template({ seconds }, (f) => `  waiting for the master${elapsed(f)}`),
-  'waiting-for-origin': template(
+  'waiting-for-refusal': defineMessage({ seconds }, (f) => `  waiting for the master${elapsed(f)}`),
+  'waiting-for-origin': defineMessage(
     { ...server, seconds },
     (f) => `  waiting for ${f.server}, which is unreachable${elapsed(f)}`,
   ),
-  'made-already': template(
-    { change: safeText },
+  'made-already': defineMessage(
+    { change: safeTextSchema },
     (f) =>
       `Too late to cancel: ${f.change} has already been applied. To undo it, apply the previous configuration.`,
   ),
-  'taken-back': template({ change: safeText }, (f) => `Canceled: ${f.change}.`),
-  'master-changed': serverText(
+  'taken-back': defineMessage({ change: safeTextSchema }, (f) => `Canceled: ${f.change}.`),
+  'master-changed': serverMessage(
     (f) => `${f.server} has already become the master and remains so; the server list is unchanged.`,
   ),
-  'taken-back-unconfirmed': fixedText(
+  'taken-back-unconfirmed': fixedMessage(
     'The change is canceled, but no master has confirmed this yet. It will not be applied, unless it already was.',
   ),
 
   // Stepping down.
-  'nobody-to-hand-over-to': fixedText('Cannot step down: HA is off on this server. Nothing was changed.'),
-  'not-the-master': serverText((f) => `${f.server} is not the master, so no switchover is needed.`),
-  'none-in-step': fixedText('Cannot step down: no replica is in sync with this server. Nothing was changed.'),
-  'no-quorum': fixedText('Cannot step down: the Sentinels have no quorum. Nothing was changed.'),
-  'hands-over': template({ ...server, to: safeName }, (f) => `Switching over from ${f.server} to ${f.to}.`),
-  'handed-over': template(
-    { ...server, to: safeName },
+  'nobody-to-hand-over-to': fixedMessage('Cannot step down: HA is off on this server. Nothing was changed.'),
+  'not-the-master': serverMessage((f) => `${f.server} is not the master, so no switchover is needed.`),
+  'none-in-step': fixedMessage(
+    'Cannot step down: no replica is in sync with this server. Nothing was changed.',
+  ),
+  'no-quorum': fixedMessage('Cannot step down: the Sentinels have no quorum. Nothing was changed.'),
+  'hands-over': defineMessage(
+    { ...server, to: safeNameSchema },
+    (f) => `Switching over from ${f.server} to ${f.to}.`,
+  ),
+  'handed-over': defineMessage(
+    { ...server, to: safeNameSchema },
     (f) => `${f.to} is the master; ${f.server} can now be stopped.`,
   ),
-  'not-all-agree': template(
-    { to: safeName, seconds: numberFact },
+  'not-all-agree': defineMessage(
+    { to: safeNameSchema, seconds: numberFactSchema },
     (f) =>
       `${f.to} is the master, but not all servers confirmed this within ${f.seconds} s. They will converge in the background.`,
   ),
-  'not-taken-over': template(
-    { to: safeName, seconds: numberFact, ...reason },
+  'not-taken-over': defineMessage(
+    { to: safeNameSchema, seconds: numberFactSchema, ...reason },
     (f) => `${f.to} did not become the master within ${f.seconds} s (${controllerReasons.format(f.reason)}).`,
   ),
 
   // Resetting the Sentinels (reset-cluster).
-  'no-cluster': fixedText('Cannot reset the cluster: HA is off on this server. Nothing was changed.'),
-  'left-out': serverText((f) => `${f.server}: unreachable, skipped`),
-  'redis-ill': template({ ...server, problem: safeText }, (f) => `${f.server}: ${f.problem}`),
-  'redis-stopped': serverText((f) => `${f.server}: Redis is not running`),
-  'sentinel-ill': template({ ...server, problem: safeText }, (f) => `${f.server}: ${f.problem}`),
-  'sentinel-stopped': serverText((f) => `${f.server}: Sentinel is not running`),
-  'knows-strangers': template(
-    { ...server, strangers: nameList },
+  'no-cluster': fixedMessage('Cannot reset the cluster: HA is off on this server. Nothing was changed.'),
+  'left-out': serverMessage((f) => `${f.server}: unreachable, skipped`),
+  'redis-ill': defineMessage({ ...server, problem: safeTextSchema }, (f) => `${f.server}: ${f.problem}`),
+  'redis-stopped': serverMessage((f) => `${f.server}: Redis is not running`),
+  'sentinel-ill': defineMessage({ ...server, problem: safeTextSchema }, (f) => `${f.server}: ${f.problem}`),
+  'sentinel-stopped': serverMessage((f) => `${f.server}: Sentinel is not running`),
+  'knows-strangers': defineMessage(
+    { ...server, strangers: nameListSchema },
     (f) => `${f.server}: Sentinel tracks servers that are not cluster members: ${f.strangers.join(', ')}`,
   ),
-  'watches-another': template(
-    { ...server, watches: safeName },
+  'watches-another': defineMessage(
+    { ...server, watches: safeNameSchema },
     (f) => `${f.server}: Sentinel monitors ${f.watches}`,
   ),
-  'sentinel-alone': serverText((f) => `${f.server}: Sentinel has no quorum`),
-  'rival-master': serverText((f) => `${f.server}: also claims to be the master`),
-  'several-masters': template(
-    { servers: nameList },
+  'sentinel-alone': serverMessage((f) => `${f.server}: Sentinel has no quorum`),
+  'rival-master': serverMessage((f) => `${f.server}: also claims to be the master`),
+  'several-masters': defineMessage(
+    { servers: nameListSchema },
     (f) =>
       `${joinAnd(f.servers)} both claim to be the master; the stale one will demote itself. Nothing was changed. Check again in a few seconds.`,
   ),
-  leaderless: fixedText(
+  leaderless: fixedMessage(
     'The cluster has no master. The server with the newest data is elected automatically once two servers are up. Nothing was changed.',
   ),
-  'master-stays': serverText((f) => `${f.server} remains the master; no data is modified.`),
-  renewing: template(
-    { servers: nameList, planned: booleanFact, epoch: numberFact },
+  'master-stays': serverMessage((f) => `${f.server} remains the master; no data is modified.`),
+  renewing: defineMessage(
+    { servers: nameListSchema, planned: booleanFactSchema, epoch: numberFactSchema },
     (f) =>
       `The Sentinels on ${f.servers.join(', ')} ${f.planned ? 'would' : 'will'} be restarted one at a time, in epoch ${f.epoch}.`,
   ),
-  renewed: template(
-    { ...server, master: safeName },
+  renewed: defineMessage(
+    { ...server, master: safeNameSchema },
     (f) => `  ${f.server}: Sentinel restarted and monitors ${f.master}`,
   ),
-  'others-not-known': template(
-    { ...server, seconds: numberFact },
+  'others-not-known': defineMessage(
+    { ...server, seconds: numberFactSchema },
     (f) =>
       `The Sentinel on ${f.server} did not discover the other Sentinels within ${f.seconds} s. Run the command again once all servers are up.`,
   ),
-  reset: fixedText('The cluster has been reset.'),
+  reset: fixedMessage('The cluster has been reset.'),
 
   // Backup.
-  'backing-up': template({ seconds }, (f) => `  creating and verifying the backup${elapsed(f)}`),
-  'backed-up': template(
-    { path: safeText, bytes: numberFact },
+  'backing-up': defineMessage({ seconds }, (f) => `  creating and verifying the backup${elapsed(f)}`),
+  'backed-up': defineMessage(
+    { path: safeTextSchema, bytes: numberFactSchema },
     (f) => `Created backup ${f.path} (${formatSiUnits(f.bytes, 'B')}).`,
   ),
-  'no-backup': template(
-    { log: safeText },
+  'no-backup': defineMessage(
+    { log: safeTextSchema },
     (f) => `The backup failed; earlier backups are kept. For the reason, see ${f.log}`,
   ),
-  'history-backed-up': template(
-    { path: safeText, bytes: numberFact },
+  'history-backed-up': defineMessage(
+    { path: safeTextSchema, bytes: numberFactSchema },
     (f) => `Backed up the history to ${f.path} (${formatSiUnits(f.bytes, 'B')}).`,
   ),
-  'history-not-backed-up': template(
-    { log: safeText },
+  'history-not-backed-up': defineMessage(
+    { log: safeTextSchema },
     (f) => `The history backup failed. For the reason, see ${f.log}`,
   ),
 
   // Restore.
-  reading: template({ path: safeText }, (f) => `Reading ${f.path} ...`),
-  whole: template(
-    { ageSeconds: numberFact, agents: numberFact, batches: numberFact, of: optional(safeName) },
+  reading: defineMessage({ path: safeTextSchema }, (f) => `Reading ${f.path} ...`),
+  whole: defineMessage(
+    {
+      ageSeconds: numberFactSchema,
+      agents: numberFactSchema,
+      batches: numberFactSchema,
+      of: optionalField(safeNameSchema),
+    },
     (f) =>
       `The backup is valid: it was taken ${formatAge(f.ageSeconds * 1000)} ago${f.of === undefined ? '' : ` on ${f.of}`} and contains ${pluralize(f.agents, 'agent')} and ${pluralize(f.batches, 'batch', 'batches')}.`,
   ),
-  replaces: template(
-    { batches: numberFact, servers: nameList },
+  replaces: defineMessage(
+    { batches: numberFactSchema, servers: nameListSchema },
     (f) =>
       `It replaces the current data (${pluralize(f.batches, 'batch', 'batches')}), which will be archived in var/lib/cts/archive on ${f.servers.join(', ')}.`,
   ),
-  'agents-wait': fixedText(
+  'agents-wait': fixedMessage(
     'Agents pause during the restore, then resend their spooled changes and their full state. Changes that are no longer spooled are recorded as a gap.',
   ),
-  'rest-stays': fixedText(
+  'rest-stays': fixedMessage(
     'The server list, server roles, failover history and notifier settings are not affected.',
   ),
-  'history-found': template(
-    { path: safeText, from: numberFact, until: numberFact },
+  'history-found': defineMessage(
+    { path: safeTextSchema, from: numberFactSchema, until: numberFactSchema },
     (f) =>
       `History from ${formatIsoSeconds(f.from * 1000)} to ${formatIsoSeconds(f.until * 1000)} is in ${f.path}. It fills the time ranges that this cluster has no history for.`,
   ),
-  'history-not-found': template(
-    { path: safeText },
+  'history-not-found': defineMessage(
+    { path: safeTextSchema },
     (f) =>
       `No matching history backup was found next to the file or in ${f.path}. The restore will not include history.`,
   ),
-  'history-present': fixedText(
+  'history-present': fixedMessage(
     'Skipping the history backup: this server still has the database that it was made from.',
   ),
-  'history-skipped': template(
-    { problem: safeText },
+  'history-skipped': defineMessage(
+    { problem: safeTextSchema },
     (f) => `Warning: skipping an incomplete history backup: ${ensurePeriod(f.problem)}`,
   ),
-  'history-imported': serverText(
+  'history-imported': serverMessage(
     (f) => `  ${f.server} has imported the history; any other servers copy it from there`,
   ),
-  'history-importing': serverText(
+  'history-importing': serverMessage(
     (f) =>
       `  netq-history on ${f.server} is importing the history in the background. To follow it: netq show storage`,
   ),
-  'history-not-imported': serverText(
+  'history-not-imported': serverMessage(
     (f) =>
       `The history was not imported on ${f.server}. The log of netq-history has the reason; fix it and restore again.`,
   ),
-  brought: template(
-    { keys: numberFact, server: safeName },
+  brought: defineMessage(
+    { keys: numberFactSchema, server: safeNameSchema },
     (f) => `  transferred ${pluralize(f.keys, 'key')} to ${f.server}`,
   ),
-  restored: template(
-    { name: safeText, servers: nameList },
+  restored: defineMessage(
+    { name: safeTextSchema, servers: nameListSchema },
     (f) => `Restored ${f.name} on ${f.servers.join(', ')}.`,
   ),
-  'restored-later': template(
-    { servers: nameList },
+  'restored-later': defineMessage(
+    { servers: nameListSchema },
     (f) => `${joinAnd(f.servers)} will receive the restored data after reconnecting to the master.`,
   ),
-  'look-at-backups': fixedText(
+  'look-at-backups': fixedMessage(
     'The restore continues in the background. To follow it: netq config ts show backups',
   ),
 })

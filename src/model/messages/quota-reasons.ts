@@ -1,8 +1,9 @@
 import { pluralize } from '../../text/format/prose.ts'
-import { numberFact } from '../schemas.ts'
-import { type CatalogValue, defineCatalog, template } from './catalog.ts'
+import { numberFactSchema } from '../schemas.ts'
+import { type CatalogValue, defineCatalog, defineMessage } from './catalog.ts'
 
-const quota = (format: (limit: number) => string) => template({ limit: numberFact }, (f) => format(f.limit))
+const quota = (format: (limit: number) => string) =>
+  defineMessage({ limit: numberFactSchema }, (f) => format(f.limit))
 
 /**
  * The reasons that the store rejects a host's updates, keyed by the codes in lua/limits.lua. The agent keeps
@@ -27,7 +28,7 @@ export const quotaReasons = defineCatalog({
 })
 
 /** A limit counts as reached for this long after the last rejection. */
-export const LIMIT_ACTIVE_MS = 60_000
+export const QUOTA_VIOLATION_TTL_MS = 60_000
 
 /** A limit that a host has reached, with the first and latest rejection in epoch milliseconds. */
 export interface QuotaViolation {
@@ -37,7 +38,7 @@ export interface QuotaViolation {
 }
 
 /** Hellos from new hosts that were told to retry later: the total, and the latest in epoch milliseconds. */
-export interface DeferredHellos {
+export interface DeferredNewHostStats {
   readonly refused: number
   readonly last: number
 }

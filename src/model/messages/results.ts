@@ -2,116 +2,137 @@ import { z } from 'zod'
 import { toSafeJson } from '../../text/format/json.ts'
 import { pluralize } from '../../text/format/prose.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import { numberFact, safeName, safeText } from '../schemas.ts'
+import { numberFactSchema, safeNameSchema, safeTextSchema } from '../schemas.ts'
 import { ENROLLMENT_MODE_DESCRIPTIONS, ENROLLMENT_MODES } from '../settings/enrollment.ts'
 import {
   formatLimitScope,
   formatLimitUnit,
   type LimitName,
   limitNames,
-  toLimitLabel,
+  toLimitCliName,
 } from '../settings/limits.ts'
-import { type CatalogValue, defineCatalog, fixedText, template } from './catalog.ts'
-import { EXIT } from './exit.ts'
+import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
+import { EXIT_STATUS } from './exit.ts'
 
-const named = { name: safeText }
-const server = { server: safeText }
+const named = { name: safeTextSchema }
+const server = { server: safeTextSchema }
 const limit = z.enum(limitNames as [LimitName, ...LimitName[]])
 
 /** The output of commands that complete immediately. Long-running commands use progress.ts. */
 export const commandResults = defineCatalog({
   // Tokens. With `json` the token is a fact; otherwise it is the only text on standard output.
-  'api-token-made': template(
-    { name: safeText, token: safeText },
+  'api-token-made': defineMessage(
+    { name: safeTextSchema, token: safeTextSchema },
     (f) => `Created API token ${f.name}. It is valid on every telemetry server and will not be shown again.`,
   ),
-  'api-token-deleted': template(
+  'api-token-deleted': defineMessage(
     named,
     (f) => `Deleted API token ${f.name}. Each server rejects it as soon as the change has replicated.`,
   ),
-  'enrolment-token-made': template(
-    { name: safeText, token: safeText },
+  'enrolment-token-made': defineMessage(
+    { name: safeTextSchema, token: safeTextSchema },
     (f) =>
       `Created enrollment token ${f.name}. It will not be shown again. To use it on a new node: netq config add server <servers> token <token>`,
   ),
-  'enrolment-token-deleted': template(
+  'enrolment-token-deleted': defineMessage(
     named,
     (f) => `Deleted enrollment token ${f.name}. Hosts that enrolled with it are not affected.`,
   ),
 
   // Replicated settings.
-  'enrolment-set': template(
+  'enrolment-set': defineMessage(
     { enrolment: z.enum(ENROLLMENT_MODES) },
     (f) => `${ENROLLMENT_MODE_DESCRIPTIONS[f.enrolment]} Enrolled hosts are not affected.`,
   ),
-  'limit-set': template(
-    { limit, amount: numberFact, table: z.exactOptional(safeText) },
+  'limit-set': defineMessage(
+    { limit, amount: numberFactSchema, table: z.exactOptional(safeTextSchema) },
     (f) =>
-      `Set the limit ${toLimitLabel(f.limit)} to ${f.amount}${formatLimitUnit(f.limit)} ${f.table === undefined ? formatLimitScope(f.limit) : `for table ${f.table}`}.`,
+      `Set the limit ${toLimitCliName(f.limit)} to ${f.amount}${formatLimitUnit(f.limit)} ${f.table === undefined ? formatLimitScope(f.limit) : `for table ${f.table}`}.`,
   ),
-  'limit-of-all': template(
-    { limit, table: safeText },
-    (f) => `Table ${f.table} now uses the global limit ${toLimitLabel(f.limit)}.`,
+  'limit-of-all': defineMessage(
+    { limit, table: safeTextSchema },
+    (f) => `Table ${f.table} now uses the global limit ${toLimitCliName(f.limit)}.`,
   ),
-  'clear-text-refused': fixedText(
+  'clear-text-refused': fixedMessage(
     'Clear text is now refused. Servers and agents switch to TLS-only connections within seconds. Agents that use protocol 1 (build f0105f5) can no longer report.',
   ),
-  'clear-text-allowed': fixedText(
+  'clear-text-allowed': fixedMessage(
     'Clear text is now allowed. Agents that have pinned the server certificates keep using TLS.',
   ),
-  'look-at-clear-text': fixedText('To verify: netq config ts show clear-text'),
-  'moment-named': template(
-    { name: safeText, time: numberFact },
+  'look-at-clear-text': fixedMessage('To verify: netq config ts show clear-text'),
+  'moment-named': defineMessage(
+    { name: safeTextSchema, time: numberFactSchema },
     (f) =>
       `Saved snapshot ${f.name} at ${formatIsoSeconds(f.time)}. Use its name in place of a time, for example: netq diff ${f.name} now`,
   ),
-  'moment-deleted': template(named, (f) => `Deleted snapshot ${f.name}. The history itself is not affected.`),
-  'suppression-added': template(
-    { name: safeText, check: safeText, end: safeText },
+  'moment-deleted': defineMessage(
+    named,
+    (f) => `Deleted snapshot ${f.name}. The history itself is not affected.`,
+  ),
+  'suppression-added': defineMessage(
+    { name: safeTextSchema, check: safeTextSchema, end: safeTextSchema },
     (f) =>
       `Added suppression ${f.name}: check ${f.check} ignores these failures until ${f.end}. Affected results include a warning.`,
   ),
-  'suppression-deleted': template(
+  'suppression-deleted': defineMessage(
     named,
     (f) => `Deleted suppression ${f.name}. Matching failures are reported again.`,
   ),
-  'validation-added': template(
-    { name: safeText, check: safeText, every: safeText },
+  'validation-added': defineMessage(
+    { name: safeTextSchema, check: safeTextSchema, every: safeTextSchema },
     (f) =>
       `Added validation ${f.name}: the master runs check ${f.check} every ${f.every} and sends an event when it fails or recovers. To see the results: netq show validation ${f.name}`,
   ),
-  'blueprint-added': template(
-    { cables: numberFact },
+  'blueprint-added': defineMessage(
+    { cables: numberFactSchema },
     (f) =>
       `Saved the blueprint with ${pluralize(f.cables, 'link')}. To compare it with the actual cabling: netq check topology`,
   ),
-  'blueprint-deleted': fixedText('Deleted the blueprint.'),
-  'validation-deleted': template(named, (f) => `Deleted validation ${f.name}.`),
+  'blueprint-deleted': fixedMessage('Deleted the blueprint.'),
+  'validation-deleted': defineMessage(named, (f) => `Deleted validation ${f.name}.`),
 
   // Notifier settings.
-  'item-added': template({ what: safeName, name: safeText }, (f) => `Added ${f.what} ${f.name}.`),
-  'item-changed': template({ what: safeName, name: safeText }, (f) => `Updated ${f.what} ${f.name}.`),
-  'item-deleted': template({ what: safeName, name: safeText }, (f) => `Deleted ${f.what} ${f.name}.`),
-  'silence-added': template(
-    { name: safeText, key: safeText, value: safeText, until: safeText },
+  'item-added': defineMessage(
+    { what: safeNameSchema, name: safeTextSchema },
+    (f) => `Added ${f.what} ${f.name}.`,
+  ),
+  'item-changed': defineMessage(
+    { what: safeNameSchema, name: safeTextSchema },
+    (f) => `Updated ${f.what} ${f.name}.`,
+  ),
+  'item-deleted': defineMessage(
+    { what: safeNameSchema, name: safeTextSchema },
+    (f) => `Deleted ${f.what} ${f.name}.`,
+  ),
+  'silence-added': defineMessage(
+    { name: safeTextSchema, key: safeTextSchema, value: safeTextSchema, until: safeTextSchema },
     (f) =>
       `Added silence ${f.name}: events with ${f.key} ${f.value} are not sent until ${f.until}. To list silenced events: netq show notifications`,
   ),
-  'log-level-set': template({ level: safeText }, (f) => `Set the notifier log level to ${f.level}.`),
-  'log-level-deleted': fixedText('Reset the notifier log level to the default, info.'),
-  'syslog-set': template(server, (f) => `Syslog notifications are now also sent to ${f.server}.`),
-  'syslog-deleted': fixedText('Removed the remote syslog server.'),
-  'used-by-all': template({ servers: numberFact }, (f) => `The change applies to all ${f.servers} servers.`),
+  'log-level-set': defineMessage(
+    { level: safeTextSchema },
+    (f) => `Set the notifier log level to ${f.level}.`,
+  ),
+  'log-level-deleted': fixedMessage('Reset the notifier log level to the default, info.'),
+  'syslog-set': defineMessage(server, (f) => `Syslog notifications are now also sent to ${f.server}.`),
+  'syslog-deleted': fixedMessage('Removed the remote syslog server.'),
+  'used-by-all': defineMessage(
+    { servers: numberFactSchema },
+    (f) => `The change applies to all ${f.servers} servers.`,
+  ),
 
   // Notifier service.
-  'test-taken': template(named, (f) => `${f.name} accepted the test notification`),
-  'notifier-runs': template({ pid: numberFact }, (f) => `netq-notifier is running (pid ${f.pid}).`),
-  'notifier-ran-already': template(
-    { pid: numberFact },
+  'test-taken': defineMessage(named, (f) => `${f.name} accepted the test notification`),
+  'notifier-runs': defineMessage(
+    { pid: numberFactSchema },
+    (f) => `netq-notifier is running (pid ${f.pid}).`,
+  ),
+  'notifier-ran-already': defineMessage(
+    { pid: numberFactSchema },
     (f) => `netq-notifier is already running (pid ${f.pid}).`,
   ),
-  'notifier-stopped': fixedText('netq-notifier is not running.'),
-  'notifier-told': template(
+  'notifier-stopped': fixedMessage('netq-notifier is not running.'),
+  'notifier-told': defineMessage(
     { do: z.enum(['start', 'stop', 'restart']) },
     (f) =>
       `${{ start: 'Starting', stop: 'Stopping', restart: 'Restarting' }[f.do]} netq-notifier... Success!`,
@@ -127,14 +148,14 @@ export type CommandResult = CatalogValue<typeof commandResults>
 export function formatCommandResults(
   request: { readonly json?: boolean } | undefined,
   results: readonly CommandResult[],
-  exit: number = EXIT.success,
+  exit: number = EXIT_STATUS.success,
 ) {
   const lines =
     request?.json === true
-      ? [...results.map((result) => toSafeJson(commandResults.toMessage(result))), formatExitLine(exit)]
+      ? [...results.map((result) => toSafeJson(commandResults.toMessage(result))), formatJsonExitLine(exit)]
       : results.map(commandResults.format)
   return lines.map((line) => `${line}\n`).join('')
 }
 
 /** The last line of every JSON Lines response. */
-export const formatExitLine = (exit: number) => JSON.stringify({ exit })
+export const formatJsonExitLine = (exit: number) => JSON.stringify({ exit })

@@ -1,6 +1,6 @@
 import { formatAge } from '../../text/format/duration.ts'
-import { numberFact, optional, safeName, safeText } from '../schemas.ts'
-import { type CatalogValue, defineCatalog, fixedText, template } from './catalog.ts'
+import { numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from '../schemas.ts'
+import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
 import { unreachableReasons } from './unreachable.ts'
 
 /**
@@ -9,44 +9,44 @@ import { unreachableReasons } from './unreachable.ts'
  * is the only form of a status in build f0105f5 and in the rows that build stored.
  */
 export const serverStatuses = defineCatalog({
-  ok: fixedText('ok'),
-  unknown: fixedText('unknown'),
-  unreachable: template(
-    { why: optional(unreachableReasons.schema) },
+  ok: fixedMessage('ok'),
+  unknown: fixedMessage('unknown'),
+  unreachable: defineMessage(
+    { why: optionalField(unreachableReasons.schema) },
     (f) => `unreachable${f.why ? `: ${unreachableReasons.format(f.why)}` : ''}`,
   ),
-  'not-configured': fixedText('not configured'),
-  waiting: fixedText('waiting'),
-  starting: fixedText('starting'),
-  loading: fixedText('loading'),
-  'redis-silent': fixedText('Redis does not answer'),
-  'redis-down': fixedText('Redis is down'),
-  'disk-failing': fixedText('disk full or failing'),
-  syncing: template(
-    { percent: optional(numberFact) },
+  'not-configured': fixedMessage('not configured'),
+  waiting: fixedMessage('waiting'),
+  starting: fixedMessage('starting'),
+  loading: fixedMessage('loading'),
+  'redis-silent': fixedMessage('Redis does not answer'),
+  'redis-down': fixedMessage('Redis is down'),
+  'disk-failing': fixedMessage('disk full or failing'),
+  syncing: defineMessage(
+    { percent: optionalField(numberFactSchema) },
     (f) => `syncing${f.percent === undefined ? '' : ` ${f.percent}%`}`,
   ),
-  fenced: fixedText('fenced'),
-  'link-down': fixedText('link down'),
-  'follows-another': template({ server: safeName }, (f) => `follows ${f.server}, not the master`),
-  stale: fixedText('stale'),
-  'not-heard': template(
-    { by: safeName, seconds: optional(numberFact) },
+  fenced: fixedMessage('fenced'),
+  'link-down': fixedMessage('link down'),
+  'follows-another': defineMessage({ server: safeNameSchema }, (f) => `follows ${f.server}, not the master`),
+  stale: fixedMessage('stale'),
+  'not-heard': defineMessage(
+    { by: safeNameSchema, seconds: optionalField(numberFactSchema) },
     (f) => `not heard by ${f.by}${f.seconds === undefined ? '' : ` for ${formatAge(f.seconds * 1000)}`}`,
   ),
-  'no-writes': fixedText('no writes'),
-  'no-writes-disk': fixedText('no writes: disk full or failing'),
-  'no-writes-memory': fixedText('no writes: memory full'),
-  'no-writes-replica': fixedText('no writes: no replica'),
-  'sentinel-silent': fixedText('Sentinel does not answer'),
-  'sentinel-down': fixedText('Sentinel is down'),
-  tilt: fixedText('tilt'),
-  'stale-sentinel': fixedText('stale sentinel'),
-  'no-quorum': fixedText('no quorum'),
+  'no-writes': fixedMessage('no writes'),
+  'no-writes-disk': fixedMessage('no writes: disk full or failing'),
+  'no-writes-memory': fixedMessage('no writes: memory full'),
+  'no-writes-replica': fixedMessage('no writes: no replica'),
+  'sentinel-silent': fixedMessage('Sentinel does not answer'),
+  'sentinel-down': fixedMessage('Sentinel is down'),
+  tilt: fixedMessage('tilt'),
+  'stale-sentinel': fixedMessage('stale sentinel'),
+  'no-quorum': fixedMessage('no quorum'),
   /** Redis or Sentinel has reached its connection limit. */
-  'refuses-connections': fixedText('refuses connections'),
+  'refuses-connections': fixedMessage('refuses connections'),
   /** Verbatim text from another version. */
-  said: template({ sentence: safeText }, (f) => f.sentence),
+  said: defineMessage({ sentence: safeTextSchema }, (f) => f.sentence),
 })
 
 export type ServerStatus = CatalogValue<typeof serverStatuses>
@@ -83,7 +83,7 @@ export const isWriteOutage = ({ code }: ServerStatus) => WRITE_OUTAGE_CODES.has(
 export const isRedisUnresponsive = ({ code }: ServerStatus) => UNRESPONSIVE_CODES.has(code)
 
 /** Returns 0 for healthy, 1 for transient, 2 if an operator must act, and undefined for unknown. */
-export function toStatusLevel(code: StatusCode): 0 | 1 | 2 | undefined {
+export function toStatusSeverity(code: StatusCode): 0 | 1 | 2 | undefined {
   if (code === 'unknown') return undefined
   if (code === 'ok') return 0
   return TRANSIENT_CODES.has(code) ? 1 : 2
@@ -95,13 +95,13 @@ interface EncodedStatus {
   readonly state?: unknown
 }
 
-export const encodeStatus = (status: ServerStatus) => ({
+export const encodeServerStatus = (status: ServerStatus) => ({
   status: serverStatuses.format(status),
   state: status,
 })
 
 /** Decodes a status, falling back to its text if the sender is older or uses an unknown code. */
-export function decodeStatus({ status, state }: EncodedStatus): ServerStatus {
+export function decodeServerStatus({ status, state }: EncodedStatus): ServerStatus {
   return serverStatuses.schema.safeParse(state).data ?? parseLegacyStatus(status)
 }
 

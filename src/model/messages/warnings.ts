@@ -2,8 +2,15 @@ import { z } from 'zod'
 import { formatAge } from '../../text/format/duration.ts'
 import { pluralize } from '../../text/format/prose.ts'
 import { toPrintable, truncatePrintable } from '../../text/format/table.ts'
-import { booleanFact, numberFact, optional, safeName, safeText, textList } from '../schemas.ts'
-import { type CatalogValue, defineCatalog, fixedText, template } from './catalog.ts'
+import {
+  booleanFactSchema,
+  numberFactSchema,
+  optionalField,
+  safeNameSchema,
+  safeTextSchema,
+  textListSchema,
+} from '../schemas.ts'
+import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
 import { quotaReasons } from './quota-reasons.ts'
 
 const formatSeconds = (seconds: number) => formatAge(Math.round(seconds * 1000))
@@ -16,8 +23,8 @@ const source = ({ server }: { readonly server: string }) => `(source: ${server})
 
 /** The first few hosts and the number omitted, so that warnings do not push the table off the screen. */
 const hostSample = <S extends z.ZodRawShape>(fields: S) => ({
-  hosts: z.array(z.object({ hostname: safeName, ...fields })).readonly(),
-  more: numberFact,
+  hosts: z.array(z.object({ hostname: safeNameSchema, ...fields })).readonly(),
+  more: numberFactSchema,
 })
 interface HostSample<T> {
   readonly hosts: readonly (T & { readonly hostname: string })[]
@@ -27,7 +34,7 @@ function formatHosts<T>({ hosts, more }: HostSample<T>, describe: (host: T) => s
   const entries = hosts.map((host) => `${toPrintable(host.hostname)} (${describe(host)})`)
   return [...entries, ...(more > 0 ? [`and ${more} more`] : [])].join(', ')
 }
-const silenceFacts = { silentSeconds: optional(numberFact) }
+const silenceFacts = { silentSeconds: optionalField(numberFactSchema) }
 const formatSilence = ({ silentSeconds }: { readonly silentSeconds?: number | undefined }) =>
   silentSeconds === undefined ? 'never reported' : formatSeconds(silentSeconds)
 
@@ -37,127 +44,137 @@ const formatSilence = ({ silentSeconds }: { readonly silentSeconds?: number | un
  */
 export const queryWarnings = defineCatalog({
   // Replication.
-  'no-writes': template(
-    { seconds: optional(numberFact) },
+  'no-writes': defineMessage(
+    { seconds: optionalField(numberFactSchema) },
     (f) =>
       `NO WRITES: this server is the master but has accepted no writes ${f.seconds === undefined ? 'yet' : `for ${formatSeconds(f.seconds)}`}. Newer changes are spooled on the agents and not shown. For details: netq config ts check`,
   ),
-  'no-copy': fixedText(
+  'no-copy': fixedMessage(
     'STALE: this server has never synced with the master, so an empty result does not mean that there is no data.',
   ),
-  stale: template({ seconds: numberFact, ofPast: optional(booleanFact) }, (f) =>
+  stale: defineMessage({ seconds: numberFactSchema, ofPast: optionalField(booleanFactSchema) }, (f) =>
     f.ofPast
       ? `STALE: history on this server ends ${formatSeconds(f.seconds)} before the requested time. Its netq-history is stopped or lagging, or replication from the master has stalled.`
       : `STALE: this data is ${formatSeconds(f.seconds)} old. Replication from the master has stalled, or this server's clock is ahead.`,
   ),
-  'clock-behind': template(
-    { seconds: numberFact },
+  'clock-behind': defineMessage(
+    { seconds: numberFactSchema },
     (f) =>
       `CLOCK: this server's clock is ${formatSeconds(f.seconds)} behind the master's, so the ages shown are too low by that amount.`,
   ),
 
   // History.
-  'as-of': template(
-    { time: timestamp, server: safeText },
+  'as-of': defineMessage(
+    { time: timestamp, server: safeTextSchema },
     (f) => `PAST: state as of ${f.time} ${source(f)}.`,
   ),
-  'past-unknown': template(
-    { from: timestamp, until: timestamp, why: safeText },
+  'past-unknown': defineMessage(
+    { from: timestamp, until: timestamp, why: safeTextSchema },
     (f) =>
       `PAST: this server has no history from ${f.from} to ${f.until} (${f.why}). Showing the last state before the gap.`,
   ),
-  changes: template(
-    { from: timestamp, until: timestamp, server: safeText },
+  changes: defineMessage(
+    { from: timestamp, until: timestamp, server: safeTextSchema },
     (f) => `PAST: changes from ${f.from} to ${f.until} ${source(f)}.`,
   ),
-  differences: template(
-    { from: timestamp, until: timestamp, server: safeText },
+  differences: defineMessage(
+    { from: timestamp, until: timestamp, server: safeTextSchema },
     (f) => `PAST: differences between ${f.from} and ${f.until} ${source(f)}.`,
   ),
   /** Wraps a warning that applies to the earlier of two compared times. */
-  'of-earlier': template(
-    { time: timestamp, note: safeText },
+  'of-earlier': defineMessage(
+    { time: timestamp, note: safeTextSchema },
     (f) => `${f.note} This applies to the earlier time, ${f.time}.`,
   ),
-  'changes-lately': template(
-    { server: safeText },
+  'changes-lately': defineMessage(
+    { server: safeTextSchema },
     (f) =>
       `PAST: changes in the last hour ${source(f)}. For another time range, add for example: between 3h and 2h`,
   ),
-  'past-kept': template(
-    { time: timestamp, days: numberFact, size: safeText, growth: safeText, most: safeText },
+  'past-kept': defineMessage(
+    {
+      time: timestamp,
+      days: numberFactSchema,
+      size: safeTextSchema,
+      growth: safeTextSchema,
+      most: safeTextSchema,
+    },
     (f) =>
       `PAST: history on this server starts at ${f.time} and is retained for ${pluralize(f.days, 'day')}. It uses ${f.size} of at most ${f.most}${f.growth && ` and grows by ${f.growth} per day`}.`,
   ),
-  'past-begins': template(
+  'past-begins': defineMessage(
     { time: timestamp },
     (f) => `PAST: history on this server starts at ${f.time}; earlier changes are unknown.`,
   ),
-  'changes-unknown': template(
-    { from: timestamp, until: timestamp, why: safeText },
+  'changes-unknown': defineMessage(
+    { from: timestamp, until: timestamp, why: safeTextSchema },
     (f) =>
       `PAST: this server has no history from ${f.from} to ${f.until} (${f.why}). Changes during the gap are dated at its end.`,
   ),
   /** A table or host whose history was pruned earlier than the rest. */
-  forgotten: template({ why: safeText }, (f) => `FORGOTTEN: ${toPrintable(f.why)}.`),
-  'more-forgotten': template(
-    { more: numberFact },
+  forgotten: defineMessage({ why: safeTextSchema }, (f) => `FORGOTTEN: ${toPrintable(f.why)}.`),
+  'more-forgotten': defineMessage(
+    { more: numberFactSchema },
     (f) => `FORGOTTEN: history was pruned for ${f.more} more. For details: netq show storage`,
   ),
-  'changes-cut': template(
+  'changes-cut': defineMessage(
     { time: timestamp },
     (f) =>
       `INCOMPLETE: too many changes; showing only those since ${f.time}. For earlier changes, query a time range that ends there.`,
   ),
 
-  'failed-before': template(
-    { time: timestamp, why: safeText },
+  'failed-before': defineMessage(
+    { time: timestamp, why: safeTextSchema },
     (f) =>
       `PAST: failures with a duration marked "over" already existed at ${f.time}; their start is unknown (${f.why}).`,
   ),
 
   // Telemetry servers.
-  'servers-unknown': template(
-    { why: safeText },
+  'servers-unknown': defineMessage(
+    { why: safeTextSchema },
     (f) => `UNREADABLE: cannot get the status of the telemetry servers: ${f.why}`,
   ),
 
   // Suppressions.
-  suppressed: template(
-    { name: safeText, failures: numberFact },
+  suppressed: defineMessage(
+    { name: safeTextSchema, failures: numberFactSchema },
     (f) => `SUPPRESSED: ${pluralize(f.failures, 'failure')} ignored by suppression ${toPrintable(f.name)}.`,
   ),
-  'suppression-over': template(
-    { name: safeText, failures: numberFact },
+  'suppression-over': defineMessage(
+    { name: safeTextSchema, failures: numberFactSchema },
     (f) =>
       `SUPPRESSED: suppression ${toPrintable(f.name)} no longer applies to ${pluralize(f.failures, 'failure')} that changed after it was added. To delete it: netq config ts del suppression ${toPrintable(f.name)}`,
   ),
-  'suppression-ended': template(
-    { name: safeText },
+  'suppression-ended': defineMessage(
+    { name: safeTextSchema },
     (f) =>
       `SUPPRESSED: suppression ${toPrintable(f.name)} no longer matches any failure. To delete it: netq config ts del suppression ${toPrintable(f.name)}`,
   ),
 
   // Agents.
-  rotten: template(
+  rotten: defineMessage(
     hostSample(silenceFacts),
     (f) => `ROTTEN: no heartbeat from ${formatHosts(f, formatSilence)}; the data shown is stale.`,
   ),
   /** `writableSeconds` is the time since the cluster resumed accepting writes. */
-  waiting: template(
-    { ...hostSample(silenceFacts), writableSeconds: numberFact },
+  waiting: defineMessage(
+    { ...hostSample(silenceFacts), writableSeconds: numberFactSchema },
     (f) =>
       `WAITING: no heartbeat from ${formatHosts(f, formatSilence)}, but the cluster has only been accepting writes again for ${formatSeconds(f.writableSeconds)}; the data shown is stale.`,
   ),
   /** `behindSeconds` is negative for a clock that is ahead. */
-  'clocks-wrong': template(
-    hostSample({ behindSeconds: numberFact }),
+  'clocks-wrong': defineMessage(
+    hostSample({ behindSeconds: numberFactSchema }),
     (f) =>
       `CLOCK: clock skew on ${formatHosts(f, ({ behindSeconds }) => `${formatSeconds(Math.abs(behindSeconds))} ${behindSeconds > 0 ? 'behind' : 'ahead'}`)}. The times shown are corrected for it. Check NTP there.`,
   ),
   /** `read` is true if the table has been collected at least once since the agent started. */
-  unreadable: template(
-    { table: safeName, why: safeText, ...hostSample({ seconds: numberFact, read: booleanFact }) },
+  unreadable: defineMessage(
+    {
+      table: safeNameSchema,
+      why: safeTextSchema,
+      ...hostSample({ seconds: numberFactSchema, read: booleanFactSchema }),
+    },
     (f) => {
       const formatDuration = (host: { readonly seconds: number; readonly read: boolean }) =>
         host.read
@@ -170,30 +187,35 @@ export const queryWarnings = defineCatalog({
       return `UNREADABLE: cannot collect ${toPrintable(f.table)} on ${formatHosts(f, formatDuration)}: ${f.why}. ${rows}`
     },
   ),
-  'more-unreadable': template(
-    { tables: numberFact },
+  'more-unreadable': defineMessage(
+    { tables: numberFactSchema },
     (f) => `UNREADABLE: and ${pluralize(f.tables, 'more table')}; add json to list them all.`,
   ),
-  'no-rows': template(hostSample({ rows: numberFact }), (f) => {
+  'no-rows': defineMessage(hostSample({ rows: numberFactSchema }), (f) => {
     const entries = f.hosts.map(
       (host) => `${pluralize(host.rows, 'invalid row')} from ${toPrintable(host.hostname)}`,
     )
     const more = f.more > 0 ? [`and others from ${pluralize(f.more, 'more host')}`] : []
     return `UNREADABLE: skipped ${[...entries, ...more].join(', ')}.`
   }),
-  'no-room': template(hostSample({}), (f) => {
+  'no-room': defineMessage(hostSample({}), (f) => {
     const names = f.hosts.map(({ hostname }) => toPrintable(hostname))
     const hosts = [...names, ...(f.more > 0 ? [pluralize(f.more, 'more host')] : [])].join(', ')
     return `INCOMPLETE: the result is too large; rows were omitted for ${hosts}. Query one host at a time.`
   }),
-  'left-out': template(
-    hostSample({ table: safeName, rows: numberFact }),
+  'left-out': defineMessage(
+    hostSample({ table: safeNameSchema, rows: numberFactSchema }),
     (f) =>
       `INCOMPLETE: rows not collected on ${formatHosts(f, ({ table, rows }) => `${rows} in ${toPrintable(table)}`)}. The limit is \`rows_per_table\` in the node's netq.yml.`,
   ),
   /** A second agent claims the hostname of an enrolled host. */
-  'name-asked-for': template(
-    { hostname: safeName, seconds: numberFact, address: optional(safeText), fingerprint: optional(safeText) },
+  'name-asked-for': defineMessage(
+    {
+      hostname: safeNameSchema,
+      seconds: numberFactSchema,
+      address: optionalField(safeTextSchema),
+      fingerprint: optionalField(safeTextSchema),
+    },
     (f) => {
       const from = f.address === undefined ? '' : `self-reported address ${f.address}, `
       const identity = f.fingerprint === undefined ? 'no secret' : `fingerprint ${f.fingerprint}`
@@ -203,98 +225,104 @@ export const queryWarnings = defineCatalog({
       )
     },
   ),
-  'more-names-asked-for': template(
-    { agents: numberFact },
+  'more-names-asked-for': defineMessage(
+    { agents: numberFactSchema },
     (f) => `ASKING: and ${f.agents} more. To list them: netq config ts show enrollment`,
   ),
-  'new-hosts-wait': template(
-    { hosts: numberFact },
+  'new-hosts-wait': defineMessage(
+    { hosts: numberFactSchema },
     (f) =>
       `ASKING: ${pluralize(f.hosts, 'new host is', 'new hosts are')} waiting for approval. For details: netq config ts show enrollment`,
   ),
-  limited: template(
-    { hostname: safeName, seconds: numberFact, why: quotaReasons.schema },
+  limited: defineMessage(
+    { hostname: safeNameSchema, seconds: numberFactSchema, why: quotaReasons.schema },
     (f) =>
       `LIMITED: updates from ${toPrintable(f.hostname)} have been rejected for ${formatSeconds(f.seconds)}: ${quotaReasons.format(f.why)}. The agent is spooling them. To see the limits: netq config ts show limits`,
   ),
-  'more-limited': template({ hosts: numberFact }, (f) => `LIMITED: and ${pluralize(f.hosts, 'more host')}`),
-  'hellos-late': template(
-    { hellos: numberFact, seconds: numberFact },
+  'more-limited': defineMessage(
+    { hosts: numberFactSchema },
+    (f) => `LIMITED: and ${pluralize(f.hosts, 'more host')}`,
+  ),
+  'hellos-late': defineMessage(
+    { hellos: numberFactSchema, seconds: numberFactSchema },
     (f) =>
       `LIMITED: ${pluralize(f.hellos, 'connection attempt')} by new hosts ${f.hellos === 1 ? 'was' : 'were'} deferred, most recently ${formatSeconds(f.seconds)} ago. See the limits hosts and new-hosts: netq config ts show limits`,
   ),
 
   // Query arguments.
-  'not-asked': template(
-    { hosts: numberFact, of: numberFact },
+  'not-asked': defineMessage(
+    { hosts: numberFactSchema, of: numberFactSchema },
     (f) =>
       `LEFT OUT: ${f.hosts} of ${f.of} hosts did not match the host filter and ${f.hosts === 1 ? 'was' : 'were'} not checked.`,
   ),
-  'unknown-host': template(
-    { hostname: safeText },
+  'unknown-host': defineMessage(
+    { hostname: safeTextSchema },
     (f) => `UNKNOWN: no agent named ${truncatePrintable(f.hostname)} has ever reported to these servers.`,
   ),
   /** A server that was replaced, or emptied when HA was turned off, is healthy but has no data. */
-  'no-agents': fixedText(
+  'no-agents': fixedMessage(
     'NO AGENTS: no agent has reported to this server, so it has no network data. To check its cluster membership: netq config ts show server',
   ),
-  'unknown-state': template(
-    { state: safeText, states: textList },
+  'unknown-state': defineMessage(
+    { state: safeTextSchema, states: textListSchema },
     (f) =>
       `UNKNOWN: ${truncatePrintable(f.state)} is not a valid state. Valid states: ${f.states.join(', ')}.`,
   ),
   /** `instead` lists the first few existing values. */
-  'unknown-value': template({ what: safeText, value: safeText, instead: textList, more: numberFact }, (f) => {
-    const more = f.more > 0 ? ` and ${f.more} more` : ''
-    const alternatives =
-      f.instead.length === 0
-        ? ''
-        : `; known values: ${f.instead.map((value) => truncatePrintable(value)).join(', ')}${more}`
-    const noun = f.what === 'kind of interfaces' ? 'interface kind' : f.what
-    return `UNKNOWN: ${noun} ${truncatePrintable(f.value)} was not found on the selected hosts${alternatives}.`
-  }),
+  'unknown-value': defineMessage(
+    { what: safeTextSchema, value: safeTextSchema, instead: textListSchema, more: numberFactSchema },
+    (f) => {
+      const more = f.more > 0 ? ` and ${f.more} more` : ''
+      const alternatives =
+        f.instead.length === 0
+          ? ''
+          : `; known values: ${f.instead.map((value) => truncatePrintable(value)).join(', ')}${more}`
+      const noun = f.what === 'kind of interfaces' ? 'interface kind' : f.what
+      return `UNKNOWN: ${noun} ${truncatePrintable(f.value)} was not found on the selected hosts${alternatives}.`
+    },
+  ),
 
-  'no-validation': template(
-    { name: safeText, instead: textList },
+  'no-validation': defineMessage(
+    { name: safeTextSchema, instead: textListSchema },
     (f) =>
       `UNKNOWN: there is no validation named ${truncatePrintable(f.name)}. Available validations: ${f.instead.join(', ')}.`,
   ),
 
-  'no-blueprint': fixedText(
+  'no-blueprint': fixedMessage(
     'NO BLUEPRINT: the expected topology is not defined. To define it: netq config ts add blueprint <file>',
   ),
-  'no-own-checks': fixedText(
+  'no-own-checks': fixedMessage(
     'NO CHECKS: no custom checks are defined. Add them as files in /etc/netq/checks.d on any server.',
   ),
 
   // SQL.
-  'read-as-netql': template(
-    { sql: safeText },
+  'read-as-netql': defineMessage(
+    { sql: safeTextSchema },
     (f) => `NETQL: the query was translated to the SQL \`${f.sql}\`.`,
   ),
-  'query-cut': template(
-    { rows: numberFact },
+  'query-cut': defineMessage(
+    { rows: numberFactSchema },
     (f) => `INCOMPLETE: the result was truncated to ${pluralize(f.rows, 'row')}. Narrow the query.`,
   ),
 
   // Interface statistics.
-  'samples-late': template(
-    { seconds: numberFact },
+  'samples-late': defineMessage(
+    { seconds: numberFactSchema },
     (f) =>
       `BEHIND: netq-stats-pushd has not yet written the last ${formatSeconds(f.seconds)} of samples to this server's InfluxDB.`,
   ),
-  'statistics-off': template(
-    { hostname: optional(safeText) },
+  'statistics-off': defineMessage(
+    { hostname: optionalField(safeTextSchema) },
     (f) =>
       `OFF: ${f.hostname === undefined ? 'no agent is collecting' : `${truncatePrintable(f.hostname)} is not collecting`} interface statistics. To enable them, run netq config add stats on the node, then: netq config restart agent`,
   ),
 })
 
-export type Warning = CatalogValue<typeof queryWarnings>
+export type QueryWarning = CatalogValue<typeof queryWarnings>
 
 /** True if the operator named something that does not exist, which makes the command exit with 1. */
-export const isNotFoundWarning = ({ code }: Warning) => NOT_FOUND_CODES.includes(code)
-const NOT_FOUND_CODES: readonly Warning['code'][] = [
+export const isNotFoundWarning = ({ code }: QueryWarning) => NOT_FOUND_CODES.includes(code)
+const NOT_FOUND_CODES: readonly QueryWarning['code'][] = [
   'unknown-host',
   'unknown-state',
   'unknown-value',
@@ -302,9 +330,9 @@ const NOT_FOUND_CODES: readonly Warning['code'][] = [
 ]
 
 /** Formats one warning per line. */
-export const formatWarnings = (warnings: readonly Warning[]) =>
+export const formatWarnings = (warnings: readonly QueryWarning[]) =>
   warnings.map((warning) => queryWarnings.format(warning)).join('\n')
 
 /** Returns the `notes` key of a JSON result, which is omitted if there are no warnings. */
-export const warningsToJson = (warnings: readonly Warning[]) =>
+export const warningsToJson = (warnings: readonly QueryWarning[]) =>
   warnings.length > 0 ? { notes: warnings.map(queryWarnings.toMessage) } : {}

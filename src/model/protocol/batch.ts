@@ -28,7 +28,7 @@ export type BatchLine =
 type PerOp<Op, Rest> = Op extends string ? { readonly op: Op } & Rest : never
 
 /** The longest row key that the store accepts. */
-export const MAX_KEY_BYTES = 1024
+export const MAX_ROW_KEY_BYTES = 1024
 /**
  * Limits of a batch that an agent builds. The store accepts twice as many lines, and 1 MiB. A longer line
  * gets its own batch.
@@ -39,7 +39,7 @@ const MAX_BYTES = 256 * 1024
 const SAMPLES_TABLE = 'interface-stats'
 
 /** Encodes each type of batch line. Arguments must not contain tabs or newlines. */
-export const batchLines = {
+export const batchLineEncoders = {
   /** Inserts or replaces a row. */
   put: (table: string, key: string, row: string) => `P\t${table}\t${key}\t${row}`,
   delete: (table: string, key: string) => `D\t${table}\t${key}`,
@@ -57,7 +57,7 @@ export const batchLines = {
 
 /** Creates the batch that stands in for batches lost at `time`, in epoch milliseconds. */
 export function createGapBatch(from: number, to: number, time: number, reason: string): Batch {
-  return { prev: from - 1, seq: to, time, payload: batchLines.gap(from, to, reason) }
+  return { prev: from - 1, seq: to, time, payload: batchLineEncoders.gap(from, to, reason) }
 }
 
 /** Returns undefined for a malformed line. */
@@ -84,13 +84,13 @@ export function parseBatchLine(text: string): BatchLine | undefined {
 }
 
 /** Splits a payload or a log entry into lines. */
-export function splitPayload(payload: string): string[] {
+export function splitPayloadLines(payload: string): string[] {
   return payload.split('\n')
 }
 
 /** Parses a payload in order, skipping malformed lines. */
-export function parsePayload(payload: string): BatchLine[] {
-  return splitPayload(payload).flatMap((text) => parseBatchLine(text) ?? [])
+export function parseBatchPayload(payload: string): BatchLine[] {
+  return splitPayloadLines(payload).flatMap((text) => parseBatchLine(text) ?? [])
 }
 
 /** True for lines that carry a row, unlike sync boundaries, gaps and samples. */
@@ -99,7 +99,7 @@ export function isRowChange(change: BatchLine): change is Extract<BatchLine, { k
 }
 
 /** Splits a sequence of lines into payloads that fit the batch limits. */
-export class PayloadBuilder {
+export class BatchPayloadBuilder {
   private readonly payloads: string[] = []
   private lines: string[] = []
   private bytes = 0
@@ -126,7 +126,7 @@ export class PayloadBuilder {
 }
 
 /** A change log entry: the changes from one batch, or an observation by the servers. */
-export interface LogEntry {
+export interface ChangeLogEntry {
   /** "<milliseconds>-<n>" */
   readonly id: string
   readonly host: string
@@ -146,7 +146,7 @@ export interface LogEntry {
 /** A stream entry as Redis returns it, with alternating field names and values. */
 export type RawStreamEntry = readonly [id: string, fields: readonly string[]]
 
-export function parseLogEntry([id, fields]: RawStreamEntry): LogEntry {
+export function parseLogEntry([id, fields]: RawStreamEntry): ChangeLogEntry {
   const values = new Map<string, string>()
   for (let i = 0; i + 1 < fields.length; i += 2) values.set(fields[i]!, fields[i + 1]!)
   return {

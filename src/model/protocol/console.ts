@@ -19,38 +19,39 @@ export interface ConsoleSession {
   readonly version: string
 }
 
-/** POST /console/command: the arguments after `netq`. Streams ConsoleOutput lines, the exit status last. */
-export interface ConsoleCommand {
+/** POST /console/command: the arguments after `netq`. Streams CommandOutputChunk lines, the exit status last. */
+export interface ConsoleCommandRequest {
   readonly words: readonly string[]
 }
 
 /** A chunk of a command's stdout or stderr, or its exit status. */
-export type ConsoleOutput = { readonly out: string } | { readonly err: string } | { readonly exit: number }
+export type CommandOutputChunk =
+  | { readonly out: string }
+  | { readonly err: string }
+  | { readonly exit: number }
 
 /**
  * Request of POST /console/action: an administrative command, without `yes`, `dry-run` or `json`. The
- * response streams one ConsoleActionEvent per line and ends with the result.
+ * response streams one AdminActionEvent per line and ends with the result.
  */
-export interface ConsoleActionRequest extends ConsoleCommand {
+export interface AdminActionRequest extends ConsoleCommandRequest {
   /** If true, only reports the plan, and fails if the command has none. If false, confirms the command. */
   readonly preview: boolean
 }
 
 /** A progress step or an error, with a code from the message catalogs. */
-export interface ConsoleActionStep {
+export interface AdminActionStep {
   readonly code: string
   readonly facts: Readonly<Record<string, unknown>>
   readonly sentence: string
 }
 
-export interface ConsoleActionResult {
+export interface AdminActionResult {
   /** `previewed`: nothing was changed, and the action can be applied. `unknown`: it may have been applied. */
   readonly outcome: 'succeeded' | 'previewed' | 'failed' | 'unknown'
 }
 
-export type ConsoleActionEvent =
-  | { readonly step: ConsoleActionStep }
-  | { readonly result: ConsoleActionResult }
+export type AdminActionEvent = { readonly step: AdminActionStep } | { readonly result: AdminActionResult }
 
 /** Response of GET /console/completion?word=...&word=...: completions for the last word. */
 export interface ConsoleCompletion {
@@ -58,7 +59,7 @@ export interface ConsoleCompletion {
 }
 
 /** Response of GET /console/cluster: the cluster state as this server sees it. */
-export interface ConsoleCluster {
+export interface ConsoleClusterStatus {
   /** The reporting server, and the time of the report. */
   readonly self: string
   readonly at: number
@@ -68,14 +69,14 @@ export interface ConsoleCluster {
   readonly state: 'in order' | 'degraded' | 'no writes' | 'not known'
   readonly writesTaken: boolean | null
   readonly reasons: readonly string[]
-  readonly servers: readonly ConsoleServer[]
+  readonly servers: readonly ConsoleServerStatus[]
   /** A short summary of the agents; null if the local store is unavailable. */
   readonly agents: string | null
   /** The Sentinels that agree on the master, the total, and the quorum. Null if HA is off. */
   readonly sentinels: { readonly agree: number; readonly all: number; readonly needed: number } | null
 }
 
-export interface ConsoleServer {
+export interface ConsoleServerStatus {
   readonly server: string
   readonly role: string
   readonly status: string

@@ -1,4 +1,4 @@
-import type { ShowRequest } from './local-api.ts'
+import type { QueryRequest } from './local-api.ts'
 
 /*
  * Build f0105f5 identifies a query by its table and an index into that table's queries. Nodes may be upgraded
@@ -30,10 +30,10 @@ interface LegacyShowRequest {
 }
 
 /** Converts a request from build f0105f5. An unrecognized query is named after its table, and fails. */
-export function fromLegacyRequest<T extends Pick<ShowRequest, 'args'>>(
+export function fromLegacyRequest<T extends Pick<QueryRequest, 'args'>>(
   { table, show }: LegacyShowRequest,
   request: T,
-): T & Pick<ShowRequest, 'question'> {
+): T & Pick<QueryRequest, 'question'> {
   const question = legacyQueries(table)?.[show] ?? table
   const { of } = request.args
   // Completion requests also named a table instead of a query.
@@ -42,7 +42,7 @@ export function fromLegacyRequest<T extends Pick<ShowRequest, 'args'>>(
 }
 
 /** Adds the legacy fields, so that a server of either version understands the request. */
-export function addLegacyFields(request: ShowRequest): ShowRequest & Partial<LegacyShowRequest> {
+export function addLegacyFields(request: QueryRequest): QueryRequest & Partial<LegacyShowRequest> {
   for (const [table, queries] of Object.entries(LEGACY_TABLE_QUERIES)) {
     const show = queries.indexOf(request.question)
     if (show >= 0) return { ...request, table, show }

@@ -7,10 +7,10 @@
  */
 
 import type { clusterViewSchema } from '../cluster/view.ts'
-import type { Parsed } from '../schemas.ts'
+import type { SchemaOutput } from '../schemas.ts'
 
 /** The HTTPS port on which a server's netqd accepts the same queries from nodes as on its socket. */
-export const SHOW_PORT = 9002
+export const QUERY_HTTPS_PORT = 9002
 /** The port for load balancers, health probes and Prometheus, on every telemetry server. */
 export const HEALTH_PORT = 9003
 
@@ -18,7 +18,7 @@ export const HEALTH_PORT = 9003
 export const MAX_ARGUMENT_CHARS = 1000
 
 /** POST /v1/show on netqd: one query, such as `netq [<hostname>] show ...`. */
-export interface ShowRequest {
+export interface QueryRequest {
   /** The query name (see queries/specs.ts). */
   readonly question: string
   /** A hostname or glob. Absent means all hosts. */
@@ -35,27 +35,27 @@ export interface ShowRequest {
 export type CompletionNames = Readonly<Record<string, readonly string[]>>
 
 /** POST /v1/servers on cts-auth: `netq config ts add server`. Streams. */
-export interface AddServersRequest extends JsonRequest {
+export interface AddServersRequest extends JsonFlagRequest {
   /** The addresses as typed. cts-auth validates them. */
   readonly addresses: readonly string[]
   readonly dryRun?: boolean
 }
 
 /** POST /v1/servers/trust on cts-auth: `netq config ts trust server <ip> fingerprint <text>`. Streams. */
-export interface TrustRequest extends JsonRequest {
+export interface TrustServerRequest extends JsonFlagRequest {
   readonly server: string
   /** The fingerprint or a prefix of it (see text/net/fingerprint.ts). */
   readonly fingerprint: string
 }
 
 /** POST /v1/decommission on cts-auth: `netq decommission <hostname> [yes]`. */
-export interface DecommissionRequest extends ConfirmRequest {
+export interface DecommissionRequest extends ConfirmableRequest {
   /** A hostname or glob. */
   readonly hostname: string
 }
 
 /** POST /v1/enrolment/accept on cts-auth: `netq config ts accept agent <host> [fingerprint <f>] [yes]`. */
-export interface AcceptAgentRequest extends ConfirmRequest {
+export interface AcceptAgentRequest extends ConfirmableRequest {
   /** A hostname or glob. */
   readonly hostname?: string
   /** The fingerprint of the agent's secret. */
@@ -66,7 +66,7 @@ export interface AcceptAgentRequest extends ConfirmRequest {
  * A streaming command that only prints its plan unless `yes` is set. This is the whole request of POST
  * /v1/servers/delete (`netq config ts del server`) and /v1/reset (`... reset-cluster`) on cts-auth.
  */
-export interface ConfirmRequest extends JsonRequest {
+export interface ConfirmableRequest extends JsonFlagRequest {
   readonly yes?: boolean
 }
 
@@ -75,30 +75,30 @@ export interface ConfirmRequest extends JsonRequest {
  * (`... show server config`), /v1/cancel and /v1/step-down on cts-auth. With `json`, a streaming response has
  * one `{code, facts, sentence}` line per step (messages/progress.ts) and ends with `{exit}`.
  */
-export interface JsonRequest {
+export interface JsonFlagRequest {
   readonly json?: boolean
 }
 
 /** POST /v1/blueprint/add on cts-auth: `netq config ts add blueprint`. cts-auth validates. */
-export interface BlueprintRequest extends JsonRequest {
+export interface AddBlueprintRequest extends JsonFlagRequest {
   /** The file name, for error messages. */
   readonly file?: string
   readonly text: string
 }
 
 /** POST /v1/restore on cts-auth: `netq config ts restore <file> [yes]`. */
-export interface RestoreRequest extends ConfirmRequest {
+export interface RestoreRequest extends ConfirmableRequest {
   /** A path, or the name of a backup that `show backups` lists. */
   readonly file: string
 }
 
 /** POST /v1/servers/show on cts-auth: `netq config ts show server [<ip>] [json]`. */
-export interface ShowServersRequest extends JsonRequest {
+export interface ShowServersRequest extends JsonFlagRequest {
   readonly address?: string
 }
 
 /** The contents of the agent's status file, `run/netq/netq-agent.json`. Times are in epoch milliseconds. */
-export interface AgentStatus {
+export interface AgentStatusFile {
   readonly pid: number
   readonly updated: number
   /** `refused`: the master responded but rejected the agent's data. */
@@ -138,16 +138,16 @@ export const EXIT_NEEDS_CONFIRMATION = 10
 
 /** Response headers for warnings (URI-encoded) and for a nonzero exit status. */
 export const WARNING_HEADER = 'x-netq-note'
-export const EXIT_HEADER = 'x-netq-exit'
+export const EXIT_STATUS_HEADER = 'x-netq-exit'
 
 /** Starts the last line of a streamed response. The CLI reads the exit status from it and hides it. */
 export const EXIT_LINE_PREFIX = '\u0000exit '
 
 /** The cluster state that cts-auth provides to the other local daemons. */
-export type ClusterView = Parsed<typeof clusterViewSchema>
+export type ClusterView = SchemaOutput<typeof clusterViewSchema>
 
 /** POST /v1/notifier/edit on cts-auth: `netq config ts add|del notifier ...`. */
-export type NotifierEdit =
+export type NotifierConfigEdit =
   | {
       readonly do: 'add-integration'
       readonly type: string

@@ -21,11 +21,11 @@ export type LoginSessionResponse =
   | Extract<LoginResponse, { ok: false }>
 
 /** Asks netq-pam for the current permissions of an account that is already logged in. */
-export interface AccountRequest {
+export interface AccountLookupRequest {
   readonly account: string
 }
 
-export interface AccountResponse {
+export interface AccountLookupResponse {
   /** See LoginResponse. */
   readonly administers: boolean
 }

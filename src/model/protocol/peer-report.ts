@@ -6,9 +6,9 @@ import {
   type ServerReport,
 } from '../cluster/report.ts'
 import { type ControllerReason, controllerReasons } from '../messages/controller-reasons.ts'
-import { idSchema, optional, safeText, uncheckedField } from '../schemas.ts'
+import { idSchema, optionalField, safeTextSchema, uncheckedField } from '../schemas.ts'
 import { formatLegacyReason, parseLegacyReason } from './legacy-reasons.ts'
-import { PROTOCOL, resolveProtocol } from './version.ts'
+import { PROTOCOL_VERSIONS, resolveProtocolVersion } from './version.ts'
 
 /** The wire format of a server report (cluster/report.ts), compatible with other versions. */
 
@@ -21,21 +21,21 @@ function decodeReason({ sentence, reason }: { sentence: string; reason?: unknown
 export const membershipListSchema = z.array(membershipSchema).max(8)
 
 const refusal = z
-  .object({ id: idSchema, sentence: safeText, reason: uncheckedField })
+  .object({ id: idSchema, sentence: safeTextSchema, reason: uncheckedField })
   .transform(({ id, ...encoded }) => ({ id, reason: decodeReason(encoded) }))
 
 /** On the wire `doing` is text, for older versions, and `reason` has the same information as a value. */
 export const serverReportSchema = reportFieldsSchema
   .extend({
     protocol: uncheckedField,
-    doing: safeText,
-    refusal: optional(refusal),
+    doing: safeTextSchema,
+    refusal: optionalField(refusal),
     reason: uncheckedField,
-    ownAdmin: optional(z.boolean()),
+    ownAdmin: optionalField(z.boolean()),
   })
   .transform(({ doing, reason, protocol, ownAdmin, ...rest }) => ({
     ...rest,
-    protocol: resolveProtocol(protocol, ownAdmin === true),
+    protocol: resolveProtocolVersion(protocol, ownAdmin === true),
     doing: decodeReason({ sentence: doing, reason }),
   })) satisfies z.ZodType<ServerReport>
 
@@ -44,7 +44,7 @@ export function encodeServerReport({ doing, refusal, ...rest }: ServerReport): o
   return {
     ...rest,
     // Protocol 2 servers treat a peer without `ownAdmin` as protocol 1.
-    ...(rest.protocol >= PROTOCOL.localAdministration ? { ownAdmin: true } : {}),
+    ...(rest.protocol >= PROTOCOL_VERSIONS.localAdministration ? { ownAdmin: true } : {}),
     doing: formatLegacyReason(doing),
     reason: doing,
     ...(refusal ? { refusal: encodeRefusal(refusal) } : {}),

@@ -1,9 +1,16 @@
 import { z } from 'zod'
 import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
 import { type DeliveryRecord, type Event, SEVERITIES } from '../events/notifications.ts'
-import { counterSchema, idSchema, ipv4Schema, type SchemaShape, safeName, safeText } from '../schemas.ts'
+import {
+  counterSchema,
+  idSchema,
+  ipv4Schema,
+  type SchemaShape,
+  safeNameSchema,
+  safeTextSchema,
+} from '../schemas.ts'
 import { serverReportSchema } from './peer-report.ts'
-import { STAGE_STEPS, STAGE_WRITE_COMMANDS } from './restore-stage.ts'
+import { RESTORE_STAGING_STEPS, STAGING_REDIS_COMMANDS } from './restore-stage.ts'
 
 /**
  * The schemas and size limits of the messages between servers. Unknown fields from other versions are
@@ -25,8 +32,8 @@ const line = z.string().max(8000)
 const event = z.object({
   id: z.string().max(200),
   time: z.number(),
-  hostname: safeName,
-  type: safeName,
+  hostname: safeNameSchema,
+  type: safeNameSchema,
   severity: z.enum(SEVERITIES),
   message: line,
   subject: line,
@@ -57,7 +64,7 @@ export const MAX_PEER_RESPONSE_BYTES = 256_000
 export const MAX_SAMPLES_BODY_BYTES = 128_000_000
 
 /** Limits one staging request. A log entry can be 1 MiB plus its previous rows, and larger as JSON. */
-export const MAX_STAGE_BODY_BYTES = 64_000_000
+export const MAX_RESTORE_STAGING_BODY_BYTES = 64_000_000
 
 /** A page of history is about 1.5 MB, and larger only if a host has very many rows. */
 export const MAX_HISTORY_BODY_BYTES = 64_000_000
@@ -90,7 +97,7 @@ export const peerResponseSchemas = {
   /** The current settings, a version conflict, or an acknowledgment. */
   notifier: z.union([
     z.object({ version: counterSchema, text: z.string().max(MAX_NOTIFIER_SETTINGS_CHARS) }),
-    z.object({ stale: safeText }),
+    z.object({ stale: safeTextSchema }),
     z.object({ recorded: z.literal(true) }),
   ]),
   /** `gone` were removed; `heard` were kept because their agents reported in the meantime. */
@@ -107,7 +114,7 @@ export const peerResponseSchemas = {
       restoredUntil: z.exactOptional(timestamp),
       gaps: readonlyList(z.object({ from: timestamp, until: timestamp }), 1000),
       shortened: readonlyList(z.object({ host: z.string().max(253), since: timestamp }), 100_000),
-      tables: readonlyList(z.object({ table: safeName, since: timestamp }), 100),
+      tables: readonlyList(z.object({ table: safeNameSchema, since: timestamp }), 100),
       damages: corruptRanges,
     }),
     z.object({
@@ -129,9 +136,9 @@ export const peerRequestSchemas = {
   renewSentinel: z.object({ master: ipv4Schema, epoch: counterSchema }),
   /** Staged binary data is encoded as latin1, one character per byte. */
   stage: z.union([
-    z.object({ step: z.enum(STAGE_STEPS), id: idSchema }),
+    z.object({ step: z.enum(RESTORE_STAGING_STEPS), id: idSchema }),
     z.object({
-      writes: z.array(z.tuple([z.enum(STAGE_WRITE_COMMANDS), z.string()], z.string())).max(100_000),
+      writes: z.array(z.tuple([z.enum(STAGING_REDIS_COMMANDS), z.string()], z.string())).max(100_000),
     }),
   ]),
   /** Notifier reads and writes that a replica forwards to the master's store. */
@@ -166,4 +173,4 @@ export type NotifierPeerRequest = z.infer<typeof peerRequestSchemas.notifier>
 export type NotifierPeerResponse = z.infer<typeof peerResponseSchemas.notifier>
 export type HistoryPeerRequest = z.infer<typeof peerRequestSchemas.past>
 export type HistoryPeerResponse = z.infer<typeof peerResponseSchemas.past>
-export type StagePeerRequest = z.infer<typeof peerRequestSchemas.stage>
+export type RestoreStagingPeerRequest = z.infer<typeof peerRequestSchemas.stage>

@@ -10,7 +10,7 @@ export const MAX_CHECK_INPUT_CHARS = 1_000_000
 
 /** TAKEN: the name already exists. UNKNOWN: the name does not exist. FULL: the limit is reached. */
 const outcome = z.enum(['OK', 'TAKEN', 'UNKNOWN', 'FULL'])
-export type SettingOutcome = z.infer<typeof outcome>
+export type SettingEditOutcome = z.infer<typeof outcome>
 
 const hostname = z.string().max(253)
 
@@ -69,7 +69,7 @@ export type SettingEdit<K extends SettingKind> = z.infer<(typeof writes)[K]['req
 export type SettingWriteResult<K extends SettingKind> = z.infer<(typeof writes)[K]['response']>
 
 /** The peer calls with which a server forwards a change of settings to the master. */
-export const SETTING_WRITES = writes as {
+export const SETTING_WRITE_RPCS = writes as {
   readonly [K in SettingKind]: {
     readonly path: string
     readonly request: z.ZodType<SettingEdit<K>>

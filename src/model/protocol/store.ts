@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { ipv4Schema, safeName, serverListSchema } from '../schemas.ts'
-import { resolveProtocol } from './version.ts'
+import { ipv4Schema, safeNameSchema, serverListSchema } from '../schemas.ts'
+import { resolveProtocolVersion } from './version.ts'
 
 /**
  * The schemas of the replies that an agent gets from Redis, its functions and Sentinel. A clear-text
@@ -25,23 +25,25 @@ const addressList = z
  * The reply of the functions in store/lua/agents.lua and batch.lua: the status, the last applied sequence
  * number, the servers and the cluster ID. Further fields depend on the function; build f0105f5 sends none.
  */
-export const functionReplySchema = z.tuple(
+export const luaFunctionReplySchema = z.tuple(
   [z.string().max(20), sequenceNumber, addressList, z.string().regex(/^[!-~]{0,100}$/)],
   z.string().max(20_000),
 )
-export type FunctionReply = z.infer<typeof functionReplySchema>
+export type LuaFunctionReply = z.infer<typeof luaFunctionReplySchema>
 
 /** Returns the protocol version of the store that sent this reply to `netq_hello`. */
-export function parseStoreProtocol([, , , , feature, , , declared]: FunctionReply): number {
-  return resolveProtocol(Number(declared), feature === 'push')
+export function parseStoreProtocolVersion([, , , , feature, , , declared]: LuaFunctionReply): number {
+  return resolveProtocolVersion(Number(declared), feature === 'push')
 }
 
 /** The reply to ROLE: the replica count of a master, or the master of a replica. */
-export const roleReplySchema = z.tuple([safeName], z.unknown()).transform(([role, follows, attached]) => ({
-  role,
-  follows: typeof follows === 'string' ? follows : undefined,
-  replicas: Array.isArray(attached) ? attached.length : 0,
-}))
+export const redisRoleReplySchema = z
+  .tuple([safeNameSchema], z.unknown())
+  .transform(([role, follows, attached]) => ({
+    role,
+    follows: typeof follows === 'string' ? follows : undefined,
+    replicas: Array.isArray(attached) ? attached.length : 0,
+  }))
 
 /** The reply to SENTINEL GET-MASTER-ADDR-BY-NAME: the address and the port. */
 export const masterAddressReplySchema = z.tuple([ipv4Schema], z.unknown())

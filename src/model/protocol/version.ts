@@ -1,12 +1,12 @@
 /**
  * The protocol version tells servers and agents of different releases what the other side supports. Compare
- * it with a member of PROTOCOL; do not add a feature flag to a message or parse a release version.
+ * it with a member of PROTOCOL_VERSIONS; do not add a feature flag to a message or parse a release version.
  *
  * To change what servers or agents send each other, add a member here, raise PROTOCOL_VERSION and extend the
  * table in docs/stability.md. A higher version supports everything that a lower one does, so an unknown
  * higher version is never an error.
  */
-export const PROTOCOL = {
+export const PROTOCOL_VERSIONS = {
   /**
    * Release 0.1.0, build f0105f5. Servers administer each other's Redis with a shared login, and agents send
    * one batch per call, in clear text and without a secret.
@@ -22,15 +22,15 @@ export const PROTOCOL = {
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL.explicitVersion
+export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.explicitVersion
 
 /**
  * Returns the protocol version of a server, a store or an agent.
  * @param declared the version in its message; builds before protocol 3 send none
  * @param hasProtocol2Field whether the message has a field that protocol 1 never sends
  */
-export function resolveProtocol(declared: unknown, hasProtocol2Field: boolean): number {
-  if (typeof declared === 'number' && Number.isSafeInteger(declared) && declared >= PROTOCOL.initial)
+export function resolveProtocolVersion(declared: unknown, hasProtocol2Field: boolean): number {
+  if (typeof declared === 'number' && Number.isSafeInteger(declared) && declared >= PROTOCOL_VERSIONS.initial)
     return declared
-  return hasProtocol2Field ? PROTOCOL.localAdministration : PROTOCOL.initial
+  return hasProtocol2Field ? PROTOCOL_VERSIONS.localAdministration : PROTOCOL_VERSIONS.initial
 }

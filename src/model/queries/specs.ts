@@ -1,7 +1,7 @@
-import { EVENT_TYPES, type QueryClass, type QuerySpec, type Table } from '../../tables/core/table.ts'
-import { visibleTableTitles } from '../../tables/index.ts'
+import { EVENT_TYPES, type QueryQueueClass, type QuerySpec, type Table } from '../../tables/core/table.ts'
+import { queryableTableTitles } from '../../tables/index.ts'
 import { SEVERITIES } from '../events/notifications.ts'
-import type { ShowRequest } from '../protocol/local-api.ts'
+import type { QueryRequest } from '../protocol/local-api.ts'
 import { checkSpecs } from './check-specs.ts'
 
 /** Severities and event types are typed in lowercase. */
@@ -18,7 +18,7 @@ export const builtinQueries = withNames({
     summary: 'Show agents and their heartbeat status',
   },
   changes: {
-    usage: `show changes [between <text-time> and <text-endtime>] [${visibleTableTitles.join('|')}] [count] [json]`,
+    usage: `show changes [between <text-time> and <text-endtime>] [${queryableTableTitles.join('|')}] [count] [json]`,
     summary: 'Show changes to one or all tables, newest first (default: last hour)',
     queryClass: 'past',
   },
@@ -55,7 +55,7 @@ export const builtinQueries = withNames({
     summary: 'Show interface counters and rates (default: last 5 minutes)',
   },
   diff: {
-    usage: `diff <text-time> <text-endtime> [<hostname>] [${visibleTableTitles.join('|')}] [json]`,
+    usage: `diff <text-time> <text-endtime> [<hostname>] [${queryableTableTitles.join('|')}] [json]`,
     summary: 'Compare the network state at two times; exits with 1 if they differ',
     queryClass: 'past',
   },
@@ -118,7 +118,7 @@ const allSpecs = [...Object.values(builtinQueries), ...Object.values(checkSpecs)
 const queryClasses = new Map(allSpecs.map(({ name, queryClass }) => [name, queryClass]))
 
 /** Returns the class of a query, which selects its queue. */
-export function classifyQuery({ question, args }: ShowRequest): QueryClass {
+export function classifyQuery({ question, args }: QueryRequest): QueryQueueClass {
   const queryClass = queryClasses.get(question) ?? 'now'
   const readsHistory = [args.around, args.changes, args.explain, args.against].includes(true)
   return readsHistory && queryClass !== 'queried' ? 'past' : queryClass
@@ -130,4 +130,4 @@ export function classifyQuery({ question, args }: ShowRequest): QueryClass {
  */
 export const COMPLETION_QUERY = 'names'
 /** The `argument` of a completion query for snapshot names. */
-export const SNAPSHOT_ARGUMENT = 'moment'
+export const SNAPSHOT_COMPLETION_ARGUMENT = 'moment'

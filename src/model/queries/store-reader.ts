@@ -1,6 +1,6 @@
 import type { StoredRow } from '../../tables/core/table.ts'
 import type { DeliveryRecord } from '../events/notifications.ts'
-import type { DeferredHellos, QuotaViolation } from '../messages/quota-reasons.ts'
+import type { DeferredNewHostStats, QuotaViolation } from '../messages/quota-reasons.ts'
 import type { PendingAgent } from '../settings/enrollment.ts'
 import type { ValidationStatus } from '../settings/validation.ts'
 
@@ -18,14 +18,14 @@ export interface AgentRecord {
   /** The start of the agent's last full sync, by the master's clock ("Reinitialize Time"). */
   readonly initialized: number
   /** The contents of the agent's last heartbeat. */
-  readonly info: AgentInfo
+  readonly info: AgentReportedInfo
   /** The Redis memory used by the host's rows, as last measured. */
   readonly bytes?: number
   /** The limit that the host reached most recently. */
   readonly limited?: QuotaViolation
 }
 
-export interface AgentInfo {
+export interface AgentReportedInfo {
   readonly version: string
   /** See protocol/version.ts. Undefined before the first heartbeat, and in history from before 0.2.0. */
   readonly protocol?: number
@@ -69,7 +69,7 @@ export interface StoreHealth {
   readonly marks?: number
   /** True if the local Redis is the master, and therefore writes the heartbeats itself. */
   readonly isMaster?: boolean
-  readonly late?: DeferredHellos
+  readonly late?: DeferredNewHostStats
   /** In a history query: the requested time in epoch milliseconds, and the gap that contains it, if any. */
   readonly past?: { readonly at: number; readonly server: string; readonly gap?: HistoryGap }
 }

@@ -3,16 +3,16 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { ApiError, apiErrors } from '../messages/errors.ts'
 import { commandResults } from '../messages/results.ts'
 import {
-  type NamedRecord,
-  type NamedSetting,
+  type NamedSettingDefinition,
+  type NamedSettingRecord,
   namedRecordSchema,
   SETTING_NAME_PATTERN,
 } from './named-setting.ts'
 
 /** The stored metadata of a REST API token. The token itself is never stored. */
-export type ApiToken = NamedRecord
+export type ApiToken = NamedSettingRecord
 
-export const apiTokenSetting: NamedSetting<ApiToken> = {
+export const apiTokenSetting: NamedSettingDefinition<ApiToken> = {
   noun: 'api-token',
   key: 'tokens',
   peer: { add: 'add', delete: 'del', property: 'token' },

@@ -1,10 +1,10 @@
-import { visibleTableTitles } from '../../tables/index.ts'
+import { queryableTableTitles } from '../../tables/index.ts'
 
 /**
  * The per-host and cluster-wide limits of `netq config ts set limit <name> <amount>`. The defaults are
  * generous, since they only guard against broken or malicious agents. `of` and `unit` appear in JSON output.
  */
-export const LIMITS = {
+export const LIMIT_DEFINITIONS = {
   /** Deleting a whole table, as an empty full sync does, blocks the master for 4 µs per row. */
   rows: { amount: 250_000, of: 'a host', unit: '' },
   tables: { amount: 64, of: 'a host', unit: '' },
@@ -22,29 +22,30 @@ export const LIMITS = {
   'past-gigabytes': { amount: 3000, of: 'all', unit: '' },
 } as const
 
-export type LimitName = keyof typeof LIMITS
-export const limitNames = Object.keys(LIMITS) as readonly LimitName[]
+export type LimitName = keyof typeof LIMIT_DEFINITIONS
+export const limitNames = Object.keys(LIMIT_DEFINITIONS) as readonly LimitName[]
 export const MAX_LIMIT_VALUE = 1_000_000_000
 
 const SCOPE_LABELS = { 'a host': 'per host', all: 'cluster-wide' } as const
-export const formatLimitScope = (name: LimitName) => SCOPE_LABELS[LIMITS[name].of]
+export const formatLimitScope = (name: LimitName) => SCOPE_LABELS[LIMIT_DEFINITIONS[name].of]
 
 /** The CLI spelling of a limit: `past-days`, the stored and sent name, is typed as `history-days`. */
-export const toLimitLabel = (name: string) => name.replace(/^past-/, 'history-')
+export const toLimitCliName = (name: string) => name.replace(/^past-/, 'history-')
 
 /** Returns the unit with a leading space, or '' if the limit has none. */
-export const formatLimitUnit = (name: LimitName) => (LIMITS[name].unit === '' ? '' : ` ${LIMITS[name].unit}`)
+export const formatLimitUnit = (name: LimitName) =>
+  LIMIT_DEFINITIONS[name].unit === '' ? '' : ` ${LIMIT_DEFINITIONS[name].unit}`
 
 /** Lists the limits by scope, for the CLI help. */
 export const LIMITS_HELP_TEXT = (['a host', 'all'] as const)
   .map((scope) => {
-    const names = limitNames.filter((name) => LIMITS[name].of === scope)
-    return `${SCOPE_LABELS[scope]}: ${names.map((name) => toLimitLabel(name) + formatLimitUnit(name)).join(', ')}`
+    const names = limitNames.filter((name) => LIMIT_DEFINITIONS[name].of === scope)
+    return `${SCOPE_LABELS[scope]}: ${names.map((name) => toLimitCliName(name) + formatLimitUnit(name)).join(', ')}`
   })
   .join('; ')
 
 /** The user-facing names of the tables that have history. */
-export const historyTableNames = visibleTableTitles
+export const historyTableNames = queryableTableTitles
 
 export const PER_TABLE_LIMITS = ['past-days', 'past-gigabytes'] as const satisfies readonly LimitName[]
 
@@ -57,7 +58,7 @@ export interface LimitEdit {
 }
 
 /** Returns the hash field in which the store keeps a limit. */
-export const toLimitField = ({ name, table }: Pick<LimitEdit, 'name' | 'table'>) =>
+export const toLimitHashField = ({ name, table }: Pick<LimitEdit, 'name' | 'table'>) =>
   table === undefined ? name : `${name}:${table}`
 
 export function parseTableLimits(overrides: LimitOverrides): Required<LimitEdit>[] {
@@ -73,11 +74,11 @@ export type LimitOverrides = Readonly<Record<string, string>>
 
 /** Returns a table's history retention in days. */
 export const resolveHistoryDays = (overrides: LimitOverrides, table: string) =>
-  Number(overrides[toLimitField({ name: 'past-days', table })] ?? resolveLimits(overrides)['past-days'])
+  Number(overrides[toLimitHashField({ name: 'past-days', table })] ?? resolveLimits(overrides)['past-days'])
 
 /** Returns a table's history size limit, or undefined if it has none of its own. */
 export function resolveHistoryBytes(overrides: LimitOverrides, table: string): number | undefined {
-  const gigabytes = overrides[toLimitField({ name: 'past-gigabytes', table })]
+  const gigabytes = overrides[toLimitHashField({ name: 'past-gigabytes', table })]
   return gigabytes === undefined ? undefined : Number(gigabytes) * BYTES_PER_GB
 }
 
@@ -85,6 +86,6 @@ export const BYTES_PER_GB = 1e9
 
 /** Returns the effective limits: the overrides, or else the defaults. */
 export function resolveLimits(overrides: LimitOverrides): Readonly<Record<LimitName, number>> {
-  const resolve = (name: LimitName) => Number(overrides[name] ?? LIMITS[name].amount)
+  const resolve = (name: LimitName) => Number(overrides[name] ?? LIMIT_DEFINITIONS[name].amount)
   return Object.fromEntries(limitNames.map((name) => [name, resolve(name)])) as Record<LimitName, number>
 }

@@ -1,12 +1,12 @@
 import { z } from 'zod'
 import type { ErrorValue } from '../messages/errors.ts'
 import type { CommandResult } from '../messages/results.ts'
-import { safeText } from '../schemas.ts'
+import { safeTextSchema } from '../schemas.ts'
 
 export const SETTING_NAME_PATTERN = /^[A-Za-z0-9][\w.-]{0,63}$/
 
 /** The fields that every record of a named setting has. */
-export interface NamedRecord {
+export interface NamedSettingRecord {
   readonly name: string
   /** In epoch milliseconds, by the clock of the server that created it. */
   readonly created: number
@@ -17,7 +17,7 @@ export interface NamedRecord {
 export const namedRecordSchema = z.object({
   name: z.string().regex(SETTING_NAME_PATTERN),
   created: z.number(),
-  by: safeText,
+  by: safeTextSchema,
 })
 
 type CodeWithName<Value extends { code: string }> = Extract<Value, { facts: { name: string } }>['code']
@@ -26,7 +26,7 @@ type CodeWithName<Value extends { code: string }> = Extract<Value, { facts: { na
  * Declares a replicated setting whose records operators add, list and delete by name. Its store access, admin
  * routes, peer messages and access rules all derive from this declaration, once registry.ts lists it.
  */
-export interface NamedSetting<T extends NamedRecord = NamedRecord> {
+export interface NamedSettingDefinition<T extends NamedSettingRecord = NamedSettingRecord> {
   /** The word in `netq config ts add|show|del <noun>`. */
   readonly noun: string
   /** Names the Redis hash `c:<key>`, the routes `/v1/<key>/add|show|delete` and the list in JSON output. */
@@ -48,7 +48,7 @@ export interface NamedSetting<T extends NamedRecord = NamedRecord> {
     readonly deleted: CodeWithName<CommandResult>
   }
   /** Builds a record from the body of an add request. Throws ApiError if the request is invalid. */
-  parseRequest(base: NamedRecord, body: object): T
+  parseRequest(base: NamedSettingRecord, body: object): T
   describeAdded(record: T, token: string): CommandResult
   /** The order of the listing. */
   compare(a: T, b: T): number

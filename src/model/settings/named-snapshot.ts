@@ -3,15 +3,15 @@ import { formatAge } from '../../text/format/duration.ts'
 import { formatIsoSeconds, isSnapshotName } from '../../text/parse/time.ts'
 import { ApiError, apiErrors } from '../messages/errors.ts'
 import { commandResults } from '../messages/results.ts'
-import { type NamedRecord, type NamedSetting, namedRecordSchema } from './named-setting.ts'
+import { type NamedSettingDefinition, type NamedSettingRecord, namedRecordSchema } from './named-setting.ts'
 
 /** A point in time that an operator has named. */
-export interface NamedSnapshot extends NamedRecord {
+export interface NamedSnapshot extends NamedSettingRecord {
   /** In epoch milliseconds. */
   readonly time: number
 }
 
-export const snapshotSetting: NamedSetting<NamedSnapshot> = {
+export const snapshotSetting: NamedSettingDefinition<NamedSnapshot> = {
   noun: 'snapshot',
   key: 'moments',
   peer: { add: 'add-moment', delete: 'del-moment', property: 'moment' },

@@ -1,11 +1,11 @@
 import { z } from 'zod'
 import { apiTokenSetting } from './api-token.ts'
-import type { NamedRecord, NamedSetting } from './named-setting.ts'
+import type { NamedSettingDefinition, NamedSettingRecord } from './named-setting.ts'
 import { snapshotSetting } from './named-snapshot.ts'
 import { suppressionSetting } from './suppression.ts'
 import { validationSetting } from './validation.ts'
 
-export const NAMED_SETTINGS: readonly NamedSetting[] = [
+export const NAMED_SETTINGS: readonly NamedSettingDefinition[] = [
   apiTokenSetting,
   snapshotSetting,
   suppressionSetting,
@@ -23,15 +23,15 @@ export interface NamedSettingEdit {
   readonly [property: string]: unknown
 }
 
-export function buildAddEdit<T extends NamedRecord>(
-  { peer }: NamedSetting<T>,
+export function buildAddEdit<T extends NamedSettingRecord>(
+  { peer }: NamedSettingDefinition<T>,
   record: T,
   digest?: string,
 ): NamedSettingEdit {
   return { do: peer.add, ...(digest === undefined ? {} : { digest }), [peer.property]: record }
 }
 
-export function buildDeleteEdit({ peer }: NamedSetting, name: string): NamedSettingEdit {
+export function buildDeleteEdit({ peer }: NamedSettingDefinition, name: string): NamedSettingEdit {
   return { do: peer.delete, name }
 }
 

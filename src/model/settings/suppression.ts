@@ -2,20 +2,20 @@ import { z } from 'zod'
 import { formatAge } from '../../text/format/duration.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { compileGlob } from '../../text/parse/glob.ts'
-import { isFullMatch, validateRegex } from '../../text/parse/regex.ts'
+import { isFullRegexMatch, validateRegex } from '../../text/parse/regex.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { ApiError, apiErrors } from '../messages/errors.ts'
 import { commandResults } from '../messages/results.ts'
 import { checkNames } from '../queries/check-specs.ts'
 import {
-  type NamedRecord,
-  type NamedSetting,
+  type NamedSettingDefinition,
+  type NamedSettingRecord,
   namedRecordSchema,
   SETTING_NAME_PATTERN,
 } from './named-setting.ts'
 
 /** A rule that makes a check ignore matching failures. */
-export interface Suppression extends NamedRecord {
+export interface CheckSuppression extends NamedSettingRecord {
   /** The name of the check, such as `bgp`. */
   readonly check: string
   /** Test numbers, such as `0,2-4`. Absent means all tests. */
@@ -37,22 +37,22 @@ export function compileFailureMatcher(about: string): (columns: Readonly<Record<
   const [, expression] = /^\/(.+)\/$/s.exec(pattern) ?? []
   const problem = expression && validateRegex(expression)
   if (problem) throw new Error(`${pattern} ${problem}`)
-  const matches = expression ? (text: string) => isFullMatch(expression, text) : compileGlob(pattern)
+  const matches = expression ? (text: string) => isFullRegexMatch(expression, text) : compileGlob(pattern)
   return (columns) =>
     column === undefined ? Object.values(columns).some(matches) : matches(columns[column] ?? '')
 }
 
-interface SuppressionRequest extends Pick<Suppression, 'check' | 'tests' | 'hostname' | 'about'> {
+interface SuppressionRequest extends Pick<CheckSuppression, 'check' | 'tests' | 'hostname' | 'about'> {
   /** The duration. If absent, the suppression lasts until the failure changes. */
   readonly forMs?: number
 }
 
 const patternSchema = z.string().max(253)
 
-const formatExpiry = ({ until }: Suppression) =>
+const formatExpiry = ({ until }: CheckSuppression) =>
   until === undefined ? 'the failure changes' : formatIsoSeconds(until)
 
-export const suppressionSetting: NamedSetting<Suppression> = {
+export const suppressionSetting: NamedSettingDefinition<CheckSuppression> = {
   noun: 'suppression',
   key: 'suppressions',
   peer: { add: 'add-suppression', delete: 'del-suppression', property: 'suppression' },

@@ -4,14 +4,14 @@ import { ApiError, apiErrors } from '../messages/errors.ts'
 import { commandResults } from '../messages/results.ts'
 import { checkNames } from '../queries/check-specs.ts'
 import {
-  type NamedRecord,
-  type NamedSetting,
+  type NamedSettingDefinition,
+  type NamedSettingRecord,
   namedRecordSchema,
   SETTING_NAME_PATTERN,
 } from './named-setting.ts'
 
 /** A check that the master runs on a schedule. */
-export interface Validation extends NamedRecord {
+export interface ScheduledValidation extends NamedSettingRecord {
   /** The name of the check, such as `bgp`. */
   readonly check: string
   /** The interval in milliseconds. */
@@ -21,7 +21,7 @@ export interface Validation extends NamedRecord {
 }
 
 /** The result of one run of a validation. */
-export interface ValidationResult extends Pick<Validation, 'check' | 'every'> {
+export interface ValidationResult extends Pick<ScheduledValidation, 'check' | 'every'> {
   readonly verdict: 'passed' | 'failed' | 'unknown'
   /** The time of the run, in epoch milliseconds by the master's clock. */
   readonly at: number
@@ -38,7 +38,7 @@ export interface ValidationResult extends Pick<Validation, 'check' | 'every'> {
 }
 
 /** A scheduled validation with its latest result, which is absent until it has run. */
-export interface ValidationStatus extends Pick<Validation, 'name' | 'check' | 'every'> {
+export interface ValidationStatus extends Pick<ScheduledValidation, 'name' | 'check' | 'every'> {
   readonly result?: ValidationResult
 }
 
@@ -48,7 +48,7 @@ const MIN_VALIDATION_INTERVAL_MS = 60_000
 const BUILTIN = { created: 0, by: 'netq', every: 3_600_000 } as const
 
 /** Covers the cluster tests that have no events of their own: certificates, backups and clocks. */
-const upkeep: Validation = {
+const upkeep: ScheduledValidation = {
   ...BUILTIN,
   name: 'upkeep',
   check: 'cluster',
@@ -56,11 +56,11 @@ const upkeep: Validation = {
 }
 
 /** True for the built-in validations that produce no events, which is all of them but `upkeep`. */
-export const isQuietValidation = ({ by, name }: Pick<Validation, 'by' | 'name'>) =>
+export const isQuietValidation = ({ by, name }: Pick<ScheduledValidation, 'by' | 'name'>) =>
   by === BUILTIN.by && name !== upkeep.name
 
 /** Adds the built-in validations, except those that a user-defined one of the same name overrides. */
-export function withBuiltinValidations(custom: readonly Validation[]): Validation[] {
+export function withBuiltinValidations(custom: readonly ScheduledValidation[]): ScheduledValidation[] {
   const builtIn = [...checkNames.map((name) => ({ ...BUILTIN, name, check: name, args: {} })), upkeep]
   return [...custom, ...builtIn.filter(({ name }) => custom.every((validation) => validation.name !== name))]
 }
@@ -70,26 +70,31 @@ export function withBuiltinValidations(custom: readonly Validation[]): Validatio
  * runs twice across a failover.
  * @param last the time of the last run in epoch milliseconds, if any
  */
-export function isValidationDue(validation: Validation, last: number | undefined, now: number): boolean {
+export function isValidationDue(
+  validation: ScheduledValidation,
+  last: number | undefined,
+  now: number,
+): boolean {
   const { created, every } = validation
   const slot = (time: number) => Math.floor((time - created) / every)
   // A last run in the future means that the clock was ahead. Do not wait for it.
   return last === undefined || slot(now) > slot(last) || last - now > every
 }
 
-type ValidationRequest = Pick<Validation, 'check' | 'every'> & Partial<Pick<Validation, 'args'>>
+type ValidationRequest = Pick<ScheduledValidation, 'check' | 'every'> &
+  Partial<Pick<ScheduledValidation, 'args'>>
 
 const ARGUMENT_NAMES = ['include', 'exclude', 'tests', 'hostnames']
 const argumentSchema = z.union([z.literal(true), z.string().max(1000)])
 
 /** Formats the check's arguments as they were typed: `include 0,2 hostnames leaf*`. */
-const formatArguments = ({ args }: Validation) =>
+const formatArguments = ({ args }: ScheduledValidation) =>
   ARGUMENT_NAMES.flatMap((name) => {
     const value = args[name]
     return value === undefined ? [] : value === true ? [name] : [...(name === 'tests' ? [] : [name]), value]
   }).join(' ')
 
-export const validationSetting: NamedSetting<Validation> = {
+export const validationSetting: NamedSettingDefinition<ScheduledValidation> = {
   noun: 'validation',
   key: 'validations',
   peer: { add: 'add-validation', delete: 'del-validation', property: 'validation' },

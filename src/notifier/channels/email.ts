@@ -3,12 +3,18 @@ import { isIP } from 'node:net'
 import type { z } from 'zod'
 import { isProgrammingError } from '../../platform/log.ts'
 import { createBatchingChannel, type DeliveryResult } from './adaptive-batcher.ts'
-import { formatEventTime, formatSeverities, summarizeBatch, toSingleLine, truncateMessage } from './format.ts'
+import {
+  formatEventTime,
+  formatSeverityCounts,
+  summarizeBatch,
+  toSingleLine,
+  truncateMessage,
+} from './format.ts'
 import {
   type ChannelContext,
   defineIntegration,
   integrationEntrySchema,
-  textSchema,
+  singleLineTextSchema,
 } from './integration-type.ts'
 import type { Notification } from './types.ts'
 
@@ -18,12 +24,12 @@ function emailSchema(zod: typeof z) {
   const { array, literal } = zod
   const security = literal(SECURITY_MODES, `\`security\` must be one of ${SECURITY_MODES.join(', ')}`)
   return integrationEntrySchema(zod, 'email', {
-    server: textSchema(zod, 'server'),
+    server: singleLineTextSchema(zod, 'server'),
     port: portSchema(zod),
     /** `starttls` upgrades the connection (ports 25 and 587); `tls` encrypts from the start (465). */
     security: security.default('starttls'),
-    user: textSchema(zod, 'user').optional(),
-    password: textSchema(zod, 'password').optional(),
+    user: singleLineTextSchema(zod, 'user').optional(),
+    password: singleLineTextSchema(zod, 'password').optional(),
     from: addressSchema(zod, 'from'),
     to: array(addressSchema(zod, 'to'), '`to` must be a list of email addresses')
       .min(1, '`to` must be a list of email addresses')
@@ -46,7 +52,7 @@ function portSchema({ number }: typeof z) {
 }
 
 function addressSchema(zod: typeof z, key: string) {
-  return textSchema(zod, key).regex(/^[^\s<>,;:@"()[\]\\]+@[^\s<>,;:@"()[\]\\]+$/, {
+  return singleLineTextSchema(zod, key).regex(/^[^\s<>,;:@"()[\]\\]+@[^\s<>,;:@"()[\]\\]+$/, {
     error: `\`${key}\` has an invalid email address: expected a value such as noc@example.net`,
   })
 }
@@ -158,7 +164,7 @@ function formatSubject(notifications: readonly Notification[]): string {
   if (first && notifications.length === 1) {
     return truncateMessage(`netq: ${first.event.severity}: ${toSingleLine(first.event.message)}`, 200)
   }
-  return `netq: ${notifications.length} events: ${formatSeverities(notifications)}`
+  return `netq: ${notifications.length} events: ${formatSeverityCounts(notifications)}`
 }
 
 function formatBody(notifications: readonly Notification[]): string {

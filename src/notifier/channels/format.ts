@@ -24,14 +24,14 @@ export function truncateMessage(text: string, maxLength: number): string {
 }
 
 /** Returns e.g. `2 CRITICAL, 35 INFO`, most severe first. */
-export function formatSeverities(notifications: readonly Notification[]): string {
+export function formatSeverityCounts(notifications: readonly Notification[]): string {
   const counts = Map.groupBy(notifications, ({ event }) => event.severity)
   const present = SEVERITIES.filter((severity) => counts.has(severity)).reverse()
   return present.map((severity) => `${counts.get(severity)!.length} ${severity}`).join(', ')
 }
 
 /** Returns e.g. `30 Link, 7 BgpSession`, most frequent first. */
-export function formatTypes(notifications: readonly Notification[]): string {
+export function formatEventTypeCounts(notifications: readonly Notification[]): string {
   const counts = Map.groupBy(notifications, ({ event }) => event.type)
   return [...counts]
     .sort(([a, group], [b, otherGroup]) => otherGroup.length - group.length || (a < b ? -1 : 1))
@@ -41,5 +41,5 @@ export function formatTypes(notifications: readonly Notification[]): string {
 
 /** Returns e.g. `37 events: 2 CRITICAL, 35 INFO (30 Link, 7 BgpSession)`. */
 export function summarizeBatch(batch: readonly Notification[]): string {
-  return `${batch.length} events: ${formatSeverities(batch)} (${formatTypes(batch)})`
+  return `${batch.length} events: ${formatSeverityCounts(batch)} (${formatEventTypeCounts(batch)})`
 }

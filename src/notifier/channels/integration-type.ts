@@ -1,12 +1,12 @@
 import type { z } from 'zod'
-import { sectionSchema } from '../../config/yml-file.ts'
-import type { Log } from '../../platform/log.ts'
+import { strictMappingSchema } from '../../config/yml-file.ts'
+import type { Logger } from '../../platform/log.ts'
 import { type Channel, SEVERITIES, type Severity } from './types.ts'
 
 export interface ChannelContext {
   /** The hostname of this telemetry server. */
   readonly server: string
-  readonly log: Log
+  readonly log: Logger
   /** The path of the notifier's log file. */
   readonly logFile: string
   /** The timeout of one request to the receiver. */
@@ -44,7 +44,11 @@ export function integrationEntrySchema<Type extends string, Shape extends z.core
   fields: Shape,
 ) {
   const shape = { name: nameSchema(zod), type: zod.literal(type), severity: severitySchema(zod), ...fields }
-  return sectionSchema(zod, shape, 'an integration must be a mapping with keys such as `name` and `type`')
+  return strictMappingSchema(
+    zod,
+    shape,
+    'an integration must be a mapping with keys such as `name` and `type`',
+  )
 }
 
 function nameSchema({ string }: typeof z) {
@@ -67,7 +71,7 @@ function severitySchema({ string }: typeof z) {
 }
 
 /** A required single-line string of up to 1,000 characters. */
-export function textSchema({ string }: typeof z, key: string, minLength = 1) {
+export function singleLineTextSchema({ string }: typeof z, key: string, minLength = 1) {
   const lengthHint = minLength > 1 ? ` of at least ${minLength} characters` : ''
   const message = `\`${key}\` is required and must be a string${lengthHint} (quote it if it is all digits)`
   return string(message)
@@ -78,7 +82,7 @@ export function textSchema({ string }: typeof z, key: string, minLength = 1) {
 
 /** Rejects URLs with credentials, which Node's fetch would refuse at send time. */
 export function httpUrlSchema(zod: typeof z, key: string) {
-  return textSchema(zod, key).refine(isHttpUrl, {
+  return singleLineTextSchema(zod, key).refine(isHttpUrl, {
     error: `\`${key}\` must be an https:// or http:// URL without a username or password`,
   })
 }

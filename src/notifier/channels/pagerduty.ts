@@ -2,7 +2,12 @@ import { createHash } from 'node:crypto'
 import { AdaptiveBatcher, type DeliveryResult } from './adaptive-batcher.ts'
 import { formatIsoTimeOrEpoch, summarizeBatch, toSingleLine, truncateMessage } from './format.ts'
 import { postToReceiver } from './http.ts'
-import { defineIntegration, httpUrlSchema, integrationEntrySchema, textSchema } from './integration-type.ts'
+import {
+  defineIntegration,
+  httpUrlSchema,
+  integrationEntrySchema,
+  singleLineTextSchema,
+} from './integration-type.ts'
 import { proxySchema } from './proxy.ts'
 import { type Notification, SEVERITIES, type SendResult } from './types.ts'
 
@@ -85,9 +90,9 @@ export const pagerDutyIntegration = defineIntegration({
   schema: (zod) =>
     integrationEntrySchema(zod, 'pagerduty', {
       /** The routing key, which selects the PagerDuty service. */
-      api_integration_key: textSchema(zod, 'api_integration_key'),
+      api_integration_key: singleLineTextSchema(zod, 'api_integration_key'),
       /** Accepted for compatibility with NetQ files and never sent: API v2 needs only the integration key. */
-      api_access_key: textSchema(zod, 'api_access_key').optional(),
+      api_access_key: singleLineTextSchema(zod, 'api_access_key').optional(),
       url: httpUrlSchema(zod, 'url').default('https://events.pagerduty.com/v2/enqueue'),
       proxy: proxySchema(zod).optional(),
     }),

@@ -4,11 +4,11 @@ import { BlockList, isIP, type Socket } from 'node:net'
 import { unescape as percentDecode } from 'node:querystring'
 import { connect } from 'node:tls'
 import type { z } from 'zod'
-import { textSchema } from './integration-type.ts'
+import { singleLineTextSchema } from './integration-type.ts'
 
 /** The `proxy` setting: an HTTP proxy URL, or `none` to connect directly. */
 export function proxySchema(zod: typeof z) {
-  return textSchema(zod, 'proxy').refine((value) => value === 'none' || isProxyUrl(value), {
+  return singleLineTextSchema(zod, 'proxy').refine((value) => value === 'none' || isProxyUrl(value), {
     error: '`proxy` must be an HTTP proxy URL such as http://10.0.0.1:3128, or none',
   })
 }

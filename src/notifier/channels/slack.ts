@@ -1,7 +1,18 @@
 import { createBatchingChannel } from './adaptive-batcher.ts'
-import { formatEventTime, formatSeverities, formatTypes, toSingleLine, truncateMessage } from './format.ts'
+import {
+  formatEventTime,
+  formatEventTypeCounts,
+  formatSeverityCounts,
+  toSingleLine,
+  truncateMessage,
+} from './format.ts'
 import { postToReceiver } from './http.ts'
-import { defineIntegration, httpUrlSchema, integrationEntrySchema, textSchema } from './integration-type.ts'
+import {
+  defineIntegration,
+  httpUrlSchema,
+  integrationEntrySchema,
+  singleLineTextSchema,
+} from './integration-type.ts'
 import { proxySchema } from './proxy.ts'
 import type { Notification } from './types.ts'
 
@@ -17,7 +28,7 @@ export function formatSlackMessage(notifications: readonly Notification[], tag: 
   const lines = notifications.map(formatEventLine)
   const footer = tag === undefined ? [] : [tag]
   if (lines.length <= MAX_LINES_WITHOUT_SUMMARY) return [...lines, ...footer].join('\n')
-  const summary = `*${lines.length} events*: ${formatSeverities(notifications)} (${escapeSlackText(truncateMessage(formatTypes(notifications), 1000))})`
+  const summary = `*${lines.length} events*: ${formatSeverityCounts(notifications)} (${escapeSlackText(truncateMessage(formatEventTypeCounts(notifications), 1000))})`
   let remainingChars = MAX_MESSAGE_CHARS - summary.length - 200 - (tag?.length ?? 0)
   const included: string[] = []
   for (const line of lines) {
@@ -49,7 +60,7 @@ export const slackIntegration = defineIntegration({
     integrationEntrySchema(zod, 'slack', {
       webhook: httpUrlSchema(zod, 'webhook'),
       /** Appended verbatim to every message, e.g. `<@netops>` or `@netops`. */
-      tag: textSchema(zod, 'tag').optional(),
+      tag: singleLineTextSchema(zod, 'tag').optional(),
       /** Overrides `webhook` as the destination, e.g. to use a relay. */
       url: httpUrlSchema(zod, 'url').optional(),
       proxy: proxySchema(zod).optional(),

@@ -3,7 +3,12 @@ import { toSafeJson } from '../../text/format/json.ts'
 import { createBatchingChannel } from './adaptive-batcher.ts'
 import { formatIsoTimeOrEpoch } from './format.ts'
 import { postToReceiver } from './http.ts'
-import { defineIntegration, httpUrlSchema, integrationEntrySchema, textSchema } from './integration-type.ts'
+import {
+  defineIntegration,
+  httpUrlSchema,
+  integrationEntrySchema,
+  singleLineTextSchema,
+} from './integration-type.ts'
 import { proxySchema } from './proxy.ts'
 import type { Notification } from './types.ts'
 
@@ -24,7 +29,7 @@ export const webhookIntegration = defineIntegration({
     integrationEntrySchema(zod, 'webhook', {
       url: httpUrlSchema(zod, 'url'),
       /** The HMAC key. */
-      secret: textSchema(zod, 'secret', 16),
+      secret: singleLineTextSchema(zod, 'secret', 16),
       proxy: proxySchema(zod).optional(),
     }),
   createChannel: ({ url, secret, proxy }, { server, timeoutMs }) =>

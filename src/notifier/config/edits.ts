@@ -1,9 +1,9 @@
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { type CommandResult, commandResults } from '../../model/messages/results.ts'
-import type { NotifierEdit } from '../../model/protocol/local-api.ts'
+import type { NotifierConfigEdit } from '../../model/protocol/local-api.ts'
 
 /** The notifier's sections of netq.yml as plain, unvalidated values. */
-export interface EditableSections {
+export interface RawNotifierSections {
   'netq-notifier'?: Record<string, unknown> | null
   'notifier-integrations'?: SectionEntry[] | null
   'notifier-filters'?: SectionEntry[] | null
@@ -20,8 +20,8 @@ const DEFAULT_FILTER: SectionEntry = { name: 'default', rule: null, output: ['AL
  * @throws if the command cannot be applied
  */
 export function applyNotifierEdit(
-  sections: EditableSections,
-  edit: NotifierEdit,
+  sections: RawNotifierSections,
+  edit: NotifierConfigEdit,
   now: number,
 ): CommandResult {
   switch (edit.do) {
@@ -50,7 +50,7 @@ export function applyNotifierEdit(
 }
 
 /** Sets or deletes a key in the `netq-notifier` section. Returns true if the key existed. */
-function setKey(sections: EditableSections, key: string, value: string | undefined): boolean {
+function setKey(sections: RawNotifierSections, key: string, value: string | undefined): boolean {
   const { [key]: previous, ...rest } = sections['netq-notifier'] ?? {}
   const section = value === undefined ? rest : { ...rest, [key]: value }
   if (Object.keys(section).length > 0) sections['netq-notifier'] = section
@@ -58,10 +58,10 @@ function setKey(sections: EditableSections, key: string, value: string | undefin
   return previous !== undefined
 }
 
-type Edit<Action extends NotifierEdit['do']> = Extract<NotifierEdit, { do: Action }>
+type Edit<Action extends NotifierConfigEdit['do']> = Extract<NotifierConfigEdit, { do: Action }>
 
 /** Adding an existing name replaces all keys of that integration. */
-function addIntegration(sections: EditableSections, edit: Edit<'add-integration'>): CommandResult {
+function addIntegration(sections: RawNotifierSections, edit: Edit<'add-integration'>): CommandResult {
   const { type, name, keys } = edit
   const items = sections['notifier-integrations'] ?? []
   sections['notifier-integrations'] = items
@@ -78,7 +78,7 @@ function addIntegration(sections: EditableSections, edit: Edit<'add-integration'
 }
 
 /** Adding an existing name adds a rule or an output to that filter, or moves it. */
-function addFilter(sections: EditableSections, edit: Edit<'add-filter'>): CommandResult {
+function addFilter(sections: RawNotifierSections, edit: Edit<'add-filter'>): CommandResult {
   const items = sections['notifier-filters'] ?? []
   sections['notifier-filters'] = items
   if (items.length === 0 && edit.name !== DEFAULT_FILTER.name) items.push({ ...DEFAULT_FILTER })
@@ -119,7 +119,7 @@ const isAllOrNone = (word: unknown) => /^(none|all)$/i.test(String(word))
 /** Use a filter to drop events permanently. */
 const MAX_SILENCE_MS = 366 * 24 * 3600 * 1000
 
-function addSilence(sections: EditableSections, edit: Edit<'add-silence'>, now: number): CommandResult {
+function addSilence(sections: RawNotifierSections, edit: Edit<'add-silence'>, now: number): CommandResult {
   const { until: end, forMs = 0 } = edit
   const [key, value] = edit.rule
   const at = end ?? now + forMs
@@ -136,7 +136,7 @@ function addSilence(sections: EditableSections, edit: Edit<'add-silence'>, now: 
   return commandResults.create('silence-added', { name, key, value, until })
 }
 
-function remove(sections: EditableSections, { what, name }: Edit<'del'>): CommandResult {
+function remove(sections: RawNotifierSections, { what, name }: Edit<'del'>): CommandResult {
   const section =
     what === 'filter' || what === 'silence' ? (`notifier-${what}s` as const) : 'notifier-integrations'
   const items = sections[section] ?? []
@@ -152,7 +152,7 @@ function remove(sections: EditableSections, { what, name }: Edit<'del'>): Comman
   return commandResults.create('item-deleted', { what, name })
 }
 
-function findFiltersUsing(sections: EditableSections, integration: string): string[] {
+function findFiltersUsing(sections: RawNotifierSections, integration: string): string[] {
   return (sections['notifier-filters'] ?? [])
     .filter(({ output }) => Array.isArray(output) && output.includes(integration))
     .map(({ name }) => name)

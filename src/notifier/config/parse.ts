@@ -11,7 +11,7 @@ import {
 import type { LogLevel } from '../../platform/log.ts'
 import { applyDefaultProxy, type Integration } from '../channels/index.ts'
 import type { SyslogServer } from '../channels/syslog.ts'
-import type { FilterRule, NotifierFile } from './schema.ts'
+import type { FilterRule, NotifierConfigFile } from './schema.ts'
 
 /** The notifier's sections of netq.yml, validated and with defaults applied. JSON-serializable. */
 export interface NotifierSettings {
@@ -83,7 +83,7 @@ export async function replaceNotifierSections(text: string, sections: NotifierSe
   return changed ? document.toString({ lineWidth: 0, nullStr: '' }) : text
 }
 
-function toSettings(file: NotifierFile): NotifierSettings {
+function toSettings(file: NotifierConfigFile): NotifierSettings {
   const notifier = file['netq-notifier']
   const integrations = file['notifier-integrations'] ?? []
   const filters = file['notifier-filters'] ?? []
@@ -99,7 +99,7 @@ function toSettings(file: NotifierFile): NotifierSettings {
 
 const DEFAULT_FILTER: NotifierFilter = { name: 'default', rule: {}, output: 'ALL', terminateOnMatch: true }
 
-function toFilter(entry: NonNullable<NotifierFile['notifier-filters']>[number]): NotifierFilter {
+function toFilter(entry: NonNullable<NotifierConfigFile['notifier-filters']>[number]): NotifierFilter {
   const { name, rule, output, terminate_on_match: terminates } = entry
   const keyword = output?.length === 1 ? parseOutputKeyword(output[0]) : undefined
   const outputs = keyword ?? output ?? []

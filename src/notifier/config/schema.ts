@@ -1,6 +1,6 @@
 import type { z } from 'zod'
-import { configFileSchema, sectionSchema } from '../../config/yml-file.ts'
-import { RULE_KEYS, type RuleKey } from '../../model/events/notifications.ts'
+import { configFileSchema, strictMappingSchema } from '../../config/yml-file.ts'
+import { FILTER_RULE_KEYS, type FilterRuleKey } from '../../model/events/notifications.ts'
 import { validateRegex } from '../../text/parse/regex.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'
 import { integrationSchema } from '../channels/index.ts'
@@ -9,13 +9,13 @@ import { syslogServerSchema } from '../channels/syslog.ts'
 import { SEVERITIES } from '../channels/types.ts'
 
 /** Regular expressions by event field, all of which must match. An empty rule matches every event. */
-export type FilterRule = { readonly [Key in RuleKey]?: string }
+export type FilterRule = { readonly [Key in FilterRuleKey]?: string }
 
 /** The schema of the notifier's sections of netq.yml. Checks that span entries are in parse.ts. */
 export function notifierFileSchema(zod: typeof z) {
   const { array, boolean, string, literal } = zod
   const levels = ['debug', 'info', 'warning', 'error'] as const
-  const notifier = sectionSchema(
+  const notifier = strictMappingSchema(
     zod,
     {
       log_level: literal(levels, `\`log_level\` must be one of ${levels.join(', ')}`),
@@ -26,7 +26,7 @@ export function notifierFileSchema(zod: typeof z) {
     '`netq-notifier` must be a mapping',
   ).partial()
   const outputError = '`output` must be a list of integrations, [ALL] or [None]'
-  const filter = sectionSchema(
+  const filter = strictMappingSchema(
     zod,
     {
       name: nameSchema(zod, 'a filter'),
@@ -36,7 +36,7 @@ export function notifierFileSchema(zod: typeof z) {
     },
     'a filter must be a mapping with keys such as `name`, `rule` and `output`',
   )
-  const silence = sectionSchema(
+  const silence = strictMappingSchema(
     zod,
     { name: nameSchema(zod, 'a silence'), rule: ruleSchema(zod).nullish(), until: untilSchema(zod) },
     'a silence must be a mapping with the keys `name`, `rule` and `until`',
@@ -51,7 +51,7 @@ export function notifierFileSchema(zod: typeof z) {
   })
 }
 
-export type NotifierFile = z.infer<ReturnType<typeof notifierFileSchema>>
+export type NotifierConfigFile = z.infer<ReturnType<typeof notifierFileSchema>>
 
 function ruleSchema(zod: typeof z) {
   const value = (key: keyof FilterRule) => {
@@ -68,12 +68,12 @@ function ruleSchema(zod: typeof z) {
         }
       })
   }
-  const shape = Object.fromEntries(RULE_KEYS.map((key) => [key, value(key)] as const)) as Record<
-    RuleKey,
+  const shape = Object.fromEntries(FILTER_RULE_KEYS.map((key) => [key, value(key)] as const)) as Record<
+    FilterRuleKey,
     ReturnType<typeof value>
   >
   const message = '`rule` must map keys to regular expressions, such as hostname: leaf.*'
-  return sectionSchema(zod, shape, message).partial()
+  return strictMappingSchema(zod, shape, message).partial()
 }
 
 const isSeverity = (text: string) => SEVERITIES.some((known) => known === text.toUpperCase())

@@ -1,10 +1,10 @@
 import { hostname } from 'node:os'
 import { BackgroundLoop } from '../../platform/daemon/loop.ts'
-import type { Log } from '../../platform/log.ts'
+import type { Logger } from '../../platform/log.ts'
 import { createChannel, listReceivers, type Receiver } from '../channels/index.ts'
 import type { Event } from '../channels/types.ts'
 import type { NotifierSettings } from '../config/parse.ts'
-import type { NotifierConnections } from '../store/notifier-store.ts'
+import type { NotifierRedisConnections } from '../store/notifier-store.ts'
 import { ReceiverQueue, type ReceiverQueueDeps, type ReceiverStatus } from './receiver-queue.ts'
 import { routeEvent } from './routing.ts'
 
@@ -20,14 +20,19 @@ interface RunningQueue {
 
 /** Runs one queue per receiver, each in its own loop, so that a hung receiver does not block the others. */
 export class NotificationDispatcher {
-  private readonly local: NotifierConnections
-  private readonly log: Log
+  private readonly local: NotifierRedisConnections
+  private readonly log: Logger
   private readonly logFile: string
   private readonly running = new Map<string, RunningQueue>()
   private settings: NotifierSettings | undefined
   private readonly record: ReceiverQueueDeps['record']
 
-  constructor(local: NotifierConnections, log: Log, logFile: string, record: ReceiverQueueDeps['record']) {
+  constructor(
+    local: NotifierRedisConnections,
+    log: Logger,
+    logFile: string,
+    record: ReceiverQueueDeps['record'],
+  ) {
     this.record = record
     this.local = local
     this.log = log

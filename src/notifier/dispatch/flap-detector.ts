@@ -1,4 +1,4 @@
-import type { PositionedEvent } from './events.ts'
+import type { EventWithLineNumber } from './events.ts'
 
 /** A subject with this many events within the window is flapping. */
 const FLAP_THRESHOLD = 4
@@ -17,7 +17,7 @@ export class FlapDetector {
   /** Event times, keyed by subject and then by event ID. */
   private readonly recent = new Map<string, Map<string, number>>()
 
-  annotate(events: readonly PositionedEvent[]): PositionedEvent[] {
+  annotate(events: readonly EventWithLineNumber[]): EventWithLineNumber[] {
     return events.map((entry) => {
       const { event } = entry
       const count = this.recordAndCount(event.subject, event.id, event.time)

@@ -1,5 +1,5 @@
 import type { Event } from '../channels/types.ts'
-import type { PositionedEvent } from './events.ts'
+import type { EventWithLineNumber } from './events.ts'
 
 /** High enough to report every session of a switch that loses a thousand of them. */
 export const MAX_HOST_EVENTS_PER_MINUTE = 2000
@@ -22,7 +22,7 @@ interface HostWindow {
 export class HostRateLimiter {
   private readonly hosts = new Map<string, HostWindow>()
 
-  limit(events: readonly PositionedEvent[]): PositionedEvent[] {
+  limit(events: readonly EventWithLineNumber[]): EventWithLineNumber[] {
     return events.flatMap((entry) => {
       const { id, hostname, time } = entry.event
       const window = this.getWindow(hostname, Math.floor(time / MINUTE_MS))

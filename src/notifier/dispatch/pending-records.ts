@@ -1,18 +1,18 @@
 import type { DeliveryRecord } from '../../model/events/notifications.ts'
 import { MAX_RECORDS_PER_REQUEST } from '../../model/protocol/peer.ts'
 import { readFileIfExists, replaceFile } from '../../platform/files.ts'
-import { describeError, type Log } from '../../platform/log.ts'
+import { describeError, type Logger } from '../../platform/log.ts'
 
 /** An outage and its recovery each produce one record per receiver. */
 const MAX_PENDING_RECORDS = 1000
 
 /** Buffers delivery records on local disk during a write outage, until the master can store them. */
-export class PendingRecords {
+export class DeliveryRecordBuffer {
   private readonly path: string
-  private readonly log: Log
+  private readonly log: Logger
   private records: readonly DeliveryRecord[] = []
 
-  constructor(path: string, log: Log) {
+  constructor(path: string, log: Logger) {
     this.path = path
     this.log = log
   }

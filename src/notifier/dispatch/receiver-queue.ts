@@ -1,11 +1,11 @@
 import type { DeliveryRecord } from '../../model/events/notifications.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
-import { describeUnexpectedError, isProgrammingError, type Log } from '../../platform/log.ts'
+import { describeUnexpectedError, isProgrammingError, type Logger } from '../../platform/log.ts'
 import { AdaptivePageSize } from '../../store/client/paging.ts'
 import type { Channel, Event, Notification, SendResult } from '../channels/types.ts'
 import type { NotifierStore } from '../store/notifier-store.ts'
 import { formatCursor, isAtEntryEnd, parseCursor, type ReceiverCursor, toEntryEndCursor } from './cursor.ts'
-import { extractEvents, type PositionedEvent } from './events.ts'
+import { type EventWithLineNumber, extractEvents } from './events.ts'
 import { FlapDetector } from './flap-detector.ts'
 import { HostRateLimiter } from './host-rate-limit.ts'
 import type { ReceiverRoute } from './routing.ts'
@@ -34,14 +34,14 @@ export interface ReceiverStatus {
 /** Returns the route of an event to this receiver, if any. A silenced event is recorded but not sent. */
 export type EventRouter = (event: Event) => ReceiverRoute | undefined
 
-type EventPage = { events: PositionedEvent[]; end: ReceiverCursor; hasMore: boolean }
+type EventPage = { events: EventWithLineNumber[]; end: ReceiverCursor; hasMore: boolean }
 
 export interface ReceiverQueueDeps {
   readonly integration: string
   readonly channel: Channel
   /** Called for every event, because the settings can change. */
   readonly route: EventRouter
-  readonly log: Log
+  readonly log: Logger
   /** Receives the records of direct events, which the queue cannot store itself. */
   record(records: readonly DeliveryRecord[]): void
 }
@@ -179,7 +179,7 @@ export class ReceiverQueue {
     return { events, end, hasMore: scanned < entries.length || !isLastPage }
   }
 
-  private selectEvents(events: readonly PositionedEvent[]): PositionedEvent[] {
+  private selectEvents(events: readonly EventWithLineNumber[]): EventWithLineNumber[] {
     return this.flapDetector
       .annotate(this.rateLimiter.limit(events))
       .filter(({ event }) => this.deps.route(event))
@@ -187,7 +187,7 @@ export class ReceiverQueue {
 
   private async send(
     store: NotifierStore,
-    events: readonly PositionedEvent[],
+    events: readonly EventWithLineNumber[],
     end: ReceiverCursor | undefined,
     signal: AbortSignal,
   ): Promise<boolean> {

@@ -1,5 +1,5 @@
-import type { RuleKey } from '../../model/events/notifications.ts'
-import { isFullMatch } from '../../text/parse/regex.ts'
+import type { FilterRuleKey } from '../../model/events/notifications.ts'
+import { isFullRegexMatch } from '../../text/parse/regex.ts'
 import { meetsMinSeverity } from '../channels/index.ts'
 import { type Event, SEVERITIES, type Severity } from '../channels/types.ts'
 import type { NotifierFilter, NotifierSettings } from '../config/parse.ts'
@@ -116,7 +116,7 @@ function getUnmetSeverity(event: Event, name: string, settings: NotifierSettings
 
 /** Returns one reason for each key of the rule that does not match. */
 function findMismatches(rule: FilterRule, event: Event): string[] {
-  return (Object.entries(rule) as [RuleKey, string][]).flatMap(([key, expected]) => {
+  return (Object.entries(rule) as [FilterRuleKey, string][]).flatMap(([key, expected]) => {
     const value = getRuleField(event, key)
     if (key === 'severity') {
       const minSeverity = SEVERITIES.indexOf(expected.toUpperCase() as Severity)
@@ -127,11 +127,13 @@ function findMismatches(rule: FilterRule, event: Event): string[] {
     }
     // Hostnames are stored in lowercase, but filters written for build f0105f5 may use the original case.
     const pattern = key === 'hostname' ? `(?i)${expected}` : expected
-    return isFullMatch(pattern, value) ? [] : [`${key} ${JSON.stringify(value)} does not match ${expected}`]
+    return isFullRegexMatch(pattern, value)
+      ? []
+      : [`${key} ${JSON.stringify(value)} does not match ${expected}`]
   })
 }
 
-function getRuleField(event: Event, key: RuleKey): string {
+function getRuleField(event: Event, key: FilterRuleKey): string {
   if (key !== 'ifname') return String(event[key])
   // Strip the type and host from a subject such as `Link leaf01 swp5`.
   const prefix = `${event.type} ${event.hostname} `

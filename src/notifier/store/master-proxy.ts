@@ -1,6 +1,6 @@
 import type { NotifierPeerRequest, NotifierPeerResponse } from '../../model/protocol/peer.ts'
 import {
-  type MasterStore,
+  type MasterStoreOperations,
   type NotifierStore,
   VersionConflictError,
   type VersionedSettings,
@@ -8,7 +8,7 @@ import {
 import { parseReceiverNames } from './settings-sync.ts'
 
 /** Adapts the local store, for use on the master itself. */
-export function createLocalMasterStore(store: NotifierStore): MasterStore {
+export function createLocalMasterStore(store: NotifierStore): MasterStoreOperations {
   return {
     settings: () => store.settings(),
     publish: async (version, text) => store.publish(version, text, await parseReceiverNames(text)),
@@ -19,7 +19,7 @@ export function createLocalMasterStore(store: NotifierStore): MasterStore {
 /** Creates a store that forwards each call to the master's cts-auth. */
 export function createRemoteMasterStore(
   callMaster: (request: NotifierPeerRequest) => Promise<NotifierPeerResponse>,
-): MasterStore {
+): MasterStoreOperations {
   const requestSettings = async (request: NotifierPeerRequest): Promise<VersionedSettings> => {
     const response = await callMaster(request)
     if ('stale' in response) throw new VersionConflictError(response.stale)
@@ -39,7 +39,7 @@ export function createRemoteMasterStore(
 /** Handles a request from `createRemoteMasterStore` on the master. */
 export async function handleNotifierRequest(
   request: NotifierPeerRequest,
-  store: MasterStore,
+  store: MasterStoreOperations,
 ): Promise<NotifierPeerResponse> {
   switch (request.do) {
     case 'settings':

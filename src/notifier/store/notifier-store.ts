@@ -1,10 +1,10 @@
 import type { Redis } from 'ioredis'
 import { requireServiceSecrets } from '../../config/secrets.ts'
 import type { DeliveryRecord } from '../../model/events/notifications.ts'
-import { type LogEntry, parseLogEntry, type RawStreamEntry } from '../../model/protocol/batch.ts'
+import { type ChangeLogEntry, parseLogEntry, type RawStreamEntry } from '../../model/protocol/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../model/protocol/entry-id.ts'
-import { type Validation, validationSetting } from '../../model/settings/validation.ts'
-import type { Paths } from '../../platform/paths.ts'
+import { type ScheduledValidation, validationSetting } from '../../model/settings/validation.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { createNotifierConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
@@ -12,7 +12,7 @@ import { readNamedRecords } from '../../store/settings/read.ts'
 import { parseCursor } from '../dispatch/cursor.ts'
 
 /** A row of state observed by the servers. `row` is undefined for a deletion. */
-export interface Observation {
+export interface ObservedStatusRow {
   readonly table: string
   readonly host: string
   readonly key: string
@@ -29,7 +29,7 @@ export interface VersionedSettings {
  * The operations that any server can perform on the master's store. A replica reaches it through the master's
  * cts-auth (port 9001).
  */
-export interface MasterStore {
+export interface MasterStoreOperations {
   settings(): Promise<VersionedSettings>
   /**
    * Publishes settings based on `version`. Rejects with VersionConflictError if that is not the latest
@@ -65,13 +65,13 @@ export class NotifierStore {
   }
 
   /** Returns the log entries after `id`, oldest first. */
-  async entriesAfter(id: string, count: number): Promise<LogEntry[]> {
+  async entriesAfter(id: string, count: number): Promise<ChangeLogEntry[]> {
     const entries = await this.redis.xrange(this.keys.log, `(${id}`, '+', 'COUNT', count)
     return (entries as RawStreamEntry[]).map(parseLogEntry)
   }
 
   /** Returns undefined if the entry does not exist or was trimmed. */
-  async entry(id: string): Promise<LogEntry | undefined> {
+  async entry(id: string): Promise<ChangeLogEntry | undefined> {
     const [found] = (await this.redis.xrange(this.keys.log, id, id)) as RawStreamEntry[]
     return found && parseLogEntry(found)
   }
@@ -118,7 +118,7 @@ export class NotifierStore {
     await this.waitForReplica()
   }
 
-  async writeObservations(observations: readonly Observation[]): Promise<void> {
+  async writeObservations(observations: readonly ObservedStatusRow[]): Promise<void> {
     for (let i = 0; i < observations.length; i += OBSERVATION_BATCH_SIZE) {
       const args = observations
         .slice(i, i + OBSERVATION_BATCH_SIZE)
@@ -133,7 +133,7 @@ export class NotifierStore {
   }
 
   /** Returns the validations that operators have scheduled. */
-  validations(): Promise<Validation[]> {
+  validations(): Promise<ScheduledValidation[]> {
     return readNamedRecords({ redis: this.redis, keys: this.keys }, validationSetting)
   }
 
@@ -168,12 +168,12 @@ export class NotifierStore {
 }
 
 /** The notifier's connections to the local Redis. */
-export class NotifierConnections {
+export class NotifierRedisConnections {
   private readonly storeConnection: LocalRedisConnection
   /** A separate connection, so that reads do not queue behind WAIT. */
   private readonly readerConnection: LocalRedisConnection
 
-  constructor(paths: Paths) {
+  constructor(paths: InstallPaths) {
     const secrets = () => requireServiceSecrets(paths)
     this.storeConnection = createNotifierConnection({ paths, secrets, commandMs: 3000 })
     this.readerConnection = createNotifierConnection({ paths, secrets, commandMs: 5000 })

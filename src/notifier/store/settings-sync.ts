@@ -3,8 +3,8 @@ import { chmodSync, chownSync, realpathSync, statSync } from 'node:fs'
 import { ConfigError } from '../../config/yml-file.ts'
 import { readServiceAccount } from '../../platform/accounts.ts'
 import { readFileIfExists, replaceFile } from '../../platform/files.ts'
-import { describeUnexpectedError, errorMessage, isProgrammingError, type Log } from '../../platform/log.ts'
-import type { Paths } from '../../platform/paths.ts'
+import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import { listReceivers } from '../channels/index.ts'
 import {
   type NotifierSections,
@@ -12,9 +12,9 @@ import {
   parseNotifierSections,
   replaceNotifierSections,
 } from '../config/parse.ts'
-import { type MasterStore, type NotifierStore, VersionConflictError } from './notifier-store.ts'
+import { type MasterStoreOperations, type NotifierStore, VersionConflictError } from './notifier-store.ts'
 
-export type SyncAction = 'nothing' | 'agree' | 'publish' | 'adopt' | 'conflict'
+export type SettingsSyncAction = 'nothing' | 'agree' | 'publish' | 'adopt' | 'conflict'
 
 /**
  * Does a three-way comparison. The side that differs from the last synchronized state has changed; if both
@@ -23,7 +23,11 @@ export type SyncAction = 'nothing' | 'agree' | 'publish' | 'adopt' | 'conflict'
  * @param shared the sections in the store, or undefined if none were published
  * @param agreed the digest of the last synchronized state, initially ''
  */
-export function decideSyncAction(file: string, shared: string | undefined, agreed: string): SyncAction {
+export function decideSyncAction(
+  file: string,
+  shared: string | undefined,
+  agreed: string,
+): SettingsSyncAction {
   if (file === (shared ?? '')) return toDigest(file) === agreed ? 'nothing' : 'agree'
   if (shared === undefined) return 'publish'
   if (toDigest(file) === agreed || (file === '' && agreed === '')) return 'adopt'
@@ -42,8 +46,8 @@ class FileWriteError extends Error {}
  * only process allowed to write the file (decision 16).
  */
 export class NotifierSettingsSync {
-  private readonly paths: Paths
-  private readonly log: Log
+  private readonly paths: InstallPaths
+  private readonly log: Logger
   private lastSync: Promise<unknown> = Promise.resolve()
   /**
    * The inputs of the last sync if there were no settings anywhere, which is the common case. Skipping such
@@ -53,7 +57,7 @@ export class NotifierSettingsSync {
   /** The problems with the file, one line each. The stored settings stay in effect meanwhile. */
   errors: readonly string[] = []
 
-  constructor(paths: Paths, log: Log) {
+  constructor(paths: InstallPaths, log: Logger) {
     this.paths = paths
     this.log = log
   }
@@ -63,13 +67,13 @@ export class NotifierSettingsSync {
    * failures are reported in `errors`.
    * @param master returns the store to publish changes to
    */
-  sync(local: NotifierStore, master: () => Promise<MasterStore>): Promise<void> {
+  sync(local: NotifierStore, master: () => Promise<MasterStoreOperations>): Promise<void> {
     const run = this.lastSync.catch(() => {}).then(() => this.syncOnce(local, master))
     this.lastSync = run
     return run
   }
 
-  private async syncOnce(local: NotifierStore, master: () => Promise<MasterStore>): Promise<void> {
+  private async syncOnce(local: NotifierStore, master: () => Promise<MasterStoreOperations>): Promise<void> {
     // Read the file before the store. An older notifier version may be copying the store into the file, and
     // in this order its write is never mistaken for an operator's revert.
     const localState = this.readLocalState()
@@ -139,7 +143,11 @@ export class NotifierSettingsSync {
     this.errors = errors
   }
 
-  private async publish(master: () => Promise<MasterStore>, version: number, text: string): Promise<void> {
+  private async publish(
+    master: () => Promise<MasterStoreOperations>,
+    version: number,
+    text: string,
+  ): Promise<void> {
     try {
       const newVersion = await (await master()).publish(version, text)
       this.saveSyncedDigest(text)

@@ -1,15 +1,15 @@
-import { describeError, describeUnexpectedError, type Log } from '../log.ts'
-import { type Paths, resolvePaths } from '../paths.ts'
+import { describeError, describeUnexpectedError, type Logger } from '../log.ts'
+import { type InstallPaths, resolvePaths } from '../paths.ts'
 import { BackgroundLoop } from './loop.ts'
 import { createSystemdNotifier, type SystemdNotifier } from './sd-notify.ts'
 import { onStopSignal, ShutdownHooks } from './shutdown-hooks.ts'
 
 /** Dependencies that every daemon receives. */
 export interface DaemonDeps {
-  readonly paths: Paths
+  readonly paths: InstallPaths
   /** IP address of this server; undefined if it has none or it is not known yet. */
   readonly address: string | undefined
-  readonly log: Log
+  readonly log: Logger
   readonly systemd: SystemdNotifier
   /** Register the cleanup of every acquired resource here. */
   readonly shutdownHooks: ShutdownHooks
@@ -44,7 +44,7 @@ export function startLoop(
 }
 
 /** Runs a daemon until SIGTERM or SIGINT. If it fails to start, logs the reason and exits with status 1. */
-export function runDaemon(log: Log, create: (deps: DaemonDeps) => Pick<Daemon, 'start' | 'stop'>): void {
+export function runDaemon(log: Logger, create: (deps: DaemonDeps) => Pick<Daemon, 'start' | 'stop'>): void {
   const { NETQ_ROOT = '/', NETQ_ADDRESS: address } = process.env
   const systemd = createSystemdNotifier()
   const paths = resolvePaths(NETQ_ROOT)

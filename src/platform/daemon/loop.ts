@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { describeError, type Log } from '../log.ts'
+import { describeError, type Logger } from '../log.ts'
 
 const RETRY_DELAY_MS = 1000
 
@@ -14,7 +14,7 @@ export class BackgroundLoop {
   private readonly abortController = new AbortController()
   private readonly running: Promise<void>
 
-  constructor(name: string, log: Log, step: Step, afterStep: () => void = () => {}) {
+  constructor(name: string, log: Logger, step: Step, afterStep: () => void = () => {}) {
     this.running = this.run(name, log, step, afterStep)
   }
 
@@ -24,7 +24,7 @@ export class BackgroundLoop {
     await this.running
   }
 
-  private async run(name: string, log: Log, step: Step, afterStep: () => void): Promise<void> {
+  private async run(name: string, log: Logger, step: Step, afterStep: () => void): Promise<void> {
     const { signal } = this.abortController
     let lastFailure: string | undefined
     while (!signal.aborted) {

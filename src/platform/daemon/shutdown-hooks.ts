@@ -1,4 +1,4 @@
-import { describeError, type Log } from '../log.ts'
+import { describeError, type Logger } from '../log.ts'
 
 /** Cleanup callbacks, run in reverse order under one deadline. Failures and hangs are only logged. */
 export class ShutdownHooks {
@@ -9,7 +9,7 @@ export class ShutdownHooks {
   }
 
   /** @param timeoutMs total time for all hooks */
-  async runAll(log: Log, timeoutMs = 5000): Promise<void> {
+  async runAll(log: Logger, timeoutMs = 5000): Promise<void> {
     const deadline = performance.now() + timeoutMs
     for (let hook = this.hooks.pop(); hook; hook = this.hooks.pop()) {
       try {

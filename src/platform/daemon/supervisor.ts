@@ -4,7 +4,7 @@ import { closeSync, mkdirSync, openSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { listDirectory, readFileIfExists } from '../files.ts'
 import { BUNDLE_DIR } from '../installation.ts'
-import type { Paths } from '../paths.ts'
+import type { InstallPaths } from '../paths.ts'
 import { isProcessAlive, type ProcessIdentity, parseProcStat } from '../process.ts'
 import { getServiceDeclaration, type ServiceName, type ServiceSupervisor } from '../service-catalog.ts'
 import { createSystemdSupervisor, hasSystemd } from './systemd.ts'
@@ -40,7 +40,7 @@ const COMPILE_CACHE_DIR = join(BUNDLE_DIR, '.compile-cache')
  * @param commandPrefix wrapper that enters the target environment and execs the command, e.g. `nsenter ...`
  */
 export function createChildProcessSupervisor(
-  paths: Paths,
+  paths: InstallPaths,
   environment: NodeJS.ProcessEnv = process.env,
   commandPrefix: readonly string[] = [],
 ): ServiceSupervisor {
@@ -131,12 +131,12 @@ export function createChildProcessSupervisor(
 }
 
 /** Uses systemd on an installed machine, and child processes under another root or in a container. */
-export function createSupervisor(paths: Paths): ServiceSupervisor {
+export function createSupervisor(paths: InstallPaths): ServiceSupervisor {
   return paths.root === '/' && hasSystemd() ? createSystemdSupervisor() : createChildProcessSupervisor(paths)
 }
 
 /** Lists the services that were started under this root and not stopped since, including crashed ones. */
-export function listStartedServices(paths: Paths): ServiceName[] {
+export function listStartedServices(paths: InstallPaths): ServiceName[] {
   return listDirectory(paths.pids) as ServiceName[]
 }
 

@@ -1,5 +1,5 @@
 import { formatSiUnits } from '../../text/format/units.ts'
-import { parseProblem } from '../../text/parse/problem.ts'
+import { parseErrorResponse } from '../../text/parse/problem.ts'
 import { readBodyText } from './body.ts'
 import { requestUnixSocket } from './unix-http-client.ts'
 
@@ -32,7 +32,7 @@ export async function callDaemon<T>(
   if (text === undefined)
     throw new Error(`${socketPath} sent a response larger than ${formatSiUnits(maxBytes, 'B')}`)
   if (response.status !== 200)
-    throw new Error(parseProblem(text).sentence || `HTTP status ${response.status}`)
+    throw new Error(parseErrorResponse(text).sentence || `HTTP status ${response.status}`)
   let value: unknown
   try {
     value = JSON.parse(text)

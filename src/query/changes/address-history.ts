@@ -1,9 +1,9 @@
-import { forEachHost, type Transition } from '../../history/read/change-scan.ts'
+import { forEachHost, type RowTransition } from '../../history/read/change-scan.ts'
 import { readStateAt } from '../../history/read/snapshot-reader.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
-import { fieldText } from '../../tables/core/event-builder.ts'
-import { parseMacArgument, parseVlanArgument, stringArgument } from '../../tables/core/filters.ts'
+import { formatFieldForEvent } from '../../tables/core/event-builder.ts'
+import { getStringArgument, parseMacArgument, parseVlanArgument } from '../../tables/core/filters.ts'
 import type { QuerySpec, Row, Table } from '../../tables/core/table.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -11,7 +11,7 @@ import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { normalizeIp } from '../../text/net/ip.ts'
 import {
-  type AvailableRange,
+  type AvailableHistoryRange,
   createHostFilter,
   defineQuery,
   type QueryHandler,
@@ -26,11 +26,11 @@ import {
   timestampSchema,
 } from '../core/json-schema.ts'
 import {
+  ADDRESS_EVENT_ACTIONS,
   type AddressLocation,
-  type AddressSighting,
+  type AddressLocationChange,
   buildAddressTimeline,
-  formatTimelineEntry,
-  TIMELINE_ACTIONS,
+  describeAddressEvent,
 } from './address-timeline.ts'
 import {
   CHANGE_SCAN_TIMEOUT_MS,
@@ -44,20 +44,20 @@ import {
 const LOCATORS_BY_TABLE: Readonly<Record<string, (row: Row) => AddressLocation>> = {
   [macTable.name]: (row) => ({
     kind: row.origin === true ? 'own' : row.remote === true ? 'far' : 'learned',
-    interface: fieldText(row, 'egressPort') ?? '?',
+    interface: formatFieldForEvent(row, 'egressPort') ?? '?',
   }),
-  [addressTable.name]: (row) => ({ kind: 'own', interface: fieldText(row, 'interface') ?? '?' }),
+  [addressTable.name]: (row) => ({ kind: 'own', interface: formatFieldForEvent(row, 'interface') ?? '?' }),
   [neighborTable.name]: (row) => ({
     kind: row.remote === true ? 'far' : 'learned',
-    interface: fieldText(row, 'interface') ?? '?',
-    mac: fieldText(row, 'macAddress') ?? '?',
+    interface: formatFieldForEvent(row, 'interface') ?? '?',
+    mac: formatFieldForEvent(row, 'macAddress') ?? '?',
   }),
 }
 
 const TIMELINE_FIELDS = {
   time: timestampSchema,
   hostname: stringSchema,
-  what: createEnumSchema(...TIMELINE_ACTIONS),
+  what: createEnumSchema(...ADDRESS_EVENT_ACTIONS),
   vlan: nullableNumberSchema,
   from: nullableStringSchema,
   to: nullableStringSchema,
@@ -73,7 +73,7 @@ function createAddressHistoryHandler(
   return defineQuery(spec, { name: spec.name, fields: TIMELINE_FIELDS }, async (params, sources, now) => {
     const keyPrefixes = getKeyPrefixes(params.args)
     const vlan = parseVlanArgument(params.args)
-    const select = (transition: Transition) => {
+    const select = (transition: RowTransition) => {
       if (!keyPrefixes.some((prefix) => transition.key.startsWith(prefix))) return undefined
       const change = parseTransition(transition)
       return change && (vlan === undefined || getVlan(change) === vlan) ? change : undefined
@@ -91,12 +91,12 @@ function createAddressHistoryHandler(
       count: timeline.length,
       isTruncated,
       headers: ['When', 'What'],
-      cells: () => timeline.map((entry) => [formatAge(now - entry.time), formatTimelineEntry(entry)]),
+      cells: () => timeline.map((entry) => [formatAge(now - entry.time), describeAddressEvent(entry)]),
       records: () =>
         timeline.map((entry) => ({
           ...entry,
           time: entry.time / 1000,
-          sentence: formatTimelineEntry(entry),
+          sentence: describeAddressEvent(entry),
         })),
     }
     return renderResultTable(resultTable, params, warnings)
@@ -105,10 +105,10 @@ function createAddressHistoryHandler(
 
 /** Reads the selected rows that existed at the start of the range. */
 async function readInitialRows(
-  { file, from, hosts }: AvailableRange,
+  { file, from, hosts }: AvailableHistoryRange,
   tables: readonly Table[],
   matchesHost: (hostname: string) => boolean,
-  select: (transition: Transition) => ParsedChange | undefined,
+  select: (transition: RowTransition) => ParsedChange | undefined,
 ): Promise<ParsedChange[]> {
   const changes: ParsedChange[] = []
   const deadline = performance.now() + CHANGE_SCAN_TIMEOUT_MS
@@ -123,7 +123,7 @@ async function readInitialRows(
   return changes
 }
 
-function toSighting(change: ParsedChange): AddressSighting {
+function toSighting(change: ParsedChange): AddressLocationChange {
   const locate = LOCATORS_BY_TABLE[change.table.name]!
   return {
     hostname: change.hostname,
@@ -151,7 +151,7 @@ export const addressHistoryHandler = createAddressHistoryHandler(
   builtinQueries['address-history'],
   [addressTable, neighborTable],
   (args) => {
-    const ip = normalizeIp(stringArgument(args, 'ip') ?? '')
+    const ip = normalizeIp(getStringArgument(args, 'ip') ?? '')
     return [`${ip}/`, `${ip} `]
   },
 )

@@ -8,7 +8,7 @@ export interface AddressLocation {
 }
 
 /** A change in the location of an address on one node. */
-export interface AddressSighting {
+export interface AddressLocationChange {
   readonly hostname: string
   /** The time the agent observed the change, in ms since the epoch on the master's clock. */
   readonly time: number
@@ -19,7 +19,7 @@ export interface AddressSighting {
   readonly isInitial?: true
 }
 
-export const TIMELINE_ACTIONS = [
+export const ADDRESS_EVENT_ACTIONS = [
   'was',
   'configured',
   'removed',
@@ -30,10 +30,10 @@ export const TIMELINE_ACTIONS = [
 ] as const
 
 /** One event in an address timeline. `from` and `to` name a host and interface. */
-export interface TimelineEntry {
+export interface AddressEvent {
   readonly time: number
   readonly hostname: string
-  readonly what: (typeof TIMELINE_ACTIONS)[number]
+  readonly what: (typeof ADDRESS_EVENT_ACTIONS)[number]
   readonly vlan: number | null
   readonly from: string | null
   readonly to: string | null
@@ -47,10 +47,10 @@ const MOVE_WINDOW_MS = 60_000
  * as remote and the other learns it. A plain removal followed by learning elsewhere is not a move, because
  * switches age out idle addresses.
  */
-export function buildAddressTimeline(sightings: readonly AddressSighting[]): TimelineEntry[] {
-  const timeline: TimelineEntry[] = []
-  const departures = new Set<TimelineEntry>()
-  const arrivals = new Set<TimelineEntry>()
+export function buildAddressTimeline(sightings: readonly AddressLocationChange[]): AddressEvent[] {
+  const timeline: AddressEvent[] = []
+  const departures = new Set<AddressEvent>()
+  const arrivals = new Set<AddressEvent>()
   for (const sighting of [...sightings].sort((a, b) => a.time - b.time)) {
     const entry = toTimelineEntry(sighting)
     if (!entry) continue
@@ -76,7 +76,7 @@ export function buildAddressTimeline(sightings: readonly AddressSighting[]): Tim
 }
 
 /** Returns undefined if nothing relevant changed. Remote entries are ignored: every switch has one. */
-function toTimelineEntry(sighting: AddressSighting): TimelineEntry | undefined {
+function toTimelineEntry(sighting: AddressLocationChange): AddressEvent | undefined {
   const { hostname, time, vlan, before, after, isInitial } = sighting
   const [from, to] = [before, after].map((location) => (location?.kind === 'far' ? undefined : location))
   const action = isInitial && to ? 'was' : classifyTransition(from, to)
@@ -87,7 +87,7 @@ function toTimelineEntry(sighting: AddressSighting): TimelineEntry | undefined {
   return action && { time, hostname, what: action, vlan, from: formatLocation(from), to: formatLocation(to) }
 }
 
-function classifyTransition(from?: AddressLocation, to?: AddressLocation): TimelineEntry['what'] | undefined {
+function classifyTransition(from?: AddressLocation, to?: AddressLocation): AddressEvent['what'] | undefined {
   if (!from && !to) return undefined
   if (!to) return from!.kind === 'own' ? 'removed' : 'gone'
   if (from?.kind !== to.kind) return to.kind === 'own' ? 'configured' : 'learned'
@@ -95,7 +95,7 @@ function classifyTransition(from?: AddressLocation, to?: AddressLocation): Timel
   return from.mac === to.mac ? undefined : 'changed'
 }
 
-export function formatTimelineEntry({ what: action, vlan, from, to }: TimelineEntry): string {
+export function describeAddressEvent({ what: action, vlan, from, to }: AddressEvent): string {
   const locationText = {
     was: `on ${to}`,
     configured: `on ${to}`,

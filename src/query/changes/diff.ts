@@ -1,22 +1,22 @@
 import { forEachDifference, forEachHost } from '../../history/read/change-scan.ts'
-import { NewestBuffer } from '../../history/read/newest-buffer.ts'
+import { NewestChangesBuffer } from '../../history/read/newest-buffer.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { EXIT } from '../../model/messages/exit.ts'
-import { queryWarnings, type Warning, warningsToJson } from '../../model/messages/warnings.ts'
+import { EXIT_STATUS } from '../../model/messages/exit.ts'
+import { type QueryWarning, queryWarnings, warningsToJson } from '../../model/messages/warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/staleness.ts'
-import { getTableTitle, selectTables, visibleTableTitles } from '../../tables/index.ts'
+import { getTableTitle, queryableTableTitles, selectTables } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { MissingRowTracker } from '../core/collection-warnings.ts'
 import {
-  buildHostWarnings,
+  buildUnknownHostWarnings,
   createHostFilter,
   defineQuery,
+  type QueryDataSources,
   type QueryHandler,
   type QueryParams,
-  type QuerySources,
 } from '../core/handler.ts'
 import {
   booleanSchema,
@@ -33,11 +33,11 @@ import {
   MAX_CHANGES_PER_RESULT,
   type ParsedChange,
   parseTransition,
-  readAgentWarnings,
-  toRangeDetails,
+  readStaleAgentWarnings,
+  toRangeMessageDetails,
 } from './range.ts'
 import { changeSummaryFields, groupSimilarChanges, toChangeSummaryJson } from './summary.ts'
-import { toDbState } from './table-changes.ts'
+import { toDbStateLabel } from './table-changes.ts'
 
 /**
  * A partial diff is useless, so it gets more time than other scans. All tables of 1,000 hosts with 333
@@ -70,12 +70,12 @@ const DIFF_SCHEMA = {
 }
 
 /** Handles `netq diff`: the differences in network state between two points in time. */
-export const diffHandler: QueryHandler = {
+export const stateDiffHandler: QueryHandler = {
   ...defineQuery(builtinQueries.diff, DIFF_SCHEMA, executeDiff),
   hasVerdict: true,
 }
 
-async function executeDiff(params: QueryParams, { history }: QuerySources, now: number) {
+async function executeDiff(params: QueryParams, { history }: QueryDataSources, now: number) {
   const range = parseTimeRange(params, now)!
   const before = history.openAt(range.from, now)
   const available = history.openRange(range, now)
@@ -84,7 +84,7 @@ async function executeDiff(params: QueryParams, { history }: QuerySources, now: 
   const tables = selectTables(params.args)
   const counts = new Map<string, TableDiffCounts>()
   const missing = new MissingRowTracker()
-  const buffer = new NewestBuffer<ParsedChange>(MAX_CHANGES_PER_RESULT)
+  const buffer = new NewestChangesBuffer<ParsedChange>(MAX_CHANGES_PER_RESULT)
   const names = tables.map(({ name }) => name)
   const isComplete = await forEachHost(hosts, performance.now() + DIFF_TIMEOUT_MS, (host) =>
     forEachDifference(available.file, host, names, range, (transition) => {
@@ -98,7 +98,7 @@ async function executeDiff(params: QueryParams, { history }: QuerySources, now: 
   )
   if (!isComplete) throw new ApiError(apiErrors.create('many-changes'))
   const { found: changes } = buffer.listAfter(Number.NEGATIVE_INFINITY)
-  const getTableOrder = (table: string) => visibleTableTitles.indexOf(table)
+  const getTableOrder = (table: string) => queryableTableTitles.indexOf(table)
   changes.sort(
     (a, b) => getTableOrder(getTableTitle(a.table.name)) - getTableOrder(getTableTitle(b.table.name)),
   )
@@ -109,17 +109,19 @@ async function executeDiff(params: QueryParams, { history }: QuerySources, now: 
       buildReplicaWarnings({ ...(await store.health()), markerTime: now }, now),
     ),
   )
-  const earlierWarnings = await readAgentWarnings({ store: before, to: range.from }, tables, matchesHost)
+  const earlierWarnings = await readStaleAgentWarnings({ store: before, to: range.from }, tables, matchesHost)
   const time = formatIsoSeconds(range.from)
   const warnings = [
-    queryWarnings.create('differences', toRangeDetails({ ...range, server: available.server })),
+    queryWarnings.create('differences', toRangeMessageDetails({ ...range, server: available.server })),
     ...gaps.flat().filter(({ code }) => code === 'past-unknown'),
     ...buildRetentionWarnings(available, tables, matchesHost),
-    ...(hosts.length > 0 ? [] : buildHostWarnings([], params.hostname, await available.store.health())),
+    ...(hosts.length > 0
+      ? []
+      : buildUnknownHostWarnings([], params.hostname, await available.store.health())),
     ...earlierWarnings
       .filter(({ code }) => !BENIGN_WARNING_CODES.includes(code))
       .map((warning) => queryWarnings.create('of-earlier', { time, note: queryWarnings.format(warning) })),
-    ...(await readAgentWarnings(available, tables, matchesHost)),
+    ...(await readStaleAgentWarnings(available, tables, matchesHost)),
     ...missing.warnings,
   ]
   const hasHosts = hosts.length > 0 || params.hostname === undefined
@@ -134,8 +136,8 @@ async function executeDiff(params: QueryParams, { history }: QuerySources, now: 
     truncatedResult: isTruncated,
   }
   const isDifferent = tableCounts.length > 0
-  const exitIfEqual = isCertain ? EXIT.success : EXIT.indeterminate
-  const exit = !hasHosts ? EXIT.failed : isDifferent ? EXIT.negative : exitIfEqual
+  const exitIfEqual = isCertain ? EXIT_STATUS.success : EXIT_STATUS.indeterminate
+  const exit = !hasHosts ? EXIT_STATUS.failed : isDifferent ? EXIT_STATUS.negative : exitIfEqual
   if (params.args.json === true) return { json, warnings, exit }
   if (isDifferent) return { text: renderDiffText(tableCounts, changes, isTruncated), warnings, exit }
   if (hosts.length === 0) return { text: 'Nothing was compared.\n', warnings, exit }
@@ -143,13 +145,13 @@ async function executeDiff(params: QueryParams, { history }: QuerySources, now: 
 }
 
 /** Warnings that do not imply missing data, and so leave a comparison complete. */
-const BENIGN_WARNING_CODES: readonly Warning['code'][] = ['differences', 'clocks-wrong', 'clock-behind']
+const BENIGN_WARNING_CODES: readonly QueryWarning['code'][] = ['differences', 'clocks-wrong', 'clock-behind']
 
 function countChange(counts: Map<string, TableDiffCounts>, change: ParsedChange): void {
   const table = getTableTitle(change.table.name)
   const tableCounts = counts.get(table) ?? { table, added: 0, removed: 0, changed: 0 }
   counts.set(table, tableCounts)
-  tableCounts[({ Add: 'added', Del: 'removed', Update: 'changed' } as const)[toDbState(change)]]++
+  tableCounts[({ Add: 'added', Del: 'removed', Update: 'changed' } as const)[toDbStateLabel(change)]]++
 }
 
 /** A comparison of two points in time does not reveal when a row was removed. */

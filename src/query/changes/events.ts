@@ -1,5 +1,5 @@
-import type { Transition } from '../../history/read/change-scan.ts'
-import { changeToEvent, type UnidentifiedEvent } from '../../model/events/events.ts'
+import type { RowTransition } from '../../history/read/change-scan.ts'
+import { changeToEvent, type EventWithoutId } from '../../model/events/events.ts'
 import { SEVERITIES } from '../../model/events/notifications.ts'
 import { SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
@@ -26,7 +26,7 @@ const EVENTS_SCHEMA = {
 }
 
 /** Handles `show events`: derives events from the history by the same rules as the notifier. */
-export const eventsHandler = defineQuery(
+export const showEventsHandler = defineQuery(
   builtinQueries.events,
   EVENTS_SCHEMA,
   async (params, sources, now) => {
@@ -47,7 +47,7 @@ export const eventsHandler = defineQuery(
 )
 
 /** Creates a function that returns the event for a change, if it matches the query's filters. */
-function createEventSelector({ args }: QueryParams): (change: Transition) => UnidentifiedEvent | undefined {
+function createEventSelector({ args }: QueryParams): (change: RowTransition) => EventWithoutId | undefined {
   const hasOption = (keyword: string) => args[keyword.toLowerCase()] === true
   const minSeverity = SEVERITIES.findIndex(hasOption)
   const type = EVENT_TYPES.find(hasOption)

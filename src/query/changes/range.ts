@@ -1,7 +1,7 @@
-import { findNewestChanges, type HistoryRange, type Transition } from '../../history/read/change-scan.ts'
-import { readPrunedAt } from '../../history/read/snapshot-reader.ts'
+import { findNewestChanges, type HistoryRange, type RowTransition } from '../../history/read/change-scan.ts'
+import { readPrunedHistory } from '../../history/read/snapshot-reader.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../model/messages/warnings.ts'
 import { buildStalenessWarnings } from '../../store/read/staleness.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
 import type { StoredRow, Table } from '../../tables/core/table.ts'
@@ -10,17 +10,17 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import {
   buildCollectionWarnings,
-  buildPrunedWarnings,
+  buildPrunedHistoryWarnings,
   listUnreadableTables,
   MissingRowTracker,
 } from '../core/collection-warnings.ts'
 import {
-  type AvailableRange,
-  buildHostWarnings,
+  type AvailableHistoryRange,
+  buildUnknownHostWarnings,
   createHostFilter,
   type HistoryAccess,
+  type QueryDataSources,
   type QueryParams,
-  type QuerySources,
 } from '../core/handler.ts'
 import { parseTimeRange } from '../core/time-range.ts'
 
@@ -40,12 +40,12 @@ export interface ParsedChange {
 }
 
 /** The items selected from a range of history, newest first. */
-export interface HistoryScan<T> {
+export interface HistoryScanResult<T> {
   readonly items: readonly T[]
   readonly count: number
   readonly isTruncated: boolean
-  readonly range: AvailableRange
-  readonly warnings: readonly Warning[]
+  readonly range: AvailableHistoryRange
+  readonly warnings: readonly QueryWarning[]
 }
 
 /**
@@ -55,10 +55,10 @@ export interface HistoryScan<T> {
 export async function readChanges(
   tables: readonly Table[],
   params: QueryParams,
-  sources: QuerySources,
+  sources: QueryDataSources,
   now: number,
   filter: (change: ParsedChange) => ParsedChange | undefined = (change) => change,
-): Promise<HistoryScan<ParsedChange>> {
+): Promise<HistoryScanResult<ParsedChange>> {
   const missing = new MissingRowTracker()
   const scan = await scanHistory(tables, params, sources, now, (transition) => {
     const change = parseTransition(transition)
@@ -75,35 +75,35 @@ export async function readChanges(
 export async function scanHistory<T>(
   tables: readonly Table[],
   params: QueryParams,
-  { history }: QuerySources,
+  { history }: QueryDataSources,
   now: number,
-  select: (transition: Transition) => T | undefined,
+  select: (transition: RowTransition) => T | undefined,
   serverTables: readonly string[] = [],
-): Promise<HistoryScan<T>> {
+): Promise<HistoryScanResult<T>> {
   const { range, warnings: rangeWarnings } = resolveChangeRange(params, tables, history, now)
   const matchesHost = createHostFilter(params.hostname)
   const servers = serverTables.length > 0 ? range.file.listServerNames() : []
   // Deduplicate, because a host can have the same name as a server.
   const hosts = [...new Set([...range.hosts, ...servers])].filter(matchesHost).sort(naturalCompare)
   const names = [...tables.map(({ name }) => name), ...serverTables]
-  const scan = await scanRange(range, hosts, names, params, select)
+  const scan = await scanHistoryRange(range, hosts, names, params, select)
   if (scan.since === range.to && range.from < range.to) throw new ApiError(apiErrors.create('many-changes'))
   const warnings = [
     ...rangeWarnings,
     ...scan.warnings,
-    ...(hosts.length > 0 ? [] : buildHostWarnings([], params.hostname, await range.store.health())),
-    ...(await readAgentWarnings(range, tables, matchesHost)),
+    ...(hosts.length > 0 ? [] : buildUnknownHostWarnings([], params.hostname, await range.store.health())),
+    ...(await readStaleAgentWarnings(range, tables, matchesHost)),
   ]
   return { ...scan, range, warnings }
 }
 
 /** Collects the newest selected items within the scan limits, and warns if those cut the range short. */
-export async function scanRange<T>(
-  { file, from, to }: AvailableRange,
+export async function scanHistoryRange<T>(
+  { file, from, to }: AvailableHistoryRange,
   hosts: readonly string[],
   tables: readonly string[],
   { args }: QueryParams,
-  select: (transition: Transition) => T | undefined,
+  select: (transition: RowTransition) => T | undefined,
 ) {
   const limits = { limit: MAX_CHANGES_PER_RESULT, timeoutMs: CHANGE_SCAN_TIMEOUT_MS }
   const options = { ...limits, countAll: args.count === true }
@@ -127,7 +127,7 @@ export function resolveChangeRange(
   tables: readonly Table[],
   history: HistoryAccess,
   now: number,
-): { readonly range: AvailableRange; readonly warnings: readonly Warning[] } {
+): { readonly range: AvailableHistoryRange; readonly warnings: readonly QueryWarning[] } {
   const range = parseTimeRange(params, now)
   const { from, to } = range ?? { from: now - DEFAULT_RANGE_MS, to: now }
   const available = history.openRange({ from, to: Math.min(to, now) }, now)
@@ -135,13 +135,17 @@ export function resolveChangeRange(
   const isDefaultRange = !range && params.args.around !== true
   const heading = isDefaultRange
     ? queryWarnings.create('changes-lately', { server: available.server })
-    : queryWarnings.create('changes', toRangeDetails(available))
+    : queryWarnings.create('changes', toRangeMessageDetails(available))
   const pruned = buildRetentionWarnings(available, tables, createHostFilter(params.hostname))
   return { range: available, warnings: [heading, ...available.warnings, ...pruned] }
 }
 
 /** Returns the message details that name a range and the server that it was read from. */
-export const toRangeDetails = ({ from, to, server }: HistoryRange & Pick<AvailableRange, 'server'>) => ({
+export const toRangeMessageDetails = ({
+  from,
+  to,
+  server,
+}: HistoryRange & Pick<AvailableHistoryRange, 'server'>) => ({
   from: formatIsoSeconds(from),
   until: formatIsoSeconds(to),
   server,
@@ -149,7 +153,7 @@ export const toRangeDetails = ({ from, to, server }: HistoryRange & Pick<Availab
 
 /** Parses the rows of a stored change. Returns undefined if either is malformed. */
 export function parseTransition(
-  { hostname, table, at, changed, before, after }: Transition,
+  { hostname, table, at, changed, before, after }: RowTransition,
   parseRow = parseStoredRow,
 ): ParsedChange | undefined {
   const toRow = (row: string | undefined) =>
@@ -161,26 +165,26 @@ export function parseTransition(
 
 /** Warns about selected tables and hosts whose history was pruned beyond the start of the range. */
 export function buildRetentionWarnings(
-  { file, from }: Pick<AvailableRange, 'file' | 'from'>,
+  { file, from }: Pick<AvailableHistoryRange, 'file' | 'from'>,
   tables: readonly Table[],
   matchesHost: (hostname: string) => boolean,
-): Warning[] {
-  const pruned = readPrunedAt(file, from)
+): QueryWarning[] {
+  const pruned = readPrunedHistory(file, from)
   const names = new Set(tables.map(({ name }) => getTableTitle(name)))
   const selectReasons = (reasonsByName: ReadonlyMap<string, string>, isSelected: (name: string) => boolean) =>
     [...reasonsByName].flatMap(([name, reason]) => (isSelected(name) ? reason : []))
-  return buildPrunedWarnings([
+  return buildPrunedHistoryWarnings([
     ...selectReasons(pruned.tables, (name) => names.has(name)),
     ...selectReasons(pruned.hosts, matchesHost),
   ])
 }
 
 /** Warns about hosts whose latest changes may be missing, as of the end of the range. */
-export async function readAgentWarnings(
-  { store, to }: Pick<AvailableRange, 'store' | 'to'>,
+export async function readStaleAgentWarnings(
+  { store, to }: Pick<AvailableHistoryRange, 'store' | 'to'>,
   tables: readonly Table[],
   matchesHost: (hostname: string) => boolean,
-): Promise<Warning[]> {
+): Promise<QueryWarning[]> {
   const [agents, health] = await Promise.all([store.agents(matchesHost), store.health()])
   const names = new Set(tables.map(({ name }) => getTableTitle(name)))
   const unreadable = listUnreadableTables(agents).filter((entry) => names.has(entry.table) && !entry.isPruned)

@@ -8,7 +8,7 @@ import { defineQuery, renderResultTable } from '../core/handler.ts'
 import { stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { formatFieldChanges } from './field-diff.ts'
 import { type ParsedChange, readChanges } from './range.ts'
-import { changeJsonFields, toChangeJson, toDbState } from './table-changes.ts'
+import { changeJsonFields, toChangeJson, toDbStateLabel } from './table-changes.ts'
 
 export const changeSummaryFields = {
   hostname: stringSchema,
@@ -21,7 +21,7 @@ export const changeSummaryFields = {
 const CHANGES_SCHEMA = { name: 'changes', fields: { ...changeSummaryFields, lastChanged: timestampSchema } }
 
 /** Handles `show changes`: recent changes across all tables, such as those that preceded an incident. */
-export const changesHandler = defineQuery(
+export const showChangesHandler = defineQuery(
   builtinQueries.changes,
   CHANGES_SCHEMA,
   async (params, sources, now) => {
@@ -81,7 +81,7 @@ export function groupSimilarChanges(
   const groups: { readonly key: string; readonly first: ParsedChange; extraCount: number }[] = []
   for (const change of changes) {
     const { before, after, hostname, table } = change
-    const outcome = before && after ? summarizeChange(change) : toDbState(change)
+    const outcome = before && after ? summarizeChange(change) : toDbStateLabel(change)
     const key = [hostname, table.name, outcome, getGroupKey(change)].join('\t')
     const last = groups.at(-1)
     if (last?.key === key) last.extraCount++
@@ -128,7 +128,7 @@ export function toChangeSummaryJson(change: ParsedChange): Record<string, unknow
     hostname,
     table: getTableTitle(table.name),
     what: formatRowName(change),
-    dbState: toDbState(change),
+    dbState: toDbStateLabel(change),
     change: summarizeChange(change, JSON_ACTIONS),
     before,
     after,

@@ -1,17 +1,22 @@
 import { lastChangedColumn } from '../../tables/core/columns.ts'
 import type { Column, StoredRow, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { type QueryParams, type QueryResult, type QuerySources, renderResultTable } from '../core/handler.ts'
+import {
+  type QueryDataSources,
+  type QueryParams,
+  type QueryResult,
+  renderResultTable,
+} from '../core/handler.ts'
 import { createEnumSchema, type ResultSchema } from '../core/json-schema.ts'
 import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
 import { type ResultTable, renderCell } from '../core/result-table.ts'
 import { formatFieldChanges, formatValueChange, isCompoundValue } from './field-diff.ts'
-import { type HistoryScan, type ParsedChange, readChanges } from './range.ts'
+import { type HistoryScanResult, type ParsedChange, readChanges } from './range.ts'
 
 const DB_STATES = ['Add', 'Update', 'Del'] as const
 
 /** Classifies a change with NetQ's `DB State` terms. */
-export function toDbState({ before, after }: ParsedChange): (typeof DB_STATES)[number] {
+export function toDbStateLabel({ before, after }: ParsedChange): (typeof DB_STATES)[number] {
   if (!before) return 'Add'
   return after ? 'Update' : 'Del'
 }
@@ -24,7 +29,7 @@ export async function queryTableChanges(
   { table, spec }: { readonly table: Table; readonly spec: TableQuerySpec },
   filter: ChangeFilter,
   params: QueryParams,
-  sources: QuerySources,
+  sources: QueryDataSources,
   now: number,
 ): Promise<QueryResult> {
   const scan = await readChanges([table], params, sources, now, filter)
@@ -41,7 +46,7 @@ export async function queryTableChanges(
 function buildChangesTable(
   table: Table,
   spec: TableQuerySpec,
-  { items, count, isTruncated }: HistoryScan<ParsedChange>,
+  { items, count, isTruncated }: HistoryScanResult<ParsedChange>,
   now: number,
 ): ResultTable {
   const columns = (spec.changeColumns ?? spec.columns).filter(
@@ -63,7 +68,7 @@ function buildChangesTable(
       items.map((change, i) => [
         ...columns.map((column) => renderChangeCell(column, change, now)),
         ...(hasOtherColumn ? [otherChanges[i]!] : []),
-        toDbState(change),
+        toDbStateLabel(change),
         lastChangedColumn.cell((change.after ?? change.before)!, now),
       ]),
     records: () => items.map((change) => toChangeJson(change)),
@@ -100,7 +105,7 @@ export function toChangeJson(change: ParsedChange): Record<string, unknown> {
   return {
     hostname,
     ...Object.fromEntries(table.keys.map((field) => [field, row[field] ?? null])),
-    dbState: toDbState(change),
+    dbState: toDbStateLabel(change),
     before: before?.row ?? null,
     after: after?.row ?? null,
     lastChanged: changed / 1000,

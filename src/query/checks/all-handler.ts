@@ -4,11 +4,11 @@ import { formatTable } from '../../text/format/table.ts'
 import { subtractList } from '../../text/parse/difference.ts'
 import type { QueryHandler, QueryParams } from '../core/handler.ts'
 import { stringSchema } from '../core/json-schema.ts'
-import { compareWithEarlier, comparisonSchema } from './compare.ts'
-import { LINK_COLUMNS } from './engine/link-pairs.ts'
+import { checkComparisonSchema, compareWithEarlier } from './compare.ts'
+import { LINK_FAILURE_COLUMNS } from './engine/link-pairs.ts'
 import { runChecks } from './engine/run.ts'
 import type { CheckDefinition } from './engine/types.ts'
-import { EXIT_BY_VERDICT, TEST_COUNT_SCHEMAS, verdictSchema } from './handler.ts'
+import { EXIT_STATUS_BY_VERDICT, TEST_COUNT_SCHEMAS, verdictSchema } from './handler.ts'
 import { ALL_CHECKS } from './index.ts'
 
 /** Handles `netq check all`: runs every check on one snapshot and prints a line for each. */
@@ -19,7 +19,7 @@ export const checkAllHandler: QueryHandler = {
     records: {
       name: 'checks',
       fields: { check: stringSchema, verdict: verdictSchema, ...TEST_COUNT_SCHEMAS },
-      extraFields: { against: comparisonSchema, verdict: verdictSchema },
+      extraFields: { against: checkComparisonSchema, verdict: verdictSchema },
     },
   },
   hasVerdict: true,
@@ -50,7 +50,7 @@ export const checkAllHandler: QueryHandler = {
     const counted = absent.some(({ check }) => check === 'agents') ? rows : subtractList(rows, absent)
     const hasVerdict = (candidate: string) => counted.some((row) => row.verdict === candidate)
     const verdict = (['failed', 'unknown'] as const).find(hasVerdict) ?? 'passed'
-    const outcome = { warnings, exit: comparison?.exit ?? EXIT_BY_VERDICT[verdict] }
+    const outcome = { warnings, exit: comparison?.exit ?? EXIT_STATUS_BY_VERDICT[verdict] }
     if (params.args.json === true) {
       const against = comparison && { against: comparison.records }
       const json = { ...warningsToJson(warnings), verdict, checks: rows, ...against, truncatedResult: false }
@@ -72,7 +72,7 @@ export const checkAllHandler: QueryHandler = {
  * checks are the exception: ports without LLDP neighbors still have cables.
  */
 const mayBeAbsent = ({ target, tests, columns }: CheckDefinition, hasPorts: boolean) =>
-  target === undefined && tests.length > 0 && !(hasPorts && columns === LINK_COLUMNS)
+  target === undefined && tests.length > 0 && !(hasPorts && columns === LINK_FAILURE_COLUMNS)
 
 /** Server checks run only in such queries: servers have no history and are not hosts. */
 const isUnscopedLiveQuery = ({ hostname, args }: QueryParams) =>

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
-import { EXIT } from '../../model/messages/exit.ts'
-import type { Warning } from '../../model/messages/warnings.ts'
+import { EXIT_STATUS } from '../../model/messages/exit.ts'
+import type { QueryWarning } from '../../model/messages/warnings.ts'
 import { toCheckName } from '../../model/queries/check-specs.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import type { QueryParams, QuerySources } from '../core/handler.ts'
+import type { QueryDataSources, QueryParams } from '../core/handler.ts'
 import { createArraySchema, createEnumSchema, createObjectSchema, stringSchema } from '../core/json-schema.ts'
 import { parseAgainstTime } from '../core/time-range.ts'
 import { type CheckFinding, type CheckResult, dedupeFindings, toFindingKey } from './engine/evaluate.ts'
@@ -33,14 +33,14 @@ export interface CheckComparison {
   readonly text: string
   readonly records: readonly object[]
   /** Warnings that apply only to the earlier time. */
-  readonly warnings: readonly Warning[]
+  readonly warnings: readonly QueryWarning[]
   /** 1 if there is a new failure; otherwise 2 if a result is unknown or nothing was checked. */
   readonly exit: number
 }
 
 const TEXT_FIELDS = ['check', 'hostname', 'what', 'reason', 'test'].map((key) => [key, stringSchema])
 const CHANGE_FIELDS = { change: createEnumSchema(...CHANGE_KINDS), ...Object.fromEntries(TEXT_FIELDS) }
-export const comparisonSchema = {
+export const checkComparisonSchema = {
   ...createArraySchema(createObjectSchema(CHANGE_FIELDS)),
   description: 'Only with `against`: findings that differ from the earlier time',
 }
@@ -50,7 +50,7 @@ export async function compareWithEarlier(
   checks: readonly CheckDefinition[],
   { results, snapshot, warnings }: CheckRun,
   params: QueryParams,
-  sources: QuerySources,
+  sources: QueryDataSources,
   at: number,
 ): Promise<CheckComparison> {
   const earlierMs = parseAgainstTime(params, at)
@@ -68,7 +68,8 @@ export async function compareWithEarlier(
     text: formatComparison(changes, earlierMs, isEmpty),
     records: changes.map(toChangeRecord),
     warnings: before.warnings.filter((old) => !warnings.some((warning) => isDeepStrictEqual(warning, old))),
-    exit: count('new') > 0 ? EXIT.negative : isUnknown ? EXIT.indeterminate : EXIT.success,
+    exit:
+      count('new') > 0 ? EXIT_STATUS.negative : isUnknown ? EXIT_STATUS.indeterminate : EXIT_STATUS.success,
   }
 }
 

@@ -1,10 +1,10 @@
 import { findNewestChanges } from '../../history/read/change-scan.ts'
-import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../model/messages/warnings.ts'
 import type { Table } from '../../tables/core/table.ts'
-import { visibleTables } from '../../tables/index.ts'
+import { queryableTables } from '../../tables/index.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { buildRetentionWarnings, type ParsedChange, parseTransition } from '../changes/range.ts'
-import type { AvailableRange } from '../core/handler.ts'
+import type { AvailableHistoryRange } from '../core/handler.ts'
 import { type CheckFinding, toFindingKey } from './engine/evaluate.ts'
 import type { CheckSnapshot } from './engine/snapshot.ts'
 import type { CheckDefinition, CheckTest } from './engine/types.ts'
@@ -37,7 +37,7 @@ export interface FailureExplanation {
   readonly searchedFrom: number
   /** Changes on both ends of each failure in the preceding minute, newest first. */
   readonly changes: readonly ParsedChange[]
-  readonly warnings: readonly Warning[]
+  readonly warnings: readonly QueryWarning[]
 }
 
 /**
@@ -50,7 +50,7 @@ export async function explainFailures(
   check: CheckDefinition,
   failed: readonly CheckFinding[],
   snapshot: CheckSnapshot,
-  range: AvailableRange,
+  range: AvailableHistoryRange,
 ): Promise<FailureExplanation> {
   const deadline = performance.now() + SEARCH_TIMEOUT_MS
   const onsets = new Map<CheckFinding, Onset>()
@@ -73,7 +73,7 @@ export async function explainFailures(
   )
   if (onsets.size > 0)
     warnings.push(
-      ...buildRetentionWarnings({ ...range, from: first }, visibleTables, (host) => endHosts.has(host)),
+      ...buildRetentionWarnings({ ...range, from: first }, queryableTables, (host) => endHosts.has(host)),
     )
   if (hasUnknownOnset)
     warnings.push(queryWarnings.create('failed-before', { time: new Date(searchedFrom).toISOString(), why }))
@@ -82,7 +82,7 @@ export async function explainFailures(
 
 interface SearchContext {
   readonly snapshot: CheckSnapshot
-  readonly range: AvailableRange
+  readonly range: AvailableHistoryRange
   /** On the performance.now() clock. */
   readonly deadline: number
 }
@@ -149,7 +149,7 @@ async function searchOnsets(
 }
 
 /** Returns the time from which the history of all these tables and hosts is intact. */
-function readIntactStart({ file, from, to }: AvailableRange, hosts: Set<string>, tables: Set<string>) {
+function readIntactStart({ file, from, to }: AvailableHistoryRange, hosts: Set<string>, tables: Set<string>) {
   let latest = from
   for (const host of hosts) {
     const intactStart = file.metadata.readIntactStart(host, to)
@@ -162,7 +162,7 @@ function readIntactStart({ file, from, to }: AvailableRange, hosts: Set<string>,
 async function findPrecedingChanges(
   onsets: ReadonlyMap<CheckFinding, Onset>,
   snapshot: CheckSnapshot,
-  { file, from, to }: AvailableRange,
+  { file, from, to }: AvailableHistoryRange,
 ): Promise<ParsedChange[]> {
   const changes = new Map<string, ParsedChange>()
   const deadline = performance.now() + SEARCH_TIMEOUT_MS
@@ -170,7 +170,7 @@ async function findPrecedingChanges(
     const changed = Math.max(...group.map(([, onset]) => onset.changed))
     const scan = {
       hosts: [...new Set(group.flatMap(([failure]) => listEndHosts(failure, snapshot)))],
-      tables: visibleTables.map(({ name }) => name),
+      tables: queryableTables.map(({ name }) => name),
       from: Math.max(from, Math.min(at, changed) - CAUSE_WINDOW_MS),
       to: Math.min(to, at + PEER_DELAY_MS),
     }

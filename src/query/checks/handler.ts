@@ -1,6 +1,6 @@
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { EXIT } from '../../model/messages/exit.ts'
-import { type Warning, warningsToJson } from '../../model/messages/warnings.ts'
+import { EXIT_STATUS } from '../../model/messages/exit.ts'
+import { type QueryWarning, warningsToJson } from '../../model/messages/warnings.ts'
 import { EPOCH_SECONDS_DESCRIPTION } from '../../model/protocol/console.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatTable } from '../../text/format/table.ts'
@@ -20,17 +20,17 @@ import {
   stringSchema,
   timestampSchema,
 } from '../core/json-schema.ts'
-import { type CheckComparison, compareWithEarlier, comparisonSchema } from './compare.ts'
+import { type CheckComparison, checkComparisonSchema, compareWithEarlier } from './compare.ts'
 import type { CheckFinding, SuppressedFailure } from './engine/evaluate.ts'
 import { runChecks } from './engine/run.ts'
 import type { CheckDefinition, CheckVerdict } from './engine/types.ts'
 import { explainFailures, type FailureExplanation } from './explain.ts'
-import { formatNumbered, type NumberedReport, toNumberedJson } from './render-numbered.ts'
+import { formatPerTestReport, type PerTestReport, toPerTestJson } from './render-numbered.ts'
 
-export const EXIT_BY_VERDICT: Readonly<Record<CheckVerdict, number>> = {
-  passed: EXIT.success,
-  failed: EXIT.negative,
-  unknown: EXIT.indeterminate,
+export const EXIT_STATUS_BY_VERDICT: Readonly<Record<CheckVerdict, number>> = {
+  passed: EXIT_STATUS.success,
+  failed: EXIT_STATUS.negative,
+  unknown: EXIT_STATUS.indeterminate,
 }
 export const CHECK_VERDICTS: readonly CheckVerdict[] = ['passed', 'failed', 'unknown']
 export const verdictSchema = createEnumSchema(...CHECK_VERDICTS)
@@ -58,25 +58,27 @@ export function createCheckHandler(declared: CheckDefinition): QueryHandler {
       const extraWarnings = [check.missingInput, explanation?.warnings, comparison?.warnings]
       const warnings = [...run.warnings, ...extraWarnings.flatMap((group) => group ?? [])]
       const report = { check, result, snapshot, explanation, comparison }
-      const exit = comparison?.exit ?? EXIT_BY_VERDICT[result.verdict]
+      const exit = comparison?.exit ?? EXIT_STATUS_BY_VERDICT[result.verdict]
       return { ...renderReport(report, warnings, params), warnings, exit }
     },
   }
 }
 
-interface CheckReport extends NumberedReport {
+interface CheckReport extends PerTestReport {
   /** Set if `explain` was given and something failed. */
   readonly explanation: FailureExplanation | undefined
   /** Set if `against` was given. */
   readonly comparison: CheckComparison | undefined
 }
 
-function renderReport(report: CheckReport, warnings: Warning[], { args }: QueryParams): QueryContent {
-  const toJson = args.numbered === true ? toNumberedJson : toReportJson
+function renderReport(report: CheckReport, warnings: QueryWarning[], { args }: QueryParams): QueryContent {
+  const toJson = args.numbered === true ? toPerTestJson : toReportJson
   if (args.json === true) return { json: { ...warningsToJson(warnings), ...toJson(report) } }
   if (args.numbered !== true) return { text: report.comparison?.text ?? formatReport(report) }
   const lastChanged = createLastChangedColumn(report.snapshot.at)
-  return { text: formatNumbered(report, (findings) => formatFindings(report.check, findings, lastChanged)) }
+  return {
+    text: formatPerTestReport(report, (findings) => formatFindings(report.check, findings, lastChanged)),
+  }
 }
 
 function formatReport({ check, result, explanation, snapshot: { at } }: CheckReport): string {
@@ -188,7 +190,7 @@ function describeRecords(check: CheckDefinition): ResultSchema {
         { ...changeSummaryFields, lastChanged: timestampSchema },
         'Only with `explain`: changes on both ends in the minute before the failure',
       ),
-      against: comparisonSchema,
+      against: checkComparisonSchema,
       verdict: verdictSchema,
       judged: { ...numberSchema, description: 'Number of items checked, such as sessions' },
       suppressedNodes: createListSchema(

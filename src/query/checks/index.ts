@@ -4,19 +4,19 @@ import { bfdCheck } from './builtin/bfd.ts'
 import { bgpCheck } from './builtin/bgp.ts'
 import { clagCheck } from './builtin/clag.ts'
 import { clusterCheck } from './builtin/cluster.ts'
-import { coverageCheck } from './builtin/coverage.ts'
+import { monitoringCoverageCheck } from './builtin/coverage.ts'
 import { evpnCheck } from './builtin/evpn.ts'
 import { interfacesCheck } from './builtin/interfaces.ts'
 import { licenseCheck } from './builtin/license.ts'
 import { mtuCheck } from './builtin/mtu.ts'
 import { ntpCheck } from './builtin/ntp.ts'
-import { osCheck } from './builtin/os.ts'
+import { osVersionCheck } from './builtin/os.ts'
 import { ospfCheck } from './builtin/ospf.ts'
 import { sensorsCheck } from './builtin/sensors.ts'
-import { topologyCheck } from './builtin/topology.ts'
+import { cablingTopologyCheck } from './builtin/topology.ts'
 import { vlanCheck } from './builtin/vlan.ts'
 import { vxlanCheck } from './builtin/vxlan.ts'
-import { customCheck } from './custom/check.ts'
+import { allCustomChecks } from './custom/check.ts'
 import type { CheckDefinition } from './engine/types.ts'
 
 /** In the order of the help output. */
@@ -34,10 +34,10 @@ export const ALL_CHECKS: readonly CheckDefinition[] = [
   addressesCheck,
   ntpCheck,
   sensorsCheck,
-  topologyCheck,
-  osCheck,
+  cablingTopologyCheck,
+  osVersionCheck,
   licenseCheck,
-  customCheck,
-  coverageCheck,
+  allCustomChecks,
+  monitoringCoverageCheck,
   clusterCheck,
 ]

@@ -9,25 +9,28 @@ import { type CheckFinding, type CheckResult, listFindingHosts } from './engine/
 import type { CheckSnapshot } from './engine/snapshot.ts'
 import type { CheckDefinition } from './engine/types.ts'
 
-export interface NumberedReport {
+export interface PerTestReport {
   readonly check: CheckDefinition
   readonly result: CheckResult
   readonly snapshot: CheckSnapshot
 }
 
-function summarizeNodes({ result: { hostnames, failed, counts }, snapshot }: NumberedReport) {
+function summarizeNodes({ result: { hostnames, failed, counts }, snapshot }: PerTestReport) {
   const rotten = hostnames.filter((name) => (snapshot.getLiveness(name)?.status ?? 'Fresh') !== 'Fresh')
   return { checked: counts.checkedNodes, total: hostnames.length, rotten, failed: listFindingHosts(failed) }
 }
 
-const listItemCounts = ({ check, result }: NumberedReport) =>
+const listItemCounts = ({ check, result }: PerTestReport) =>
   check.summary.flatMap(([label, , counter]) =>
     counter.endsWith('Items') ? [[label, result.counts[counter]] as const] : [],
   )
 const filterByTest = (name: string, findings: readonly CheckFinding[]) =>
   findings.filter((f) => f.test === name)
 
-export function formatNumbered(report: NumberedReport, formatFindings: (findings: CheckFinding[]) => string) {
+export function formatPerTestReport(
+  report: PerTestReport,
+  formatFindings: (findings: CheckFinding[]) => string,
+) {
   const { check, result } = report
   const { checked, total, rotten, failed } = summarizeNodes(report)
   const nodes = {
@@ -63,7 +66,7 @@ function alignColons(lines: readonly (readonly [string, string | number])[]): st
   return lines.map(([name, value]) => `${name.padEnd(width)} : ${value}\n`).join('')
 }
 
-export function toNumberedJson(report: NumberedReport): object {
+export function toPerTestJson(report: PerTestReport): object {
   const { check, result } = report
   const { checked, total, rotten, failed } = summarizeNodes(report)
   const tests = result.tests.map(({ name, verdict }) => [

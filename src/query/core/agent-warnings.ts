@@ -1,5 +1,5 @@
-import { LIMIT_ACTIVE_MS, quotaReasons } from '../../model/messages/quota-reasons.ts'
-import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
+import { QUOTA_VIOLATION_TTL_MS, quotaReasons } from '../../model/messages/quota-reasons.ts'
+import { type QueryWarning, queryWarnings } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../../model/settings/enrollment.ts'
 import { isReplicaStale } from '../../store/read/staleness.ts'
@@ -18,11 +18,11 @@ export function buildEnrollmentWarnings(
   pendingAgents: readonly PendingAgent[],
   agents: readonly AgentRecord[],
   now: number,
-): Warning[] {
+): QueryWarning[] {
   const knownHosts = new Set(agents.map(({ hostname }) => hostname))
   const active = pendingAgents.filter(({ asked }) => now - asked < PENDING_AGENT_ACTIVE_MS)
   const conflicting = active.filter(({ hostname }) => knownHosts.has(hostname))
-  const result: Warning[] = conflicting
+  const result: QueryWarning[] = conflicting
     .slice(0, MAX_LISTED_HOSTS)
     .map(({ hostname, since, digest, address }) =>
       queryWarnings.create('name-asked-for', {
@@ -62,7 +62,7 @@ export const pendingAgentJsonSchema: JsonSchema = {
 
 /** Returns the quota that the host has reached, if its updates were rejected recently. */
 function getActiveQuota({ limited }: AgentRecord, now: number): AgentRecord['limited'] {
-  return limited && now - limited.last < LIMIT_ACTIVE_MS ? limited : undefined
+  return limited && now - limited.last < QUOTA_VIOLATION_TTL_MS ? limited : undefined
 }
 
 /** Warns about hosts whose updates are being rejected, and about new agents that were told to retry later. */
@@ -70,19 +70,19 @@ export function buildQuotaWarnings(
   agents: readonly AgentRecord[],
   { late }: StoreHealth,
   now: number,
-): Warning[] {
+): QueryWarning[] {
   const limitedHosts = agents.flatMap((agent) => {
     const limited = getActiveQuota(agent, now)
     return limited ? [{ hostname: agent.hostname, ...limited }] : []
   })
-  const result: Warning[] = limitedHosts
+  const result: QueryWarning[] = limitedHosts
     .slice(0, MAX_LISTED_HOSTS)
     .map(({ hostname, limitation, since }) =>
       queryWarnings.create('limited', { hostname, seconds: (now - since) / 1000, why: limitation }),
     )
   if (limitedHosts.length > MAX_LISTED_HOSTS)
     result.push(queryWarnings.create('more-limited', { hosts: limitedHosts.length - MAX_LISTED_HOSTS }))
-  if (late && now - late.last < LIMIT_ACTIVE_MS)
+  if (late && now - late.last < QUOTA_VIOLATION_TTL_MS)
     result.push(
       queryWarnings.create('hellos-late', { hellos: late.refused, seconds: (now - late.last) / 1000 }),
     )
@@ -90,20 +90,20 @@ export function buildQuotaWarnings(
 }
 
 /** Returns null if no quota is reached. Timestamps in the JSON are in seconds since the epoch. */
-export function toQuotaJson(agent: AgentRecord, now: number): Record<string, unknown> | null {
+export function toQuotaViolationJson(agent: AgentRecord, now: number): Record<string, unknown> | null {
   const limited = getActiveQuota(agent, now)
   if (!limited) return null
   const { limitation, since, last } = limited
   return { ...quotaReasons.toMessage(limitation), ...{ since: since / 1000, last: last / 1000 } }
 }
 
-export const quotaJsonSchema: JsonSchema = {
+export const quotaViolationJsonSchema: JsonSchema = {
   type: ['object', 'null'],
   properties: { ...(messageJsonSchema.properties as object), since: timestampSchema, last: timestampSchema },
 }
 
 /** Returns the details of the first few hosts for a warning, and the number omitted. */
-export function summarizeHosts<T, F>(
+export function summarizeHostsForWarning<T, F>(
   items: readonly T[],
   toDetails: (item: T) => F,
 ): { hosts: F[]; more: number } {
@@ -122,27 +122,32 @@ export function buildAgentWarnings(
   health: StoreHealth,
   now: number,
   reportedStatuses: readonly LivenessStatus[],
-): Warning[] {
+): QueryWarning[] {
   const toSilenceDetails = ({ hostname, seen }: AgentRecord) => ({
     hostname,
     ...(seen > 0 ? { silentSeconds: (now - seen) / 1000 } : {}),
   })
-  const result: Warning[] = []
+  const result: QueryWarning[] = []
   const filterByStatus = (status: LivenessStatus) =>
     reportedStatuses.includes(status)
       ? agents.filter((agent) => evaluateLiveness(agent, health, now).status === status)
       : []
   const rotten = filterByStatus('Rotten')
-  if (rotten.length > 0) result.push(queryWarnings.create('rotten', summarizeHosts(rotten, toSilenceDetails)))
+  if (rotten.length > 0)
+    result.push(queryWarnings.create('rotten', summarizeHostsForWarning(rotten, toSilenceDetails)))
   // On a stale replica, the staleness warning already covers every agent.
   const waiting = isReplicaStale(health, now) ? [] : filterByStatus('Waiting')
   const writableSeconds = (now - health.writableSince) / 1000
   if (waiting.length > 0)
     result.push(
-      queryWarnings.create('waiting', { ...summarizeHosts(waiting, toSilenceDetails), writableSeconds }),
+      queryWarnings.create('waiting', {
+        ...summarizeHostsForWarning(waiting, toSilenceDetails),
+        writableSeconds,
+      }),
     )
   const skewed = agents.filter(hasClockSkew)
   const skew = ({ hostname, skew }: AgentRecord) => ({ hostname, behindSeconds: skew / 1000 })
-  if (skewed.length > 0) result.push(queryWarnings.create('clocks-wrong', summarizeHosts(skewed, skew)))
+  if (skewed.length > 0)
+    result.push(queryWarnings.create('clocks-wrong', summarizeHostsForWarning(skewed, skew)))
   return result
 }

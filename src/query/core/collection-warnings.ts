@@ -1,8 +1,8 @@
-import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../model/messages/warnings.ts'
 import type { AgentRecord, MissingRowsCallback, StoreHealth } from '../../model/queries/store-reader.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { correctClockSkew, evaluateLiveness } from './agent-liveness.ts'
-import { buildAgentWarnings, summarizeHosts } from './agent-warnings.ts'
+import { buildAgentWarnings, summarizeHostsForWarning } from './agent-warnings.ts'
 import { type JsonSchema, nullableTimestampSchema, stringSchema, timestampSchema } from './json-schema.ts'
 
 /** Further warnings are only counted, so that they do not push the table off the screen. */
@@ -52,16 +52,19 @@ export function buildCollectionWarnings(
   now: number,
   tables: ReadonlySet<string>,
   unreadable: readonly UnreadableTable[],
-): Warning[] {
+): QueryWarning[] {
   return [
     ...buildAgentWarnings(agents, health, now, ['Rotten', 'Waiting']),
-    ...buildUnreadableWarnings(unreadable, now),
+    ...buildUnreadableTableWarnings(unreadable, now),
     ...[...tables].flatMap((table) => buildExcludedRowWarnings(agents, table)),
   ]
 }
 
 /** Builds one warning per table and failure reason, listing the hosts and durations. */
-export function buildUnreadableWarnings(tables: readonly UnreadableTable[], now: number): Warning[] {
+export function buildUnreadableTableWarnings(
+  tables: readonly UnreadableTable[],
+  now: number,
+): QueryWarning[] {
   const unreadable = tables.filter(({ isPruned }) => !isPruned)
   const groups = [...Map.groupBy(unreadable, ({ table, reason }) => `${table}\t${reason}`).values()]
   const listed = groups.slice(0, MAX_LISTED_WARNINGS).map((group) => {
@@ -71,16 +74,20 @@ export function buildUnreadableWarnings(tables: readonly UnreadableTable[], now:
       seconds: (now - since) / 1000,
       read: lastRead !== undefined,
     })
-    return queryWarnings.create('unreadable', { table, why: reason, ...summarizeHosts(group, toDetails) })
+    return queryWarnings.create('unreadable', {
+      table,
+      why: reason,
+      ...summarizeHostsForWarning(group, toDetails),
+    })
   })
   const omittedCount = groups.slice(MAX_LISTED_WARNINGS).flat().length
   const overflow = omittedCount > 0 ? [queryWarnings.create('more-unreadable', { tables: omittedCount })] : []
   const prunedReasons = tables.flatMap(({ isPruned, reason }) => (isPruned ? reason : []))
-  return [...buildPrunedWarnings(prunedReasons), ...listed, ...overflow]
+  return [...buildPrunedHistoryWarnings(prunedReasons), ...listed, ...overflow]
 }
 
 /** Warns about tables or hosts whose history was pruned early. The reasons come from the history reader. */
-export function buildPrunedWarnings(reasons: readonly string[]): Warning[] {
+export function buildPrunedHistoryWarnings(reasons: readonly string[]): QueryWarning[] {
   const distinct = [...new Set(reasons)]
   const omittedCount = distinct.length - MAX_LISTED_WARNINGS
   return [
@@ -92,13 +99,13 @@ export function buildPrunedWarnings(reasons: readonly string[]): Warning[] {
 }
 
 /** Warns about agents that do not collect all rows of the given table, or of any table. */
-export function buildExcludedRowWarnings(agents: readonly AgentRecord[], table?: string): Warning[] {
+export function buildExcludedRowWarnings(agents: readonly AgentRecord[], table?: string): QueryWarning[] {
   const excluded = agents.flatMap(({ hostname, info }) =>
     Object.entries(info.leftOut ?? {})
       .filter(([name]) => table === undefined || name === table)
       .map(([name, rows]) => ({ hostname, table: name, rows })),
   )
-  const details = summarizeHosts(excluded, (entry) => entry)
+  const details = summarizeHostsForWarning(excluded, (entry) => entry)
   return excluded.length === 0 ? [] : [queryWarnings.create('left-out', details)]
 }
 
@@ -117,9 +124,12 @@ export class MissingRowTracker {
     return this.oversizedHosts.size > 0
   }
 
-  get warnings(): Warning[] {
-    const malformed = summarizeHosts([...this.malformedByHost], ([hostname, rows]) => ({ hostname, rows }))
-    const oversized = summarizeHosts([...this.oversizedHosts], (hostname) => ({ hostname }))
+  get warnings(): QueryWarning[] {
+    const malformed = summarizeHostsForWarning([...this.malformedByHost], ([hostname, rows]) => ({
+      hostname,
+      rows,
+    }))
+    const oversized = summarizeHostsForWarning([...this.oversizedHosts], (hostname) => ({ hostname }))
     return [
       ...(this.malformedByHost.size > 0 ? [queryWarnings.create('no-rows', malformed)] : []),
       ...(this.oversizedHosts.size > 0 ? [queryWarnings.create('no-room', oversized)] : []),
@@ -128,7 +138,7 @@ export class MissingRowTracker {
 }
 
 /** Timestamps in the JSON are in seconds since the epoch. */
-export function toUnreadableJson({ table, since, lastRead, reason }: UnreadableTable): object {
+export function toUnreadableTableJson({ table, since, lastRead, reason }: UnreadableTable): object {
   return { table, since: since / 1000, lastRead: lastRead === undefined ? null : lastRead / 1000, reason }
 }
 

@@ -1,18 +1,18 @@
 import type { HistoryRange } from '../../history/read/change-scan.ts'
 import type { HistoryDb } from '../../history/storage/history-db.ts'
-import { queryWarnings, type Warning, warningsToJson } from '../../model/messages/warnings.ts'
-import type { ClusterView, ShowRequest } from '../../model/protocol/local-api.ts'
+import { type QueryWarning, queryWarnings, warningsToJson } from '../../model/messages/warnings.ts'
+import type { ClusterView, QueryRequest } from '../../model/protocol/local-api.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
 import type { CustomCheck } from '../../model/settings/custom-check.ts'
 import type { NamedSnapshot } from '../../model/settings/named-snapshot.ts'
-import type { Suppression } from '../../model/settings/suppression.ts'
+import type { CheckSuppression } from '../../model/settings/suppression.ts'
 import type { StatsStore } from '../../stats/store.ts'
 import { buildReplicaWarnings, isReplicaStale } from '../../store/read/staleness.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
 import { formatTable } from '../../text/format/table.ts'
 import type { ExpectedCable } from '../../text/net/cable.ts'
 import { createHostMatcher } from '../../text/net/hostname.ts'
-import { toUnreadableJson, type UnreadableTable } from './collection-warnings.ts'
+import { toUnreadableTableJson, type UnreadableTable } from './collection-warnings.ts'
 import type { ResultSchema } from './json-schema.ts'
 import type { ResultTable } from './result-table.ts'
 
@@ -28,19 +28,19 @@ export interface QueryHandler {
    * if the query is invalid, and with the reader's error if the store is unavailable.
    * @param at the point in time to query, in ms since the epoch on this server's clock
    */
-  execute(params: QueryParams, sources: QuerySources, at: number): Promise<QueryResult>
+  execute(params: QueryParams, sources: QueryDataSources, at: number): Promise<QueryResult>
 }
 
 /** A query request without the query name. */
-export type QueryParams = Omit<ShowRequest, 'question'>
+export type QueryParams = Omit<QueryRequest, 'question'>
 
 /** The data that handlers can read. The methods reject while their source is unavailable. */
-export interface QuerySources {
+export interface QueryDataSources {
   readonly store: StoreReader
   readonly history: HistoryAccess
   readonly statistics: StatsStore
   /** Rules for failures that checks should ignore. */
-  suppressions(): Promise<readonly Suppression[]>
+  suppressions(): Promise<readonly CheckSuppression[]>
   snapshots(): Promise<readonly NamedSnapshot[]>
   /** The expected topology, or undefined if none is configured. */
   blueprint(): Promise<readonly ExpectedCable[] | undefined>
@@ -50,7 +50,7 @@ export interface QuerySources {
 }
 
 /** Retention and disk usage of the local history. */
-export interface HistoryUsage {
+export interface HistoryDiskUsage {
   readonly file: HistoryDb
   readonly begin: number
   readonly retentionDays: number
@@ -60,15 +60,15 @@ export interface HistoryUsage {
 
 export interface HistoryAccess {
   /** Throws an API error if there is no history yet. */
-  readUsage(now: number): HistoryUsage
+  readUsage(now: number): HistoryDiskUsage
   /** Returns the store as it was at `at`. Throws an API error if the history does not cover that time. */
   openAt(at: number, now: number): StoreReader
   /** Returns the part of the range that the history covers. Throws an API error if it covers none. */
-  openRange(range: HistoryRange, now: number): AvailableRange
+  openRange(range: HistoryRange, now: number): AvailableHistoryRange
 }
 
 /** The part of a requested time range that the local history covers. */
-export interface AvailableRange extends HistoryRange {
+export interface AvailableHistoryRange extends HistoryRange {
   readonly file: HistoryDb
   /** Address or name of the server that holds the history. */
   readonly server: string
@@ -77,7 +77,7 @@ export interface AvailableRange extends HistoryRange {
   /** Hosts that existed at any time in the range. */
   readonly hosts: readonly string[]
   /** Warnings about the parts of the range that are missing. */
-  readonly warnings: readonly Warning[]
+  readonly warnings: readonly QueryWarning[]
 }
 
 /** Text output, which ends with a newline, or a JSON value. */
@@ -85,15 +85,15 @@ export type QueryContent = { readonly text: string } | { readonly json: object }
 
 interface ResultMetadata {
   /** Warnings about freshness or completeness. JSON content includes them as well. */
-  readonly warnings: readonly Warning[]
+  readonly warnings: readonly QueryWarning[]
   /** The CLI exit status, if it differs from the default. */
   readonly exit?: number
 }
 
-/** A handler's result, which service/registry.ts serializes to a QueryResponse. */
+/** A handler's result, which service/registry.ts serializes to a SerializedQueryResult. */
 export type QueryResult = QueryContent & ResultMetadata
 
-export interface QueryResponse extends ResultMetadata {
+export interface SerializedQueryResult extends ResultMetadata {
   readonly type: 'text' | 'json'
   /** Ends with a newline. */
   readonly body: string
@@ -103,11 +103,11 @@ export const createHostFilter = (pattern: string | undefined) =>
   pattern === undefined ? () => true : createHostMatcher(pattern)
 
 /** Warns if the hostname matches no agent or, given `health`, if no agent has ever reported. */
-export function buildHostWarnings(
+export function buildUnknownHostWarnings(
   agents: readonly AgentRecord[],
   hostname: string | undefined,
   health?: Pick<StoreHealth, 'markerTime'>,
-): Warning[] {
+): QueryWarning[] {
   if (agents.length > 0) return []
   if (hostname !== undefined) return [queryWarnings.create('unknown-host', { hostname })]
   // A server that has never synced gets a more specific warning.
@@ -133,7 +133,10 @@ interface Freshness {
 /** Reads the agents that the query selects, with the warnings about the replica and the host filter. */
 export async function readSelectedHosts(store: StoreReader, { hostname }: QueryParams, at: number) {
   const [agents, health] = await Promise.all([store.agents(createHostFilter(hostname)), store.health()])
-  const hostWarnings = [...buildReplicaWarnings(health, at), ...buildHostWarnings(agents, hostname, health)]
+  const hostWarnings = [
+    ...buildReplicaWarnings(health, at),
+    ...buildUnknownHostWarnings(agents, hostname, health),
+  ]
   return { agents, health, hostWarnings }
 }
 
@@ -141,7 +144,7 @@ export async function readSelectedHosts(store: StoreReader, { hostname }: QueryP
 export function renderResultTable(
   table: ResultTable,
   { args }: QueryParams,
-  warnings: readonly Warning[],
+  warnings: readonly QueryWarning[],
   freshness?: Freshness,
 ): QueryResult {
   const { name, count, isTruncated = false } = table
@@ -158,7 +161,7 @@ export function renderResultTable(
 /** Each key appears only when it applies. `staleSeconds` is null if the replica has never synced. */
 function toFreshnessJson({ health, at, unreadable = [] }: Freshness): object {
   const staleSeconds = health.markerTime > 0 ? (at - health.markerTime) / 1000 : null
-  const tables = unreadable.map((table) => ({ hostname: table.hostname, ...toUnreadableJson(table) }))
+  const tables = unreadable.map((table) => ({ hostname: table.hostname, ...toUnreadableTableJson(table) }))
   return {
     ...(isReplicaStale(health, at) ? { staleSeconds } : {}),
     ...(tables.length > 0 ? { unreadable: tables } : {}),

@@ -1,5 +1,5 @@
-import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
-import { createNameFilter, findArgumentField, stringArgument } from '../../tables/core/filters.ts'
+import { type QueryWarning, queryWarnings } from '../../model/messages/warnings.ts'
+import { createNameFilter, findArgumentField, getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, StoredRow, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import { LINK_STATES } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
@@ -19,10 +19,10 @@ export async function buildNotFoundWarnings(
   args: QueryArguments,
   rows: readonly StoredRow[],
   readLinks: () => Promise<readonly StoredRow[]>,
-): Promise<Warning[]> {
-  const result: Warning[] = []
+): Promise<QueryWarning[]> {
+  const result: QueryWarning[] = []
   for (const argument of Object.keys(args)) {
-    const [value, target] = [stringArgument(args, argument), findArgumentField(table, argument)]
+    const [value, target] = [getStringArgument(args, argument), findArgumentField(table, argument)]
     if (value === undefined || !target) continue
     const { label, field } = target
     if (argument === 'state') {
@@ -43,7 +43,11 @@ export async function buildNotFoundWarnings(
 }
 
 /** Warns that a value does not exist, and suggests the known values unless there are too many. */
-export function buildUnknownValueWarning(label: string, value: string, known: ReadonlySet<string>): Warning {
+export function buildUnknownValueWarning(
+  label: string,
+  value: string,
+  known: ReadonlySet<string>,
+): QueryWarning {
   const sorted = known.size > 10 * MAX_SUGGESTIONS ? [] : [...known].sort(naturalCompare)
   const instead = sorted.slice(0, MAX_SUGGESTIONS)
   return queryWarnings.create('unknown-value', {

@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs'
 import { readSizeLimit, readUsedBytes } from '../../history/maintenance/size-retention.ts'
 import type { HistoryRange } from '../../history/read/change-scan.ts'
-import { SnapshotReader } from '../../history/read/snapshot-reader.ts'
+import { PointInTimeReader } from '../../history/read/snapshot-reader.ts'
 import { HistoryDb } from '../../history/storage/history-db.ts'
 import { OlderFormatError } from '../../history/storage/sqlite.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
@@ -11,7 +11,7 @@ import { resolveLimits } from '../../model/settings/limits.ts'
 import { FORMAT_VERSIONS, NewerFormatError } from '../../platform/storage-format.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { formatIsoSeconds, parseTime } from '../../text/parse/time.ts'
-import type { AvailableRange, HistoryAccess, HistoryUsage, QueryParams } from './handler.ts'
+import type { AvailableHistoryRange, HistoryAccess, HistoryDiskUsage, QueryParams } from './handler.ts'
 
 /** Parses `around <text-time>` to ms since the epoch. Returns undefined for a live query. */
 export function parseAroundTime({ args }: QueryParams, now: number): number | undefined {
@@ -65,10 +65,10 @@ export class LocalHistory implements HistoryAccess {
 
   openAt(at: number, now: number): StoreReader {
     this.requireCovered(at, now)
-    return new SnapshotReader(this.openFile(), at, this.server)
+    return new PointInTimeReader(this.openFile(), at, this.server)
   }
 
-  readUsage(now: number): HistoryUsage {
+  readUsage(now: number): HistoryDiskUsage {
     const begin = this.requireCovered(now, now)
     const file = this.openFile()
     const retentionDays = resolveLimits(file.metadata.readLimits())['past-days']
@@ -81,7 +81,7 @@ export class LocalHistory implements HistoryAccess {
     }
   }
 
-  openRange({ from, to }: HistoryRange, now: number): AvailableRange {
+  openRange({ from, to }: HistoryRange, now: number): AvailableHistoryRange {
     const begin = this.requireCovered(to, now)
     const file = this.openFile()
     const since = Math.max(from, begin)
@@ -91,7 +91,7 @@ export class LocalHistory implements HistoryAccess {
       to,
       file,
       server: this.server,
-      store: new SnapshotReader(file, to, this.server),
+      store: new PointInTimeReader(file, to, this.server),
       hosts: file.agents.listHostsBetween(since, to),
       warnings: [
         ...(from < begin ? [queryWarnings.create('past-begins', { time: toIsoString(begin) })] : []),

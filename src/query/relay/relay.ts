@@ -1,19 +1,24 @@
 import type { IncomingMessage } from 'node:http'
 import { z } from 'zod'
-import type { KnownServers } from '../../http/known-servers.ts'
+import type { PinnedServerCertificates } from '../../http/known-servers.ts'
 import { PinnedHttpsClient } from '../../http/pinned-client.ts'
 import { type HttpReply, toProblemReply } from '../../http/reply.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
 import { HTTPS_CERT_SUBJECT } from '../../model/cluster/connections.ts'
 import { createProblem } from '../../model/messages/problem.ts'
 import { addLegacyFields } from '../../model/protocol/legacy-queries.ts'
-import { EXIT_HEADER, SHOW_PORT, type ShowRequest, WARNING_HEADER } from '../../model/protocol/local-api.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
+import {
+  EXIT_STATUS_HEADER,
+  QUERY_HTTPS_PORT,
+  type QueryRequest,
+  WARNING_HEADER,
+} from '../../model/protocol/local-api.ts'
+import { errorMessage, type Logger } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
 import { readVersionedFile } from '../../platform/versioned-files.ts'
 import { stripPeriod } from '../../text/format/prose.ts'
-import { parseProblem } from '../../text/parse/problem.ts'
+import { parseErrorResponse } from '../../text/parse/problem.ts'
 
 const serverListSchema = z.object({ configured: z.array(z.string()), servers: z.array(z.string()).min(1) })
 
@@ -61,8 +66,8 @@ interface UpstreamRequest {
  */
 export class QueryRelay {
   private readonly listServers: () => readonly string[]
-  private readonly knownServers: KnownServers
-  private readonly log: Log
+  private readonly knownServers: PinnedServerCertificates
+  private readonly log: Logger
   private readonly https: PinnedHttpsClient
   /** The server that handled the previous query. */
   private preferredServer: string | undefined
@@ -71,14 +76,19 @@ export class QueryRelay {
    * @param listServers returns the current servers, at least one
    * @param vrf the VRF to connect in; omit for the default VRF
    */
-  constructor(listServers: () => readonly string[], knownServers: KnownServers, log: Log, vrf?: string) {
+  constructor(
+    listServers: () => readonly string[],
+    knownServers: PinnedServerCertificates,
+    log: Logger,
+    vrf?: string,
+  ) {
     this.https = new PinnedHttpsClient({ vrf, connectMs: CONNECT_TIMEOUT_MS, maxKeepAliveSockets: 0 })
     this.listServers = listServers
     this.knownServers = knownServers
     this.log = log
   }
 
-  async show(request: ShowRequest): Promise<HttpReply> {
+  async show(request: QueryRequest): Promise<HttpReply> {
     const body = JSON.stringify(addLegacyFields(request))
     const sharedDeadline = performance.now() + FIRST_RESPONSE_TIMEOUT_MS
     const failures: string[] = []
@@ -114,7 +124,7 @@ export class QueryRelay {
   private async queryServer(server: string, request: UpstreamRequest): Promise<HttpReply> {
     const response = await this.sendRequest(server, request)
     const { statusCode: status = 500, headers } = response
-    const [warningHeader, exitHeader] = [headers[WARNING_HEADER], headers[EXIT_HEADER]]
+    const [warningHeader, exitHeader] = [headers[WARNING_HEADER], headers[EXIT_STATUS_HEADER]]
     const extra = {
       ...(typeof warningHeader === 'string' ? { warningText: decodeURIComponent(warningHeader) } : {}),
       ...(typeof exitHeader === 'string' && /^[0-3]$/.test(exitHeader)
@@ -123,7 +133,9 @@ export class QueryRelay {
     }
     if (status < 400)
       return { ...extra, status, type: headers['content-type'] ?? 'text/plain', body: response }
-    const { code, facts, sentence } = parseProblem((await readBodyText(response, MAX_ERROR_BODY_BYTES)) ?? '')
+    const { code, facts, sentence } = parseErrorResponse(
+      (await readBodyText(response, MAX_ERROR_BODY_BYTES)) ?? '',
+    )
     const reason = sentence || `status ${status}`
     if (status === 500) throw new UpstreamInternalError(stripPeriod(reason))
     if (status > 500) throw new Error(stripPeriod(reason))
@@ -138,7 +150,7 @@ export class QueryRelay {
     }
     const { response, abort } = this.https.request({
       host: server,
-      port: SHOW_PORT,
+      port: QUERY_HTTPS_PORT,
       path: '/v1/show',
       body,
       verifyCertificate: (fingerprint, socket) => {

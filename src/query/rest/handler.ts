@@ -5,15 +5,15 @@ import { abortResponse, type HttpReply, sendReply, toErrorReply, toProblemReply 
 import { TokenBucket } from '../../http/token-bucket.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { createProblem } from '../../model/messages/problem.ts'
-import type { ShowRequest } from '../../model/protocol/local-api.ts'
+import type { QueryRequest } from '../../model/protocol/local-api.ts'
 import { classifyQuery } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import type { QueryListenerDeps } from '../service/rpc-handler.ts'
 import type { QueryQueues } from '../service/scheduler.ts'
-import { buildOpenApiDocument, STREAM_ROUTE } from './openapi.ts'
+import { buildOpenApiDocument, WATCH_STREAM_ROUTE } from './openapi.ts'
 import { getRestRoutes, parseRestParams, REST_PATH_PREFIX } from './routes.ts'
-import type { WatchManager } from './watch.ts'
+import type { QueryWatchManager } from './watch.ts'
 
 /** Rate limit per token. The burst can be large, because the queue limits concurrency. */
 const TOKEN_BURST = 100
@@ -26,7 +26,7 @@ export interface RestDeps extends QueryListenerDeps {
   /** Returns the token's owner, or undefined for an unknown token. Rejects if it cannot be checked. */
   token(text: string, socket: Socket): Promise<Pick<ApiToken, 'name'> | undefined>
   /** Omit to disable the stream endpoint. */
-  readonly watches?: WatchManager
+  readonly watches?: QueryWatchManager
 }
 
 /** Serves `GET /api/v1/<query>`, which returns the `json` output of the command (see docs/rest.md). */
@@ -97,7 +97,8 @@ class RestHandler {
       const detail = `Rate limit exceeded: at most ${TOKEN_REQUESTS_PER_SECOND} requests per second per token.`
       throw new RestError(429, 'too-many', detail, { 'retry-after': '1' })
     }
-    const watches = url?.pathname === `${REST_PATH_PREFIX}${STREAM_ROUTE}` ? this.deps.watches : undefined
+    const watches =
+      url?.pathname === `${REST_PATH_PREFIX}${WATCH_STREAM_ROUTE}` ? this.deps.watches : undefined
     const request = parseRequest(url, watches !== undefined)
     const queryClass = classifyQuery(request)
     if (watches && queryClass !== 'now' && queryClass !== 'compared')
@@ -139,7 +140,7 @@ class RestHandler {
 }
 
 /** Parses the query named by the path, or by `question=` for a stream. Throws if it is invalid. */
-function parseRequest(url: URL | undefined, isWatch: boolean): ShowRequest {
+function parseRequest(url: URL | undefined, isWatch: boolean): QueryRequest {
   const query = new URLSearchParams(url?.searchParams)
   const path = url?.pathname.startsWith(REST_PATH_PREFIX) ? url.pathname.slice(REST_PATH_PREFIX.length) : ''
   const route = getRestRoutes().get(isWatch ? (query.get('question') ?? '') : path)

@@ -1,5 +1,5 @@
-import type { UsageParameter } from '../../grammar/parameters.ts'
-import { parseRangeName } from '../../grammar/values.ts'
+import type { RestParameter } from '../../grammar/parameters.ts'
+import { parseRangePlaceholder } from '../../grammar/values.ts'
 import { PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
 import { VERSION } from '../../version.ts'
 import { unreadableTableSchema } from '../core/collection-warnings.ts'
@@ -50,7 +50,9 @@ export function buildOpenApiDocument(): object {
       ...Object.fromEntries(
         routes.map((route) => [REST_PATH_PREFIX + route.line.name, { get: buildOperation(route) }]),
       ),
-      [REST_PATH_PREFIX + STREAM_ROUTE]: { get: buildStreamOperation(routes.map(({ line }) => line.name)) },
+      [REST_PATH_PREFIX + WATCH_STREAM_ROUTE]: {
+        get: buildStreamOperation(routes.map(({ line }) => line.name)),
+      },
     },
     components: {
       securitySchemes: {
@@ -72,11 +74,11 @@ export function buildOpenApiDocument(): object {
 }
 
 /** The route that streams changes to a query result. */
-export const STREAM_ROUTE = 'stream'
+export const WATCH_STREAM_ROUTE = 'stream'
 
 function buildStreamOperation(names: readonly string[]): object {
   return {
-    operationId: STREAM_ROUTE,
+    operationId: WATCH_STREAM_ROUTE,
     summary: 'Watch a query: the initial result, then each change',
     description:
       'Streams the server-sent events `answer`, `change` and `problem`. Also accepts the parameters of the watched query.',
@@ -104,15 +106,15 @@ function buildOperation({ line, records, parameters }: RestRoute): object {
   }
 }
 
-function buildParameter(parameter: UsageParameter): object {
+function buildParameter(parameter: RestParameter): object {
   const { name, required, description } = parameter
   return { name, in: 'query', required, description, schema: buildParameterSchema(parameter) }
 }
 
-function buildParameterSchema({ values, choices }: UsageParameter): JsonSchema {
+function buildParameterSchema({ values, choices }: RestParameter): JsonSchema {
   if (choices.length > 0 && values.length === 0) return { ...stringSchema, enum: choices }
   if (values.length === 0) return { ...booleanSchema, default: false }
-  const range = parseRangeName(values[0]!)
+  const range = parseRangePlaceholder(values[0]!)
   return range
     ? { type: 'integer', minimum: range.low, maximum: range.high }
     : { ...stringSchema, minLength: 1 }

@@ -1,4 +1,8 @@
-import { deriveParameters, InvalidParametersError, type UsageParameters } from '../../grammar/parameters.ts'
+import {
+  deriveRestParameters,
+  InvalidParametersError,
+  type RestParameterMapping,
+} from '../../grammar/parameters.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
 import type { QueryParams } from '../core/handler.ts'
 import type { ResultSchema } from '../core/json-schema.ts'
@@ -10,7 +14,7 @@ export const REST_PATH_PREFIX = '/api/v1/'
 export interface RestRoute {
   readonly line: QuerySpec
   readonly records: ResultSchema
-  readonly parameters: UsageParameters
+  readonly parameters: RestParameterMapping
 }
 
 let cachedRoutes: ReadonlyMap<string, RestRoute> | undefined
@@ -19,7 +23,7 @@ let cachedRoutes: ReadonlyMap<string, RestRoute> | undefined
 export function getRestRoutes(): ReadonlyMap<string, RestRoute> {
   if (cachedRoutes) return cachedRoutes
   const commands = [...queryHandlers.values()].flatMap(({ command }) => command ?? [])
-  const toParameters = ({ usage }: QuerySpec) => deriveParameters(`[<hostname>] ${usage}`, ['json'])
+  const toParameters = ({ usage }: QuerySpec) => deriveRestParameters(`[<hostname>] ${usage}`, ['json'])
   const routes = commands.map((command) => ({ ...command, parameters: toParameters(command.line) }))
   cachedRoutes = new Map(routes.map((route) => [route.line.name, route]))
   return cachedRoutes

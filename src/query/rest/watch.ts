@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { abortResponse, type HttpReply, toErrorReply } from '../../http/reply.ts'
 import { OverloadedError } from '../../http/request-queue.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import type { Log } from '../../platform/log.ts'
+import type { Logger } from '../../platform/log.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 
 type JsonResult = Readonly<Record<string, unknown>>
@@ -55,7 +55,7 @@ const KEEPALIVE_INTERVAL_MS = 15_000
 export interface WatchRequest {
   readonly clientId: string
   readonly response: ServerResponse
-  readonly log: Log
+  readonly log: Logger
   /** Runs the query and returns its current JSON result. */
   runQuery(): Promise<HttpReply>
   /** Returns false once the token is no longer valid. Rejects if it cannot be checked right now. */
@@ -76,7 +76,7 @@ interface ActiveWatch extends WatchRequest {
  * time. A slow reader gets several changes merged into one event, so only the latest result is stored per
  * watch.
  */
-export class WatchManager {
+export class QueryWatchManager {
   private readonly watches = new Set<ActiveWatch>()
   private isPolling = false
 

@@ -1,30 +1,30 @@
 import { type HttpReply, toProblemReply } from '../../http/reply.ts'
 import { errorToProblem } from '../../model/messages/error-http.ts'
 import { ApiError } from '../../model/messages/errors.ts'
-import { EXIT } from '../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../model/messages/exit.ts'
 import { formatWarnings, isNotFoundWarning } from '../../model/messages/warnings.ts'
-import type { ShowRequest } from '../../model/protocol/local-api.ts'
+import type { QueryRequest } from '../../model/protocol/local-api.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
-import type { Log } from '../../platform/log.ts'
-import type { Paths } from '../../platform/paths.ts'
-import type { QueryClass } from '../../tables/core/table.ts'
-import type { QueryResponse } from '../core/handler.ts'
+import type { Logger } from '../../platform/log.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
+import type { QueryQueueClass } from '../../tables/core/table.ts'
+import type { SerializedQueryResult } from '../core/handler.ts'
 import { parseAroundTime } from '../core/time-range.ts'
-import { QueryExecutor, type TimedQuery } from './executor.ts'
+import { QueryExecutor, type TimestampedQuery } from './executor.ts'
 import { queryHandlers } from './registry.ts'
 import { QueryWorker } from './worker-client.ts'
 
 interface QueryRunner {
-  execute(query: TimedQuery): Promise<QueryResponse>
+  execute(query: TimestampedQuery): Promise<SerializedQueryResult>
   close(): void
 }
 
 /** Runs queries against this server's local data. */
 export class QueryDispatcher {
   private readonly executor: QueryExecutor
-  private readonly runners: Readonly<Record<QueryClass, QueryRunner>>
+  private readonly runners: Readonly<Record<QueryQueueClass, QueryRunner>>
 
-  constructor(paths: Paths, address: string | undefined, log: Log) {
+  constructor(paths: InstallPaths, address: string | undefined, log: Logger) {
     const location = { paths, address }
     this.executor = new QueryExecutor(location)
     this.runners = {
@@ -36,14 +36,14 @@ export class QueryDispatcher {
   }
 
   /** Rejects while the store is unavailable. The caller must hold an execution slot for the class. */
-  async show(params: ShowRequest, queryClass: QueryClass): Promise<HttpReply> {
+  async show(params: QueryRequest, queryClass: QueryQueueClass): Promise<HttpReply> {
     const now = Date.now()
     try {
       const request = await this.executor.resolveSnapshotNames(params)
       const at = parseAroundTime(request, now) ?? now
       const query = { request, at, now, isHistorical: at !== now || queryClass === 'past' }
       const { type, body, warnings, exit = 0 } = await this.runners[queryClass].execute(query)
-      const exitStatus = exit === 0 && warnings.some(isNotFoundWarning) ? EXIT.negative : exit
+      const exitStatus = exit === 0 && warnings.some(isNotFoundWarning) ? EXIT_STATUS.negative : exit
       return {
         status: 200,
         type: type === 'json' ? 'application/json' : 'text/plain',
@@ -54,7 +54,7 @@ export class QueryDispatcher {
     } catch (error) {
       if (!(error instanceof ApiError)) throw error
       const hasVerdict = queryHandlers.get(params.question)?.hasVerdict === true
-      return toProblemReply(errorToProblem(error), hasVerdict ? { exitStatus: EXIT.failed } : {})
+      return toProblemReply(errorToProblem(error), hasVerdict ? { exitStatus: EXIT_STATUS.failed } : {})
     }
   }
 

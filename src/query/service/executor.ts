@@ -2,13 +2,13 @@ import { hostname } from 'node:os'
 import { requireServiceSecrets } from '../../config/secrets.ts'
 import { CorruptChunkError } from '../../history/storage/chunk.ts'
 import { clusterViewSchema } from '../../model/cluster/view.ts'
-import { CORRUPT_CHUNK_PATH } from '../../model/protocol/history-stats.ts'
-import type { ShowRequest } from '../../model/protocol/local-api.ts'
+import { REPORT_CORRUPT_CHUNK_PATH } from '../../model/protocol/history-stats.ts'
+import type { QueryRequest } from '../../model/protocol/local-api.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
 import { snapshotSetting } from '../../model/settings/named-snapshot.ts'
 import { suppressionSetting } from '../../model/settings/suppression.ts'
 import { callDaemon } from '../../platform/net/rpc-client.ts'
-import type { Paths } from '../../platform/paths.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import { toInfluxEndpoint } from '../../stats/influx/credentials.ts'
 import { InfluxStore } from '../../stats/influx/store.ts'
 import { RedisConnectError, retryOnDisconnect } from '../../store/client/connection.ts'
@@ -27,19 +27,19 @@ import {
 import { readApiToken } from '../../store/settings/tokens.ts'
 import { ensurePeriod } from '../../text/format/prose.ts'
 import { isSnapshotName } from '../../text/parse/time.ts'
-import type { QueryResponse, QuerySources } from '../core/handler.ts'
+import type { QueryDataSources, SerializedQueryResult } from '../core/handler.ts'
 import { LocalHistory } from '../core/time-range.ts'
 import { executeQuery } from './registry.ts'
 
 /** The file paths of a telemetry server, and its address if it has one. */
-export interface ServerLocation {
-  readonly paths: Paths
+export interface ServerPathsAndAddress {
+  readonly paths: InstallPaths
   readonly address: string | undefined
 }
 
 /** A query with its point in time and its dispatch time, both in ms since the epoch. */
-export interface TimedQuery {
-  readonly request: ShowRequest
+export interface TimestampedQuery {
+  readonly request: QueryRequest
   readonly at: number
   readonly now: number
   /** True to read the history rather than the live store. */
@@ -51,10 +51,10 @@ export class QueryExecutor {
   private readonly redis: LocalRedisConnection
   private readonly history: LocalHistory
   private readonly statistics: InfluxStore
-  private readonly servers: QuerySources['servers']
+  private readonly servers: QueryDataSources['servers']
   private readonly historySocket: string
 
-  constructor({ paths, address }: ServerLocation) {
+  constructor({ paths, address }: ServerPathsAndAddress) {
     this.redis = createReaderConnection({
       paths,
       secrets: () => requireServiceSecrets(paths),
@@ -68,7 +68,7 @@ export class QueryExecutor {
   }
 
   /** Rejects with an API error if the query is invalid. */
-  async execute(query: TimedQuery): Promise<QueryResponse> {
+  async execute(query: TimestampedQuery): Promise<SerializedQueryResult> {
     for (const reportedChunkIds = new Set<number>(); ; ) {
       try {
         const signature = this.history.getCorruptionSignature()
@@ -80,14 +80,14 @@ export class QueryExecutor {
         if (!(error instanceof CorruptChunkError) || error.id === undefined || reportedChunkIds.has(error.id))
           throw error
         reportedChunkIds.add(error.id)
-        await callDaemon(this.historySocket, CORRUPT_CHUNK_PATH, { id: error.id }).catch(() =>
+        await callDaemon(this.historySocket, REPORT_CORRUPT_CHUNK_PATH, { id: error.id }).catch(() =>
           Promise.reject(error),
         )
       }
     }
   }
 
-  private executeOnce({ request, at, now, isHistorical }: TimedQuery): Promise<QueryResponse> {
+  private executeOnce({ request, at, now, isHistorical }: TimestampedQuery): Promise<SerializedQueryResult> {
     const store = isHistorical ? this.history.openAt(at, now) : new LocalStoreReader(this.redis)
     const { history, statistics, servers } = this
     const sources = {
@@ -106,7 +106,7 @@ export class QueryExecutor {
   }
 
   /** Replaces snapshot names in the arguments with timestamps, so that handlers only deal with times. */
-  async resolveSnapshotNames({ args, ...rest }: ShowRequest): Promise<ShowRequest> {
+  async resolveSnapshotNames({ args, ...rest }: QueryRequest): Promise<QueryRequest> {
     const times: Record<string, string> = {}
     for (const name of ['text-time', 'text-endtime']) {
       const value = args[name]

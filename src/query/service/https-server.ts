@@ -1,6 +1,6 @@
 import type { RequestListener } from 'node:http'
 import { HttpsServer, type HttpsServerOptions } from '../../http/https-server.ts'
-import { SHOW_PORT } from '../../model/protocol/local-api.ts'
+import { QUERY_HTTPS_PORT } from '../../model/protocol/local-api.ts'
 
 /** Routes every path under /api/, of any version, to the REST listener, and the rest to RPC. */
 export const routeByPath =
@@ -14,5 +14,9 @@ export function createQueryHttpsServer(
   rpcListener: RequestListener,
   restListener: RequestListener,
 ): HttpsServer {
-  return new HttpsServer({ ...options, port: SHOW_PORT, listener: routeByPath(rpcListener, restListener) })
+  return new HttpsServer({
+    ...options,
+    port: QUERY_HTTPS_PORT,
+    listener: routeByPath(rpcListener, restListener),
+  })
 }

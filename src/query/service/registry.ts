@@ -1,25 +1,25 @@
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import type { ShowRequest } from '../../model/protocol/local-api.ts'
+import type { QueryRequest } from '../../model/protocol/local-api.ts'
 import type { builtinQueries } from '../../model/queries/specs.ts'
 import { tables } from '../../tables/index.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { addressHistoryHandler, macHistoryHandler } from '../changes/address-history.ts'
-import { diffHandler } from '../changes/diff.ts'
-import { eventsHandler } from '../changes/events.ts'
-import { changesHandler } from '../changes/summary.ts'
+import { stateDiffHandler } from '../changes/diff.ts'
+import { showEventsHandler } from '../changes/events.ts'
+import { showChangesHandler } from '../changes/summary.ts'
 import { checkAllHandler } from '../checks/all-handler.ts'
 import { createCheckHandler } from '../checks/handler.ts'
 import { ALL_CHECKS } from '../checks/index.ts'
-import type { QueryHandler, QueryResponse, QuerySources } from '../core/handler.ts'
+import type { QueryDataSources, QueryHandler, SerializedQueryResult } from '../core/handler.ts'
 import { agentsHandler } from '../show/agents.ts'
 import { completionHandler } from '../show/completion.ts'
 import { interfaceStatsHandler } from '../show/interface-stats.ts'
-import { notificationsHandler } from '../show/notifications.ts'
-import { resolveHandler } from '../show/resolve.ts'
-import { retentionHandler, storageHandler } from '../show/retention.ts'
+import { notificationLogHandler } from '../show/notifications.ts'
+import { resolveAddressHandler } from '../show/resolve.ts'
+import { historyStorageHandler, retentionHandler } from '../show/retention.ts'
 import { createTableHandler } from '../show/table.ts'
-import { validationHandler, validationHistoryHandler } from '../show/validations.ts'
+import { validationHistoryHandler, validationStatusHandler } from '../show/validations.ts'
 import { sqlFieldsHandler, sqlTablesHandler } from '../sql/catalog.ts'
 import { sqlHandler } from '../sql/handler.ts'
 import { traceHandler } from '../trace/handler.ts'
@@ -27,19 +27,19 @@ import { traceHandler } from '../trace/handler.ts'
 /** Handlers for queries that are not tied to one table. The type requires one for every spec. */
 const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler>> = {
   agents: agentsHandler,
-  notifications: notificationsHandler,
-  validation: validationHandler,
+  notifications: notificationLogHandler,
+  validation: validationStatusHandler,
   'validation-history': validationHistoryHandler,
   'interface-stats': interfaceStatsHandler,
-  changes: changesHandler,
-  events: eventsHandler,
+  changes: showChangesHandler,
+  events: showEventsHandler,
   'mac-history': macHistoryHandler,
   'address-history': addressHistoryHandler,
-  diff: diffHandler,
-  past: storageHandler,
+  diff: stateDiffHandler,
+  past: historyStorageHandler,
   retention: retentionHandler,
   trace: traceHandler,
-  resolve: resolveHandler,
+  resolve: resolveAddressHandler,
   query: sqlHandler,
   'query-tables': sqlTablesHandler,
   'query-fields': sqlFieldsHandler,
@@ -58,10 +58,10 @@ export const queryHandlers: ReadonlyMap<string, QueryHandler> = new Map(
 
 /** Runs a query and serializes its result. Rejects with an API error if the query is unknown or invalid. */
 export async function executeQuery(
-  request: ShowRequest,
-  sources: QuerySources,
+  request: QueryRequest,
+  sources: QueryDataSources,
   at: number,
-): Promise<QueryResponse> {
+): Promise<SerializedQueryResult> {
   const handler = queryHandlers.get(request.question)
   if (!handler)
     throw new ApiError(apiErrors.create('unknown-question', { question: toPrintable(request.question) }))

@@ -3,18 +3,18 @@ import { getClientId } from '../../http/connection-limiter.ts'
 import {
   abortResponse,
   type HttpReply,
-  negotiateReply,
+  negotiateErrorFormat,
   toErrorReply,
   toProblemReply,
 } from '../../http/reply.ts'
-import type { ResponseBudget } from '../../http/response-budget.ts'
+import type { ResponseMemoryBudget } from '../../http/response-budget.ts'
 import { createProblem } from '../../model/messages/problem.ts'
 import { fromLegacyRequest } from '../../model/protocol/legacy-queries.ts'
-import { MAX_ARGUMENT_CHARS, type ShowRequest } from '../../model/protocol/local-api.ts'
+import { MAX_ARGUMENT_CHARS, type QueryRequest } from '../../model/protocol/local-api.ts'
 import { classifyQuery } from '../../model/queries/specs.ts'
-import type { Log } from '../../platform/log.ts'
+import type { Logger } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
-import type { QueryClass } from '../../tables/core/table.ts'
+import type { QueryQueueClass } from '../../tables/core/table.ts'
 import type { QueryQueues, QueryScheduler } from './scheduler.ts'
 
 /** On the unix socket, each local user counts as one client. */
@@ -24,10 +24,10 @@ const MAX_REQUEST_BYTES = 64 * 1024
 /** The dependencies of a query listener. All listeners of a process share one scheduler and one budget. */
 export interface QueryListenerDeps {
   /** Runs a query whose turn has come. A rejection is converted by `toErrorReply`. */
-  show(request: ShowRequest, queryClass: QueryClass): Promise<HttpReply>
-  readonly log: Log
+  show(request: QueryRequest, queryClass: QueryQueueClass): Promise<HttpReply>
+  readonly log: Logger
   readonly scheduler: QueryScheduler
-  readonly responseBudget: ResponseBudget
+  readonly responseBudget: ResponseMemoryBudget
 }
 
 /**
@@ -47,7 +47,8 @@ async function respond(
   queues: QueryQueues,
   deps: QueryListenerDeps,
 ): Promise<void> {
-  const deliver = (reply: HttpReply) => deps.responseBudget.send(response, negotiateReply(incoming, reply))
+  const deliver = (reply: HttpReply) =>
+    deps.responseBudget.send(response, negotiateErrorFormat(incoming, reply))
   const request = await readQueryRequest(incoming)
   if ('status' in request) return deliver(request)
   try {
@@ -66,7 +67,7 @@ async function respond(
 }
 
 /** Returns the query, or the response for a request that is not a query. */
-async function readQueryRequest(incoming: IncomingMessage): Promise<ShowRequest | HttpReply> {
+async function readQueryRequest(incoming: IncomingMessage): Promise<QueryRequest | HttpReply> {
   if (incoming.method !== 'POST')
     return toProblemReply(createProblem(405, 'only-post', 'This endpoint accepts only POST.'))
   if (incoming.url === '/v1/alive') return { status: 200, type: 'application/json', body: '{}' }
@@ -78,7 +79,7 @@ async function readQueryRequest(incoming: IncomingMessage): Promise<ShowRequest 
 }
 
 /** Parses and validates an untrusted request body. Returns undefined if it is malformed. */
-function parseQueryRequest(text: string): ShowRequest | undefined {
+function parseQueryRequest(text: string): QueryRequest | undefined {
   try {
     const { question, table, show, hostname, args } = JSON.parse(text) as Record<string, unknown>
     // SQL text is exempt from the length limit for arguments.
@@ -92,7 +93,10 @@ function parseQueryRequest(text: string): ShowRequest | undefined {
       typeof sql === 'string' &&
       values.every((value) => value === true || isValidArgument(value))
     if (!isValid) return undefined
-    const request = { ...(hostname === undefined ? {} : { hostname }), args } as Omit<ShowRequest, 'question'>
+    const request = { ...(hostname === undefined ? {} : { hostname }), args } as Omit<
+      QueryRequest,
+      'question'
+    >
     if (typeof question === 'string') return { question, ...request }
     if (typeof table !== 'string' || !Number.isSafeInteger(show)) return undefined
     return fromLegacyRequest({ table, show: show as number }, request)

@@ -1,5 +1,5 @@
 import { ExecutionSlots, RequestQueue } from '../../http/request-queue.ts'
-import type { QueryClass } from '../../tables/core/table.ts'
+import type { QueryQueueClass } from '../../tables/core/table.ts'
 
 /**
  * Clients give up sooner than a full queue drains: the relay after 58 s, and the CLI, the console and the
@@ -10,7 +10,7 @@ const MAX_WAITING = 60
 /** History and SQL queries take longest. */
 const SLOW_QUERY_LIMITS = { maxWaiting: 20, maxPerClient: 4, deadlineMs: QUEUE_DEADLINE_MS }
 
-export type QueryQueues = Readonly<Record<QueryClass, RequestQueue>>
+export type QueryQueues = Readonly<Record<QueryQueueClass, RequestQueue>>
 
 /**
  * Decides when the queries of a netqd process run. A query waits once, in its listener's queue for its class.

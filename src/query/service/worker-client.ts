@@ -4,9 +4,9 @@ import { Worker } from 'node:worker_threads'
 import { UnexpectedError } from '../../http/unexpected-error.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
-import { describeUnexpectedError, type Log } from '../../platform/log.ts'
-import type { QueryResponse } from '../core/handler.ts'
-import type { ServerLocation, TimedQuery } from './executor.ts'
+import { describeUnexpectedError, type Logger } from '../../platform/log.ts'
+import type { SerializedQueryResult } from '../core/handler.ts'
+import type { ServerPathsAndAddress, TimestampedQuery } from './executor.ts'
 import type { WorkerReply } from './worker.ts'
 
 /** Time limit per query, and heap limit in MiB. */
@@ -25,8 +25,8 @@ const IDLE_RESTART_MS = 60_000
  * block live ones. The first query starts the thread, which costs 0.3 s of CPU.
  */
 export class QueryWorker {
-  private readonly location: ServerLocation
-  private readonly log: Pick<Log, 'error'>
+  private readonly location: ServerPathsAndAddress
+  private readonly log: Pick<Logger, 'error'>
   private readonly limits: typeof DEFAULT_LIMITS
   private readonly scriptPath: string
   private thread: Worker | undefined
@@ -35,8 +35,8 @@ export class QueryWorker {
   private closed = false
 
   constructor(
-    location: ServerLocation,
-    log: Pick<Log, 'error'>,
+    location: ServerPathsAndAddress,
+    log: Pick<Logger, 'error'>,
     limits = DEFAULT_LIMITS,
     scriptPath = join(BUNDLE_DIR, 'netqd-worker.js'),
   ) {
@@ -50,7 +50,7 @@ export class QueryWorker {
    * Rejects with an API error if the query is invalid or exceeds a limit. The worker has no queue of its own:
    * the scheduler gives it one query at a time.
    */
-  async execute(query: TimedQuery): Promise<QueryResponse> {
+  async execute(query: TimestampedQuery): Promise<SerializedQueryResult> {
     if (this.isBusy) throw new UnexpectedError('the query worker was given two queries at once')
     clearTimeout(this.idleTimer)
     this.thread ??= this.startThread()

@@ -2,20 +2,20 @@ import type { MessagePort } from 'node:worker_threads'
 import { isUnexpectedError } from '../../http/unexpected-error.ts'
 import { ApiError, type ErrorValue } from '../../model/messages/errors.ts'
 import { describeUnexpectedError, errorMessage } from '../../platform/log.ts'
-import type { QueryResponse } from '../core/handler.ts'
-import { QueryExecutor, type ServerLocation, type TimedQuery } from './executor.ts'
+import type { SerializedQueryResult } from '../core/handler.ts'
+import { QueryExecutor, type ServerPathsAndAddress, type TimestampedQuery } from './executor.ts'
 
 /** The worker's reply: a result, an API error, the message of an outage, or a bug with its stack. */
 export type WorkerReply =
-  | { readonly response: QueryResponse }
+  | { readonly response: SerializedQueryResult }
   | { readonly apiError: ErrorValue }
   | { readonly outage: string }
   | { readonly bug: string }
 
 /** Runs in the worker thread and executes the queries that arrive on the port. */
-export function serveWorkerQueries(port: MessagePort, location: ServerLocation): void {
+export function serveWorkerQueries(port: MessagePort, location: ServerPathsAndAddress): void {
   const executor = new QueryExecutor(location)
-  const handleQuery = async (query: TimedQuery): Promise<WorkerReply> => {
+  const handleQuery = async (query: TimestampedQuery): Promise<WorkerReply> => {
     try {
       return { response: await executor.execute(query) }
     } catch (error) {
@@ -25,5 +25,5 @@ export function serveWorkerQueries(port: MessagePort, location: ServerLocation):
         : { outage: errorMessage(error) }
     }
   }
-  port.on('message', async (query: TimedQuery) => port.postMessage(await handleQuery(query)))
+  port.on('message', async (query: TimestampedQuery) => port.postMessage(await handleQuery(query)))
 }

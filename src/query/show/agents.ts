@@ -9,15 +9,15 @@ import {
   buildEnrollmentWarnings,
   buildQuotaWarnings,
   pendingAgentJsonSchema,
-  quotaJsonSchema,
+  quotaViolationJsonSchema,
   toPendingAgentJson,
-  toQuotaJson,
+  toQuotaViolationJson,
 } from '../core/agent-warnings.ts'
 import {
   buildExcludedRowWarnings,
-  buildUnreadableWarnings,
+  buildUnreadableTableWarnings,
   listUnreadableTables,
-  toUnreadableJson,
+  toUnreadableTableJson,
   unreadableTableSchema,
 } from '../core/collection-warnings.ts'
 import { createHostFilter, defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
@@ -58,7 +58,7 @@ const AGENTS_SCHEMA = {
     spooledBytes: numberSchema,
     unreadable: { type: ['array', 'null'], items: unreadableTableSchema },
     asking: pendingAgentJsonSchema,
-    limit: quotaJsonSchema,
+    limit: quotaViolationJsonSchema,
     lastChanged: nullableTimestampSchema,
   },
 }
@@ -77,7 +77,7 @@ export const agentsHandler = defineQuery(
     const warnings = [
       ...hostWarnings,
       ...buildAgentWarnings(agents, health, at, ['Waiting']),
-      ...buildUnreadableWarnings(listUnreadableTables(agents), at),
+      ...buildUnreadableTableWarnings(listUnreadableTables(agents), at),
       ...buildExcludedRowWarnings(agents),
       ...buildEnrollmentWarnings(pendingAgents, agents, at),
       ...buildQuotaWarnings(agents, health, at),
@@ -137,10 +137,10 @@ function toAgentJson(
     spooledBatches: agent.info.spooledBatches,
     spooledBytes: agent.info.spooledBytes,
     // Null for agent versions that do not report collection health.
-    unreadable: agent.info.unreadable ? listUnreadableTables([agent]).map(toUnreadableJson) : null,
+    unreadable: agent.info.unreadable ? listUnreadableTables([agent]).map(toUnreadableTableJson) : null,
     // Another agent that claims this hostname. The claim expires after ten minutes without a retry.
     asking: pending && now - pending.asked < PENDING_AGENT_TTL_MS ? toPendingAgentJson(pending) : null,
-    limit: toQuotaJson(agent, now),
+    limit: toQuotaViolationJson(agent, now),
     lastChanged: toSeconds(agent.seen),
   }
 }

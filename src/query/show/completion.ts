@@ -1,11 +1,11 @@
-import { builtinQueries, COMPLETION_QUERY, SNAPSHOT_ARGUMENT } from '../../model/queries/specs.ts'
-import { findArgumentField, stringArgument } from '../../tables/core/filters.ts'
+import { builtinQueries, COMPLETION_QUERY, SNAPSHOT_COMPLETION_ARGUMENT } from '../../model/queries/specs.ts'
+import { findArgumentField, getStringArgument } from '../../tables/core/filters.ts'
 import { findTableQuery } from '../../tables/index.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { createHostMatcher } from '../../text/net/hostname.ts'
-import type { QueryHandler, QueryParams, QuerySources } from '../core/handler.ts'
+import type { QueryDataSources, QueryHandler, QueryParams } from '../core/handler.ts'
 import { completeSql } from '../sql/completion.ts'
 import { sqlViews } from '../sql/views.ts'
 
@@ -24,9 +24,9 @@ export const completionHandler: QueryHandler = {
 /** Returns the shell completions in natural order. */
 async function listCompletions(
   { args, hostname }: QueryParams,
-  { store: reader, snapshots }: QuerySources,
+  { store: reader, snapshots }: QueryDataSources,
 ): Promise<string[]> {
-  const [prefix = '', argument] = [stringArgument(args, 'prefix'), stringArgument(args, 'argument')]
+  const [prefix = '', argument] = [getStringArgument(args, 'prefix'), getStringArgument(args, 'argument')]
   const hasPrefix = (name: string) => name.startsWith(prefix)
   const sortAndLimit = (candidates: readonly string[]) =>
     [...new Set(candidates)].sort(naturalCompare).slice(0, MAX_COMPLETIONS)
@@ -34,10 +34,10 @@ async function listCompletions(
     const agents = await reader.agents(hasPrefix)
     return sortAndLimit(agents.map((agent) => agent.hostname))
   }
-  if (argument === SNAPSHOT_ARGUMENT)
+  if (argument === SNAPSHOT_COMPLETION_ARGUMENT)
     return sortAndLimit((await snapshots()).map(({ name }) => name).filter(hasPrefix))
   // Queries without a table, such as interface statistics, complete from the link table.
-  const queryName = stringArgument(args, 'of') ?? ''
+  const queryName = getStringArgument(args, 'of') ?? ''
   if (queryName === builtinQueries.query.name) return sortAndLimit(completeSql(prefix))
   if (queryName === builtinQueries['query-fields'].name)
     return sortAndLimit(sqlViews.map(({ name }) => name).filter(hasPrefix))

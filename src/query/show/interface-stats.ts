@@ -1,4 +1,4 @@
-import { queryWarnings, type Warning, warningsToJson } from '../../model/messages/warnings.ts'
+import { type QueryWarning, queryWarnings, warningsToJson } from '../../model/messages/warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
 import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../stats/rates.ts'
@@ -12,11 +12,11 @@ import { formatTable } from '../../text/format/table.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { isGlobPattern } from '../../text/parse/glob.ts'
 import {
-  buildHostWarnings,
+  buildUnknownHostWarnings,
   createHostFilter,
   defineQuery,
+  type QueryDataSources,
   type QueryParams,
-  type QuerySources,
 } from '../core/handler.ts'
 import { parseStatsRange, readInterfaceUsage } from '../core/interface-usage.ts'
 import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
@@ -82,7 +82,7 @@ export const interfaceStatsHandler = defineQuery(
   showInterfaceStats,
 )
 
-async function showInterfaceStats({ hostname, args }: QueryParams, sources: QuerySources, now: number) {
+async function showInterfaceStats({ hostname, args }: QueryParams, sources: QueryDataSources, now: number) {
   const { store, statistics } = sources
   const range = parseStatsRange(args, now)
   const [agents, health] = await Promise.all([store.agents(createHostFilter(hostname)), store.health()])
@@ -117,13 +117,16 @@ async function showInterfaceStats({ hostname, args }: QueryParams, sources: Quer
 }
 
 /** @param streamEnd time of the newest stream entry, or undefined if the stream is empty */
-function buildLagWarnings(streamEnd: number | undefined, storedUntil: number): Warning[] {
+function buildLagWarnings(streamEnd: number | undefined, storedUntil: number): QueryWarning[] {
   if (streamEnd === undefined || streamEnd - storedUntil < LAG_WARNING_THRESHOLD_MS) return []
   return [queryWarnings.create('samples-late', { seconds: (streamEnd - storedUntil) / 1000 })]
 }
 
-function buildStatsAgentWarnings(agents: readonly AgentRecord[], pattern: string | undefined): Warning[] {
-  const notFound = buildHostWarnings(agents, pattern)
+function buildStatsAgentWarnings(
+  agents: readonly AgentRecord[],
+  pattern: string | undefined,
+): QueryWarning[] {
+  const notFound = buildUnknownHostWarnings(agents, pattern)
   if (notFound.length > 0 || agents.some(({ info }) => info.stats === true)) return notFound
   return [queryWarnings.create('statistics-off', pattern === undefined ? {} : { hostname: pattern })]
 }
@@ -135,7 +138,7 @@ function toPerSecond({ from, to }: InterfaceUsage, value: number): number | null
 function toStatsJson(
   usages: readonly InterfaceUsage[],
   range: { from: number; to: number },
-  warnings: readonly Warning[],
+  warnings: readonly QueryWarning[],
 ): object {
   const records = usages.map((usage) => ({
     hostname: usage.hostname,

@@ -34,7 +34,7 @@ const NOTIFICATIONS_SCHEMA = {
 }
 
 /** Handles `show notifications`: the notifier's delivery log, newest first. */
-export const notificationsHandler = defineQuery(
+export const notificationLogHandler = defineQuery(
   builtinQueries.notifications,
   NOTIFICATIONS_SCHEMA,
   async (params, { store }, at) => {

@@ -1,6 +1,6 @@
-import type { Warning } from '../../model/messages/warnings.ts'
+import type { QueryWarning } from '../../model/messages/warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
-import { createNameFilter, parseVlanArgument, stringArgument } from '../../tables/core/filters.ts'
+import { createNameFilter, getStringArgument, parseVlanArgument } from '../../tables/core/filters.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
@@ -24,7 +24,7 @@ const RESOLVE_SCHEMA = {
  * Handles `netq resolve`: finds the owners of addresses. A gateway address can be on several nodes, and a MAC
  * address on several interfaces.
  */
-export const resolveHandler = defineQuery(
+export const resolveAddressHandler = defineQuery(
   builtinQueries.resolve,
   RESOLVE_SCHEMA,
   async (params, { store }, at) => {
@@ -39,7 +39,7 @@ export const resolveHandler = defineQuery(
     const vlan = parseVlanArgument(params.args)
     const candidateRows = vlan === undefined ? vrfRows : vrfRows.filter(createVlanFilter(vlan, links))
     const rowsByAddress = Map.groupBy(candidateRows, getRowAddress)
-    const inputs = new Set((stringArgument(params.args, 'addresses') ?? '').split(','))
+    const inputs = new Set((getStringArgument(params.args, 'addresses') ?? '').split(','))
     const owners = [...inputs].flatMap((address) =>
       (rowsByAddress.get(normalizeIp(address.toLowerCase())) ?? []).map(({ hostname, row }) => {
         return { address, hostname, interface: String(row.interface), vrf: String(row.vrf) }
@@ -57,7 +57,7 @@ export const resolveHandler = defineQuery(
       ...hostWarnings,
       ...buildAgentWarnings(agents, health, at, ['Rotten', 'Waiting']),
       ...missing.warnings,
-      ...(rowsByAddress.size > 0 ? [] : buildUnknownVrfWarnings(stringArgument(params.args, 'vrf'), rows)),
+      ...(rowsByAddress.size > 0 ? [] : buildUnknownVrfWarnings(getStringArgument(params.args, 'vrf'), rows)),
     ]
     return renderResultTable(resultTable, params, warnings, { health, at })
   },
@@ -77,7 +77,7 @@ function createVlanFilter(vlan: number, links: readonly StoredRow[]): (stored: S
 }
 
 /** Warns if no host has an interface in the requested VRF. */
-function buildUnknownVrfWarnings(value: string | undefined, rows: readonly StoredRow[]): Warning[] {
+function buildUnknownVrfWarnings(value: string | undefined, rows: readonly StoredRow[]): QueryWarning[] {
   const vrfs = new Set(rows.map(({ row }) => String(row.vrf)))
   if (value === undefined || vrfs.size === 0) return []
   return [buildUnknownValueWarning('VRF', value, vrfs)]

@@ -3,11 +3,16 @@ import { queryWarnings } from '../../model/messages/warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { BYTES_PER_GB, resolveHistoryBytes, resolveHistoryDays } from '../../model/settings/limits.ts'
 import { buildStalenessWarnings } from '../../store/read/staleness.ts'
-import { getTableTitle, visibleTableTitles } from '../../tables/index.ts'
+import { getTableTitle, queryableTableTitles } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatBytes } from '../../text/format/units.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import { buildHostWarnings, createHostFilter, defineQuery, renderResultTable } from '../core/handler.ts'
+import {
+  buildUnknownHostWarnings,
+  createHostFilter,
+  defineQuery,
+  renderResultTable,
+} from '../core/handler.ts'
 import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 
 const DAY_MS = 86_400_000
@@ -36,7 +41,7 @@ export const retentionHandler = defineQuery(
     const limits = file.metadata.readLimits()
     const sinceByTable = new Map(file.metadata.readTableCutoffs().map(({ table, since }) => [table, since]))
     const sizes = Map.groupBy(file.readTableSizes(), ({ table }) => getTableTitle(table))
-    const tables = visibleTableTitles.map((table) => {
+    const tables = queryableTableTitles.map((table) => {
       const tableSizes = sizes.get(table) ?? []
       const since = Math.max(begin, ...tableSizes.map((size) => sinceByTable.get(size.table) ?? 0))
       const bytes = tableSizes.reduce((sum, size) => sum + size.bytes, 0)
@@ -70,7 +75,7 @@ const STORAGE_SCHEMA = {
 }
 
 /** Handles `show storage`: the extent of this server's history, and its disk usage by host. */
-export const storageHandler = defineQuery(
+export const historyStorageHandler = defineQuery(
   builtinQueries.past,
   STORAGE_SCHEMA,
   async (params, { history }, now) => {
@@ -101,7 +106,7 @@ export const storageHandler = defineQuery(
         }),
       ),
       ...buildStalenessWarnings(await history.openAt(now, now).health(), now),
-      ...(hosts.length > 0 ? [] : buildHostWarnings([], params.hostname)),
+      ...(hosts.length > 0 ? [] : buildUnknownHostWarnings([], params.hostname)),
     ]
     const resultTable = {
       name: 'past',

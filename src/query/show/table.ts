@@ -1,11 +1,11 @@
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import type { Warning } from '../../model/messages/warnings.ts'
+import type { QueryWarning } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreReader } from '../../model/queries/store-reader.ts'
 import { errorMessage } from '../../platform/log.ts'
 import {
+  applyQueryView,
   formatRowKey,
   type StoredRow,
-  selectView,
   type Table,
   type TableQuerySpec,
 } from '../../tables/core/table.ts'
@@ -39,7 +39,7 @@ export function createTableHandler(table: Table, spec: TableQuerySpec): QueryHan
   const records = { name, fields: { ...fields, ...Object.fromEntries(changeFields) } }
   return defineQuery(spec, records, async (params, sources, at) => {
     const matches = createRowFilter(spec, params)
-    const view = selectView(spec, params.args)
+    const view = applyQueryView(spec, params.args)
     if (params.args.changes === true) {
       // Fields joined from other tables are not available for historical changes.
       const target = { table, spec: view.joins === spec.joins ? view : spec }
@@ -99,7 +99,7 @@ async function readMatchingRows(
   { args }: QueryParams,
   agents: readonly AgentRecord[],
   store: StoreReader,
-): Promise<{ rows: StoredRow[]; notFound: Warning[]; missing: MissingRowTracker }> {
+): Promise<{ rows: StoredRow[]; notFound: QueryWarning[]; missing: MissingRowTracker }> {
   const hostnames = agents.map(({ hostname }) => hostname)
   const { table, spec } = target
   const missing = new MissingRowTracker()

@@ -1,14 +1,19 @@
-import type { Transition } from '../../history/read/change-scan.ts'
+import type { RowTransition } from '../../history/read/change-scan.ts'
 import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../model/events/system-events.ts'
-import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../model/messages/warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { ValidationStatus } from '../../model/settings/validation.ts'
 import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/staleness.ts'
-import { createNameFilter, stringArgument } from '../../tables/core/filters.ts'
+import { createNameFilter, getStringArgument } from '../../tables/core/filters.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { compileGlob } from '../../text/parse/glob.ts'
-import { buildRetentionWarnings, defaultToLastDay, scanRange, toRangeDetails } from '../changes/range.ts'
+import {
+  buildRetentionWarnings,
+  defaultToLastDay,
+  scanHistoryRange,
+  toRangeMessageDetails,
+} from '../changes/range.ts'
 import { CHECK_VERDICTS } from '../checks/handler.ts'
 import { defineQuery, renderResultTable } from '../core/handler.ts'
 import {
@@ -42,12 +47,12 @@ const fields = {
 const VALIDATION_SCHEMA = { name: 'validation', fields }
 
 /** Handles `show validation`: the latest result of each scheduled check, now or at an earlier time. */
-export const validationHandler = defineQuery(
+export const validationStatusHandler = defineQuery(
   builtinQueries.validation,
   VALIDATION_SCHEMA,
   async (params, { store }, at) => {
     const [validations, health] = await Promise.all([store.validations(), store.health()])
-    const name = stringArgument(params.args, 'name')
+    const name = getStringArgument(params.args, 'name')
     const matchesName = createNameFilter(params.args, 'name')
     const matching = validations.filter((validation) => matchesName(validation.name))
     const sorted = [...matching].sort((a, b) => naturalCompare(a.name, b.name))
@@ -67,17 +72,17 @@ export const validationHistoryHandler = defineQuery(
   async (params, { store, history }, now) => {
     const { from, to } = parseTimeRange(defaultToLastDay(params), now)!
     const range = history.openRange({ from, to: Math.min(to, now) }, now)
-    const name = stringArgument(params.args, 'name')
+    const name = getStringArgument(params.args, 'name')
     const matchesName = createNameFilter(params.args, 'name')
-    const select = ({ key, after }: Transition) => {
+    const select = ({ key, after }: RowTransition) => {
       if (after === undefined || !key.startsWith(VALIDATION_KEY_PREFIX)) return undefined
       const validation = parseValidationRow(key, after)
       return matchesName(validation.name) ? validation : undefined
     }
-    const scan = await scanRange(range, [CLUSTER_TABLE], [CLUSTER_TABLE], params, select)
+    const scan = await scanHistoryRange(range, [CLUSTER_TABLE], [CLUSTER_TABLE], params, select)
     const { items, count, isTruncated } = scan
     const warnings = [
-      queryWarnings.create('changes', toRangeDetails(range)),
+      queryWarnings.create('changes', toRangeMessageDetails(range)),
       ...range.warnings,
       ...buildRetentionWarnings(range, [], (host) => host === CLUSTER_TABLE),
       ...buildStalenessWarnings(await range.store.health(), range.to),
@@ -93,7 +98,7 @@ export const validationHistoryHandler = defineQuery(
 function buildUnknownNameWarnings(
   name: string | undefined,
   validations: readonly ValidationStatus[],
-): Warning[] {
+): QueryWarning[] {
   const suggestions = validations.map((validation) => validation.name).sort(naturalCompare)
   return name === undefined || suggestions.some(compileGlob(name))
     ? []

@@ -1,7 +1,7 @@
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { formatCell } from '../../tables/core/columns.ts'
-import { stringArgument } from '../../tables/core/filters.ts'
+import { getStringArgument } from '../../tables/core/filters.ts'
 import type { FieldValue } from '../../tables/core/table.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { defineQuery, renderResultTable } from '../core/handler.ts'
@@ -42,7 +42,7 @@ export const sqlTablesHandler = defineQuery(builtinQueries['query-tables'], TABL
 
 /** Handles `query show fields`: lists the fields of one SQL view. */
 export const sqlFieldsHandler = defineQuery(builtinQueries['query-fields'], FIELDS_SCHEMA, async (params) => {
-  const name = stringArgument(params.args, 'table') ?? ''
+  const name = getStringArgument(params.args, 'table') ?? ''
   const view = sqlViews.find((candidate) => candidate.name === translateNetqlName(name))
   if (!view) throw new ApiError(apiErrors.create('no-table', { table: toPrintable(name) }))
   const { fields, keys } = view

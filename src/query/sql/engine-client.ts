@@ -22,7 +22,7 @@ export interface SqlResult {
 }
 
 /** Sends rows of a view to the engine. Rejects if the engine has exited. */
-export type SendRows = (view: string, rows: SqlRowBatch[1]) => Promise<void>
+export type ViewRowSender = (view: string, rows: SqlRowBatch[1]) => Promise<void>
 
 /**
  * Runs SQL in a short-lived, unprivileged child process. Rejects with an API error if the SQL is invalid or
@@ -31,7 +31,7 @@ export type SendRows = (view: string, rows: SqlRowBatch[1]) => Promise<void>
  */
 export async function runSqlInSandbox(
   query: SqlRequest,
-  load: (reads: Readonly<Record<string, readonly string[]>>, sendRows: SendRows) => Promise<void>,
+  load: (reads: Readonly<Record<string, readonly string[]>>, sendRows: ViewRowSender) => Promise<void>,
   limits = DEFAULT_LIMITS,
 ): Promise<SqlResult> {
   const { seconds, memory } = limits

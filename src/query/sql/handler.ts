@@ -1,15 +1,15 @@
 import { ApiError } from '../../model/messages/errors.ts'
-import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../model/messages/warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { SqlColumn } from '../../model/queries/sql-column.ts'
 import { formatCell } from '../../tables/core/columns.ts'
-import { stringArgument } from '../../tables/core/filters.ts'
+import { getStringArgument } from '../../tables/core/filters.ts'
 import { toPrintable, truncatePrintable } from '../../text/format/table.ts'
 import { defineQuery, renderResultTable } from '../core/handler.ts'
 import { createArraySchema, createEnumSchema, createObjectSchema, stringSchema } from '../core/json-schema.ts'
 import type { ResultTable } from '../core/result-table.ts'
 import { runSqlInSandbox, type SqlResult } from './engine-client.ts'
-import { SqlLoader, type SqlLoadSummary } from './loader.ts'
+import { type SqlLoadSummary, SqlViewLoader } from './loader.ts'
 import { translateNetql } from './netql.ts'
 import { inferColumnType, SQLITE_COLUMN_TYPES, sqlValueToJson } from './types.ts'
 import { sqlFieldsByView } from './views.ts'
@@ -23,10 +23,10 @@ export const sqlHandler = defineQuery(builtinQueries.query, SQL_SCHEMA, async (p
   let loadSummary: SqlLoadSummary | undefined
   const runSql = (sql: string) =>
     runSqlInSandbox({ sql, views: sqlFieldsByView }, async (reads, sendRows) => {
-      loadSummary = await new SqlLoader(params, sources, at).load(reads, sendRows)
+      loadSummary = await new SqlViewLoader(params, sources, at).load(reads, sendRows)
     })
-  const input = stringArgument(params.args, 'sql') ?? ''
-  const warnings: Warning[] = []
+  const input = getStringArgument(params.args, 'sql') ?? ''
+  const warnings: QueryWarning[] = []
   // Try the input as SQL first, and fall back to NetQL.
   const result = await runSql(input).catch((error: unknown) => {
     const sql = translateNetql(input)

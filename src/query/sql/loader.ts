@@ -1,5 +1,5 @@
 import { forEachTransition } from '../../history/read/change-scan.ts'
-import type { Warning } from '../../model/messages/warnings.ts'
+import type { QueryWarning } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { buildStalenessWarnings } from '../../store/read/staleness.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
@@ -7,7 +7,7 @@ import type { StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { formatIsoMillis } from '../../text/parse/time.ts'
 import { parseTransition, resolveChangeRange } from '../changes/range.ts'
-import { toDbState } from '../changes/table-changes.ts'
+import { toDbStateLabel } from '../changes/table-changes.ts'
 import { evaluateLiveness } from '../core/agent-liveness.ts'
 import {
   buildCollectionWarnings,
@@ -15,9 +15,14 @@ import {
   MissingRowTracker,
   type UnreadableTable,
 } from '../core/collection-warnings.ts'
-import { createHostFilter, type QueryParams, type QuerySources, readSelectedHosts } from '../core/handler.ts'
+import {
+  createHostFilter,
+  type QueryDataSources,
+  type QueryParams,
+  readSelectedHosts,
+} from '../core/handler.ts'
 import { parseStatsRange, readInterfaceUsage } from '../core/interface-usage.ts'
-import type { SendRows } from './engine-client.ts'
+import type { ViewRowSender } from './engine-client.ts'
 import {
   AFTER_SUFFIX,
   AGENTS_VIEW,
@@ -29,7 +34,7 @@ import {
 
 /** Describes the data that was loaded for a SQL query. */
 export interface SqlLoadSummary {
-  readonly warnings: readonly Warning[]
+  readonly warnings: readonly QueryWarning[]
   readonly health: StoreHealth
   readonly unreadable: readonly UnreadableTable[]
   /** True if rows were omitted because of the size limit. */
@@ -39,16 +44,16 @@ export interface SqlLoadSummary {
 }
 
 /** Loads only the views and fields that a SQL query reads. */
-export class SqlLoader {
+export class SqlViewLoader {
   private readonly params: QueryParams
-  private readonly sources: QuerySources
+  private readonly sources: QueryDataSources
   private readonly at: number
   private readonly missing = new MissingRowTracker()
-  private readonly rangeWarnings: Warning[] = []
+  private readonly rangeWarnings: QueryWarning[] = []
   private changeHosts: readonly string[] = []
 
   /** @param at the point in time to query, in ms since the epoch */
-  constructor(params: QueryParams, sources: QuerySources, at: number) {
+  constructor(params: QueryParams, sources: QueryDataSources, at: number) {
     this.params = params
     this.sources = sources
     this.at = at
@@ -57,7 +62,7 @@ export class SqlLoader {
   /** @param reads the required fields, by view */
   async load(
     reads: Readonly<Record<string, readonly string[]>>,
-    sendRows: SendRows,
+    sendRows: ViewRowSender,
   ): Promise<SqlLoadSummary> {
     const { store } = this.sources
     const { agents, health, hostWarnings } = await readSelectedHosts(store, this.params, this.at)
@@ -88,7 +93,7 @@ export class SqlLoader {
   private async loadChanges(
     views: readonly SqlView[],
     reads: Readonly<Record<string, readonly string[]>>,
-    sendRows: SendRows,
+    sendRows: ViewRowSender,
   ): Promise<void> {
     const tables = views.map(({ table }) => table!)
     const { range, warnings } = resolveChangeRange(this.params, tables, this.sources.history, this.at)
@@ -162,7 +167,7 @@ function createChangeProjector(fields: readonly string[]): (change: Change) => u
   const values = fields.map((field): ((change: Change) => unknown) => {
     if (field === 'hostname') return ({ hostname }) => hostname
     if (field === 'lastChanged') return ({ changed }) => toSqlTime(changed)
-    if (field === 'dbState') return toDbState
+    if (field === 'dbState') return toDbStateLabel
     const beforeField = field.slice(0, -BEFORE_SUFFIX.length)
     const afterField = field.slice(0, -AFTER_SUFFIX.length)
     if (field.endsWith(BEFORE_SUFFIX)) return ({ before }) => before?.row[beforeField] ?? null

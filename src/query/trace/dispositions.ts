@@ -1,127 +1,151 @@
 /** The message catalogs of a trace. Messages are phrases without a final period. */
 
-import { type CatalogValue, defineCatalog, template } from '../../model/messages/catalog.ts'
-import { numberFact, optional, safeName, safeText } from '../../model/schemas.ts'
+import { type CatalogValue, defineCatalog, defineMessage } from '../../model/messages/catalog.ts'
+import { numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from '../../model/schemas.ts'
 import type { PartialPath, TracePath } from './path.ts'
 
-const node = { hostname: safeName }
-const bridge = { ...node, bridge: safeName }
-const router = { ...node, vrf: safeName }
+const node = { hostname: safeNameSchema }
+const bridge = { ...node, bridge: safeNameSchema }
+const router = { ...node, vrf: safeNameSchema }
 const formatRouter = (f: { readonly hostname: string; readonly vrf: string }) =>
   f.vrf === 'default' ? f.hostname : `${f.hostname} in VRF ${f.vrf}`
 const getResolutionProtocol = (ip: string) => (ip.includes(':') ? 'NDP' : 'ARP')
-const port = { ...node, interface: safeName }
+const port = { ...node, interface: safeNameSchema }
 
 /** Reasons why a packet is dropped. */
 export const dropReasons = defineCatalog({
-  'no-route': template({ ...router, ip: safeName }, (f) => `${formatRouter(f)} has no route to ${f.ip}`),
-  'route-to-nowhere': template(
-    { ...router, prefix: safeName, type: safeName },
+  'no-route': defineMessage(
+    { ...router, ip: safeNameSchema },
+    (f) => `${formatRouter(f)} has no route to ${f.ip}`,
+  ),
+  'route-to-nowhere': defineMessage(
+    { ...router, prefix: safeNameSchema, type: safeNameSchema },
     (f) => `${formatRouter(f)} matched the ${f.type} route for ${f.prefix}`,
   ),
-  'interface-down': template(port, (f) => `${f.hostname} ${f.interface} is down`),
-  'routing-loop': template(router, (f) => `routing loop at ${formatRouter(f)}`),
-  'bridging-loop': template(bridge, (f) => `bridging loop at ${f.hostname} ${f.bridge}`),
-  'vlan-missing': template(
-    { ...port, vlan: optional(numberFact) },
+  'interface-down': defineMessage(port, (f) => `${f.hostname} ${f.interface} is down`),
+  'routing-loop': defineMessage(router, (f) => `routing loop at ${formatRouter(f)}`),
+  'bridging-loop': defineMessage(bridge, (f) => `bridging loop at ${f.hostname} ${f.bridge}`),
+  'vlan-missing': defineMessage(
+    { ...port, vlan: optionalField(numberFactSchema) },
     (f) =>
       `${f.hostname} ${f.interface} ${f.vlan === undefined ? 'has no PVID for untagged frames' : `is not in VLAN ${f.vlan}`}`,
   ),
-  'vni-missing': template({ ...node, vni: numberFact }, (f) => `${f.hostname} has no VNI ${f.vni}`),
-  'mac-elsewhere': template(
-    { ...port, mac: safeName },
+  'vni-missing': defineMessage(
+    { ...node, vni: numberFactSchema },
+    (f) => `${f.hostname} has no VNI ${f.vni}`,
+  ),
+  'mac-elsewhere': defineMessage(
+    { ...port, mac: safeNameSchema },
     (f) => `destination MAC ${f.mac} does not match ${f.hostname} ${f.interface}`,
   ),
-  blocked: template(port, (f) => `${f.hostname} ${f.interface} is blocked by STP`),
-  'sent-back': template(
+  blocked: defineMessage(port, (f) => `${f.hostname} ${f.interface} is blocked by STP`),
+  'sent-back': defineMessage(
     port,
     (f) => `${f.hostname} learned the destination MAC on the ingress port ${f.interface}`,
   ),
-  'mac-nowhere': template(
-    { ...bridge, mac: safeName },
+  'mac-nowhere': defineMessage(
+    { ...bridge, mac: safeNameSchema },
     (f) => `${f.hostname} ${f.bridge}: unknown MAC ${f.mac}; not found behind any flooded port or VTEP`,
   ),
 })
 
 /** Reasons why a path cannot be traced further. */
-export const unknownReasons = defineCatalog({
-  'no-agent': template(node, (f) => `${f.hostname} has no agent`),
-  'not-current': template({ ...node, why: safeText }, (f) => `no current data from ${f.hostname}: ${f.why}`),
-  'not-read': template(node, (f) => `trace limit reached before ${f.hostname} was examined: too many paths`),
-  'no-neighbor': template(
-    { ...port, ip: safeName },
+export const untraceableReasons = defineCatalog({
+  'no-agent': defineMessage(node, (f) => `${f.hostname} has no agent`),
+  'not-current': defineMessage(
+    { ...node, why: safeTextSchema },
+    (f) => `no current data from ${f.hostname}: ${f.why}`,
+  ),
+  'not-read': defineMessage(
+    node,
+    (f) => `trace limit reached before ${f.hostname} was examined: too many paths`,
+  ),
+  'no-neighbor': defineMessage(
+    { ...port, ip: safeNameSchema },
     (f) =>
       `no ${getResolutionProtocol(f.ip)} entry for ${f.ip} on ${f.hostname} ${f.interface}: the address is unused or not resolved yet`,
   ),
-  'no-cable': template(
-    { ...port, mac: safeName },
+  'no-cable': defineMessage(
+    { ...port, mac: safeNameSchema },
     (f) => `no LLDP neighbor on ${f.hostname} ${f.interface}, and the owner of ${f.mac} is unknown`,
   ),
-  'no-interface': template(port, (f) => `${f.hostname} has not reported an interface ${f.interface}`),
-  'not-followed': template(
-    { ...node, way: safeName },
+  'no-interface': defineMessage(port, (f) => `${f.hostname} has not reported an interface ${f.interface}`),
+  'not-followed': defineMessage(
+    { ...node, way: safeNameSchema },
     (f) => `${f.hostname} forwards via ${f.way}, which cannot be traced`,
   ),
-  'no-vrf': template(router, (f) => `${f.hostname} has no VRF ${f.vrf}`),
-  'not-in-vlan': template({ ...node, vlan: numberFact }, (f) => `${f.hostname} is not in VLAN ${f.vlan}`),
-  'no-way-back': template({ name: safeName }, (f) => `cannot determine the return address of ${f.name}`),
-  'several-sources': template(
-    { mac: safeName, senders: safeText },
+  'no-vrf': defineMessage(router, (f) => `${f.hostname} has no VRF ${f.vrf}`),
+  'not-in-vlan': defineMessage(
+    { ...node, vlan: numberFactSchema },
+    (f) => `${f.hostname} is not in VLAN ${f.vlan}`,
+  ),
+  'no-way-back': defineMessage(
+    { name: safeNameSchema },
+    (f) => `cannot determine the return address of ${f.name}`,
+  ),
+  'several-sources': defineMessage(
+    { mac: safeNameSchema, senders: safeTextSchema },
     (f) => `source ${f.mac} is ambiguous (${f.senders}); specify one of them`,
   ),
-  'no-source': template(
-    { ip: safeName },
+  'no-source': defineMessage(
+    { ip: safeNameSchema },
     (f) => `no live agent reports ${f.ip} as a local address or a neighbor; specify the source hostname`,
   ),
 })
 
 /** Conditions worth reporting that do not end a path. */
 export const pathWarnings = defineCatalog({
-  'mtu-differs': template(
-    { ...port, mtu: numberFact, peerHostname: safeName, peerInterface: safeName, peerMtu: numberFact },
+  'mtu-differs': defineMessage(
+    {
+      ...port,
+      mtu: numberFactSchema,
+      peerHostname: safeNameSchema,
+      peerInterface: safeNameSchema,
+      peerMtu: numberFactSchema,
+    },
     (f) =>
       `MTU mismatch: ${f.mtu} on ${f.hostname} ${f.interface}, ${f.peerMtu} on ${f.peerHostname} ${f.peerInterface}`,
   ),
-  'tunnel-mtu': template(
-    { vni: numberFact, mtu: numberFact },
+  'tunnel-mtu': defineMessage(
+    { vni: numberFactSchema, mtu: numberFactSchema },
     (f) => `path MTU is limited to ${f.mtu} by the VXLAN tunnel (VNI ${f.vni})`,
   ),
-  'no-lldp': template(
+  'no-lldp': defineMessage(
     port,
     (f) => `no LLDP neighbor on ${f.hostname} ${f.interface}; the peer was inferred from MAC addresses`,
   ),
-  'not-asked': template(
-    { ...port, ip: safeName },
+  'not-asked': defineMessage(
+    { ...port, ip: safeNameSchema },
     (f) => `${getResolutionProtocol(f.ip)} not resolved yet for ${f.ip} on ${f.hostname} ${f.interface}`,
   ),
-  flooded: template(
-    { ...bridge, mac: safeName },
+  flooded: defineMessage(
+    { ...bridge, mac: safeNameSchema },
     (f) => `${f.hostname} ${f.bridge}: unknown MAC ${f.mac}; the frame is flooded`,
   ),
-  'bond-part': template(
-    { ...port, idle: safeName },
+  'bond-part': defineMessage(
+    { ...port, idle: safeNameSchema },
     (f) => `bond ${f.interface} on ${f.hostname} is degraded; inactive members: ${f.idle}`,
   ),
-  'single-homed': template(
-    { ...port, peer: safeName },
+  'single-homed': defineMessage(
+    { ...port, peer: safeNameSchema },
     (f) => `MLAG bond ${f.interface} on ${f.hostname} is singly attached: not connected to ${f.peer}`,
   ),
-  longer: template(
-    { nodes: numberFact, fewest: numberFact },
+  longer: defineMessage(
+    { nodes: numberFactSchema, fewest: numberFactSchema },
     (f) => `ECMP paths differ in hop count: one has ${f.nodes} nodes, the shortest ${f.fewest}`,
   ),
-  'rules-not-followed': template(
+  'rules-not-followed': defineMessage(
     node,
     (f) => `${f.hostname} has policy routing rules, which the trace does not evaluate`,
   ),
-  'source-without-agent': template(
-    { ip: safeName, ...port },
+  'source-without-agent': defineMessage(
+    { ip: safeNameSchema, ...port },
     (f) =>
       `${f.ip} has no agent; the path starts at ${f.hostname}, which has it as a neighbor on ${f.interface}`,
   ),
 })
 
-export type UnknownReason = CatalogValue<typeof unknownReasons>
+export type UntraceableReason = CatalogValue<typeof untraceableReasons>
 export type PathWarning = CatalogValue<typeof pathWarnings>
 type DropReason = CatalogValue<typeof dropReasons>
 
@@ -138,8 +162,8 @@ export function markDropped<C extends DropReason['code']>(
   return { ...path, end: { verdict: 'dropped', reason } }
 }
 
-export function markUnknown(path: PartialPath, reason: UnknownReason): TracePath {
-  return { ...path, end: { verdict: 'unknown', reason: unknownReasons.toMessage(reason) } }
+export function markUntraceable(path: PartialPath, reason: UntraceableReason): TracePath {
+  return { ...path, end: { verdict: 'unknown', reason: untraceableReasons.toMessage(reason) } }
 }
 
 export function addPathWarning(path: PartialPath, warning: PathWarning): PartialPath {

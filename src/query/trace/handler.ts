@@ -1,12 +1,17 @@
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { EXIT } from '../../model/messages/exit.ts'
-import { type Warning, warningsToJson } from '../../model/messages/warnings.ts'
+import { EXIT_STATUS } from '../../model/messages/exit.ts'
+import { type QueryWarning, warningsToJson } from '../../model/messages/warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/staleness.ts'
-import { parseMacArgument, parseVlanArgument, stringArgument } from '../../tables/core/filters.ts'
+import { getStringArgument, parseMacArgument, parseVlanArgument } from '../../tables/core/filters.ts'
 import { isRoutable, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import { CheckSnapshot } from '../checks/engine/snapshot.ts'
-import { buildHostWarnings, createHostFilter, type QueryHandler, type QueryParams } from '../core/handler.ts'
+import {
+  buildUnknownHostWarnings,
+  createHostFilter,
+  type QueryHandler,
+  type QueryParams,
+} from '../core/handler.ts'
 import {
   createEnumSchema,
   type JsonSchema,
@@ -26,9 +31,9 @@ import { type TraceRequest, type TraceResult, traceForward, traceReturn } from '
 type Verdict = TracePath['end']['verdict']
 const VERDICTS: readonly Verdict[] = ['delivered', 'dropped', 'unknown']
 const EXIT_BY_VERDICT: Readonly<Record<Verdict, number>> = {
-  delivered: EXIT.success,
-  dropped: EXIT.negative,
-  unknown: EXIT.indeterminate,
+  delivered: EXIT_STATUS.success,
+  dropped: EXIT_STATUS.negative,
+  unknown: EXIT_STATUS.indeterminate,
 }
 
 /** Handles `netq trace`. A hostname before `trace` selects the paths through that host. */
@@ -52,7 +57,7 @@ export const traceHandler: QueryHandler = {
         : [filterByHost(forward)]
     })
     const matchingAgents = agents.filter(({ hostname }) => matches(hostname))
-    const hostWarnings = buildHostWarnings(matchingAgents, params.hostname, health)
+    const hostWarnings = buildUnknownHostWarnings(matchingAgents, params.hostname, health)
     const warnings = [...buildReplicaWarnings(health, at), ...hostWarnings]
     const outcome = { warnings, exit: EXIT_BY_VERDICT[toVerdict(results)] }
     if (params.args.json === true) return { json: toTraceJson(results, warnings, at), ...outcome }
@@ -61,9 +66,9 @@ export const traceHandler: QueryHandler = {
 }
 
 function parseTraceRequest({ args }: QueryParams): TraceRequest {
-  const [from, vrf] = [stringArgument(args, 'source') ?? '', stringArgument(args, 'vrf')]
+  const [from, vrf] = [getStringArgument(args, 'source') ?? '', getStringArgument(args, 'vrf')]
   const mac = parseMacArgument(args)
-  const ip = normalizeIp(stringArgument(args, 'ip') ?? '')
+  const ip = normalizeIp(getStringArgument(args, 'ip') ?? '')
   const address = parsePrefix(ip)
   if (mac === undefined && !address) throw new ApiError(apiErrors.create('no-ip', { word: ip }))
   if (address && !isRoutable(address)) throw new ApiError(apiErrors.create('not-routed', { ip }))
@@ -88,7 +93,7 @@ function formatResults([forward, back]: readonly TraceResult[], { args }: QueryP
 
 const formatDestination = ({ to }: TraceResult) => ('ip' in to ? to.ip : to.mac)
 
-function toTraceJson(results: readonly TraceResult[], warnings: readonly Warning[], at: number): object {
+function toTraceJson(results: readonly TraceResult[], warnings: readonly QueryWarning[], at: number): object {
   const [forward, back] = results.map(toTraceRecord)
   return {
     ...warningsToJson(warnings),

@@ -2,19 +2,25 @@ import { macTable } from '../../tables/l2/mac.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { isInRanges } from '../../text/parse/ranges.ts'
-import { addPathWarning, markDropped, markUnknown, pathWarnings, unknownReasons } from './dispositions.ts'
+import {
+  addPathWarning,
+  markDropped,
+  markUntraceable,
+  pathWarnings,
+  untraceableReasons,
+} from './dispositions.ts'
 import {
   appendHop,
   getLastHop,
   getPathMtu,
-  limitMtu,
+  lowerLastHopMtu,
   markVisited,
   type PartialPath,
   type PathStream,
   type TracePath,
   updateLastHop,
 } from './path.ts'
-import type { NetworkSnapshot, PortRef, TraceLink, VniMapping } from './snapshot.ts'
+import type { NetworkSnapshot, PortRef, TraceInterface, VniMapping } from './snapshot.ts'
 
 interface Frame {
   readonly mac: string
@@ -26,11 +32,11 @@ interface Frame {
 }
 
 /** A path whose last hop owns the destination MAC address, on `interface`. */
-export interface ArrivedPath extends PartialPath {
+export interface L2DeliveredPath extends PartialPath {
   readonly interface: string
 }
 
-type L2Stream = PathStream<TracePath | ArrivedPath>
+type L2Stream = PathStream<TracePath | L2DeliveredPath>
 /** A VLAN ID; null if untagged. */
 type Tag = number | null
 
@@ -54,8 +60,9 @@ export class L2Forwarder {
   *transmit(name: string, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
     const { hostname } = getLastHop(path)
     const device = this.network.links(hostname).get(name)
-    const next = limitMtu(path, device?.mtu ?? null)
-    if (!device) yield markUnknown(path, unknownReasons.create('no-interface', { hostname, interface: name }))
+    const next = lowerLastHopMtu(path, device?.mtu ?? null)
+    if (!device)
+      yield markUntraceable(path, untraceableReasons.create('no-interface', { hostname, interface: name }))
     else if (!device.isUp) yield markDropped(path, 'interface-down', { hostname, interface: name })
     else if (device.type === 'vlan' && device.parent !== null)
       yield* this.transmit(device.parent, Number(device.vlans[0]), frame, next)
@@ -67,7 +74,13 @@ export class L2Forwarder {
   }
 
   /** Forwards a frame through a bridge of the current node. `from` is the ingress port, if any. */
-  private *forward(bridge: TraceLink, vlan: Tag, frame: Frame, path: PartialPath, from?: string): L2Stream {
+  private *forward(
+    bridge: TraceInterface,
+    vlan: Tag,
+    frame: Frame,
+    path: PartialPath,
+    from?: string,
+  ): L2Stream {
     yield undefined
     const { hostname } = getLastHop(path)
     const visitKey = `${hostname} ${bridge.name} ${vlan} ${frame.mac}`
@@ -76,7 +89,7 @@ export class L2Forwarder {
     const next = markVisited(path, visitKey)
     const blocker = this.network.findBlocker(hostname, linkTable, macTable)
     if (!next) yield markDropped(path, 'bridging-loop', { hostname, bridge: bridge.name })
-    else if (blocker) yield markUnknown(next, blocker)
+    else if (blocker) yield markUntraceable(next, blocker)
     else {
       const localInterface = this.network.findMacOwner(bridge, vlan, frame.mac, hostname)
       const learned = this.network.findFdbEntry(hostname, bridge, vlan, frame.mac)
@@ -92,7 +105,7 @@ export class L2Forwarder {
   }
 
   /** Delivers a frame addressed to the bridge itself to the SVI of its VLAN. */
-  private deliverToBridge(bridge: TraceLink, vlan: Tag, path: PartialPath): TracePath | ArrivedPath {
+  private deliverToBridge(bridge: TraceInterface, vlan: Tag, path: PartialPath): TracePath | L2DeliveredPath {
     if (vlan === null || vlan === bridge.pvid) return { ...path, interface: bridge.name }
     const { hostname } = getLastHop(path)
     const [svi] = this.network.findVlanInterfaces(hostname, bridge.name, vlan)
@@ -114,7 +127,13 @@ export class L2Forwarder {
   }
 
   /** Floods a frame to every port of the VLAN. Copies that do not reach the destination are not reported. */
-  private *flood(bridge: TraceLink, vlan: Tag, frame: Frame, path: PartialPath, from?: string): L2Stream {
+  private *flood(
+    bridge: TraceInterface,
+    vlan: Tag,
+    frame: Frame,
+    path: PartialPath,
+    from?: string,
+  ): L2Stream {
     const { mac, flooded } = frame
     const { hostname } = getLastHop(path)
     const facts = { hostname, bridge: bridge.name, mac }
@@ -133,7 +152,7 @@ export class L2Forwarder {
         (vlan === null || !isVlanAware || isInRanges(port.vlans, vlan)),
     )
     const next = addPathWarning(path, pathWarnings.create('flooded', facts))
-    const reached: ArrivedPath[] = []
+    const reached: L2DeliveredPath[] = []
     let unknown: TracePath | undefined
     for (const result of this.floodPorts(ports, vlan, copy, next))
       if (!result) yield undefined
@@ -144,12 +163,17 @@ export class L2Forwarder {
     else if (!flooded) yield markDropped(path, 'mac-nowhere', facts)
   }
 
-  private *floodPorts(ports: readonly TraceLink[], vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
+  private *floodPorts(
+    ports: readonly TraceInterface[],
+    vlan: Tag,
+    frame: Frame,
+    path: PartialPath,
+  ): L2Stream {
     const { hostname } = getLastHop(path)
     const blocker = this.network.findBlocker(hostname, vxlanTable)
     for (const port of ports) {
       if (port.type !== 'vxlan') yield* this.egressPort(port.name, vlan, frame, path)
-      else if (blocker) yield markUnknown(path, blocker)
+      else if (blocker) yield markUntraceable(path, blocker)
       else
         for (const vtep of this.findVni(hostname, port.name, vlan)?.floodList ?? [])
           yield* this.encapsulate(port.name, vlan, vtep, frame, path)
@@ -157,7 +181,7 @@ export class L2Forwarder {
   }
 
   /** Yields one path per node that the bond's members lead to: two for an MLAG pair. */
-  private *transmitOnBond(bond: TraceLink, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
+  private *transmitOnBond(bond: TraceInterface, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
     const { hostname } = getLastHop(path)
     const links = this.network.links(hostname)
     const members = bond.active.flatMap((name) => links.get(name) ?? [])
@@ -168,25 +192,25 @@ export class L2Forwarder {
     for (const member of peers.values()) yield* this.transmitOnCable(member, vlan, frame, next)
   }
 
-  private *transmitOnCable(port: TraceLink, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
+  private *transmitOnCable(port: TraceInterface, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
     const localPort = { hostname: getLastHop(path).hostname, interface: port.name }
-    const sent = updateLastHop(limitMtu(path, port.mtu), { outPort: port.name, outVlan: vlan })
+    const sent = updateLastHop(lowerLastHopMtu(path, port.mtu), { outPort: port.name, outVlan: vlan })
     const lldpPeer = this.network.findLldpPeer(localPort)
     const destinationMac = frame.flooded ? undefined : frame.mac
     const ends = lldpPeer ? [lldpPeer] : this.network.inferPeers(localPort, destinationMac)
     if (ends.length === 0)
-      yield markUnknown(sent, unknownReasons.create('no-cable', { ...localPort, mac: frame.mac }))
+      yield markUntraceable(sent, untraceableReasons.create('no-cable', { ...localPort, mac: frame.mac }))
     const next = lldpPeer ? sent : addPathWarning(sent, pathWarnings.create('no-lldp', localPort))
     for (const end of ends) yield* this.arrive(port, end, vlan, frame, next)
   }
 
   /** Continues at the far end of the cable attached to `port`. */
-  private *arrive(port: TraceLink, end: PortRef, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
+  private *arrive(port: TraceInterface, end: PortRef, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
     const blocker = this.network.findBlocker(end.hostname, linkTable)
     const peer = blocker ? undefined : this.network.resolvePort(end)
     const remotePort = { hostname: end.hostname, interface: peer?.name ?? end.interface }
-    if (blocker) yield markUnknown(path, blocker)
-    else if (!peer) yield markUnknown(path, unknownReasons.create('no-interface', remotePort))
+    if (blocker) yield markUntraceable(path, blocker)
+    else if (!peer) yield markUntraceable(path, untraceableReasons.create('no-interface', remotePort))
     else if (!peer.isUp) yield markDropped(path, 'interface-down', remotePort)
     else {
       const [mtu, peerMtu] = [port.mtu ?? 0, peer.mtu ?? 0]
@@ -194,12 +218,12 @@ export class L2Forwarder {
       const facts = { ...localPort, mtu, peerHostname: end.hostname, peerInterface: peer.name, peerMtu }
       const next = mtu === peerMtu ? path : addPathWarning(path, pathWarnings.create('mtu-differs', facts))
       const hop = { hostname: remotePort.hostname, inPort: remotePort.interface, inVlan: vlan }
-      yield* this.receive(peer, vlan, frame, limitMtu(appendHop(next, hop), peer.mtu))
+      yield* this.receive(peer, vlan, frame, lowerLastHopMtu(appendHop(next, hop), peer.mtu))
     }
   }
 
   /** Receives a frame on a port and passes it to a VLAN subinterface, bond or bridge. */
-  private *receive(port: TraceLink, tag: Tag, frame: Frame, path: PartialPath): L2Stream {
+  private *receive(port: TraceInterface, tag: Tag, frame: Frame, path: PartialPath): L2Stream {
     const { hostname } = getLastHop(path)
     const links = this.network.links(hostname)
     const master = port.master === null ? undefined : links.get(port.master)
@@ -229,7 +253,10 @@ export class L2Forwarder {
     const blocker = this.network.findBlocker(hostname, vxlanTable)
     const mapping = blocker ? undefined : this.findVni(hostname, name, vlan)
     if (!mapping) {
-      yield markUnknown(path, blocker ?? unknownReasons.create('no-interface', { hostname, interface: name }))
+      yield markUntraceable(
+        path,
+        blocker ?? untraceableReasons.create('no-interface', { hostname, interface: name }),
+      )
       return
     }
     for (const outer of this.underlay(vtep, updateLastHop(path, { outTunnel: mapping.vni }))) {
@@ -255,7 +282,10 @@ export class L2Forwarder {
     const underlayMtu = Math.min(findMtu(ingress!.outPort ?? ''), getPathMtu({ hops }) ?? Infinity)
     // Ethernet 14, IP 20 or 40, UDP 8 and VXLAN 8 bytes.
     const mtu = Math.min(underlayMtu - (vtep.includes(':') ? 70 : 50), findMtu(mapping.interface))
-    const inner = limitMtu(updateLastHop(path, { inTunnel: mapping.vni, inRouterIf: null, inVrf: null }), mtu)
+    const inner = lowerLastHopMtu(
+      updateLastHop(path, { inTunnel: mapping.vni, inRouterIf: null, inVrf: null }),
+      mtu,
+    )
     if (mtu >= (getPathMtu(before) ?? 0)) return inner
     return addPathWarning(inner, pathWarnings.create('tunnel-mtu', { vni: mapping.vni, mtu }))
   }
@@ -265,7 +295,7 @@ export class L2Forwarder {
     const blocker = this.network.findBlocker(hostname, linkTable, vxlanTable)
     const mapping = blocker ? undefined : this.network.vnis(hostname).find((other) => other.vni === vni)
     const port = mapping && this.network.links(hostname).get(mapping.interface)
-    if (blocker) yield markUnknown(path, blocker)
+    if (blocker) yield markUntraceable(path, blocker)
     else if (!port) yield markDropped(path, 'vni-missing', { hostname, vni })
     else if (!port.isUp) yield markDropped(path, 'interface-down', { hostname, interface: port.name })
     else yield* this.receive(port, mapping.vlan === port.pvid ? null : mapping.vlan, frame, path)

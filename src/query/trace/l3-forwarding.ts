@@ -1,19 +1,19 @@
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { type Nexthop, routeTable } from '../../tables/l3/route.ts'
-import { isDefaultRule, ruleTable } from '../../tables/l3/rule.ts'
+import { ipRuleTable, isDefaultRule } from '../../tables/l3/rule.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import {
   addPathWarning,
   markDelivered,
   markDropped,
-  markUnknown,
+  markUntraceable,
   pathWarnings,
-  unknownReasons,
+  untraceableReasons,
 } from './dispositions.ts'
-import { type ArrivedPath, L2Forwarder } from './l2-forwarding.ts'
+import { type L2DeliveredPath, L2Forwarder } from './l2-forwarding.ts'
 import { getLastHop, markVisited, type PartialPath, type PathStream, updateLastHop } from './path.ts'
 import { lookUpRoute, type ResolvedRoute } from './route-lookup.ts'
-import type { NetworkSnapshot, PortRef, TraceLink } from './snapshot.ts'
+import type { NetworkSnapshot, PortRef, TraceInterface } from './snapshot.ts'
 
 /** An IP address that is reached directly through a port. */
 type Neighbor = PortRef & { readonly ip: string }
@@ -41,7 +41,7 @@ export class L3Forwarder {
     const blocker = this.network.findRoutingBlocker(ip, hostname)
     const best = next && !blocker ? this.findRoute(hostname, vrf, ip) : undefined
     if (!next) yield markDropped(path, 'routing-loop', { hostname, vrf })
-    else if (blocker) yield markUnknown(next, blocker)
+    else if (blocker) yield markUntraceable(next, blocker)
     else if (!best) yield markDropped(next, 'no-route', { hostname, vrf, ip })
     else if (best.type === 'local') yield markDelivered(next, best.nextHops[0]?.interface ?? 'lo')
     else if (best.type !== 'unicast')
@@ -55,7 +55,7 @@ export class L3Forwarder {
   }
 
   /** Switches from the last hop of a path to a MAC address. `tag` is null for an untagged frame. */
-  *bridge(out: TraceLink, tag: number | null, address: string, path: PartialPath): PathStream {
+  *bridge(out: TraceInterface, tag: number | null, address: string, path: PartialPath): PathStream {
     for (const result of this.l2.transmit(out.name, tag, { mac: address }, path))
       yield !result || 'end' in result ? result : markDelivered(result, result.interface)
   }
@@ -67,7 +67,7 @@ export class L3Forwarder {
       const egress = nextHop
         ? [nextHop.interface, nextHop.encap ?? ''].join(' ').trim()
         : 'a next hop without an interface'
-      yield markUnknown(path, unknownReasons.create('not-followed', { hostname, way: egress }))
+      yield markUntraceable(path, untraceableReasons.create('not-followed', { hostname, way: egress }))
       return
     }
     const routing = { route: prefix, via: nextHop.gateway ?? null, outRouterIf: out.name, outVrf: out.vrf }
@@ -76,7 +76,7 @@ export class L3Forwarder {
     if (out.type === 'vrf') yield* this.route(out.name, ip, next)
     else if (!out.isUp) yield markDropped(next, 'interface-down', { hostname, interface: out.name })
     else if (out.macAddress === null || out.type === 'loopback')
-      yield markUnknown(next, unknownReasons.create('not-followed', { hostname, way: out.name }))
+      yield markUntraceable(next, untraceableReasons.create('not-followed', { hostname, way: out.name }))
     else yield* this.transmit({ hostname, interface: out.name, ip: nextHop.gateway ?? ip }, ip, next)
   }
 
@@ -85,7 +85,7 @@ export class L3Forwarder {
     const resolved = this.findNeighborMac(neighbor)
     const mac = resolved ?? this.findOwnerMac(neighbor)
     if (mac === undefined) {
-      yield markUnknown(path, unknownReasons.create('no-neighbor', neighbor))
+      yield markUntraceable(path, untraceableReasons.create('no-neighbor', neighbor))
       return
     }
     const sent =
@@ -95,7 +95,7 @@ export class L3Forwarder {
       else yield* this.receive(result, ip)
   }
 
-  private receive({ interface: name, ...path }: ArrivedPath, ip: string): PathStream {
+  private receive({ interface: name, ...path }: L2DeliveredPath, ip: string): PathStream {
     const { vrf } = this.network.links(getLastHop(path).hostname).get(name)!
     return this.route(vrf, ip, updateLastHop(path, { inRouterIf: name, inVrf: vrf }))
   }
@@ -125,7 +125,7 @@ export class L3Forwarder {
 
   /** True if the node has rules besides the kernel's defaults. */
   private hasPolicyRules(hostname: string): boolean {
-    if (this.network.findBlocker(hostname, ruleTable)) return false
-    return this.network.rows(ruleTable, hostname).some((row) => !isDefaultRule(row))
+    if (this.network.findBlocker(hostname, ipRuleTable)) return false
+    return this.network.rows(ipRuleTable, hostname).some((row) => !isDefaultRule(row))
   }
 }

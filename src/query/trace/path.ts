@@ -1,4 +1,4 @@
-import type { Message } from '../../model/messages/catalog.ts'
+import type { MessageJson } from '../../model/messages/catalog.ts'
 
 /** One node on a path, with ingress and egress details. Fields that do not apply are null. */
 export interface TraceHop {
@@ -24,7 +24,7 @@ export interface TraceHop {
 /** A path under construction. It is immutable, because branching paths share their prefix. */
 export interface PartialPath {
   readonly hops: readonly TraceHop[]
-  readonly warnings: readonly Message[]
+  readonly warnings: readonly MessageJson[]
   /** Forwarding lookups already made on this path. Repeating one means a loop. */
   readonly visited: ReadonlySet<string>
 }
@@ -32,7 +32,7 @@ export interface PartialPath {
 /** A packet is delivered only if a live agent reports the destination as its own. */
 type PathEnd =
   | { readonly verdict: 'delivered'; readonly interface: string }
-  | { readonly verdict: 'dropped' | 'unknown'; readonly reason: Message }
+  | { readonly verdict: 'dropped' | 'unknown'; readonly reason: MessageJson }
 
 export interface TracePath extends PartialPath {
   readonly end: PathEnd
@@ -64,7 +64,7 @@ export function updateLastHop(path: PartialPath, fields: Partial<TraceHop>): Par
 }
 
 /** Lowers the MTU of the last hop to that of an interface it traverses. */
-export function limitMtu(path: PartialPath, mtu: number | null): PartialPath {
+export function lowerLastHopMtu(path: PartialPath, mtu: number | null): PartialPath {
   const current = getLastHop(path).mtu
   return mtu === null || (current !== null && current <= mtu) ? path : updateLastHop(path, { mtu })
 }

@@ -1,6 +1,6 @@
 import type { Row } from '../../tables/core/table.ts'
 import { type Nexthop, parseNexthop, parseRouteKeyPrefix } from '../../tables/l3/route.ts'
-import { containsPrefix, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { containsSubnet, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 
 /** The route that the kernel selects for an address. */
 export interface ResolvedRoute {
@@ -23,7 +23,7 @@ export function lookUpRoute(rows: readonly Row[], vrf: string, ip: IpPrefix): Re
     if (row.vrf !== vrf || !text.includes(separator)) return []
     // Source-specific routes (`::/0 from fd00::/64`) do not parse and are skipped.
     const prefix = parsePrefix(text)
-    if (!prefix || !containsPrefix(prefix, ip)) return []
+    if (!prefix || !containsSubnet(prefix, ip)) return []
     const nextHops = listUsableNextHops(row)
     return nextHops ? [{ row, length: prefix.length, nextHops }] : []
   })
@@ -61,7 +61,7 @@ function coversAny(prefix: IpPrefix | undefined, sorted: readonly IpPrefix[]): b
     if (compareAddresses(sorted[middle]!, lowest) < 0) from = middle + 1
     else to = middle
   }
-  return from < sorted.length && containsPrefix(prefix, sorted[from]!)
+  return from < sorted.length && containsSubnet(prefix, sorted[from]!)
 }
 
 function compareAddresses(a: IpPrefix, b: IpPrefix): number {

@@ -3,7 +3,7 @@ import type { Table } from '../../tables/core/table.ts'
 import { routeTable } from '../../tables/l3/route.ts'
 import type { CheckSnapshot } from '../checks/engine/snapshot.ts'
 import { createRouteFilter } from './route-lookup.ts'
-import { type LoadState, NetworkSnapshot, PER_NODE_TABLES } from './snapshot.ts'
+import { NetworkSnapshot, PER_NODE_TABLES, type SnapshotLoadState } from './snapshot.ts'
 import { MAX_TRACE_CPU_MS, MAX_TRACE_WALL_MS, readThreadCpuMs } from './trace.ts'
 
 /** The data that a pass asked for but that was not loaded. */
@@ -54,7 +54,7 @@ export class SnapshotLoader {
     }
   }
 
-  private trackMissing(missing: Missing): LoadState {
+  private trackMissing(missing: Missing): SnapshotLoadState {
     return {
       hasNode: (hostname) => {
         const isLoaded = this.nodes.has(hostname)

@@ -6,12 +6,12 @@ import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { routeTable } from '../../tables/l3/route.ts'
-import { ruleTable } from '../../tables/l3/rule.ts'
+import { ipRuleTable } from '../../tables/l3/rule.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { toListItems } from '../checks/engine/row-tests.ts'
 import type { CheckSnapshot } from '../checks/engine/snapshot.ts'
-import { type PathWarning, pathWarnings, type UnknownReason, unknownReasons } from './dispositions.ts'
+import { type PathWarning, pathWarnings, type UntraceableReason, untraceableReasons } from './dispositions.ts'
 
 /** Tables loaded in full for each node on a path. Routes are loaded only for the traced addresses. */
 export const PER_NODE_TABLES: readonly Table[] = [
@@ -21,13 +21,13 @@ export const PER_NODE_TABLES: readonly Table[] = [
   lldpTable,
   macTable,
   neighborTable,
-  ruleTable,
+  ipRuleTable,
   stpTable,
   vxlanTable,
 ]
 
 /** The fields of an interface that a trace uses, normalized: an agent may push incomplete rows. */
-export interface TraceLink {
+export interface TraceInterface {
   readonly name: string
   readonly type: string
   readonly isUp: boolean
@@ -60,7 +60,7 @@ const stringOrNull = (value: FieldValue | undefined) => (typeof value === 'strin
 const numberOrNull = (value: FieldValue | undefined) => (typeof value === 'number' ? value : null)
 
 /** Reports which data is loaded. Asking for missing data schedules it for loading (see SnapshotLoader). */
-export interface LoadState {
+export interface SnapshotLoadState {
   /** True if all of `PER_NODE_TABLES` are loaded for the node. */
   hasNode(hostname: string): boolean
   /** True if the node's routes that cover the address are loaded. */
@@ -72,31 +72,31 @@ export interface LoadState {
 /** The forwarding state of the network, as reported by live agents. Stale data is excluded. */
 export class NetworkSnapshot {
   private readonly snapshot: CheckSnapshot
-  private readonly loadState: LoadState
-  private readonly linkCache = new Map<string, ReadonlyMap<string, TraceLink>>()
+  private readonly loadState: SnapshotLoadState
+  private readonly linkCache = new Map<string, ReadonlyMap<string, TraceInterface>>()
   private lldpIndex: ReadonlyMap<string, readonly PortRef[]> | undefined
   private macOwnerIndex: ReadonlyMap<string, readonly PortRef[]> | undefined
   private learnedMacIndex: ReadonlyMap<string, readonly PortRef[]> | undefined
 
-  constructor(snapshot: CheckSnapshot, loadState: LoadState) {
+  constructor(snapshot: CheckSnapshot, loadState: SnapshotLoadState) {
     this.snapshot = snapshot
     this.loadState = loadState
   }
 
   /** Returns why these tables of a node cannot be used, if so. Call it before reading them. */
-  findBlocker(hostname: string, ...tables: readonly Table[]): UnknownReason | undefined {
-    if (!this.snapshot.getLiveness(hostname)) return unknownReasons.create('no-agent', { hostname })
-    if (!this.loadState.hasNode(hostname)) return unknownReasons.create('not-read', { hostname })
+  findBlocker(hostname: string, ...tables: readonly Table[]): UntraceableReason | undefined {
+    if (!this.snapshot.getLiveness(hostname)) return untraceableReasons.create('no-agent', { hostname })
+    if (!this.loadState.hasNode(hostname)) return untraceableReasons.create('not-read', { hostname })
     const why = this.snapshot.explainUnknown(tables, hostname)
-    return why === undefined ? undefined : unknownReasons.create('not-current', { hostname, why })
+    return why === undefined ? undefined : untraceableReasons.create('not-current', { hostname, why })
   }
 
   /** Like `findBlocker`, for the tables needed to route to an address. */
-  findRoutingBlocker(ip: string, hostname: string): UnknownReason | undefined {
+  findRoutingBlocker(ip: string, hostname: string): UntraceableReason | undefined {
     // Ask for the routes first, so that they load in the same round as the node's other tables.
     const isLoaded = !this.snapshot.getLiveness(hostname) || this.loadState.hasRoutes(hostname, ip)
     const blocker = this.findBlocker(hostname, linkTable, routeTable, neighborTable)
-    return blocker ?? (isLoaded ? undefined : unknownReasons.create('not-read', { hostname }))
+    return blocker ?? (isLoaded ? undefined : untraceableReasons.create('not-read', { hostname }))
   }
 
   resolveHost(name: string): string | undefined {
@@ -108,7 +108,7 @@ export class NetworkSnapshot {
     return this.snapshot.rows(table, hostname)!.map(({ row }) => row)
   }
 
-  links(hostname: string): ReadonlyMap<string, TraceLink> {
+  links(hostname: string): ReadonlyMap<string, TraceInterface> {
     const cached = this.linkCache.get(hostname)
     if (cached) return cached
     const links = new Map(
@@ -119,7 +119,7 @@ export class NetworkSnapshot {
   }
 
   /** Returns undefined if the interface does not exist or the node has no current data. */
-  findInterface({ hostname, interface: name }: PortRef): TraceLink | undefined {
+  findInterface({ hostname, interface: name }: PortRef): TraceInterface | undefined {
     return this.findBlocker(hostname, linkTable) ? undefined : this.links(hostname).get(name)
   }
 
@@ -132,7 +132,12 @@ export class NetworkSnapshot {
   }
 
   /** Looks up a MAC address in a bridge's FDB. Entries behind a tunnel may have no VLAN. */
-  findFdbEntry(hostname: string, { name }: TraceLink, vlan: number | null, mac: string): Row | undefined {
+  findFdbEntry(
+    hostname: string,
+    { name }: TraceInterface,
+    vlan: number | null,
+    mac: string,
+  ): Row | undefined {
     const rows = this.rows(macTable, hostname).filter((row) => row.macAddress === mac && row.bridge === name)
     const fdbVlan = this.isVlanAware(hostname, name) ? vlan : null
     return rows.find((row) => row.vlan === fdbVlan) ?? rows.find((row) => row.vlan === null)
@@ -145,14 +150,14 @@ export class NetworkSnapshot {
   }
 
   /** Returns the subinterfaces or SVIs for a VLAN on top of an interface. */
-  findVlanInterfaces(hostname: string, name: string, vlan: number): readonly TraceLink[] {
+  findVlanInterfaces(hostname: string, name: string, vlan: number): readonly TraceInterface[] {
     return [...this.links(hostname).values()].filter(
       ({ type, parent, vlans }) => type === 'vlan' && parent === name && vlans[0] === String(vlan),
     )
   }
 
   /** Returns the interface, possibly a macvlan (VRR) gateway, that receives this MAC address on `base`. */
-  findMacOwner(base: TraceLink, vlan: number | null, mac: string, hostname: string): string | undefined {
+  findMacOwner(base: TraceInterface, vlan: number | null, mac: string, hostname: string): string | undefined {
     const inVlan = vlan === null ? [] : this.findVlanInterfaces(hostname, base.name, vlan)
     const candidates = vlan === null || vlan === base.pvid ? [base, ...inVlan] : inVlan
     const macvlans = [...this.links(hostname).values()].filter(
@@ -162,7 +167,7 @@ export class NetworkSnapshot {
   }
 
   /** Warns if a bond has inactive members or is singly attached in an MLAG pair. */
-  listBondWarnings(hostname: string, { name, idle }: TraceLink): PathWarning[] {
+  listBondWarnings(hostname: string, { name, idle }: TraceInterface): PathWarning[] {
     const port = { hostname, interface: name }
     const [pair] = this.findBlocker(hostname, clagTable) ? [] : this.rows(clagTable, hostname)
     const peer = String(pair?.peer ?? 'its peer')
@@ -225,9 +230,10 @@ export class NetworkSnapshot {
   }
 
   /** Resolves an LLDP port ID, which is an interface name or a MAC address. */
-  resolvePort({ hostname, interface: name }: PortRef): TraceLink | undefined {
+  resolvePort({ hostname, interface: name }: PortRef): TraceInterface | undefined {
     const links = this.links(hostname)
-    const isPort = ({ type, parent }: TraceLink) => parent === null && type !== 'bond' && type !== 'bridge'
+    const isPort = ({ type, parent }: TraceInterface) =>
+      parent === null && type !== 'bond' && type !== 'bridge'
     return links.get(name) ?? [...links.values()].find((link) => link.macAddress === name && isPort(link))
   }
 
@@ -288,7 +294,7 @@ export class NetworkSnapshot {
 
 const listHosts = (ports: readonly PortRef[]) => [...new Set(ports.map(({ hostname }) => hostname))]
 
-function toInterface(row: Row): TraceLink {
+function toInterface(row: Row): TraceInterface {
   const active = toListItems(row.active)
   // Standby members of an active-backup bond are idle by design.
   const isActiveBackup = row.mode === 'active-backup'

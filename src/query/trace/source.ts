@@ -7,13 +7,13 @@ import { isInRanges } from '../../text/parse/ranges.ts'
 import { formatShortList } from '../checks/engine/row-tests.ts'
 import {
   addPathWarning,
-  markUnknown,
+  markUntraceable,
   pathWarnings,
-  type UnknownReason,
-  unknownReasons,
+  type UntraceableReason,
+  untraceableReasons,
 } from './dispositions.ts'
 import { type PartialPath, startPath, type TracePath } from './path.ts'
-import type { NetworkSnapshot, PortRef, TraceLink } from './snapshot.ts'
+import type { NetworkSnapshot, PortRef, TraceInterface } from './snapshot.ts'
 
 /** The node and VRF where a path starts. */
 export interface TraceStart {
@@ -28,7 +28,11 @@ export interface TraceStart {
  * because they may be in different VRFs.
  * @param version the IP version of the destination; undefined for an L2 trace
  */
-export function resolveSender(network: NetworkSnapshot, from: string, version?: 4 | 6): string | TracePath {
+export function resolveTraceSource(
+  network: NetworkSnapshot,
+  from: string,
+  version?: 4 | 6,
+): string | TracePath {
   if (!/^(..:){5}..$/.test(from) || parsePrefix(from)) return from
   const { hostnames, ips } = network.findByMac(from.toLowerCase())
   const usableIps = ips.filter((ip) => parsePrefix(ip)?.version === (version ?? 4) && !isLinkLocal(ip))
@@ -37,9 +41,9 @@ export function resolveSender(network: NetworkSnapshot, from: string, version?: 
   if (senders.length === 1) return senders[0]!
   const reason =
     senders.length > 1
-      ? unknownReasons.create('several-sources', { mac: from, senders: formatShortList(senders) })
-      : unknownReasons.create('no-source', { ip: from })
-  return markUnknown(startPath(from), reason)
+      ? untraceableReasons.create('several-sources', { mac: from, senders: formatShortList(senders) })
+      : untraceableReasons.create('no-source', { ip: from })
+  return markUntraceable(startPath(from), reason)
 }
 
 /**
@@ -47,15 +51,20 @@ export function resolveSender(network: NetworkSnapshot, from: string, version?: 
  * every node that has it.
  * @param vrf defaults to the VRF of the address, or to the default VRF for a hostname
  */
-export function findStarts(network: NetworkSnapshot, from: string, vrf?: string): TraceStart[] | TracePath {
-  const toUnknownPath = (reason: UnknownReason) => markUnknown(startPath(from), reason)
+export function findTraceStarts(
+  network: NetworkSnapshot,
+  from: string,
+  vrf?: string,
+): TraceStart[] | TracePath {
+  const toUnknownPath = (reason: UntraceableReason) => markUntraceable(startPath(from), reason)
   if (!parsePrefix(from)) {
     const hostname = network.resolveHost(from)
-    if (hostname === undefined) return toUnknownPath(unknownReasons.create('no-agent', { hostname: from }))
+    if (hostname === undefined)
+      return toUnknownPath(untraceableReasons.create('no-agent', { hostname: from }))
     const blocker = network.findBlocker(hostname, linkTable)
     if (blocker) return toUnknownPath(blocker)
     const hasVrf = vrf === undefined || vrf === 'default' || network.links(hostname).get(vrf)?.type === 'vrf'
-    if (!hasVrf) return toUnknownPath(unknownReasons.create('no-vrf', { hostname, vrf }))
+    if (!hasVrf) return toUnknownPath(untraceableReasons.create('no-vrf', { hostname, vrf }))
     return [{ path: startPath(hostname), hostname, vrf: vrf ?? 'default' }]
   }
   const ip = normalizeIp(from)
@@ -71,7 +80,7 @@ export function findStarts(network: NetworkSnapshot, from: string, vrf?: string)
   const firstHops = toStarts(attached, (port) =>
     addPathWarning(startPath(port.hostname), pathWarnings.create('source-without-agent', { ip, ...port })),
   )
-  return firstHops.length > 0 ? firstHops : toUnknownPath(unknownReasons.create('no-source', { ip }))
+  return firstHops.length > 0 ? firstHops : toUnknownPath(untraceableReasons.create('no-source', { ip }))
 }
 
 /**
@@ -87,10 +96,10 @@ function leadsToSwitch(network: NetworkSnapshot, { hostname, interface: name }: 
 }
 
 /** Returns the bridge port, or bridged bond, at the other end of a cable. */
-function findPeerSwitchPort(network: NetworkSnapshot, local: PortRef): TraceLink | undefined {
+function findPeerSwitchPort(network: NetworkSnapshot, local: PortRef): TraceInterface | undefined {
   const peer = network.findLldpPeer(local)
   if (!peer || network.findBlocker(peer.hostname, linkTable)) return undefined
-  const findMaster = (candidate: TraceLink | undefined) =>
+  const findMaster = (candidate: TraceInterface | undefined) =>
     network.links(peer.hostname).get(candidate?.master ?? '')
   const end = network.resolvePort(peer)
   const port = findMaster(end)?.type === 'bond' ? findMaster(end) : end

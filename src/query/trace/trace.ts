@@ -1,10 +1,10 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
-import { addPathWarning, markUnknown, pathWarnings, unknownReasons } from './dispositions.ts'
+import { addPathWarning, markUntraceable, pathWarnings, untraceableReasons } from './dispositions.ts'
 import { L3Forwarder } from './l3-forwarding.ts'
 import { getLastHop, type PathStream, startPath, type TracePath } from './path.ts'
 import type { NetworkSnapshot } from './snapshot.ts'
-import { findStarts, findVlanEgresses, resolveSender, selectSourceAddress } from './source.ts'
+import { findTraceStarts, findVlanEgresses, resolveTraceSource, selectSourceAddress } from './source.ts'
 
 /** Limits the work per trace: any host can report state that yields endless paths. */
 export const MAX_TRACE_CPU_MS = 5000
@@ -44,7 +44,7 @@ const VERDICT_ORDER: readonly TracePath['end']['verdict'][] = ['dropped', 'unkno
 /** Finds all paths to the destination, within the path and time limits. */
 export async function traceForward(network: NetworkSnapshot, request: TraceRequest): Promise<TraceResult> {
   const version = 'ip' in request.to ? parsePrefix(request.to.ip)?.version : undefined
-  const from = resolveSender(network, request.from, version)
+  const from = resolveTraceSource(network, request.from, version)
   if (typeof from !== 'string') return { ...request, paths: [from], isTruncated: false }
   const resolved = { ...request, from }
   const paths: TracePath[] = []
@@ -82,7 +82,7 @@ function warnOfUnequalLengths(paths: readonly TracePath[]): TracePath[] {
 }
 
 function* generatePaths(network: NetworkSnapshot, { from, to, vrf, hostnames }: TraceRequest): PathStream {
-  const starts = findStarts(network, from, vrf)
+  const starts = findTraceStarts(network, from, vrf)
   if ('end' in starts) {
     yield starts
     return
@@ -94,7 +94,7 @@ function* generatePaths(network: NetworkSnapshot, { from, to, vrf, hostnames }: 
     else {
       const egresses = findVlanEgresses(network, hostname, to.vlan, to.mac)
       if (egresses.length === 0)
-        yield markUnknown(path, unknownReasons.create('not-in-vlan', { hostname, vlan: to.vlan }))
+        yield markUntraceable(path, untraceableReasons.create('not-in-vlan', { hostname, vlan: to.vlan }))
       for (const { out, tag } of egresses) yield* forwarder.bridge(out, tag, to.mac, path)
     }
   }
@@ -105,7 +105,7 @@ export async function traceReturn(
   network: NetworkSnapshot,
   { from, to, vrf, paths }: TraceResult,
 ): Promise<TraceResult> {
-  const starts = findStarts(network, from, vrf)
+  const starts = findTraceStarts(network, from, vrf)
   const [start] = 'end' in starts ? [] : starts
   const first = paths[0]?.hops[0]
   const ends = paths.filter(({ end }) => end.verdict === 'delivered').map((path) => getLastHop(path).hostname)
@@ -113,7 +113,7 @@ export async function traceReturn(
   const toUnknownResult = (name: string): TraceResult => ({
     from: name,
     to: { ip: from },
-    paths: [markUnknown(startPath(name), unknownReasons.create('no-way-back', { name: from }))],
+    paths: [markUntraceable(startPath(name), untraceableReasons.create('no-way-back', { name: from }))],
     isTruncated: false,
   })
   if ('ip' in to) {

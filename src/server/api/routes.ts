@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream'
 import { type FastifyInstance, type FastifyReply, fastify } from 'fastify'
-import { validateServers } from '../../config/servers.ts'
+import { validateServerList } from '../../config/servers.ts'
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
 import { type ClusterHealth, formatClusterHealth } from '../../model/cluster/health.ts'
@@ -10,31 +10,31 @@ import {
   validateRequest,
 } from '../../model/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { EXIT } from '../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../model/messages/exit.ts'
 import { PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
 import { type EmitProgress, progressSteps } from '../../model/messages/progress.ts'
-import { formatExitLine } from '../../model/messages/results.ts'
+import { formatJsonExitLine } from '../../model/messages/results.ts'
 import { explainWriteRejection } from '../../model/messages/write-errors.ts'
 import {
   type AcceptAgentRequest,
   type AddServersRequest,
   type CompletionNames,
-  type ConfirmRequest,
+  type ConfirmableRequest,
   type DecommissionRequest,
-  EXIT_HEADER,
   EXIT_LINE_PREFIX,
   EXIT_NEEDS_CONFIRMATION,
-  type JsonRequest,
+  EXIT_STATUS_HEADER,
+  type JsonFlagRequest,
   type RestoreRequest,
   type ShowServersRequest,
-  type TrustRequest,
+  type TrustServerRequest,
 } from '../../model/protocol/local-api.ts'
 import { peerRequestSchemas } from '../../model/protocol/peer.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
-import type { Paths } from '../../platform/paths.ts'
+import { errorMessage, type Logger } from '../../platform/log.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import { findNewestHistoryBackup } from '../../store/history-backup.ts'
 import { toSafeJson } from '../../text/format/json.ts'
-import { isListedBackup, listBackups, listSafetyCopies } from '../backup/files.ts'
+import { isListedBackup, listBackups, listPreRestoreCopies } from '../backup/files.ts'
 import { formatBackupListing, toBackupListingJson } from '../backup/listing.ts'
 import {
   formatFailoverHistory,
@@ -45,9 +45,9 @@ import { applyServerList, type ServerListChange, waitForPendingLeave } from './c
 import { createBackupNow } from './cluster/backup.ts'
 import { cancelPendingChanges } from './cluster/cancel.ts'
 import { disableHa } from './cluster/disable-ha.ts'
-import { resetCluster } from './cluster/reset.ts'
+import { resetClusterSentinels } from './cluster/reset.ts'
 import { restoreBackup } from './cluster/restore.ts'
-import { stepDown } from './cluster/step-down.ts'
+import { stepDownAsMaster } from './cluster/step-down.ts'
 import { parseTrustRequest, trustServer } from './cluster/trust.ts'
 import type { ClientConnectedCheck } from './core/deps.ts'
 import { replyFromLocalStore } from './core/master-forward.ts'
@@ -64,8 +64,8 @@ import { renderServerStatus, type ServerStatusDeps } from './status/show-servers
 export interface AdminApiDeps extends ServerStatusDeps {
   /** The address that this server is using. Undefined until it has one. */
   readonly address: string | undefined
-  readonly paths: Paths
-  readonly log: Log
+  readonly paths: InstallPaths
+  readonly log: Logger
   /** Returns the local addresses by which a server list may refer to this server. */
   ownAddresses(): readonly string[]
   /** Exits, so that cts-auth is restarted with a different address. */
@@ -87,7 +87,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
     const problem =
       known.status >= 500 && isUnexpectedError(error) ? reportUnexpectedError(error, deps.log) : known
     const exitStatus = problemToExitStatus(problem)
-    if (exitStatus !== undefined) reply.header(EXIT_HEADER, exitStatus)
+    if (exitStatus !== undefined) reply.header(EXIT_STATUS_HEADER, exitStatus)
     return reply.code(problem.status).type(PROBLEM_CONTENT_TYPE).send(problem)
   }
   server.setReplySerializer((payload) => toSafeJson(payload))
@@ -98,7 +98,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   // Polling peers can take seconds; 102 Processing keeps the client waiting (cli/core/http-client.ts).
   server.addHook('preHandler', async (_request, reply) => reply.raw.writeProcessing())
   /** Registers a streaming command. `prepare` runs first, so that its errors still get an HTTP status. */
-  const postCommand = <Body extends JsonRequest>(
+  const postCommand = <Body extends JsonFlagRequest>(
     path: string,
     prepare: (body: Body, reply: FastifyReply) => StreamingCommand | Promise<StreamingCommand>,
   ) =>
@@ -116,7 +116,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
     }
     return (emit, isConnected) => applyServerList(deps, change, emit, isConnected)
   })
-  postCommand<TrustRequest>('/v1/servers/trust', (body) => {
+  postCommand<TrustServerRequest>('/v1/servers/trust', (body) => {
     const target = parseTrustRequest(deps, body)
     return (emit) => trustServer(deps, target, emit)
   })
@@ -128,12 +128,15 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
     const approval = parseAcceptRequest(body)
     return (emit) => acceptAgents(deps, approval, emit)
   })
-  postCommand<ConfirmRequest>('/v1/servers/delete', ({ yes }) => {
+  postCommand<ConfirmableRequest>('/v1/servers/delete', ({ yes }) => {
     return (emit, isConnected) => disableHa(deps, yes === true, emit, isConnected)
   })
-  postCommand<ConfirmRequest>('/v1/reset', (body) => (emit) => resetCluster(deps, body.yes === true, emit))
+  postCommand<ConfirmableRequest>(
+    '/v1/reset',
+    (body) => (emit) => resetClusterSentinels(deps, body.yes === true, emit),
+  )
   postCommand('/v1/cancel', () => (emit) => cancelPendingChanges(deps, emit))
-  postCommand('/v1/step-down', () => (emit) => stepDown(deps, emit))
+  postCommand('/v1/step-down', () => (emit) => stepDownAsMaster(deps, emit))
   postCommand('/v1/backup', () => (emit) => createBackupNow(deps.paths, emit))
   postCommand<RestoreRequest>('/v1/restore', ({ file, yes }, { request }) => {
     if (typeof file !== 'string' || file === '') throw new ApiError(apiErrors.create('file-missing'))
@@ -142,28 +145,28 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
       throw new ApiError(apiErrors.create('not-listed'))
     return (emit, isConnected) => restoreBackup(deps, { file, yes: yes === true }, emit, isConnected)
   })
-  server.post<{ Body: JsonRequest }>('/v1/backups/show', async (request, reply) => {
+  server.post<{ Body: JsonFlagRequest }>('/v1/backups/show', async (request, reply) => {
     const restored = (await deps.controller.report()).redis?.restored
     const { paths } = deps
     const history = findNewestHistoryBackup(paths.historyBackups)
-    const view = { backups: listBackups(paths), safetyCopies: listSafetyCopies(paths), history, restored }
+    const view = { backups: listBackups(paths), safetyCopies: listPreRestoreCopies(paths), history, restored }
     return request.body?.json
       ? toBackupListingJson(view)
       : reply.type('text/plain').send(formatBackupListing(view, Date.now()))
   })
-  server.post<{ Body: JsonRequest }>('/v1/history', async (request, reply) => {
+  server.post<{ Body: JsonFlagRequest }>('/v1/history', async (request, reply) => {
     const changes = await readMasterChanges(await deps.local.redis(), deps.controller.secrets.prefix)
     const view = { json: () => toFailoverHistoryJson(changes), text: () => formatFailoverHistory(changes) }
     return replyFromLocalStore(deps, reply, request.body, view)
   })
-  server.post<{ Body: JsonRequest }>('/v1/servers/config', async (request, reply) => {
+  server.post<{ Body: JsonFlagRequest }>('/v1/servers/config', async (request, reply) => {
     const { mine: localReport, peers, reports } = await pollCluster(deps)
     const [rows, pending] = [buildServerConfigRows(localReport, peers), listPendingChanges(reports)]
     if (request.body?.json) return { servers: rows, pending: toPendingChangesJson(pending) }
     const text = formatServerConfigTable(rows) + formatPendingChanges(pending, Date.now())
     return reply.type('text/plain').send(text)
   })
-  server.post<{ Body: JsonRequest }>('/v1/check', async (request, reply) => {
+  server.post<{ Body: JsonFlagRequest }>('/v1/check', async (request, reply) => {
     const health = deps.check()
     const output = formatClusterHealth(health, request.body?.json === true)
     return reply.type('text/plain').send(`${output}${EXIT_LINE_PREFIX}${health.exit}\n`)
@@ -190,7 +193,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   server.post<{ Body: RelayRequest }>('/v1/past/ask', async (request) => {
     const query = validateRequest(peerRequestSchemas.past, request.body, 'invalid history query')
     const { peers, ip } = requirePeer(deps, request.body)
-    return peers.past(ip, query)
+    return peers.fetchHistory(ip, query)
   })
   server.post<{ Body: ShowServersRequest }>('/v1/servers/show', async (request, reply) => {
     const status = await renderServerStatus(deps, request.body ?? {})
@@ -203,7 +206,12 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
  * Streams an operation's steps, one line each as text or JSON, followed by its exit status. An operation that
  * fails with anything but an ApiError may already have changed something.
  */
-function streamSteps(log: Log, reply: FastifyReply, run: StreamingCommand, body: JsonRequest): FastifyReply {
+function streamSteps(
+  log: Logger,
+  reply: FastifyReply,
+  run: StreamingCommand,
+  body: JsonFlagRequest,
+): FastifyReply {
   const json = body.json === true
   const stream = new PassThrough()
   const writeLine = (text: string) => stream.writable && stream.write(`${text}\n`)
@@ -214,7 +222,7 @@ function streamSteps(log: Log, reply: FastifyReply, run: StreamingCommand, body:
       if (error instanceof ApiError) {
         if (error.cause !== undefined && isUnexpectedError(error.cause)) reportUnexpectedError(error, log)
         emit(progressSteps.create('declined', { why: error.reason }))
-        return EXIT.negative
+        return EXIT_STATUS.negative
       }
       // The status line has been sent, so a bug can only be reported as a failed step.
       const problem = isUnexpectedError(error)
@@ -224,11 +232,11 @@ function streamSteps(log: Log, reply: FastifyReply, run: StreamingCommand, body:
       const explained = reason === undefined ? problem : `The master is rejecting writes: ${reason}`
       emit(progressSteps.create('failed', { problem: explained }))
       emit(progressSteps.create('not-known'))
-      return EXIT.indeterminate
+      return EXIT_STATUS.indeterminate
     })
     .then((exitStatus) => {
       // A plan that needs confirmation is not final: the client prompts, and prints the exit line itself.
-      if (json && exitStatus !== EXIT_NEEDS_CONFIRMATION) writeLine(formatExitLine(exitStatus))
+      if (json && exitStatus !== EXIT_NEEDS_CONFIRMATION) writeLine(formatJsonExitLine(exitStatus))
       stream.end(`${EXIT_LINE_PREFIX}${exitStatus}\n`)
     })
   return reply.type('text/plain').send(stream)
@@ -242,7 +250,7 @@ function acceptServerList(
   const addresses: unknown = request.addresses
   if (!Array.isArray(addresses) || !addresses.every((entry) => typeof entry === 'string'))
     throw new ApiError(apiErrors.create('addresses-missing'))
-  const valid = validateServers(addresses)
+  const valid = validateServerList(addresses)
   if ('problem' in valid) throw new ApiError(apiErrors.create('bad-addresses', valid))
   const order = valid.addresses
   const desired = state.desired

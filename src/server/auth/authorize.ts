@@ -2,7 +2,7 @@ import type { Server, Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { NAMED_SETTINGS } from '../../model/settings/registry.ts'
-import type { Log } from '../../platform/log.ts'
+import type { Logger } from '../../platform/log.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
 import type { CallerResolver } from './callers.ts'
 
@@ -36,13 +36,13 @@ const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
  * users, netq-history and netq-stats-pushd backfill from peers (up to 100 MB through cts-auth), and listeners
  * report throttled clients.
  */
-export const SERVICE_ROUTES: readonly string[] = [
+export const INTERNAL_SERVICE_ROUTES: readonly string[] = [
   ...['/v1/notifier/record', '/v1/log-in', '/v1/log-in/session', '/v1/log-in/end'],
   ...['/v1/past/ask', '/v1/stats/ask', '/v1/crowded'],
 ]
 
 /** Names under which privileged routes appear in the audit log. */
-export const AUDIT_NAMES: Readonly<Record<string, string>> = {
+export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   '/v1/decommission': 'netq decommission',
   '/v1/enrolment/accept': 'netq config ts accept agent',
   '/v1/enrolment/set': 'netq config ts set enrollment',
@@ -87,7 +87,7 @@ export function requireAdminForWrites(
   api: FastifyInstance,
   adminServer: Server,
   callers: CallerResolver,
-  log: Log,
+  log: Logger,
   serviceUid: number | undefined,
 ): void {
   const peers = new WeakMap<Socket, { name: string; isService: boolean; isAdmin: boolean }>()
@@ -101,9 +101,9 @@ export function requireAdminForWrites(
   api.addHook('preHandler', async (request) => {
     const path = request.routeOptions.url ?? request.url
     if (READ_ONLY_ROUTES[path]?.(request.body)) return
-    const command = AUDIT_NAMES[path] ?? path
+    const command = AUDIT_LOG_NAME_BY_ROUTE[path] ?? path
     const peer = peers.get(request.raw.socket)
-    if (peer?.isService && SERVICE_ROUTES.includes(path)) return
+    if (peer?.isService && INTERNAL_SERVICE_ROUTES.includes(path)) return
     if (peer?.isAdmin) return log.info(`${command}, by ${peer.name}`)
     if (peer?.isService && request.headers.authorization !== undefined) {
       const user = await callers.requireConsoleAdmin(request.raw, command)

@@ -2,16 +2,16 @@ import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { readUserName } from '../../platform/accounts.ts'
-import type { Log } from '../../platform/log.ts'
+import type { Logger } from '../../platform/log.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
-import type { Paths } from '../../platform/paths.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import { isLocalAdministrator } from './login.ts'
 import type { SessionManager } from './sessions.ts'
 
 export interface CallerResolverDeps {
-  readonly paths: Paths
+  readonly paths: InstallPaths
   readonly sessions: SessionManager
-  readonly log: Log
+  readonly log: Logger
   /** Returns the credentials of the process at the other end of a Unix socket. */
   peerOf(socket: Socket): PeerCredentials | undefined
 }

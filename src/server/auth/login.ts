@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import type {
-  AccountRequest,
-  AccountResponse,
+  AccountLookupRequest,
+  AccountLookupResponse,
   LoginRequest,
   LoginResponse,
   LoginSessionResponse,
@@ -11,7 +11,7 @@ import type {
   SessionRequest,
 } from '../../model/protocol/login.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
-import type { Paths } from '../../platform/paths.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import type { SessionManager } from './sessions.ts'
 
 /** A directory service may be slow, but the user has given up by this time. */
@@ -23,7 +23,11 @@ const MAX_CONCURRENT_LOGINS = 4
  * Adds the routes through which the unprivileged console authenticates users against this server's accounts.
  * PAM calls block, so a helper process makes them.
  */
-export function registerLoginRoutes(server: FastifyInstance, paths: Paths, sessions: SessionManager): void {
+export function registerLoginRoutes(
+  server: FastifyInstance,
+  paths: InstallPaths,
+  sessions: SessionManager,
+): void {
   let activeLogins = 0
   server.post<{ Body: LoginRequest }>('/v1/log-in', async (request): Promise<LoginSessionResponse> => {
     const { user, password } = request.body ?? {}
@@ -56,13 +60,13 @@ export function registerLoginRoutes(server: FastifyInstance, paths: Paths, sessi
 }
 
 /** Returns true if the account is currently root or in the `netq` group. */
-export async function isLocalAdministrator(account: string, paths: Paths): Promise<boolean> {
-  const request: AccountRequest = { account }
-  return (await runPamHelper<AccountResponse>(request, paths)).administers
+export async function isLocalAdministrator(account: string, paths: InstallPaths): Promise<boolean> {
+  const request: AccountLookupRequest = { account }
+  return (await runPamHelper<AccountLookupResponse>(request, paths)).administers
 }
 
 /** Sends one request to netq-pam on its standard input. Error messages never contain the password. */
-function runPamHelper<Result>(request: object, paths: Paths): Promise<Result> {
+function runPamHelper<Result>(request: object, paths: InstallPaths): Promise<Result> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [join(BUNDLE_DIR, 'netq-pam.js')], {
       env: { ...process.env, NETQ_ROOT: paths.root },

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import type { Redis } from 'ioredis'
-import { openUntrustedFile, publishFile } from '../../platform/files.ts'
+import { commitTempFile, openUntrustedFile } from '../../platform/files.ts'
 import { AOF_DIRECTORY, parseAofManifest, readAofManifest } from '../../store/aof/format.ts'
 import { stripAofHoles } from '../../store/aof/repair.ts'
 import { RedisInfo } from '../../store/client/info.ts'
@@ -99,7 +99,7 @@ export class AofSnapshot {
       await rm(tempPath, { force: true })
       const target = createWriteStream(tempPath, { flags: 'wx', mode: 0o640, flush: true })
       await pipeline(() => this.chunks(), createGzip({ level: 1 }), target)
-      publishFile(tempPath, path)
+      commitTempFile(tempPath, path)
     } catch (error) {
       await rm(tempPath, { force: true })
       throw error

@@ -3,14 +3,14 @@ import { dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import type { BackupSettings } from '../../config/netq-yml.ts'
 import type { ServiceSecrets } from '../../config/secrets.ts'
-import { publishFile, syncDirectory } from '../../platform/files.ts'
+import { commitTempFile, syncDirectory } from '../../platform/files.ts'
 import { lockDirectory } from '../../platform/lock.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
-import type { Paths } from '../../platform/paths.ts'
+import { errorMessage, type Logger } from '../../platform/log.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import { connectAsReader } from '../../store/client/local-connection.ts'
 import { pluralize } from '../../text/format/prose.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
-import { type BackupFile, type BackupRole, formatBackupName, listBackups } from './files.ts'
+import { type BackupFile, type BackupServerRole, formatBackupName, listBackups } from './files.ts'
 import { freeBackupSpace, selectExpiredBackups } from './retention.ts'
 import { writeVerifiedCopy } from './verified-copy.ts'
 
@@ -20,10 +20,10 @@ const COMMAND_TIMEOUT_MS = 10_000
 const DUE_TOLERANCE_MS = 30_000
 
 export interface BackupOptions {
-  readonly paths: Paths
+  readonly paths: InstallPaths
   readonly secrets: ServiceSecrets
   readonly settings: BackupSettings
-  readonly log: Log
+  readonly log: Logger
   /** Skip the backup unless the configured interval has passed. */
   readonly ifDue: boolean
   /** Runs after a successful backup, under the same lock. */
@@ -51,7 +51,8 @@ export async function createBackup(options: BackupOptions): Promise<BackupFile |
   try {
     store = await connectAsReader({ paths, commandMs: COMMAND_TIMEOUT_MS }, options.secrets.reader)
     for (const name of readdirSync(paths.backup)) if (name.endsWith('.new')) rmSync(join(paths.backup, name))
-    const role: BackupRole = ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
+    const role: BackupServerRole =
+      ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
     if (settings.on === 'master' && role !== 'master')
       return 'this server is a replica, and backups are configured to run on the master only'
     const backup = await writeBackup(options, store, role)
@@ -63,7 +64,11 @@ export async function createBackup(options: BackupOptions): Promise<BackupFile |
   }
 }
 
-async function writeBackup(options: BackupOptions, store: Redis, role: BackupRole): Promise<BackupFile> {
+async function writeBackup(
+  options: BackupOptions,
+  store: Redis,
+  role: BackupServerRole,
+): Promise<BackupFile> {
   const { paths, settings, secrets, log } = options
   const startedAt = Date.now()
   const name = pickUnusedName(role, listBackups(paths), startedAt)
@@ -90,7 +95,7 @@ async function writeBackup(options: BackupOptions, store: Redis, role: BackupRol
  * Names have one-second resolution. A second backup in the same second would overwrite the first and then be
  * moved away as the earlier one.
  */
-function pickUnusedName(role: BackupRole, earlier: readonly BackupFile[], now: number): string {
+function pickUnusedName(role: BackupServerRole, earlier: readonly BackupFile[], now: number): string {
   const name = formatBackupName(role, now)
   return earlier.some((file) => file.name === name) ? pickUnusedName(role, earlier, now + 1000) : name
 }
@@ -99,9 +104,9 @@ function pickUnusedName(role: BackupRole, earlier: readonly BackupFile[], now: n
  * Gives the new backup its name and moves the previous one to the earlier backups. If that fails, as on a
  * full disk, the previous one stays where it is and remains usable.
  */
-function publish(paths: Paths, tempPath: string, name: string, log: Log): void {
+function publish(paths: InstallPaths, tempPath: string, name: string, log: Logger): void {
   const previous = listBackups(paths).filter(({ path }) => path.startsWith(join(paths.backup, '/')))
-  publishFile(tempPath, join(paths.backup, name))
+  commitTempFile(tempPath, join(paths.backup, name))
   for (const file of previous) {
     try {
       move(file.path, join(paths.olderBackups, file.name))
@@ -121,7 +126,7 @@ function move(from: string, to: string): void {
     const tempPath = `${to}.new`
     try {
       copyFileSync(from, tempPath)
-      publishFile(tempPath, to)
+      commitTempFile(tempPath, to)
     } catch (error) {
       rmSync(tempPath, { force: true })
       throw error

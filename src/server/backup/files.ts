@@ -1,16 +1,16 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { listDirectory } from '../../platform/files.ts'
-import type { Paths } from '../../platform/paths.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 
-export type BackupRole = 'master' | 'replica'
+export type BackupServerRole = 'master' | 'replica'
 
 /** A backup file on this server. */
 export interface BackupFile {
   readonly path: string
   readonly name: string
   /** The server's role when the backup was created; `time` is in Unix milliseconds. */
-  readonly role: BackupRole
+  readonly role: BackupServerRole
   readonly time: number
   /** Compressed size. */
   readonly bytes: number
@@ -19,32 +19,32 @@ export interface BackupFile {
 const NAME_PATTERN = /^appendonly\.aof_(master|replica)_(\d{4}-\d\d-\d\d)_(\d\d)(\d\d)(\d\d)\.gz$/
 
 /** Follows NetQ's naming, with the time in UTC: `appendonly.aof_master_2017-06-06_054601.gz`. */
-export function formatBackupName(role: BackupRole, time: number): string {
+export function formatBackupName(role: BackupServerRole, time: number): string {
   const [day, clock] = new Date(time).toISOString().split('T') as [string, string]
   return `appendonly.aof_${role}_${day}_${clock.slice(0, 8).replaceAll(':', '')}.gz`
 }
 
 /** Lists the backups of cts-backup in both of its directories, newest first. */
-export function listBackups(paths: Paths): BackupFile[] {
+export function listBackups(paths: InstallPaths): BackupFile[] {
   return listNewestFirst([paths.backup, paths.olderBackups])
 }
 
 /** Lists the safety copies saved before restores, which are regular backups too. */
-export function listSafetyCopies(paths: Paths): BackupFile[] {
+export function listPreRestoreCopies(paths: InstallPaths): BackupFile[] {
   return listNewestFirst(listDirectory(paths.archive).map((name) => join(paths.archive, name)))
 }
 
 /** Resolves an absolute path, or a name listed by `show backups`. Returns undefined for an unknown name. */
-export function resolveBackupPath(paths: Paths, name: string): string | undefined {
+export function resolveBackupPath(paths: InstallPaths, name: string): string | undefined {
   if (name.startsWith('/')) return name
   return listAll(paths).find((file) => file.name === name)?.path
 }
 
 /** Returns true if `show backups` lists this name or path. */
-export const isListedBackup = (paths: Paths, file: string) =>
+export const isListedBackup = (paths: InstallPaths, file: string) =>
   listAll(paths).some(({ name, path }) => file === name || file === path)
 
-const listAll = (paths: Paths) => [...listBackups(paths), ...listSafetyCopies(paths)]
+const listAll = (paths: InstallPaths) => [...listBackups(paths), ...listPreRestoreCopies(paths)]
 
 function listBackupsInDirectory(directory: string): BackupFile[] {
   return listDirectory(directory).flatMap((name) => {
@@ -53,7 +53,7 @@ function listBackupsInDirectory(directory: string): BackupFile[] {
     const path = join(directory, name)
     const time = Date.parse(`${day}T${hour}:${minute}:${second}Z`)
     const stat = statSync(path, { throwIfNoEntry: false })
-    return stat ? [{ path, name, role: role as BackupRole, time, bytes: stat.size }] : []
+    return stat ? [{ path, name, role: role as BackupServerRole, time, bytes: stat.size }] : []
   })
 }
 

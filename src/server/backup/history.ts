@@ -6,16 +6,16 @@ import { dirname, join, resolve } from 'node:path'
 import { readServiceAccount } from '../../platform/accounts.ts'
 import { openUntrustedFile, syncDirectory } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
-import type { Paths } from '../../platform/paths.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import { NewerFormatError } from '../../platform/storage-format.ts'
-import { buildStoreKeys, computeStoreDigest } from '../../store/client/keys.ts'
+import { buildStoreKeys, computeStoreIdDigest } from '../../store/client/keys.ts'
 import {
-  formatStagedFileName,
+  formatStagedBackupName,
   type HistoryBackup,
   type HistoryBackupChain,
   listBackupChains,
-  listManifests,
-  listStagedFiles,
+  listBackupManifests,
+  listStagedBackupFiles,
   readCompleteBackup,
   sumFileSizes,
 } from '../../store/history-backup.ts'
@@ -31,7 +31,7 @@ const SAME_BEGIN_MS = 60_000
  * Returns where the history for a store backup may be: beside the file; where it lies when /var/log/backup
  * and /var/backup were copied with their paths; and in this server's own backups.
  */
-function listHistoryRoots(paths: Paths, backupPath: string): string[] {
+function listHistoryRoots(paths: InstallPaths, backupPath: string): string[] {
   const copies = ['history', '../../backup/history'].map((path) => resolve(dirname(backupPath), path))
   return [...new Set([...copies, paths.historyBackups])]
 }
@@ -42,18 +42,18 @@ function listHistoryRoots(paths: Paths, backupPath: string): string[] {
  * @returns also a problem for each chain that was left out
  */
 export function findHistoryBackups(
-  paths: Paths,
+  paths: InstallPaths,
   backupPath: string,
   prefix: string,
 ): { backups: HistoryBackup[]; problems: string[] } {
-  const store = computeStoreDigest(buildStoreKeys(prefix))
+  const store = computeStoreIdDigest(buildStoreKeys(prefix))
   const chains = listHistoryRoots(paths, backupPath)
     .flatMap(listBackupChains)
     .filter((chain) => chain.store === store)
   const problems: string[] = []
   const usable = chains.flatMap((chain) => readNewestComplete(chain, problems) ?? [])
   // A chain without a manifest is a first backup that is still being written; it must not block a restore.
-  if (usable.length === 0 && chains.some((chain) => listManifests(chain).length > 0))
+  if (usable.length === 0 && chains.some((chain) => listBackupManifests(chain).length > 0))
     throw toUnusableError(problems[0] ?? '')
   const chosen: HistoryBackup[] = []
   for (const backup of usable.sort((a, b) => b.manifest.untilMs - a.manifest.untilMs)) {
@@ -66,7 +66,7 @@ export function findHistoryBackups(
 /** A copy taken while cts-backup ran may lack the files of the newest manifest, but not of the one before. */
 function readNewestComplete(chain: HistoryBackupChain, problems: string[]): HistoryBackup | undefined {
   let problem = `${chain.directory} has no manifest`
-  for (const name of listManifests(chain)) {
+  for (const name of listBackupManifests(chain)) {
     try {
       return readCompleteBackup(chain, name)
     } catch (error) {
@@ -82,8 +82,8 @@ function readNewestComplete(chain: HistoryBackupChain, problems: string[]): Hist
  * Copies the backups into the history directory and verifies their checksums. netq-history imports them once
  * the restore with this id is done (history/backup/import.ts).
  */
-export async function stageHistory(
-  paths: Paths,
+export async function stageHistoryRestore(
+  paths: InstallPaths,
   backups: readonly HistoryBackup[],
   restoreId: string,
 ): Promise<void> {
@@ -100,7 +100,7 @@ export async function stageHistory(
   }
   for (const [index, backup] of backups.entries()) {
     for (const [part, file] of backup.manifest.files.entries()) {
-      const target = join(directory, formatStagedFileName(`${restoreId}_${index}`, part))
+      const target = join(directory, formatStagedBackupName(`${restoreId}_${index}`, part))
       await copyVerified(paths, join(backup.directory, file.name), file.sha256, target)
     }
   }
@@ -108,12 +108,17 @@ export async function stageHistory(
 }
 
 /** Deletes what was staged for a restore that did not take place. */
-export function unstageHistory(paths: Paths, restoreId: string): void {
-  for (const staged of listStagedFiles(dirname(paths.history)))
+export function unstageHistoryRestore(paths: InstallPaths, restoreId: string): void {
+  for (const staged of listStagedBackupFiles(dirname(paths.history)))
     if (staged.restoreId === restoreId) rmSync(staged.path, { force: true })
 }
 
-async function copyVerified(paths: Paths, path: string, sha256: string, targetPath: string): Promise<void> {
+async function copyVerified(
+  paths: InstallPaths,
+  path: string,
+  sha256: string,
+  targetPath: string,
+): Promise<void> {
   // Exclusive creation follows no link planted by the service user, who owns the directory.
   await using target = await open(targetPath, 'wx', 0o640)
   const hash = createHash('sha256')

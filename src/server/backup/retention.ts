@@ -33,7 +33,7 @@ export function selectExpiredBackups(
 }
 
 /** The bytes that a backup run writes under each directory. */
-export type SpaceRequirements = readonly { readonly directory: string; readonly bytes: number }[]
+export type BackupSpaceRequirements = readonly { readonly directory: string; readonly bytes: number }[]
 
 /**
  * Frees the required space by deleting backups, oldest first, but never the newest. Rejects without deleting
@@ -42,7 +42,7 @@ export type SpaceRequirements = readonly { readonly directory: string; readonly 
  * @returns the deleted backups
  */
 export async function freeBackupSpace(
-  needs: SpaceRequirements,
+  needs: BackupSpaceRequirements,
   files: readonly BackupFile[],
   readSpare: (directory: string) => Promise<number> = readSpareDiskBytes,
 ): Promise<BackupFile[]> {

@@ -6,15 +6,15 @@ import type { BackupStatus } from '../../model/cluster/report.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import { hasSystemd } from '../../platform/daemon/systemd.ts'
 import { replaceFile } from '../../platform/files.ts'
-import type { Paths } from '../../platform/paths.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import { findNewestHistoryBackup } from '../../store/history-backup.ts'
 import { listBackups } from './files.ts'
 
 /** The file whose presence makes the next cts-backup run create a backup even if none is due. */
-const getRequestPath = (paths: Paths) => join(paths.backupTempDir, 'asked-for')
+const getRequestPath = (paths: InstallPaths) => join(paths.backupTempDir, 'asked-for')
 
 /** Returns true, and clears the request, if a backup was requested since the last run. */
-export function consumeBackupRequest(paths: Paths): boolean {
+export function consumeBackupRequest(paths: InstallPaths): boolean {
   if (!existsSync(getRequestPath(paths))) return false
   unlinkSync(getRequestPath(paths))
   return true
@@ -24,7 +24,7 @@ export function consumeBackupRequest(paths: Paths): boolean {
  * Runs cts-backup, through its systemd service if possible, because cts-auth may not write to the backup
  * directories. Resolves to whether it succeeded; its log has the details.
  */
-export async function triggerBackup(paths: Paths): Promise<boolean> {
+export async function triggerBackup(paths: InstallPaths): Promise<boolean> {
   // This runs as root in the service user's directory, so it must not follow a symlink.
   replaceFile(getRequestPath(paths), '')
   const succeeded = await runBackup(paths)
@@ -32,7 +32,7 @@ export async function triggerBackup(paths: Paths): Promise<boolean> {
   return succeeded && existsSync(getRequestPath(paths)) ? runBackup(paths) : succeeded
 }
 
-function runBackup(paths: Paths): Promise<boolean> {
+function runBackup(paths: InstallPaths): Promise<boolean> {
   const [command = '', ...rest] =
     paths.root === '/' && hasSystemd()
       ? ['systemctl', 'start', 'cts-backup.service']
@@ -50,10 +50,10 @@ const POLL_INTERVAL_MS = 60_000
 /** Caches the state of this server's backups, so that frequent reports need not read the directories. */
 export class BackupMonitor {
   status: BackupStatus | undefined
-  private readonly paths: Paths
+  private readonly paths: InstallPaths
   private readonly since = Date.now()
 
-  constructor(paths: Paths) {
+  constructor(paths: InstallPaths) {
     this.paths = paths
   }
 

@@ -1,5 +1,9 @@
 import type { Redis } from 'ioredis'
-import type { RestoreStage, StageStep, StageWrite } from '../../model/protocol/restore-stage.ts'
+import type {
+  RestoreStagingStep,
+  RestoreStagingTarget,
+  StagedRedisWrite,
+} from '../../model/protocol/restore-stage.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 import { scanKeys } from './inspect.ts'
 
@@ -13,7 +17,7 @@ const PROGRESS_INTERVAL_MS = 500
 export const STAGING_REPLICA_TIMEOUT_MS = 10_000
 
 /** The staging area in the local Redis, which must be the master. */
-export class LocalStagingArea implements RestoreStage {
+export class LocalRestoreStaging implements RestoreStagingTarget {
   private readonly master: Redis
   private readonly prefix: string
   private readonly hasReplicas: boolean
@@ -29,7 +33,7 @@ export class LocalStagingArea implements RestoreStage {
     this.hasReplicas = hasReplicas
   }
 
-  async step(step: StageStep, id: string): Promise<void> {
+  async step(step: RestoreStagingStep, id: string): Promise<void> {
     await this.master.call('FCALL', 'netq_restore', 0, step, id)
     if (this.hasReplicas && Number(await this.master.call('WAIT', 1, STAGING_REPLICA_TIMEOUT_MS)) < 1)
       throw new Error(
@@ -37,18 +41,18 @@ export class LocalStagingArea implements RestoreStage {
       )
   }
 
-  async write(commands: readonly StageWrite[]): Promise<void> {
+  async write(commands: readonly StagedRedisWrite[]): Promise<void> {
     const pipeline = this.master.pipeline()
     for (const [name, key, ...args] of commands) pipeline.call(name, this.prefix + key, ...args)
     for (const [error] of (await pipeline.exec()) ?? []) if (error) throw error
   }
 }
 
-export interface StagingRequest {
+export interface RestoreStagingRequest {
   /** The Redis that has the backup loaded; `prefix` is its key prefix. */
   readonly from: Redis
   readonly prefix: string
-  readonly to: RestoreStage
+  readonly to: RestoreStagingTarget
   readonly id: string
 }
 
@@ -58,7 +62,7 @@ export interface StagingRequest {
  * failure; the master's cts-auth then drops the staged data.
  * @returns the number of keys
  */
-export async function stageBackup(staging: StagingRequest): Promise<number> {
+export async function stageBackupForRestore(staging: RestoreStagingRequest): Promise<number> {
   const { from, prefix } = staging
   const stager = new Stager(staging)
   const backupKeys = buildStoreKeys(prefix)
@@ -77,14 +81,14 @@ export async function stageBackup(staging: StagingRequest): Promise<number> {
 }
 
 class Stager {
-  private readonly staging: StagingRequest
+  private readonly staging: RestoreStagingRequest
   private lastProgressAt = 0
 
-  constructor(staging: StagingRequest) {
+  constructor(staging: RestoreStagingRequest) {
     this.staging = staging
   }
 
-  async step(step: StageStep): Promise<void> {
+  async step(step: RestoreStagingStep): Promise<void> {
     await this.staging.to.step(step, this.staging.id)
     this.lastProgressAt = Date.now()
   }
@@ -100,7 +104,12 @@ class Stager {
     else if (type !== 'none') throw new Error(`key ${target} in the backup has the unsupported type ${type}`)
   }
 
-  private async copyCollection(read: string, key: string, add: StageWrite[0], target: string): Promise<void> {
+  private async copyCollection(
+    read: string,
+    key: string,
+    add: StagedRedisWrite[0],
+    target: string,
+  ): Promise<void> {
     let cursor = '0'
     do {
       const reply = await this.staging.from.callBuffer(read, key, cursor, 'COUNT', PAGE_SIZE)
@@ -122,7 +131,7 @@ class Stager {
       const [reply] = await Promise.all([reading, writing])
       const entries = reply as [Buffer, Buffer[]][]
       if (entries.length === 0) break
-      writing = this.write(entries.map(([id, fields]): StageWrite => ['XADD', target, id, ...fields]))
+      writing = this.write(entries.map(([id, fields]): StagedRedisWrite => ['XADD', target, id, ...fields]))
       after = `(${entries.at(-1)![0]}`
     }
     if (after === '-') return
@@ -130,7 +139,7 @@ class Stager {
     await this.write([['XSETID', target, String(info[info.indexOf('last-generated-id') + 1])]])
   }
 
-  private async write(commands: readonly StageWrite[]): Promise<void> {
+  private async write(commands: readonly StagedRedisWrite[]): Promise<void> {
     await this.staging.to.write(commands)
     if (Date.now() - this.lastProgressAt < PROGRESS_INTERVAL_MS) return
     this.lastProgressAt = Date.now()

@@ -16,7 +16,7 @@ import type { Redis } from 'ioredis'
 import { readServiceAccount, removeAsServiceUser, serviceUserCommandPrefix } from '../../platform/accounts.ts'
 import { hasSystemd } from '../../platform/daemon/systemd.ts'
 import { type FileOwner, openUntrustedFile } from '../../platform/files.ts'
-import type { Paths } from '../../platform/paths.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import { readLiveProcess } from '../../platform/process.ts'
 import { type AofEncoding, checkAofFile, readAofEncoding } from '../../store/aof/format.ts'
 import { connectRedis } from '../../store/client/connection.ts'
@@ -39,7 +39,7 @@ export class TempRedis {
   readonly directory: string
   private readonly file: string
   private readonly logPath: string
-  private readonly paths: Paths
+  private readonly paths: InstallPaths
   private readonly account: FileOwner | undefined
   /** Command prefix that drops root privileges for programs that read the backup. */
   private readonly runAsPrefix: readonly string[]
@@ -48,7 +48,7 @@ export class TempRedis {
   private ended = false
   private encoding: AofEncoding | undefined
 
-  private constructor(directory: string, paths: Paths) {
+  private constructor(directory: string, paths: InstallPaths) {
     this.directory = directory
     this.file = join(directory, 'appendonly.aof')
     this.logPath = join(directory, 'log')
@@ -57,7 +57,7 @@ export class TempRedis {
     this.runAsPrefix = serviceUserCommandPrefix(paths)
   }
 
-  static create(paths: Paths): TempRedis {
+  static create(paths: InstallPaths): TempRedis {
     const self = readLiveProcess(process.pid)!
     // Root works under a root-owned directory, where no other user can plant a symlink.
     const parent = readServiceAccount(paths) ? paths.restoreTempDir : paths.backupTempDir

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { Redis } from 'ioredis'
-import type { Paths } from '../../platform/paths.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import { RedisInfo } from '../../store/client/info.ts'
 import { AofSnapshot } from './aof.ts'
 import { findCopyMismatch, readBackupSummary, readStoreSummary, type StoreSummary } from './inspect.ts'
@@ -12,7 +12,7 @@ import { TempRedis } from './temp-redis.ts'
 const COPY_MEMORY_FACTOR = 1.2
 
 interface CopyRequest {
-  readonly paths: Paths
+  readonly paths: InstallPaths
   readonly store: Redis
   /** The cluster's key prefix. */
   readonly prefix: string

@@ -1,11 +1,11 @@
 import type { ClusterSecrets } from '../../config/secrets.ts'
 import { isUnexpectedError } from '../../http/unexpected-error.ts'
-import type { PeerObservation, ServerReport } from '../../model/cluster/report.ts'
+import type { PeerPollResult, ServerReport } from '../../model/cluster/report.ts'
 import { type ControllerReason, controllerReasons } from '../../model/messages/controller-reasons.ts'
 import { MASTER_CHANGE_CAUSES } from '../../model/messages/failover-causes.ts'
 import { PROTOCOL_VERSION } from '../../model/protocol/version.ts'
 import type { ServiceSupervisor } from '../../platform/daemon/supervisor.ts'
-import { describeUnexpectedError, errorMessage, type Log } from '../../platform/log.ts'
+import { describeUnexpectedError, errorMessage, type Logger } from '../../platform/log.ts'
 import type { PeerClient } from '../peers/client.ts'
 import type { ClusterState } from '../peers/cluster-state.ts'
 import type { AdminConnections } from '../redis/admin-connections.ts'
@@ -18,11 +18,11 @@ import {
   listProposedServers,
   type ProposalOutcome,
 } from './decide/proposal.ts'
-import type { ControlDecision, ControlView } from './decide/types.ts'
-import { MasterProbe } from './observe/master-probe.ts'
+import type { ControlDecision, ControlDecisionInput } from './decide/types.ts'
+import { MasterLossDetector } from './observe/master-probe.ts'
 import { probeLocalServices } from './observe/probe.ts'
-import { buildServerRows } from './observe/server-status.ts'
-import { StatusAges } from './observe/status-age.ts'
+import { buildServerStatusRows } from './observe/server-status.ts'
+import { StatusAgeTracker } from './observe/status-age.ts'
 import { ConditionTimers } from './observe/timers.ts'
 
 const AFTER_ACTION_INTERVAL_MS = 50
@@ -39,9 +39,9 @@ type ExtraReportFields = Pick<
 >
 
 /** Receives notifications about the control loop's progress. */
-export interface LoopListener {
+export interface ControlLoopListener {
   /** @param at the start of the observation, from performance.now() */
-  onObserved(view: ControlView, at: number): void
+  onObserved(view: ControlDecisionInput, at: number): void
   onRoundEnd(): void
 }
 
@@ -54,8 +54,8 @@ interface ControllerDeps {
   readonly state: ClusterState
   readonly peers: PeerClient | undefined
   readonly executor: ActionExecutor
-  readonly log: Log
-  readonly listener: LoopListener
+  readonly log: Logger
+  readonly listener: ControlLoopListener
   readonly extraFields: () => ExtraReportFields
 }
 
@@ -74,8 +74,8 @@ export class ClusterController {
   private lastHeartbeatAt = Number.NEGATIVE_INFINITY
   private proposedServers: readonly string[] = []
   private joiningServers: readonly string[] = []
-  private readonly masterProbe: MasterProbe
-  readonly statusAges = new StatusAges()
+  private readonly masterProbe: MasterLossDetector
+  readonly statusAges = new StatusAgeTracker()
   private readonly outcomes = new Map<string, ProposalOutcome>()
   private lastLoggedReason = ''
   /** Set by the step-down command. `until` is a performance.now() time. */
@@ -87,7 +87,7 @@ export class ClusterController {
 
   constructor(deps: ControllerDeps) {
     this.deps = deps
-    this.masterProbe = new MasterProbe(deps.local.address)
+    this.masterProbe = new MasterLossDetector(deps.local.address)
   }
 
   start(): void {
@@ -141,7 +141,7 @@ export class ClusterController {
   }
 
   /** Fetches the reports of all peers concurrently. */
-  async pollPeers(): Promise<Map<string, PeerObservation>> {
+  async pollPeers(): Promise<Map<string, PeerPollResult>> {
     const all = new Set([...(this.deps.state.desired?.order ?? []), ...this.candidates()])
     const addresses = [...all].filter((ip) => ip !== this.deps.self)
     const seen = await Promise.all(addresses.map((ip) => this.deps.peers!.report(ip)))
@@ -188,10 +188,13 @@ export class ClusterController {
       const [mine, peers] = await Promise.all([this.report(), this.pollPeers()])
       this.finalizeProposal(mine, peers)
       const seen = this.timers.buildView(self, mine, peers)
-      const view: ControlView = executor.isAofCorrupt ? { ...seen, isAofCorrupt: true } : seen
+      const view: ControlDecisionInput = executor.isAofCorrupt ? { ...seen, isAofCorrupt: true } : seen
       if (mine.redis?.role === 'replica') executor.promotionCause = MASTER_CHANGE_CAUSES.failover
       listener.onObserved(view, startedAt)
-      this.statusAges.update(buildServerRows({ mine, peers, roles: new Map(), now: Date.now() }), Date.now())
+      this.statusAges.update(
+        buildServerStatusRows({ mine, peers, roles: new Map(), now: Date.now() }),
+        Date.now(),
+      )
       this.decision = decideNextAction(view)
       const { action, reason } = this.decision
       const message = controllerReasons.format(reason)
@@ -232,7 +235,7 @@ export class ClusterController {
   }
 
   /** Records the outcome of a finished local proposal and drops it. */
-  private finalizeProposal(mine: ServerReport, peers: Map<string, PeerObservation>): void {
+  private finalizeProposal(mine: ServerReport, peers: Map<string, PeerPollResult>): void {
     const reports = [...collectReports({ mine, peers }).values()]
     const { proposal, desired } = this.deps.state
     this.proposedServers = listProposedServers(reports)
@@ -253,7 +256,7 @@ export class ClusterController {
  * action still counts: a full disk is no reason to kill the process that reports it. A round that cannot
  * observe, or hangs, does not count.
  */
-export function withWatchdog(listener: LoopListener, feedWatchdog: () => void): LoopListener {
+export function withWatchdog(listener: ControlLoopListener, feedWatchdog: () => void): ControlLoopListener {
   let hasObserved = false
   return {
     onObserved: (view, at) => {

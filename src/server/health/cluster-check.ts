@@ -1,6 +1,6 @@
 import { CLUSTER_HEALTH_STATES, type ClusterHealth, createUnknownHealth } from '../../model/cluster/health.ts'
 import { healthReasons } from '../../model/messages/health-reasons.ts'
-import { evaluateProbe, getFreshObservation, type ProbeResult, probeWrites } from './probes.ts'
+import { evaluateProbe, getFreshObservation, type ProbeResult, probeMasterWritable } from './probes.ts'
 import type { ClusterObservation, HealthSnapshot } from './types.ts'
 
 interface WriteAvailability extends ProbeResult {
@@ -47,7 +47,9 @@ function checkWrites(observation: ClusterObservation, now: number): WriteAvailab
     // Until the cluster is formed, every server is its own master, and only the local one counts.
     const redis = role === 'master' && (formed || server === self) ? reports.get(server)?.redis : undefined
     if (!redis || redis.loading) return []
-    return [{ ...probeWrites(observation, server, redis, now, { server }), known: true, master: server }]
+    return [
+      { ...probeMasterWritable(observation, server, redis, now, { server }), known: true, master: server },
+    ]
   })
   return masters.find(({ ok }) => ok) ?? masters[0] ?? reportNoMaster(observation)
 }

@@ -16,7 +16,7 @@ export interface MetricSample {
 }
 
 /** Formats metrics in the Prometheus text format 0.0.4. Families without samples are omitted. */
-export function formatExposition(families: readonly MetricFamily[]): string {
+export function formatPrometheusMetrics(families: readonly MetricFamily[]): string {
   return families
     .filter(({ samples }) => samples.length > 0)
     .map(({ name, type, help, samples }) => {

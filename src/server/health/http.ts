@@ -3,11 +3,11 @@ import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../../http/con
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
 import { isUnexpectedError } from '../../http/unexpected-error.ts'
 import type { HistoryStats } from '../../model/protocol/history-stats.ts'
-import { describeUnexpectedError, errorMessage, type Log } from '../../platform/log.ts'
+import { describeUnexpectedError, errorMessage, type Logger } from '../../platform/log.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../../store/client/replication.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import { DURATION_EXAMPLES, parseDuration } from '../../text/parse/time.ts'
-import { formatExposition, PROMETHEUS_CONTENT_TYPE } from './exposition.ts'
+import { formatPrometheusMetrics, PROMETHEUS_CONTENT_TYPE } from './exposition.ts'
 import { collectMetrics } from './metrics.ts'
 import { buildHealthResponse, evaluateProbe, getFreshObservation, type HealthProbe } from './probes.ts'
 import type { HealthSnapshot, StoreStats } from './types.ts'
@@ -35,7 +35,7 @@ const PROBE_PATHS: Readonly<Record<string, HealthProbe>> = {
 
 export interface HealthServerDeps {
   readonly version: string
-  readonly log: Pick<Log, 'error'>
+  readonly log: Pick<Logger, 'error'>
   snapshot(): HealthSnapshot
   readonly store: {
     readStats(): Promise<StoreStats>
@@ -97,7 +97,7 @@ export function createHealthServer(deps: HealthServerDeps): FastifyInstance {
       deps.readHistoryStats().catch(omitMetrics),
     ])
     const metrics = collectMetrics(snapshot, stats, deps.version, history)
-    return reply.type(PROMETHEUS_CONTENT_TYPE).send(formatExposition(metrics))
+    return reply.type(PROMETHEUS_CONTENT_TYPE).send(formatPrometheusMetrics(metrics))
   })
   return server
 }

@@ -23,7 +23,7 @@ const MAX_MISSED_HEARTBEATS = 3
  * Records the control loop's last observation and its progress, without any I/O. Ages use a monotonic clock,
  * so that a clock adjustment does not look like a stalled loop.
  */
-export class LoopObserver<View extends ObservedView> {
+export class ControlLoopObserver<View extends ObservedView> {
   private seen: { view: View; at: number } | undefined
   private roundEndedAt = performance.now()
   private heartbeat: Heartbeat | undefined

@@ -110,14 +110,14 @@ function probeLiveness({ roundAgeMs, rounds }: HealthSnapshot): ProbeResult {
 function probePrimary(observation: ClusterObservation, redis: RedisObservation, now: number): ProbeResult {
   if (redis.role === 'replica')
     return fail(toReason('is-replica', redis.follows ? { master: redis.follows } : {}))
-  return probeWrites(observation, observation.self, redis, now, {})
+  return probeMasterWritable(observation, observation.self, redis, now, {})
 }
 
 /**
  * Checks whether the master at `ip` accepts writes.
  * @param subject the server to name in the reason; empty when a server reports on itself
  */
-export function probeWrites(
+export function probeMasterWritable(
   observation: ClusterObservation,
   ip: string,
   redis: RedisObservation,

@@ -1,4 +1,4 @@
-import { LIMIT_ACTIVE_MS, PER_HOST_QUOTA_CODES } from '../../model/messages/quota-reasons.ts'
+import { PER_HOST_QUOTA_CODES, QUOTA_VIOLATION_TTL_MS } from '../../model/messages/quota-reasons.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { PENDING_AGENT_ACTIVE_MS } from '../../model/settings/enrollment.ts'
 import { RedisInfo } from '../../store/client/info.ts'
@@ -145,7 +145,7 @@ async function readStoreStats(opened: StoreHandle, resolveStatus: AgentStatusRes
 function countLimited(agents: readonly AgentRecord[], now: number): Record<string, number> {
   const counts: Record<string, number> = Object.fromEntries(PER_HOST_QUOTA_CODES.map((code) => [code, 0]))
   for (const { limited } of agents)
-    if (limited && now - limited.last < LIMIT_ACTIVE_MS) counts[limited.limitation.code]! += 1
+    if (limited && now - limited.last < QUOTA_VIOLATION_TTL_MS) counts[limited.limitation.code]! += 1
   return counts
 }
 

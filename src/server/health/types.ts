@@ -1,4 +1,8 @@
-import type { ConnectionStats, PolicingStatus, RedisProcess } from '../../model/cluster/connections.ts'
+import type {
+  ClientThrottlingStatus,
+  ConnectionStats,
+  RedisProcess,
+} from '../../model/cluster/connections.ts'
 import type { RedisReport, SentinelReport } from '../../model/cluster/report.ts'
 import type { ControllerReason } from '../../model/messages/controller-reasons.ts'
 import type { ServerStatus } from '../../model/messages/server-status.ts'
@@ -64,7 +68,7 @@ export interface HealthSnapshot {
   /** Absent until the first observation. */
   readonly observation?: ClusterObservation
   readonly connections?: Readonly<Partial<Record<RedisProcess, ConnectionStats>>>
-  readonly policed?: PolicingStatus
+  readonly policed?: ClientThrottlingStatus
   /** Upper bound on the write outage at the last master change, if this server observed it. */
   readonly gapMs?: number
 }

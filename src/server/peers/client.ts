@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { z } from 'zod'
 import { PinnedHttpsClient, readResponseBody } from '../../http/pinned-client.ts'
-import type { ClusterMembership, PeerObservation, ServerReport } from '../../model/cluster/report.ts'
+import type { ClusterMembership, PeerPollResult, ServerReport } from '../../model/cluster/report.ts'
 import { unreachableReasons } from '../../model/messages/unreachable.ts'
 import {
   type DecommissionPeerRequest,
@@ -18,11 +18,11 @@ import {
   type NotifierPeerResponse,
   PEER_PORT,
   peerResponseSchemas,
-  type StagePeerRequest,
+  type RestoreStagingPeerRequest,
 } from '../../model/protocol/peer.ts'
 import { membershipListSchema } from '../../model/protocol/peer-report.ts'
 import {
-  SETTING_WRITES,
+  SETTING_WRITE_RPCS,
   type SettingEdit,
   type SettingKind,
   type SettingWriteResult,
@@ -30,11 +30,11 @@ import {
 import { parseJsonWithSchema } from '../../model/schemas.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { toPrintable } from '../../text/format/table.ts'
-import { parseProblem } from '../../text/parse/problem.ts'
-import type { ServerIdentity } from '../pki/identity.ts'
+import { parseErrorResponse } from '../../text/parse/problem.ts'
+import type { ServerTlsIdentity } from '../pki/identity.ts'
 import { PROMOTE_TIMEOUT_MS } from '../redis/switchover.ts'
 import type { ClusterState } from './cluster-state.ts'
-import { type CandidateSource, PeerUnreachableError, verifyPeerCertificate } from './pinning.ts'
+import { PeerUnreachableError, type ProposedServerSource, verifyPeerCertificate } from './pinning.ts'
 
 /** A peer that has not responded within this time is shown as unreachable. */
 const PEER_TIMEOUT_MS = 1200
@@ -85,18 +85,18 @@ const REPORT_REQUEST = { path: '/v1/report', schema: peerResponseSchemas.report,
 export class PeerClient {
   private readonly state: ClusterState
   private readonly https: PinnedHttpsClient
-  private readonly candidates: CandidateSource
+  private readonly candidates: ProposedServerSource
   private readonly onLost: () => void
   /** The last result for each peer that did not respond. */
-  private readonly silent = new Map<string, PeerObservation>()
-  private readonly inFlight = new Map<string, Promise<PeerObservation>>()
+  private readonly silent = new Map<string, PeerPollResult>()
+  private readonly inFlight = new Map<string, Promise<PeerPollResult>>()
 
   /** @param onLost called when a connection to a peer closes, which may mean that the peer is down */
   constructor(
-    identity: ServerIdentity,
+    identity: ServerTlsIdentity,
     state: ClusterState,
     address: string,
-    candidates: CandidateSource,
+    candidates: ProposedServerSource,
     onLost: () => void = () => {},
   ) {
     this.state = state
@@ -114,7 +114,7 @@ export class PeerClient {
    * Fetches a peer's report. A peer that failed the previous poll does not delay the caller: its request
    * continues in the background, and the previous result is returned meanwhile.
    */
-  async report(ip: string): Promise<PeerObservation> {
+  async report(ip: string): Promise<PeerPollResult> {
     const previous = this.silent.get(ip)
     if (previous === undefined) return this.fetchReport(ip)
     const pending = this.inFlight.get(ip) ?? this.fetchReport(ip)
@@ -123,7 +123,7 @@ export class PeerClient {
     return Promise.race([pending, delay(SILENT_PEER_WAIT_MS, previous)])
   }
 
-  private async fetchReport(ip: string): Promise<PeerObservation> {
+  private async fetchReport(ip: string): Promise<PeerPollResult> {
     let lists: ClusterMembership[] = []
     const onLists = (received: ClusterMembership[]) => {
       lists = received
@@ -144,14 +144,14 @@ export class PeerClient {
    * Fetches the report of a server outside the list, for a dry run, without trusting or pinning its
    * certificate. The server responds only if its own list includes this one.
    */
-  async probe(ip: string): Promise<PeerObservation> {
+  async probe(ip: string): Promise<PeerPollResult> {
     return this.requestReport(ip, { verify: () => {} })
   }
 
   private async requestReport(
     ip: string,
     hooks: Partial<PeerRequest<ServerReport>>,
-  ): Promise<PeerObservation> {
+  ): Promise<PeerPollResult> {
     try {
       const report = await this.request(ip, { ...REPORT_REQUEST, ...hooks })
       if (report.ip !== ip) throw new Error(`${ip} returned the report of another server, ${report.ip}`)
@@ -219,7 +219,7 @@ export class PeerClient {
   }
 
   /** Stages part of a backup on the master `ip`. */
-  async stage(ip: string, request: StagePeerRequest, ms: number): Promise<void> {
+  async stage(ip: string, request: RestoreStagingPeerRequest, ms: number): Promise<void> {
     await this.post(ip, '/v1/stage', request, ms)
   }
 
@@ -241,7 +241,7 @@ export class PeerClient {
     kind: K,
     edit: SettingEdit<K>,
   ): Promise<SettingWriteResult<K>> {
-    const { path, response: schema } = SETTING_WRITES[kind]
+    const { path, response: schema } = SETTING_WRITE_RPCS[kind]
     return this.request(ip, { path, body: edit, timeoutMs: SETTING_TIMEOUT_MS, schema })
   }
 
@@ -269,7 +269,7 @@ export class PeerClient {
   }
 
   /** Reads history from `ip`. */
-  async past(ip: string, request: HistoryPeerRequest): Promise<HistoryPeerResponse> {
+  async fetchHistory(ip: string, request: HistoryPeerRequest): Promise<HistoryPeerResponse> {
     return this.request(ip, {
       path: '/v1/past',
       body: request,
@@ -326,7 +326,7 @@ export class PeerClient {
   }
 }
 
-const toUnreachable = (error: unknown): PeerObservation => ({
+const toUnreachable = (error: unknown): PeerPollResult => ({
   unreachable:
     error instanceof PeerUnreachableError
       ? error.reason
@@ -344,7 +344,7 @@ const ERRNO_REASONS: Readonly<Record<string, 'not-running' | 'hung-up' | 'no-rou
 
 /** Converts a peer's error response. The text is sanitized because it is shown on terminals. */
 function toPeerError(ip: string, { statusCode }: IncomingMessage, text: string): Error {
-  const { code, facts, sentence: detail } = parseProblem(text)
+  const { code, facts, sentence: detail } = parseErrorResponse(text)
   // A 404 without an error code means that the peer does not know the route.
   if (statusCode === 404 && code === 'said')
     return new Error(`${ip} runs an older version of netq: upgrade it first`)

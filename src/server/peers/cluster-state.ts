@@ -1,8 +1,12 @@
 import { lstatSync } from 'node:fs'
-import type { ClusterMembership, DesiredConfig, Proposal } from '../../model/cluster/report.ts'
+import type {
+  ClusterChangeProposal,
+  ClusterMembership,
+  DesiredClusterConfig,
+} from '../../model/cluster/report.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { quarantineFile, replaceFile, writeRecoveryCopy } from '../../platform/files.ts'
-import type { Paths } from '../../platform/paths.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import { readVersionedFile } from '../../platform/versioned-files.ts'
 import {
   type ClusterStateFile,
@@ -21,7 +25,7 @@ export class ClusterState {
   private readonly copyPath: string
   private file: ClusterStateFile = { state: INITIAL_STATE, json: INITIAL_STATE }
 
-  constructor(paths: Paths) {
+  constructor(paths: InstallPaths) {
     this.path = paths.clusterState
     this.copyPath = paths.clusterStateCopy
   }
@@ -53,12 +57,12 @@ export class ClusterState {
     )
   }
 
-  get desired(): DesiredConfig | undefined {
+  get desired(): DesiredClusterConfig | undefined {
     return this.state.desired
   }
 
   /** Returns this server's cluster configuration. Throws if it is not in a cluster. */
-  requireMember(): DesiredConfig {
+  requireMember(): DesiredClusterConfig {
     if (!this.state.desired?.formed) throw new ApiError(apiErrors.create('in-no-cluster'))
     return this.state.desired
   }
@@ -75,15 +79,15 @@ export class ClusterState {
     return this.state.pins[ip]
   }
 
-  setDesired(desired: DesiredConfig): void {
+  setDesired(desired: DesiredClusterConfig): void {
     this.update({ ...this.state, desired: { ...desired, order: [...desired.order] } })
   }
 
-  get proposal(): Proposal | undefined {
+  get proposal(): ClusterChangeProposal | undefined {
     return this.state.proposal
   }
 
-  propose(proposal: Proposal): void {
+  propose(proposal: ClusterChangeProposal): void {
     this.update({ ...this.state, proposal: { ...proposal, order: [...proposal.order] } })
   }
 

@@ -1,5 +1,5 @@
 import { networkInterfaces } from 'node:os'
-import type { Log } from '../../platform/log.ts'
+import type { Logger } from '../../platform/log.ts'
 import type { ClusterState } from './cluster-state.ts'
 
 const NETWORK_WAIT_MS = 20_000
@@ -11,7 +11,7 @@ const NETWORK_WAIT_MS = 20_000
  */
 export async function waitForLocalAddress(
   state: Pick<ClusterState, 'desired' | 'left'>,
-  log: Log,
+  log: Logger,
   waitMs = NETWORK_WAIT_MS,
 ): Promise<string | undefined> {
   const known = [...(state.desired?.order ?? []), ...(state.left?.order ?? [])]

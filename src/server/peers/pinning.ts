@@ -14,7 +14,7 @@ export class PeerUnreachableError extends Error {
 export class UntrustedPeerError extends PeerUnreachableError {}
 
 /** Returns the servers that pending proposals would add. */
-export type CandidateSource = () => readonly string[]
+export type ProposedServerSource = () => readonly string[]
 
 /**
  * Trust on first use, limited to addresses in this server's list: running `add server` here is the operator's
@@ -25,7 +25,7 @@ export function verifyPeerCertificate(
   state: ClusterState,
   ip: string,
   fingerprint: string | undefined,
-  candidates: CandidateSource,
+  candidates: ProposedServerSource,
 ): void {
   const { create } = unreachableReasons
   if (!fingerprint) throw new UntrustedPeerError(create('no-certificate', { server: ip }))

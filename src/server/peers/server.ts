@@ -13,25 +13,25 @@ import {
   type DecommissionPeerResponse,
   type HistoryPeerRequest,
   MAX_NOTIFIER_BODY_BYTES,
-  MAX_STAGE_BODY_BYTES,
+  MAX_RESTORE_STAGING_BODY_BYTES,
   MEMBERSHIPS_HEADER,
   type NotifierPeerRequest,
   type NotifierPeerResponse,
   peerRequestSchemas,
-  type StagePeerRequest,
+  type RestoreStagingPeerRequest,
 } from '../../model/protocol/peer.ts'
 import { encodeServerReport } from '../../model/protocol/peer-report.ts'
 import {
-  SETTING_WRITES,
+  SETTING_WRITE_RPCS,
   type SettingEdit,
   type SettingKind,
   type SettingWriteResult,
 } from '../../model/protocol/setting-writes.ts'
-import type { Log } from '../../platform/log.ts'
+import type { Logger } from '../../platform/log.ts'
 import { getPeerFingerprint } from '../../platform/net/tls-connect.ts'
-import type { ServerIdentity } from '../pki/identity.ts'
+import type { ServerTlsIdentity } from '../pki/identity.ts'
 import type { ClusterState } from './cluster-state.ts'
-import { type CandidateSource, UntrustedPeerError, verifyPeerCertificate } from './pinning.ts'
+import { type ProposedServerSource, UntrustedPeerError, verifyPeerCertificate } from './pinning.ts'
 
 const HANDSHAKE_TIMEOUT_MS = 5000
 const REQUEST_TIMEOUT_MS = 10_000
@@ -63,7 +63,7 @@ export interface PeerHandlers {
   /** Pins another member's certificate, as requested by an operator on `ip`. */
   trust(server: string, fingerprint: string, ip: string): void
   /** Master only: stages part of a backup in the store. */
-  stage(request: StagePeerRequest): Promise<void>
+  stage(request: RestoreStagingPeerRequest): Promise<void>
   /** Master only: reads or writes the notifiers' shared state. */
   notifier(request: NotifierPeerRequest): Promise<NotifierPeerResponse>
   /** Master only: removes decommissioned hosts. */
@@ -73,14 +73,14 @@ export interface PeerHandlers {
   /** Reads interface statistics from the local InfluxDB. */
   stats(request: z.infer<typeof peerRequestSchemas.stats>): Promise<object>
   /** Reads from the local netq-history. */
-  past(request: HistoryPeerRequest): Promise<object>
-  candidates: CandidateSource
-  readonly log: Pick<Log, 'error'>
+  readHistory(request: HistoryPeerRequest): Promise<object>
+  candidates: ProposedServerSource
+  readonly log: Pick<Logger, 'error'>
 }
 
 /** Creates the peer API server. Listen with `{ host: address, port: PEER_PORT }`. */
 export function createPeerServer(
-  identity: ServerIdentity,
+  identity: ServerTlsIdentity,
   state: ClusterState,
   handlers: PeerHandlers,
 ): FastifyInstance<Server> {
@@ -156,15 +156,15 @@ export function createPeerServer(
     requireMember(member)
     handlers.trust(member, fingerprint, ip)
   })
-  post('/v1/stage', schemas.stage, (body) => handlers.stage(body), MAX_STAGE_BODY_BYTES)
+  post('/v1/stage', schemas.stage, (body) => handlers.stage(body), MAX_RESTORE_STAGING_BODY_BYTES)
   post('/v1/notifier', schemas.notifier, (body) => handlers.notifier(body), MAX_NOTIFIER_BODY_BYTES)
   post('/v1/decommission', schemas.decommission, (body) => handlers.decommission(body))
-  for (const kind of Object.keys(SETTING_WRITES) as SettingKind[]) {
-    const { path, request, bodyLimit } = SETTING_WRITES[kind]
+  for (const kind of Object.keys(SETTING_WRITE_RPCS) as SettingKind[]) {
+    const { path, request, bodyLimit } = SETTING_WRITE_RPCS[kind]
     post<SettingEdit<SettingKind>>(path, request, (edit) => handlers.writeSetting(kind, edit), bodyLimit)
   }
   post('/v1/stats', schemas.stats, (body) => handlers.stats(body))
-  post('/v1/past', schemas.past, (body) => handlers.past(body))
+  post('/v1/past', schemas.past, (body) => handlers.readHistory(body))
   server.post('/v1/hurry', async () => {
     handlers.wakeUp()
     return {}

@@ -1,14 +1,14 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { lstatSync, rmSync } from 'node:fs'
 import { quarantineFile, readIfRegularFile, replaceFile, writeRecoveryCopy } from '../../platform/files.ts'
-import type { Paths } from '../../platform/paths.ts'
-import { generateKeyPair } from './x509.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
+import { generateKeyAndCertificate } from './x509.ts'
 
 /** The name in every server's certificates, regardless of its address. */
 export const CERTIFICATE_COMMON_NAME = 'netq-telemetry-server'
 
 /** The key and self-signed certificate that identify this server to its peers, created at first start. */
-export interface ServerIdentity {
+export interface ServerTlsIdentity {
   readonly key: string
   readonly certificate: string
   /** SHA-256 of the certificate, formatted as AB:CD:... */
@@ -23,7 +23,10 @@ export interface ServerIdentity {
  * Throws if they are corrupt and there is no usable copy.
  * @param warn called if the files were repaired
  */
-export function loadIdentity(paths: Paths, warn: (message: string) => void = () => {}): ServerIdentity {
+export function loadOrCreateTlsIdentity(
+  paths: InstallPaths,
+  warn: (message: string) => void = () => {},
+): ServerTlsIdentity {
   const files = [paths.identityKey, paths.identityCertificate] as const
   const existing = files.filter((path) => lstatSync(path, { throwIfNoEntry: false }))
   const primary = parseIdentity(files.map((path) => readIfRegularFile(path) ?? '').join('\n'))
@@ -50,7 +53,7 @@ export function loadIdentity(paths: Paths, warn: (message: string) => void = () 
 }
 
 /** Parses a PEM key and certificate. Returns undefined if either is missing or they do not match. */
-function parseIdentity(text: string): ServerIdentity | undefined {
+function parseIdentity(text: string): ServerTlsIdentity | undefined {
   const pemBlock = (label: string) =>
     new RegExp(`-----BEGIN ${label}-----[^-]+-----END ${label}-----\n`).exec(text)?.[0] ?? ''
   const [key, certificate] = [pemBlock('(?:EC )?PRIVATE KEY'), pemBlock('CERTIFICATE')]
@@ -63,14 +66,14 @@ function parseIdentity(text: string): ServerIdentity | undefined {
   }
 }
 
-export const formatIdentityPem = ({ key, certificate }: ServerIdentity) => key + certificate
+export const formatIdentityPem = ({ key, certificate }: ServerTlsIdentity) => key + certificate
 
-function createIdentity(paths: Paths): ServerIdentity {
+function createIdentity(paths: InstallPaths): ServerTlsIdentity {
   const extensions = [
     `subjectAltName=DNS:${CERTIFICATE_COMMON_NAME}`,
     'keyUsage=digitalSignature,keyCertSign',
   ]
-  const { key, certificate } = generateKeyPair(`CN=${CERTIFICATE_COMMON_NAME}`, extensions)
+  const { key, certificate } = generateKeyAndCertificate(`CN=${CERTIFICATE_COMMON_NAME}`, extensions)
   const identity = parseIdentity(`${key}\n${certificate}`)!
   // Remove the copy first: an operator who deletes both files wants a new identity, not the old one back.
   rmSync(paths.identityCopy, { recursive: true, force: true })
@@ -79,7 +82,7 @@ function createIdentity(paths: Paths): ServerIdentity {
   return identity
 }
 
-function writeIdentity(paths: Paths, { key, certificate }: ServerIdentity): void {
+function writeIdentity(paths: InstallPaths, { key, certificate }: ServerTlsIdentity): void {
   replaceFile(paths.identityKey, key, 0o600)
   // Write the certificate last, so that an interrupted first start is followed by a new pair.
   replaceFile(paths.identityCertificate, certificate)

@@ -4,9 +4,9 @@ import { HTTPS_CERT_SUBJECT, REDIS_CERT_SUBJECT } from '../../model/cluster/conn
 import { readServiceAccount } from '../../platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
-import type { Paths } from '../../platform/paths.ts'
-import { CERTIFICATE_COMMON_NAME, formatIdentityPem, type ServerIdentity } from './identity.ts'
-import { generateKeyPair } from './x509.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
+import { CERTIFICATE_COMMON_NAME, formatIdentityPem, type ServerTlsIdentity } from './identity.ts'
+import { generateKeyAndCertificate } from './x509.ts'
 
 const RENEW_BEFORE_EXPIRY_MS = 30 * 24 * 3600 * 1000
 
@@ -23,19 +23,23 @@ interface ServiceCertificate {
 
 /** Generates a key and a certificate signed by the identity. Throws if openssl fails. */
 function issueCertificate(
-  paths: Paths,
-  identity: ServerIdentity,
+  paths: InstallPaths,
+  identity: ServerTlsIdentity,
   subject: string,
   extensions: readonly string[] = [],
 ): ServiceCertificate {
   const signer = { key: paths.identityKey, certificate: paths.identityCertificate }
   const leafExtensions = ['basicConstraints=critical,CA:false', ...extensions]
-  const { key, certificate } = generateKeyPair(subject, leafExtensions, signer)
+  const { key, certificate } = generateKeyAndCertificate(subject, leafExtensions, signer)
   return { key, chain: `${certificate.trim()}\n${identity.certificate.trim()}\n` }
 }
 
 /** Returns true if the identity issued this certificate, the key matches, and it is not about to expire. */
-function isSignedBy({ key, chain }: ServiceCertificate, identity: ServerIdentity, subject: string): boolean {
+function isSignedBy(
+  { key, chain }: ServiceCertificate,
+  identity: ServerTlsIdentity,
+  subject: string,
+): boolean {
   try {
     const leaf = new X509Certificate(chain)
     const issuer = new X509Certificate(identity.certificate)
@@ -65,8 +69,8 @@ const HTTPS_EXTENSIONS = [`subjectAltName=DNS:${CERTIFICATE_COMMON_NAME}`, 'exte
  * @returns the certificate's SHA-256 fingerprint, or undefined if the file could not be written
  */
 export function ensureHttpsCertificate(
-  paths: Paths,
-  identity: ServerIdentity,
+  paths: InstallPaths,
+  identity: ServerTlsIdentity,
   warn: (message: string) => void = () => {},
 ): string | undefined {
   const identityPem = formatIdentityPem(identity)
@@ -95,12 +99,16 @@ export function ensureHttpsCertificate(
 }
 
 /** That release made the key group-readable and issued no certificates; the mode alone proves nothing. */
-function isUpgradeFromFirstRelease({ identityKey, httpsCertificate, storeCertificate }: Paths): boolean {
+function isUpgradeFromFirstRelease({
+  identityKey,
+  httpsCertificate,
+  storeCertificate,
+}: InstallPaths): boolean {
   const isGroupReadable = (statSync(identityKey).mode & 0o040) !== 0
   return isGroupReadable && !existsSync(httpsCertificate) && !existsSync(storeCertificate)
 }
 
-function issueHttpsPem(paths: Paths, identity: ServerIdentity): string {
+function issueHttpsPem(paths: InstallPaths, identity: ServerTlsIdentity): string {
   const { key, chain } = issueCertificate(paths, identity, HTTPS_CERT_SUBJECT, HTTPS_EXTENSIONS)
   return key + chain
 }
@@ -111,8 +119,8 @@ function issueHttpsPem(paths: Paths, identity: ServerIdentity): string {
  * @returns true if a new certificate was issued; running services need a restart to present it
  */
 export function ensureRedisCertificate(
-  paths: Paths,
-  identity: ServerIdentity,
+  paths: InstallPaths,
+  identity: ServerTlsIdentity,
   warn: (message: string) => void = () => {},
 ): boolean {
   const existing = {

@@ -5,7 +5,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 /** Returns the validity period in Unix milliseconds, or undefined if a peer sent an invalid certificate. */
-export function parseValidity(pem: string): { readonly from: number; readonly until: number } | undefined {
+export function parseCertificateValidity(
+  pem: string,
+): { readonly from: number; readonly until: number } | undefined {
   try {
     const { validFrom, validTo } = new X509Certificate(pem)
     return { from: Date.parse(validFrom), until: Date.parse(validTo) }
@@ -23,7 +25,7 @@ const OPENSSL_REQ_ARGS =
  * @param extensions values for `openssl req -addext`
  * @param signer paths of the issuer's files; undefined for a self-signed certificate
  */
-export function generateKeyPair(
+export function generateKeyAndCertificate(
   subject: string,
   extensions: readonly string[],
   signer?: { readonly key: string; readonly certificate: string },

@@ -4,7 +4,7 @@ import {
   REDIS_PROCESS_NAMES,
   type RedisProcess,
 } from '../../model/cluster/connections.ts'
-import type { Log } from '../../platform/log.ts'
+import type { Logger } from '../../platform/log.ts'
 import { RedisConnectError } from '../../store/client/connection.ts'
 import { RedisInfo } from '../../store/client/info.ts'
 import { pluralize } from '../../text/format/prose.ts'
@@ -42,11 +42,11 @@ const ALL_PROGRAMS = Object.keys(REDIS_PROCESS_NAMES) as RedisProcess[]
  */
 export class ConnectionLimiter {
   private readonly local: AdminConnections
-  private readonly log: Log
+  private readonly log: Logger
   private readonly states = { redis: new ProgramState(), sentinel: new ProgramState() }
   private readonly maxConnections: number
 
-  constructor(local: AdminConnections, log: Log, maxConnections = MAX_REDIS_CONNECTIONS) {
+  constructor(local: AdminConnections, log: Logger, maxConnections = MAX_REDIS_CONNECTIONS) {
     this.maxConnections = maxConnections
     this.local = local
     this.log = log

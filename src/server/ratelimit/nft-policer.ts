@@ -1,18 +1,18 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import {
+  type ClientThrottlingStatus,
   MAX_THROTTLED_ADDRESSES,
-  type PolicingStatus,
   type RedisProcess,
 } from '../../model/cluster/connections.ts'
 import { readServiceAccount, readUserName } from '../../platform/accounts.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
-import type { Paths } from '../../platform/paths.ts'
+import { errorMessage, type Logger } from '../../platform/log.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import { pluralize } from '../../text/format/prose.ts'
 import {
   buildNftRuleset,
   formatStorePorts,
   STORE_RATE_LIMIT_TEXT,
-  STRICT_PERIOD_SECONDS,
+  STRICT_RATE_LIMIT_SECONDS,
 } from './nft-rules.ts'
 
 /** Interval for checking whether Redis and Sentinel respond slowly. */
@@ -30,17 +30,17 @@ const LOG_INTERVAL_MS = 10_000
  * policing on a switch. Neither limits a client's share of its time: 50 busy connections blocked all writes
  * for 15 s out of 15 (measured).
  */
-export class NftPolicer {
+export class NftablesRateLimiter {
   private readonly slowPrograms: () => readonly RedisProcess[]
-  private readonly paths: Paths
+  private readonly paths: InstallPaths
   private readonly address: string | undefined
   private readonly exempt: () => readonly string[]
-  private readonly log: Log
+  private readonly log: Logger
   private readonly table: string
   private readonly program: string
   private nft: NftProcess | undefined
   private exempted = ''
-  private state: PolicingStatus = { held: [] }
+  private state: ClientThrottlingStatus = { held: [] }
   private held: readonly ThrottledSource[] = []
   private loggedAt = Number.NEGATIVE_INFINITY
   private listedAt = Number.NEGATIVE_INFINITY
@@ -51,11 +51,11 @@ export class NftPolicer {
    * @param slowPrograms returns the programs that currently respond slowly (see ConnectionLimiter)
    */
   constructor(
-    paths: Paths,
+    paths: InstallPaths,
     address: string | undefined,
     members: () => readonly string[],
     slowPrograms: () => readonly RedisProcess[],
-    log: Log,
+    log: Logger,
     program = 'nft',
   ) {
     this.paths = paths
@@ -68,7 +68,7 @@ export class NftPolicer {
   }
 
   /** The currently throttled addresses, or the reason why policing is off. */
-  get policed(): PolicingStatus {
+  get policed(): ClientThrottlingStatus {
     return this.state
   }
 
@@ -105,7 +105,8 @@ export class NftPolicer {
 
   /** Applies the strict limit to heavy senders while one of these programs responds slowly. */
   private tightenLimits(slowPrograms: readonly RedisProcess[]): void {
-    if (slowPrograms.length === 0 || performance.now() - this.strictAt < STRICT_PERIOD_SECONDS * 1000) return
+    if (slowPrograms.length === 0 || performance.now() - this.strictAt < STRICT_RATE_LIMIT_SECONDS * 1000)
+      return
     this.strictAt = performance.now()
     this.nft?.send(`add element ip ${this.table} late { ${formatStorePorts(...slowPrograms)} }`)
   }

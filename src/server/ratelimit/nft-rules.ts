@@ -1,6 +1,6 @@
 import type { RedisProcess } from '../../model/cluster/connections.ts'
 import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../model/protocol/console.ts'
-import { HEALTH_PORT, SHOW_PORT } from '../../model/protocol/local-api.ts'
+import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../model/protocol/local-api.ts'
 import { PEER_PORT } from '../../model/protocol/peer.ts'
 import { listServicePorts } from '../redis/sockets.ts'
 
@@ -14,7 +14,7 @@ const STRICT_KIB_PER_SECOND = 64
 /** An address that exceeded this rate in the last minute is a heavy sender. */
 const HEAVY_SENDER_KIB_PER_SECOND = 256
 /** Time for which the strict limit applies after each slow response. */
-export const STRICT_PERIOD_SECONDS = 5
+export const STRICT_RATE_LIMIT_SECONDS = 5
 /**
  * Per-address limit on new connections. A TLS handshake costs Redis 0.8 ms, and a burst of 400 got the master
  * declared lost on a busy machine.
@@ -44,7 +44,7 @@ export const STORE_RATE_LIMIT_TEXT = {
 export const formatStorePorts = (...programs: readonly RedisProcess[]) =>
   programs.flatMap(listServicePorts).join(', ')
 
-const QUERY_PORTS = [CONSOLE_PLAIN_PORT, SHOW_PORT, HEALTH_PORT, CONSOLE_PORT]
+const QUERY_PORTS = [CONSOLE_PLAIN_PORT, QUERY_HTTPS_PORT, HEALTH_PORT, CONSOLE_PORT]
 
 /** Builds the per-address chains: one for the store and two for the HTTP ports. */
 function buildAddressChains(): string[] {
@@ -116,7 +116,7 @@ export function buildNftRuleset(table: string, address: string | undefined, serv
   const statements = [
     'flags owner',
     'set exempt { type ipv4_addr; }',
-    `set late { type inet_service; timeout ${STRICT_PERIOD_SECONDS}s; }`,
+    `set late { type inet_service; timeout ${STRICT_RATE_LIMIT_SECONDS}s; }`,
     ...sets('ipv4_addr', ['opened', 'much', 'sent', 'sent_when_late', 'asked', 'asked_cts_auth'], 10),
     ...sets('uid', ['user_sent', 'user_asked'], 10),
     ...sets('ipv4_addr', ['busy', 'held'], REPORT_PERIOD_SECONDS),

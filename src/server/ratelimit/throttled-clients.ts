@@ -1,6 +1,6 @@
 import { isIPv4 } from 'node:net'
 import type { FastifyInstance } from 'fastify'
-import { MAX_THROTTLED_ADDRESSES, type PolicingStatus } from '../../model/cluster/connections.ts'
+import { type ClientThrottlingStatus, MAX_THROTTLED_ADDRESSES } from '../../model/cluster/connections.ts'
 
 /** A listener reports an offender once a minute, so a persistent one is reported again before it expires. */
 const RETENTION_MS = 90_000
@@ -23,7 +23,7 @@ export class ThrottledClients {
   }
 
   /** Adds these addresses to those throttled by nftables. */
-  mergeInto(policed: PolicingStatus): PolicingStatus {
+  mergeInto(policed: ClientThrottlingStatus): ClientThrottlingStatus {
     const recent = this.entries.filter(({ at }) => performance.now() - at < RETENTION_MS).map(({ ip }) => ip)
     return { ...policed, held: [...new Set([...policed.held, ...recent])].slice(0, MAX_THROTTLED_ADDRESSES) }
   }

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import type { ClusterSecrets } from '../../config/secrets.ts'
-import type { Paths } from '../../platform/paths.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import { connectAsAdmin } from '../../store/client/admin-connection.ts'
 import { LocalRedisConnection } from '../../store/client/local-connection.ts'
 
@@ -31,7 +31,7 @@ const LONG_TIMEOUTS = { commandMs: 30_000 }
 /** cts-auth's admin connections to the local Redis and Sentinel. */
 export class AdminConnections {
   readonly address: string
-  readonly paths: Paths
+  readonly paths: InstallPaths
   private readonly toRedis: LocalRedisConnection<ClusterSecrets>
   private readonly toRedisSlow: LocalRedisConnection<ClusterSecrets>
   private readonly toSentinel: LocalRedisConnection<ClusterSecrets>
@@ -41,7 +41,7 @@ export class AdminConnections {
    * @param onRedisLost called when the Redis connection closes, which may mean that Redis died
    */
   constructor(
-    paths: Paths,
+    paths: InstallPaths,
     address: string | undefined,
     secrets: () => ClusterSecrets,
     onRedisLost: () => void = () => {},

@@ -4,7 +4,7 @@ import { dirname } from 'node:path'
 import { type ClusterSecrets, deriveSecrets } from '../../config/secrets.ts'
 import { readFileIfExists, readIfRegularFile } from '../../platform/files.ts'
 import { readUsableMemoryBytes } from '../../platform/memory.ts'
-import { type Paths, resolvePaths } from '../../platform/paths.ts'
+import { type InstallPaths, resolvePaths } from '../../platform/paths.ts'
 import {
   REDIS_PORT,
   REPLICA_USER,
@@ -47,7 +47,7 @@ function hasConfigDrift(path: string, hashLine: string): boolean {
  * @param onlyTls serve only TLS, on the standard port; outgoing connections then use TLS too and require a
  *   certificate signed by a member
  */
-function formatPortSettings(port: number, onlyTls: boolean, paths: Paths): string[] {
+function formatPortSettings(port: number, onlyTls: boolean, paths: InstallPaths): string[] {
   const { storeKey, storeCertificate, peerCaBundle } = paths
   return [
     `port ${onlyTls ? 0 : port}`,
@@ -60,7 +60,7 @@ function formatPortSettings(port: number, onlyTls: boolean, paths: Paths): strin
 }
 
 /** Master address of a fenced Redis. Nothing listens on port 1, so it stays a replica without a master. */
-export const FENCE_ADDRESS = { ip: '127.0.0.1', port: 1 } as const
+export const FENCED_MASTER_ADDRESS = { ip: '127.0.0.1', port: 1 } as const
 
 /** Connection limit of Redis and of Sentinel. ConnectionLimiter starts closing connections at half. */
 export const MAX_REDIS_CONNECTIONS = 10_000
@@ -83,7 +83,7 @@ const MAX_QUERY_BUFFER_BYTES = 4 * REDIS_MAX_ARGUMENT_BYTES
 /** Twice the longest agent heartbeat interval. */
 const REDIS_IDLE_SECONDS = 600
 
-export interface RedisStartOptions {
+export interface RedisConfigParams {
   /** Undefined for a standalone server without an address, which listens on all interfaces. */
   readonly address: string | undefined
   /** Redis always starts as a replica; a master is promoted once it is up. */
@@ -99,10 +99,10 @@ export interface RedisStartOptions {
  * @param limit the Redis service's memory limit in bytes, if known
  */
 export function formatRedisConfig(
-  paths: Paths,
+  paths: InstallPaths,
   secrets: ClusterSecrets,
   admin: string,
-  options: RedisStartOptions,
+  options: RedisConfigParams,
   limit = Number.POSITIVE_INFINITY,
 ): string {
   const memory = Math.min(readUsableMemoryBytes(), limit)
@@ -110,10 +110,10 @@ export function formatRedisConfig(
 }
 
 function formatRedisSettings(
-  paths: Paths,
+  paths: InstallPaths,
   secrets: ClusterSecrets,
   admin: string,
-  options: RedisStartOptions,
+  options: RedisConfigParams,
   memory: number,
 ): string {
   const { address, follow } = options
@@ -158,7 +158,7 @@ function formatRedisSettings(
     `masterauth ${secrets.replica}`,
     ...buildRedisAcl(secrets, admin).map((user) => `user ${user}`),
   ]
-  if (follow === 'nobody') lines.push(`replicaof ${FENCE_ADDRESS.ip} ${FENCE_ADDRESS.port}`)
+  if (follow === 'nobody') lines.push(`replicaof ${FENCED_MASTER_ADDRESS.ip} ${FENCED_MASTER_ADDRESS.port}`)
   else lines.push(`replicaof ${follow.ip} ${REDIS_PORT}`)
   return `${lines.join('\n')}\n`
 }
@@ -190,7 +190,7 @@ const SENTINEL_MAX_ARGUMENT_BYTES = 2 ** 20
 /** Legitimate clients send a command every second. */
 const SENTINEL_IDLE_SECONDS = 60
 
-export interface SentinelOptions {
+export interface SentinelConfigParams {
   readonly address: string
   readonly order: readonly string[]
   readonly clusterId: string
@@ -208,19 +208,19 @@ export interface SentinelOptions {
  * Sentinel's discovery, so removed servers are forgotten and a corrupt file is harmless.
  */
 export function formatSentinelConfig(
-  paths: Paths,
+  paths: InstallPaths,
   secrets: ClusterSecrets,
   admin: string,
-  options: SentinelOptions,
+  options: SentinelConfigParams,
 ): string {
   return `# Written by cts-auth at every start of the Sentinel, and by the Sentinel while it runs.\n${SENTINEL_CONFIG_HASH}\n${formatSentinelSettings(paths, secrets, admin, options)}`
 }
 
 function formatSentinelSettings(
-  paths: Paths,
+  paths: InstallPaths,
   secrets: ClusterSecrets,
   admin: string,
-  options: SentinelOptions,
+  options: SentinelConfigParams,
 ): string {
   const { address, order, master, epoch } = options
   const toId = (ip: string) => computeSentinelId(options.clusterId, ip)
@@ -297,7 +297,10 @@ function computeSentinelId(clusterId: string, address: string): string {
 }
 
 /** Returns the services whose configuration was written by a release with different settings. */
-export function findOutdatedServices({ redisConfig, sentinelConfig }: Paths): ('redis' | 'sentinel')[] {
+export function findOutdatedServices({
+  redisConfig,
+  sentinelConfig,
+}: InstallPaths): ('redis' | 'sentinel')[] {
   return [
     ...(hasConfigDrift(redisConfig, REDIS_CONFIG_HASH) ? (['redis'] as const) : []),
     ...(hasConfigDrift(sentinelConfig, SENTINEL_CONFIG_HASH) ? (['sentinel'] as const) : []),

@@ -15,8 +15,8 @@ import { promisify } from 'node:util'
 import { readServiceAccount, removeAsServiceUser, serviceUserCommandPrefix } from '../../platform/accounts.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import { syncDirectory } from '../../platform/files.ts'
-import type { Log } from '../../platform/log.ts'
-import type { Paths } from '../../platform/paths.ts'
+import type { Logger } from '../../platform/log.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import {
   AOF_DIRECTORY,
   AOF_MANIFEST,
@@ -32,7 +32,7 @@ import { pluralize } from '../../text/format/prose.ts'
  * Checks the append-only file of a stopped Redis with redis-check-aof. Redis itself reports a failed load
  * only in its log, which is not machine-readable.
  */
-export async function isAofCorrupt(paths: Paths): Promise<boolean> {
+export async function isAofCorrupt(paths: InstallPaths): Promise<boolean> {
   const directory = join(paths.redisData, AOF_DIRECTORY)
   for (const file of listFilesToCheck(directory))
     if ((await checkAofFile(file, serviceUserCommandPrefix(paths))) === 'corrupt') return true
@@ -55,7 +55,7 @@ function listFilesToCheck(directory: string): string[] {
  * Creates the data directory if it is missing, and repairs holes in the append-only file. The repair runs as
  * the service user, who owns the directory: root could be tricked into writing elsewhere.
  */
-export async function prepareDataDirectory(paths: Paths, log: Log): Promise<void> {
+export async function prepareDataDirectory(paths: InstallPaths, log: Logger): Promise<void> {
   const { redisData } = paths
   const account = readServiceAccount(paths)
   const wasCreated = mkdirSync(redisData, { recursive: true, mode: 0o750 }) !== undefined
@@ -81,7 +81,7 @@ const MAX_ARCHIVES = { redis: 5, damaged: 1 }
 type ArchiveKind = keyof typeof MAX_ARCHIVES
 
 /** Archives the data of a stopped Redis, so that it starts empty. @returns the archive's path */
-export function moveToArchive(paths: Paths, kind: ArchiveKind = 'redis'): string {
+export function moveDataToArchive(paths: InstallPaths, kind: ArchiveKind = 'redis'): string {
   const directory = allocateArchivePath(paths, kind)
   if (existsSync(paths.redisData)) {
     renameSync(paths.redisData, directory)
@@ -95,7 +95,7 @@ export function moveToArchive(paths: Paths, kind: ArchiveKind = 'redis'): string
  * are safe because Redis writes its next files under new names.
  * @returns the archive's path
  */
-export function linkToArchive(paths: Paths): string {
+export function hardLinkDataToArchive(paths: InstallPaths): string {
   const directory = allocateArchivePath(paths)
   // Keep the directory open, so that replacing it with a symlink has no effect.
   const dir = openSync(join(paths.redisData, AOF_DIRECTORY), O_DIRECTORY | O_NOFOLLOW)
@@ -111,7 +111,7 @@ export function linkToArchive(paths: Paths): string {
 }
 
 /** Returns the path for a new archive, after deleting the oldest ones of its kind. */
-export function allocateArchivePath(paths: Paths, kind: ArchiveKind = 'redis'): string {
+export function allocateArchivePath(paths: InstallPaths, kind: ArchiveKind = 'redis'): string {
   mkdirSync(paths.archive, { recursive: true, mode: 0o750 })
   const names = readdirSync(paths.archive).filter((name) => name.startsWith(`${kind}_`))
   const newestFirst = names.sort().reverse()

@@ -56,7 +56,7 @@ export async function demoteMaster(
  * @param ip the candidate's address
  * @param isAwaited returns whether the master is still waiting for the response
  */
-export async function promoteAtOffset(
+export async function promoteWhenCaughtUp(
   candidate: Redis,
   ip: string,
   master: string,

@@ -1,4 +1,4 @@
-import type { Paths } from '../../platform/paths.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import { INFLUX_BACKUP_PORT, INFLUX_HTTP_PORT, resolveInfluxHost } from './constants.ts'
 
 /**
@@ -8,7 +8,7 @@ import { INFLUX_BACKUP_PORT, INFLUX_HTTP_PORT, resolveInfluxHost } from './const
  * operator has edited the file.
  * @param address the server's address from its environment (see resolveInfluxHost)
  */
-export function renderInfluxConfig(paths: Paths, address: string | undefined): string {
+export function renderInfluxConfig(paths: InstallPaths, address: string | undefined): string {
   const host = resolveInfluxHost(address)
   return `# InfluxDB of netq: the interface statistics of this server.
 reporting-disabled = true

@@ -1,9 +1,9 @@
 /** The database, default retention policy and measurement that hold the samples. */
 export const INFLUX_DATABASE = 'netq'
-export const SAMPLES_POLICY = 'netq'
+export const SAMPLES_RETENTION_POLICY = 'netq'
 export const SAMPLES_MEASUREMENT = 'interface_stats'
 /** The retention policy for the state of netq-stats-pushd, which never expires. */
-export const STATE_POLICY = 'state'
+export const STATE_RETENTION_POLICY = 'state'
 
 /** The port on which netq-stats-pushd serves Grafana and other clients (read-proxy.ts). */
 export const INFLUX_PROXY_PORT = 8086
@@ -24,4 +24,4 @@ export function resolveInfluxHost(address: string | undefined): string {
 }
 
 /** The fully qualified measurement, for a FROM clause. */
-export const SAMPLES_SOURCE = `"${INFLUX_DATABASE}"."${SAMPLES_POLICY}"."${SAMPLES_MEASUREMENT}"`
+export const QUALIFIED_SAMPLES_MEASUREMENT = `"${INFLUX_DATABASE}"."${SAMPLES_RETENTION_POLICY}"."${SAMPLES_MEASUREMENT}"`

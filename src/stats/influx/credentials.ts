@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { replaceFile } from '../../platform/files.ts'
-import type { Paths } from '../../platform/paths.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import { readVersionedFile } from '../../platform/versioned-files.ts'
 
 /** The socket of an InfluxDB and the file with its administrator's password. */
@@ -9,7 +9,7 @@ export interface InfluxEndpoint {
   readonly passwordFile: string
 }
 
-export const toInfluxEndpoint = (paths: Paths): InfluxEndpoint => ({
+export const toInfluxEndpoint = (paths: InstallPaths): InfluxEndpoint => ({
   socket: paths.influxSocket,
   passwordFile: paths.influxPassword,
 })

@@ -2,7 +2,7 @@ import { INTERFACE_COUNTERS } from '../rates.ts'
 import { SAMPLES_MEASUREMENT } from './constants.ts'
 
 /** An entry of the statistics stream (store/lua/batch.lua): one host's samples at one time. */
-export interface StatsEntry {
+export interface StatsStreamEntry {
   /** The stream entry ID, `<ms>-<n>` by the master's clock. */
   readonly id: string
   readonly host: string
@@ -19,7 +19,7 @@ const MAX_INT64 = 2n ** 63n - 1n
  * Converts an entry to line protocol. The store rejects anything that would need escaping. Counters stay
  * strings, because a JavaScript number loses precision above 2^53.
  */
-export function entryToPoints({ host, time, lines }: StatsEntry): string[] {
+export function entryToLineProtocol({ host, time, lines }: StatsStreamEntry): string[] {
   if (lines === '') return []
   return lines.split('\n').map((line) => {
     const [name = '', counters = ''] = line.split('\t')
@@ -30,7 +30,7 @@ export function entryToPoints({ host, time, lines }: StatsEntry): string[] {
 }
 
 /** Converts CSV with the columns name, tags, time, hostname, interface and the counters to line protocol. */
-export function csvToPoints(csv: string): string[] {
+export function csvToLineProtocol(csv: string): string[] {
   const [, ...rows] = csv.split('\n').filter((row) => row !== '')
   return rows.map((row) => {
     const [, , time = '', host = '', name = '', ...values] = row.split(',')

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
-import { errorMessage, type Log } from '../../platform/log.ts'
+import { errorMessage, type Logger } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { postToInflux } from './client.ts'
 import type { InfluxEndpoint } from './credentials.ts'
@@ -20,7 +20,7 @@ export class InfluxReadProxy {
   private readonly endpoint: InfluxEndpoint
   private readonly server: Server
 
-  constructor(endpoint: InfluxEndpoint, log: Pick<Log, 'error'>) {
+  constructor(endpoint: InfluxEndpoint, log: Pick<Logger, 'error'>) {
     this.endpoint = endpoint
     this.server = createServer((request, response) => {
       this.handle(request, response).catch((error: unknown) =>

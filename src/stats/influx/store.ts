@@ -1,24 +1,30 @@
 import { NewerFormatError, requireSupportedVersion } from '../../platform/storage-format.ts'
 import { INTERFACE_COUNTERS } from '../rates.ts'
-import type { InterfaceFilter, InterfaceUsage, SampleRange, StatsCheckpoint, StatsStore } from '../store.ts'
+import type {
+  InterfaceFilter,
+  InterfaceUsage,
+  SampleTimeRange,
+  StatsCheckpoint,
+  StatsStore,
+} from '../store.ts'
 import { InfluxBadRequestError, InfluxClient } from './client.ts'
 import {
   INFLUX_ADMIN_USER,
   INFLUX_DATABASE,
   INFLUX_READER_USER,
-  SAMPLES_POLICY,
-  SAMPLES_SOURCE,
-  STATE_POLICY,
+  QUALIFIED_SAMPLES_MEASUREMENT,
+  SAMPLES_RETENTION_POLICY,
+  STATE_RETENTION_POLICY,
 } from './constants.ts'
 import type { InfluxEndpoint } from './credentials.ts'
-import { csvToPoints } from './line-protocol.ts'
+import { csvToLineProtocol } from './line-protocol.ts'
 import { formatTimeCondition, queryInterfaceUsage } from './usage.ts'
 
 /** InfluxDB rejects requests over 25 MB, and a point with long names and numbers takes 700 bytes. */
 const MAX_POINTS_PER_WRITE = 5000
 
-const PROGRESS_SOURCE = `"${INFLUX_DATABASE}"."${STATE_POLICY}"."progress"`
-const GAP_SOURCE = `"${INFLUX_DATABASE}"."${STATE_POLICY}"."gap"`
+const PROGRESS_SOURCE = `"${INFLUX_DATABASE}"."${STATE_RETENTION_POLICY}"."progress"`
+const GAP_SOURCE = `"${INFLUX_DATABASE}"."${STATE_RETENTION_POLICY}"."gap"`
 
 /**
  * Stores the samples in the local InfluxDB, together with the writer's state, so that the two stay consistent
@@ -49,16 +55,16 @@ export class InfluxStore implements StatsStore {
     const shard = days < 2 ? '1h' : days <= 180 ? '1d' : '7d'
     const retention = `DURATION ${days}d REPLICATION 1 SHARD DURATION ${shard}`
     await this.influx
-      .query(`CREATE DATABASE "${INFLUX_DATABASE}" WITH ${retention} NAME "${SAMPLES_POLICY}"`)
+      .query(`CREATE DATABASE "${INFLUX_DATABASE}" WITH ${retention} NAME "${SAMPLES_RETENTION_POLICY}"`)
       // The database exists with a different retention.
       .catch(() =>
         this.influx.query(
-          `ALTER RETENTION POLICY "${SAMPLES_POLICY}" ON "${INFLUX_DATABASE}" ${retention} DEFAULT`,
+          `ALTER RETENTION POLICY "${SAMPLES_RETENTION_POLICY}" ON "${INFLUX_DATABASE}" ${retention} DEFAULT`,
         ),
       )
     await this.influx.query(`GRANT READ ON "${INFLUX_DATABASE}" TO "${INFLUX_READER_USER}"`)
     await this.influx.query(
-      `CREATE RETENTION POLICY "${STATE_POLICY}" ON "${INFLUX_DATABASE}" DURATION INF REPLICATION 1`,
+      `CREATE RETENTION POLICY "${STATE_RETENTION_POLICY}" ON "${INFLUX_DATABASE}" DURATION INF REPLICATION 1`,
     )
   }
 
@@ -66,7 +72,11 @@ export class InfluxStore implements StatsStore {
     let rejection: string | undefined
     for (let i = 0; i < points.length; i += MAX_POINTS_PER_WRITE) {
       try {
-        await this.influx.write(INFLUX_DATABASE, SAMPLES_POLICY, points.slice(i, i + MAX_POINTS_PER_WRITE))
+        await this.influx.write(
+          INFLUX_DATABASE,
+          SAMPLES_RETENTION_POLICY,
+          points.slice(i, i + MAX_POINTS_PER_WRITE),
+        )
       } catch (error) {
         if (!(error instanceof InfluxBadRequestError)) throw error
         rejection = error.message
@@ -85,7 +95,7 @@ export class InfluxStore implements StatsStore {
   async saveCheckpoint({ id, replid }: StatsCheckpoint, gapBefore?: number): Promise<void> {
     const lines = [`progress id="${id}",replid="${replid}" 0`]
     if (gapBefore !== undefined) lines.push(`gap open=true ${gapBefore}`)
-    await this.influx.write(INFLUX_DATABASE, STATE_POLICY, lines)
+    await this.influx.write(INFLUX_DATABASE, STATE_RETENTION_POLICY, lines)
   }
 
   async listGaps(): Promise<number[]> {
@@ -96,23 +106,23 @@ export class InfluxStore implements StatsStore {
   }
 
   async closeGap(gap: number): Promise<void> {
-    await this.influx.write(INFLUX_DATABASE, STATE_POLICY, [`gap open=false ${gap}`])
+    await this.influx.write(INFLUX_DATABASE, STATE_RETENTION_POLICY, [`gap open=false ${gap}`])
   }
 
-  async countByMinute(range: SampleRange): Promise<[minute: number, count: number][]> {
+  async countByMinute(range: SampleTimeRange): Promise<[minute: number, count: number][]> {
     const rows = await this.influx.queryRows(
-      `SELECT count(rx_bytes) FROM ${SAMPLES_SOURCE} WHERE ${formatTimeCondition(range)} GROUP BY time(1m) fill(none)`,
+      `SELECT count(rx_bytes) FROM ${QUALIFIED_SAMPLES_MEASUREMENT} WHERE ${formatTimeCondition(range)} GROUP BY time(1m) fill(none)`,
     )
     return rows.map(([time, count]) => [Number(time), Number(count)])
   }
 
-  async readPoints(range: SampleRange): Promise<string[]> {
+  async readPoints(range: SampleTimeRange): Promise<string[]> {
     const columns = ['hostname::tag', 'interface::tag', ...INTERFACE_COUNTERS].join(', ')
-    const statement = `SELECT ${columns} FROM ${SAMPLES_SOURCE} WHERE ${formatTimeCondition(range)}`
-    return csvToPoints(await this.influx.queryCsv(statement))
+    const statement = `SELECT ${columns} FROM ${QUALIFIED_SAMPLES_MEASUREMENT} WHERE ${formatTimeCondition(range)}`
+    return csvToLineProtocol(await this.influx.queryCsv(statement))
   }
 
-  readUsage(range: SampleRange, filter: InterfaceFilter): Promise<InterfaceUsage[]> {
+  readUsage(range: SampleTimeRange, filter: InterfaceFilter): Promise<InterfaceUsage[]> {
     return queryInterfaceUsage(this.influx, range, filter)
   }
 }

@@ -1,8 +1,8 @@
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { type CounterSample, INTERFACE_COUNTERS, mapCounters, sumCounterIncreases } from '../rates.ts'
-import type { InterfaceFilter, InterfaceUsage, SampleRange } from '../store.ts'
+import type { InterfaceFilter, InterfaceUsage, SampleTimeRange } from '../store.ts'
 import type { InfluxClient, InfluxSeries } from './client.ts'
-import { INFLUX_DATABASE, SAMPLES_MEASUREMENT, SAMPLES_SOURCE } from './constants.ts'
+import { INFLUX_DATABASE, QUALIFIED_SAMPLES_MEASUREMENT, SAMPLES_MEASUREMENT } from './constants.ts'
 
 /** The agents' sampling interval, used to estimate the number of samples in a range. */
 const SAMPLE_INTERVAL_MS = 15_000
@@ -18,7 +18,7 @@ const MAX_SAMPLES = 1_000_000
  */
 export async function queryInterfaceUsage(
   client: InfluxClient,
-  range: SampleRange,
+  range: SampleTimeRange,
   filter: InterfaceFilter,
   exact = MAX_EXACT_SAMPLES,
 ): Promise<InterfaceUsage[]> {
@@ -30,7 +30,7 @@ export async function queryInterfaceUsage(
   )
   const samples = Math.round((interfaces * (range.to - range.from)) / SAMPLE_INTERVAL_MS)
   if (samples > MAX_SAMPLES) throw new ApiError(apiErrors.create('many-samples', { samples, interfaces }))
-  const where = `FROM ${SAMPLES_SOURCE} WHERE ${[formatTimeCondition(range), ...tags].join(' AND ')}`
+  const where = `FROM ${QUALIFIED_SAMPLES_MEASUREMENT} WHERE ${[formatTimeCondition(range), ...tags].join(' AND ')}`
   if (samples <= exact) return readExact(client, where)
   const steps = Math.max(10, Math.floor(MAX_EXACT_SAMPLES / interfaces))
   return readDownsampled(client, where, Math.ceil((range.to - range.from) / steps))
@@ -90,4 +90,4 @@ function quoteString(text: string): string {
   return `'${text.replace(/[\\']/g, '\\$&').replace(/\n/g, '\\n')}'`
 }
 
-export const formatTimeCondition = ({ from, to }: SampleRange) => `time >= ${from}ms AND time < ${to}ms`
+export const formatTimeCondition = ({ from, to }: SampleTimeRange) => `time >= ${from}ms AND time < ${to}ms`

@@ -10,7 +10,7 @@ import {
 import { rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { openUntrustedFile, publishFile } from '../../platform/files.ts'
+import { commitTempFile, openUntrustedFile } from '../../platform/files.ts'
 import { AOF_DIRECTORY } from './format.ts'
 
 /**
@@ -39,7 +39,7 @@ export async function repairAof(dataDirectory: string): Promise<number> {
       await rm(tempPath, { force: true })
       const target = createWriteStream(tempPath, { flags: 'wx', mode, flush: true })
       await pipeline(stripAofHoles(createReadStream(path)), target)
-      publishFile(tempPath, path)
+      commitTempFile(tempPath, path)
     } catch (error) {
       await rm(tempPath, { force: true })
       throw error

@@ -1,13 +1,13 @@
 import type { Redis } from 'ioredis'
 import { type ClusterSecrets, readAdminPassword } from '../../config/secrets.ts'
 import { readIfRegularFile } from '../../platform/files.ts'
-import type { Paths } from '../../platform/paths.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
 import { connectRedis, type RedisConnectOptions } from './connection.ts'
 import { ADMIN_USER, LEGACY_ADMIN_USER, REDIS_PORT, SENTINEL_PORT } from './constants.ts'
 
 /** The paths, address and secrets needed to administer the local Redis and Sentinel. */
 interface AdminConnectionContext {
-  readonly paths: Paths
+  readonly paths: InstallPaths
   readonly address: string | undefined
   readonly secrets: Pick<ClusterSecrets, 'legacyAdmin'> | undefined
 }
@@ -44,12 +44,12 @@ export async function connectAsAdmin(
  * complete config file without `unixsocket` indicates that build: if the file is missing or corrupt, the
  * running process still has its socket.
  */
-export function hasAdminSocket(paths: Paths, service: 'redis' | 'sentinel'): boolean {
+export function hasAdminSocket(paths: InstallPaths, service: 'redis' | 'sentinel'): boolean {
   const config = readIfRegularFile(service === 'redis' ? paths.redisConfig : paths.sentinelConfig) ?? ''
   return /^unixsocket /m.test(config) || !/^port \d+$/m.test(config)
 }
 
 /** Checks the config file, which Redis rewrites at runtime, for whether the local Redis accepts only TLS. */
-export function isRedisTlsOnly({ redisConfig }: Pick<Paths, 'redisConfig'>): boolean {
+export function isRedisTlsOnly({ redisConfig }: Pick<InstallPaths, 'redisConfig'>): boolean {
   return /^port 0$/m.test(readIfRegularFile(redisConfig) ?? '')
 }

@@ -2,13 +2,13 @@ import { createHash } from 'node:crypto'
 import { FORMAT_VERSIONS, requireSupportedVersion } from '../../platform/storage-format.ts'
 
 /** A server's role as stored in Redis: `<role> <since>`. */
-export interface StoredRole {
+export interface StoredServerRole {
   readonly role: string
   /** When the server took the role, in ms since the epoch. */
   readonly since: number
 }
 
-export function parseStoredRole(text: string): StoredRole {
+export function parseStoredRole(text: string): StoredServerRole {
   const [role = '', since] = text.split(' ')
   return { role, since: Number(since) }
 }
@@ -17,7 +17,7 @@ export function parseStoredRole(text: string): StoredRole {
 export const STORE_FORMAT_VERSION = String(FORMAT_VERSIONS.store)
 
 /** Throws NewerFormatError for the field `format` of a store that a later release has written. */
-export function requireSupportedStore(format: string | null | undefined): void {
+export function requireSupportedStoreFormat(format: string | null | undefined): void {
   requireSupportedVersion('store', 'the store', Number(format ?? 1))
 }
 
@@ -54,5 +54,5 @@ export function buildStoreKeys(prefix: string) {
 }
 
 /** Identifies a store without revealing its secret key prefix. It changes when a server joins a cluster. */
-export const computeStoreDigest = ({ log }: { readonly log: string }): string =>
+export const computeStoreIdDigest = ({ log }: { readonly log: string }): string =>
   createHash('sha256').update(log).digest('hex').slice(0, 16)

@@ -1,5 +1,5 @@
 import { isIPv4 } from 'node:net'
-import { type FunctionReply, functionReplySchema } from '../../model/protocol/store.ts'
+import { type LuaFunctionReply, luaFunctionReplySchema } from '../../model/protocol/store.ts'
 import { validateWithSchema } from '../../model/schemas.ts'
 import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
 import type { DialedConnection } from './dial.ts'
@@ -19,17 +19,17 @@ export interface ClusterInfo {
   readonly previousClusterIds?: readonly string[]
 }
 
-export const validateFunctionReply = (reply: unknown): FunctionReply =>
-  validateWithSchema(functionReplySchema, reply, 'unexpected reply: not a netq telemetry server')
+export const validateLuaFunctionReply = (reply: unknown): LuaFunctionReply =>
+  validateWithSchema(luaFunctionReplySchema, reply, 'unexpected reply: not a netq telemetry server')
 
-export const parseClusterInfo = ([, lastAppliedSeq, servers, clusterId]: FunctionReply): ClusterInfo => ({
+export const parseClusterInfo = ([, lastAppliedSeq, servers, clusterId]: LuaFunctionReply): ClusterInfo => ({
   lastAppliedSeq,
   servers,
   clusterId,
 })
 
 /** Parses a hello or heartbeat reply. Certificate pins are only trusted if `secure` (received over TLS). */
-export function parseClusterInfoWithPins(reply: FunctionReply, secure: boolean): ClusterInfo {
+export function parseClusterInfoWithPins(reply: LuaFunctionReply, secure: boolean): ClusterInfo {
   const [, , , , , pins, previousIds = ''] = reply
   const info = { ...parseClusterInfo(reply), previousClusterIds: previousIds.split(' ') }
   return secure && pins ? { ...info, certificates: parseCertificatePins(pins) } : info
@@ -38,7 +38,7 @@ export function parseClusterInfoWithPins(reply: FunctionReply, secure: boolean):
 /** Fetches cluster info from a master or a replica, without a hello. Build f0105f5 does not support this. */
 export async function fetchClusterInfo({ redis, secure }: DialedConnection): Promise<ClusterInfo> {
   const raw = await redis.call('FCALL', 'netq_vouched', '0')
-  return parseClusterInfoWithPins(validateFunctionReply(raw), secure)
+  return parseClusterInfoWithPins(validateLuaFunctionReply(raw), secure)
 }
 
 /** Parses `<address> <fingerprint> <address> <fingerprint> ...`, skipping invalid pairs. */

@@ -19,7 +19,10 @@ export interface DialedConnection {
   readonly secure: boolean
 }
 
-export type Dialer = (endpoint: { readonly host: string; readonly port: number }) => Promise<DialedConnection>
+export type RedisDialer = (endpoint: {
+  readonly host: string
+  readonly port: number
+}) => Promise<DialedConnection>
 
 /** Timeouts for connecting and for each command during master discovery. */
 const DIAL_TIMEOUTS = { connectMs: 300, commandMs: 800 }
@@ -32,7 +35,7 @@ const TLS_BACKOFF_MS = 60_000
 const MAX_TLS_TIMEOUTS = 3
 
 /** Connects in clear text, for clients that are not agents. */
-export const dialPlaintext: Dialer = async (endpoint) => ({
+export const dialPlaintext: RedisDialer = async (endpoint) => ({
   redis: await connectRedis({ ...endpoint, ...DIAL_TIMEOUTS }),
   secure: false,
 })
@@ -51,7 +54,7 @@ export function createAgentDialer(
   redisPort: number,
   vrf: string | undefined,
   timeouts = DIAL_TIMEOUTS,
-): Dialer {
+): RedisDialer {
   const options = { ...timeouts, ...(vrf === undefined ? {} : { vrf }) }
   const tlsBackoffUntil = new Map<string, number>()
   const tlsTimeoutCounts = new Map<string, number>()
@@ -101,7 +104,7 @@ export function createAgentDialer(
 /** Checks whether a server's Redis offers TLS, and pins its certificate if so. Never rejects. */
 export async function probeTlsSupport(
   pins: ServerPinStore,
-  endpoint: Parameters<Dialer>[0],
+  endpoint: Parameters<RedisDialer>[0],
   vrf: string | undefined,
 ): Promise<boolean> {
   const connection = await createAgentDialer(pins, endpoint.port, vrf)(endpoint).catch(() => undefined)

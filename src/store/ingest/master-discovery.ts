@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Redis } from 'ioredis'
-import { masterAddressReplySchema, roleReplySchema } from '../../model/protocol/store.ts'
+import { masterAddressReplySchema, redisRoleReplySchema } from '../../model/protocol/store.ts'
 import { validateWithSchema } from '../../model/schemas.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { SENTINEL_MASTER_NAME, SENTINEL_PORT } from '../client/constants.ts'
-import { type DialedConnection, type Dialer, dialPlaintext } from './dial.ts'
+import { type DialedConnection, dialPlaintext, type RedisDialer } from './dial.ts'
 
 /** The latest result per server address: a message without a period, and its time in ms since the epoch. */
 export type DiscoveryAttempts = Readonly<Record<string, { readonly why: string; readonly at: number }>>
@@ -62,7 +62,7 @@ const INVALID_ROLE = 'sent an invalid ROLE reply'
 export class MasterFinder {
   private readonly servers: readonly string[]
   private readonly port: number
-  private readonly dial: Dialer
+  private readonly dial: RedisDialer
   private readonly allowStandalone: () => boolean
   private readonly connections = new Map<string, Promise<DialedConnection>>()
   /** Unanswered ROLE queries by address. The next search picks them up. */
@@ -76,7 +76,7 @@ export class MasterFinder {
   constructor(
     servers: readonly string[],
     port: number,
-    dial: Dialer = dialPlaintext,
+    dial: RedisDialer = dialPlaintext,
     allowStandalone: () => boolean = () => false,
   ) {
     this.servers = servers
@@ -157,7 +157,7 @@ export class MasterFinder {
   private async fetchRole(ip: string, minReplicas = 0): Promise<RoleResult> {
     try {
       const { redis, secure, reply } = await this.sendCommand(ip, this.port, 'ROLE')
-      const { role, follows, replicas } = validateWithSchema(roleReplySchema, reply, INVALID_ROLE)
+      const { role, follows, replicas } = validateWithSchema(redisRoleReplySchema, reply, INVALID_ROLE)
       if (role === 'master' && replicas < minReplicas) return { why: 'has no replica' }
       if (role === 'master') {
         // The caller now owns this connection.

@@ -3,14 +3,14 @@ import type { Redis } from 'ioredis'
 import { parseQuotaReason, quotaReasons } from '../../model/messages/quota-reasons.ts'
 import { explainWriteRejection } from '../../model/messages/write-errors.ts'
 import type { Batch } from '../../model/protocol/batch.ts'
-import { type FunctionReply, parseStoreProtocol } from '../../model/protocol/store.ts'
-import { PROTOCOL } from '../../model/protocol/version.ts'
-import type { AgentInfo } from '../../model/queries/store-reader.ts'
+import { type LuaFunctionReply, parseStoreProtocolVersion } from '../../model/protocol/store.ts'
+import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
+import type { AgentReportedInfo } from '../../model/queries/store-reader.ts'
 import {
   type ClusterInfo,
   parseClusterInfo,
   parseClusterInfoWithPins,
-  validateFunctionReply,
+  validateLuaFunctionReply,
 } from './cluster-info.ts'
 
 /** The store permanently rejected a batch. No part of it was applied. */
@@ -71,7 +71,7 @@ export class IngestSession {
   private readonly id = randomUUID()
   private highAvailability = false
   /** The protocol version of the master, known after the hello. */
-  private protocol: number = PROTOCOL.initial
+  private protocol: number = PROTOCOL_VERSIONS.initial
 
   /** @param secure true if connected over TLS with the server's pinned certificate */
   constructor(ip: string, redis: Redis, host: string, agent: string, secure = false) {
@@ -95,7 +95,7 @@ export class IngestSession {
     const [reply] = await this.runPipeline([hello])
     const parsed = parseFunctionReply(reply)
     const cluster = parseClusterInfoWithPins(parsed, this.secure)
-    this.protocol = parseStoreProtocol(parsed)
+    this.protocol = parseStoreProtocolVersion(parsed)
     this.highAvailability = cluster.servers.length > 1
     if (this.highAvailability) await this.waitForReplica()
     return cluster
@@ -110,7 +110,7 @@ export class IngestSession {
    */
   async push(batches: readonly Batch[], resentUpTo: number): Promise<ClusterInfo> {
     const calls =
-      this.protocol >= PROTOCOL.localAdministration
+      this.protocol >= PROTOCOL_VERSIONS.localAdministration
         ? [this.buildPushCall(batches, resentUpTo)]
         : batches.map((batch) => this.buildLegacyApplyCall(batch, resentUpTo))
     const replies = await this.runPipeline(calls, this.highAvailability ? 1 : 0)
@@ -134,7 +134,7 @@ export class IngestSession {
     return cluster!
   }
 
-  async sendHeartbeat(now: number, info: AgentInfo): Promise<ClusterInfo> {
+  async sendHeartbeat(now: number, info: AgentReportedInfo): Promise<ClusterInfo> {
     const heartbeat = ['netq_beat', this.host, this.id, String(now), JSON.stringify(info)]
     const [reply] = await this.runPipeline([heartbeat])
     const cluster = parseClusterInfoWithPins(parseFunctionReply(reply), this.secure)
@@ -201,8 +201,8 @@ export class IngestSession {
  * Parses a Lua function's reply. An error reply is thrown as the matching error class.
  * @param batch the batch in the call, if it had exactly one
  */
-function parseFunctionReply(reply: unknown, batch?: Batch): FunctionReply {
-  if (!(reply instanceof Error)) return validateFunctionReply(reply)
+function parseFunctionReply(reply: unknown, batch?: Batch): LuaFunctionReply {
+  if (!(reply instanceof Error)) return validateLuaFunctionReply(reply)
   const { message } = reply
   if (batch && /REFUSED/.test(message))
     throw new BatchRejectedError(batch.seq, message.replace(/^.*REFUSED /, ''))
@@ -219,7 +219,7 @@ function parseFunctionReply(reply: unknown, batch?: Batch): FunctionReply {
 }
 
 /** Converts the REFUSED reply of netq_push, which names one of the submitted batches, to an error. */
-function toRejectionError(reply: FunctionReply, batches: readonly Batch[]): Error {
+function toRejectionError(reply: LuaFunctionReply, batches: readonly Batch[]): Error {
   const [, , , , , rejectedSeq, reason = ''] = reply
   const rejected = batches.find(({ seq }) => seq === Number(rejectedSeq))
   return rejected

@@ -3,10 +3,10 @@ import type { DeliveryRecord } from '../../model/events/notifications.ts'
 import { parseQuotaReason } from '../../model/messages/quota-reasons.ts'
 import { parseStoredRowText } from '../../model/protocol/batch.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
-import { resolveProtocol } from '../../model/protocol/version.ts'
+import { resolveProtocolVersion } from '../../model/protocol/version.ts'
 import type {
-  AgentInfo,
   AgentRecord,
+  AgentReportedInfo,
   CollectionFailure,
   MissingRowsCallback,
   StoreHealth,
@@ -16,11 +16,11 @@ import type { PendingAgent } from '../../model/settings/enrollment.ts'
 import type { ValidationStatus } from '../../model/settings/validation.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { requireSupportedStore } from '../client/keys.ts'
+import { requireSupportedStoreFormat } from '../client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../client/local-connection.ts'
 import { scanHash } from '../client/paging.ts'
 import { readValidationResults } from '../settings/read.ts'
-import { RowBuffer } from './row-buffer.ts'
+import { BoundedRowBuffer } from './row-buffer.ts'
 import { parseUntrustedObject } from './stored-row.ts'
 
 /** Bounds memory use without adding significant round trips. */
@@ -72,7 +72,7 @@ export class LocalStoreReader implements StoreReader {
     const sizes = await this.runPipelined<TableLocation, number | null>(locations, (pipeline, { key }) =>
       pipeline.memory('USAGE', key, 'SAMPLES', MEMORY_USAGE_SAMPLES),
     )
-    const buffer = new RowBuffer(tables.length, onMissing)
+    const buffer = new BoundedRowBuffer(tables.length, onMissing)
     const sized = locations.map((location, i) => ({ ...location, bytes: sizes[i] ?? 0 }))
     for (const batch of groupIntoBatches(sized)) {
       const [first] = batch as [SizedTable]
@@ -101,7 +101,7 @@ export class LocalStoreReader implements StoreReader {
       redis.call('ROLE') as Promise<[string]>,
       redis.hmget(keys.totals, 'refused', 'late'),
     ])
-    requireSupportedStore(format)
+    requireSupportedStoreFormat(format)
     return {
       markerTime: Number(time ?? 0),
       writableSince: Number(since ?? 0),
@@ -222,14 +222,14 @@ export function parsePendingAgents(hash: Readonly<Record<string, string>>): Pend
 
 function parseAgentRecord(hostname: string, hash: Record<string, string>): AgentRecord {
   const reported = parseUntrustedObject(hash.info ?? '{}') ?? {}
-  const number = (name: keyof AgentInfo) => (typeof reported[name] === 'number' ? reported[name] : 0)
+  const number = (name: keyof AgentReportedInfo) => (typeof reported[name] === 'number' ? reported[name] : 0)
   const unreadable = parseUnreadableTables(reported.unreadable)
   const leftOut = Object.entries(reported.leftOut ?? {}).filter(([, rows]) => Number.isSafeInteger(rows))
-  const info: AgentInfo = {
+  const info: AgentReportedInfo = {
     version: typeof reported.version === 'string' ? reported.version : '',
     ...(hash.info === undefined
       ? {}
-      : { protocol: resolveProtocol(reported.protocol, 'heartbeatMs' in reported) }),
+      : { protocol: resolveProtocolVersion(reported.protocol, 'heartbeatMs' in reported) }),
     systemStart: number('systemStart'),
     agentStart: number('agentStart'),
     spooledBatches: number('spooledBatches'),

@@ -17,7 +17,7 @@ interface HostRows {
  * push a quarter of a gigabyte, and that must not hide the others. A host that is alone in the buffer keeps
  * the rows that fit.
  */
-export class RowBuffer {
+export class BoundedRowBuffer {
   private readonly tableCount: number
   private readonly onMissing: MissingRowsCallback
   private readonly hosts = new Map<string, HostRows>()

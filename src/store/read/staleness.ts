@@ -1,4 +1,4 @@
-import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../model/messages/warnings.ts'
 import type { StoreHealth } from '../../model/queries/store-reader.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../client/replication.ts'
@@ -11,12 +11,12 @@ export function isReplicaStale(replica: Pick<ReplicaState, 'markerTime'>, now: n
 }
 
 /** Builds the warnings about the local replica and its clock that accompany a query result. */
-export function buildReplicaWarnings(replica: ReplicaState, now: number): Warning[] {
+export function buildReplicaWarnings(replica: ReplicaState, now: number): QueryWarning[] {
   const historyWarnings = replica.past ? buildHistoryWarnings(replica.past) : []
   return [...historyWarnings, ...buildStalenessWarnings(replica, now)]
 }
 
-function buildHistoryWarnings({ at, server, gap }: NonNullable<ReplicaState['past']>): Warning[] {
+function buildHistoryWarnings({ at, server, gap }: NonNullable<ReplicaState['past']>): QueryWarning[] {
   const asOf = queryWarnings.create('as-of', { time: formatIsoSeconds(at), server })
   if (!gap) return [asOf]
   const [from, until] = [formatIsoSeconds(gap.from), formatIsoSeconds(gap.until)]
@@ -24,7 +24,7 @@ function buildHistoryWarnings({ at, server, gap }: NonNullable<ReplicaState['pas
 }
 
 /** Builds the warning, if any, that the local replica is not up to date at `now`. */
-export function buildStalenessWarnings(replica: ReplicaState, now: number): Warning[] {
+export function buildStalenessWarnings(replica: ReplicaState, now: number): QueryWarning[] {
   const seconds = (now - replica.markerTime) / 1000
   if (replica.isMaster && isReplicaStale(replica, now))
     return [queryWarnings.create('no-writes', replica.markerTime > 0 ? { seconds } : {})]

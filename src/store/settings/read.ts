@@ -1,7 +1,7 @@
 import { VALIDATION_KEY_PREFIX } from '../../model/events/system-events.ts'
 import type { CustomCheck } from '../../model/settings/custom-check.ts'
 import { ENROLLMENT_MODES, type EnrollmentMode } from '../../model/settings/enrollment.ts'
-import type { NamedRecord, NamedSetting } from '../../model/settings/named-setting.ts'
+import type { NamedSettingDefinition, NamedSettingRecord } from '../../model/settings/named-setting.ts'
 import {
   type ValidationResult,
   type ValidationStatus,
@@ -12,18 +12,18 @@ import type { ExpectedCable } from '../../text/net/cable.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
 /** Reads all stored records of a named setting, in the setting's order. */
-export async function readNamedRecords<T extends NamedRecord>(
+export async function readNamedRecords<T extends NamedSettingRecord>(
   { redis, keys }: StoreHandle,
-  setting: NamedSetting<T>,
+  setting: NamedSettingDefinition<T>,
 ): Promise<T[]> {
   const texts = await redis.hvals(keys.namedSetting(setting))
   return texts.map((text) => JSON.parse(text) as T).sort(setting.compare)
 }
 
 /** Reads one record by its name or, for an API token, by its digest. */
-export async function readNamedRecord<T extends NamedRecord>(
+export async function readNamedRecord<T extends NamedSettingRecord>(
   { redis, keys }: StoreHandle,
-  setting: NamedSetting<T>,
+  setting: NamedSettingDefinition<T>,
   field: string,
 ): Promise<T | undefined> {
   const text = await redis.hget(keys.namedSetting(setting), field)
@@ -52,7 +52,7 @@ export async function readEnrollmentSettings({ redis, keys }: StoreHandle) {
     redis.hvals(keys.enrolmentTokens),
   ])
   const choice: EnrollmentMode = ENROLLMENT_MODES.find((mode) => mode === storedMode) ?? 'open'
-  return { choice, tokens: tokens.map((text) => JSON.parse(text) as NamedRecord) }
+  return { choice, tokens: tokens.map((text) => JSON.parse(text) as NamedSettingRecord) }
 }
 
 /** Fields of the `checks` hash: one for the blueprint, and one for each server's custom checks. */

@@ -1,16 +1,16 @@
 import type { Redis } from 'ioredis'
 import type {
   SettingEdit,
+  SettingEditOutcome,
   SettingKind,
-  SettingOutcome,
   SettingWriteResult,
 } from '../../model/protocol/setting-writes.ts'
-import { toLimitField } from '../../model/settings/limits.ts'
-import type { NamedRecord } from '../../model/settings/named-setting.ts'
+import { toLimitHashField } from '../../model/settings/limits.ts'
+import type { NamedSettingRecord } from '../../model/settings/named-setting.ts'
 import { NAMED_SETTINGS, type NamedSettingEdit } from '../../model/settings/registry.ts'
 import { waitForReplicaAck } from '../client/replication.ts'
 
-type FunctionCaller = (name: string, ...args: (string | number)[]) => Promise<SettingOutcome>
+type FunctionCaller = (name: string, ...args: (string | number)[]) => Promise<SettingEditOutcome>
 
 interface SettingWriter<K extends SettingKind> {
   /** Returns the word of the `netq config ts show` command that displays the edit's effect. */
@@ -27,7 +27,7 @@ function toNamedEditArguments(edit: NamedSettingEdit): (string | number)[] {
   if (!setting) return ['checks', 'set', edit.name!, edit.text as string]
   const { key, peer, maxRecords } = setting
   if (edit.do === peer.delete) return [key, 'del', edit.name!]
-  const record = edit[peer.property] as NamedRecord
+  const record = edit[peer.property] as NamedSettingRecord
   return [key, 'add', record.name, edit.digest ?? record.name, JSON.stringify(record), maxRecords]
 }
 
@@ -53,7 +53,7 @@ const WRITERS: { readonly [K in SettingKind]: SettingWriter<K> } = {
   },
   limit: {
     noun: () => 'limits',
-    write: (call, edit) => call('netq_limit', toLimitField(edit), edit.amount ?? '').then(() => ({})),
+    write: (call, edit) => call('netq_limit', toLimitHashField(edit), edit.amount ?? '').then(() => ({})),
   },
   clearText: {
     noun: () => 'clear-text',
@@ -70,7 +70,7 @@ export async function applySettingEdit<K extends SettingKind>(
 ): Promise<SettingWriteResult<K>> {
   const { noun, write } = WRITERS[kind]
   const call: FunctionCaller = (name, ...args) =>
-    redis.call('FCALL', name, 0, ...args) as Promise<SettingOutcome>
+    redis.call('FCALL', name, 0, ...args) as Promise<SettingEditOutcome>
   const result = await write(call, edit)
   if (await waitForReplicaAck(redis, clusterSize)) return result
   throw new Error(

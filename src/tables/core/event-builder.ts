@@ -6,7 +6,7 @@ import type { EventDraft, EventType, Row } from './table.ts'
  * undefined unless it is a non-empty string or a number, because rows are untrusted: any agent version or
  * store client may have written them.
  */
-export function fieldText(row: Row | undefined, field: string): string | undefined {
+export function formatFieldForEvent(row: Row | undefined, field: string): string | undefined {
   const value: unknown = row?.[field]
   if (typeof value === 'number') return String(value)
   if (typeof value !== 'string' || value === '') return undefined
@@ -14,12 +14,12 @@ export function fieldText(row: Row | undefined, field: string): string | undefin
 }
 
 /** Returns a field's old and new value if both are known and differ. Undefined for added and removed rows. */
-export function fieldChange(
+export function getFieldChange(
   { before, after }: { readonly before?: Row; readonly after?: Row },
   field: string,
 ): { readonly from: string; readonly to: string } | undefined {
-  const from = fieldText(before, field)
-  const to = fieldText(after, field)
+  const from = formatFieldForEvent(before, field)
+  const to = formatFieldForEvent(after, field)
   return from === undefined || to === undefined || from === to ? undefined : { from, to }
 }
 
@@ -37,8 +37,8 @@ export function createEventBuilder(type: EventType, prefix: string, about: strin
   })
 }
 
-/** Joins values for a message, with the same limits as `fieldText`. */
-export const formatEventList = (values: readonly string[]): string => truncatePrintable(values.join(', '))
+/** Joins values for a message, with the same limits as `formatFieldForEvent`. */
+export const formatListForEvent = (values: readonly string[]): string => truncatePrintable(values.join(', '))
 
 /** Returns ` vrf NAME`, or an empty string for the default VRF. */
 export function formatVrfSuffix(vrf: string): string {

@@ -3,11 +3,11 @@ import { compileGlob } from '../../text/parse/glob.ts'
 import type { QueryArguments, Table, TableQuerySpec } from './table.ts'
 
 /** The usage fragment for the arguments that every table query accepts. */
-export const COMMON_USAGE =
+export const COMMON_QUERY_USAGE =
   '[around <text-time>|changes [between <text-time> and <text-endtime>]] [count] [json]'
 
 /** Returns an argument's value, or undefined if it is absent or a bare keyword. */
-export function stringArgument(args: QueryArguments, name: string): string | undefined {
+export function getStringArgument(args: QueryArguments, name: string): string | undefined {
   const value = args[name]
   return typeof value === 'string' ? value : undefined
 }
@@ -17,7 +17,7 @@ const MAX_MATCHED_NAME_CHARS = 1000
 
 /** Creates a predicate for an exact name or a glob. It accepts everything if the argument is absent. */
 export function createNameFilter(args: QueryArguments, argument: string): (name: unknown) => boolean {
-  const pattern = stringArgument(args, argument)
+  const pattern = getStringArgument(args, argument)
   if (pattern === undefined) return () => true
   const matches = compileGlob(pattern)
   return (name) =>
@@ -78,7 +78,7 @@ export function filterByName(argument: string, field: string): NonNullable<Table
 
 /** Parses the `<ip>` or `<ip/prefixlen>` argument. Throws if it is invalid or of the other IP version. */
 export function parsePrefixArgument(args: QueryArguments, version: 4 | 6): IpPrefix | undefined {
-  const text = stringArgument(args, 'ip') ?? stringArgument(args, 'ip/prefixlen')
+  const text = getStringArgument(args, 'ip') ?? getStringArgument(args, 'ip/prefixlen')
   if (text === undefined) return undefined
   const prefix = parsePrefix(normalizeIp(text))
   if (!prefix) throw new Error(`invalid IPv${version} address or prefix "${text}"`)
@@ -91,7 +91,7 @@ export function parsePrefixArgument(args: QueryArguments, version: 4 | 6): IpPre
 
 /** Returns the `<mac>` argument in lowercase, as the kernel prints it. Throws if it is invalid. */
 export function parseMacArgument(args: QueryArguments): string | undefined {
-  const text = stringArgument(args, 'mac')?.toLowerCase()
+  const text = getStringArgument(args, 'mac')?.toLowerCase()
   if (text !== undefined && !/^[\da-f]{2}(:[\da-f]{2}){5}$/.test(text))
     throw new Error(`invalid MAC address "${text}": expected a value such as 44:38:39:00:00:5d`)
   return text
@@ -99,7 +99,7 @@ export function parseMacArgument(args: QueryArguments): string | undefined {
 
 /** Parses the `<1-4096>` argument of `vlan`. Throws if it is invalid. */
 export function parseVlanArgument(args: QueryArguments): number | undefined {
-  const text = stringArgument(args, '1-4096')
+  const text = getStringArgument(args, '1-4096')
   if (text === undefined) return undefined
   const vlan = /^\d{1,4}$/.test(text) ? Number(text) : 0
   if (vlan < 1 || vlan > 4096) throw new Error(`invalid VLAN ID "${text}": expected a number from 1 to 4096`)

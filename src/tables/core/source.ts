@@ -21,13 +21,13 @@ export interface ExecCommand {
 }
 
 /** A long-running command that prints something whenever its daemon's state changes. */
-export interface WatchCommand extends ExecCommand {
+export interface ChangeWatchCommand extends ExecCommand {
   /** The daemon's socket, which exists while it runs. */
   readonly socket: string
 }
 
 /** An HTTP GET endpoint on a daemon's unix socket. */
-export interface SocketEndpoint {
+export interface UnixHttpEndpoint {
   /** The daemon's name, for logs and warnings. */
   readonly name: string
   readonly path: string
@@ -48,7 +48,7 @@ interface PollSchedule {
    */
   readonly dependsOn?: { readonly table: string; readonly ms: number }
   /** A command whose output triggers a poll. */
-  readonly watch?: WatchCommand
+  readonly watch?: ChangeWatchCommand
   /** Runs the source only on every Nth periodic poll (default 1). For costly sources whose data can wait. */
   readonly pollEvery?: number
 }
@@ -62,14 +62,14 @@ export interface ExecSource extends PollSchedule, ExecCommand {
  * A command for an FRR daemon. The agent sends it over the daemon's vty socket, because starting vtysh costs
  * 37 ms of CPU. It falls back to vtysh where FRR runs elsewhere, such as in a container.
  */
-export interface VtySource extends PollSchedule {
+export interface FrrVtySource extends PollSchedule {
   readonly kind: 'vty'
   readonly daemon: string
   readonly command: string
 }
 
 /** An HTTP request to a daemon. The output is empty while the daemon is stopped. */
-export interface SocketSource extends PollSchedule, SocketEndpoint {
+export interface UnixHttpSource extends PollSchedule, UnixHttpEndpoint {
   readonly kind: 'socket'
   /** The path on which the daemon streams one line per change. Each line triggers a poll. */
   readonly eventsPath?: string
@@ -84,14 +84,14 @@ export interface NetlinkSource extends PollSchedule, ExecCommand {
 }
 
 /** An input of a table. Tables that declare the same source share one poll of it. */
-export type TableSource = ExecSource | VtySource | SocketSource | NetlinkSource
+export type TableSource = ExecSource | FrrVtySource | UnixHttpSource | NetlinkSource
 
 /** For data that may be 30 s old. Keeps the idle agent below 1% CPU. */
-export const EVERY_SECOND_POLL = { pollEvery: 2 }
+export const POLL_EVERY_OTHER_CYCLE = { pollEvery: 2 }
 /** Polls after a link change. FRR daemons took up to 70 ms to drop the neighbors behind a failed link. */
-export const AFTER_LINK_CHANGE = { dependsOn: { table: 'link', ms: 100 } }
+export const POLL_AFTER_LINK_CHANGE = { dependsOn: { table: 'link', ms: 100 } }
 
-export function execSource(argv: readonly string[], schedule: Partial<PollSchedule> = {}): ExecSource {
+export function defineExecSource(argv: readonly string[], schedule: Partial<PollSchedule> = {}): ExecSource {
   return { kind: 'exec', argv, triggers: [], ...schedule }
 }
 
@@ -99,15 +99,23 @@ export function execSource(argv: readonly string[], schedule: Partial<PollSchedu
  * Declares a short `sh` script, for data that no single command prints. It may use only commands that every
  * Debian system has, and exits with 127 if the software it inspects is not installed.
  */
-export function scriptSource(name: string, script: string, schedule: Partial<PollSchedule> = {}): ExecSource {
-  return { ...execSource(['sh', '-c', script, name], schedule), scriptName: name }
+export function defineScriptSource(
+  name: string,
+  script: string,
+  schedule: Partial<PollSchedule> = {},
+): ExecSource {
+  return { ...defineExecSource(['sh', '-c', script, name], schedule), scriptName: name }
 }
 
-export function vtySource(daemon: string, command: string, schedule: Partial<PollSchedule> = {}): VtySource {
+export function defineVtySource(
+  daemon: string,
+  command: string,
+  schedule: Partial<PollSchedule> = {},
+): FrrVtySource {
   return { kind: 'vty', daemon, command, triggers: [], ...schedule }
 }
 
-export function toVtyshCommand({ daemon, command }: VtySource): ExecCommand {
+export function toVtyshCommand({ daemon, command }: FrrVtySource): ExecCommand {
   return { argv: ['vtysh', '-d', daemon, '-c', command] }
 }
 

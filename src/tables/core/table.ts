@@ -37,14 +37,14 @@ export interface QuerySpec {
   readonly usage: string
   readonly summary: string
   /** Defaults to `now`. Except in SQL, `around`, `changes`, `explain` and `against` imply `past`. */
-  readonly queryClass?: QueryClass
+  readonly queryClass?: QueryQueueClass
 }
 
 /**
  * Each class has its own queue, so that slow history (`past`), cross-host (`compared`) and SQL (`queried`)
  * queries do not delay live ones (`now`).
  */
-export type QueryClass = 'now' | 'past' | 'compared' | 'queried'
+export type QueryQueueClass = 'now' | 'past' | 'compared' | 'queried'
 
 /** A `show` query over the rows of one table. */
 export interface TableQuerySpec extends QuerySpec {
@@ -70,7 +70,7 @@ export interface TableQuerySpec extends QuerySpec {
 }
 
 /** Returns the query spec with the view that the arguments select applied. */
-export function selectView(spec: TableQuerySpec, args: QueryArguments): TableQuerySpec {
+export function applyQueryView(spec: TableQuerySpec, args: QueryArguments): TableQuerySpec {
   const keyword = Object.keys(spec.views ?? {}).find((name) => args[name] === true)
   return keyword === undefined ? spec : { ...spec, ...spec.views![keyword] }
 }
@@ -115,7 +115,7 @@ export interface EventDraft {
   readonly recovers?: true
 }
 
-/** The schema, queries and events of a network table. The agent's `LinuxTable` adds its collection. */
+/** The schema, queries and events of a network table. The agent's `LinuxTableDefinition` adds its collection. */
 export interface Table {
   /** The name in the store, in `Matching <name> records:` and in JSON output. Matches `[a-z][a-z0-9-]*`. */
   readonly name: string

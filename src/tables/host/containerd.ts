@@ -1,5 +1,5 @@
 import { toColumns } from '../core/columns.ts'
-import { COMMON_USAGE, filterByName } from '../core/filters.ts'
+import { COMMON_QUERY_USAGE, filterByName } from '../core/filters.ts'
 import type { Table } from '../core/table.ts'
 
 const keys = ['namespace', 'name']
@@ -15,7 +15,7 @@ export const containerdTable: Table = {
   shows: [
     {
       name: 'containerd',
-      usage: `show containerd [name <name>|image <image>|namespace <namespace>] ${COMMON_USAGE}`,
+      usage: `show containerd [name <name>|image <image>|namespace <namespace>] ${COMMON_QUERY_USAGE}`,
       summary: 'containerd containers, including Kubernetes containers',
       columns: toColumns('Hostname', 'Namespace', 'Name', 'State?', 'Image?', 'Last Changed'),
       filter(args) {

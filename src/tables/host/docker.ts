@@ -1,5 +1,5 @@
 import { fieldColumn, toColumns } from '../core/columns.ts'
-import { COMMON_USAGE, createNameFilter, filterByName, stringArgument } from '../core/filters.ts'
+import { COMMON_QUERY_USAGE, createNameFilter, filterByName, getStringArgument } from '../core/filters.ts'
 import type { Table } from '../core/table.ts'
 
 /**
@@ -14,7 +14,7 @@ export const dockerContainerTable: Table = {
   shows: [
     {
       name: 'docker-container',
-      usage: `show docker container [name <name>|image <image>|network <network>] ${COMMON_USAGE}`,
+      usage: `show docker container [name <name>|image <image>|network <network>] ${COMMON_QUERY_USAGE}`,
       summary: 'Docker containers with their addresses, networks and services',
       columns: toColumns(
         'Hostname',
@@ -35,7 +35,7 @@ export const dockerContainerTable: Table = {
         return ({ row }) =>
           name(row.name) &&
           image(row.image) &&
-          (stringArgument(args, 'network') === undefined || [row.network].flat().some(network))
+          (getStringArgument(args, 'network') === undefined || [row.network].flat().some(network))
       },
     },
   ],
@@ -49,7 +49,7 @@ export const dockerNetworkTable: Table = {
   shows: [
     {
       name: 'docker-network',
-      usage: `show docker network [<name>] ${COMMON_USAGE}`,
+      usage: `show docker network [<name>] ${COMMON_QUERY_USAGE}`,
       summary: 'Docker networks and the number of running containers in each',
       columns: toColumns(
         'Hostname',
@@ -75,7 +75,7 @@ export const dockerServiceTable: Table = {
   shows: [
     {
       name: 'docker-service',
-      usage: `show docker service [<name>] ${COMMON_USAGE}`,
+      usage: `show docker service [<name>] ${COMMON_QUERY_USAGE}`,
       summary: 'Docker Swarm services with their running and desired replicas',
       columns: toColumns(
         'Hostname',
@@ -99,7 +99,7 @@ export const dockerSummaryTable: Table = {
   shows: [
     {
       name: 'docker-summary',
-      usage: `show docker summary ${COMMON_USAGE}`,
+      usage: `show docker summary ${COMMON_QUERY_USAGE}`,
       summary: 'Docker version and container counts per host',
       columns: toColumns(
         'Hostname',

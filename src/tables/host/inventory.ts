@@ -1,6 +1,6 @@
 import { compileGlob } from '../../text/parse/glob.ts'
 import { toColumns } from '../core/columns.ts'
-import { COMMON_USAGE, matchesFilter, stringArgument } from '../core/filters.ts'
+import { COMMON_QUERY_USAGE, getStringArgument, matchesFilter } from '../core/filters.ts'
 import type { QueryArguments, StoredRow, Table, TableQuerySpec } from '../core/table.ts'
 
 /** An inventory component. Each is a separate table, so that it has its own `Last Changed`. */
@@ -20,7 +20,7 @@ function defineComponent({ name, keys, fields, filterUsage, summary, columns }: 
   const keyword = name === 'inventory' ? 'brief' : name
   const query: TableQuerySpec = {
     name: `inventory-${keyword}`,
-    usage: `show inventory ${keyword}${filterUsage ? ` [${filterUsage}]` : ''} ${COMMON_USAGE}`,
+    usage: `show inventory ${keyword}${filterUsage ? ` [${filterUsage}]` : ''} ${COMMON_QUERY_USAGE}`,
     summary,
     columns: toColumns('Hostname', ...columns),
     filter: buildFilter,
@@ -42,7 +42,7 @@ const FIELD_BY_ARGUMENT: Readonly<Record<string, string>> = {
 
 function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const wanted = Object.entries(FIELD_BY_ARGUMENT).flatMap(([argument, field]) => {
-    const text = stringArgument(args, argument)?.toLowerCase()
+    const text = getStringArgument(args, argument)?.toLowerCase()
     if (text === undefined) return []
     // 3.6.1 matches 3.6.1.x and its builds, but not 3.6.10.
     const matchers = [text, ...(argument === 'version' ? [`${text}[.~+-]*`] : [])].map(compileGlob)
@@ -66,7 +66,7 @@ export const osTable = defineComponent({
   columns: ['Name?', 'Version?', 'Last Changed'],
 })
 
-export const cpuTable = defineComponent({
+export const cpuInventoryTable = defineComponent({
   name: 'cpu',
   keys: ['arch'],
   fields: ['arch', 'model', 'freq', 'cores'],
@@ -75,7 +75,7 @@ export const cpuTable = defineComponent({
   columns: ['Arch?', 'Model?', 'Freq?', 'Cores?'],
 })
 
-export const diskTable = defineComponent({
+export const diskInventoryTable = defineComponent({
   name: 'disk',
   keys: ['name'],
   fields: ['name', 'type', 'transport', 'size', 'vendor', 'model'],
@@ -84,7 +84,7 @@ export const diskTable = defineComponent({
   columns: ['Name?', 'Type?', 'Transport?', 'Size?', 'Vendor?', 'Model?'],
 })
 
-export const memoryTable = defineComponent({
+export const memoryInventoryTable = defineComponent({
   name: 'memory',
   keys: ['name'],
   fields: ['name', 'type', 'size', 'speed', 'vendor', 'serialNo'],
@@ -93,7 +93,7 @@ export const memoryTable = defineComponent({
   columns: ['Name?', 'Type?', 'Size?', 'Speed?', 'Vendor?', 'Serial No?'],
 })
 
-export const boardTable = defineComponent({
+export const boardInventoryTable = defineComponent({
   name: 'board',
   keys: ['vendor', 'model'],
   fields: ['vendor', 'model', 'baseMac', 'serialNo', 'partNo', 'rev', 'mfgDate'],
@@ -132,5 +132,14 @@ export const inventoryBriefTable = defineComponent({
 
 /** The inventory tables, in help order. */
 export const inventoryTables: readonly Table[] = [
-  ...[inventoryBriefTable, asicTable, boardTable, cpuTable, diskTable, licenseTable, memoryTable, osTable],
+  ...[
+    inventoryBriefTable,
+    asicTable,
+    boardInventoryTable,
+    cpuInventoryTable,
+    diskInventoryTable,
+    licenseTable,
+    memoryInventoryTable,
+    osTable,
+  ],
 ]

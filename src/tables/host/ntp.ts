@@ -1,7 +1,7 @@
 import { truncatePrintable } from '../../text/format/table.ts'
 import { toColumns } from '../core/columns.ts'
-import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
-import { COMMON_USAGE } from '../core/filters.ts'
+import { createEventBuilder, formatFieldForEvent, getFieldChange } from '../core/event-builder.ts'
+import { COMMON_QUERY_USAGE } from '../core/filters.ts'
 import type { EventDraft, Table, TableChange } from '../core/table.ts'
 
 /** Clock synchronization state: one row per host, or none if no time daemon is installed. */
@@ -13,7 +13,7 @@ export const ntpTable: Table = {
   shows: [
     {
       name: 'ntp',
-      usage: `show ntp [out-of-sync|in-sync] ${COMMON_USAGE}`,
+      usage: `show ntp [out-of-sync|in-sync] ${COMMON_QUERY_USAGE}`,
       summary: 'NTP sync state and current time server',
       columns: toColumns('Hostname', 'NTP Sync', 'Current Server?', 'Stratum?', 'NTP App'),
       filter: (args) => {
@@ -26,11 +26,11 @@ export const ntpTable: Table = {
 }
 
 function toEvent(change: TableChange): EventDraft | undefined {
-  const sync = fieldChange(change, 'ntpSync')
+  const sync = getFieldChange(change, 'ntpSync')
   if (!sync) return undefined
-  const app = fieldText(change.after, 'ntpApp') ?? 'unknown time daemon'
-  const previousServer = fieldText(change.before, 'currentServer')
-  const server = fieldText(change.after, 'currentServer')
+  const app = formatFieldForEvent(change.after, 'ntpApp') ?? 'unknown time daemon'
+  const previousServer = formatFieldForEvent(change.before, 'currentServer')
+  const server = formatFieldForEvent(change.after, 'currentServer')
   const event = createEventBuilder('NTP', `NTP: ${truncatePrintable(change.hostname)}`, 'clock')
   if (sync.to === 'yes') {
     const serverSuffix = server ? ` with ${server}` : ''

@@ -1,7 +1,7 @@
 import { truncatePrintable } from '../../text/format/table.ts'
 import { toColumns } from '../core/columns.ts'
-import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
-import { COMMON_USAGE, createNameFilter, matchesFilter } from '../core/filters.ts'
+import { createEventBuilder, formatFieldForEvent, getFieldChange } from '../core/event-builder.ts'
+import { COMMON_QUERY_USAGE, createNameFilter, matchesFilter } from '../core/filters.ts'
 import type { EventDraft, EventType, QueryArguments, StoredRow, Table, TableChange } from '../core/table.ts'
 
 const keys = ['type', 'name']
@@ -18,7 +18,7 @@ export const sensorsTable: Table = {
   shows: [
     {
       name: 'sensors',
-      usage: `show sensors all|psu|temp|fan [<name>] ${COMMON_USAGE}`,
+      usage: `show sensors all|psu|temp|fan [<name>] ${COMMON_QUERY_USAGE}`,
       summary: 'state of temperature sensors, fans and power supplies',
       columns: toColumns('Hostname', 'Name', 'Description?', 'State', 'Message?', 'Last Changed'),
       filter: buildFilter,
@@ -45,19 +45,19 @@ const SEVERITY_BY_STATE: Readonly<Record<string, EventDraft['severity']>> = {
 /** Reports state changes, e.g. `SENSORS: leaf01 fan fan1: state changed from ok to absent`. */
 function toSensorEvent(change: TableChange): EventDraft | undefined {
   const row = change.after ?? change.before
-  const [kind, name] = [fieldText(row, 'type'), fieldText(row, 'name')]
-  const previous = fieldText(change.before, 'state')
+  const [kind, name] = [formatFieldForEvent(row, 'type'), formatFieldForEvent(row, 'name')]
+  const previous = formatFieldForEvent(change.before, 'state')
   const type =
     kind === undefined || !Object.hasOwn(EVENT_TYPE_BY_SENSOR, kind) ? undefined : EVENT_TYPE_BY_SENSOR[kind]
   if (type === undefined || name === undefined || previous === undefined) return undefined
-  const description = fieldText(row, 'description')
+  const description = formatFieldForEvent(row, 'description')
   const sensor = `${kind} ${name}${description ? ` (${description})` : ''}`
   const event = createEventBuilder(type, `SENSORS: ${truncatePrintable(change.hostname)} ${sensor}`, name)
   const wasOk = previous === 'ok'
   if (!change.after) return event(wasOk ? 'WARNING' : 'INFO', `is gone; its state was ${previous}`, !wasOk)
-  const state = fieldChange(change, 'state')
+  const state = getFieldChange(change, 'state')
   if (!state) return undefined
-  const message = fieldText(change.after, 'message')
+  const message = formatFieldForEvent(change.after, 'message')
   const text = `state changed from ${state.from} to ${state.to}${message ? ` (${message})` : ''}`
   const severity = Object.hasOwn(SEVERITY_BY_STATE, state.to) ? SEVERITY_BY_STATE[state.to]! : 'ERROR'
   return event(severity, text, state.to === 'ok')

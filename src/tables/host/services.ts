@@ -1,8 +1,13 @@
 import { formatAge } from '../../text/format/duration.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { toColumns } from '../core/columns.ts'
-import { createEventBuilder, fieldChange, fieldText, formatVrfSuffix } from '../core/event-builder.ts'
-import { COMMON_USAGE, createNameFilter, matchesFilter } from '../core/filters.ts'
+import {
+  createEventBuilder,
+  formatFieldForEvent,
+  formatVrfSuffix,
+  getFieldChange,
+} from '../core/event-builder.ts'
+import { COMMON_QUERY_USAGE, createNameFilter, matchesFilter } from '../core/filters.ts'
 import type { Column, EventDraft, QueryArguments, StoredRow, Table, TableChange } from '../core/table.ts'
 
 const keys = ['service', 'vrf']
@@ -28,7 +33,7 @@ export const servicesTable: Table = {
   shows: [
     {
       name: 'services',
-      usage: `show services [<name>] [vrf <vrf>] [active|monitored|status (ok|warning|error|fail)] ${COMMON_USAGE}`,
+      usage: `show services [<name>] [vrf <vrf>] [active|monitored|status (ok|warning|error|fail)] ${COMMON_QUERY_USAGE}`,
       summary: 'services with their status and uptime',
       columns: toColumns(
         'Hostname',
@@ -68,15 +73,15 @@ const STATUS_EXPLANATIONS: Readonly<Record<string, string>> = {
 
 /** Reports status changes, removals and restarts. */
 function toServiceEvent(change: TableChange): EventDraft | undefined {
-  const name = fieldText(change.after ?? change.before, 'service')
-  const previous = fieldText(change.before, 'status')
+  const name = formatFieldForEvent(change.after ?? change.before, 'service')
+  const previous = formatFieldForEvent(change.before, 'status')
   if (name === undefined || previous === undefined) return undefined
-  const vrf = fieldText(change.after ?? change.before, 'vrf') ?? 'default'
+  const vrf = formatFieldForEvent(change.after ?? change.before, 'vrf') ?? 'default'
   const prefix = `SERVICES: ${truncatePrintable(change.hostname)} ${name}${formatVrfSuffix(vrf)}`
   const event = createEventBuilder('Services', prefix, `${vrf} ${name}`)
   if (!change.after)
     return event('INFO', `is not there any more; its status was ${previous}`, previous !== 'ok')
-  const status = fieldChange(change, 'status')
+  const status = getFieldChange(change, 'status')
   if (status) {
     const explanation = STATUS_EXPLANATIONS[status.to]
     const text = `status changed from ${status.from} to ${status.to}${explanation ? `: ${explanation}` : ''}`
@@ -84,7 +89,7 @@ function toServiceEvent(change: TableChange): EventDraft | undefined {
     return event(status.to === 'warning' ? 'WARNING' : 'ERROR', text)
   }
   // A crash and restart between two polls shows up only as a new PID.
-  const pid = fieldChange(change, 'pid')
+  const pid = getFieldChange(change, 'pid')
   return pid && previous === 'ok'
     ? event('INFO', `was restarted (PID ${pid.from}, now ${pid.to})`)
     : undefined

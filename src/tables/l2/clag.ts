@@ -1,8 +1,13 @@
 import { truncatePrintable } from '../../text/format/table.ts'
 import { subtractList } from '../../text/parse/difference.ts'
 import { fieldColumn, hostnameColumn, toColumns } from '../core/columns.ts'
-import { createEventBuilder, type EventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
-import { COMMON_USAGE } from '../core/filters.ts'
+import {
+  createEventBuilder,
+  type EventBuilder,
+  formatFieldForEvent,
+  getFieldChange,
+} from '../core/event-builder.ts'
+import { COMMON_QUERY_USAGE } from '../core/filters.ts'
 import type { Column, EventDraft, Row, Table, TableChange, TableQuerySpec } from '../core/table.ts'
 
 /** Appends `(P)` to the name of the primary switch. */
@@ -36,7 +41,7 @@ export const clagTable: Table = {
 function createQuerySpec(name: string): TableQuerySpec {
   return {
     name,
-    usage: `show ${name} ${COMMON_USAGE}`,
+    usage: `show ${name} ${COMMON_QUERY_USAGE}`,
     summary: 'MLAG pairs with their peer state and dual-connected bonds',
     columns: toColumns(
       localColumn,
@@ -58,15 +63,17 @@ function getList(row: Row | undefined, ...fields: string[]): string[] {
 function toEvent(change: TableChange): EventDraft | undefined {
   const prefix = `CLAG: ${truncatePrintable(change.hostname)}`
   const event = createEventBuilder('ClagSession', prefix, 'peer')
-  const previous = fieldText(change.before, 'state')
+  const previous = formatFieldForEvent(change.before, 'state')
   if (previous === undefined) return undefined
   if (!change.after)
     return event('WARNING', `is no part of a pair any more: clagd is not running; its state was ${previous}`)
-  const state = fieldChange(change, 'state')
-  const peerName = fieldText(change.after, 'peer') ?? fieldText(change.before, 'peer') ?? 'the peer'
+  const state = getFieldChange(change, 'state')
+  const peerName =
+    formatFieldForEvent(change.after, 'peer') ?? formatFieldForEvent(change.before, 'peer') ?? 'the peer'
   if (!state) return toBondEvent(change, peerName, createEventBuilder('ClagSession', prefix, 'bonds'))
   if (state.to === 'up') return event('INFO', `${peerName} is there again`, true)
-  const backup = fieldText(change.after, 'backup') === 'up' ? ', but its backup IP is reachable' : ''
+  const backup =
+    formatFieldForEvent(change.after, 'backup') === 'up' ? ', but its backup IP is reachable' : ''
   return event('ERROR', `${peerName} is lost: no response on the peer link${backup}`)
 }
 

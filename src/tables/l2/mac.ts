@@ -1,6 +1,6 @@
 import { toColumns } from '../core/columns.ts'
 import {
-  COMMON_USAGE,
+  COMMON_QUERY_USAGE,
   createNameFilter,
   matchesFilter,
   parseMacArgument,
@@ -27,7 +27,7 @@ export const macTable: Table = {
   shows: [
     {
       name: 'macs',
-      usage: `show macs [<mac>] [vlan <1-4096>] [egress-port <egress-port>] [origin] ${COMMON_USAGE}`,
+      usage: `show macs [<mac>] [vlan <1-4096>] [egress-port <egress-port>] [origin] ${COMMON_QUERY_USAGE}`,
       summary: 'bridge MAC address tables; origin shows only the addresses that the host owns',
       columns: toColumns(
         'Origin',

@@ -1,7 +1,7 @@
 import { truncatePrintable } from '../../text/format/table.ts'
 import { toColumns } from '../core/columns.ts'
-import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
-import { COMMON_USAGE } from '../core/filters.ts'
+import { createEventBuilder, formatFieldForEvent, getFieldChange } from '../core/event-builder.ts'
+import { COMMON_QUERY_USAGE } from '../core/filters.ts'
 import type { Column, EventDraft, Table, TableChange } from '../core/table.ts'
 
 const rootColumn: Column = {
@@ -25,7 +25,7 @@ export const stpTable: Table = {
   shows: [
     {
       name: 'stp-topology',
-      usage: `show stp topology ${COMMON_USAGE}`,
+      usage: `show stp topology ${COMMON_QUERY_USAGE}`,
       summary: 'spanning tree root, root port and blocked ports of each bridge',
       columns: toColumns(
         'Hostname',
@@ -43,13 +43,13 @@ export const stpTable: Table = {
 }
 
 function toEvent(change: TableChange): EventDraft | undefined {
-  const bridge = fieldText(change.after, 'bridge')
+  const bridge = formatFieldForEvent(change.after, 'bridge')
   if (bridge === undefined) return undefined
   const event = createEventBuilder('STP', `STP: ${truncatePrintable(change.hostname)} ${bridge}`, bridge)
-  const [root, rootPort] = [fieldChange(change, 'rootId'), fieldChange(change, 'rootPort')]
+  const [root, rootPort] = [getFieldChange(change, 'rootId'), getFieldChange(change, 'rootPort')]
   if (root) {
-    const port = fieldText(change.after, 'rootPort')
-    const isRoot = fieldText(change.after, 'bridgeId') === root.to
+    const port = formatFieldForEvent(change.after, 'rootPort')
+    const isRoot = formatFieldForEvent(change.after, 'bridgeId') === root.to
     const newRoot = isRoot ? 'this bridge' : `${root.to}${port ? ` by ${port}` : ''}`
     return event('WARNING', `the root of the spanning tree changed from ${root.from} to ${newRoot}`)
   }
@@ -57,5 +57,7 @@ function toEvent(change: TableChange): EventDraft | undefined {
     const { from, to } = rootPort
     return event('WARNING', `the way to the root of the spanning tree changed from ${from} to ${to}`)
   }
-  return fieldChange(change, 'topologyChanges') && event('INFO', 'the topology of the spanning tree changed')
+  return (
+    getFieldChange(change, 'topologyChanges') && event('INFO', 'the topology of the spanning tree changed')
+  )
 }

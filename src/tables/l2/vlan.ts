@@ -1,6 +1,6 @@
 import { isInRanges } from '../../text/parse/ranges.ts'
 import { fieldColumn, toColumns } from '../core/columns.ts'
-import { COMMON_USAGE, parseVlanArgument } from '../core/filters.ts'
+import { COMMON_QUERY_USAGE, parseVlanArgument } from '../core/filters.ts'
 import type { StoredRow, Table } from '../core/table.ts'
 
 /**
@@ -15,13 +15,13 @@ export const vlanTable: Table = {
   shows: [
     {
       name: 'vlan',
-      usage: `show vlan ${COMMON_USAGE}`,
+      usage: `show vlan ${COMMON_QUERY_USAGE}`,
       summary: 'VLANs and SVIs of each host',
       columns: toColumns('Hostname', 'Interface', 'VLANs', 'SVIs?', 'Last Changed'),
     },
     {
       name: 'vlan-ports',
-      usage: `show vlan <1-4096> ${COMMON_USAGE}`,
+      usage: `show vlan <1-4096> ${COMMON_QUERY_USAGE}`,
       summary: 'member ports of a VLAN',
       columns: toColumns(
         'Hostname',

@@ -1,5 +1,5 @@
 import { toColumns } from '../core/columns.ts'
-import { COMMON_USAGE, matchesFilter, stringArgument } from '../core/filters.ts'
+import { COMMON_QUERY_USAGE, getStringArgument, matchesFilter } from '../core/filters.ts'
 import type { Table } from '../core/table.ts'
 
 /**
@@ -14,7 +14,7 @@ export const vxlanTable: Table = {
   shows: [
     {
       name: 'vxlan',
-      usage: `show vxlan [vni <text-vni>] ${COMMON_USAGE}`,
+      usage: `show vxlan [vni <text-vni>] ${COMMON_QUERY_USAGE}`,
       summary: 'VNIs with their VLAN and replication list',
       columns: toColumns(
         'Hostname',
@@ -26,7 +26,7 @@ export const vxlanTable: Table = {
         'Last Changed',
       ),
       filter: (args) => {
-        const vni = stringArgument(args, 'text-vni')
+        const vni = getStringArgument(args, 'text-vni')
         return ({ row }) => matchesFilter(vni, String(row.vni))
       },
     },

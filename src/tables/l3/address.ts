@@ -1,6 +1,6 @@
-import { containsPrefix, hasHostBits, type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
+import { containsSubnet, hasHostBits, type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
 import { toColumns } from '../core/columns.ts'
-import { COMMON_USAGE, createNameFilter, parsePrefixArgument } from '../core/filters.ts'
+import { COMMON_QUERY_USAGE, createNameFilter, parsePrefixArgument } from '../core/filters.ts'
 import type { QueryArguments, StoredRow, Table, TableQuerySpec } from '../core/table.ts'
 
 /** IPv4 and IPv6 interface addresses, excluding 127.0.0.0/8 and ::1. */
@@ -14,7 +14,7 @@ export const addressTable: Table = {
 function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-addresses`,
-    usage: `show ${family} addresses [<remote-interface>] [<ip>|<ip/prefixlen>] [vrf <vrf>] ${COMMON_USAGE}`,
+    usage: `show ${family} addresses [<remote-interface>] [<ip>|<ip/prefixlen>] [vrf <vrf>] ${COMMON_QUERY_USAGE}`,
     summary: `IPv${version} interface addresses, optionally within a prefix`,
     columns: toColumns('Address', 'Hostname', 'Interface', 'VRF', 'Last Changed'),
     filter: (args) => buildFilter(args, version),
@@ -41,5 +41,5 @@ function matchesPrefix(wanted: IpPrefix, text: string): boolean {
   const address = parsePrefix(text)
   if (!address) return false
   if (hasHostBits(wanted)) return wanted.bits === address.bits && wanted.length === address.length
-  return containsPrefix(wanted, { ...address, length: address.version === 4 ? 32 : 128 })
+  return containsSubnet(wanted, { ...address, length: address.version === 4 ? 32 : 128 })
 }

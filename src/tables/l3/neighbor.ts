@@ -1,7 +1,7 @@
-import { containsPrefix, parsePrefix } from '../../text/net/ip.ts'
+import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { toColumns } from '../core/columns.ts'
 import {
-  COMMON_USAGE,
+  COMMON_QUERY_USAGE,
   createNameFilter,
   matchesFilter,
   parseMacArgument,
@@ -22,7 +22,7 @@ export const neighborTable: Table = {
 function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-neighbors`,
-    usage: `show ${family} neighbors [<remote-interface>] [<ip>] [vrf <vrf>] [<mac>] ${COMMON_USAGE}`,
+    usage: `show ${family} neighbors [<remote-interface>] [<ip>] [vrf <vrf>] [<mac>] ${COMMON_QUERY_USAGE}`,
     summary: `IPv${version} neighbors with a resolved MAC address; Remote marks those learned from another switch`,
     columns: toColumns('IP Address', 'Hostname', 'Interface', 'MAC Address', 'VRF', 'Remote', 'Last Changed'),
     filter: (args) => buildFilter(args, version),
@@ -39,6 +39,6 @@ function buildFilter(args: QueryArguments, version: 4 | 6): (stored: StoredRow) 
     if (!String(row.ipAddress).includes(separator)) return false
     if (!name(row.interface) || !vrf(row.vrf) || !matchesFilter(mac, row.macAddress)) return false
     const address = ip && parsePrefix(String(row.ipAddress))
-    return !ip || (address !== undefined && containsPrefix(ip, address))
+    return !ip || (address !== undefined && containsSubnet(ip, address))
   }
 }

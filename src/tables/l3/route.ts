@@ -1,7 +1,12 @@
-import { containsPrefix, type IpPrefix, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
+import { containsSubnet, type IpPrefix, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import { toColumns } from '../core/columns.ts'
 import { formatVrfSuffix } from '../core/event-builder.ts'
-import { COMMON_USAGE, createNameFilter, parsePrefixArgument, stringArgument } from '../core/filters.ts'
+import {
+  COMMON_QUERY_USAGE,
+  createNameFilter,
+  getStringArgument,
+  parsePrefixArgument,
+} from '../core/filters.ts'
 import type { Column, QueryArguments, StoredRow, Table, TableQuerySpec } from '../core/table.ts'
 
 /** The Nexthops column text for routes that do not forward. */
@@ -86,7 +91,7 @@ export function parseNexthop(text: string): Nexthop | undefined {
 function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-routes`,
-    usage: `show ${family} routes [<ip>|<ip/prefixlen>] [vrf <vrf>] [origin] ${COMMON_USAGE}`,
+    usage: `show ${family} routes [<ip>|<ip/prefixlen>] [vrf <vrf>] [origin] ${COMMON_QUERY_USAGE}`,
     summary: `IPv${version} routes that cover an address or match a prefix exactly; origin shows only local and connected routes`,
     columns: toColumns('Origin', 'VRF', 'Prefix', 'Hostname', nexthops, 'Last Changed'),
     filter: (args) => buildFilter(args, version),
@@ -95,7 +100,7 @@ function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec 
 
 function buildFilter(args: QueryArguments, version: 4 | 6): (stored: StoredRow) => boolean {
   const prefix = parsePrefixArgument(args, version)
-  const address = stringArgument(args, 'ip')
+  const address = getStringArgument(args, 'ip')
   const exact = address === undefined
   // The default route would match, although it is never used for such an address.
   if (!exact && isLoopbackOrLinkLocal(normalizeIp(address)))
@@ -111,5 +116,5 @@ function buildFilter(args: QueryArguments, version: 4 | 6): (stored: StoredRow) 
 
 function matchesRoute(wanted: IpPrefix, exact: boolean, text: string): boolean {
   const prefix = parsePrefix(text.split(' ')[0]!)
-  return prefix !== undefined && containsPrefix(prefix, wanted) && (!exact || prefix.length === wanted.length)
+  return prefix !== undefined && containsSubnet(prefix, wanted) && (!exact || prefix.length === wanted.length)
 }

@@ -1,9 +1,9 @@
 import { fieldColumn, toColumns } from '../core/columns.ts'
-import { COMMON_USAGE } from '../core/filters.ts'
+import { COMMON_QUERY_USAGE } from '../core/filters.ts'
 import type { Row, Table, TableQuerySpec } from '../core/table.ts'
 
 /** Policy routing rules. */
-export const ruleTable: Table = {
+export const ipRuleTable: Table = {
   name: 'rule',
   fields: ['version', 'priority', 'packets', 'action', 'protocol'],
   types: { integer: ['version', 'priority'] },
@@ -19,7 +19,7 @@ export function isDefaultRule({ packets, action }: Row): boolean {
 function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-rules`,
-    usage: `show ${family} rules ${COMMON_USAGE}`,
+    usage: `show ${family} rules ${COMMON_QUERY_USAGE}`,
     summary: `IPv${version} policy routing rules`,
     columns: toColumns(
       fieldColumn('Priority', 'priority', '0'),

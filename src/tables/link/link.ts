@@ -1,7 +1,12 @@
 import { truncatePrintable } from '../../text/format/table.ts'
 import { toColumns } from '../core/columns.ts'
-import { createEventBuilder, type EventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
-import { COMMON_USAGE, createNameFilter, matchesFilter, stringArgument } from '../core/filters.ts'
+import {
+  createEventBuilder,
+  type EventBuilder,
+  formatFieldForEvent,
+  getFieldChange,
+} from '../core/event-builder.ts'
+import { COMMON_QUERY_USAGE, createNameFilter, getStringArgument, matchesFilter } from '../core/filters.ts'
 import type { Column, EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
 
 const LINK_TYPES = [
@@ -36,14 +41,14 @@ export const linkTable: Table = {
   shows: [
     {
       name: 'interfaces',
-      usage: `show interfaces [<remote-interface>] [state <state>] ${COMMON_USAGE}`,
+      usage: `show interfaces [<remote-interface>] [state <state>] ${COMMON_QUERY_USAGE}`,
       summary: 'interfaces with their type, state, VRF and settings',
       columns,
       filter: buildFilter,
     },
     {
       name: 'interfaces-type',
-      usage: `show interfaces type (${LINK_TYPES.join('|')}|<kind>) [state <state>] ${COMMON_USAGE}`,
+      usage: `show interfaces type (${LINK_TYPES.join('|')}|<kind>) [state <state>] ${COMMON_QUERY_USAGE}`,
       summary: 'interfaces of one type or Linux link kind',
       columns,
       filter: buildFilter,
@@ -54,8 +59,8 @@ export const linkTable: Table = {
 
 function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const name = createNameFilter(args, 'remote-interface')
-  const state = stringArgument(args, 'state')?.toLowerCase()
-  const type = LINK_TYPES.find((keyword) => args[keyword] === true) ?? stringArgument(args, 'kind')
+  const state = getStringArgument(args, 'state')?.toLowerCase()
+  const type = LINK_TYPES.find((keyword) => args[keyword] === true) ?? getStringArgument(args, 'kind')
   return ({ row }) =>
     name(row.interface) &&
     matchesFilter(state, row.state) &&
@@ -110,7 +115,7 @@ export const isPhysicalPortName = (name: string) => PHYSICAL_PORT_NAME.test(name
 
 /** Returns true for an interface that belongs to a container or VM and disappears with it. */
 function isGuestInterface(row: Row | undefined, name: string): boolean {
-  const kind = fieldText(row, 'kind')
+  const kind = formatFieldForEvent(row, 'kind')
   const isVirtual = kind !== undefined && !HARDWARE_LIKE_KINDS.has(kind) && !isPhysicalPortName(name)
   return isVirtual || GUEST_INTERFACE_NAME.test(name)
 }
@@ -120,24 +125,25 @@ function isGuestInterface(row: Row | undefined, name: string): boolean {
  * reported, because every interface is new in a host's first poll.
  */
 export function toLinkEvent(change: TableChange): EventDraft | undefined {
-  const name = fieldText(change.after ?? change.before, 'interface')
-  const previous = fieldText(change.before, 'state')
+  const name = formatFieldForEvent(change.after ?? change.before, 'interface')
+  const previous = formatFieldForEvent(change.before, 'state')
   if (name === undefined || previous === undefined) return undefined
   const event = createEventBuilder('Link', `LINK: ${truncatePrintable(change.hostname)} ${name}`, name)
   if (!change.after) return toRemovalEvent(change.before!, name, previous, event)
 
-  const isShutDown = fieldChange(change, 'adminState')?.to === 'down'
-  const state = fieldChange(change, 'state')
+  const isShutDown = getFieldChange(change, 'adminState')?.to === 'down'
+  const state = getFieldChange(change, 'state')
   if (isShutDown && previous !== 'up')
     return event('INFO', 'was shut down by configuration; it was down already', true)
   if (state?.to === 'up') return event('INFO', `state changed from ${state.from} to up`, true)
   // Transitions between down, dormant and testing do not affect traffic.
   if (state?.from !== 'up') return state ? undefined : toLacpEvent(change, event)
   const text = `state changed from up to ${state.to}`
-  if (fieldText(change.after, 'adminState') === 'down') return event('INFO', `${text}: administratively down`)
+  if (formatFieldForEvent(change.after, 'adminState') === 'down')
+    return event('INFO', `${text}: administratively down`)
   // A stopping guest drops the carrier just before its interface is removed.
   const isConfigured =
-    CONFIGURED_TYPES.has(fieldText(change.after, 'type') ?? '') && !GUEST_INTERFACE_NAME.test(name)
+    CONFIGURED_TYPES.has(formatFieldForEvent(change.after, 'type') ?? '') && !GUEST_INTERFACE_NAME.test(name)
   return isGuestInterface(change.after, name) && !isConfigured
     ? event('INFO', `${text}: its container or VM stopped`)
     : event('ERROR', `${text} (admin up)`)
@@ -145,9 +151,9 @@ export function toLinkEvent(change: TableChange): EventDraft | undefined {
 
 /** Reports LACP changes on a bond member whose link stays up. Otherwise the link event covers them. */
 function toLacpEvent(change: TableChange, event: EventBuilder): EventDraft | undefined {
-  const lacp = fieldChange(change, 'lacp')
-  const master = fieldText(change.after, 'master')
-  if (!lacp || master === undefined || fieldText(change.after, 'state') !== 'up') return undefined
+  const lacp = getFieldChange(change, 'lacp')
+  const master = formatFieldForEvent(change.after, 'master')
+  if (!lacp || master === undefined || formatFieldForEvent(change.after, 'state') !== 'up') return undefined
   if (lacp.to === 'up') return event('INFO', `LACP of ${master} is up again`, true)
   if (lacp.from !== 'up') return undefined
   return event('ERROR', `LACP of ${master} went down, though the link is up: ${lacp.to}`)
@@ -156,6 +162,7 @@ function toLacpEvent(change: TableChange, event: EventBuilder): EventDraft | und
 function toRemovalEvent(before: Row, name: string, previous: string, event: EventBuilder): EventDraft {
   // Removing a down interface resolves its alert. Removing a permanent interface that was up is a warning.
   if (previous !== 'up') return event('INFO', `is gone; it was ${previous}`, true)
-  const isUnexpected = PERMANENT_TYPES.has(fieldText(before, 'type') ?? '') && !isGuestInterface(before, name)
+  const isUnexpected =
+    PERMANENT_TYPES.has(formatFieldForEvent(before, 'type') ?? '') && !isGuestInterface(before, name)
   return event(isUnexpected ? 'WARNING' : 'INFO', 'is gone; it was up')
 }

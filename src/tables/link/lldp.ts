@@ -1,5 +1,5 @@
 import { toColumns } from '../core/columns.ts'
-import { COMMON_USAGE, filterByName } from '../core/filters.ts'
+import { COMMON_QUERY_USAGE, filterByName } from '../core/filters.ts'
 import type { Table } from '../core/table.ts'
 
 const keys = ['interface', 'peerHostname', 'peerInterface']
@@ -12,7 +12,7 @@ export const lldpTable: Table = {
   shows: [
     {
       name: 'lldp',
-      usage: `show lldp [<remote-physical-interface>] ${COMMON_USAGE}`,
+      usage: `show lldp [<remote-physical-interface>] ${COMMON_QUERY_USAGE}`,
       summary: 'LLDP neighbors',
       columns: toColumns('Hostname', 'Interface', 'Peer Hostname', 'Peer Interface', 'Last Changed'),
       filter: filterByName('remote-physical-interface', 'interface'),

@@ -1,12 +1,12 @@
 import { truncatePrintable } from '../../text/format/table.ts'
 import { toColumns } from '../core/columns.ts'
-import { createEventBuilder, fieldChange, fieldText } from '../core/event-builder.ts'
-import { COMMON_USAGE, createNameFilter, matchesFilter, stringArgument } from '../core/filters.ts'
+import { createEventBuilder, formatFieldForEvent, getFieldChange } from '../core/event-builder.ts'
+import { COMMON_QUERY_USAGE, createNameFilter, getStringArgument, matchesFilter } from '../core/filters.ts'
 import type { EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
 import { lldpTable } from './lldp.ts'
 
 /** Physical ports. `module` is the transceiver type, `empty`, `RJ45`, or null if it is not reported. */
-export const portTable: Table = {
+export const physicalPortTable: Table = {
   name: 'port',
   fields: [
     ...['interface', 'state', 'speed', 'autoneg', 'module', 'vendor', 'model', 'serial'],
@@ -16,7 +16,7 @@ export const portTable: Table = {
   shows: [
     {
       name: 'interfaces-physical',
-      usage: `show interfaces physical [<physical-port>] [empty|plugged] [peer|module] [vendor <vendor>|model <model>] ${COMMON_USAGE}`,
+      usage: `show interfaces physical [<physical-port>] [empty|plugged] [peer|module] [vendor <vendor>|model <model>] ${COMMON_QUERY_USAGE}`,
       summary: 'physical ports with their speed, transceiver modules and peers',
       columns: toColumns(
         'Hostname',
@@ -61,8 +61,8 @@ export const portTable: Table = {
 function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const name = createNameFilter(args, 'physical-port')
   const lower = (text: unknown) => (typeof text === 'string' ? text.toLowerCase() : undefined)
-  const vendor = lower(stringArgument(args, 'vendor'))
-  const model = lower(stringArgument(args, 'model'))
+  const vendor = lower(getStringArgument(args, 'vendor'))
+  const model = lower(getStringArgument(args, 'model'))
   return ({ row }) =>
     name(row.interface) &&
     matchesFilter(vendor, lower(row.vendor)) &&
@@ -77,12 +77,12 @@ function explainMissingPeer(row: Row): string {
 }
 
 function toEvent(change: TableChange): EventDraft | undefined {
-  const name = fieldText(change.after, 'interface')
-  const module = fieldChange(change, 'module')
+  const name = formatFieldForEvent(change.after, 'interface')
+  const module = getFieldChange(change, 'module')
   if (name === undefined || !module) return undefined
   const event = createEventBuilder('Port', `PORT: ${truncatePrintable(change.hostname)} ${name}`, name)
   const details = ['vendor', 'model', 'serial']
-    .flatMap((field) => fieldText(change.after, field) ?? [])
+    .flatMap((field) => formatFieldForEvent(change.after, field) ?? [])
     .join(' ')
   if (module.to === 'empty') return event('WARNING', `unplugged: the ${module.from} module is gone`)
   const text = `${module.to} module${details ? ` (${details})` : ''}`

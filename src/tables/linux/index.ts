@@ -1,4 +1,4 @@
-import type { LinuxTable } from './core/linux-table.ts'
+import type { LinuxTableDefinition } from './core/linux-table.ts'
 import { linuxContainerdTable } from './host/containerd.ts'
 import { linuxDockerTables } from './host/docker.ts'
 import { linuxInventoryTables } from './host/inventory.ts'
@@ -13,7 +13,7 @@ import { linuxVxlanTable } from './l2/vxlan.ts'
 import { linuxAddressTable } from './l3/address.ts'
 import { linuxNeighborTable } from './l3/neighbor.ts'
 import { linuxRouteTable } from './l3/route.ts'
-import { linuxRuleTable } from './l3/rule.ts'
+import { linuxIpRuleTable } from './l3/rule.ts'
 import { linuxLinkTable } from './link/link.ts'
 import { linuxLldpTable } from './link/lldp.ts'
 import { linuxPortTable } from './link/port.ts'
@@ -23,8 +23,8 @@ import { linuxEvpnTable } from './routing/evpn.ts'
 import { linuxOspfTable } from './routing/ospf.ts'
 
 /** The tables that the agent collects, in the order of `tables`. */
-export const linuxTables: readonly LinuxTable[] = [
-  ...[linuxLinkTable, linuxPortTable, linuxAddressTable, linuxRouteTable, linuxRuleTable],
+export const linuxTables: readonly LinuxTableDefinition[] = [
+  ...[linuxLinkTable, linuxPortTable, linuxAddressTable, linuxRouteTable, linuxIpRuleTable],
   ...[linuxNeighborTable, linuxMacTable, linuxStpTable, linuxClagTable, linuxVlanTable, linuxVxlanTable],
   ...[linuxLldpTable, linuxBgpTable, linuxBgpPrefixesTable, linuxBgpDetailsTable, linuxOspfTable],
   ...[linuxBfdTable, linuxEvpnTable, linuxServicesTable, linuxSensorsTable, linuxNtpTable],

@@ -1,7 +1,12 @@
 import { truncatePrintable } from '../../text/format/table.ts'
 import { toColumns } from '../core/columns.ts'
-import { createEventBuilder, fieldChange, fieldText, formatVrfSuffix } from '../core/event-builder.ts'
-import { COMMON_USAGE, createNameFilter } from '../core/filters.ts'
+import {
+  createEventBuilder,
+  formatFieldForEvent,
+  formatVrfSuffix,
+  getFieldChange,
+} from '../core/event-builder.ts'
+import { COMMON_QUERY_USAGE, createNameFilter } from '../core/filters.ts'
 import type { Column, EventDraft, Row, Table, TableChange } from '../core/table.ts'
 
 const ENDPOINT_FIELDS = ['vrf', 'interface', 'localAddress', 'peer']
@@ -31,7 +36,7 @@ export const bfdTable: Table = {
   shows: [
     {
       name: 'bfd',
-      usage: `show bfd [<bfd-peer>] [vrf <vrf>] ${COMMON_USAGE}`,
+      usage: `show bfd [<bfd-peer>] [vrf <vrf>] ${COMMON_QUERY_USAGE}`,
       summary: 'BFD sessions with their state, diagnostic and detection time',
       columns: toColumns(
         'Hostname',
@@ -53,7 +58,7 @@ export const bfdTable: Table = {
 }
 
 function getDownReason(row: Row): string | undefined {
-  return fieldText(row, 'diagnostic') ?? fieldText(row, 'peerDiagnostic')
+  return formatFieldForEvent(row, 'diagnostic') ?? formatFieldForEvent(row, 'peerDiagnostic')
 }
 
 function formatState(row: Row): string {
@@ -63,16 +68,19 @@ function formatState(row: Row): string {
 
 function toEvent(change: TableChange): EventDraft | undefined {
   const row = change.after ?? change.before
-  const peer = fieldText(row, 'peer')
-  const previous = fieldText(change.before, 'state')
+  const peer = formatFieldForEvent(row, 'peer')
+  const previous = formatFieldForEvent(change.before, 'state')
   if (!row || peer === undefined || previous === undefined) return undefined
-  const [vrf, interfaceName] = [fieldText(row, 'vrf') ?? 'default', fieldText(row, 'interface')]
+  const [vrf, interfaceName] = [
+    formatFieldForEvent(row, 'vrf') ?? 'default',
+    formatFieldForEvent(row, 'interface'),
+  ]
   const about = `${interfaceName === undefined ? '' : `${interfaceName} `}${peer}`
   const prefix = `BFD: ${truncatePrintable(change.hostname)} ${about}${formatVrfSuffix(vrf)}`
   const event = createEventBuilder('BFD', prefix, `${vrf} ${about}`)
   // The client that requested the session, such as bgpd, has released it.
   if (!change.after) return event('INFO', `session is gone; it was ${previous}`, true)
-  const state = fieldChange(change, 'state')
+  const state = getFieldChange(change, 'state')
   if (!state) return undefined
   const text = `session state changed from ${state.from} to ${state.to}`
   if (state.to === 'up') return event('INFO', text, true)

@@ -1,7 +1,12 @@
 import { truncatePrintable } from '../../text/format/table.ts'
 import { toColumns } from '../core/columns.ts'
-import { createEventBuilder, fieldChange, fieldText, formatVrfSuffix } from '../core/event-builder.ts'
-import { COMMON_USAGE, createNameFilter, stringArgument } from '../core/filters.ts'
+import {
+  createEventBuilder,
+  formatFieldForEvent,
+  formatVrfSuffix,
+  getFieldChange,
+} from '../core/event-builder.ts'
+import { COMMON_QUERY_USAGE, createNameFilter, getStringArgument } from '../core/filters.ts'
 import type { EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
 
 /** The address families in `pfxRx`, in order. A session can have others. */
@@ -71,7 +76,7 @@ export const bgpTable: Table = {
   shows: [
     {
       name: 'bgp',
-      usage: `show bgp [<bgp-session>|asn <number-asn>] [vrf <vrf>] ${COMMON_USAGE}`,
+      usage: `show bgp [<bgp-session>|asn <number-asn>] [vrf <vrf>] ${COMMON_QUERY_USAGE}`,
       summary: 'BGP sessions: peers, AS numbers and received prefixes (IPv4/IPv6/EVPN)',
       columns: toColumns(
         ...session,
@@ -94,7 +99,7 @@ export const bgpTable: Table = {
 function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const session = createNameFilter(args, 'bgp-session')
   const vrf = createNameFilter(args, 'vrf')
-  const asn = stringArgument(args, 'number-asn')
+  const asn = getStringArgument(args, 'number-asn')
   if (asn !== undefined && !/^\d{1,10}$/.test(asn))
     throw new Error(`invalid AS number "${asn}": expected a number such as 65020`)
   return ({ row }) =>
@@ -111,22 +116,22 @@ function formatPeer(row: Row): string {
 function formatPrefixCounts(row: Row): string {
   const counts = Array.isArray(row.prefixes) ? row.prefixes.map(String) : []
   const extraCounts = counts.filter((count) => !BGP_PFX_RX_FAMILIES.includes(count.split(':')[0]!))
-  const pfxRx = fieldText(row, 'pfxRx') ?? '-'
+  const pfxRx = formatFieldForEvent(row, 'pfxRx') ?? '-'
   if (extraCounts.length > 0 && /^[-/]+$/.test(pfxRx)) return extraCounts.join(', ')
   return [pfxRx, ...extraCounts].join(', ')
 }
 
 function formatState(row: Row): string {
-  const state = fieldText(row, 'state') ?? '-'
-  return row.reason ? `${state} (${fieldText(row, 'reason')})` : state
+  const state = formatFieldForEvent(row, 'state') ?? '-'
+  return row.reason ? `${state} (${formatFieldForEvent(row, 'reason')})` : state
 }
 
 /** Reports sessions that fail, come up, are shut down or disappear. */
 function toBgpEvent(change: TableChange): EventDraft | undefined {
-  const neighbor = fieldText(change.after ?? change.before, 'peerName')
-  const previous = fieldText(change.before, 'state')
+  const neighbor = formatFieldForEvent(change.after ?? change.before, 'peerName')
+  const previous = formatFieldForEvent(change.before, 'state')
   if (neighbor === undefined || previous === undefined) return undefined
-  const vrf = fieldText(change.after ?? change.before, 'vrf') ?? 'default'
+  const vrf = formatFieldForEvent(change.after ?? change.before, 'vrf') ?? 'default'
   const prefix = `BGP: ${truncatePrintable(change.hostname)} ${neighbor}${formatVrfSuffix(vrf)}`
   const event = createEventBuilder('BgpSession', prefix, `${vrf} ${neighbor}`)
   if (!change.after) {
@@ -136,13 +141,13 @@ function toBgpEvent(change: TableChange): EventDraft | undefined {
       ? event('WARNING', `session is gone; it was established: ${reason}`)
       : event('INFO', `session is gone; it was ${previous}`, true)
   }
-  const state = fieldChange(change, 'state')
+  const state = getFieldChange(change, 'state')
   if (!state) return undefined
   const text = `session state changed from ${state.from} to ${state.to}`
   if (state.to === 'established') return event('INFO', text, true)
   if (state.to === BGP_STATE_SHUT_DOWN) return event('INFO', `${text} by configuration`, true)
   // A session that was just enabled needs time to come up, so this is not a failure.
   if (state.from !== 'established') return undefined
-  const reason = fieldText(change.after, 'reason')
+  const reason = formatFieldForEvent(change.after, 'reason')
   return event('ERROR', reason === undefined ? text : `${text}: ${reason}`)
 }

@@ -1,15 +1,15 @@
 import { truncatePrintable } from '../../text/format/table.ts'
 import { subtractList } from '../../text/parse/difference.ts'
 import { toColumns } from '../core/columns.ts'
-import { createEventBuilder, fieldText, formatEventList } from '../core/event-builder.ts'
-import { COMMON_USAGE, matchesFilter, stringArgument } from '../core/filters.ts'
+import { createEventBuilder, formatFieldForEvent, formatListForEvent } from '../core/event-builder.ts'
+import { COMMON_QUERY_USAGE, getStringArgument, matchesFilter } from '../core/filters.ts'
 import type { EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
 
 const keys = ['daemon', 'vni']
 
 const vniColumns = toColumns('Hostname', 'VNI')
 const buildFilter = (args: QueryArguments) => {
-  const vni = stringArgument(args, 'text-vni')
+  const vni = getStringArgument(args, 'text-vni')
   return ({ row }: StoredRow) => matchesFilter(vni, String(row.vni))
 }
 
@@ -33,14 +33,14 @@ export const evpnTable: Table = {
   shows: [
     {
       name: 'evpn',
-      usage: `show evpn [vni <text-vni>] ${COMMON_USAGE}`,
+      usage: `show evpn [vni <text-vni>] ${COMMON_QUERY_USAGE}`,
       summary: 'EVPN VNIs with their route targets and kernel state',
       columns: toColumns(...vniColumns, 'VTEP IP?', 'In Kernel', 'Export RT?', 'Import RT?', 'Last Changed'),
       filter: buildFilter,
     },
     {
       name: 'evpn-duplicates',
-      usage: `show evpn duplicates [vni <text-vni>] ${COMMON_USAGE}`,
+      usage: `show evpn duplicates [vni <text-vni>] ${COMMON_QUERY_USAGE}`,
       summary: 'MAC and IP addresses flagged by EVPN duplicate address detection',
       columns: toColumns(...vniColumns, 'VRF?', 'Duplicates', 'Last Changed'),
       filter: (args) => {
@@ -60,13 +60,13 @@ function getList(row: Row | undefined, field: string): string[] {
 
 /** Reports duplicate addresses, whose owners are only intermittently reachable. */
 function toEvent({ hostname, before, after }: TableChange): EventDraft | undefined {
-  const vni = fieldText(after ?? before, 'vni')
+  const vni = formatFieldForEvent(after ?? before, 'vni')
   if (vni === undefined) return undefined
   const [previous, current] = [getList(before, 'duplicates'), getList(after, 'duplicates')]
   const event = createEventBuilder('EVPN', `EVPN: ${truncatePrintable(hostname)} VNI ${vni}`, `VNI ${vni}`)
   const found = subtractList(current, previous)
   if (found.length > 0)
-    return event('ERROR', `duplicate address: ${formatEventList(found)} is flapping between hosts`)
+    return event('ERROR', `duplicate address: ${formatListForEvent(found)} is flapping between hosts`)
   if (previous.length === 0 || current.length > 0) return undefined
-  return event('INFO', `no duplicate address any more; there was ${formatEventList(previous)}`, true)
+  return event('INFO', `no duplicate address any more; there was ${formatListForEvent(previous)}`, true)
 }

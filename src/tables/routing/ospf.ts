@@ -1,7 +1,12 @@
 import { truncatePrintable } from '../../text/format/table.ts'
 import { toColumns } from '../core/columns.ts'
-import { createEventBuilder, fieldChange, fieldText, formatEventList } from '../core/event-builder.ts'
-import { COMMON_USAGE, createNameFilter, matchesFilter, stringArgument } from '../core/filters.ts'
+import {
+  createEventBuilder,
+  formatFieldForEvent,
+  formatListForEvent,
+  getFieldChange,
+} from '../core/event-builder.ts'
+import { COMMON_QUERY_USAGE, createNameFilter, getStringArgument, matchesFilter } from '../core/filters.ts'
 import type { EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
 
 const keys = ['interface', 'daemon']
@@ -34,7 +39,7 @@ export const ospfTable: Table = {
   shows: [
     {
       name: 'ospf',
-      usage: `show ospf [<remote-interface>] [area <area-id>] ${COMMON_USAGE}`,
+      usage: `show ospf [<remote-interface>] [area <area-id>] ${COMMON_QUERY_USAGE}`,
       summary: 'OSPF and OSPFv3: interfaces, areas and neighbors',
       columns: toColumns(...localColumns, 'Peer Hostname?', 'Peer Interface?', 'Last Changed'),
       changeColumns: localColumns,
@@ -49,7 +54,7 @@ const getOspfVersion = ({ daemon }: Row) => (String(daemon).endsWith('ospf6d') ?
 
 function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const name = createNameFilter(args, 'remote-interface')
-  const text = stringArgument(args, 'area-id')
+  const text = getStringArgument(args, 'area-id')
   const area = text === undefined ? undefined : parseAreaArgument(text)
   return ({ row }) => name(row.interface) && matchesFilter(area, row.area)
 }
@@ -66,8 +71,8 @@ const FULL = 'Full'
 
 /** Reports neighbors that leave or reach the Full state. */
 function toEvent(change: TableChange): EventDraft | undefined {
-  const name = fieldText(change.after ?? change.before, 'interface')
-  const daemon = fieldText(change.after ?? change.before, 'daemon')
+  const name = formatFieldForEvent(change.after ?? change.before, 'interface')
+  const daemon = formatFieldForEvent(change.after ?? change.before, 'daemon')
   if (name === undefined || daemon === undefined || !change.before) return undefined
   const before = getAdjacencies(change.before)
   const full = [...before].filter(([, state]) => state === FULL).map(([id]) => id)
@@ -77,7 +82,7 @@ function toEvent(change: TableChange): EventDraft | undefined {
   if (!change.after) {
     const reason = `${daemon} stopped, or the interface was removed from the configuration`
     return full.length > 0
-      ? event('WARNING', `is gone; it had the neighbor ${formatEventList(full)}: ${reason}`)
+      ? event('WARNING', `is gone; it had the neighbor ${formatListForEvent(full)}: ${reason}`)
       : event('INFO', 'is gone; it had no neighbor', true)
   }
   const current = getAdjacencies(change.after)
@@ -86,12 +91,12 @@ function toEvent(change: TableChange): EventDraft | undefined {
     const states = lost.map(
       (id) => `${id} (${current.has(id) ? `from ${FULL} to ${current.get(id)}` : 'not heard any more'})`,
     )
-    const down = fieldChange(change, 'state')?.to === 'Down' ? ': the interface is down' : ''
-    return event('ERROR', `neighbor lost: ${formatEventList(states)}${down}`)
+    const down = getFieldChange(change, 'state')?.to === 'Down' ? ': the interface is down' : ''
+    return event('ERROR', `neighbor lost: ${formatListForEvent(states)}${down}`)
   }
   const gained = [...current.keys()].filter((id) => current.get(id) === FULL && before.get(id) !== FULL)
   if (gained.length === 0) return undefined
-  return event('INFO', `neighbor is ${FULL}: ${formatEventList(gained)}`, true)
+  return event('INFO', `neighbor is ${FULL}: ${formatListForEvent(gained)}`, true)
 }
 
 /** Returns the neighbor states keyed by router ID. */

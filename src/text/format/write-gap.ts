@@ -1,7 +1,7 @@
 import { formatAge } from './duration.ts'
 
 /** The time during which the cluster accepted no writes because the master changed. */
-export interface WriteGap {
+export interface FailoverWriteGap {
   /** Duration in milliseconds. */
   readonly gap: number
   /** True if measured between two agent writes; otherwise an upper bound derived from master heartbeats. */
@@ -11,7 +11,7 @@ export interface WriteGap {
 }
 
 /** Formats a write gap consistently for all output: `81 ms`, `at most 2501 ms`, `outage of at most 1m:5s`. */
-export function formatWriteGap({ gap, exact, stopped }: WriteGap): string {
+export function formatWriteGap({ gap, exact, stopped }: FailoverWriteGap): string {
   const length = gap < 60_000 ? `${Math.round(gap)} ms` : formatAge(gap)
   return `${stopped ? 'outage of ' : ''}${exact ? '' : 'at most '}${length}`
 }

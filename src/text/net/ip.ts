@@ -39,11 +39,11 @@ const UNROUTABLE_PREFIXES = [
 ].map((text) => parsePrefix(text)!)
 
 export function isRoutable(address: IpPrefix): boolean {
-  return !UNROUTABLE_PREFIXES.some((prefix) => containsPrefix(prefix, address))
+  return !UNROUTABLE_PREFIXES.some((prefix) => containsSubnet(prefix, address))
 }
 
 /** Returns true if every address of `inner` is in `outer`. */
-export function containsPrefix(outer: IpPrefix, inner: IpPrefix): boolean {
+export function containsSubnet(outer: IpPrefix, inner: IpPrefix): boolean {
   if (outer.version !== inner.version || outer.length > inner.length) return false
   return toNetworkBits(outer) === inner.bits >> countHostBits(outer)
 }

@@ -3,7 +3,7 @@ import { compileGlob } from './glob.ts'
 const COMPARISON_PATTERN = /^(<=|>=|<|>)\s*(-?\d+(?:\.\d+)?)$/
 
 /** Returns a phrase that describes the syntax error, or undefined if the condition is valid. */
-export function validateCondition(condition: string): string | undefined {
+export function validateFilterCondition(condition: string): string | undefined {
   if (condition === '' || condition === 'not') return 'is empty'
   return /^[<>]/.test(condition) && !COMPARISON_PATTERN.test(condition)
     ? 'needs a number after the comparison operator'
@@ -15,7 +15,7 @@ export function validateCondition(condition: string): string | undefined {
  * is a case-sensitive glob, which a leading `not` negates. A list matches if any of its items does. The
  * predicate returns undefined if the value is unknown, or is not a number in a comparison.
  */
-export function compileCondition(condition: string): (value: unknown) => boolean | undefined {
+export function compileFilterCondition(condition: string): (value: unknown) => boolean | undefined {
   const [, operator, limit] = COMPARISON_PATTERN.exec(condition) ?? []
   if (operator !== undefined) {
     return (value) => (typeof value === 'number' ? compare(value, operator, Number(limit)) : undefined)

@@ -21,7 +21,7 @@ export function validateRegex(source: string): string | undefined {
 }
 
 /** Tests the entire text against the pattern. RE2 runs in linear time, so no pattern can hang it. */
-export function isFullMatch(source: string, text: string): boolean {
+export function isFullRegexMatch(source: string, text: string): boolean {
   let pattern = compiledPatterns.get(source)
   if (!pattern) {
     // A configuration has tens of patterns. The bound protects a process that loads many configurations.

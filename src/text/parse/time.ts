@@ -13,7 +13,7 @@ export const formatIsoSeconds = (ms: number) => `${new Date(ms).toISOString().sl
 
 /** Descriptions of the accepted formats, for help and error messages. */
 export const DURATION_EXAMPLES = '90s, 30m, 2h, 1d12h or 1w'
-export const TIME_EXAMPLES = `now, a relative time (${DURATION_EXAMPLES}), or a timestamp such as 2026-11-23T15:00:00Z`
+export const TIME_FORMAT_EXAMPLES = `now, a relative time (${DURATION_EXAMPLES}), or a timestamp such as 2026-11-23T15:00:00Z`
 export const TIME_OR_SNAPSHOT_EXAMPLES = `now, a relative time (${DURATION_EXAMPLES}), a timestamp such as 2026-11-23T15:00:00Z, or a snapshot name`
 
 /** Returns true for a valid snapshot name. No such name can also be parsed as a time. */

@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { requireServiceSecrets } from '../../../src/config/secrets.ts'
-import { PLACEHOLDER_AGENT } from '../../../src/history/ingest/agent-snapshots.ts'
+import { PLACEHOLDER_AGENT_STATUS } from '../../../src/history/ingest/agent-snapshots.ts'
 import { RECORDED_TABLE_LIST } from '../../../src/history/ingest/compactor.ts'
 import { encodeChunk } from '../../../src/history/storage/chunk.ts'
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
@@ -47,7 +47,7 @@ function seedOldHost(path: string): void {
   const stored = { taken: OLD_HOST_MS, changed: OLD_HOST_MS, row: '{"interface":"swp1","mtu":9216}' }
   const chunk = { base: new Map([['swp1', stored]]), changes: [] }
   db.addChunk({ host: 'leaf99', table: 'link', ms: OLD_HOST_MS, bytes: encodeChunk(chunk) })
-  db.agents.add('leaf99', OLD_HOST_MS, JSON.stringify(PLACEHOLDER_AGENT))
+  db.agents.add('leaf99', OLD_HOST_MS, JSON.stringify(PLACEHOLDER_AGENT_STATUS))
   db.metadata.setStartTime(OLD_HOST_MS)
   db.metadata.setCheckpoint({
     cursor: '0-0',

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createLabAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import {
-  type Validation,
+  type ScheduledValidation,
   type ValidationResult,
   withBuiltinValidations,
 } from '../../../src/model/settings/validation.ts'
@@ -38,7 +38,7 @@ afterEach(async () => {
 
 /** Shorter than the CLI allows, so the test writes the validation to Redis directly. */
 const EVERY = 3000
-const watch: Validation = {
+const watch: ScheduledValidation = {
   ...{ name: 'watch', check: 'ntp', args: {}, by: 'alice on 10.0.0.5', created: 1, every: EVERY },
 }
 

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { AGENTS_ADDRESS } from '../../../lab/cluster/netns.ts'
-import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
+import type { AgentStatusFile } from '../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { network, rig, useSharedNamespacedRig } from '../../support/failover-rig-hooks.ts'
@@ -14,7 +14,7 @@ test('agents detect a silent master, report the problem, and move to the next ma
   const [a, b, c] = await rig.waitForRoles()
   const load = await rig.load({ kind: 'agent', count: 3 })
   const { agentStatus } = resolvePaths(join(rig.cluster.folder, 'load', 'agent1'))
-  const status = () => JSON.parse(readFileSync(agentStatus, 'utf8')) as AgentStatus
+  const status = () => JSON.parse(readFileSync(agentStatus, 'utf8')) as AgentStatusFile
 
   network.partition(AGENTS_ADDRESS, a)
   await until('the agent says that it lost its master', () => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { openAdminConnection } from '../../../lab/cluster/admin-connection.ts'
-import { demoteMaster, promoteAtOffset } from '../../../src/server/redis/switchover.ts'
+import { demoteMaster, promoteWhenCaughtUp } from '../../../src/server/redis/switchover.ts'
 import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { rig, useSharedRig } from '../../support/failover-rig-hooks.ts'
 import { until } from '../../support/until.ts'
@@ -56,7 +56,7 @@ test('a switchover completes even if both controllers die in the middle', async 
     return known.every((replicas) => /^slave-priority\n1$/m.test(replicas))
   })
   const [master, successor] = await Promise.all([a, b].map((ip) => openAdminConnection(rig.getServer(ip))))
-  await demoteMaster(master!, b, (offset) => promoteAtOffset(successor!, b, a, offset))
+  await demoteMaster(master!, b, (offset) => promoteWhenCaughtUp(successor!, b, a, offset))
   for (const redis of [master, successor]) redis!.disconnect()
   expect(await rig.getSentinelMaster(a)).toBe(a)
   for (const ip of [a, b]) await rig.getServer(ip).start()

@@ -7,9 +7,9 @@ import { PinnedHttpsClient, readResponseBody } from '../../../src/http/pinned-cl
 import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
 import { encodeServerReport } from '../../../src/model/protocol/peer-report.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
-import { loadIdentity, type ServerIdentity } from '../../../src/server/pki/identity.ts'
+import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../src/server/pki/identity.ts'
 import { shortenFingerprint } from '../../../src/text/net/fingerprint.ts'
-import { parseProblem } from '../../../src/text/parse/problem.ts'
+import { parseErrorResponse } from '../../../src/text/parse/problem.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { configuredServer } from '../../support/server/model/reports.ts'
 import { until } from '../../support/until.ts'
@@ -17,10 +17,10 @@ import { until } from '../../support/until.ts'
 let cluster: TestCluster
 let directory: string
 /** The identity of an impostor at the address of a failed server. */
-let rogue: ServerIdentity
+let rogue: ServerTlsIdentity
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'consent-'))
-  rogue = loadIdentity(resolvePaths(directory))
+  rogue = loadOrCreateTlsIdentity(resolvePaths(directory))
   cluster = new TestCluster()
   await cluster.form()
 })
@@ -35,7 +35,7 @@ const trust = (on: string, server: string, fingerprint: string) =>
 test('never trusts an impostor at the address of a failed server, even if add server is repeated', async () => {
   const [a, b, c] = cluster.addresses as [string, string, string]
   const lost = cluster.getServer('ts03')
-  const pinned = loadIdentity(lost.paths).fingerprint
+  const pinned = loadOrCreateTlsIdentity(lost.paths).fingerprint
   await cluster.load()
   await lost.kill()
   const server = createServer({ key: rogue.key, cert: rogue.certificate }, (_, reply) =>
@@ -58,7 +58,7 @@ test('never trusts an impostor at the address of a failed server, even if add se
       verifyCertificate: () => {},
     })
     const reply = await response
-    return `${reply.statusCode} ${parseProblem(await readResponseBody(reply, 10_000, 'the response')).sentence}`
+    return `${reply.statusCode} ${parseErrorResponse(await readResponseBody(reply, 10_000, 'the response')).sentence}`
   }
   const refused = new RegExp(`^403 the certificate of ${c} has changed \\(expected ${pinned}, got `)
   try {
@@ -99,7 +99,7 @@ test('never trusts an impostor at the address of a failed server, even if add se
 
 test('rejects invalid fingerprints and unknown servers, and accepts the pinned fingerprint again', async () => {
   const [a, b, c] = cluster.addresses as [string, string, string]
-  const { fingerprint } = loadIdentity(cluster.getServer('ts03').paths)
+  const { fingerprint } = loadOrCreateTlsIdentity(cluster.getServer('ts03').paths)
   for (const word of ['AB:CD', `${fingerprint}:00`, fingerprint.replaceAll(':', ''), '0G'.repeat(8)]) {
     const { status, err } = await trust('ts01', c, word)
     expect(err).toContain(`\`${word}\` is not a fingerprint of at least 8 bytes`)

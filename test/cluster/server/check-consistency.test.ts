@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createLabAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import { runCleanups } from '../../../lab/util/cleanup.ts'
 import type { Agent } from '../../../src/agent/agent.ts'
-import { EXIT } from '../../../src/model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../src/model/messages/exit.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { FakeNetwork } from '../../support/query/fake-network.ts'
@@ -79,7 +79,7 @@ interface CheckResponse {
  */
 async function runChecks(name: string): Promise<CheckResponse | undefined> {
   const { out, status } = await cluster.netq(name, 'check', 'all', 'json')
-  if (status === EXIT.failed) return undefined
+  if (status === EXIT_STATUS.failed) return undefined
   const response = JSON.parse(out) as CheckResponse
   return { ...response, checks: response.checks.filter(({ check }) => check !== 'cluster') }
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createSyntheticAgent } from '../../../lab/cluster/synthetic-agent.ts'
-import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
+import type { AgentStatusFile } from '../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../src/store/client/constants.ts'
 import { callAsAdmin } from '../../support/admin.ts'
@@ -84,7 +84,7 @@ test('refusing clear text moves running servers and agents to TLS, and locks out
   agent.start()
   try {
     await until('it is connected over TLS', () => {
-      const status = JSON.parse(readFileSync(resolvePaths(root).agentStatus, 'utf8')) as AgentStatus
+      const status = JSON.parse(readFileSync(resolvePaths(root).agentStatus, 'utf8')) as AgentStatusFile
       return status.state === 'connected' && status.secure === true
     })
   } finally {

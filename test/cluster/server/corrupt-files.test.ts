@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { listDirectory } from '../../../src/platform/files.ts'
-import { loadIdentity } from '../../../src/server/pki/identity.ts'
+import { loadOrCreateTlsIdentity } from '../../../src/server/pki/identity.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 
@@ -33,7 +33,7 @@ const listQuarantined = (path: string) =>
 test('repairs and logs files that were replaced by directories, and keeps its certificate', async () => {
   const server = cluster.getServer('ts03')
   const { paths } = server
-  const fingerprint = loadIdentity(paths).fingerprint
+  const fingerprint = loadOrCreateTlsIdentity(paths).fingerprint
   const files = [
     paths.clusterState,
     paths.identityKey,
@@ -52,7 +52,7 @@ test('repairs and logs files that were replaced by directories, and keeps its ce
   for (const file of files) replaceWithDirectory(file)
   await server.start()
   await cluster.waitForAgreement(names)
-  expect(loadIdentity(paths).fingerprint).toBe(fingerprint)
+  expect(loadOrCreateTlsIdentity(paths).fingerprint).toBe(fingerprint)
   for (const file of files) {
     const quarantined = listQuarantined(file)
     expect(quarantined.map(listDirectory), file).toEqual([['inside']])

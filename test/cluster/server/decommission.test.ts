@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { readSecrets } from '../../../src/config/secrets.ts'
-import { batchLines } from '../../../src/model/protocol/batch.ts'
+import { batchLineEncoders } from '../../../src/model/protocol/batch.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { callAsAdmin } from '../../support/admin.ts'
@@ -24,7 +24,7 @@ async function hosts(names: readonly string[], silent: number): Promise<void> {
   try {
     for (const [i, name] of names.entries()) {
       await redis.call('FCALL', 'netq_hello', 0, name, 'aa', 'bb', Date.now())
-      const row = batchLines.put('link', 'swp1', '{"ifname":"swp1"}')
+      const row = batchLineEncoders.put('link', 'swp1', '{"ifname":"swp1"}')
       await redis.call('FCALL', 'netq_push', 0, name, 'bb', 0, 1, Date.now(), '', row)
       if (i < silent)
         await callAsAdmin(server, 'redis', 'HSET', keys.agent(name), 'seen', String(Date.now() - 120_000))

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { createLabAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
-import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
+import type { AgentStatusFile } from '../../../src/model/protocol/local-api.ts'
 import { readFileIfExists, replaceFile } from '../../../src/platform/files.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
@@ -53,14 +53,14 @@ function startNode(host: string, directory: string, ifname: string) {
   const paths = resolvePaths(root)
   const status = () => {
     const text = readFileIfExists(paths.agentStatus)
-    return text === undefined ? undefined : (JSON.parse(text) as AgentStatus)
+    return text === undefined ? undefined : (JSON.parse(text) as AgentStatusFile)
   }
   return {
     paths,
     stop,
     status,
     acknowledged: () => seen,
-    is: (state: AgentStatus['state']) =>
+    is: (state: AgentStatusFile['state']) =>
       until(`${directory} is ${state}`, () => {
         if (status()?.state === state) return true
         throw new Error(status()?.sentence)

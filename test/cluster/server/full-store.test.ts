@@ -4,8 +4,8 @@ import type { Redis } from 'ioredis'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
-import { batchLines } from '../../../src/model/protocol/batch.ts'
-import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
+import { batchLineEncoders } from '../../../src/model/protocol/batch.ts'
+import type { AgentStatusFile } from '../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
@@ -64,7 +64,7 @@ class Rogue {
   async push(keys: 'others' | 'the same'): Promise<string> {
     const rows = Array.from({ length: 100 }, (_, i) => {
       const key = keys === 'others' ? `k${this.seq}-${i}` : `k${i}`
-      return batchLines.put('made-up', key, `{"a":"${String(this.seq).padEnd(5000, 'x')}"}`)
+      return batchLineEncoders.put('made-up', key, `{"a":"${String(this.seq).padEnd(5000, 'x')}"}`)
     })
     const args = [this.name, 'bb', this.seq, this.seq + 1, Date.now(), '', rows.join('\n')]
     const reply = await this.redis.call('FCALL', 'netq_push', 0, ...args).catch((error: Error) => error)
@@ -123,7 +123,7 @@ test('rows that fill the memory are reported everywhere, and decommissioning fre
   const since = Date.now()
   const { agentStatus } = resolvePaths(join(cluster.folder, 'agents', 'load1'))
   await until('the agent reports the full store', async () => {
-    const { state, sentence } = JSON.parse(readFileSync(agentStatus, 'utf8')) as AgentStatus
+    const { state, sentence } = JSON.parse(readFileSync(agentStatus, 'utf8')) as AgentStatusFile
     return state === 'refused' && sentence === 'the master is rejecting updates: its memory is full'
   })
   expect(cluster.history.acknowledgedSince(since)).toBe(false)

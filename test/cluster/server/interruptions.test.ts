@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { openAdminConnection } from '../../../lab/cluster/admin-connection.ts'
-import { demoteMaster, promoteAtOffset } from '../../../src/server/redis/switchover.ts'
+import { demoteMaster, promoteWhenCaughtUp } from '../../../src/server/redis/switchover.ts'
 import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { callAsAdmin } from '../../support/admin.ts'
 import {
@@ -117,7 +117,7 @@ describe('a switchover', () => {
                 SENTINEL_MASTER_NAME,
               )
               expect(String(known)).toContain('slave-priority,1,')
-              await demoteMaster(from, next, (offset) => promoteAtOffset(to, next, master, offset))
+              await demoteMaster(from, next, (offset) => promoteWhenCaughtUp(to, next, master, offset))
             }
             return true
           } finally {

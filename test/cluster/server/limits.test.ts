@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
+import type { AgentStatusFile } from '../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
@@ -20,7 +20,7 @@ const run = async (name: string, words: string) => cluster.netq(name, ...words.s
 const readAgentStatus = () =>
   JSON.parse(
     readFileSync(resolvePaths(join(cluster.folder, 'agents', 'load1')).agentStatus, 'utf8'),
-  ) as AgentStatus
+  ) as AgentStatusFile
 
 test('a limit set on one server applies on all, and is shown with its default', async () => {
   expect(await run('ts02', 'config ts set limit rows 50')).toMatchObject({

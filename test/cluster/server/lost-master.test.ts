@@ -1,6 +1,6 @@
 import { createServer } from 'node:net'
 import { expect, test } from 'vitest'
-import { MasterProbe } from '../../../src/server/control/observe/master-probe.ts'
+import { MasterLossDetector } from '../../../src/server/control/observe/master-probe.ts'
 import { REDIS_PORT, SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import type { FailoverRig } from '../../support/failover-rig.ts'
@@ -53,7 +53,7 @@ test('does not fail over when the master is only paused, or unreachable from one
 
 test('considers the master down if it refuses connections and the replication link is down', async () => {
   const [master, self] = freshAddresses()
-  const probe = new MasterProbe(self)
+  const probe = new MasterLossDetector(self)
   const orphan = following(master, { linkUp: false })
   await until('it refuses', async () => (await probe.check(orphan)) === 'refuses')
   expect(probe.isSuspect).toBe(true)

@@ -7,9 +7,9 @@ import { pipeline } from 'node:stream'
 import { createServer as createTlsServer } from 'node:tls'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { createSyntheticAgent } from '../../../lab/cluster/synthetic-agent.ts'
-import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
-import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
-import { loadIdentity } from '../../../src/server/pki/identity.ts'
+import type { AgentStatusFile } from '../../../src/model/protocol/local-api.ts'
+import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
+import { loadOrCreateTlsIdentity } from '../../../src/server/pki/identity.ts'
 import { ensureRedisCertificate } from '../../../src/server/pki/service-certificates.ts'
 import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../../src/store/client/constants.ts'
 import { createAgentDialer } from '../../../src/store/ingest/dial.ts'
@@ -27,14 +27,15 @@ afterAll(() => cluster.end())
 
 const names = ['ts01', 'ts02', 'ts03']
 const agentPaths = (host: string) => resolvePaths(join(cluster.folder, 'agents', host))
-const readStatus = (paths: Paths) => JSON.parse(readFileSync(paths.agentStatus, 'utf8')) as AgentStatus
-const readFingerprint = (name: string) => loadIdentity(cluster.getServer(name).paths).fingerprint
+const readStatus = (paths: InstallPaths) =>
+  JSON.parse(readFileSync(paths.agentStatus, 'utf8')) as AgentStatusFile
+const readFingerprint = (name: string) => loadOrCreateTlsIdentity(cluster.getServer(name).paths).fingerprint
 const expectedPins = () =>
   names
     .map((name) => `${cluster.getServer(name).address} ${readFingerprint(name)}`)
     .sort()
     .join('\n')
-const readPins = (paths: Paths) =>
+const readPins = (paths: InstallPaths) =>
   readFileSync(paths.agentServers, 'utf8').trim().split('\n').sort().join('\n')
 
 /** Returns the ports that clients of the default user are connected to. */
@@ -64,8 +65,8 @@ function startAgent(host: string) {
     history: { watch: () => ({}) },
   })
   agent.start()
-  const status = async (description: string, ready: (status: AgentStatus) => boolean) => {
-    let seen: AgentStatus | undefined
+  const status = async (description: string, ready: (status: AgentStatusFile) => boolean) => {
+    let seen: AgentStatusFile | undefined
     await until(description, () => {
       seen = readStatus(paths)
       if (ready(seen)) return true
@@ -126,7 +127,7 @@ test('an agent sends nothing to a server with the wrong certificate, and reports
     callers.push(socket)
     socket.on('error', () => {}).on('data', (data) => (received += data))
   }
-  const rogue = loadIdentity(resolvePaths(directory))
+  const rogue = loadOrCreateTlsIdentity(resolvePaths(directory))
   ensureRedisCertificate(resolvePaths(directory), rogue)
   const { storeKey, storeCertificate } = resolvePaths(directory)
   const pair = { key: readFileSync(storeKey), cert: readFileSync(storeCertificate) }

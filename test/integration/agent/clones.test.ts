@@ -3,7 +3,7 @@ import { dirname } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Agent } from '../../../src/agent/agent.ts'
 import { readFileIfExists } from '../../../src/platform/files.ts'
-import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
+import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { createTempDir, recordingLog, sampleTable } from '../../support/agent/helpers.ts'
@@ -22,7 +22,7 @@ function startAgent(
   machine: string,
   host: string,
   port: string,
-  paths: Paths = resolvePaths(createTempDir()),
+  paths: InstallPaths = resolvePaths(createTempDir()),
 ) {
   const log = recordingLog()
   const table = sampleTable('port', [])
@@ -51,7 +51,7 @@ function startAgent(
 }
 
 /** Simulates a node cloned from an image in which this agent had already run. */
-function cloneState(paths: Paths): Paths {
+function cloneState(paths: InstallPaths): InstallPaths {
   const clone = resolvePaths(createTempDir())
   mkdirSync(dirname(clone.agentState), { recursive: true })
   for (const file of ['agentState', 'agentSecret'] as const) cpSync(paths[file], clone[file])

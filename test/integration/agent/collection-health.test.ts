@@ -2,23 +2,23 @@ import { chmodSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Agent } from '../../../src/agent/agent.ts'
-import { Collector } from '../../../src/agent/collect/collector.ts'
+import { TableCollector } from '../../../src/agent/collect/collector.ts'
 import { queryWarnings } from '../../../src/model/messages/warnings.ts'
 import { extractEvents } from '../../../src/notifier/dispatch/events.ts'
-import { ClusterObserver } from '../../../src/notifier/observer.ts'
+import { StatusChangeObserver } from '../../../src/notifier/observer.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { evaluateLiveness } from '../../../src/query/core/agent-liveness.ts'
 import { listUnreadableTables } from '../../../src/query/core/collection-warnings.ts'
-import { formatExposition } from '../../../src/server/health/exposition.ts'
+import { formatPrometheusMetrics } from '../../../src/server/health/exposition.ts'
 import { collectMetrics } from '../../../src/server/health/metrics.ts'
 import { StoreStatsReader } from '../../../src/server/health/store-stats.ts'
 import type { StoreStats } from '../../../src/server/health/types.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { LocalStoreReader } from '../../../src/store/read/reader.ts'
-import { execSource } from '../../../src/tables/core/source.ts'
-import type { LinuxTable } from '../../../src/tables/linux/core/linux-table.ts'
+import { defineExecSource } from '../../../src/tables/core/source.ts'
+import type { LinuxTableDefinition } from '../../../src/tables/linux/core/linux-table.ts'
 import { linuxBgpPrefixesTable, linuxBgpTable } from '../../../src/tables/linux/routing/bgp.ts'
 import { createTempDir } from '../../support/agent/helpers.ts'
 import { show } from '../../support/query/fake-reader.ts'
@@ -52,7 +52,10 @@ function createNode() {
     chmodSync(`${vtysh}.new`, 0o755)
     renameSync(`${vtysh}.new`, vtysh)
   }
-  const withFakeVtysh = (table: LinuxTable): LinuxTable => ({ ...table, sources: [execSource([vtysh])] })
+  const withFakeVtysh = (table: LinuxTableDefinition): LinuxTableDefinition => ({
+    ...table,
+    sources: [defineExecSource([vtysh])],
+  })
   const start = (timeoutMs = 700) => {
     mkdirSync(join(directory, 'root'), { recursive: true })
     const agent = new Agent({
@@ -63,7 +66,7 @@ function createNode() {
       heartbeatMs: 30_000,
       log: createLog(host, 'error'),
       createSource: (sink) =>
-        new Collector({
+        new TableCollector({
           tables: [withFakeVtysh(linuxBgpTable), withFakeVtysh(linuxBgpPrefixesTable)],
           sink,
           log: { ...createLog(host, 'error'), warning: () => {} },
@@ -91,7 +94,7 @@ function createNode() {
     const notifier = await store.notifier()
     const agents = await reader.agents((name) => name === host)
     const view = { self: store.address!, formed: false, servers: [] }
-    const observer = new ClusterObserver(evaluateLiveness, listUnreadableTables)
+    const observer = new StatusChangeObserver(evaluateLiveness, listUnreadableTables)
     for (const now of [Date.now() + 30_000, Date.now() + 80_000]) {
       const snapshot = { agents, asking: [], health: { markerTime: now, writableSince: 1 }, view, now }
       await notifier.writeObservations(observer.findChanges(snapshot, await notifier.readObservations()))
@@ -114,7 +117,7 @@ function createNode() {
         return true
       })
       const families = collectMetrics(healthSnapshot(master), stats, '0.1.0')
-      return formatExposition(families).match(/^netq_agents_unreadable\{table="bgp"\} .*$/m)?.[0]
+      return formatPrometheusMetrics(families).match(/^netq_agents_unreadable\{table="bgp"\} .*$/m)?.[0]
     } finally {
       health.close()
     }

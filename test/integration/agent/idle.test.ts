@@ -2,9 +2,9 @@ import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { Agent } from '../../../src/agent/agent.ts'
-import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
+import type { AgentStatusFile } from '../../../src/model/protocol/local-api.ts'
 import { createLog } from '../../../src/platform/log.ts'
-import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
+import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { freshAddresses } from '../../support/addresses.ts'
@@ -13,7 +13,7 @@ import { startStore } from '../../support/redis.ts'
 import { until } from '../../support/until.ts'
 
 /** Starts an agent that collects nothing. It is stopped after the test. */
-function startIdle(servers: string[]): Paths {
+function startIdle(servers: string[]): InstallPaths {
   const paths = resolvePaths(join(createTempDir(), 'root'))
   mkdirSync(paths.root)
   const agent = new Agent({
@@ -56,7 +56,7 @@ test('keeps probing an unreachable server while connected to the master', async 
   const store = await startStore()
   onTestFinished(() => store.stop())
   const { agentStatus } = startIdle([store.address!])
-  const status = () => JSON.parse(readFileSync(agentStatus, 'utf8')) as AgentStatus
+  const status = () => JSON.parse(readFileSync(agentStatus, 'utf8')) as AgentStatusFile
   await until('the agent is connected', () => status().state === 'connected')
   const [unreachable] = freshAddresses()
   await store.admin.call('FCALL', 'netq_cluster', 0, 'c1', '2', `${store.address} ${unreachable}`)

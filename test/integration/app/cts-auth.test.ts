@@ -6,14 +6,14 @@ import { ClusterDaemon } from '../../../src/app/cts-auth.ts'
 import { createSystemdNotifier } from '../../../src/platform/daemon/sd-notify.ts'
 import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
 import { createChildProcessSupervisor } from '../../../src/platform/daemon/supervisor.ts'
-import type { Log } from '../../../src/platform/log.ts'
+import type { Logger } from '../../../src/platform/log.ts'
 import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
-import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
+import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { until } from '../../support/until.ts'
 
 const [address] = freshAddresses()
-let paths: Paths
+let paths: InstallPaths
 let logged: string[]
 let restarts: number
 let daemon: ClusterDaemon
@@ -33,7 +33,7 @@ afterEach(async () => {
 /** Creates an in-process cts-auth with its own address. */
 function createDaemon(): ClusterDaemon {
   const record = (message: string) => logged.push(message)
-  const log: Log = { debug: () => {}, info: record, warning: record, error: record }
+  const log: Logger = { debug: () => {}, info: record, warning: record, error: record }
   const end = () => {
     restarts += 1
   }

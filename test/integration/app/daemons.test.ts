@@ -9,14 +9,14 @@ import { StatsDaemon } from '../../../src/app/netq-stats-pushd.ts'
 import { QueryDaemon } from '../../../src/app/netqd.ts'
 import type { DaemonDeps } from '../../../src/platform/daemon/daemon.ts'
 import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
-import type { Log } from '../../../src/platform/log.ts'
+import type { Logger } from '../../../src/platform/log.ts'
 import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
-import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
+import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { until } from '../../support/until.ts'
 
 const [address] = freshAddresses()
-let paths: Paths
+let paths: InstallPaths
 let logged: string[]
 let events: string[]
 let level: string
@@ -33,7 +33,7 @@ afterEach(async () => {
 /** Creates an in-process daemon under the test's root directory. */
 function createDaemon<D extends { stop(): Promise<void> }>(make: (deps: DaemonDeps) => D): D {
   const record = (message: string) => logged.push(message)
-  const log: Log = { debug: () => {}, info: record, warning: record, error: record }
+  const log: Logger = { debug: () => {}, info: record, warning: record, error: record }
   const systemd = {
     ready: async () => void events.push('ready'),
     alive: () => void events.push('alive'),
@@ -130,7 +130,12 @@ test('netq-agent collects once started, and fails to start with an invalid setti
 })
 
 test('a hung shutdown hook is logged with a rounded time, and the other hooks still run', async () => {
-  const log: Log = { debug: () => {}, info: () => {}, warning: (line) => logged.push(line), error: () => {} }
+  const log: Logger = {
+    debug: () => {},
+    info: () => {},
+    warning: (line) => logged.push(line),
+    error: () => {},
+  }
   const hooks = new ShutdownHooks()
   hooks.add('the socket', () => events.push('released'))
   hooks.add('the store', () => new Promise(() => {}))

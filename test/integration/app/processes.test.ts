@@ -5,10 +5,10 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { runBackupCommand } from '../../../src/app/cts-backup.ts'
 import { runSupportCommand } from '../../../src/app/cts-support.ts'
 import { handlePamRequest } from '../../../src/app/netq-pam.ts'
-import { EXIT } from '../../../src/model/messages/exit.ts'
-import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
+import { EXIT_STATUS } from '../../../src/model/messages/exit.ts'
+import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
 
-let paths: Paths
+let paths: InstallPaths
 let logged: string
 beforeEach(() => {
   paths = resolvePaths(mkdtempSync(join(tmpdir(), 'process-')))
@@ -25,20 +25,20 @@ afterEach(() => {
 })
 
 test('invalid arguments print the usage and do nothing', async () => {
-  expect(await runBackupCommand(['--now'], paths)).toBe(EXIT.failed)
-  expect(await runSupportCommand(['all'], paths, undefined)).toBe(EXIT.failed)
+  expect(await runBackupCommand(['--now'], paths)).toBe(EXIT_STATUS.failed)
+  expect(await runSupportCommand(['all'], paths, undefined)).toBe(EXIT_STATUS.failed)
   expect(logged).toBe('Usage: cts-backup [--due]\nUsage: cts-support\n')
   expect(readdirSync(paths.root)).toEqual([])
 })
 
 test('cts-backup fails on a host that is not a telemetry server, and logs why', async () => {
-  expect(await runBackupCommand([], paths)).toBe(EXIT.negative)
+  expect(await runBackupCommand([], paths)).toBe(EXIT_STATUS.negative)
   expect(logged).toContain('backup failed: this host is not a telemetry server: cts-auth has never run on it')
   expect(readFileSync(paths.backupLog, 'utf8')).toContain('this host is not a telemetry server')
 })
 
 test('cts-support creates an archive with no daemon running', async () => {
-  expect(await runSupportCommand([], paths, undefined)).toBe(EXIT.success)
+  expect(await runSupportCommand([], paths, undefined)).toBe(EXIT_STATUS.success)
   expect(existsSync(logged.split('\n')[0]!)).toBe(true)
 })
 

@@ -1,8 +1,8 @@
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { ClusterSecrets } from '../../../src/config/secrets.ts'
-import { LogConsumer } from '../../../src/history/ingest/log-consumer.ts'
-import { SnapshotReader } from '../../../src/history/read/snapshot-reader.ts'
+import { ChangeLogConsumer } from '../../../src/history/ingest/log-consumer.ts'
+import { PointInTimeReader } from '../../../src/history/read/snapshot-reader.ts'
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { READER_USER, REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
@@ -53,7 +53,7 @@ async function registerAgent(host: string) {
 test('an agent whose entries exceed the Redis output buffer does not stop the history of other hosts', async () => {
   const [noisy, other] = [await registerAgent('leaf01'), await registerAgent('leaf02')]
   await other('P\tlink\tswp1\t{"interface":"swp1","mtu":1500}')
-  const consumer = new LogConsumer(connection, db, log)
+  const consumer = new ChangeLogConsumer(connection, db, log)
   await consumer.step()
   await store.admin.config('SET', 'client-output-buffer-limit', 'normal 6mb 6mb 1')
   const long = 'x'.repeat(200_000)
@@ -61,7 +61,7 @@ test('an agent whose entries exceed the Redis output buffer does not stop the hi
   await other('P\tlink\tswp1\t{"interface":"swp1","mtu":9000}')
   await until('the entry after the large ones is recorded', async () => {
     await consumer.step().catch(() => {})
-    const [rows = []] = await new SnapshotReader(db, Date.now()).rows(['link'], ['leaf02'])
+    const [rows = []] = await new PointInTimeReader(db, Date.now()).rows(['link'], ['leaf02'])
     return rows[0]?.row.mtu === 9000
   })
 })

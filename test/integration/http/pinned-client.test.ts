@@ -16,18 +16,18 @@ import {
   readResponseBody,
 } from '../../../src/http/pinned-client.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
-import { loadIdentity, type ServerIdentity } from '../../../src/server/pki/identity.ts'
+import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../src/server/pki/identity.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { until } from '../../support/until.ts'
 
 const PORT = 9001
 let directory: string
-let serverIdentity: ServerIdentity
-let clientIdentity: ServerIdentity
+let serverIdentity: ServerTlsIdentity
+let clientIdentity: ServerTlsIdentity
 beforeAll(() => {
   directory = mkdtempSync(join(tmpdir(), 'pi-'))
-  serverIdentity = loadIdentity(resolvePaths(join(directory, 'theirs')))
-  clientIdentity = loadIdentity(resolvePaths(join(directory, 'mine')))
+  serverIdentity = loadOrCreateTlsIdentity(resolvePaths(join(directory, 'theirs')))
+  clientIdentity = loadOrCreateTlsIdentity(resolvePaths(join(directory, 'mine')))
 })
 afterAll(() => rmSync(directory, { recursive: true, force: true }))
 

@@ -17,10 +17,10 @@ import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ensureServiceLogFile, readServiceAccount } from '../../../src/platform/accounts.ts'
 import { replaceFile } from '../../../src/platform/files.ts'
-import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
+import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
 import { AofSnapshot } from '../../../src/server/backup/aof.ts'
 import { TempRedis } from '../../../src/server/backup/temp-redis.ts'
-import { allocateArchivePath, linkToArchive } from '../../../src/server/redis/data-directory.ts'
+import { allocateArchivePath, hardLinkDataToArchive } from '../../../src/server/redis/data-directory.ts'
 import { collectSupportFiles } from '../../../src/support/collect.ts'
 import { skip } from '../../setup/skip.ts'
 
@@ -30,7 +30,7 @@ import { skip } from '../../setup/skip.ts'
  */
 const NETQD = 61_238
 let root: string
-let paths: Paths
+let paths: InstallPaths
 /** A root-owned directory and the secret file in it. */
 let victim: string
 let secret: string
@@ -73,7 +73,7 @@ test('writing a config file does not follow a symlink', () => {
 
 test("archiving a demoted master's data does not follow a symlink", () => {
   symlinkSync(victim, join(createServiceDir(paths.redisData), 'appendonlydir'))
-  expect(() => linkToArchive(paths)).toThrow(/ENOTDIR|ELOOP/)
+  expect(() => hardLinkDataToArchive(paths)).toThrow(/ENOTDIR|ELOOP/)
 })
 
 test('old archives are removed as the service user, so root-owned entries stay', () => {

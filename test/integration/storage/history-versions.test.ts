@@ -13,13 +13,13 @@ import { DatabaseSync } from 'node:sqlite'
 import { expect, onTestFinished, test } from 'vitest'
 import { HistoryDaemon } from '../../../src/app/netq-history.ts'
 import { toQuarantinePath } from '../../../src/history/maintenance/recover.ts'
-import { Scrubber } from '../../../src/history/maintenance/scrub.ts'
+import { ChunkScrubber } from '../../../src/history/maintenance/scrub.ts'
 import { readStateAt } from '../../../src/history/read/snapshot-reader.ts'
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { migrateHistory } from '../../../src/history/storage/migration.ts'
 import { probeFormatVersion } from '../../../src/history/storage/sqlite.ts'
 import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
-import type { Paths } from '../../../src/platform/paths.ts'
+import type { InstallPaths } from '../../../src/platform/paths.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import {
   createLog,
@@ -32,7 +32,7 @@ import { mountSmallDisk } from '../../support/small-disk.ts'
 
 const systemd = { ready: async () => {}, alive: () => {}, stopping: () => {} }
 
-function createDaemon(paths: Paths, log = createLog()): HistoryDaemon {
+function createDaemon(paths: InstallPaths, log = createLog()): HistoryDaemon {
   const daemon = new HistoryDaemon({
     paths,
     address: undefined,
@@ -112,7 +112,7 @@ test('a corrupt chunk of version 1 is reported and becomes a gap; the rest is mi
   expect(log.lines.join('\n')).toContain('1 corrupt chunk of the history could not be converted')
   const db = new HistoryDb(history)
   onTestFinished(() => db.close())
-  new Scrubber(log).step(db)
+  new ChunkScrubber(log).step(db)
   expect(db.metadata.readCorruptRanges()).toMatchObject([{ host: 'leaf02', table: 'link' }])
   expect(readStateAt(db, 'leaf01', 'link', END_MS)).toEqual(replayLinks('leaf01', END_MS))
 })

@@ -14,13 +14,13 @@ import {
   readServiceSecrets,
   repairSecrets,
 } from '../../../src/config/secrets.ts'
-import { LogConsumer } from '../../../src/history/ingest/log-consumer.ts'
+import { ChangeLogConsumer } from '../../../src/history/ingest/log-consumer.ts'
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
-import { KnownServers } from '../../../src/http/known-servers.ts'
+import { PinnedServerCertificates } from '../../../src/http/known-servers.ts'
 import { readNotifierStatus } from '../../../src/notifier/status.ts'
 import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
-import type { Paths } from '../../../src/platform/paths.ts'
-import { FILES_BY_DAEMON } from '../../../src/platform/versioned-files.ts'
+import type { InstallPaths } from '../../../src/platform/paths.ts'
+import { VERSIONED_FILES_BY_DAEMON } from '../../../src/platform/versioned-files.ts'
 import { readUpstreamServers } from '../../../src/query/relay/relay.ts'
 import { probeLocalServices } from '../../../src/server/control/observe/probe.ts'
 import { ClusterState } from '../../../src/server/peers/cluster-state.ts'
@@ -55,9 +55,9 @@ const DAEMONS = {
   'netq-stats-pushd': StatsDaemon,
 }
 
-const daemonFiles = Object.entries(FILES_BY_DAEMON).flatMap(([daemon, files]) =>
+const daemonFiles = Object.entries(VERSIONED_FILES_BY_DAEMON).flatMap(([daemon, files]) =>
   Object.keys(files).map(
-    (file) => [daemon as keyof typeof DAEMONS, file as Exclude<keyof Paths, 'logs'>] as const,
+    (file) => [daemon as keyof typeof DAEMONS, file as Exclude<keyof InstallPaths, 'logs'>] as const,
   ),
 )
 
@@ -83,7 +83,7 @@ test.each(daemonFiles)('%s does not start with a newer %s, and writes nothing', 
   expect(readTree(paths.root)).toEqual(before)
 })
 
-test.each<[Exclude<keyof Paths, 'logs'>, (paths: Paths) => unknown]>([
+test.each<[Exclude<keyof InstallPaths, 'logs'>, (paths: InstallPaths) => unknown]>([
   ['clusterState', (paths) => new ClusterState(paths).load()],
   ['clusterStateCopy', (paths) => new ClusterState(paths).load()],
   ['secrets', readSecrets],
@@ -93,7 +93,7 @@ test.each<[Exclude<keyof Paths, 'logs'>, (paths: Paths) => unknown]>([
   ['influxPassword', (paths) => ensureInfluxPassword(paths.influxPassword)],
   [
     'knownServers',
-    (paths) => new KnownServers(paths.knownServers, createLog()).verifyOrPin('192.0.2.1', 'AB'),
+    (paths) => new PinnedServerCertificates(paths.knownServers, createLog()).verifyOrPin('192.0.2.1', 'AB'),
   ],
 ])('the reader of %s refuses a newer version instead of repairing it', (file, read) => {
   const paths = createRootWith('cluster-state', 'secrets')
@@ -155,6 +155,6 @@ test('a newer store is not reported to the control loop, queried, or copied into
   await expect((await store.reader()).health()).rejects.toThrow(expectedError)
   const file = new HistoryDb(':memory:')
   onTestFinished(() => file.close())
-  const consumer = new LogConsumer({ get: async () => ({ redis: admin, keys }) }, file, createLog())
+  const consumer = new ChangeLogConsumer({ get: async () => ({ redis: admin, keys }) }, file, createLog())
   await expect(consumer.step()).rejects.toThrow(expectedError)
 })

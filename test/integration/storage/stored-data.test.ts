@@ -14,15 +14,15 @@ import {
   readServiceSecrets,
   writeSecrets,
 } from '../../../src/config/secrets.ts'
-import { applyIncrement } from '../../../src/history/backup/files.ts'
+import { applyIncrementalBackup } from '../../../src/history/backup/files.ts'
 import { migrateHistory } from '../../../src/history/storage/migration.ts'
-import { KnownServers } from '../../../src/http/known-servers.ts'
+import { PinnedServerCertificates } from '../../../src/http/known-servers.ts'
 import { parseStoredRowText } from '../../../src/model/protocol/batch.ts'
-import { PendingRecords } from '../../../src/notifier/dispatch/pending-records.ts'
+import { DeliveryRecordBuffer } from '../../../src/notifier/dispatch/pending-records.ts'
 import { Notifier } from '../../../src/notifier/notifier.ts'
 import { readNotifierStatus } from '../../../src/notifier/status.ts'
 import { decideSyncAction } from '../../../src/notifier/store/settings-sync.ts'
-import type { Paths } from '../../../src/platform/paths.ts'
+import type { InstallPaths } from '../../../src/platform/paths.ts'
 import { FORMAT_VERSIONS, type StorageFormat } from '../../../src/platform/storage-format.ts'
 import { evaluateLiveness } from '../../../src/query/core/agent-liveness.ts'
 import { listUnreadableTables } from '../../../src/query/core/collection-warnings.ts'
@@ -30,7 +30,7 @@ import { readUpstreamServers } from '../../../src/query/relay/relay.ts'
 import { readBackupSummary } from '../../../src/server/backup/inspect.ts'
 import { TempRedis } from '../../../src/server/backup/temp-redis.ts'
 import { ClusterState } from '../../../src/server/peers/cluster-state.ts'
-import { loadIdentity } from '../../../src/server/pki/identity.ts'
+import { loadOrCreateTlsIdentity } from '../../../src/server/pki/identity.ts'
 import { ensureHttpsCertificate } from '../../../src/server/pki/service-certificates.ts'
 import { ensureInfluxPassword } from '../../../src/stats/influx/credentials.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
@@ -68,12 +68,12 @@ interface Fixture {
   readonly format: StorageFormat
   readonly version: number
   readonly commit: string
-  install(paths: Paths): void
+  install(paths: InstallPaths): void
 }
 
-const installCapturedAgent = (paths: Paths) =>
+const installCapturedAgent = (paths: InstallPaths) =>
   cpSync(join(CAPTURED, 'agent'), dirname(paths.spool), { recursive: true })
-const installCapturedBackup = (paths: Paths) =>
+const installCapturedBackup = (paths: InstallPaths) =>
   cpSync(
     join(CAPTURED, readdirSync(CAPTURED).find((name) => name.endsWith('.gz'))!),
     join(paths.root, 'backup.gz'),
@@ -86,7 +86,7 @@ const fixtures: Fixture[] = [
   ...readdirSync(FIXTURES, { recursive: true, encoding: 'utf8' }).flatMap((path): Fixture[] => {
     const [, format, version, commit] = /^([\w-]+)\/(\d+)\/([0-9a-f]{7})$/.exec(path) ?? []
     if (!commit) return []
-    const install = (paths: Paths) =>
+    const install = (paths: InstallPaths) =>
       format === 'history'
         ? installHistory(paths.history, Number(version))
         : cpSync(join(FIXTURES, path), paths.root, { recursive: true })
@@ -97,7 +97,7 @@ const fixtures: Fixture[] = [
 const readText = (path: string) => readFileSync(path, 'utf8')
 
 /** The statistics need InfluxDB: test/system/stats/format.test.ts reads their fixture. */
-const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Promise<void> | void> = {
+const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: InstallPaths) => Promise<void> | void> = {
   async store(paths) {
     const backup = join(paths.root, 'backup.gz')
     const scratch = TempRedis.create(paths)
@@ -125,7 +125,7 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
     const [base, ...increments] = manifest.files.map(({ name }) => join(directory, name))
     for (const { name, sha256 } of manifest.files) expect(await hashFile(join(directory, name))).toBe(sha256)
     expect(increments).toHaveLength(2)
-    for (const increment of increments) applyIncrement(base, increment)
+    for (const increment of increments) applyIncrementalBackup(base, increment)
     await migrateHistory(base, createLog(), { ready: async () => {}, alive: () => {} })
     expectScenarioHistory(base)
   },
@@ -151,7 +151,7 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
     const [identityFingerprint, httpsFingerprint] = [paths.identityCertificate, paths.httpsCertificate].map(
       (path) => new X509Certificate(readText(path)).fingerprint256,
     )
-    const identity = loadIdentity(paths)
+    const identity = loadOrCreateTlsIdentity(paths)
     expect(identity).toMatchObject({ key: readText(paths.identityKey), fingerprint: identityFingerprint })
     expect(ensureHttpsCertificate(paths, identity)).toBe(httpsFingerprint)
   },
@@ -195,7 +195,7 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
     })
   },
   async 'notifier-unrecorded'(paths) {
-    const unrecorded = new PendingRecords(paths.notifierUnrecorded, createLog())
+    const unrecorded = new DeliveryRecordBuffer(paths.notifierUnrecorded, createLog())
     const recorded: unknown[] = []
     unrecorded.load()
     await unrecorded.flush(async (records) => recorded.push(...records))
@@ -244,7 +244,7 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
   },
   'known-servers'(paths) {
     const before = readText(paths.knownServers)
-    const known = new KnownServers(paths.knownServers, createLog())
+    const known = new PinnedServerCertificates(paths.knownServers, createLog())
     const other = FINGERPRINT.replaceAll('AB', 'CD')
     expect(() => known.verifyOrPin('192.0.2.1', other)).toThrow(`expected the pinned ${FINGERPRINT}`)
     known.verifyOrPin('192.0.2.2', other)

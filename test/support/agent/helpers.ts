@@ -6,8 +6,8 @@ import type { RowSink } from '../../../src/agent/pipeline.ts'
 import type { SpoolOptions } from '../../../src/agent/spool/spool.ts'
 import { Spool } from '../../../src/agent/spool/spool.ts'
 import type { Batch } from '../../../src/model/protocol/batch.ts'
-import type { Log } from '../../../src/platform/log.ts'
-import type { LinuxTable } from '../../../src/tables/linux/core/linux-table.ts'
+import type { Logger } from '../../../src/platform/log.ts'
+import type { LinuxTableDefinition } from '../../../src/tables/linux/core/linux-table.ts'
 
 /** Creates a temporary directory that is removed after the test. */
 export function createTempDir(): string {
@@ -17,7 +17,7 @@ export function createTempDir(): string {
 }
 
 /** A log that records its lines as `WARNING: message`. */
-export function recordingLog(): Log & { readonly lines: string[] } {
+export function recordingLog(): Logger & { readonly lines: string[] } {
   const lines: string[] = []
   const createWriter = (level: string) => (message: string) => void lines.push(`${level}: ${message}`)
   return {
@@ -89,7 +89,7 @@ export function sampleTable(
   name: string,
   argv: readonly string[],
   triggers: readonly string[] = [],
-): LinuxTable {
+): LinuxTableDefinition {
   return {
     name,
     sources: [{ kind: 'exec', argv, triggers }],

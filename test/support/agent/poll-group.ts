@@ -1,24 +1,32 @@
 import { onTestFinished } from 'vitest'
 import { CollectionHealth } from '../../../src/agent/collect/collection-health.ts'
-import { PollGroup } from '../../../src/agent/collect/poll-group.ts'
-import { TableOrdering } from '../../../src/agent/collect/table-ordering.ts'
+import { TablePollGroup } from '../../../src/agent/collect/poll-group.ts'
+import { CausalOrdering } from '../../../src/agent/collect/table-ordering.ts'
 import type { RowSink } from '../../../src/agent/pipeline.ts'
 import { ThrottledLog } from '../../../src/agent/throttled-log.ts'
-import type { LinuxTable } from '../../../src/tables/linux/core/linux-table.ts'
+import type { LinuxTableDefinition } from '../../../src/tables/linux/core/linux-table.ts'
 import { createRowSink, recordingLog } from './helpers.ts'
 
 /** Creates a group for one table without dependencies. It is stopped after the test. */
 export function createPollGroup(
-  table: LinuxTable,
+  table: LinuxTableDefinition,
   sinkMethods: Partial<RowSink>,
   { netlink = { isListening: false, drain: () => {} }, maxRows = 1000 } = {},
-): { group: PollGroup; health: CollectionHealth } {
+): { group: TablePollGroup; health: CollectionHealth } {
   const sink = createRowSink(sinkMethods)
   const scheduler = { hasPendingChanges: () => false, pollDependents: () => {} }
-  const ordering = new TableOrdering([table], { scheduler, netlink, sink })
+  const ordering = new CausalOrdering([table], { scheduler, netlink, sink })
   const health = new CollectionHealth([table], () => {})
   const log = new ThrottledLog(recordingLog())
-  const group = new PollGroup([table], { timeoutMs: 60_000, maxRows, netlink, ordering, sink, health, log })
+  const group = new TablePollGroup([table], {
+    timeoutMs: 60_000,
+    maxRows,
+    netlink,
+    ordering,
+    sink,
+    health,
+    log,
+  })
   onTestFinished(() => group.stop())
   return { group, health }
 }

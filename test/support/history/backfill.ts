@@ -1,9 +1,9 @@
-import { compactHost } from '../../../src/history/ingest/compactor.ts'
-import { forEachTransition, type Transition } from '../../../src/history/read/change-scan.ts'
+import { compactHostLog } from '../../../src/history/ingest/compactor.ts'
+import { forEachTransition, type RowTransition } from '../../../src/history/read/change-scan.ts'
 import { readStateAt } from '../../../src/history/read/snapshot-reader.ts'
 import type { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { HistoryBackfill } from '../../../src/history/sync/backfill.ts'
-import { readAvailability, readExportPage } from '../../../src/history/sync/export.ts'
+import { readExportableRanges, readExportPage } from '../../../src/history/sync/export.ts'
 import { HOSTS, TABLES } from './random.ts'
 
 const ignore = () => {}
@@ -19,12 +19,12 @@ export async function backfillFrom(
 ): Promise<void> {
   const peers = {
     listServers: async () => ['ts02'],
-    fetchAvailability: async () => ({ ...readAvailability(peer), settled: until }),
+    fetchAvailability: async () => ({ ...readExportableRanges(peer), settled: until }),
     async fetchPage(_: string, request: Parameters<typeof readExportPage>[1]) {
       beforePage()
       const page = readExportPage(peer, request, maxBytes)
       // The peer continues to compact between pages.
-      for (const host of HOSTS) compactHost(peer, host, until)
+      for (const host of HOSTS) compactHostLog(peer, host, until)
       return page
     },
   }
@@ -44,7 +44,7 @@ export function readRowsAt(db: HistoryDb, at: number) {
 }
 
 export function readChanges(db: HistoryDb, to: number) {
-  const changes: Omit<Transition, 'changed'>[] = []
+  const changes: Omit<RowTransition, 'changed'>[] = []
   for (const host of HOSTS)
     forEachTransition(db, host, TABLES, { from: 0, to }, ({ changed, ...change }) => changes.push(change))
   return changes

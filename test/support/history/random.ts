@@ -1,8 +1,8 @@
 import fc from 'fast-check'
-import { compactHost } from '../../../src/history/ingest/compactor.ts'
+import { compactHostLog } from '../../../src/history/ingest/compactor.ts'
 import { encodeChunk } from '../../../src/history/storage/chunk.ts'
 import type { HistoryDb } from '../../../src/history/storage/history-db.ts'
-import { batchLines } from '../../../src/model/protocol/batch.ts'
+import { batchLineEncoders } from '../../../src/model/protocol/batch.ts'
 
 export const HOSTS = ['leaf01', 'leaf02']
 export const TABLES = ['link', 'route']
@@ -57,7 +57,9 @@ export function recordSteps(
       const row = `{"value":${value}}`
       if (value === undefined) expected.delete(`${host} ${table} ${key}`)
       else expected.set(`${host} ${table} ${key}`, row)
-      return value === undefined ? batchLines.delete(table, key) : batchLines.put(table, key, row)
+      return value === undefined
+        ? batchLineEncoders.delete(table, key)
+        : batchLineEncoders.put(table, key, row)
     }) ?? ['X\tdecommissioned']
     if (i >= away[0] && i < away[1]) {
       const lost = {
@@ -65,7 +67,7 @@ export function recordSteps(
         host,
         seq: n,
         changed: ms,
-        text: batchLines.put('link', 'a', '{"value":-1}'),
+        text: batchLineEncoders.put('link', 'a', '{"value":-1}'),
       }
       if (ms > lastKnownMs) db.appendEntry(lost)
       if (i < away[1] - 1) continue
@@ -77,7 +79,7 @@ export function recordSteps(
     else db.appendEntry({ id: `${ms}-${n}`, host, seq: n, changed: ms, text: text.join('\n') })
     if (states.at(-1)![0] === ms) states.pop()
     states.push([ms, new Map(expected)])
-    if (compacts) for (const name of HOSTS) compactHost(db, name, ms - 1)
+    if (compacts) for (const name of HOSTS) compactHostLog(db, name, ms - 1)
   }
   return states
 }
@@ -85,7 +87,7 @@ export function recordSteps(
 /** Takes a baseline, as a server does after a long outage. */
 function takeBaseline(db: HistoryDb, rows: Rows, ms: number): void {
   for (const host of HOSTS) {
-    compactHost(db, host, Number.MAX_SAFE_INTEGER)
+    compactHostLog(db, host, Number.MAX_SAFE_INTEGER)
     for (const table of TABLES) {
       const tableRows = [...rows].filter(([name]) => name.startsWith(`${host} ${table} `))
       const base = new Map(

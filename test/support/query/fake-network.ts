@@ -1,4 +1,4 @@
-import type { AgentInfo, AgentRecord, StoreHealth } from '../../../src/model/queries/store-reader.ts'
+import type { AgentRecord, AgentReportedInfo, StoreHealth } from '../../../src/model/queries/store-reader.ts'
 import type { Row, StoredRow } from '../../../src/tables/core/table.ts'
 import { agent, FakeReader, HOUR, healthy, NOW, stored } from './fake-reader.ts'
 
@@ -16,7 +16,7 @@ export class FakeNetwork {
   }
 
   /** Makes the agent silent for an hour or, with `unreadable`, unable to collect those tables. */
-  silent(hostname: string, unreadable?: AgentInfo['unreadable']): this {
+  silent(hostname: string, unreadable?: AgentReportedInfo['unreadable']): this {
     const overrides = unreadable ? agent(hostname, {}, { unreadable }) : agent(hostname, { seen: NOW - HOUR })
     this.agents.set(hostname, overrides)
     return this

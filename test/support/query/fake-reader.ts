@@ -1,16 +1,16 @@
 import { serverStatuses } from '../../../src/model/messages/server-status.ts'
-import type { ClusterView, ShowRequest } from '../../../src/model/protocol/local-api.ts'
+import type { ClusterView, QueryRequest } from '../../../src/model/protocol/local-api.ts'
 import type {
-  AgentInfo,
   AgentRecord,
+  AgentReportedInfo,
   MissingRowsCallback,
   StoreHealth,
   StoreReader,
 } from '../../../src/model/queries/store-reader.ts'
 import type { PendingAgent } from '../../../src/model/settings/enrollment.ts'
-import type { Suppression } from '../../../src/model/settings/suppression.ts'
+import type { CheckSuppression } from '../../../src/model/settings/suppression.ts'
 import type { ValidationStatus } from '../../../src/model/settings/validation.ts'
-import type { QueryResponse, QuerySources } from '../../../src/query/core/handler.ts'
+import type { QueryDataSources, SerializedQueryResult } from '../../../src/query/core/handler.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { executeQuery } from '../../../src/query/service/registry.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
@@ -26,7 +26,7 @@ export const HOUR = 3_600_000
 export function agent(
   hostname: string,
   overrides: Partial<AgentRecord> = {},
-  info: Partial<AgentInfo> = {},
+  info: Partial<AgentReportedInfo> = {},
 ): AgentRecord {
   return {
     hostname,
@@ -133,14 +133,14 @@ export class FakeReader implements StoreReader {
 
 /** Runs a query that does not need InfluxDB. */
 export function show(
-  request: ShowRequest,
+  request: QueryRequest,
   store: StoreReader,
   at: number,
   history = new LocalHistory('/nowhere', 'ts01'),
-  suppressions: readonly Suppression[] = [],
-  servers: QuerySources['servers'] = async () => healthyCluster,
-  overrides: Partial<Pick<QuerySources, 'blueprint' | 'customChecks' | 'statistics'>> = {},
-): Promise<QueryResponse> {
+  suppressions: readonly CheckSuppression[] = [],
+  servers: QueryDataSources['servers'] = async () => healthyCluster,
+  overrides: Partial<Pick<QueryDataSources, 'blueprint' | 'customChecks' | 'statistics'>> = {},
+): Promise<SerializedQueryResult> {
   return executeQuery(
     request,
     {

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { recordHostMembership } from '../../../src/history/ingest/agent-snapshots.ts'
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
-import { batchLines } from '../../../src/model/protocol/batch.ts'
-import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
+import { batchLineEncoders } from '../../../src/model/protocol/batch.ts'
+import type { QueryRequest } from '../../../src/model/protocol/local-api.ts'
 import type { StoreReader } from '../../../src/model/queries/store-reader.ts'
-import type { QueryResponse } from '../../../src/query/core/handler.ts'
+import type { SerializedQueryResult } from '../../../src/query/core/handler.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { formatRowKey, type Row } from '../../../src/tables/core/table.ts'
 import { findTable } from '../../../src/tables/index.ts'
@@ -38,10 +38,12 @@ export class HistoryFixture {
   add(at: number, host: string, rows: Readonly<Record<string, string | Row | readonly Row[]>>): void {
     const lines = Object.entries(rows).flatMap(([name, value]) =>
       typeof value === 'string'
-        ? batchLines.delete(name, value)
+        ? batchLineEncoders.delete(name, value)
         : [value]
             .flat()
-            .map((row) => batchLines.put(name, formatRowKey(findTable(name)!, row), JSON.stringify(row))),
+            .map((row) =>
+              batchLineEncoders.put(name, formatRowKey(findTable(name)!, row), JSON.stringify(row)),
+            ),
     )
     this.write(at, host, 1, lines.join('\n'))
   }
@@ -52,7 +54,7 @@ export class HistoryFixture {
       at,
       host,
       0,
-      row ? batchLines.put(table, key, JSON.stringify(row)) : batchLines.delete(table, key),
+      row ? batchLineEncoders.put(table, key, JSON.stringify(row)) : batchLineEncoders.delete(table, key),
     )
   }
 
@@ -63,7 +65,11 @@ export class HistoryFixture {
     recordHostMembership(this.file, [entry])
   }
 
-  query(request: ShowRequest, store: StoreReader = new FakeReader([]), at = NOW): Promise<QueryResponse> {
+  query(
+    request: QueryRequest,
+    store: StoreReader = new FakeReader([]),
+    at = NOW,
+  ): Promise<SerializedQueryResult> {
     return show(request, store, at, this.history)
   }
 }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Row, StoredRow, TableQuerySpec } from '../../../src/tables/core/table.ts'
-import type { LinuxTable } from '../../../src/tables/linux/core/linux-table.ts'
+import type { LinuxTableDefinition } from '../../../src/tables/linux/core/linux-table.ts'
 import { linuxTables } from '../../../src/tables/linux/index.ts'
 
 /**
@@ -34,7 +34,7 @@ export function renderRows(show: TableQuerySpec, rows: readonly Row[], args = {}
     .map((stored) => columns.map((column) => column.cell(stored, 0)).join(' | '))
 }
 
-export function getLinuxTable(name: string): LinuxTable {
+export function getLinuxTable(name: string): LinuxTableDefinition {
   const table = linuxTables.find((candidate) => candidate.name === name)
   if (!table) throw new Error(`unknown table ${name}`)
   return table

@@ -3,8 +3,8 @@
  * per snapshot (`at` in ms) and {log} per log message.
  */
 
-import { Collector } from '../../../src/agent/collect/collector.ts'
-import type { LinuxTable } from '../../../src/tables/linux/core/linux-table.ts'
+import { TableCollector } from '../../../src/agent/collect/collector.ts'
+import type { LinuxTableDefinition } from '../../../src/tables/linux/core/linux-table.ts'
 import { createRowSink } from '../../support/agent/helpers.ts'
 
 const print = (value: object) => process.stdout.write(`${JSON.stringify(value)}\n`)
@@ -15,7 +15,7 @@ function names(
   argv: readonly string[],
   field: string,
   triggers: readonly string[],
-): LinuxTable {
+): LinuxTableDefinition {
   return {
     name,
     sources: [{ kind: 'exec', argv, triggers }],
@@ -29,7 +29,7 @@ function names(
   }
 }
 
-const collector = new Collector({
+const collector = new TableCollector({
   tables: [
     names('link', ['ip', '-j', 'link', 'show'], 'ifname', ['link']),
     names('route', ['ip', '-j', 'route', 'show'], 'dst', ['route']),

@@ -9,10 +9,10 @@
 import { execFile, spawn } from 'node:child_process'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { Collector } from '../../../src/agent/collect/collector.ts'
+import { TableCollector } from '../../../src/agent/collect/collector.ts'
 import { RowDiffer } from '../../../src/agent/diff/differ.ts'
 import { commandEnvironment } from '../../../src/agent/sources/exec.ts'
-import { parsePayload } from '../../../src/model/protocol/batch.ts'
+import { parseBatchPayload } from '../../../src/model/protocol/batch.ts'
 import { type ExecCommand, formatTableSource } from '../../../src/tables/core/source.ts'
 import { linuxTables } from '../../../src/tables/linux/index.ts'
 import { createRandom, generateChanges, SETUP_COMMANDS } from './random-changes.ts'
@@ -25,7 +25,7 @@ const stored = new Map<string, string>()
 let read = 0
 
 function applyPayloads(payloads: readonly string[]): void {
-  for (const change of payloads.flatMap(parsePayload)) {
+  for (const change of payloads.flatMap(parseBatchPayload)) {
     if (change.op === 'B')
       for (const key of stored.keys()) if (key.startsWith(`${change.table} `)) stored.delete(key)
     if (change.op === 'P' || change.op === 'S') stored.set(`${change.table} ${change.key}`, change.row)
@@ -83,7 +83,7 @@ function batch(program: 'ip' | 'bridge', lines: readonly string[]): Promise<void
 }
 
 await batch('ip', SETUP_COMMANDS)
-const collector = new Collector({
+const collector = new TableCollector({
   tables: incrementalTables,
   sink: {
     onRows: () => {},

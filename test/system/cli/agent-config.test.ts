@@ -1,14 +1,14 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { chmodSync, existsSync, readFileSync, rmSync, statSync, symlinkSync, unlinkSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
+import type { AgentStatusFile } from '../../../src/model/protocol/local-api.ts'
 import { createSupervisor } from '../../../src/platform/daemon/supervisor.ts'
 import { replaceFile } from '../../../src/platform/files.ts'
-import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
+import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
 import { TestCheckout } from '../../support/cli/program.ts'
 
 let checkout: TestCheckout
-let paths: Paths
+let paths: InstallPaths
 beforeAll(() => {
   checkout = TestCheckout.create()
   paths = resolvePaths(checkout.root)
@@ -30,7 +30,7 @@ function installFakeService(name: string, code = 'setInterval(() => {}, 1000)'):
 }
 
 /** Installs a fake agent that writes this status and stays alive. Times are milliseconds relative to now. */
-function installFakeAgent(status: Partial<AgentStatus>): void {
+function installFakeAgent(status: Partial<AgentStatusFile>): void {
   const full = {
     updated: 0,
     state: 'connected',

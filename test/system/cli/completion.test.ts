@@ -1,6 +1,6 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
+import type { QueryRequest } from '../../../src/model/protocol/local-api.ts'
 import { COMPLETION_QUERY } from '../../../src/model/queries/specs.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { FakeDaemon } from '../../support/cli/daemon.ts'
@@ -35,7 +35,7 @@ beforeAll(async () => {
   daemons.push(
     await FakeDaemon.listen(netqdSocket, async ({ body }, response) => {
       expect(body).toMatchObject({ question: COMPLETION_QUERY })
-      response.end((await show(body as ShowRequest, reader, NOW)).body)
+      response.end((await show(body as QueryRequest, reader, NOW)).body)
     }),
     await FakeDaemon.listen(ctsAuthSocket, (_recorded, response) => response.end(JSON.stringify(nameLists))),
   )

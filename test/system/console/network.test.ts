@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { openBrowser, openPage } from '../../../lab/util/browser.ts'
-import { entryToPoints } from '../../../src/stats/influx/line-protocol.ts'
+import { entryToLineProtocol } from '../../../src/stats/influx/line-protocol.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
 import { needsInflux, TestInflux } from '../../support/influx.ts'
@@ -221,7 +221,7 @@ it('charts interface traffic if statistics are enabled', async () => {
     time: `${NOW - (240 - i) * 15 * SECOND}`,
     lines: lines(i),
   })
-  await statistics.write(Array.from({ length: 241 }, (_, i) => entryToPoints(sample(i))).flat())
+  await statistics.write(Array.from({ length: 241 }, (_, i) => entryToLineProtocol(sample(i))).flat())
   synthetic.extraSources = { statistics }
   const page = await visit('/node?hostname=leaf01')
   await page.getByText('received, peak 8.0 Mbit/s').waitFor()

@@ -5,14 +5,14 @@ import { dirname, join } from 'node:path'
 import { buildLeafSpine, type FabricSizes, listNeighbors, type Node } from '../../../lab/fabric/topology.ts'
 import { createConsoleListener } from '../../../src/console/handler.ts'
 import { StaticFiles } from '../../../src/console/static-files.ts'
-import { CLUSTER_HOST } from '../../../src/history/ingest/agent-snapshots.ts'
-import { ResponseBudget } from '../../../src/http/response-budget.ts'
+import { CLUSTER_STATUS_PSEUDO_HOST } from '../../../src/history/ingest/agent-snapshots.ts'
+import { ResponseMemoryBudget } from '../../../src/http/response-budget.ts'
 import type {
-  ConsoleCluster,
+  ConsoleClusterStatus,
   ConsoleMasterChanges,
-  ConsoleServer,
+  ConsoleServerStatus,
 } from '../../../src/model/protocol/console.ts'
-import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
+import type { QueryRequest } from '../../../src/model/protocol/local-api.ts'
 import type { StoreReader } from '../../../src/model/queries/store-reader.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
@@ -50,10 +50,10 @@ export class SyntheticConsole {
     const deps = {
       log,
       scheduler: new QueryScheduler(),
-      responseBudget: new ResponseBudget(),
+      responseBudget: new ResponseMemoryBudget(),
       token: async () => ({ name: 'root' }),
     }
-    const show = (request: ShowRequest) => this.show(request)
+    const show = (request: QueryRequest) => this.show(request)
     const netqd = routeByPath(
       createQueryRpcListener({ ...deps, show }),
       createRestListener({ ...deps, show }),
@@ -92,7 +92,7 @@ export class SyntheticConsole {
     await new Promise<void>((resolve, reject) => server.once('error', reject).listen(where, resolve))
   }
 
-  private async show(request: ShowRequest) {
+  private async show(request: QueryRequest) {
     const { history: past } = this.fixture
     const at = parseAroundTime(request, NOW) ?? NOW
     const [suppressions, servers] = [undefined, undefined]
@@ -109,14 +109,14 @@ export class SyntheticConsole {
 
 const IN_SECONDS = NOW / 1000
 
-const buildServer = (server: string, overrides: Partial<ConsoleServer>): ConsoleServer => ({
+const buildServer = (server: string, overrides: Partial<ConsoleServerStatus>): ConsoleServerStatus => ({
   ...{ server, role: 'replica', status: 'ok', grade: 0, since: IN_SECONDS - 4 * 3600, version: '0.1.0' },
   ...{ redis: true, sentinel: true, agents: 0, lagSeconds: 0, applied: 812_000 },
   room: { memoryUsed: 210e6, memoryMax: 4e9, diskFree: 61e9, diskTotal: 80e9 },
   ...overrides,
 })
 
-const CLUSTER_NOW: ConsoleCluster = {
+const CLUSTER_NOW: ConsoleClusterStatus = {
   ...{ self: '10.0.0.6', at: IN_SECONDS, formed: true, state: 'degraded', writesTaken: true },
   reasons: ['10.0.0.7: unreachable'],
   servers: [
@@ -159,7 +159,7 @@ export class SyntheticFabric {
   constructor(past: HistoryFixture, sizes: FabricSizes) {
     this.fixture = past
     this.topology = buildLeafSpine(sizes)
-    past.file.agents.add(CLUSTER_HOST, BEGIN, JSON.stringify({ writableSince: BEGIN }))
+    past.file.agents.add(CLUSTER_STATUS_PSEUDO_HOST, BEGIN, JSON.stringify({ writableSince: BEGIN }))
     for (const node of this.topology.nodes) this.begin(node)
   }
 

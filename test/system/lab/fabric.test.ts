@@ -9,7 +9,7 @@ import { type BidirectionalTrace, type ProbePair, probePairs } from '../../../la
 import { scenarios } from '../../../lab/fabric/scenarios.ts'
 import { readLog } from '../../../lab/verify/read-log.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
-import { isRowChange, parsePayload } from '../../../src/model/protocol/batch.ts'
+import { isRowChange, parseBatchPayload } from '../../../src/model/protocol/batch.ts'
 import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { skip } from '../../setup/skip.ts'
@@ -141,7 +141,7 @@ function defineTests() {
       const reported = ends.map(() => new Map<string, number>())
       await until(`${ends} have reported ${tables}`, async () => {
         for (const { id, host, text } of await readLog(redis, log, last![0]))
-          for (const { table } of parsePayload(text).filter(isRowChange)) {
+          for (const { table } of parseBatchPayload(text).filter(isRowChange)) {
             const of = reported[ends.indexOf(host)]
             if (of && !of.has(table)) of.set(table, Number.parseInt(id, 10) - at)
           }

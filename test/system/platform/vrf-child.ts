@@ -6,22 +6,22 @@
 import { createServer } from 'node:https'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { KnownServers } from '../../../src/http/known-servers.ts'
-import { SHOW_PORT } from '../../../src/model/protocol/local-api.ts'
+import { PinnedServerCertificates } from '../../../src/http/known-servers.ts'
+import { QUERY_HTTPS_PORT } from '../../../src/model/protocol/local-api.ts'
 import { createLog, errorMessage } from '../../../src/platform/log.ts'
 import { toVrfDevice } from '../../../src/platform/native/vrf.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { QueryRelay } from '../../../src/query/relay/relay.ts'
-import { loadIdentity } from '../../../src/server/pki/identity.ts'
+import { loadOrCreateTlsIdentity } from '../../../src/server/pki/identity.ts'
 import { connectRedis } from '../../../src/store/client/connection.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 
 const [mode, first = '', second = '', third = ''] = process.argv.slice(2)
 
 function serve(name: string, directory: string): void {
-  const { key, certificate } = loadIdentity(resolvePaths(directory))
+  const { key, certificate } = loadOrCreateTlsIdentity(resolvePaths(directory))
   const server = createServer({ key, cert: certificate }, (_, response) => response.end(name))
-  server.listen(SHOW_PORT, () => console.log('listening'))
+  server.listen(QUERY_HTTPS_PORT, () => console.log('listening'))
 }
 
 async function ask(vrf: string, host: string, directory: string): Promise<void> {
@@ -36,7 +36,7 @@ async function ask(vrf: string, host: string, directory: string): Promise<void> 
   const log = createLog('test', 'error')
   const relay = new QueryRelay(
     () => [host],
-    new KnownServers(join(directory, `known-${vrf}`), log),
+    new PinnedServerCertificates(join(directory, `known-${vrf}`), log),
     log,
     device,
   )

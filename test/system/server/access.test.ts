@@ -13,7 +13,7 @@ import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { createSupervisor } from '../../../src/platform/daemon/supervisor.ts'
 import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
-import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
+import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { RunningProgram } from '../../support/running-program.ts'
 import { until } from '../../support/until.ts'
@@ -26,7 +26,7 @@ const member: User = { uid: 61_236, groups: [61_237, ADMINISTRATORS] }
 
 let directory: string
 let program: string
-let paths: Paths
+let paths: InstallPaths
 let ctsAuth: RunningProgram
 const [address, second, third] = freshAddresses()
 

@@ -6,7 +6,7 @@ import type { RedisProcess } from '../../../src/model/cluster/connections.ts'
 import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
-import { NftPolicer } from '../../../src/server/ratelimit/nft-policer.ts'
+import { NftablesRateLimiter } from '../../../src/server/ratelimit/nft-policer.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { until } from '../../support/until.ts'
@@ -15,7 +15,7 @@ import { asUser, needsUsers, runAs, type User } from '../../support/user.ts'
 const MEBIBYTE = 2 ** 20
 
 let address: string
-let policer: NftPolicer
+let policer: NftablesRateLimiter
 let logged: string[]
 let slowPrograms: RedisProcess[]
 const log = createLog('policing', 'info', (line) => logged.push(line))
@@ -23,7 +23,7 @@ beforeEach(() => {
   logged = []
   slowPrograms = []
   ;[address] = freshAddresses()
-  policer = new NftPolicer(
+  policer = new NftablesRateLimiter(
     resolvePaths('/'),
     address,
     () => [address],
@@ -141,7 +141,7 @@ test('the rules disappear with the nft process', async () => {
 })
 
 test('logs once if nftables is unavailable, and retries later', async () => {
-  policer = new NftPolicer(
+  policer = new NftablesRateLimiter(
     resolvePaths('/'),
     address,
     () => [address],

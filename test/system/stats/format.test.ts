@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { InfluxClient } from '../../../src/stats/influx/client.ts'
-import { INFLUX_DATABASE, STATE_POLICY } from '../../../src/stats/influx/constants.ts'
+import { INFLUX_DATABASE, STATE_RETENTION_POLICY } from '../../../src/stats/influx/constants.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { FIXTURES } from '../../support/format-fixtures.ts'
 import { needsInflux, TestInflux } from '../../support/influx.ts'
@@ -17,11 +17,11 @@ test('reads state of format version 1, and rejects a newer one without changing 
   const [database, influx] = [new InfluxStore(server.place), new InfluxClient(server.place)]
   await database.ensureDatabase(30)
   const fixture = readFileSync(join(FIXTURES, 'statistics/1/4e69027/state.line-protocol'), 'utf8')
-  await influx.write(INFLUX_DATABASE, STATE_POLICY, fixture.trimEnd().split('\n'))
+  await influx.write(INFLUX_DATABASE, STATE_RETENTION_POLICY, fixture.trimEnd().split('\n'))
   expect(await database.readCheckpoint()).toEqual({ id: `${TIME_MS}-4`, replid: 'a'.repeat(40) })
   expect(await database.listGaps()).toEqual([TIME_MS])
 
-  await influx.write(INFLUX_DATABASE, STATE_POLICY, ['progress formatVersion=2i 0'])
+  await influx.write(INFLUX_DATABASE, STATE_RETENTION_POLICY, ['progress formatVersion=2i 0'])
   const readPolicies = () => influx.query(`SHOW RETENTION POLICIES ON "${INFLUX_DATABASE}"`)
   const before = await readPolicies()
   const refusal = 'the InfluxDB database netq has format version 2'

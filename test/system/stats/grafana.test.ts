@@ -4,7 +4,7 @@ import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { createLog } from '../../../src/platform/log.ts'
 import { formatBasicAuth } from '../../../src/stats/influx/client.ts'
 import { INFLUX_PROXY_PORT } from '../../../src/stats/influx/constants.ts'
-import { entryToPoints } from '../../../src/stats/influx/line-protocol.ts'
+import { entryToLineProtocol } from '../../../src/stats/influx/line-protocol.ts'
 import { InfluxReadProxy } from '../../../src/stats/influx/read-proxy.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { INTERFACE_COUNTERS } from '../../../src/stats/rates.ts'
@@ -33,7 +33,7 @@ beforeAll(async () => {
   const counters = (n: number) => `{${INTERFACE_COUNTERS.map((counter) => `"${counter}":${n}`).join(',')}}`
   const sample = (n: number) => ({ id: '', host: 'leaf01', time: String(Date.now() - n * 15_000) })
   const entries = [1, 2, 3, 4, 5, 6].map((n) => ({ ...sample(n), lines: `swp1\t${counters(100 - n)}` }))
-  await database.write(entries.flatMap(entryToPoints))
+  await database.write(entries.flatMap(entryToLineProtocol))
   proxy = new InfluxReadProxy(influx.place, createLog('proxy'))
   await proxy.open(influx.address, INFLUX_PROXY_PORT)
 })

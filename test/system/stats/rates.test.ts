@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, it, test } from 'vitest'
 import { InfluxClient } from '../../../src/stats/influx/client.ts'
-import { entryToPoints } from '../../../src/stats/influx/line-protocol.ts'
+import { entryToLineProtocol } from '../../../src/stats/influx/line-protocol.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { queryInterfaceUsage } from '../../../src/stats/influx/usage.ts'
 import {
@@ -116,7 +116,7 @@ describe('interface usage from InfluxDB', () => {
         lines: `${name}\t{"rx_bytes":${value},"rx_packets":${value}}`,
       })),
     )
-    await database.write(entries.flatMap(entryToPoints))
+    await database.write(entries.flatMap(entryToLineProtocol))
     // Both the exact and the downsampled query.
     for (const exact of [undefined, 0]) {
       const usages = await queryInterfaceUsage(

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { queryWarnings } from '../../../src/model/messages/warnings.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { executeQuery } from '../../../src/query/service/registry.ts'
-import { entryToPoints } from '../../../src/stats/influx/line-protocol.ts'
+import { entryToLineProtocol } from '../../../src/stats/influx/line-protocol.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { formatSiUnits } from '../../../src/text/format/units.ts'
 import { needsInflux, TestInflux } from '../../support/influx.ts'
@@ -63,7 +63,12 @@ describe('show interface-stats', () => {
   it('shows rates and totals per host, in natural order', async () => {
     await database.ensureDatabase(30)
     const sample = (host: string, port: string, secondsAgo: number, counters: string) =>
-      entryToPoints({ id: '', host, time: String(now - secondsAgo * 1000), lines: `${port}\t{${counters}}` })
+      entryToLineProtocol({
+        id: '',
+        host,
+        time: String(now - secondsAgo * 1000),
+        lines: `${port}\t{${counters}}`,
+      })
     await database.write([
       // This sample is in another shard, which must not count the interface twice.
       ...sample('leaf01', 'swp10', 25 * 3600, '"rx_bytes":0'),

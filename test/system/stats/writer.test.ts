@@ -7,9 +7,9 @@ import { BackgroundLoop } from '../../../src/platform/daemon/loop.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { findRangesToFetch } from '../../../src/stats/backfill.ts'
 import { CardinalityLimiter, MAX_INTERFACES_PER_HOST } from '../../../src/stats/cardinality-limit.ts'
-import { csvToPoints, entryToPoints } from '../../../src/stats/influx/line-protocol.ts'
+import { csvToLineProtocol, entryToLineProtocol } from '../../../src/stats/influx/line-protocol.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
-import { StatsStream } from '../../../src/stats/stream.ts'
+import { StatsStreamReader } from '../../../src/stats/stream.ts'
 import { StatsWriter } from '../../../src/stats/writer.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { hasInflux, needsInflux, TestInflux } from '../../support/influx.ts'
@@ -18,7 +18,7 @@ import { until } from '../../support/until.ts'
 
 describe('line protocol', () => {
   it('includes every counter at full precision', () => {
-    const [point] = entryToPoints({
+    const [point] = entryToLineProtocol({
       id: '1-0',
       host: 'leaf01',
       time: '1795458337000',
@@ -32,7 +32,7 @@ describe('line protocol', () => {
 
   it('clamps or drops values that InfluxDB would reject', () => {
     const lines = 'swp1\t{"rx_bytes":18446744073709551615,"rx_drop":"many","other":5}'
-    const [point] = entryToPoints({ id: '1-0', host: 'leaf01', time: '1', lines })
+    const [point] = entryToLineProtocol({ id: '1-0', host: 'leaf01', time: '1', lines })
     expect(point).toContain('rx_bytes=9223372036854775807i,')
     expect(point).toContain('rx_drop=0i,')
     expect(point).not.toContain('other')
@@ -41,12 +41,12 @@ describe('line protocol', () => {
   it('round-trips through CSV', () => {
     const csv =
       'name,tags,time,hostname,interface,...\ninterface_stats,,5,leaf01,swp1,9007199254740993,2,3,4,5,6,7,8,9,10,11,12\n'
-    expect(csvToPoints(csv)).toEqual([
+    expect(csvToLineProtocol(csv)).toEqual([
       expect.stringMatching(
         /^interface_stats,hostname=leaf01,interface=swp1 rx_bytes=9007199254740993i,.*tx_carrier=12i 5$/,
       ),
     ])
-    expect(csvToPoints('')).toEqual([])
+    expect(csvToLineProtocol('')).toEqual([])
   })
 })
 
@@ -69,7 +69,7 @@ test('limits the interfaces of one host, logs it once, and leaves other hosts un
   const limiter = new CardinalityLimiter({ debug: record, info: record, warning: record, error: record })
   const sampled = (host: string, ...names: string[]) => {
     const lines = names.map((name) => `${name}\t{"rx_bytes":1}`).join('\n')
-    const points = entryToPoints(limiter.limit({ id: '1-0', host, time: '1', lines }))
+    const points = entryToLineProtocol(limiter.limit({ id: '1-0', host, time: '1', lines }))
     return points.map((point) => /interface=(\S+)/.exec(point)![1])
   }
   const manyNames = Array.from({ length: MAX_INTERFACES_PER_HOST + 100 }, (_, i) => `swp${i}`)
@@ -84,7 +84,7 @@ describe('netq-stats-pushd', () => {
   let store: Awaited<ReturnType<typeof startStore>>
   let influx: TestInflux
   let database: InfluxStore
-  let stream: StatsStream
+  let stream: StatsStreamReader
   let root: string
   const logged: string[] = []
   const record = (message: string) => void logged.push(message)
@@ -99,7 +99,7 @@ describe('netq-stats-pushd', () => {
     const paths = store.ownedBy(resolvePaths(root))
     mkdirSync(join(root, 'etc/cts'), { recursive: true })
     writeSecrets(paths, store.secrets.key)
-    stream = new StatsStream(paths)
+    stream = new StatsStreamReader(paths)
     database = new InfluxStore(influx.place)
   })
   afterEach(async () => {

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { buildCommands, buildEmbeddedCommands } from '../../../src/cli/commands/index.ts'
-import { type CliCommand, getGrammar } from '../../../src/cli/core/command.ts'
-import { runEmbeddedAction, runEmbeddedCli } from '../../../src/cli/embedded.ts'
-import type { ConsoleActionStep } from '../../../src/model/protocol/console.ts'
+import { type CliCommand, getCommandGrammar } from '../../../src/cli/core/command.ts'
+import { runEmbeddedAdminAction, runEmbeddedCli } from '../../../src/cli/embedded.ts'
+import type { AdminActionStep } from '../../../src/model/protocol/console.ts'
 import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { tables } from '../../../src/tables/index.ts'
@@ -57,7 +57,7 @@ it('no console command reads a file on the server', () => {
   writeFileSync(file, 'server-only secret')
   const reads = (command: CliCommand) => {
     if (!('request' in command)) return false
-    const args = Object.fromEntries(getGrammar(command).values.map((name) => [name, file]))
+    const args = Object.fromEntries(getCommandGrammar(command).values.map((name) => [name, file]))
     try {
       return JSON.stringify(command.request(args)).includes('server-only secret')
     } catch {
@@ -92,9 +92,9 @@ describe('an action', () => {
   }
 
   async function runAction(line: string, preview: boolean) {
-    const steps: ConsoleActionStep[] = []
+    const steps: AdminActionStep[] = []
     const request = { words: line.split(' '), preview }
-    const result = await runEmbeddedAction(request, { root, session: 's' }, async (step) => {
+    const result = await runEmbeddedAdminAction(request, { root, session: 's' }, async (step) => {
       steps.push(step)
     })
     return { ...result, steps }

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { parseBlueprint } from '../../../src/config/blueprint.ts'
+import { parseCablingBlueprint } from '../../../src/config/blueprint.ts'
 import type { ConfigError } from '../../../src/config/yml-file.ts'
 
 const readIssues = (text: string) =>
-  parseBlueprint('topology.dot', text).then(
+  parseCablingBlueprint('topology.dot', text).then(
     () => [],
     (error: ConfigError) => error.lines,
   )
@@ -19,7 +19,7 @@ it('parses the edges of a DOT graph and ignores everything else', async () => {
   /* "old":"swp1" -- "cable":"swp1" */
 }
 `
-  expect(await parseBlueprint('topology.dot', text)).toEqual([
+  expect(await parseCablingBlueprint('topology.dot', text)).toEqual([
     ['leaf01', 'swp51', 'spine01', 'swp1'],
     ['leaf01', 'swp52', 'spine02', 'swp1'],
     ['leaf-02', 'swp51', 'spine01', 'swp2'],
@@ -30,8 +30,10 @@ it('parses links from JSON', async () => {
   const end = (node: string, port: string) => ({ node, interface: port })
   const links = [[end('leaf01', 'swp51'), end('spine01', 'swp1')]]
   const cables = [['leaf01', 'swp51', 'spine01', 'swp1']]
-  expect(await parseBlueprint('a.json', JSON.stringify({ links }))).toEqual(cables)
-  expect(await parseBlueprint('a.json', JSON.stringify({ content: { links } }, null, 2))).toEqual(cables)
+  expect(await parseCablingBlueprint('a.json', JSON.stringify({ links }))).toEqual(cables)
+  expect(await parseCablingBlueprint('a.json', JSON.stringify({ content: { links } }, null, 2))).toEqual(
+    cables,
+  )
 })
 
 it('reports all issues at once, with line numbers', async () => {

@@ -12,11 +12,11 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { readNetqConfig } from '../../../src/config/netq-yml.ts'
-import { writeAgentServers, writeAgentStats } from '../../../src/config/netq-yml-edit.ts'
+import { writeAgentServers, writeAgentStatsEnabled } from '../../../src/config/netq-yml-edit.ts'
 import { ConfigError } from '../../../src/config/yml-file.ts'
-import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
+import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
 
-let paths: Paths
+let paths: InstallPaths
 beforeEach(() => {
   paths = resolvePaths(mkdtempSync(join(tmpdir(), 'yml-')))
 })
@@ -125,10 +125,10 @@ describe('reading netq.yml', () => {
   it('enables and disables agent statistics without changing the rest of the file', async () => {
     const text = 'netq-agent:\n  # ours\n  servers:\n    - 10.0.0.5\n'
     write(paths.netqConfig, text)
-    expect(await writeAgentStats(paths, true)).toBe(true)
-    expect(await writeAgentStats(paths, true)).toBe(false)
+    expect(await writeAgentStatsEnabled(paths, true)).toBe(true)
+    expect(await writeAgentStatsEnabled(paths, true)).toBe(false)
     expect((await readNetqConfig(paths)).agent).toMatchObject({ servers: ['10.0.0.5'], stats: true })
-    expect(await writeAgentStats(paths, false)).toBe(true)
+    expect(await writeAgentStatsEnabled(paths, false)).toBe(true)
     expect(read()).toBe(text)
   })
 

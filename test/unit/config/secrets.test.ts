@@ -9,10 +9,10 @@ import {
   readServiceSecrets,
   repairSecrets,
 } from '../../../src/config/secrets.ts'
-import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
+import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
 import { skip } from '../../setup/skip.ts'
 
-let paths: Paths
+let paths: InstallPaths
 beforeEach(() => {
   const root = mkdtempSync(join(tmpdir(), 'se-'))
   paths = resolvePaths(root)

@@ -1,20 +1,20 @@
 import { describe, expect, it } from 'vitest'
-import { validateServers } from '../../../src/config/servers.ts'
+import { validateServerList } from '../../../src/config/servers.ts'
 
 const ts = 'Nothing was changed. Usage: netq config ts add server <ip-master> <ip-replica> <ip-replica>'
 const agent =
   'Nothing was changed. Usage: netq config add server <ip>, ' +
   'or for a cluster: netq config add server <ip> <ip> <ip>'
 
-describe('validateServers', () => {
+describe('validateServerList', () => {
   it('accepts three addresses and keeps their order', () => {
     const addresses = ['10.0.0.6', '10.0.0.5', '127.0.0.7']
-    expect(validateServers(addresses)).toEqual({ addresses })
-    expect(validateServers(addresses, 'agent')).toEqual({ addresses })
+    expect(validateServerList(addresses)).toEqual({ addresses })
+    expect(validateServerList(addresses, 'agent')).toEqual({ addresses })
   })
 
   it('accepts a single address for an agent', () => {
-    expect(validateServers(['10.0.0.5'], 'agent')).toEqual({ addresses: ['10.0.0.5'] })
+    expect(validateServerList(['10.0.0.5'], 'agent')).toEqual({ addresses: ['10.0.0.5'] })
   })
 
   it.each([
@@ -52,13 +52,13 @@ describe('validateServers', () => {
     ['255.255.255.255 10.0.0.6 10.0.0.7', '255.255.255.255 is the broadcast address, not a server address.'],
     ['240.0.0.1 10.0.0.6 10.0.0.7', '240.0.0.1 is a reserved address, not a server address.'],
   ])('rejects "%s"', (input, message) => {
-    const result = validateServers(input.split(' ').filter(Boolean))
+    const result = validateServerList(input.split(' ').filter(Boolean))
     expect(result).toEqual({ problem: expect.stringContaining(message) })
     expect(result).toEqual({ problem: expect.stringContaining(`. ${ts}`) })
   })
 
   it('rejects two addresses for an agent', () => {
-    expect(validateServers(['10.0.0.5', '10.0.0.6'], 'agent')).toEqual({
+    expect(validateServerList(['10.0.0.5', '10.0.0.6'], 'agent')).toEqual({
       problem: `2 addresses were given, but an agent needs either one server or all three servers of a cluster. ${agent}`,
     })
   })

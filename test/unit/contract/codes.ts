@@ -14,7 +14,7 @@ import { commandResults } from '../../../src/model/messages/results.ts'
 import { serverStatuses } from '../../../src/model/messages/server-status.ts'
 import { unreachableReasons } from '../../../src/model/messages/unreachable.ts'
 import { queryWarnings } from '../../../src/model/messages/warnings.ts'
-import { dropReasons, pathWarnings, unknownReasons } from '../../../src/query/trace/dispositions.ts'
+import { dropReasons, pathWarnings, untraceableReasons } from '../../../src/query/trace/dispositions.ts'
 
 /** The keys are the names in contract.txt. */
 const CATALOGS = {
@@ -28,7 +28,7 @@ const CATALOGS = {
   status: serverStatuses,
   step: progressSteps,
   'trace-drop': dropReasons,
-  'trace-gap': unknownReasons,
+  'trace-gap': untraceableReasons,
   'trace-remark': pathWarnings,
   unreachable: unreachableReasons,
   wait: waitReasons,

@@ -1,28 +1,28 @@
 import { demoCommand } from '../../../src/cli/commands/demo.ts'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
-import { getGrammar } from '../../../src/cli/core/command.ts'
+import { getCommandGrammar } from '../../../src/cli/core/command.ts'
 import { listAllSpellings } from '../../../src/cli/parse/aliases.ts'
 import { parseGlobalOptions } from '../../../src/cli/parse/parse.ts'
 import type { GrammarNode } from '../../../src/grammar/grammar.ts'
 import { CLUSTER_HEALTH_STATES } from '../../../src/model/cluster/health.ts'
-import { EXIT } from '../../../src/model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../src/model/messages/exit.ts'
 import { tables } from '../../../src/tables/index.ts'
 
 const FLAGS = ['-h', '--help', '--version', '--on ts01', '--on=ts01', '--watch', '--watch 5', '--watch=5']
 
 /** The keys are the names in contract.txt. */
 const EXIT_STATUSES = {
-  done: EXIT.success,
-  no: EXIT.negative,
-  unjudged: EXIT.indeterminate,
-  failed: EXIT.failed,
+  done: EXIT_STATUS.success,
+  no: EXIT_STATUS.negative,
+  unjudged: EXIT_STATUS.indeterminate,
+  failed: EXIT_STATUS.failed,
 }
 
 /** Lists the commands with their options, the flags and the exit statuses. */
 export function listCommandFacts(): string[] {
   return [
     ...[...listAllSpellings(buildCommands(tables)), demoCommand].flatMap((command) =>
-      describeCommand(getGrammar(command).root),
+      describeCommand(getCommandGrammar(command).root),
     ),
     ...FLAGS.filter((flag) => parseGlobalOptions(flag.split(' ')).rest.length === 0).map(
       (flag) => `flag ${flag}`,

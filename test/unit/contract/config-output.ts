@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect } from 'vitest'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
-import { getGrammar } from '../../../src/cli/core/command.ts'
+import { getCommandGrammar } from '../../../src/cli/core/command.ts'
 import { runCommandLine } from '../../../src/cli/main.ts'
 import { listAllSpellings } from '../../../src/cli/parse/aliases.ts'
-import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
+import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { A, B, C } from '../../support/server/model/reports.ts'
 import { expandRequired } from './commands.ts'
@@ -55,10 +55,10 @@ export async function listConfigFacts(): Promise<string[]> {
 function listShowCommands(): string[] {
   return listAllSpellings(buildCommands(tables))
     .filter(({ handledBy, usage }) => handledBy !== 'netqd' && /^config (ts )?show /.test(usage))
-    .flatMap((command) => expandRequired(getGrammar(command).root))
+    .flatMap((command) => expandRequired(getCommandGrammar(command).root))
 }
 
-async function runCli({ root }: Paths, command: string): Promise<{ status: number; out: string }> {
+async function runCli({ root }: InstallPaths, command: string): Promise<{ status: number; out: string }> {
   let out = ''
   const io = {
     out: async (text: string | Uint8Array) => {

@@ -1,5 +1,5 @@
 import { EPOCH_SECONDS_DESCRIPTION } from '../../../src/model/protocol/console.ts'
-import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
+import type { QueryRequest } from '../../../src/model/protocol/local-api.ts'
 import { ALL_CHECKS } from '../../../src/query/checks/index.ts'
 import { buildOpenApiDocument } from '../../../src/query/rest/openapi.ts'
 import { sqlViews } from '../../../src/query/sql/views.ts'
@@ -93,7 +93,7 @@ function listDeclaredColumns(): string[] {
 const MAC = '02:00:00:00:00:01'
 
 /** Queries that declare no columns. Their output for sample data has the headers, and the units in JSON. */
-const SAMPLE_QUERIES: readonly ShowRequest[] = [
+const SAMPLE_QUERIES: readonly QueryRequest[] = [
   ...['agents', 'changes', 'events', 'notifications', 'past', 'retention', 'query-tables', 'check-all'].map(
     (question) => ({ question, args: {} }),
   ),

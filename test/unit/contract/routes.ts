@@ -4,10 +4,10 @@ import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import { createConsoleListener } from '../../../src/console/handler.ts'
-import { ResponseBudget } from '../../../src/http/response-budget.ts'
+import { ResponseMemoryBudget } from '../../../src/http/response-budget.ts'
 import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../../src/model/protocol/console.ts'
-import { CORRUPT_CHUNK_PATH, HISTORY_STATS_PATH } from '../../../src/model/protocol/history-stats.ts'
-import { HEALTH_PORT, SHOW_PORT } from '../../../src/model/protocol/local-api.ts'
+import { HISTORY_STATS_PATH, REPORT_CORRUPT_CHUNK_PATH } from '../../../src/model/protocol/history-stats.ts'
+import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../../src/model/protocol/local-api.ts'
 import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
@@ -25,7 +25,7 @@ const PORTS = {
   redis: REDIS_PORT,
   sentinel: SENTINEL_PORT,
   peer: PEER_PORT,
-  netqd: SHOW_PORT,
+  netqd: QUERY_HTTPS_PORT,
   health: HEALTH_PORT,
   influxdb: INFLUX_PROXY_PORT,
   console: CONSOLE_PORT,
@@ -51,7 +51,7 @@ export async function listRouteFacts(): Promise<string[]> {
     paths,
     log: { ...createLog('contract', 'error'), error: () => {} },
     scheduler: new QueryScheduler(),
-    responseBudget: new ResponseBudget(),
+    responseBudget: new ResponseMemoryBudget(),
     staticFiles: { respondTo: () => undefined },
     sessions: { fetchAccount: async () => ({ user: 'alice' }) },
   } as never
@@ -61,7 +61,7 @@ export async function listRouteFacts(): Promise<string[]> {
     ...(await listFastifyRoutes('cts-auth', () => createSampleApi(paths))),
     ...(await listFastifyRoutes('peer', () => createPeerServer(deps, deps, deps))),
     ...(await listFastifyRoutes('health', () => createHealthServer(deps))),
-    ...[HISTORY_STATS_PATH, CORRUPT_CHUNK_PATH].map((path) => `route history POST ${path}`),
+    ...[HISTORY_STATS_PATH, REPORT_CORRUPT_CHUNK_PATH].map((path) => `route history POST ${path}`),
     ...(await probeRoutes('netqd', createQueryRpcListener(deps), ['POST /v1/show', 'POST /v1/alive'])),
     ...(await probeRoutes('rest', createRestListener(deps), ['GET /api/v1/openapi.json'])),
     ...(await probeRoutes('influxdb', influxProxy.handle.bind(influxProxy), ['GET /ping', 'GET /query'])),

@@ -1,27 +1,27 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
-import type { PeerObservation, ServerReport } from '../../../src/model/cluster/report.ts'
+import type { PeerPollResult, ServerReport } from '../../../src/model/cluster/report.ts'
 import { controllerReasons } from '../../../src/model/messages/controller-reasons.ts'
 import { MASTER_CHANGE_CAUSES } from '../../../src/model/messages/failover-causes.ts'
 import { unreachableReasons } from '../../../src/model/messages/unreachable.ts'
-import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
+import type { AgentStatusFile } from '../../../src/model/protocol/local-api.ts'
 import { registerNotifierRoutes } from '../../../src/notifier/api.ts'
 import type { NotifierStatus } from '../../../src/notifier/status.ts'
 import { createLog } from '../../../src/platform/log.ts'
-import type { Paths } from '../../../src/platform/paths.ts'
+import type { InstallPaths } from '../../../src/platform/paths.ts'
 import { createAdminApi } from '../../../src/server/api/routes.ts'
 import { registerCheckInputRoutes } from '../../../src/server/api/settings/check-inputs.ts'
 import { registerEnrollmentRoutes } from '../../../src/server/api/settings/enrollment.ts'
 import { registerLimitRoutes } from '../../../src/server/api/settings/limits.ts'
 import { registerNamedSettingRoutes } from '../../../src/server/api/settings/named-settings.ts'
-import { registerClearTextRoutes } from '../../../src/server/api/settings/tls-mode.ts'
+import { registerClearTextSettingRoutes } from '../../../src/server/api/settings/tls-mode.ts'
 import { registerLoginRoutes } from '../../../src/server/auth/login.ts'
 import { formatBackupName } from '../../../src/server/backup/files.ts'
 import { checkClusterHealth } from '../../../src/server/health/cluster-check.ts'
 import { ThrottledClients } from '../../../src/server/ratelimit/throttled-clients.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
-import { formatChainName } from '../../../src/store/history-backup.ts'
+import { formatBackupChainName } from '../../../src/store/history-backup.ts'
 import { healthSnapshot, master } from '../../support/server/health/snapshots.ts'
 import {
   A,
@@ -45,9 +45,9 @@ const DURATION_SECONDS = SAMPLE_DURATION_MS / 1000
 const MISTAKES = ['netq.yml, line 3: unknown key']
 
 /** Returns the API that cts-auth serves on its Unix socket. */
-export function createSampleApi(paths: Paths): FastifyInstance {
+export function createSampleApi(paths: InstallPaths): FastifyInstance {
   const now = Date.now()
-  const peers = new Map<string, PeerObservation>([
+  const peers = new Map<string, PeerPollResult>([
     [
       B,
       {
@@ -84,7 +84,8 @@ export function createSampleApi(paths: Paths): FastifyInstance {
   } as never
   const api = createAdminApi(parts)
   const modules = [registerNotifierRoutes, registerNamedSettingRoutes, registerEnrollmentRoutes]
-  for (const addRoutes of [...modules, registerLimitRoutes, registerClearTextRoutes]) addRoutes(api, parts)
+  for (const addRoutes of [...modules, registerLimitRoutes, registerClearTextSettingRoutes])
+    addRoutes(api, parts)
   registerCheckInputRoutes(api, parts, { mistakes: MISTAKES } as never)
   registerLoginRoutes(api, paths, parts)
   new ThrottledClients().registerRoute(api)
@@ -92,9 +93,9 @@ export function createSampleApi(paths: Paths): FastifyInstance {
 }
 
 /** Writes the files that the `config` commands read: configuration, status files and a backup. */
-export function writeSampleFiles(paths: Paths): void {
+export function writeSampleFiles(paths: InstallPaths): void {
   const now = Date.now()
-  const agent: Required<AgentStatus> = {
+  const agent: Required<AgentStatusFile> = {
     ...{ pid: process.pid, state: 'connected', master: A, secure: true, sentence: 'connected' },
     ...{ updated: now, since: now, heard: now, servers: ORDER, configured: ORDER, inCluster: true },
     ...{ tried: { [B]: { why: 'a replica', at: now } }, asks: true, fingerprint: 'ab', stats: true },
@@ -115,7 +116,7 @@ export function writeSampleFiles(paths: Paths): void {
     [join(paths.backup, formatBackupName('master', now))]: 'backup',
     [join(
       paths.historyBackups,
-      formatChainName({ store: 'a'.repeat(16), databaseId: 'b'.repeat(16), startedMs: now }),
+      formatBackupChainName({ store: 'a'.repeat(16), databaseId: 'b'.repeat(16), startedMs: now }),
       '000000.json',
     )]: JSON.stringify({
       ...{ formatVersion: 1, historyVersion: 2, createdMs: now, beginMs: now, untilMs: now },

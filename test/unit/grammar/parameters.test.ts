@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
 import { findCommand } from '../../../src/cli/parse/match.ts'
-import { deriveParameters } from '../../../src/grammar/parameters.ts'
+import { deriveRestParameters } from '../../../src/grammar/parameters.ts'
 import { listQuerySpecs } from '../../../src/model/queries/specs.ts'
 import { tables } from '../../../src/tables/index.ts'
 
 const lines = new Map(listQuerySpecs(tables).map((line) => [line.name, line]))
-const parameters = (queryName: string) => deriveParameters(lines.get(queryName)!.usage, ['json'])
+const parameters = (queryName: string) => deriveRestParameters(lines.get(queryName)!.usage, ['json'])
 const read = (queryName: string, query: string) =>
   parameters(queryName).toArguments(new Map(new URLSearchParams(query)))
 const commands = buildCommands(tables)

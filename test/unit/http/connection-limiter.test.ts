@@ -16,7 +16,7 @@ import {
   SLOW_REQUEST_CHECK_INTERVAL_MS,
 } from '../../../src/http/connection-limiter.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
-import { loadIdentity } from '../../../src/server/pki/identity.ts'
+import { loadOrCreateTlsIdentity } from '../../../src/server/pki/identity.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { until } from '../../support/until.ts'
 
@@ -224,7 +224,7 @@ describe('over TLS', () => {
   test('keeps a connection with a request in progress, and evicts stalled handshakes', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'pl-'))
     try {
-      const { key, certificate: cert } = loadIdentity(resolvePaths(directory))
+      const { key, certificate: cert } = loadOrCreateTlsIdentity(resolvePaths(directory))
       const httpServer = createSecureServer({
         key,
         cert,

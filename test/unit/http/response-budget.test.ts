@@ -3,14 +3,14 @@ import { createServer } from 'node:http'
 import { type AddressInfo, createConnection, type Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import type { HttpReply } from '../../../src/http/reply.ts'
-import { ResponseBudget } from '../../../src/http/response-budget.ts'
+import { ResponseMemoryBudget } from '../../../src/http/response-budget.ts'
 import { until } from '../../support/until.ts'
 
 const [operator, rogue] = ['127.0.0.2', '127.0.0.3']
 
 test('over the budget, only the client that does not read loses its responses', async () => {
   const reply: HttpReply = { status: 200, type: 'text/plain', body: 'x'.repeat(20_000_000) }
-  const budget = new ResponseBudget(65_000_000)
+  const budget = new ResponseMemoryBudget(65_000_000)
   const outcomes: string[] = []
   let startedCount = 0
   const server = createServer((incoming, response) => {

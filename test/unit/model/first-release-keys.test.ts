@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { toRedactedOverview } from '../../../src/notifier/render.ts'
 import { toFailoverHistoryJson } from '../../../src/server/control/observe/failover-history.ts'
 import { toServerDetailJson } from '../../../src/server/control/observe/server-detail.ts'
-import { buildServerRows } from '../../../src/server/control/observe/server-status.ts'
+import { buildServerStatusRows } from '../../../src/server/control/observe/server-status.ts'
 import { agent, FakeReader, NOW, show } from '../../support/query/fake-reader.ts'
 import { A, asMaster, B, member, sentinel } from '../../support/server/model/reports.ts'
 
@@ -32,7 +32,7 @@ it('show server <ip> has noQuorumMs, the lag of replicas in seconds, and newer',
     sentinel: sentinel(A, { noQuorumMs: 700 }),
   })
   const newer = { clusterId: 'cluster', generation: 2, order: [A] }
-  const [line] = buildServerRows({ mine: report, peers: new Map(), roles: new Map(), now: NOW })
+  const [line] = buildServerStatusRows({ mine: report, peers: new Map(), roles: new Map(), now: NOW })
   expect(toServerDetailJson(line!, { report, newer })).toMatchObject({
     newer,
     report: {

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import { CheckScheduler } from '../../../src/notifier/check-scheduler.ts'
-import type { NotifierConnections } from '../../../src/notifier/store/notifier-store.ts'
+import type { NotifierRedisConnections } from '../../../src/notifier/store/notifier-store.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 
 /** Fakes the store of a master that has been writable since the given time and has no results yet. */
-function fakeConnections(writableSince: number, written: unknown[]): NotifierConnections {
+function fakeConnections(writableSince: number, written: unknown[]): NotifierRedisConnections {
   const store = {
     isMaster: async () => true,
     validations: async () => [],
@@ -13,7 +13,7 @@ function fakeConnections(writableSince: number, written: unknown[]): NotifierCon
     writeObservations: async (observations: readonly unknown[]) => void written.push(...observations),
   }
   const reader = { health: async () => ({ writableSince }) }
-  return { store: async () => store, reader: () => reader } as unknown as NotifierConnections
+  return { store: async () => store, reader: () => reader } as unknown as NotifierRedisConnections
 }
 
 test.each([

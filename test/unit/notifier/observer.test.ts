@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { decodeStatus } from '../../../src/model/messages/server-status.ts'
+import { decodeServerStatus } from '../../../src/model/messages/server-status.ts'
 import type { ClusterView } from '../../../src/model/protocol/local-api.ts'
-import { ClusterObserver, type ObserverSnapshot } from '../../../src/notifier/observer.ts'
+import { type ObservedClusterState, StatusChangeObserver } from '../../../src/notifier/observer.ts'
 import { getWriteOutageReason, WriteOutageAlarm } from '../../../src/notifier/write-outage.ts'
 import { evaluateLiveness } from '../../../src/query/core/agent-liveness.ts'
 import { listUnreadableTables } from '../../../src/query/core/collection-warnings.ts'
@@ -11,7 +11,7 @@ const room = { memoryUsed: 10, memoryMax: 100, diskFree: 50, diskTotal: 100 }
 const server = (ip: string, role: string, status = 'ok', overrides = {}) => ({
   server: ip,
   role,
-  status: decodeStatus({ status }),
+  status: decodeServerStatus({ status }),
   room: { ...room, ...overrides },
 })
 const view = (...servers: ClusterView['servers']): ClusterView => ({
@@ -20,7 +20,7 @@ const view = (...servers: ClusterView['servers']): ClusterView => ({
   servers,
 })
 const good = view(server('10.0.0.5', 'master'), server('10.0.0.6', 'replica'), server('10.0.0.7', 'replica'))
-const snapshot = (changed: Partial<ObserverSnapshot> = {}): ObserverSnapshot => ({
+const snapshot = (changed: Partial<ObservedClusterState> = {}): ObservedClusterState => ({
   agents: [],
   asking: [],
   health: healthy,
@@ -31,9 +31,9 @@ const snapshot = (changed: Partial<ObserverSnapshot> = {}): ObserverSnapshot => 
 
 /** Returns a function that runs one poll against an in-memory store and lists the changed rows. */
 function createPoller() {
-  const observer = new ClusterObserver(evaluateLiveness, listUnreadableTables)
+  const observer = new StatusChangeObserver(evaluateLiveness, listUnreadableTables)
   const observed: Record<string, string> = {}
-  return (changed: Partial<ObserverSnapshot> = {}) => {
+  return (changed: Partial<ObservedClusterState> = {}) => {
     const rows = observer.findChanges(snapshot(changed), observed)
     for (const { table, host, key, row } of rows) {
       if (row) observed[`${table}\t${host}\t${key}`] = JSON.stringify(row)
@@ -43,7 +43,7 @@ function createPoller() {
   }
 }
 
-describe('ClusterObserver', () => {
+describe('StatusChangeObserver', () => {
   test('records an agent that goes Rotten and one that is removed', () => {
     const poll = createPoller()
     const of = (rows: string[]) => rows.filter((row) => row.startsWith('leaf'))

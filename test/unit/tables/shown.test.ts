@@ -4,10 +4,10 @@ import { describe, expect, it } from 'vitest'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
 import { findCommand } from '../../../src/cli/parse/match.ts'
 import { queryWarnings } from '../../../src/model/messages/warnings.ts'
-import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
+import type { QueryRequest } from '../../../src/model/protocol/local-api.ts'
 import { formatRowKey, getFieldType, type Row, type Table } from '../../../src/tables/core/table.ts'
 import { tables } from '../../../src/tables/index.ts'
-import type { LinuxTable } from '../../../src/tables/linux/core/linux-table.ts'
+import type { LinuxTableDefinition } from '../../../src/tables/linux/core/linux-table.ts'
 import { linuxTables } from '../../../src/tables/linux/index.ts'
 import { agent, FakeReader, NOW, show, stored } from '../../support/query/fake-reader.ts'
 import {
@@ -30,7 +30,7 @@ async function runQuery(typed: string, outputs: ReadonlyMap<string, string>): Pr
     parseFixtureRows(table, outputs).map((row) => stored(NODE, row)),
   ])
   const reader = new FakeReader([agent(NODE)], Object.fromEntries(rowsByTable))
-  const response = await show(found.command.request(found.args).body as ShowRequest, reader, NOW)
+  const response = await show(found.command.request(found.args).body as QueryRequest, reader, NOW)
   return response.type === 'json'
     ? response.body
     : [...response.warnings.map(queryWarnings.format), response.body].join('\n')
@@ -113,7 +113,7 @@ it('the fixtures cover every table query, as text and as JSON', () => {
 })
 
 /** Returns the rows, or none on a parse error. Any other error fails the test. */
-function parseOrEmpty(table: LinuxTable, texts: readonly string[]): Row[] {
+function parseOrEmpty(table: LinuxTableDefinition, texts: readonly string[]): Row[] {
   try {
     return table.parse(texts)
   } catch (error) {

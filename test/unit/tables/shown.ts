@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { formatTableSource, type TableSource } from '../../../src/tables/core/source.ts'
 import type { Row, Table } from '../../../src/tables/core/table.ts'
-import type { LinuxTable } from '../../../src/tables/linux/core/linux-table.ts'
+import type { LinuxTableDefinition } from '../../../src/tables/linux/core/linux-table.ts'
 import { NOW } from '../../support/query/fake-reader.ts'
 import { getLinuxTable } from '../../support/tables/fixtures.ts'
 
@@ -53,7 +53,7 @@ export function getFixtureOutputs(parts: readonly FixtureSection[]): Map<string,
   )
 }
 
-export function parseFixtureRows(table: LinuxTable, outputs: ReadonlyMap<string, string>): Row[] {
+export function parseFixtureRows(table: LinuxTableDefinition, outputs: ReadonlyMap<string, string>): Row[] {
   return table.parse(
     table.sources.map((source) => outputs.get(getFixtureSourceName(source))),
     NOW,

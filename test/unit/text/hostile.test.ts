@@ -7,7 +7,7 @@ import { formatSlackMessage } from '../../../src/notifier/channels/slack.ts'
 import { formatLogFileLine } from '../../../src/notifier/channels/syslog-format.ts'
 import type { Notification } from '../../../src/notifier/channels/types.ts'
 import { createLog } from '../../../src/platform/log.ts'
-import { formatExposition } from '../../../src/server/health/exposition.ts'
+import { formatPrometheusMetrics } from '../../../src/server/health/exposition.ts'
 import { toSafeJson } from '../../../src/text/format/json.ts'
 import { formatTable } from '../../../src/text/format/table.ts'
 import { wrapText } from '../../../src/text/format/wrap.ts'
@@ -61,7 +61,7 @@ test.each([
   ],
   [
     'a metric',
-    formatExposition([
+    formatPrometheusMetrics([
       { name: 'a', type: 'gauge', help: 'b', samples: [{ labels: { host: HOSTILE }, value: 1 }] },
     ]),
   ],
@@ -82,7 +82,7 @@ test('sanitizes log lines', () => {
 
 test('names that differ only in invisible characters get distinct metric labels', () => {
   const samples = ['a', 'a\u200b'].map((host) => ({ labels: { host }, value: 1 }))
-  const lines = formatExposition([{ name: 'm', type: 'gauge', help: 'h', samples }])
+  const lines = formatPrometheusMetrics([{ name: 'm', type: 'gauge', help: 'h', samples }])
     .split('\n')
     .slice(2, 4)
   expect(lines).toEqual(['m{host="a"} 1', 'm{host="a\\\\u200b"} 1'])

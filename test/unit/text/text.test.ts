@@ -6,7 +6,7 @@ import { naturalCompare } from '../../../src/text/format/natural-sort.ts'
 import { pluralize } from '../../../src/text/format/prose.ts'
 import { formatTable } from '../../../src/text/format/table.ts'
 import { formatBytes } from '../../../src/text/format/units.ts'
-import { containsPrefix, hasHostBits, normalizeIp, parsePrefix } from '../../../src/text/net/ip.ts'
+import { containsSubnet, hasHostBits, normalizeIp, parsePrefix } from '../../../src/text/net/ip.ts'
 import { compileGlob } from '../../../src/text/parse/glob.ts'
 
 describe('formatAge', () => {
@@ -198,7 +198,7 @@ describe('IP addresses and prefixes', () => {
     ['::/0', '10.0.0.1', false],
     ['2001:db8::/32', '2001:db8:ffff::/48', true],
   ])('%s contains %s: %s', (outer, inner, expected) => {
-    expect(containsPrefix(prefix(outer), prefix(inner))).toBe(expected)
+    expect(containsSubnet(prefix(outer), prefix(inner))).toBe(expected)
   })
 
   it('detects host bits', () => {

@@ -1,4 +1,4 @@
-import type { ConsoleCluster, ConsoleServer } from '../../../src/model/protocol/console.ts'
+import type { ConsoleClusterStatus, ConsoleServerStatus } from '../../../src/model/protocol/console.ts'
 import type { AdminAction } from '../../components/action-form.tsx'
 import { WarningBanner } from '../../components/common.tsx'
 import { useSession } from '../../lib/api.ts'
@@ -7,14 +7,14 @@ const CONFIG_TS = ['config', 'ts'] as const
 
 /** Lists the actions on a server's card: replace a failed server, promote a replica, or step down. */
 export function listServerActions(
-  { server, role, redis }: ConsoleServer,
-  { self, formed, servers }: ConsoleCluster,
+  { server, role, redis }: ConsoleServerStatus,
+  { self, formed, servers }: ConsoleClusterStatus,
 ): AdminAction[] {
   if (!formed) return []
   const peers = servers.filter((peer) => peer.server !== server)
   // The first address is the master, so the new server must not come first.
   const masterFirst = peers.toSorted((a, b) => Number(b.role === 'master') - Number(a.role === 'master'))
-  const toAddresses = (list: readonly ConsoleServer[]) => list.map((peer) => peer.server)
+  const toAddresses = (list: readonly ConsoleServerStatus[]) => list.map((peer) => peer.server)
   if (redis !== true)
     return [
       {
@@ -181,7 +181,7 @@ const buildClusterGroup = (order: readonly string[]): ActionGroup => ({
 })
 
 interface ClusterActionsProps {
-  readonly cluster: ConsoleCluster
+  readonly cluster: ConsoleClusterStatus
   readonly onSelect: (action: AdminAction) => void
 }
 

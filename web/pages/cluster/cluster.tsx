@@ -1,9 +1,9 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { ConsoleCluster, ConsoleServer } from '../../../src/model/protocol/console.ts'
+import type { ConsoleClusterStatus, ConsoleServerStatus } from '../../../src/model/protocol/console.ts'
 import { CONSOLE_PORT } from '../../../src/model/protocol/console.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { formatBytes } from '../../../src/text/format/units.ts'
-import { ActionForm, type AdminAction } from '../../components/action-form.tsx'
+import { type AdminAction, AdminActionForm } from '../../components/action-form.tsx'
 import {
   HostLink,
   OfflineBanner,
@@ -15,7 +15,7 @@ import {
 import { useFetch, usePolling, useSession } from '../../lib/api.ts'
 import { useLocation } from '../../lib/router.ts'
 import { ClusterActions, listServerActions } from './actions.tsx'
-import { FailoverHistory, HistoricalCluster } from './failover-history.tsx'
+import { FailoverHistory, PastClusterView } from './failover-history.tsx'
 
 const POLL_INTERVAL_MS = 1000
 const REQUEST_TIMEOUT_MS = 2500
@@ -25,17 +25,17 @@ const REQUEST_TIMEOUT_MS = 2500
 const STALE_AFTER_MS = 4000
 
 const LEVELS_BY_GRADE: readonly StatusLevel[] = ['good', 'warning', 'bad']
-const toStatusLevel = (grade: ConsoleServer['grade']): StatusLevel =>
+const toStatusLevel = (grade: ConsoleServerStatus['grade']): StatusLevel =>
   grade === null ? 'unknown' : (LEVELS_BY_GRADE[grade] ?? 'unknown')
 
 /** Shows the live cluster status, or the failover history if a time is selected. */
 export function ClusterPage() {
   const { around } = useLocation()
-  return around === undefined ? <LiveCluster /> : <HistoricalCluster around={around} />
+  return around === undefined ? <LiveCluster /> : <PastClusterView around={around} />
 }
 
 function LiveCluster() {
-  const { data, error, ageMs } = usePolling<ConsoleCluster>(
+  const { data, error, ageMs } = usePolling<ConsoleClusterStatus>(
     '/console/cluster',
     POLL_INTERVAL_MS,
     REQUEST_TIMEOUT_MS,
@@ -63,7 +63,7 @@ function LiveCluster() {
       ) : (
         <HealthSummary cluster={data} />
       )}
-      {action && <ActionForm key={action.title} action={action} onClose={() => setAction(undefined)} />}
+      {action && <AdminActionForm key={action.title} action={action} onClose={() => setAction(undefined)} />}
       <ul class="servers" aria-label="Servers">
         {data.servers.map((server) => (
           <ServerCard
@@ -91,13 +91,13 @@ function useHostnames(servers: readonly string[]): ReadonlyMap<string, string> {
   return new Map(data?.owners.map(({ address, hostname }) => [address, hostname]))
 }
 
-const HEALTH_LABELS: Readonly<Record<ConsoleCluster['state'], string>> = {
+const HEALTH_LABELS: Readonly<Record<ConsoleClusterStatus['state'], string>> = {
   'in order': 'Healthy',
   degraded: 'Degraded',
   'no writes': 'Writes unavailable',
   'not known': 'Health unknown',
 }
-const HEALTH_LEVELS: Readonly<Record<ConsoleCluster['state'], StatusLevel>> = {
+const HEALTH_LEVELS: Readonly<Record<ConsoleClusterStatus['state'], StatusLevel>> = {
   'in order': 'good',
   degraded: 'warning',
   'no writes': 'bad',
@@ -108,7 +108,7 @@ const HEALTH_LEVELS: Readonly<Record<ConsoleCluster['state'], StatusLevel>> = {
 const RATE_SAMPLES = 10
 
 /** Returns the batches per second that the master applies, or undefined until there are two samples. */
-function useWriteRate({ at, servers }: ConsoleCluster): number | undefined {
+function useWriteRate({ at, servers }: ConsoleClusterStatus): number | undefined {
   const samples = useRef<{ at: number; server: string; applied: number }[]>([])
   const { server, applied = null } = servers.find(({ role }) => role === 'master') ?? {}
   if (server === undefined || applied === null) return undefined
@@ -120,7 +120,7 @@ function useWriteRate({ at, servers }: ConsoleCluster): number | undefined {
 }
 
 /** Shows the result of `netq config ts check`. */
-function HealthSummary({ cluster }: { readonly cluster: ConsoleCluster }) {
+function HealthSummary({ cluster }: { readonly cluster: ConsoleClusterStatus }) {
   const { state, reasons, agents, sentinels } = cluster
   const rate = useWriteRate(cluster)
   const level = HEALTH_LEVELS[state]
@@ -149,7 +149,7 @@ function HealthSummary({ cluster }: { readonly cluster: ConsoleCluster }) {
 }
 
 /** With fewer Sentinels than the quorum, no failover is possible. */
-function Quorum({ agree, all, needed }: NonNullable<ConsoleCluster['sentinels']>) {
+function Quorum({ agree, all, needed }: NonNullable<ConsoleClusterStatus['sentinels']>) {
   const text = `${agree}/${all} (${needed} required)`
   return agree < needed ? <StatusBadge level="bad">{text}</StatusBadge> : text
 }
@@ -177,15 +177,15 @@ function StaleSummary({ cluster, error, ageMs }: StaleSummaryProps) {
 }
 
 interface StaleSummaryProps {
-  readonly cluster: ConsoleCluster
+  readonly cluster: ConsoleClusterStatus
   readonly error: string | undefined
   readonly ageMs: number
 }
 
 interface ServerCardProps {
   readonly name: string | undefined
-  readonly server: ConsoleServer
-  readonly cluster: ConsoleCluster
+  readonly server: ConsoleServerStatus
+  readonly cluster: ConsoleClusterStatus
   /** Epoch milliseconds, by the server's clock. */
   readonly now: number
   readonly isStale: boolean

@@ -61,7 +61,7 @@ export function FailoverHistory({ now, until = now, master }: FailoverHistoryPro
 }
 
 /** The cluster page for a past time. Only failovers are recorded, not the status of the servers. */
-export function HistoricalCluster({ around }: { readonly around: string }) {
+export function PastClusterView({ around }: { readonly around: string }) {
   const { data } = useFetch<ConsoleMasterChanges>('/console/changes')
   const now = Date.now()
   const until = parseTime(around, now)

@@ -2,7 +2,7 @@ import { formatSiUnits } from '../../../src/text/format/units.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { WarningBanner } from '../../components/common.tsx'
 import { fetchConsoleJson, useFetch, usePolling } from '../../lib/api.ts'
-import { buildUrl, navigate, resolvePageTime, type UrlParams, useLocation } from '../../lib/router.ts'
+import { buildUrl, navigate, resolveSelectedTime, type UrlParams, useLocation } from '../../lib/router.ts'
 import { type ApiResponse, type ApiRow, getResponseRows } from '../../lib/rows.ts'
 
 /** The chart covers one hour in 3-minute buckets of 12 samples each. */
@@ -68,7 +68,7 @@ export function TrafficChart({
  * @param from start of the range, in seconds before the selected time; `to` is its end
  */
 function buildStatsUrl(params: UrlParams, from: number, to: number, around: string | undefined): string {
-  const at = around === undefined ? undefined : resolvePageTime(around)
+  const at = around === undefined ? undefined : resolveSelectedTime(around)
   const [between, and] = [from, to].map((offsetS) =>
     at === undefined ? `${offsetS}s` : formatIsoSeconds(at - offsetS * 1000),
   )
@@ -101,7 +101,7 @@ function Graph({ hostname, port, around }: GraphProps) {
     fetchBuckets,
   )
   if (error) return <WarningBanner messages={[error.message]} level="bad" />
-  const until = resolvePageTime(around ?? '') ?? Date.now()
+  const until = resolveSelectedTime(around ?? '') ?? Date.now()
   const series = Object.entries(SERIES_FIELDS).map(([name, field]) => {
     const rates = buckets
       .map((row) => row?.[field])

@@ -1,5 +1,5 @@
 import type { CableBundle } from './graph.ts'
-import { mapNeighbors } from './tiers.ts'
+import { buildNeighborMap } from './tiers.ts'
 
 /** Must match topology.css. */
 export const NODE_HEIGHT_PX = 32
@@ -180,7 +180,7 @@ function layOutWithNodeWidth(nodeWidth: number, tiers: Tiers, racks: readonly Ra
 
 /** Leaves that share a server or a cable form one rack. Nodes connected to no leaf go in a final rack. */
 function groupIntoRacks(tiers: Tiers, bundles: readonly CableBundle[]): Rack[] {
-  const neighbors = mapNeighbors(bundles)
+  const neighbors = buildNeighborMap(bundles)
   const listLeaves = (name: string) =>
     [...(neighbors.get(name) ?? [])].filter((peer) => tiers.get(peer) === 1)
   const names = [...tiers.keys()]

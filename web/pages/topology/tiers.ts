@@ -22,7 +22,7 @@ export function inferTiers({ nodes, bundles }: TopologyGraph): ReadonlyMap<strin
       ),
     ),
   )
-  const neighbors = mapNeighbors(
+  const neighbors = buildNeighborMap(
     bundles.filter(({ hosts }) => !hosts.some((peer) => managementSwitches.has(peer))),
   )
   const connected = [...nodes.keys()].filter((name) => neighbors.has(name))
@@ -36,7 +36,7 @@ export function inferTiers({ nodes, bundles }: TopologyGraph): ReadonlyMap<strin
   return lowerBorderLeaves(tiers, neighbors)
 }
 
-export function mapNeighbors(bundles: readonly CableBundle[]): ReadonlyMap<string, ReadonlySet<string>> {
+export function buildNeighborMap(bundles: readonly CableBundle[]): ReadonlyMap<string, ReadonlySet<string>> {
   const neighbors = new Map<string, Set<string>>()
   for (const { hosts } of bundles)
     for (const [peer, other] of [hosts, hosts.toReversed() as [string, string]]) {

@@ -12,11 +12,11 @@ const BEST_TO_WORST = Object.keys(BAR_HEIGHTS)
 const INCOMPLETE_HISTORY_CODES = ['past-begins', 'changes-unknown', 'changes-cut', 'forgotten']
 
 /** The worst result of a check in each hour, oldest first. Undefined if the check did not run. */
-export type HourlyResults = readonly (string | undefined)[]
+export type HourlyCheckResults = readonly (string | undefined)[]
 
 interface CheckHistory {
   /** Keyed by check name. Empty if history is unavailable. */
-  readonly strips: ReadonlyMap<string, HourlyResults>
+  readonly strips: ReadonlyMap<string, HourlyCheckResults>
   /** Warnings about gaps in history, which look the same as hours without a run. */
   readonly warnings: readonly string[]
 }
@@ -44,7 +44,7 @@ export function useCheckHistory(around: string | undefined): CheckHistory {
   }, [data, until])
 }
 
-function toHourlyResults(rows: readonly ApiRow[], until: number): HourlyResults {
+function toHourlyResults(rows: readonly ApiRow[], until: number): HourlyCheckResults {
   const strip: (string | undefined)[] = Array.from({ length: HOURS })
   for (const { time, verdict } of rows) {
     const hour = HOURS - 1 - Math.max(0, Math.floor((until - Number(time) * 1000) / HOUR_MS))
@@ -56,7 +56,7 @@ function toHourlyResults(rows: readonly ApiRow[], until: number): HourlyResults 
 }
 
 /** Draws 24 hours of results, one bar per hour. */
-export function CheckHistoryStrip({ strip }: { readonly strip: HourlyResults }) {
+export function CheckHistoryStrip({ strip }: { readonly strip: HourlyCheckResults }) {
   const counts = BEST_TO_WORST.toReversed().flatMap((verdict) => {
     const count = strip.filter((result) => result === verdict).length
     return count === 0 ? [] : [`${verdict} in ${count}`]

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { ActionForm, type AdminAction } from '../../components/action-form.tsx'
+import { type AdminAction, AdminActionForm } from '../../components/action-form.tsx'
 import { useSession } from '../../lib/api.ts'
 import type { ApiResponse, ApiRow } from '../../lib/rows.ts'
 
@@ -69,7 +69,11 @@ export function SuppressionForm({ check, response, onChange }: SuppressionFormPr
   if (!administers) return null
   if (action)
     return (
-      <ActionForm key={action.title} {...{ action, onDone: onChange }} onClose={() => setAction(undefined)} />
+      <AdminActionForm
+        key={action.title}
+        {...{ action, onDone: onChange }}
+        onClose={() => setAction(undefined)}
+      />
     )
   const [hosts, names] = [
     listDistinct(response.failedNodes, 'hostname'),

@@ -5,7 +5,7 @@ import { addressTable as table } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { createIndexedRowTest } from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
-import { type CheckDefinition, type CheckTest, NODE_SUMMARY } from '../engine/types.ts'
+import { type CheckDefinition, type CheckTest, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 
 /** Strips the prefix length, which may differ between duplicates. */
 const toBareAddress = (row: Row) => String(row.address).split('/')[0]!
@@ -80,7 +80,7 @@ export const addressesCheck: CheckDefinition = {
   reads: [table, linkTable, clagTable],
   columns: { address: 'Address', vrf: 'VRF', interface: 'Interface' },
   summary: [
-    ...NODE_SUMMARY,
+    ...NODE_SUMMARY_COUNTERS,
     ['Checked Addresses', 'checkedAddressCount', 'checkedItems'],
     ['Failed Addresses', 'failedAddressCount', 'failedItems'],
   ],

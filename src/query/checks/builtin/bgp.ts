@@ -3,7 +3,7 @@ import type { FieldValue, Row, StoredRow, Table } from '../../../tables/core/tab
 import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { BGP_STATE_SHUT_DOWN, bgpDetailsTable, bgpTable as table } from '../../../tables/routing/bgp.ts'
-import { containsPrefix, parsePrefix } from '../../../text/net/ip.ts'
+import { containsSubnet, parsePrefix } from '../../../text/net/ip.ts'
 import { subtractList } from '../../../text/parse/difference.ts'
 import {
   createRowTest,
@@ -14,7 +14,7 @@ import {
   toListItems,
 } from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
-import { type CheckDefinition, type CheckTest, SESSION_SUMMARY } from '../engine/types.ts'
+import { type CheckDefinition, type CheckTest, SESSION_SUMMARY_COUNTERS } from '../engine/types.ts'
 
 const toSubject = (row: Row) => ({
   vrf: String(row.vrf),
@@ -96,7 +96,7 @@ function findSessionMtu({ hostname, row }: StoredRow, snapshot: CheckSnapshot): 
   const addresses = snapshot.findRows(addressTable, hostname, 'vrf', row.vrf).slice(0, MAX_ROWS_PER_SESSION)
   const local = addresses.find((stored) => `${stored.row.address}`.startsWith(`${row.localAddress}/`))?.row
   const subnet = parsePrefix(String(local?.address))
-  if (!subnet || !containsPrefix(subnet, peer)) return undefined
+  if (!subnet || !containsSubnet(subnet, peer)) return undefined
   return snapshot.findLink(hostname, local?.interface)?.mtu
 }
 
@@ -104,7 +104,7 @@ export const bgpCheck: CheckDefinition = {
   line: checkSpecs.bgp,
   reads: [table, bgpDetailsTable],
   columns: { vrf: 'VRF', peerName: 'Peer Name', peerHostname: 'Peer Hostname' },
-  summary: SESSION_SUMMARY,
+  summary: SESSION_SUMMARY_COUNTERS,
   tests: [
     createRowTest('Session Establishment', { table, toSubject }, ({ state, reason }) => {
       if (state === 'established') return undefined

@@ -1,4 +1,4 @@
-import { computeFreeFractions, LOW_FREE_FRACTION } from '../../../model/cluster/view.ts'
+import { computeFreeSpaceFractions, LOW_FREE_SPACE_FRACTION } from '../../../model/cluster/view.ts'
 import { isRedisUnresponsive, serverStatuses } from '../../../model/messages/server-status.ts'
 import type { ClusterView } from '../../../model/protocol/local-api.ts'
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
@@ -34,8 +34,8 @@ export const clusterCheck: CheckDefinition = {
     ),
     createServerTest('Memory and Disk', ({ room }) => {
       if (!room) return [{ unknown: 'Redis did not report its memory and disk usage' }]
-      return Object.entries(computeFreeFractions(room)).flatMap(([resource, free]) =>
-        free < LOW_FREE_FRACTION ? [`${resource} is almost full: ${formatPercent(free)} free`] : [],
+      return Object.entries(computeFreeSpaceFractions(room)).flatMap(([resource, free]) =>
+        free < LOW_FREE_SPACE_FRACTION ? [`${resource} is almost full: ${formatPercent(free)} free`] : [],
       )
     }),
     createServerTest('Certificate', ({ certificateEnd: end }, _, at) => {

@@ -6,7 +6,7 @@ import { evaluateRows, toFinding } from '../engine/row-tests.ts'
 import type { CheckDefinition, TestFinding } from '../engine/types.ts'
 
 /** Reports blind spots of the other checks: silent agents, unreadable tables, neighbors without agents. */
-export const coverageCheck: CheckDefinition = {
+export const monitoringCoverageCheck: CheckDefinition = {
   line: checkSpecs.coverage,
   reads: [lldpTable],
   columns: { interface: 'Interface', table: 'Table' },

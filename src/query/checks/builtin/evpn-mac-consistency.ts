@@ -4,7 +4,12 @@ import { vxlanTable } from '../../../tables/l2/vxlan.ts'
 import { neighborTable } from '../../../tables/l3/neighbor.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { evpnTable } from '../../../tables/routing/evpn.ts'
-import { aggregateRows, createIndexedRowTest, findMostCommon, formatShortList } from '../engine/row-tests.ts'
+import {
+  aggregateRows,
+  createIndexedRowTest,
+  findMostCommonValue,
+  formatShortList,
+} from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
 import type { CheckTest } from '../engine/types.ts'
 
@@ -84,7 +89,7 @@ function createViewChecker(views: readonly VtepView[], isConverged: (stored: Sto
     ({ address }) => address,
   )
   const neighbors = views.flatMap((view) => view.neighbors)
-  const findMajority = (entries: StoredRow[]) => findMostCommon(entries, 'macAddress')
+  const findMajority = (entries: StoredRow[]) => findMostCommonValue(entries, 'macAddress')
   const majorityMacs = aggregateRows(neighbors, ({ ipAddress }) => ipAddress, findMajority)
   return (view: VtepView): string[] => [
     ...[...view.macs].flatMap(([address, stored]) => {

@@ -7,11 +7,11 @@ import {
   createIndexedRowTest,
   createRowTest,
   evaluateRows,
-  requireMajority,
+  requireMajorityValue,
   toListItems,
 } from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
-import { type CheckDefinition, NODE_SUMMARY } from '../engine/types.ts'
+import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 import { macConsistencyTest } from './evpn-mac-consistency.ts'
 
 const toSubject = ({ vni }: Row) => ({ vni: String(vni) })
@@ -35,7 +35,7 @@ export const evpnCheck: CheckDefinition = {
   reads: [table, linkTable, bgpTable, bgpDetailsTable],
   columns: { vni: 'VNI' },
   summary: [
-    ...NODE_SUMMARY,
+    ...NODE_SUMMARY_COUNTERS,
     ['Total VNIs', 'checkedVnisCount', 'checkedItems'],
     ['Failed VNIs', 'failedVnisCount', 'failedItems'],
   ],
@@ -52,11 +52,11 @@ export const evpnCheck: CheckDefinition = {
       return `${row.interface} has MAC learning enabled alongside EVPN`
     }),
     createIndexedRowTest('VNI Type Consistency', VNIS, (snapshot) =>
-      requireMajority(snapshot.allRows(table), toVni, 'type', 'type'),
+      requireMajorityValue(snapshot.allRows(table), toVni, 'type', 'type'),
     ),
     // Only an L3 VNI must map to the same VRF on every node.
     createIndexedRowTest('VRF Consistency', VNIS, (snapshot) =>
-      requireMajority(snapshot.allRows(table), toL3Vni, 'vrf', 'VRF'),
+      requireMajorityValue(snapshot.allRows(table), toL3Vni, 'vrf', 'VRF'),
     ),
     macConsistencyTest,
     {

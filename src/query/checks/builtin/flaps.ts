@@ -4,7 +4,7 @@ import { parseStoredRow } from '../../../store/read/stored-row.ts'
 import { linkTable, toLinkEvent } from '../../../tables/link/link.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { parseTransition } from '../../changes/range.ts'
-import type { AvailableRange, QuerySources } from '../../core/handler.ts'
+import type { AvailableHistoryRange, QueryDataSources } from '../../core/handler.ts'
 import { isCabledPort, toInterfaceSubject } from '../engine/link-pairs.ts'
 import { toFinding } from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
@@ -25,7 +25,7 @@ interface LinkFlaps {
 }
 
 /** Finds flapping links, which the other tests miss whenever the link happens to be up. */
-export const flapsTest: CheckTest = {
+export const linkFlapTest: CheckTest = {
   name: 'Flaps',
   needs: [linkTable],
   usesHistory: true,
@@ -46,7 +46,7 @@ export const flapsTest: CheckTest = {
 }
 
 /** Reads the history of the last hour, but only for hosts with a port that changed in that time. */
-async function loadLinkFlaps(snapshot: CheckSnapshot, { history }: QuerySources) {
+async function loadLinkFlaps(snapshot: CheckSnapshot, { history }: QueryDataSources) {
   const [from, to] = [snapshot.at - FLAP_WINDOW_MS, snapshot.at]
   const changed = snapshot.hostnames.filter((hostname) =>
     snapshot.rows(linkTable, hostname)?.some(({ row, agentTime }) => isCabledPort(row) && agentTime > from),
@@ -67,7 +67,7 @@ async function loadLinkFlaps(snapshot: CheckSnapshot, { history }: QuerySources)
   return flapsByHost
 }
 
-function readHostFlaps(hostname: string, from: number, range: AvailableRange): LinkFlaps {
+function readHostFlaps(hostname: string, from: number, range: AvailableHistoryRange): LinkFlaps {
   const downTimes = new Map<string, number[]>()
   forEachTransition(range.file, hostname, [linkTable.name], range, (transition) => {
     const { before, after, changed } = parseTransition(transition) ?? {}
@@ -82,7 +82,7 @@ function readHostFlaps(hostname: string, from: number, range: AvailableRange): L
 }
 
 /** Explains why the history may be missing flaps; undefined if it is complete. */
-function explainIncomplete(hostname: string, from: number, { file, to, ...range }: AvailableRange) {
+function explainIncomplete(hostname: string, from: number, { file, to, ...range }: AvailableHistoryRange) {
   const end = file.metadata.readCheckpoint()?.until ?? 0
   if (end < to - HISTORY_LAG_MS) return `history ends ${formatAge(to - end)} ago`
   const gaps = file.metadata.readGaps().filter((gap) => gap.from < to)

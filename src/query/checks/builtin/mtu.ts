@@ -3,10 +3,10 @@ import type { Row } from '../../../tables/core/table.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import {
-  compareField,
-  createLinkTest,
-  LINK_COLUMNS,
-  LINK_SUMMARY,
+  compareLinkEndField,
+  createLinkPairTest,
+  LINK_FAILURE_COLUMNS,
+  LINK_SUMMARY_COUNTERS,
   toInterfaceSubject,
 } from '../engine/link-pairs.ts'
 import { createRowTest } from '../engine/row-tests.ts'
@@ -22,13 +22,13 @@ const BRIDGES = { ...LINKS, where: ({ type }: Row) => type === 'bridge' }
 export const mtuCheck: CheckDefinition = {
   line: checkSpecs.mtu,
   reads: [lldpTable, linkTable],
-  columns: LINK_COLUMNS,
-  summary: LINK_SUMMARY,
+  columns: LINK_FAILURE_COLUMNS,
+  summary: LINK_SUMMARY_COUNTERS,
   tests: [
-    createLinkTest({
+    createLinkPairTest({
       name: 'Link MTU',
       table: linkTable,
-      findMismatch: compareField('mtu', 'MTU Mismatch', 'number'),
+      findMismatch: compareLinkEndField('mtu', 'MTU Mismatch', 'number'),
     }),
     // A VLAN interface with a larger MTU than its parent sends frames that the parent drops.
     createRowTest('VLAN interface', { ...LINKS, where: isSubinterface }, (row, snapshot, hostname) => {

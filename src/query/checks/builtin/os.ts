@@ -1,10 +1,10 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { inventoryBriefTable, osTable as table } from '../../../tables/host/inventory.ts'
-import { requireMajority, toFinding } from '../engine/row-tests.ts'
+import { requireMajorityValue, toFinding } from '../engine/row-tests.ts'
 import type { CheckDefinition } from '../engine/types.ts'
 
 /** Compares the OS releases of switches that run the same OS. Servers are skipped. */
-export const osCheck: CheckDefinition = {
+export const osVersionCheck: CheckDefinition = {
   line: checkSpecs.os,
   reads: [table, inventoryBriefTable],
   columns: { os: 'OS' },
@@ -26,7 +26,7 @@ export const osCheck: CheckDefinition = {
           return isSwitch ? (snapshot.rows(table, hostname) ?? []) : []
         }
         const systems = snapshot.hostnames.flatMap(listSwitchSystems)
-        const findMismatch = requireMajority(systems, ({ name }) => String(name), 'version', 'release')
+        const findMismatch = requireMajorityValue(systems, ({ name }) => String(name), 'version', 'release')
         return (hostname) => {
           const rows = listSwitchSystems(hostname)
           const findings = rows.flatMap(({ row, agentTime: since }) => {

@@ -3,9 +3,14 @@ import type { Row } from '../../../tables/core/table.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import { ospfTable as table } from '../../../tables/routing/ospf.ts'
-import { compareField, createLinkTest, LINK_COLUMNS, toInterfaceSubject } from '../engine/link-pairs.ts'
+import {
+  compareLinkEndField,
+  createLinkPairTest,
+  LINK_FAILURE_COLUMNS,
+  toInterfaceSubject,
+} from '../engine/link-pairs.ts'
 import { createRowTest, createUniquenessTest, toListItems } from '../engine/row-tests.ts'
-import { type CheckDefinition, type CheckTest, NODE_SUMMARY } from '../engine/types.ts'
+import { type CheckDefinition, type CheckTest, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 
 const INTERFACES = { table, toSubject: toInterfaceSubject }
 const isActive = ({ type, passive }: Row) => type !== 'Loopback' && passive !== true
@@ -15,15 +20,20 @@ const STABLE_STATES = ['Full', '2-Way']
 /** Creates a test of an OSPFv2 parameter that must match. OSPFv3 has only the adjacency test. */
 function createMatchTest(name: string, field: string): CheckTest {
   const matches = ({ daemon }: Row) => !String(daemon).endsWith('ospf6d')
-  return createLinkTest({ name, table, matches, findMismatch: compareField(field, `${name} mismatch`) })
+  return createLinkPairTest({
+    name,
+    table,
+    matches,
+    findMismatch: compareLinkEndField(field, `${name} mismatch`),
+  })
 }
 
 export const ospfCheck: CheckDefinition = {
   line: checkSpecs.ospf,
   reads: [table, lldpTable, linkTable],
-  columns: LINK_COLUMNS,
+  columns: LINK_FAILURE_COLUMNS,
   summary: [
-    ...NODE_SUMMARY,
+    ...NODE_SUMMARY_COUNTERS,
     ['Total Adjacencies', 'totalSessionCount', 'checkedItems'],
     ['Failed Adjacencies', 'failedSessionCount', 'failedItems'],
   ],

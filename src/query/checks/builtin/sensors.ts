@@ -2,7 +2,7 @@ import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { sensorsTable as table } from '../../../tables/host/sensors.ts'
 import { createRowTest } from '../engine/row-tests.ts'
-import { type CheckDefinition, NODE_SUMMARY } from '../engine/types.ts'
+import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 
 const toSubject = ({ name }: Row) => ({ sensor: String(name) })
 
@@ -18,7 +18,7 @@ export const sensorsCheck: CheckDefinition = {
   reads: [table],
   columns: { sensor: 'Sensor' },
   summary: [
-    ...NODE_SUMMARY,
+    ...NODE_SUMMARY_COUNTERS,
     ['Checked Sensors', 'checkedSensorCount', 'checkedItems'],
     ['Failed Sensors', 'failedSensorCount', 'failedItems'],
   ],

@@ -5,22 +5,22 @@ import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import type { ExpectedCable } from '../../../text/net/cable.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
-import { LINK_COLUMNS, LINK_SUMMARY } from '../engine/link-pairs.ts'
+import { LINK_FAILURE_COLUMNS, LINK_SUMMARY_COUNTERS } from '../engine/link-pairs.ts'
 import { toFinding } from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
 
 /** Compares the cabling seen by LLDP with the operator's blueprint. */
-export const topologyCheck: CheckDefinition = {
+export const cablingTopologyCheck: CheckDefinition = {
   line: checkSpecs.topology,
   reads: [lldpTable, linkTable],
-  columns: LINK_COLUMNS,
-  summary: LINK_SUMMARY,
+  columns: LINK_FAILURE_COLUMNS,
+  summary: LINK_SUMMARY_COUNTERS,
   tests: [],
   async prepare({ blueprint }) {
     const cables = await blueprint()
     return {
-      ...topologyCheck,
+      ...cablingTopologyCheck,
       tests: [createCablingTest(cables ?? [])],
       listExtraNodes: (hasAgent) => cables?.flatMap((cable) => listUnmonitoredNodes(cable, hasAgent)) ?? [],
       ...(cables ? {} : { missingInput: queryWarnings.create('no-blueprint') }),

@@ -2,7 +2,12 @@ import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
-import { compareField, createLinkTest, LINK_COLUMNS, LINK_SUMMARY } from '../engine/link-pairs.ts'
+import {
+  compareLinkEndField,
+  createLinkPairTest,
+  LINK_FAILURE_COLUMNS,
+  LINK_SUMMARY_COUNTERS,
+} from '../engine/link-pairs.ts'
 import { toListItems } from '../engine/row-tests.ts'
 import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/subnets.ts'
 import type { CheckDefinition } from '../engine/types.ts'
@@ -12,10 +17,10 @@ const BONDED = { table: linkTable, useBond: true } as const
 export const vlanCheck: CheckDefinition = {
   line: checkSpecs.vlan,
   reads: [lldpTable, linkTable, addressTable],
-  columns: LINK_COLUMNS,
-  summary: LINK_SUMMARY,
+  columns: LINK_FAILURE_COLUMNS,
+  summary: LINK_SUMMARY_COUNTERS,
   tests: [
-    createLinkTest({
+    createLinkPairTest({
       name: 'Link VLANs',
       ...BONDED,
       findMismatch(localRow, remoteRow) {
@@ -25,13 +30,13 @@ export const vlanCheck: CheckDefinition = {
         return `VLAN set mismatch (${local.join(' ')}, ${remote.join(' ')})`
       },
     }),
-    createLinkTest({
+    createLinkPairTest({
       name: 'Link PVID',
       ...BONDED,
-      findMismatch: compareField('pvid', 'PVID mismatch', 'number'),
+      findMismatch: compareLinkEndField('pvid', 'PVID mismatch', 'number'),
     }),
     // A server sends untagged frames, so only its subnet reveals that its port is in the wrong VLAN.
-    createLinkTest({
+    createLinkPairTest({
       name: 'Link Network',
       ...BONDED,
       extraTables: [addressTable],

@@ -10,7 +10,7 @@ import {
   createIndexedRowTest,
   createRowTest,
   formatShortList,
-  requireMajority,
+  requireMajorityValue,
   toListItems,
 } from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
@@ -29,7 +29,7 @@ function findL3Vnis(snapshot: CheckSnapshot): ReadonlySet<string> {
 function requireSameVlan(snapshot: CheckSnapshot) {
   const l3Vnis = findL3Vnis(snapshot)
   const toL2Vni = (row: Row) => (l3Vnis.has(toVni(row)) ? undefined : toVni(row))
-  return requireMajority(snapshot.allRows(table), toL2Vni, 'vlan', 'VLAN')
+  return requireMajorityValue(snapshot.allRows(table), toL2Vni, 'vlan', 'VLAN')
 }
 
 /** BUM traffic reaches only the VTEPs in the replication list. An L3 VNI floods nothing and has no list. */

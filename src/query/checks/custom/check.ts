@@ -4,17 +4,22 @@ import type { CustomTableCheck } from '../../../model/settings/custom-check.ts'
 import { formatRowKey, type Row, type StoredRow, type Table } from '../../../tables/core/table.ts'
 import { findTable } from '../../../tables/index.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
-import { compileCondition, formatConditionValue } from '../../../text/parse/condition.ts'
+import { compileFilterCondition, formatConditionValue } from '../../../text/parse/condition.ts'
 import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
-import { type CheckDefinition, type CheckTest, NODE_SUMMARY, type TestFinding } from '../engine/types.ts'
+import {
+  type CheckDefinition,
+  type CheckTest,
+  NODE_SUMMARY_COUNTERS,
+  type TestFinding,
+} from '../engine/types.ts'
 import { createSqlTest } from './sql-check.ts'
 
 /** Runs the operator-defined checks, each as one test. */
-export const customCheck: CheckDefinition = {
+export const allCustomChecks: CheckDefinition = {
   line: checkSpecs.own,
   reads: [],
   columns: { what: 'What' },
-  summary: NODE_SUMMARY,
+  summary: NODE_SUMMARY_COUNTERS,
   hasDisjointTests: true,
   tests: [],
   async prepare({ customChecks }) {
@@ -25,7 +30,7 @@ export const customCheck: CheckDefinition = {
       return table ? { test: createTableTest(definition, table), reads: [table] } : []
     })
     return {
-      ...customCheck,
+      ...allCustomChecks,
       reads: loaded.flatMap(({ reads }) => reads),
       tests: loaded.map(({ test }) => test),
       ...(loaded.length > 0 ? {} : { missingInput: queryWarnings.create('no-own-checks') }),
@@ -71,7 +76,7 @@ interface ConditionResult {
 /** Every column must match at least one of its conditions. */
 function compileConditions(conditions: CustomTableCheck['where']): (row: Row) => ConditionResult {
   const columns = Object.entries(conditions).map(
-    ([field, texts]) => [field, texts.map(compileCondition)] as const,
+    ([field, texts]) => [field, texts.map(compileFilterCondition)] as const,
   )
   return (row) => {
     const results = columns.map(([field, predicates]): ConditionResult => {

@@ -6,14 +6,14 @@ import {
   createConfigIssue,
   type ParsedYamlFile,
   parseYamlFile,
-  sectionSchema,
+  strictMappingSchema,
   toConfigIssues,
 } from '../../../config/yml-file.ts'
 import type { CustomCheck } from '../../../model/settings/custom-check.ts'
 import { SETTING_NAME_PATTERN } from '../../../model/settings/named-setting.ts'
 import { readFileIfExists } from '../../../platform/files.ts'
 import { findTable, tables } from '../../../tables/index.ts'
-import { formatConditionValue, validateCondition } from '../../../text/parse/condition.ts'
+import { formatConditionValue, validateFilterCondition } from '../../../text/parse/condition.ts'
 import { customCheckFieldsByView } from '../../sql/views.ts'
 
 const MAX_CHECKS = 100
@@ -95,7 +95,7 @@ async function loadSchemas() {
   const condition = z.union([scalar, z.array(scalar).min(1)], conditionRule).transform((value, context) => {
     const texts = (Array.isArray(value) ? value : [value]).map((item) => formatConditionValue(item).trim())
     for (const item of texts) {
-      const problem = validateCondition(item)
+      const problem = validateFilterCondition(item)
       if (problem) context.addIssue({ code: 'custom', message: `the condition \`${item}\` ${problem}` })
     }
     return texts
@@ -107,10 +107,10 @@ async function loadSchemas() {
   const queryRule = `\`query\` must be SQL of at most ${MAX_SQL_CHARS} characters`
   const query = z.string(queryRule).max(MAX_SQL_CHARS, queryRule)
   const sqlRule = 'an SQL check must be a map with the keys query and message'
-  const sqlCheck = sectionSchema(z, { query, message }, sqlRule)
+  const sqlCheck = strictMappingSchema(z, { query, message }, sqlRule)
   const hostsRule = '`hosts` must be a hostname or a glob pattern, such as leaf*'
   const countRule = '`at_least` must be a non-negative integer'
-  const tableCheck = sectionSchema(
+  const tableCheck = strictMappingSchema(
     z,
     {
       table: z.string('`table` must name the table to check, such as link'),

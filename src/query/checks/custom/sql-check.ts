@@ -1,12 +1,12 @@
-import { queryWarnings, type Warning } from '../../../model/messages/warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../../model/messages/warnings.ts'
 import type { CustomSqlCheck } from '../../../model/settings/custom-check.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { Table } from '../../../tables/core/table.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { subtractList } from '../../../text/parse/difference.ts'
-import type { QuerySources } from '../../core/handler.ts'
+import type { QueryDataSources } from '../../core/handler.ts'
 import { runSqlInSandbox, type SqlResult } from '../../sql/engine-client.ts'
-import { SqlLoader, type SqlLoadSummary } from '../../sql/loader.ts'
+import { type SqlLoadSummary, SqlViewLoader } from '../../sql/loader.ts'
 import { customCheckFieldsByView, sqlViews } from '../../sql/views.ts'
 import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
@@ -45,7 +45,7 @@ export function createSqlTest({ name, query, message }: CustomSqlCheck): CheckTe
 }
 
 /** Runs the queries at the time of the snapshot, keyed by SQL text. A failed query is an unknown result. */
-async function runTestQueries(snapshot: CheckSnapshot, sources: QuerySources, tests: CheckTest[]) {
+async function runTestQueries(snapshot: CheckSnapshot, sources: QueryDataSources, tests: CheckTest[]) {
   const results = new Map<string, TestQueryResult>()
   const deadline = performance.now() + 1000 * LIMITS.seconds
   for (const sql of new Set(tests.flatMap(({ query }) => query ?? []))) {
@@ -59,19 +59,19 @@ async function runTestQueries(snapshot: CheckSnapshot, sources: QuerySources, te
   return results
 }
 
-const HISTORY_GAP_CODES: Warning['code'][] = ['past-begins', 'changes-unknown', 'forgotten', 'stale']
+const HISTORY_GAP_CODES: QueryWarning['code'][] = ['past-begins', 'changes-unknown', 'forgotten', 'stale']
 
 async function runTestQuery(
   sql: string,
   seconds: number,
   snapshot: CheckSnapshot,
-  sources: QuerySources,
+  sources: QueryDataSources,
 ): Promise<TestQueryResult> {
   let tables: readonly Table[] = []
   let summary!: SqlLoadSummary
   const load: Parameters<typeof runSqlInSandbox>[1] = async (reads, put) => {
     tables = sqlViews.flatMap(({ name, table }) => (table && Object.hasOwn(reads, name) ? table : []))
-    summary = await new SqlLoader({ args: {} }, sources, snapshot.at).load(reads, put)
+    summary = await new SqlViewLoader({ args: {} }, sources, snapshot.at).load(reads, put)
   }
   const result = await runSqlInSandbox({ sql, views: customCheckFieldsByView }, load, { ...LIMITS, seconds })
   if (result.isTruncated || summary.isTruncated) return { unknownReason: 'query exceeded the row limit' }

@@ -5,13 +5,13 @@ import { toFinding } from './row-tests.ts'
 import type { CheckSnapshot } from './snapshot.ts'
 import type { CheckDefinition, CheckTest } from './types.ts'
 
-export const LINK_COLUMNS = {
+export const LINK_FAILURE_COLUMNS = {
   interface: 'Interface',
   peerHostname: 'Peer Hostname',
   peerInterface: 'Peer Interface',
 }
 
-export const LINK_SUMMARY: CheckDefinition['summary'] = [
+export const LINK_SUMMARY_COUNTERS: CheckDefinition['summary'] = [
   ['Checked Nodes', 'checkedNodeCount', 'checkedNodes'],
   ['Checked Links', 'totalLinkCount', 'checkedItems'],
   ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
@@ -46,7 +46,7 @@ interface LinkComparison {
 }
 
 /** Compares a field that both ends report, with this type if given: `<label> (100G, 40G)`, local first. */
-export function compareField(field: string, label: string, type?: 'string' | 'number') {
+export function compareLinkEndField(field: string, label: string, type?: 'string' | 'number') {
   const isSet = (value: unknown) => (type ? typeof value === type : value !== undefined && value !== null)
   return ({ [field]: local }: Row, { [field]: remote }: Row) =>
     isSet(local) && isSet(remote) && local !== remote ? `${label} (${local}, ${remote})` : undefined
@@ -59,7 +59,7 @@ const NO_ROW: LinkEnd = { row: {}, agentTime: 0 }
  * Creates a test that compares both ends of each link found by LLDP. A link whose peer has no agent is
  * unknown. Ports without a neighbor, or without a row in the table, are skipped.
  */
-export function createLinkTest(comparison: LinkComparison): CheckTest {
+export function createLinkPairTest(comparison: LinkComparison): CheckTest {
   return {
     name: comparison.name,
     needs: [lldpTable, ...listTables(comparison)],

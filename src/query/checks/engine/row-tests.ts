@@ -1,6 +1,6 @@
 import type { FieldValue, Row, StoredRow, Table } from '../../../tables/core/table.ts'
 import type { CheckSnapshot } from './snapshot.ts'
-import type { CheckTest, HostOutcome, TestFinding } from './types.ts'
+import type { CheckTest, HostTestOutcome, TestFinding } from './types.ts'
 
 /** A string is the reason for a failure; undefined means that the row passes. */
 export type RowProblem = string | { readonly unknown: string } | undefined
@@ -18,7 +18,7 @@ export function evaluateRows(
   rows: readonly StoredRow[],
   toSubject: RowScope['toSubject'],
   findProblem: (stored: StoredRow) => RowProblem,
-): HostOutcome {
+): HostTestOutcome {
   const findings = rows.flatMap((stored): TestFinding | [] => {
     const problem = findProblem(stored)
     if (problem === undefined) return []
@@ -78,8 +78,8 @@ export function createUniquenessTest(name: string, scope: RowScope, toKey: ToKey
 }
 
 /** Returns a rule that a field is equal on all nodes. Nodes that differ from the majority fail. */
-export function requireMajority(rows: readonly StoredRow[], toKey: ToKey, field: string, label: string) {
-  const majority = aggregateRows(rows, toKey, (group) => findMostCommon(group, field))
+export function requireMajorityValue(rows: readonly StoredRow[], toKey: ToKey, field: string, label: string) {
+  const majority = aggregateRows(rows, toKey, (group) => findMostCommonValue(group, field))
   return (row: Row): RowProblem => {
     const [actual, expected] = [row[field] ?? null, majority.get(toKey(row))]
     if (toKey(row) === undefined || actual === null || actual === expected) return undefined
@@ -97,7 +97,7 @@ export function aggregateRows<K, V>(
 }
 
 /** Returns the most frequent value of a field, ignoring rows without one. */
-export function findMostCommon(rows: readonly StoredRow[], field: string): unknown {
+export function findMostCommonValue(rows: readonly StoredRow[], field: string): unknown {
   const values = rows.map(({ row }) => row[field] ?? null).filter((value) => value !== null)
   return [...Map.groupBy(values, (value) => value)].sort(([, a], [, b]) => b.length - a.length)[0]?.[0]
 }

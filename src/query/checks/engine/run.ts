@@ -1,39 +1,39 @@
-import { queryWarnings, type Warning } from '../../../model/messages/warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../../model/messages/warnings.ts'
 import { toCheckName } from '../../../model/queries/check-specs.ts'
 import { buildReplicaWarnings } from '../../../store/read/staleness.ts'
-import { createNameFilter, stringArgument } from '../../../tables/core/filters.ts'
+import { createNameFilter, getStringArgument } from '../../../tables/core/filters.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import {
-  buildHostWarnings,
+  buildUnknownHostWarnings,
   createHostFilter,
+  type QueryDataSources,
   type QueryParams,
-  type QuerySources,
 } from '../../core/handler.ts'
 import { buildUnknownValueWarning } from '../../core/not-found-warnings.ts'
 import { type CheckResult, evaluateCheck } from './evaluate.ts'
 import { buildScopeWarnings, selectHosts, selectTests } from './scope.ts'
 import { CheckSnapshot } from './snapshot.ts'
 import { SuppressionFilter } from './suppression.ts'
-import type { CheckDefinition, TestLoader } from './types.ts'
+import type { CheckDefinition, TestDataLoader } from './types.ts'
 
 /** The results of a run, the snapshot they are based on, and warnings about its data. */
 export interface CheckRun {
   readonly results: readonly CheckResult[]
   readonly snapshot: CheckSnapshot
-  readonly warnings: readonly Warning[]
+  readonly warnings: readonly QueryWarning[]
 }
 
 /** Loads one snapshot of the tables that the checks need, and evaluates the selected hosts or servers. */
 export async function runChecks(
   checks: readonly CheckDefinition[],
   params: QueryParams,
-  sources: QuerySources,
+  sources: QueryDataSources,
   at: number,
 ): Promise<CheckRun> {
   const { store, suppressions, servers } = sources
   const needsServers = checks.some(isServerCheck)
-  const extraWarnings: Warning[] = []
+  const extraWarnings: QueryWarning[] = []
   const [agents, health, suppressed, view] = await Promise.all([
     store.agents(),
     store.health(),
@@ -45,7 +45,7 @@ export async function runChecks(
         })
       : undefined,
   ])
-  const vrf = stringArgument(params.args, 'vrf')
+  const vrf = getStringArgument(params.args, 'vrf')
   const selectors = checks.map((check) => selectTests(check, params))
   const tests = checks.flatMap((check, i) => check.tests.filter((_, number) => selectors[i]!(number)))
   const tables = [
@@ -64,7 +64,7 @@ export async function runChecks(
   })
   if (vrf !== undefined && vrfs.size > 0 && ![...vrfs].some(inVrf))
     extraWarnings.push(buildUnknownValueWarning('VRF', vrf, vrfs))
-  const loaded = new Map<TestLoader<unknown>, unknown>()
+  const loaded = new Map<TestDataLoader<unknown>, unknown>()
   for (const [load, users] of Map.groupBy(tests, (test) => test.load))
     if (load) loaded.set(load, await load(tableData, sources, users))
   const snapshot = tableData.with({ loaded, ...(view && { servers: view }) })
@@ -80,7 +80,7 @@ export async function runChecks(
   })
   const nodeWarnings = [
     ...buildReplicaWarnings(health, at),
-    ...buildHostWarnings(matchingAgents, params.hostname, health),
+    ...buildUnknownHostWarnings(matchingAgents, params.hostname, health),
     ...buildScopeWarnings(hostnames.length, agents.length),
   ]
   const warnings = [

@@ -1,7 +1,7 @@
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { queryWarnings, type Warning } from '../../../model/messages/warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../../model/messages/warnings.ts'
 import type { AgentRecord } from '../../../model/queries/store-reader.ts'
-import { stringArgument } from '../../../tables/core/filters.ts'
+import { getStringArgument } from '../../../tables/core/filters.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
@@ -14,7 +14,7 @@ export type TestSelector = (number: number) => boolean
 
 /** Applies `include` and `exclude`. Throws if they name an unknown test or leave none. */
 export function selectTests({ tests }: CheckDefinition, { args }: QueryParams): TestSelector {
-  const spec = stringArgument(args, 'tests')
+  const spec = getStringArgument(args, 'tests')
   const isDefault = (number: number) => {
     const keyword = tests[number]?.keyword
     return keyword === undefined || args[keyword] === true
@@ -37,7 +37,7 @@ export function selectTests({ tests }: CheckDefinition, { args }: QueryParams): 
 
 /** Returns the selected hosts in natural order, and the listed names that match no agent. */
 export function selectHosts(agents: readonly AgentRecord[], { hostname, args }: QueryParams) {
-  const list = stringArgument(args, 'hostnames')?.split(',') ?? []
+  const list = getStringArgument(args, 'hostnames')?.split(',') ?? []
   const matchers = list.map(createHostMatcher)
   const names = agents.map((agent) => agent.hostname).filter(createHostFilter(hostname))
   const isListed = (name: string) => list.length === 0 || matchers.some((matches) => matches(name))
@@ -48,7 +48,7 @@ export function selectHosts(agents: readonly AgentRecord[], { hostname, args }: 
 }
 
 /** Warns that only some hosts were checked, so that a pass is not read as covering the rest. */
-export function buildScopeWarnings(checked: number, hosts: number): Warning[] {
+export function buildScopeWarnings(checked: number, hosts: number): QueryWarning[] {
   if (checked === 0 || checked === hosts) return []
   return [queryWarnings.create('not-asked', { hosts: hosts - checked, of: hosts })]
 }

@@ -1,7 +1,7 @@
 import type { FieldValue, Row, StoredRow } from '../../../tables/core/table.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
-import { containsPrefix, parsePrefix } from '../../../text/net/ip.ts'
+import { containsSubnet, parsePrefix } from '../../../text/net/ip.ts'
 import type { CheckSnapshot } from './snapshot.ts'
 
 const getFirstVlan = ({ vlans }: Row) => (Array.isArray(vlans) ? vlans[0] : undefined)
@@ -51,5 +51,5 @@ export function areSubnetsDisjoint(local: readonly string[], remote: readonly st
   if (local.length === 0 || remote.length === 0) return false
   const parse = (subnets: readonly string[]) => subnets.map((text) => parsePrefix(text)!)
   const others = parse(remote)
-  return !parse(local).some((a) => others.some((b) => containsPrefix(a, b) || containsPrefix(b, a)))
+  return !parse(local).some((a) => others.some((b) => containsSubnet(a, b) || containsSubnet(b, a)))
 }

@@ -1,5 +1,5 @@
-import { queryWarnings, type Warning } from '../../../model/messages/warnings.ts'
-import { compileFailureMatcher, type Suppression } from '../../../model/settings/suppression.ts'
+import { type QueryWarning, queryWarnings } from '../../../model/messages/warnings.ts'
+import { type CheckSuppression, compileFailureMatcher } from '../../../model/settings/suppression.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
 import { isInRanges } from '../../../text/parse/ranges.ts'
 import type { CheckFinding, CheckResult, SuppressionLookup } from './evaluate.ts'
@@ -7,11 +7,11 @@ import { toLegacyReason } from './legacy-reasons.ts'
 
 /** Applies the active suppressions to the failures of one check, and reports what they matched. */
 export class SuppressionFilter {
-  private readonly rules: readonly (Suppression & { readonly matches: FailureMatcher })[]
+  private readonly rules: readonly (CheckSuppression & { readonly matches: FailureMatcher })[]
   private readonly counts = new Map<string, { suppressed: number; changed: number }>()
 
   /** @param at ms since the epoch */
-  constructor(suppressions: readonly Suppression[], check: string, at: number) {
+  constructor(suppressions: readonly CheckSuppression[], check: string, at: number) {
     this.rules = suppressions
       .filter((rule) => rule.check === check && rule.created <= at && at < (rule.until ?? Number.MAX_VALUE))
       .map((rule) => ({ ...rule, matches: compileMatcher(rule) }))
@@ -35,8 +35,8 @@ export class SuppressionFilter {
    * Reports the suppressions that matched, and those whose failure has cleared.
    * @param result undefined if the query was scoped, so that nothing can be declared cleared
    */
-  buildWarnings(result: CheckResult | undefined): Warning[] {
-    const isUndecided = ({ hostname = '*', tests }: Suppression) =>
+  buildWarnings(result: CheckResult | undefined): QueryWarning[] {
+    const isUndecided = ({ hostname = '*', tests }: CheckSuppression) =>
       result === undefined ||
       result.unknownByTest.some((finding) => createHostMatcher(hostname)(finding.hostname)) ||
       result.tests.some(({ number, verdict }) => verdict === 'skipped' && coversTest(tests, number))
@@ -56,7 +56,7 @@ const coversTest = (tests: string | undefined, test: number) =>
 
 type FailureMatcher = (failure: CheckFinding, test: number) => boolean
 
-function compileMatcher({ check, tests, hostname, about }: Suppression): FailureMatcher {
+function compileMatcher({ check, tests, hostname, about }: CheckSuppression): FailureMatcher {
   const matchesHost = hostname === undefined ? () => true : createHostMatcher(hostname)
   const matchesSubject = about === undefined ? () => true : compileFailureMatcher(about)
   // The reasons of custom checks are the operator's own words, which no release has reworded.

@@ -3,9 +3,9 @@
  * snapshot. The verdict, text and JSON are derived from the findings (evaluate.ts, ../handler.ts).
  */
 
-import type { Warning } from '../../../model/messages/warnings.ts'
+import type { QueryWarning } from '../../../model/messages/warnings.ts'
 import type { QuerySpec, Table } from '../../../tables/core/table.ts'
-import type { QuerySources } from '../../core/handler.ts'
+import type { QueryDataSources } from '../../core/handler.ts'
 import type { CheckSnapshot } from './snapshot.ts'
 
 /** A check that evaluated nothing is `unknown`, never `passed`. */
@@ -23,7 +23,7 @@ export interface TestFinding {
 }
 
 /** The outcome of one test on one node. */
-export interface HostOutcome {
+export interface HostTestOutcome {
   /** The number of items, including unknown ones. */
   readonly checked: number
   readonly findings: readonly TestFinding[]
@@ -33,7 +33,11 @@ export interface HostOutcome {
  * Loads data that is not in a table, for `CheckSnapshot.getLoaded`. It runs once for all selected tests that
  * declare it.
  */
-export type TestLoader<T> = (snapshot: CheckSnapshot, sources: QuerySources, tests: CheckTest[]) => Promise<T>
+export type TestDataLoader<T> = (
+  snapshot: CheckSnapshot,
+  sources: QueryDataSources,
+  tests: CheckTest[],
+) => Promise<T>
 
 export interface CheckTest {
   /** For example `Session Establishment`. It is a key in the `numbered` JSON output. */
@@ -46,12 +50,12 @@ export interface CheckTest {
   readonly usesHistory?: true
   /** The SQL of a custom check. */
   readonly query?: string
-  readonly load?: TestLoader<unknown>
+  readonly load?: TestDataLoader<unknown>
   /**
    * Does the work shared by all nodes and returns the per-node evaluator. That is called only for nodes with
    * all tables in `needs`.
    */
-  createEvaluator(snapshot: CheckSnapshot): (hostname: string) => HostOutcome
+  createEvaluator(snapshot: CheckSnapshot): (hostname: string) => HostTestOutcome
 }
 
 /** Items are what the tests evaluate: sessions, links or ports. */
@@ -71,21 +75,21 @@ export interface CheckDefinition {
   /** Set if each test covers different items, such as one sensor type, so that their counts add up. */
   readonly hasDisjointTests?: true
   /** Loads operator-supplied input, such as the blueprint, and returns the check with its tests. */
-  prepare?(sources: QuerySources): Promise<CheckDefinition>
+  prepare?(sources: QueryDataSources): Promise<CheckDefinition>
   /** Set if that input is not configured. */
-  readonly missingInput?: Warning
+  readonly missingInput?: QueryWarning
   /** Returns nodes to evaluate in addition to those with an agent. */
   listExtraNodes?(hasAgent: (name: string) => boolean): readonly string[]
 }
 
-export const NODE_SUMMARY: CheckDefinition['summary'] = [
+export const NODE_SUMMARY_COUNTERS: CheckDefinition['summary'] = [
   ['Total Nodes', 'checkedNodeCount', 'nodes'],
   ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
   ['Unknown Nodes', 'unknownNodeCount', 'unknownNodes'],
 ]
 
-export const SESSION_SUMMARY: CheckDefinition['summary'] = [
-  ...NODE_SUMMARY,
+export const SESSION_SUMMARY_COUNTERS: CheckDefinition['summary'] = [
+  ...NODE_SUMMARY_COUNTERS,
   ['Total Sessions', 'totalSessionCount', 'checkedItems'],
   ['Failed Sessions', 'failedSessionCount', 'failedItems'],
 ]

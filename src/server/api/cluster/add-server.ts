@@ -1,17 +1,17 @@
-import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
+import type { ClusterChangeProposal, ServerReport } from '../../../model/cluster/report.ts'
 import type { ControllerReason } from '../../../model/messages/controller-reasons.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { EXIT } from '../../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import { findMasterReport, getPendingServerList } from '../../control/decide/cluster-facts.ts'
 import {
-  buildConvergedStep,
-  findConvergenceGap,
+  buildConvergedProgressStep,
+  findNonConvergenceReason,
   isAwaitingServerList,
   listAbsentServers,
 } from '../core/convergence.ts'
-import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
-import { type ClusterPoll, createDeadlineCheck, pollCluster, pollClusterFor } from '../core/poll.ts'
+import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
+import { type ClusterPollResult, createDeadlineCheck, pollCluster, pollClusterFor } from '../core/poll.ts'
 import { awaitChangeOutcome, finishCommand, ProgressReporter } from '../core/progress.ts'
 import { dryRunServerList, type ProposalRequest, proposeChange } from './propose.ts'
 
@@ -23,7 +23,7 @@ const LEAVE_TIMEOUT_MS = 10_000
  * server list submitted before then would be mistaken for the existing list and discarded with it. Throws
  * ApiError on timeout.
  */
-export async function waitForPendingLeave(deps: CommandDeps): Promise<void> {
+export async function waitForPendingLeave(deps: AdminCommandDeps): Promise<void> {
   const { self, controller, state } = deps
   if (!state.desired?.formed) return
   for await (const { peers } of pollClusterFor(deps, LEAVE_TIMEOUT_MS)) {
@@ -56,7 +56,7 @@ export type ServerListChange =
  * Runs `netq config ts add server`, and reports each step once until nothing is left to do on this server.
  */
 export async function applyServerList(
-  deps: CommandDeps,
+  deps: AdminCommandDeps,
   change: ServerListChange,
   output: EmitProgress,
   isClientConnected: ClientConnectedCheck,
@@ -70,17 +70,21 @@ export async function applyServerList(
     emit(
       progressSteps.create('list-kept', { order: change.order, ...(master === undefined ? {} : { master }) }),
     )
-    return reportUntrustedPeers(peers, emit) ? EXIT.negative : EXIT.success
+    return reportUntrustedPeers(peers, emit) ? EXIT_STATUS.negative : EXIT_STATUS.success
   }
   if (change.kind === 'plan') {
     for (const step of buildPlan(deps.state.desired?.order, change.order, reports)) emit(step)
     const canStart = await dryRunServerList(deps, change.order, emit)
     emit(progressSteps.create('dry-run'))
-    return canStart ? EXIT.success : EXIT.negative
+    return canStart ? EXIT_STATUS.success : EXIT_STATUS.negative
   }
   const proposed = await proposeChange(deps, change.request, isClientConnected)
   if ('blocker' in proposed)
-    return finishCommand(emit, EXIT.negative, progressSteps.create('refused', { why: proposed.blocker }))
+    return finishCommand(
+      emit,
+      EXIT_STATUS.negative,
+      progressSteps.create('refused', { why: proposed.blocker }),
+    )
   for (const step of buildPlan(change.from, change.request.order, proposed.reports)) emit(step)
   return trackChange(deps, proposed.proposal, progress)
 }
@@ -116,8 +120,8 @@ function buildPlan(
 }
 
 async function trackChange(
-  deps: CommandDeps,
-  proposal: Proposal,
+  deps: AdminCommandDeps,
+  proposal: ClusterChangeProposal,
   progress: ProgressReporter,
 ): Promise<number> {
   const { self, controller, state } = deps
@@ -130,15 +134,16 @@ async function trackChange(
   const exitStatus = await awaitChangeOutcome(controller, proposal.id, progress, (poll, isApplied) => {
     const { reports } = poll
     const now = performance.now()
-    if (!state.desired?.formed) return finishCommand(emit, EXIT.negative, progressSteps.create('change-lost'))
+    if (!state.desired?.formed)
+      return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('change-lost'))
     if (isApplied) {
       const absent = listAbsentServers(order, reports)
       // Absence is timed per server, so a single late report never marks a server as absent.
       absentSince = new Map(absent.map((ip) => [ip, absentSince.get(ip) ?? now]))
-      gap = findConvergenceGap(reports, order, absent)
+      gap = findNonConvergenceReason(reports, order, absent)
       if ([...absentSince.values()].every((since) => now - since > ABSENT_GRACE_MS) && !gap) {
-        emit(buildConvergedStep(reports, order, absent))
-        return EXIT.success
+        emit(buildConvergedProgressStep(reports, order, absent))
+        return EXIT_STATUS.success
       }
     }
     const reason = gap
@@ -149,7 +154,7 @@ async function trackChange(
     if (isWaitingForList && now - unconfiguredSince! > UNCONFIGURED_GRACE_MS) {
       emit(progressSteps.create('run-there', { server: joining, order }))
       emit(progressSteps.create('made-later'))
-      return EXIT.success
+      return EXIT_STATUS.success
     }
     if (!isApplied && !isWaitingForList) progress.reportMasterActivity(reports)
     return undefined
@@ -157,11 +162,11 @@ async function trackChange(
   if (exitStatus !== undefined) return exitStatus
   emit(progressSteps.create('incomplete', { reason: gap ?? controller.activity }))
   emit(progressSteps.create('goes-on-or-back'))
-  return EXIT.indeterminate
+  return EXIT_STATUS.indeterminate
 }
 
 async function trackFormation(
-  deps: CommandDeps,
+  deps: AdminCommandDeps,
   order: readonly string[],
   progress: ProgressReporter,
 ): Promise<number> {
@@ -180,20 +185,20 @@ async function trackFormation(
   })
   if (exitStatus !== undefined) return exitStatus
   const { reports } = await pollCluster(deps)
-  const gap = deps.state.desired?.formed ? findConvergenceGap(reports, order) : undefined
+  const gap = deps.state.desired?.formed ? findNonConvergenceReason(reports, order) : undefined
   emit(progressSteps.create('cluster-incomplete', { reason: gap ?? controller.activity }))
   emit(progressSteps.create('goes-on'))
-  return EXIT.indeterminate
+  return EXIT_STATUS.indeterminate
 }
 
-const hasSlowPeer = ({ peers }: ClusterPoll) =>
+const hasSlowPeer = ({ peers }: ClusterPollResult) =>
   [...peers.values()].some((probe) => 'unreachable' in probe && probe.unreachable.code === 'no-answer')
 
 /** Reports the state of a forming cluster. Returns the exit status if the command is finished. */
 function reportFormation(
-  { self, state }: CommandDeps,
+  { self, state }: AdminCommandDeps,
   order: readonly string[],
-  poll: ClusterPoll,
+  poll: ClusterPollResult,
   emit: EmitProgress,
 ): number | undefined {
   const { reports } = poll
@@ -206,14 +211,14 @@ function reportFormation(
   if (replacing && !state.desired?.formed) emit(progressSteps.create('cluster-told'))
   else if (missing.length > 0 && !state.desired?.formed)
     return reportUnconfiguredServers(order, missing, poll, emit)
-  if (!findConvergenceGap(reports, order) && poll.mine.desired?.formed) {
+  if (!findNonConvergenceReason(reports, order) && poll.mine.desired?.formed) {
     const master = findMasterReport(reports)?.ip ?? ''
     emit(progressSteps.create('ha-on', { master, replicas: order.filter((ip) => ip !== master) }))
-    return EXIT.success
+    return EXIT_STATUS.success
   }
   const first = reports.find((r) => r.ip === order[0])?.doing
   if (first?.code === 'data-elsewhere')
-    return finishCommand(emit, EXIT.negative, progressSteps.create('unformable', { reason: first }))
+    return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('unformable', { reason: first }))
   if (!replacing) emit(progressSteps.create('forming', { servers: order.length }))
   for (const { ip, redis, desired } of reports) {
     if (desired?.formed && redis?.linkUp && redis.follows !== undefined)
@@ -227,7 +232,7 @@ function reportFormation(
 function reportUnconfiguredServers(
   order: readonly string[],
   missing: readonly string[],
-  { peers, reports }: ClusterPoll,
+  { peers, reports }: ClusterPollResult,
   emit: EmitProgress,
 ): number {
   emit(progressSteps.create('configured', { told: order.length - missing.length, servers: order.length }))
@@ -236,15 +241,15 @@ function reportUnconfiguredServers(
     const { formed, order: otherOrder } = other.desired!
     const code = formed ? 'in-another-cluster' : 'other-list'
     emit(progressSteps.create(code, { server: other.ip, order: otherOrder }))
-    return formed ? EXIT.success : EXIT.negative
+    return formed ? EXIT_STATUS.success : EXIT_STATUS.negative
   }
-  if (reportUntrustedPeers(peers, emit)) return EXIT.negative
+  if (reportUntrustedPeers(peers, emit)) return EXIT_STATUS.negative
   emit(progressSteps.create('run-on-others', { servers: missing }))
-  return EXIT.success
+  return EXIT_STATUS.success
 }
 
 /** Reports the peers with a certificate mismatch in either direction. Returns true if there are any. */
-function reportUntrustedPeers(peers: ClusterPoll['peers'], emit: EmitProgress): boolean {
+function reportUntrustedPeers(peers: ClusterPollResult['peers'], emit: EmitProgress): boolean {
   let found = false
   for (const [server, probe] of peers) {
     if (!('unreachable' in probe) || probe.unreachable.code !== 'other-certificate') continue

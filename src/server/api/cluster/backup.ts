@@ -1,6 +1,6 @@
-import { EXIT } from '../../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
-import type { Paths } from '../../../platform/paths.ts'
+import type { InstallPaths } from '../../../platform/paths.ts'
 import { findNewestHistoryBackup, sumFileSizes } from '../../../store/history-backup.ts'
 import { listBackups } from '../../backup/files.ts'
 import { triggerBackup } from '../../backup/service.ts'
@@ -10,7 +10,7 @@ import { finishCommand, ProgressReporter } from '../core/progress.ts'
 const PROGRESS_INTERVAL_MS = 1000
 
 /** Runs an on-demand backup of this server's store and history, and returns the exit status. */
-export async function createBackupNow(paths: Paths, emit: EmitProgress): Promise<number> {
+export async function createBackupNow(paths: InstallPaths, emit: EmitProgress): Promise<number> {
   const previousName = listBackups(paths)[0]?.name
   const startedMs = Date.now()
   const progress = new ProgressReporter(emit)
@@ -20,14 +20,18 @@ export async function createBackupNow(paths: Paths, emit: EmitProgress): Promise
   const succeeded = await triggerBackup(paths).finally(() => clearInterval(timer))
   const [newest] = listBackups(paths)
   if (!newest || newest.name === previousName)
-    return finishCommand(emit, EXIT.negative, progressSteps.create('no-backup', { log: paths.backupLog }))
+    return finishCommand(
+      emit,
+      EXIT_STATUS.negative,
+      progressSteps.create('no-backup', { log: paths.backupLog }),
+    )
   const history = findNewestHistoryBackup(paths.historyBackups)
   if (history && history.manifest.createdMs >= startedMs) {
     const bytes = sumFileSizes(history.manifest.files)
     emit(progressSteps.create('history-backed-up', { path: history.directory, bytes }))
   }
   emit(progressSteps.create('backed-up', { path: newest.path, bytes: newest.bytes }))
-  if (succeeded) return EXIT.success
+  if (succeeded) return EXIT_STATUS.success
   emit(progressSteps.create('history-not-backed-up', { log: paths.backupLog }))
-  return EXIT.negative
+  return EXIT_STATUS.negative
 }

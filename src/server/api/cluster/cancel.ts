@@ -1,10 +1,10 @@
-import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
-import { EXIT } from '../../../model/messages/exit.ts'
+import type { ClusterChangeProposal, ServerReport } from '../../../model/cluster/report.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { findMasterReport } from '../../control/decide/cluster-facts.ts'
-import { isRestored } from '../../control/decide/restore.ts'
-import type { CommandDeps } from '../core/deps.ts'
+import { isRestoreDurable } from '../../control/decide/restore.ts'
+import type { AdminCommandDeps } from '../core/deps.ts'
 import { formatProposalCommand, listPendingChanges, type PendingChange } from '../core/pending.ts'
 import { pollCluster, pollClusterFor } from '../core/poll.ts'
 import { finishCommand, ProgressReporter } from '../core/progress.ts'
@@ -17,7 +17,7 @@ const CONFIRM_TIMEOUT_MS = 20_000
  * master applies changes, so it resolves the race: it rejects a canceled change unless it has already
  * committed it.
  */
-export async function cancelPendingChanges(deps: CommandDeps, output: EmitProgress): Promise<number> {
+export async function cancelPendingChanges(deps: AdminCommandDeps, output: EmitProgress): Promise<number> {
   const progress = new ProgressReporter(output)
   const { emit } = progress
   const { mine: localReport, peers, reports } = await pollCluster(deps)
@@ -31,7 +31,7 @@ export async function cancelPendingChanges(deps: CommandDeps, output: EmitProgre
     const { desired } = localReport
     emit(progressSteps.create(desired && !desired.formed ? 'waiting-for-others' : 'nothing-waits'))
     if (unreachable.length > 0) emit(progressSteps.create('asked-there-unknown', { servers: unreachable }))
-    return unreachable.length > 0 ? EXIT.indeterminate : EXIT.success
+    return unreachable.length > 0 ? EXIT_STATUS.indeterminate : EXIT_STATUS.success
   }
   const results: number[] = []
   for (const change of pending) results.push(await cancelChange(deps, change, progress))
@@ -39,7 +39,7 @@ export async function cancelPendingChanges(deps: CommandDeps, output: EmitProgre
 }
 
 async function cancelChange(
-  deps: CommandDeps,
+  deps: AdminCommandDeps,
   { proposal, origin }: PendingChange,
   progress: ProgressReporter,
 ): Promise<number> {
@@ -52,26 +52,26 @@ async function cancelChange(
   } catch (error) {
     const problem = errorMessage(error)
     if (origin === self)
-      return finishCommand(emit, EXIT.negative, progressSteps.create('not-taken-back', { problem }))
+      return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('not-taken-back', { problem }))
     // A lost or late response does not mean that the cancellation failed.
     emit(progressSteps.create('taking-back-unconfirmed', { server: origin, problem }))
-    return EXIT.indeterminate
+    return EXIT_STATUS.indeterminate
   }
   for await (const { mine: localReport, reports } of pollClusterFor(deps, CONFIRM_TIMEOUT_MS)) {
     const originReport = reports.find((r) => r.ip === origin)
     const currentList = (findMasterReport(reports) ?? localReport).desired?.order.join()
     if (originReport && originReport.proposal?.id !== proposal.id) {
       const isApplied = proposal.restore
-        ? isRestored(proposal.id, reports, originReport.desired?.formed === true)
+        ? isRestoreDurable(proposal.id, reports, originReport.desired?.formed === true)
         : currentList === proposal.order.join() ||
           (proposal.order.length === 1 && !originReport.desired?.formed)
       if (isApplied)
-        return finishCommand(emit, EXIT.negative, progressSteps.create('made-already', { change }))
+        return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('made-already', { change }))
       emit(progressSteps.create('taken-back', { change }))
       const master = findMasterReport(reports)
       if (master && hasSwitchedOver(master, proposal))
         emit(progressSteps.create('master-changed', { server: master.ip }))
-      return EXIT.success
+      return EXIT_STATUS.success
     }
     progress.remindIfQuiet((elapsed) =>
       originReport
@@ -80,9 +80,9 @@ async function cancelChange(
     )
   }
   emit(progressSteps.create('taken-back-unconfirmed'))
-  return EXIT.indeterminate
+  return EXIT_STATUS.indeterminate
 }
 
 /** Checks whether the change already caused a switchover. That is its first half, and is not rolled back. */
-const hasSwitchedOver = ({ ip, desired }: ServerReport, { order, restore }: Proposal) =>
+const hasSwitchedOver = ({ ip, desired }: ServerReport, { order, restore }: ClusterChangeProposal) =>
   restore === undefined && order.length > 1 && order[0] === ip && desired?.order[0] !== ip

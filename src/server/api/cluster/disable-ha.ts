@@ -1,9 +1,9 @@
-import { EXIT } from '../../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
 import { findMasterReport } from '../../control/decide/cluster-facts.ts'
 import { listAbsentServers } from '../core/convergence.ts'
-import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
+import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
 import { pollCluster } from '../core/poll.ts'
 import { awaitChangeOutcome, finishCommand, ProgressReporter } from '../core/progress.ts'
 import { proposeChange } from './propose.ts'
@@ -13,7 +13,7 @@ import { proposeChange } from './propose.ts'
  * become empty standalone servers.
  */
 export async function disableHa(
-  deps: CommandDeps,
+  deps: AdminCommandDeps,
   confirmed: boolean,
   output: EmitProgress,
   isClientConnected: ClientConnectedCheck,
@@ -26,11 +26,12 @@ export async function disableHa(
     const waited = desired !== undefined && confirmed
     if (waited) state.leave()
     emit(progressSteps.create('ha-off-before', { waited }))
-    return EXIT.success
+    return EXIT_STATUS.success
   }
   const { reports } = await pollCluster(deps)
   const master = findMasterReport(reports)?.ip
-  if (master === undefined) return finishCommand(emit, EXIT.negative, progressSteps.create('none-to-go-on'))
+  if (master === undefined)
+    return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('none-to-go-on'))
   const plan = [
     progressSteps.create('goes-on-alone', { server: master }),
     progressSteps.create('become-single', { servers: desired.order.filter((ip) => ip !== master) }),
@@ -41,15 +42,20 @@ export async function disableHa(
   if (!confirmed) return finishCommand(emit, EXIT_NEEDS_CONFIRMATION, ...plan)
   const proposed = await proposeChange(deps, { order: [master], base: desired.generation }, isClientConnected)
   if ('blocker' in proposed)
-    return finishCommand(emit, EXIT.negative, progressSteps.create('refused', { why: proposed.blocker }))
+    return finishCommand(
+      emit,
+      EXIT_STATUS.negative,
+      progressSteps.create('refused', { why: proposed.blocker }),
+    )
   for (const step of plan) emit(step)
   const exitStatus = await awaitChangeOutcome(controller, proposed.proposal.id, progress, (poll) => {
-    if (!state.desired?.formed) return finishCommand(emit, EXIT.success, progressSteps.create('ha-off'))
+    if (!state.desired?.formed)
+      return finishCommand(emit, EXIT_STATUS.success, progressSteps.create('ha-off'))
     progress.reportMasterActivity(poll.reports)
     return undefined
   })
   if (exitStatus !== undefined) return exitStatus
   emit(progressSteps.create('not-done-yet', { reason: controller.activity }))
   emit(progressSteps.create('goes-on-or-back'))
-  return EXIT.indeterminate
+  return EXIT_STATUS.indeterminate
 }

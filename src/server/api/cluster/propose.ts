@@ -1,15 +1,15 @@
 import { randomUUID } from 'node:crypto'
-import type { PeerObservation, Proposal, ServerReport } from '../../../model/cluster/report.ts'
+import type { ClusterChangeProposal, PeerPollResult, ServerReport } from '../../../model/cluster/report.ts'
 import { type ChangeBlocker, changeBlockers } from '../../../model/messages/blockers.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import { findMasterReport, lacksQuorum } from '../../control/decide/cluster-facts.ts'
-import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
+import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
 import { formatProposalCommand, listPendingChanges } from '../core/pending.ts'
-import { type ClusterPoll, pollCluster, pollClusterFor } from '../core/poll.ts'
+import { type ClusterPollResult, pollCluster, pollClusterFor } from '../core/poll.ts'
 
 /** Reports anything that would block a new server list. Returns true if the change could start now. */
 export async function dryRunServerList(
-  deps: CommandDeps,
+  deps: AdminCommandDeps,
   order: readonly string[],
   emit: EmitProgress,
 ): Promise<boolean> {
@@ -32,7 +32,7 @@ export async function dryRunServerList(
 /** Checks that a server is reachable and, if it is new, already configured with the list. */
 function checkServerReadiness(
   server: string,
-  probe: PeerObservation | undefined,
+  probe: PeerPollResult | undefined,
   order: readonly string[],
   member: boolean,
 ): { step: ProgressStep; ready: boolean } {
@@ -56,12 +56,12 @@ function checkServerReadiness(
 const BLOCKER_TIMEOUT_MS = 5000
 
 /** A new server list for a formed cluster, and the generation that it is based on. */
-export type ProposalRequest = Pick<Proposal, 'order' | 'base'>
+export type ProposalRequest = Pick<ClusterChangeProposal, 'order' | 'base'>
 
 /** A recorded proposal, and the servers' reports at the time of the request. */
 interface AcceptedProposal {
-  readonly proposal: Proposal
-  readonly reports: ClusterPoll['reports']
+  readonly proposal: ClusterChangeProposal
+  readonly reports: ClusterPollResult['reports']
 }
 
 /**
@@ -70,12 +70,12 @@ interface AcceptedProposal {
  * @returns the proposal, or the blocker, in which case nothing was changed
  */
 export async function proposeChange(
-  deps: CommandDeps,
+  deps: AdminCommandDeps,
   request: ProposalRequest,
   isClientConnected: ClientConnectedCheck,
 ): Promise<AcceptedProposal | { readonly blocker: ChangeBlocker }> {
   const { self, controller, state } = deps
-  let reports: ClusterPoll['reports'] = []
+  let reports: ClusterPollResult['reports'] = []
   let blocker: ChangeBlocker | undefined
   for await (const poll of pollClusterFor(deps, BLOCKER_TIMEOUT_MS)) {
     reports = poll.reports
@@ -115,7 +115,7 @@ function findConflictingChange(
 /** Finds what prevents a change from starting. A change in progress waits on the same conditions. */
 function findChangeBlocker(
   order: readonly string[],
-  { reports, peers }: ClusterPoll,
+  { reports, peers }: ClusterPollResult,
 ): ChangeBlocker | undefined {
   const master = findMasterReport(reports)
   const [first = ''] = order
@@ -129,7 +129,7 @@ function findChangeBlocker(
   return undefined
 }
 
-const explainMissingReport = (server: string, probe: PeerObservation | undefined) =>
+const explainMissingReport = (server: string, probe: PeerPollResult | undefined) =>
   probe && 'unreachable' in probe
     ? changeBlockers.create('no-report', { server, why: probe.unreachable })
     : changeBlockers.create('never-asked', { server })

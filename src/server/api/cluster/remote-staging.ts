@@ -1,6 +1,10 @@
-import type { StagePeerRequest } from '../../../model/protocol/peer.ts'
-import type { RestoreStage, StageStep, StageWrite } from '../../../model/protocol/restore-stage.ts'
-import { LocalStagingArea, STAGING_REPLICA_TIMEOUT_MS } from '../../backup/stage.ts'
+import type { RestoreStagingPeerRequest } from '../../../model/protocol/peer.ts'
+import type {
+  RestoreStagingStep,
+  RestoreStagingTarget,
+  StagedRedisWrite,
+} from '../../../model/protocol/restore-stage.ts'
+import { LocalRestoreStaging, STAGING_REPLICA_TIMEOUT_MS } from '../../backup/stage.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import type { AdminConnections } from '../../redis/admin-connections.ts'
 
@@ -8,10 +12,10 @@ import type { AdminConnections } from '../../redis/admin-connections.ts'
 const MAX_REQUEST_BYTES = 1 << 20
 const REQUEST_TIMEOUT_MS = STAGING_REPLICA_TIMEOUT_MS + 5000
 
-type EncodedWrite = [name: StageWrite[0], key: string, ...args: string[]]
+type EncodedWrite = [name: StagedRedisWrite[0], key: string, ...args: string[]]
 
 interface QueuedWrite {
-  readonly write: StageWrite
+  readonly write: StagedRedisWrite
   readonly bytes: number
   done(error?: unknown): void
 }
@@ -20,7 +24,7 @@ interface QueuedWrite {
  * Stages a backup on a remote master through its cts-auth. Sends one request at a time, so that the master's
  * control loop keeps running.
  */
-export class RemoteRestoreStage implements RestoreStage {
+export class RemoteRestoreStaging implements RestoreStagingTarget {
   private readonly peers: PeerClient
   private readonly ip: string
   private readonly queue: QueuedWrite[] = []
@@ -31,11 +35,11 @@ export class RemoteRestoreStage implements RestoreStage {
     this.ip = ip
   }
 
-  step(step: StageStep, id: string): Promise<void> {
+  step(step: RestoreStagingStep, id: string): Promise<void> {
     return this.request({ step, id })
   }
 
-  async write(commands: readonly StageWrite[]): Promise<void> {
+  async write(commands: readonly StagedRedisWrite[]): Promise<void> {
     const written = commands.map(
       (write) =>
         new Promise<void>((resolve, reject) => {
@@ -70,18 +74,18 @@ export class RemoteRestoreStage implements RestoreStage {
     this.isSending = false
   }
 
-  private request(body: StagePeerRequest): Promise<void> {
+  private request(body: RestoreStagingPeerRequest): Promise<void> {
     return this.peers.stage(this.ip, body, REQUEST_TIMEOUT_MS)
   }
 }
 
-/** Handles, on the master, a request from another member's `RemoteRestoreStage`. */
-export async function handleStageRequest(
-  body: StagePeerRequest,
+/** Handles, on the master, a request from another member's `RemoteRestoreStaging`. */
+export async function handleRestoreStagingRequest(
+  body: RestoreStagingPeerRequest,
   local: AdminConnections,
   prefix: string,
 ): Promise<void> {
-  const stage = new LocalStagingArea(await local.redisWithLongTimeout(), prefix, true)
+  const stage = new LocalRestoreStaging(await local.redisWithLongTimeout(), prefix, true)
   if ('step' in body) return stage.step(body.step, body.id)
   const toBuffer = (text: string) => Buffer.from(text, 'latin1')
   await stage.write(body.writes.map(([name, key, ...args]) => [name, key, ...args.map(toBuffer)]))

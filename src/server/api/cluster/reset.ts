@@ -1,5 +1,5 @@
 import type { ServerReport } from '../../../model/cluster/report.ts'
-import { EXIT } from '../../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import { EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
 import {
@@ -8,11 +8,11 @@ import {
   findSentinelMaster,
   listMasters,
 } from '../../control/decide/cluster-facts.ts'
-import type { CommandDeps } from '../core/deps.ts'
+import type { AdminCommandDeps } from '../core/deps.ts'
 import { pollCluster, pollClusterFor } from '../core/poll.ts'
 import { finishCommand } from '../core/progress.ts'
 
-interface ResetDeps extends CommandDeps {
+interface ResetDeps extends AdminCommandDeps {
   renewSentinel(master: string, epoch: number): Promise<void>
 }
 
@@ -25,9 +25,13 @@ const SENTINEL_DISCOVERY_TIMEOUT_MS = 15_000
  * command only reports them.
  * @param confirmed if false, only prints the plan
  */
-export async function resetCluster(deps: ResetDeps, confirmed: boolean, emit: EmitProgress): Promise<number> {
+export async function resetClusterSentinels(
+  deps: ResetDeps,
+  confirmed: boolean,
+  emit: EmitProgress,
+): Promise<number> {
   const { desired } = deps.state
-  if (!desired?.formed) return finishCommand(emit, EXIT.negative, progressSteps.create('no-cluster'))
+  if (!desired?.formed) return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('no-cluster'))
   const members = collectMemberReports(await pollCluster(deps))
   const masters = listMasters(members)
   const sentinelMaster = findSentinelMaster(members)?.ip
@@ -37,7 +41,7 @@ export async function resetCluster(deps: ResetDeps, confirmed: boolean, emit: Em
   if (master === undefined) {
     if (masters.length > 1) emit(progressSteps.create('several-masters', { servers: masters }))
     else emit(progressSteps.create('leaderless'))
-    return EXIT.negative
+    return EXIT_STATUS.negative
   }
   const epoch = findHighestEpoch(members) + 1
   const present = desired.order.filter((ip) => members.has(ip))
@@ -56,12 +60,12 @@ export async function resetCluster(deps: ResetDeps, confirmed: boolean, emit: Em
     if (!hasDiscoveredPeers) {
       const seconds = SENTINEL_DISCOVERY_TIMEOUT_MS / 1000
       emit(progressSteps.create('others-not-known', { server: ip, seconds }))
-      return EXIT.indeterminate
+      return EXIT_STATUS.indeterminate
     }
     emit(progressSteps.create('renewed', { server: ip, master }))
   }
   emit(progressSteps.create('reset'))
-  return EXIT.success
+  return EXIT_STATUS.success
 }
 
 function diagnoseServer(

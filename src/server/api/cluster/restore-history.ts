@@ -1,6 +1,6 @@
 import { dirname } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { EXIT } from '../../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import {
   HISTORY_STATS_PATH,
@@ -8,9 +8,9 @@ import {
   historyStatsSchema,
 } from '../../../model/protocol/history-stats.ts'
 import { callDaemon } from '../../../platform/net/rpc-client.ts'
-import type { Paths } from '../../../platform/paths.ts'
-import { type HistoryBackup, isImportPending } from '../../../store/history-backup.ts'
-import { findHistoryBackups, stageHistory, unstageHistory } from '../../backup/history.ts'
+import type { InstallPaths } from '../../../platform/paths.ts'
+import { type HistoryBackup, isHistoryImportPending } from '../../../store/history-backup.ts'
+import { findHistoryBackups, stageHistoryRestore, unstageHistoryRestore } from '../../backup/history.ts'
 
 /** How long the command waits for the import, which then continues in the background. */
 const IMPORT_WAIT_MS = 10_000
@@ -18,12 +18,12 @@ const IMPORT_POLL_MS = 100
 
 /** The history steps of one `netq config ts restore`, in the order of its methods. */
 export class HistoryRestore {
-  private readonly paths: Paths
+  private readonly paths: InstallPaths
   private readonly restoreId: string
   private readonly emit: EmitProgress
   private backups: readonly HistoryBackup[] = []
 
-  constructor(paths: Paths, restoreId: string, emit: EmitProgress) {
+  constructor(paths: InstallPaths, restoreId: string, emit: EmitProgress) {
     this.paths = paths
     this.restoreId = restoreId
     this.emit = emit
@@ -45,28 +45,28 @@ export class HistoryRestore {
   }
 
   stage(): Promise<void> {
-    return stageHistory(this.paths, this.backups, this.restoreId)
+    return stageHistoryRestore(this.paths, this.backups, this.restoreId)
   }
 
   discard(): void {
-    unstageHistory(this.paths, this.restoreId)
+    unstageHistoryRestore(this.paths, this.restoreId)
   }
 
   /** Waits for a small history, so that `around` works when the command ends. Returns the exit status. */
   async awaitImport(server: string): Promise<number> {
     const [newest] = this.backups
-    if (!newest) return EXIT.success
+    if (!newest) return EXIT_STATUS.success
     const deadlineMs = performance.now() + IMPORT_WAIT_MS
-    while (isImportPending(dirname(this.paths.history), this.restoreId)) {
+    while (isHistoryImportPending(dirname(this.paths.history), this.restoreId)) {
       if (performance.now() > deadlineMs) {
         this.emit(progressSteps.create('history-importing', { server }))
-        return EXIT.success
+        return EXIT_STATUS.success
       }
       await delay(IMPORT_POLL_MS)
     }
     const isImported = ((await this.fetchHistoryStats())?.restoredUntil ?? 0) >= newest.manifest.untilMs
     this.emit(progressSteps.create(isImported ? 'history-imported' : 'history-not-imported', { server }))
-    return isImported ? EXIT.success : EXIT.negative
+    return isImported ? EXIT_STATUS.success : EXIT_STATUS.negative
   }
 
   /** Resolves to undefined if netq-history is not running or has no history yet. */

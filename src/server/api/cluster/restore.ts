@@ -5,30 +5,30 @@ import type { ServerReport } from '../../../model/cluster/report.ts'
 import { changeBlockers } from '../../../model/messages/blockers.ts'
 import { RESTORE_REASON_CODES } from '../../../model/messages/controller-reasons.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { EXIT } from '../../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import { EXIT_NEEDS_CONFIRMATION, type RestoreRequest } from '../../../model/protocol/local-api.ts'
-import type { RestoreStage } from '../../../model/protocol/restore-stage.ts'
-import { PROTOCOL } from '../../../model/protocol/version.ts'
-import type { Paths } from '../../../platform/paths.ts'
+import type { RestoreStagingTarget } from '../../../model/protocol/restore-stage.ts'
+import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+import type { InstallPaths } from '../../../platform/paths.ts'
 import { RedisInfo } from '../../../store/client/info.ts'
 import { formatSiUnits } from '../../../text/format/units.ts'
 import { resolveBackupPath } from '../../backup/files.ts'
 import { readBackupSummary, type StoreSummary } from '../../backup/inspect.ts'
 import { readAvailableMemoryBytes } from '../../backup/retention.ts'
-import { LocalStagingArea, stageBackup } from '../../backup/stage.ts'
+import { LocalRestoreStaging, stageBackupForRestore } from '../../backup/stage.ts'
 import { TempRedis } from '../../backup/temp-redis.ts'
-import { getHeartbeatClock } from '../../control/decide/cluster-facts.ts'
-import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
+import { getMasterClockTime } from '../../control/decide/cluster-facts.ts'
+import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
 import {
-  type ClusterPoll,
+  type ClusterPollResult,
   createDeadlineCheck,
   findWritableServer,
   pollCluster,
   pollClusterFor,
 } from '../core/poll.ts'
 import { awaitChangeOutcome, ProgressReporter } from '../core/progress.ts'
-import { RemoteRestoreStage } from './remote-staging.ts'
+import { RemoteRestoreStaging } from './remote-staging.ts'
 import { HistoryRestore } from './restore-history.ts'
 
 /** How long the command reports progress. The restore continues in the background. */
@@ -42,8 +42,8 @@ const MEMORY_PER_UNPACKED_BYTE = 3
 /** The fraction of maxmemory that the current and the staged data may use together. */
 const MAX_MEMORY_FRACTION = 0.95
 
-interface RestoreDeps extends CommandDeps {
-  readonly paths: Paths
+interface RestoreDeps extends AdminCommandDeps {
+  readonly paths: InstallPaths
 }
 
 /**
@@ -90,7 +90,10 @@ async function requireIdleMaster(deps: RestoreDeps): Promise<ServerReport> {
   if (master?.redis?.role !== 'master') throw new ApiError(apiErrors.create('no-master'))
   const { staged } = master.redis
   const isProposed = poll.reports.some(({ proposal }) => proposal !== undefined && proposal.id === staged?.id)
-  if (staged && (isProposed || getHeartbeatClock(master, master, Date.now()) - staged.at < STAGING_ACTIVE_MS))
+  if (
+    staged &&
+    (isProposed || getMasterClockTime(master, master, Date.now()) - staged.at < STAGING_ACTIVE_MS)
+  )
     throw new ApiError(apiErrors.create('restore-under-way'))
   return master
 }
@@ -146,7 +149,7 @@ async function stageAndPropose(
   const { controller, state } = deps
   requireMemory(new RedisInfo(await backup.info('memory')).requireNumber('used_memory'), master)
   const stage = await openStage(deps, master)
-  const keys = await stageBackup({ from: backup, prefix: contents.prefix, to: stage, id })
+  const keys = await stageBackupForRestore({ from: backup, prefix: contents.prefix, to: stage, id })
   emit(progressSteps.create('brought', { keys, server: master.ip }))
   // Loading and staging can take 25 s on a busy machine, and the operator may have given up meanwhile.
   if (!isClientConnected()) throw new Error(changeBlockers.format(changeBlockers.create('asker-left')))
@@ -159,14 +162,14 @@ async function stageAndPropose(
 async function openStage(
   { self, local, peers, state, controller }: RestoreDeps,
   { ip, protocol }: ServerReport,
-): Promise<RestoreStage> {
+): Promise<RestoreStagingTarget> {
   if (ip === self) {
     const { prefix } = controller.secrets
-    return new LocalStagingArea(await local.redisWithLongTimeout(), prefix, state.desired?.formed === true)
+    return new LocalRestoreStaging(await local.redisWithLongTimeout(), prefix, state.desired?.formed === true)
   }
-  if (protocol < PROTOCOL.localAdministration)
+  if (protocol < PROTOCOL_VERSIONS.localAdministration)
     throw new Error(`${ip} runs an older version of netq: upgrade it first`)
-  return new RemoteRestoreStage(peers!, ip)
+  return new RemoteRestoreStaging(peers!, ip)
 }
 
 /** The old and the restored data are briefly in memory together, so that the store is never empty. */
@@ -188,8 +191,8 @@ async function trackRestore(
 ): Promise<number> {
   const { controller } = deps
   const progress = new ProgressReporter(emit)
-  const onPoll = ({ reports }: ClusterPoll, isApplied: boolean) => {
-    if (isApplied) return EXIT.success
+  const onPoll = ({ reports }: ClusterPollResult, isApplied: boolean) => {
+    if (isApplied) return EXIT_STATUS.success
     const master = reports.find(({ redis }) => redis?.role === 'master')
     if (master && RESTORE_REASON_CODES.has(master.doing.code))
       progress.emit(progressSteps.create('doing', { server: master.ip, reason: master.doing }))
@@ -197,16 +200,16 @@ async function trackRestore(
   }
   const isInTime = createDeadlineCheck(RESTORE_TIMEOUT_MS)
   const exitStatus = await awaitChangeOutcome(controller, id, progress, onPoll, isInTime)
-  if (exitStatus === EXIT.success) {
+  if (exitStatus === EXIT_STATUS.success) {
     const importExit = await history.awaitImport(deps.self)
     await awaitReplication(deps, id, name, emit)
     return importExit
   }
-  if (exitStatus === EXIT.negative) history.discard()
+  if (exitStatus === EXIT_STATUS.negative) history.discard()
   if (exitStatus !== undefined) return exitStatus
   emit(progressSteps.create('not-done-yet', { reason: controller.activity }))
   emit(progressSteps.create('look-at-backups'))
-  return EXIT.indeterminate
+  return EXIT_STATUS.indeterminate
 }
 
 /** Waits until every server has the restored data, and reports those that do not. */

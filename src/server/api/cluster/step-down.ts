@@ -1,10 +1,10 @@
 import type { ServerReport } from '../../../model/cluster/report.ts'
-import { EXIT } from '../../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { lacksQuorum } from '../../control/decide/cluster-facts.ts'
 import { MAX_SWITCHOVER_LAG_SECONDS } from '../../control/decide/reconfigure.ts'
-import { findConvergenceGap, listAbsentServers } from '../core/convergence.ts'
-import type { CommandDeps } from '../core/deps.ts'
+import { findNonConvergenceReason, listAbsentServers } from '../core/convergence.ts'
+import type { AdminCommandDeps } from '../core/deps.ts'
 import { pollCluster, pollClusterWhile } from '../core/poll.ts'
 import { finishCommand } from '../core/progress.ts'
 
@@ -19,23 +19,23 @@ const AVOID_AS_MASTER_MS = 30_000
 /**
  * Switches the master role over to the next in-sync server without changing the server list, so that this
  * server can be stopped without a failover. Gives up after SWITCHOVER_TIMEOUT_MS.
- * @returns the exit status of the command: `EXIT.success` if this server is not, or no longer, the master
+ * @returns the exit status of the command: `EXIT_STATUS.success` if this server is not, or no longer, the master
  */
-export async function stepDown(deps: CommandDeps, emit: EmitProgress): Promise<number> {
+export async function stepDownAsMaster(deps: AdminCommandDeps, emit: EmitProgress): Promise<number> {
   const { self, controller, state, peers } = deps
   if (!state.desired?.formed)
-    return finishCommand(emit, EXIT.negative, progressSteps.create('nobody-to-hand-over-to'))
+    return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('nobody-to-hand-over-to'))
   const { order } = state.desired
   controller.stepsDown = { until: performance.now() + AVOID_AS_MASTER_MS }
   const { mine: localReport, reports } = await pollCluster(deps)
   if (localReport.redis?.role !== 'master')
-    return finishCommand(emit, EXIT.success, progressSteps.create('not-the-master', { server: self }))
+    return finishCommand(emit, EXIT_STATUS.success, progressSteps.create('not-the-master', { server: self }))
   const candidates = order.filter((ip) => ip !== self && isInSync(ip, localReport, reports))
   // If several servers are stopping at once, prefer one that is not, but accept any.
   const to = candidates.find((ip) => !reports.some((r) => r.ip === ip && r.stepsDown)) ?? candidates[0]
-  if (to === undefined) return finishCommand(emit, EXIT.negative, progressSteps.create('none-in-step'))
+  if (to === undefined) return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('none-in-step'))
   if (!localReport.sentinel || lacksQuorum(localReport.sentinel))
-    return finishCommand(emit, EXIT.negative, progressSteps.create('no-quorum'))
+    return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('no-quorum'))
   emit(progressSteps.create('hands-over', { server: self, to }))
   const deadlineMs = performance.now() + SWITCHOVER_TIMEOUT_MS
   controller.stepsDown = { to, until: deadlineMs }
@@ -49,7 +49,7 @@ export async function stepDown(deps: CommandDeps, emit: EmitProgress): Promise<n
 }
 
 async function trackSwitchover(
-  deps: CommandDeps,
+  deps: AdminCommandDeps,
   to: string,
   deadlineMs: number,
   emit: EmitProgress,
@@ -62,14 +62,19 @@ async function trackSwitchover(
     const isPromoted = reports.find((r) => r.ip === to)?.redis?.role === 'master'
     isDemoted = isPromoted && poll.mine.redis?.role !== 'master'
     const absent = listAbsentServers(order, reports)
-    if (isDemoted && !findConvergenceGap(reports, order, absent))
-      return finishCommand(emit, EXIT.success, progressSteps.create('handed-over', { server: self, to }))
+    if (isDemoted && !findNonConvergenceReason(reports, order, absent))
+      return finishCommand(
+        emit,
+        EXIT_STATUS.success,
+        progressSteps.create('handed-over', { server: self, to }),
+      )
     controller.wakeUp()
   }
   const timeout = { to, seconds: SWITCHOVER_TIMEOUT_MS / 1000 }
-  if (isDemoted) return finishCommand(emit, EXIT.success, progressSteps.create('not-all-agree', timeout))
+  if (isDemoted)
+    return finishCommand(emit, EXIT_STATUS.success, progressSteps.create('not-all-agree', timeout))
   emit(progressSteps.create('not-taken-over', { ...timeout, reason: controller.activity }))
-  return EXIT.indeterminate
+  return EXIT_STATUS.indeterminate
 }
 
 /** Checks whether a replica could be promoted immediately. */

@@ -1,13 +1,13 @@
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { EXIT } from '../../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { unreachableReasons } from '../../../model/messages/unreachable.ts'
-import type { TrustRequest } from '../../../model/protocol/local-api.ts'
+import type { TrustServerRequest } from '../../../model/protocol/local-api.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { parseFingerprintPrefix } from '../../../text/net/fingerprint.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import { PeerUnreachableError } from '../../peers/pinning.ts'
-import type { CommandDeps } from '../core/deps.ts'
+import type { AdminCommandDeps } from '../core/deps.ts'
 
 interface TrustTarget {
   readonly server: string
@@ -18,8 +18,8 @@ interface TrustTarget {
 
 /** Validates a `trust server` request. Throws ApiError if it is invalid. */
 export function parseTrustRequest(
-  { self, controller, state, peers }: CommandDeps,
-  { server, fingerprint }: TrustRequest,
+  { self, controller, state, peers }: AdminCommandDeps,
+  { server, fingerprint }: TrustServerRequest,
 ): TrustTarget {
   const knownServers = [...(state.desired?.order ?? []), ...controller.candidates()]
   if (!peers || server === self || !knownServers.includes(server))
@@ -35,7 +35,7 @@ export function parseTrustRequest(
  * operator's fingerprint, and distributes the pin to the other members.
  */
 export async function trustServer(
-  { self, controller, state }: CommandDeps,
+  { self, controller, state }: AdminCommandDeps,
   { server, fingerprintPrefix, peers }: TrustTarget,
   emit: EmitProgress,
 ): Promise<number> {
@@ -46,11 +46,11 @@ export async function trustServer(
     const problem = unreachableReasons.create('failed', { problem: errorMessage(error) })
     const why = error instanceof PeerUnreachableError ? error.reason : problem
     emit(progressSteps.create('certificate-unseen', { server, why }))
-    return EXIT.negative
+    return EXIT_STATUS.negative
   }
   if (!presented.startsWith(fingerprintPrefix)) {
     emit(progressSteps.create('certificate-differs', { server, shown: presented, typed: fingerprintPrefix }))
-    return EXIT.negative
+    return EXIT_STATUS.negative
   }
   if (state.pin(server) === presented) emit(progressSteps.create('certificate-known', { server }))
   else {
@@ -71,5 +71,5 @@ export async function trustServer(
     }
   }
   if (updated.length > 0) emit(progressSteps.create('believed-there', { server, on: updated }))
-  return updated.length === others.length ? EXIT.success : EXIT.indeterminate
+  return updated.length === others.length ? EXIT_STATUS.success : EXIT_STATUS.indeterminate
 }

@@ -1,4 +1,4 @@
-import type { PeerObservation, ServerReport } from '../../../model/cluster/report.ts'
+import type { PeerPollResult, ServerReport } from '../../../model/cluster/report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 
@@ -11,7 +11,7 @@ export function listAbsentServers(order: readonly string[], reports: readonly Se
  * Finds the first reason why the listed servers, except the `absent` ones, have not converged. Returns
  * undefined if all are running, agree on the master, and know exactly each other.
  */
-export function findConvergenceGap(
+export function findNonConvergenceReason(
   reports: readonly ServerReport[],
   order: readonly string[],
   absent: readonly string[] = [],
@@ -49,7 +49,7 @@ function findServerGap(
 }
 
 /** Builds the final step of a completed change: the master, the replicas, and the servers yet to catch up. */
-export function buildConvergedStep(
+export function buildConvergedProgressStep(
   reports: readonly ServerReport[],
   order: readonly string[],
   absent: readonly string[],
@@ -68,7 +68,7 @@ export function buildConvergedStep(
 export function isAwaitingServerList(
   joiningServer: string,
   order: readonly string[],
-  { peers, reports }: { peers: ReadonlyMap<string, PeerObservation>; reports: readonly ServerReport[] },
+  { peers, reports }: { peers: ReadonlyMap<string, PeerPollResult>; reports: readonly ServerReport[] },
 ): boolean {
   const probe = peers.get(joiningServer)
   if (!probe || reports.some((r) => r.greets.includes(joiningServer))) return false

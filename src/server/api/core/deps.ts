@@ -10,7 +10,7 @@ import type { AdminConnections } from '../../redis/admin-connections.ts'
 export type ClientConnectedCheck = () => boolean
 
 /** The dependencies shared by the `netq config ts` commands. */
-export interface CommandDeps {
+export interface AdminCommandDeps {
   /** This server's address. */
   readonly self: string
   readonly controller: ClusterController

@@ -2,20 +2,20 @@ import type { FastifyReply } from 'fastify'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { type CommandResult, formatCommandResults } from '../../../model/messages/results.ts'
 import { formatWarnings, queryWarnings } from '../../../model/messages/warnings.ts'
-import { type ClusterView, type JsonRequest, WARNING_HEADER } from '../../../model/protocol/local-api.ts'
+import { type ClusterView, type JsonFlagRequest, WARNING_HEADER } from '../../../model/protocol/local-api.ts'
 import type { SettingEdit, SettingKind, SettingWriteResult } from '../../../model/protocol/setting-writes.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { buildReplicaWarnings } from '../../../store/read/staleness.ts'
 import { applySettingEdit } from '../../../store/settings/write.ts'
-import type { CommandDeps } from './deps.ts'
+import type { AdminCommandDeps } from './deps.ts'
 
 // Cluster-wide settings live in the store. Writes are forwarded to the master; reads use the local replica.
 
 /** The dependencies for reading or writing the local store. */
-export type LocalStoreDeps = Pick<CommandDeps, 'controller' | 'local'>
+export type LocalStoreDeps = Pick<AdminCommandDeps, 'controller' | 'local'>
 
-export interface MasterForwardDeps extends LocalStoreDeps, Pick<CommandDeps, 'self' | 'peers'> {
+export interface MasterForwardDeps extends LocalStoreDeps, Pick<AdminCommandDeps, 'self' | 'peers'> {
   view(): Promise<ClusterView>
 }
 
@@ -28,11 +28,11 @@ export async function writeSetting<K extends SettingKind>(
   const { self, formed, servers } = await deps.view()
   const master = formed ? servers.find(({ role }) => role === 'master')?.server : self
   if (master === undefined) throw new ApiError(apiErrors.create('nobody-to-keep-it'))
-  return writeSettingOn(deps, master, kind, edit)
+  return writeSettingOnMaster(deps, master, kind, edit)
 }
 
 /** Changes a setting on `master`: directly if it is this server, otherwise through its cts-auth. */
-export function writeSettingOn<K extends SettingKind>(
+export function writeSettingOnMaster<K extends SettingKind>(
   deps: Omit<MasterForwardDeps, 'view'>,
   master: string,
   kind: K,
@@ -67,9 +67,9 @@ export async function openLocalStore({ local, controller }: LocalStoreDeps): Pro
 }
 
 /** Sends the results of a command that changed a setting, as JSON lines or text. */
-export const replyWithResults = (
+export const replyWithCommandResults = (
   reply: FastifyReply,
-  body: JsonRequest | undefined,
+  body: JsonFlagRequest | undefined,
   ...results: CommandResult[]
 ): FastifyReply => reply.type('text/plain').send(formatCommandResults(body, results))
 
@@ -77,7 +77,7 @@ export const replyWithResults = (
 export async function replyFromLocalStore(
   { controller }: Pick<LocalStoreDeps, 'controller'>,
   reply: FastifyReply,
-  request: JsonRequest | undefined,
+  request: JsonFlagRequest | undefined,
   view: { readonly json: () => object; readonly text: () => string },
 ): Promise<object> {
   const { redis } = await controller.report()

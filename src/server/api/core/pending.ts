@@ -1,4 +1,4 @@
-import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
+import type { ClusterChangeProposal, ServerReport } from '../../../model/cluster/report.ts'
 import { type WaitReason, waitReasons } from '../../../model/messages/blockers.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { toPrintable } from '../../../text/format/table.ts'
@@ -6,7 +6,7 @@ import { findMasterReport } from '../../control/decide/cluster-facts.ts'
 
 /** A proposed change that has been neither applied nor rejected. */
 export interface PendingChange {
-  readonly proposal: Proposal
+  readonly proposal: ClusterChangeProposal
   /** The server on which the change was requested, and which stores the proposal. */
   readonly origin: string
   /** The origin's clock, in ms since the epoch. Build f0105f5 does not report it. */
@@ -41,7 +41,7 @@ function describeCurrentWait(reports: readonly ServerReport[]): WaitReason {
 }
 
 /** Formats a proposal as the command that the operator typed. */
-export function formatProposalCommand({ order, restore }: Proposal): string {
+export function formatProposalCommand({ order, restore }: ClusterChangeProposal): string {
   if (restore !== undefined) return `restore ${toPrintable(restore)}`
   return order.length === 1 ? 'del server' : `add server ${order.join(' ')}`
 }

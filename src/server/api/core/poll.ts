@@ -1,11 +1,11 @@
-import type { PeerObservation, ServerReport } from '../../../model/cluster/report.ts'
+import type { PeerPollResult, ServerReport } from '../../../model/cluster/report.ts'
 import type { ClusterController } from '../../control/controller.ts'
 import { collectReports, findMasterReport } from '../../control/decide/cluster-facts.ts'
 
 /** One poll of the cluster: the local report, each peer's probe result, and all reports received. */
-export interface ClusterPoll {
+export interface ClusterPollResult {
   readonly mine: ServerReport
-  readonly peers: Map<string, PeerObservation>
+  readonly peers: Map<string, PeerPollResult>
   readonly reports: ServerReport[]
 }
 
@@ -13,7 +13,7 @@ type PollDeps = { readonly controller: ClusterController }
 
 const POLL_INTERVAL_MS = 150
 
-export async function pollCluster({ controller }: PollDeps): Promise<ClusterPoll> {
+export async function pollCluster({ controller }: PollDeps): Promise<ClusterPollResult> {
   const [localReport, peers] = await Promise.all([controller.report(), controller.pollPeers()])
   return { mine: localReport, peers, reports: [...collectReports({ mine: localReport, peers }).values()] }
 }
@@ -22,7 +22,7 @@ export async function pollCluster({ controller }: PollDeps): Promise<ClusterPoll
 export async function* pollClusterWhile(
   deps: PollDeps,
   shouldContinue: () => boolean,
-): AsyncGenerator<ClusterPoll, void> {
+): AsyncGenerator<ClusterPollResult, void> {
   do {
     yield await pollCluster(deps)
     await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS))
@@ -39,5 +39,8 @@ export function createDeadlineCheck(ms: number): () => boolean {
 }
 
 /** Finds the server that accepts writes: the master, or this server if HA is off. */
-export const findWritableServer = ({ mine: localReport, reports }: ClusterPoll): ServerReport | undefined =>
+export const findWritableServer = ({
+  mine: localReport,
+  reports,
+}: ClusterPollResult): ServerReport | undefined =>
   localReport.desired?.formed ? findMasterReport(reports) : localReport

@@ -1,9 +1,9 @@
 import type { ServerReport } from '../../../model/cluster/report.ts'
-import { EXIT } from '../../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import type { ClusterController } from '../../control/controller.ts'
 import { findMasterReport } from '../../control/decide/cluster-facts.ts'
-import { type ClusterPoll, pollClusterWhile } from './poll.ts'
+import { type ClusterPollResult, pollClusterWhile } from './poll.ts'
 
 /** A command stops waiting after this long without a new step. The servers continue in the background. */
 const IDLE_TIMEOUT_MS = 60_000
@@ -22,14 +22,14 @@ export async function awaitChangeOutcome(
   controller: ClusterController,
   proposalId: string | undefined,
   progress: ProgressReporter,
-  onPoll: (poll: ClusterPoll, isApplied: boolean) => number | undefined,
+  onPoll: (poll: ClusterPollResult, isApplied: boolean) => number | undefined,
   shouldContinue = () => progress.msSinceLastStep < IDLE_TIMEOUT_MS,
 ): Promise<number | undefined> {
   for await (const poll of pollClusterWhile({ controller }, shouldContinue)) {
     const outcome = proposalId === undefined ? undefined : controller.outcome(proposalId)
     if (outcome !== undefined && outcome !== 'made') {
       progress.emit(progressSteps.create('not-made', { reason: outcome }))
-      return EXIT.negative
+      return EXIT_STATUS.negative
     }
     const exitStatus = onPoll(poll, outcome === 'made')
     if (exitStatus !== undefined) return exitStatus

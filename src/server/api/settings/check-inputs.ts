@@ -1,12 +1,12 @@
 import type { FastifyInstance } from 'fastify'
-import { parseBlueprint } from '../../../config/blueprint.ts'
+import { parseCablingBlueprint } from '../../../config/blueprint.ts'
 import { ConfigError } from '../../../config/yml-file.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { commandResults } from '../../../model/messages/results.ts'
-import type { BlueprintRequest, JsonRequest } from '../../../model/protocol/local-api.ts'
+import type { AddBlueprintRequest, JsonFlagRequest } from '../../../model/protocol/local-api.ts'
 import { MAX_CHECK_INPUT_CHARS } from '../../../model/protocol/setting-writes.ts'
 import type { CustomCheck } from '../../../model/settings/custom-check.ts'
-import type { Log } from '../../../platform/log.ts'
+import type { Logger } from '../../../platform/log.ts'
 import {
   BLUEPRINT_FIELD,
   formatCustomChecksField,
@@ -19,7 +19,7 @@ import {
   type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
-  replyWithResults,
+  replyWithCommandResults,
   writeSetting,
 } from '../core/master-forward.ts'
 
@@ -33,26 +33,26 @@ export function registerCheckInputRoutes(
   publisher: CustomCheckPublisher,
 ): void {
   const bodyLimit = 2 * MAX_CHECK_INPUT_CHARS
-  server.post<{ Body: BlueprintRequest }>('/v1/blueprint/add', { bodyLimit }, async (request, reply) => {
+  server.post<{ Body: AddBlueprintRequest }>('/v1/blueprint/add', { bodyLimit }, async (request, reply) => {
     const cables = await parseBlueprintRequest(request.body ?? {})
     const text = JSON.stringify(cables)
     if (text.length > MAX_CHECK_INPUT_CHARS) throw new ApiError(apiErrors.create('large-blueprint'))
     await writeSetting(deps, 'named', { do: 'set-basis', name: BLUEPRINT_FIELD, text })
     const result = commandResults.create('blueprint-added', { cables: cables.length })
-    return replyWithResults(reply, request.body, result)
+    return replyWithCommandResults(reply, request.body, result)
   })
-  server.post<{ Body: JsonRequest }>('/v1/blueprint/delete', async (request, reply) => {
+  server.post<{ Body: JsonFlagRequest }>('/v1/blueprint/delete', async (request, reply) => {
     await writeSetting(deps, 'named', { do: 'set-basis', name: BLUEPRINT_FIELD, text: '' })
-    return replyWithResults(reply, request.body, commandResults.create('blueprint-deleted'))
+    return replyWithCommandResults(reply, request.body, commandResults.create('blueprint-deleted'))
   })
-  server.post<{ Body: JsonRequest }>('/v1/blueprint/show', async (request, reply) => {
+  server.post<{ Body: JsonFlagRequest }>('/v1/blueprint/show', async (request, reply) => {
     const cables = (await readBlueprint(await openLocalStore(deps))) ?? []
     return replyFromLocalStore(deps, reply, request.body, {
       json: () => ({ links: cables.map(toLinkJson) }),
       text: () => formatBlueprint(cables),
     })
   })
-  server.post<{ Body: JsonRequest }>('/v1/checks/show', async (request, reply) => {
+  server.post<{ Body: JsonFlagRequest }>('/v1/checks/show', async (request, reply) => {
     const checks = await readCustomChecks(await openLocalStore(deps))
     const { mistakes } = publisher
     return replyFromLocalStore(deps, reply, request.body, {
@@ -66,12 +66,12 @@ export function registerCheckInputRoutes(
 export class CustomCheckPublisher {
   private readonly deps: MasterForwardDeps
   private readonly loadChecks: () => Promise<readonly CustomCheck[]>
-  private readonly log: Log
+  private readonly log: Logger
   /** Validation errors in the directory, one per line. The last valid checks stay in effect. */
   mistakes: readonly string[] = []
 
   /** @param loadChecks rejects with a configuration error if the checks are invalid */
-  constructor(deps: MasterForwardDeps, loadChecks: () => Promise<readonly CustomCheck[]>, log: Log) {
+  constructor(deps: MasterForwardDeps, loadChecks: () => Promise<readonly CustomCheck[]>, log: Logger) {
     this.deps = deps
     this.loadChecks = loadChecks
     this.log = log
@@ -105,10 +105,10 @@ export class CustomCheckPublisher {
   }
 }
 
-async function parseBlueprintRequest({ file, text }: BlueprintRequest): Promise<ExpectedCable[]> {
+async function parseBlueprintRequest({ file, text }: AddBlueprintRequest): Promise<ExpectedCable[]> {
   if (typeof text !== 'string') throw new ApiError(apiErrors.create('file-missing'))
   try {
-    return await parseBlueprint(typeof file === 'string' ? file : 'the blueprint', text)
+    return await parseCablingBlueprint(typeof file === 'string' ? file : 'the blueprint', text)
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
     throw new ApiError(apiErrors.create('mistakes', { mistakes: error.lines }), { cause: error })

@@ -1,4 +1,4 @@
-import { EXIT } from '../../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { computeHeartbeatTimeoutMs } from '../../../model/protocol/heartbeat.ts'
 import { type DecommissionRequest, EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
@@ -7,20 +7,22 @@ import {
   type DecommissionPeerResponse,
   MAX_HOSTS_PER_REQUEST,
 } from '../../../model/protocol/peer.ts'
-import type { AgentInfo, AgentRecord } from '../../../model/queries/store-reader.ts'
+import type { AgentRecord, AgentReportedInfo } from '../../../model/queries/store-reader.ts'
 import { LocalStoreReader } from '../../../store/read/reader.ts'
 import { removeHosts } from '../../../store/settings/hosts.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
 import { isGlobPattern } from '../../../text/parse/glob.ts'
-import type { CommandDeps } from '../core/deps.ts'
+import type { AdminCommandDeps } from '../core/deps.ts'
 import { fetchClusterSize, type LocalStoreDeps, openLocalStore } from '../core/master-forward.ts'
 import { findWritableServer, pollCluster } from '../core/poll.ts'
 import { finishCommand } from '../core/progress.ts'
 
 const MAX_LISTED_HOSTS = 20
 
-type KnownHost = Pick<AgentRecord, 'hostname' | 'seen'> & { readonly info: Pick<AgentInfo, 'heartbeatMs'> }
+type KnownHost = Pick<AgentRecord, 'hostname' | 'seen'> & {
+  readonly info: Pick<AgentReportedInfo, 'heartbeatMs'>
+}
 
 /**
  * Runs `netq decommission`: removes hosts from the current state. Only silent hosts are removed, because a
@@ -29,16 +31,16 @@ type KnownHost = Pick<AgentRecord, 'hostname' | 'seen'> & { readonly info: Pick<
  * returns.
  */
 export async function decommissionHosts(
-  deps: CommandDeps,
+  deps: AdminCommandDeps,
   { hostname, yes }: DecommissionRequest,
   emit: EmitProgress,
 ): Promise<number> {
   const { ip: master, redis } = findWritableServer(await pollCluster(deps)) ?? {}
   if (master === undefined)
-    return finishCommand(emit, EXIT.indeterminate, progressSteps.create('none-to-remove-at'))
+    return finishCommand(emit, EXIT_STATUS.indeterminate, progressSteps.create('none-to-remove-at'))
   const known = await findKnownHosts(deps, hostname)
   if (known.length === 0)
-    return finishCommand(emit, EXIT.negative, progressSteps.create('no-such-host', { hostname }))
+    return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('no-such-host', { hostname }))
   const now = Date.now()
   const isAlive = ({ seen, info }: KnownHost) => now - seen < computeHeartbeatTimeoutMs(info.heartbeatMs)
   const force = redis?.memoryFull === true && !isGlobPattern(hostname) && known.some(isAlive)
@@ -46,7 +48,7 @@ export async function decommissionHosts(
   const silent = known.filter((host) => force || !isAlive(host))
   const alive = known.filter((host) => !silent.includes(host)).map((host) => host.hostname)
   if (alive.length > 0) emit(progressSteps.create('hosts-heard', truncateHostList(alive)))
-  if (silent.length === 0) return EXIT.negative
+  if (silent.length === 0) return EXIT_STATUS.negative
   const hosts = silent.map((host) => host.hostname)
   if (!yes) {
     emit(progressSteps.create('hosts-to-go', truncateHostList(hosts)))
@@ -63,7 +65,7 @@ export async function decommissionHosts(
   }
   if (revived.length > 0) emit(progressSteps.create('hosts-heard', truncateHostList(revived)))
   if (removedHosts.length > 0) emit(progressSteps.create('hosts-gone', truncateHostList(removedHosts)))
-  return revived.length > 0 || alive.length > 0 ? EXIT.negative : EXIT.success
+  return revived.length > 0 || alive.length > 0 ? EXIT_STATUS.negative : EXIT_STATUS.success
 }
 
 /** Removes hosts on this server, which must be the master. */

@@ -1,12 +1,12 @@
 import type { FastifyInstance } from 'fastify'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { EXIT } from '../../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { commandResults } from '../../../model/messages/results.ts'
 import {
   type AcceptAgentRequest,
   EXIT_NEEDS_CONFIRMATION,
-  type JsonRequest,
+  type JsonFlagRequest,
 } from '../../../model/protocol/local-api.ts'
 import { MAX_HOSTS_PER_REQUEST } from '../../../model/protocol/peer.ts'
 import { apiTokenSetting } from '../../../model/settings/api-token.ts'
@@ -26,14 +26,14 @@ import { formatTable } from '../../../text/format/table.ts'
 import { formatAgentFingerprint, parseAgentFingerprint } from '../../../text/net/fingerprint.ts'
 import { createHostMatcher, normalizeHostname } from '../../../text/net/hostname.ts'
 import { isGlobPattern } from '../../../text/parse/glob.ts'
-import type { CommandDeps } from '../core/deps.ts'
+import type { AdminCommandDeps } from '../core/deps.ts'
 import {
   type LocalStoreDeps,
   openLocalStore,
   replyFromLocalStore,
-  replyWithResults,
+  replyWithCommandResults,
   writeSetting,
-  writeSettingOn,
+  writeSettingOnMaster,
 } from '../core/master-forward.ts'
 import { findWritableServer, pollCluster } from '../core/poll.ts'
 import { finishCommand } from '../core/progress.ts'
@@ -67,13 +67,13 @@ export function parseAcceptRequest({ hostname, fingerprint, yes }: AcceptAgentRe
 
 /** Runs `netq config ts accept agent`: assigns hostnames to agents that are pending approval. */
 export async function acceptAgents(
-  deps: CommandDeps,
+  deps: AdminCommandDeps,
   { hostname, digest, yes }: ApprovalRequest,
   emit: EmitProgress,
 ): Promise<number> {
   const master = findWritableServer(await pollCluster(deps))?.ip
   if (master === undefined)
-    return finishCommand(emit, EXIT.indeterminate, progressSteps.create('none-to-accept-at'))
+    return finishCommand(emit, EXIT_STATUS.indeterminate, progressSteps.create('none-to-accept-at'))
   const { pending } = await readEnrollmentStatus(deps, Date.now())
   const matches = createHostMatcher(hostname)
   const matching = pending.filter(
@@ -85,7 +85,7 @@ export async function acceptAgents(
   const unlistedDigest = digest !== undefined && agents.length === 0 ? digest : undefined
   if (unlistedDigest !== undefined) agents.push({ host: hostname, digest: unlistedDigest })
   if (agents.length === 0)
-    return finishCommand(emit, EXIT.negative, progressSteps.create('nobody-asks', { hostname }))
+    return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('nobody-asks', { hostname }))
   if (!yes) {
     for (const agent of matching.filter(({ known }) => known).slice(0, MAX_PLAN_LINES))
       emit(
@@ -108,12 +108,12 @@ export async function acceptAgents(
   const changed: string[] = []
   for (let i = 0; i < agents.length; i += MAX_HOSTS_PER_REQUEST) {
     const edit = { do: 'accept', agents: agents.slice(i, i + MAX_HOSTS_PER_REQUEST) } as const
-    changed.push(...(await writeSettingOn(deps, master, 'enrollment', edit)).changed)
+    changed.push(...(await writeSettingOnMaster(deps, master, 'enrollment', edit)).changed)
   }
   const accepted = agents.map(({ host }) => host).filter((host) => !changed.includes(host))
   if (changed.length > 0) emit(progressSteps.create('asker-changed', truncateHostList(changed)))
   if (accepted.length > 0) emit(progressSteps.create('agents-accepted', truncateHostList(accepted)))
-  return changed.length > 0 ? EXIT.negative : EXIT.success
+  return changed.length > 0 ? EXIT_STATUS.negative : EXIT_STATUS.success
 }
 
 /** The maximum number of hostname takeovers that the plan lists individually. */
@@ -130,13 +130,16 @@ interface EnrollmentStatus extends Awaited<ReturnType<typeof readEnrollmentSetti
 
 /** Registers the routes of `netq config ts set|show enrollment` and `add|del enrollment-token`. */
 export function registerEnrollmentRoutes(server: FastifyInstance, deps: SettingsDeps): void {
-  server.post<{ Body: JsonRequest & { choice?: unknown } }>('/v1/enrolment/set', async (request, reply) => {
-    const choice = ENROLLMENT_MODES.find((item) => item === request.body?.choice)
-    if (choice === undefined) throw new ApiError(apiErrors.create('bad-choice'))
-    await writeSetting(deps, 'enrollment', { do: 'choose', choice })
-    const result = commandResults.create('enrolment-set', { enrolment: choice })
-    return replyWithResults(reply, request.body, result)
-  })
+  server.post<{ Body: JsonFlagRequest & { choice?: unknown } }>(
+    '/v1/enrolment/set',
+    async (request, reply) => {
+      const choice = ENROLLMENT_MODES.find((item) => item === request.body?.choice)
+      if (choice === undefined) throw new ApiError(apiErrors.create('bad-choice'))
+      await writeSetting(deps, 'enrollment', { do: 'choose', choice })
+      const result = commandResults.create('enrolment-set', { enrolment: choice })
+      return replyWithCommandResults(reply, request.body, result)
+    },
+  )
   server.post<NamedSettingRoute>('/v1/enrolment/tokens/add', async (request, reply) => {
     // Enrollment tokens have the same metadata and naming rules as API tokens.
     const token = apiTokenSetting.parseRequest(buildNamedRecord(deps, request), request.body)
@@ -154,9 +157,9 @@ export function registerEnrollmentRoutes(server: FastifyInstance, deps: Settings
     const { outcome } = await writeSetting(deps, 'enrollment', { do: 'del', name })
     if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create('no-enrolment-token', { name }))
     const result = commandResults.create('enrolment-token-deleted', { name })
-    return replyWithResults(reply, request.body, result)
+    return replyWithCommandResults(reply, request.body, result)
   })
-  server.post<{ Body: JsonRequest }>('/v1/enrolment/show', async (request, reply) => {
+  server.post<{ Body: JsonFlagRequest }>('/v1/enrolment/show', async (request, reply) => {
     const now = Date.now()
     const enrollment = await readEnrollmentStatus(deps, now)
     const view = { json: () => toEnrollmentJson(enrollment), text: () => formatEnrollment(enrollment, now) }

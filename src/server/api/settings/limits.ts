@@ -1,11 +1,11 @@
 import type { FastifyInstance } from 'fastify'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { commandResults } from '../../../model/messages/results.ts'
-import type { JsonRequest } from '../../../model/protocol/local-api.ts'
+import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
 import {
   formatLimitUnit,
   historyTableNames,
-  LIMITS,
+  LIMIT_DEFINITIONS,
   type LimitName,
   type LimitOverrides,
   limitNames,
@@ -13,18 +13,18 @@ import {
   PER_TABLE_LIMITS,
   parseTableLimits,
   resolveLimits,
-  toLimitLabel,
+  toLimitCliName,
 } from '../../../model/settings/limits.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
-  replyWithResults,
+  replyWithCommandResults,
   writeSetting,
 } from '../core/master-forward.ts'
 
-type SetLimitRequest = JsonRequest & { name?: unknown; amount?: unknown; table?: unknown }
+type SetLimitRequest = JsonFlagRequest & { name?: unknown; amount?: unknown; table?: unknown }
 
 /** Registers the routes of `netq config ts set limit` and `netq config ts show limits`. */
 export function registerLimitRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
@@ -37,11 +37,15 @@ export function registerLimitRoutes(server: FastifyInstance, deps: MasterForward
     await writeSetting(deps, 'limit', { name: limit, ...(amount === undefined ? {} : { amount }), ...scope })
     const result =
       scope.table === undefined || amount !== undefined
-        ? commandResults.create('limit-set', { limit, amount: amount ?? LIMITS[limit].amount, ...scope })
+        ? commandResults.create('limit-set', {
+            limit,
+            amount: amount ?? LIMIT_DEFINITIONS[limit].amount,
+            ...scope,
+          })
         : commandResults.create('limit-of-all', { limit, table: scope.table })
-    return replyWithResults(reply, request.body, result)
+    return replyWithCommandResults(reply, request.body, result)
   })
-  server.post<{ Body: JsonRequest }>('/v1/limits/show', async (request, reply) => {
+  server.post<{ Body: JsonFlagRequest }>('/v1/limits/show', async (request, reply) => {
     const { redis, keys } = await openLocalStore(deps)
     const overrides = await redis.hgetall(keys.limits)
     const view = { json: () => ({ limits: toLimitsJson(overrides) }), text: () => formatLimits(overrides) }
@@ -62,19 +66,23 @@ const isValidAmount = (amount: unknown): amount is number =>
 
 function toLimitsJson(overrides: LimitOverrides) {
   const limits = resolveLimits(overrides)
-  const globalLimits = limitNames.map((name) => ({ name, amount: limits[name], of: LIMITS[name].of }))
+  const globalLimits = limitNames.map((name) => ({
+    name,
+    amount: limits[name],
+    of: LIMIT_DEFINITIONS[name].of,
+  }))
   const tableLimits = parseTableLimits(overrides).map(({ table, ...limit }) => ({ ...limit, of: table }))
   return [...globalLimits, ...tableLimits].map((item) => ({
     ...item,
-    unit: LIMITS[item.name].unit || null,
-    default: LIMITS[item.name].amount,
+    unit: LIMIT_DEFINITIONS[item.name].unit || null,
+    default: LIMIT_DEFINITIONS[item.name].amount,
   }))
 }
 
 function formatLimits(overrides: LimitOverrides): string {
   const rows = toLimitsJson(overrides).map(({ name, amount, of, default: defaultAmount }) => {
     const unit = formatLimitUnit(name)
-    return [toLimitLabel(name), `${amount}${unit}`, of, `${defaultAmount}${unit}`]
+    return [toLimitCliName(name), `${amount}${unit}`, of, `${defaultAmount}${unit}`]
   })
   return formatTable(['Limit', 'Amount', 'Of', 'Default'], rows)
 }

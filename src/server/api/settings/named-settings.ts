@@ -2,8 +2,8 @@ import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { ApiError, apiErrors, type ErrorValue } from '../../../model/messages/errors.ts'
 import { type CommandResult, commandResults } from '../../../model/messages/results.ts'
-import { type JsonRequest, WARNING_HEADER } from '../../../model/protocol/local-api.ts'
-import type { NamedRecord, NamedSetting } from '../../../model/settings/named-setting.ts'
+import { type JsonFlagRequest, WARNING_HEADER } from '../../../model/protocol/local-api.ts'
+import type { NamedSettingDefinition, NamedSettingRecord } from '../../../model/settings/named-setting.ts'
 import { buildAddEdit, buildDeleteEdit, NAMED_SETTINGS } from '../../../model/settings/registry.ts'
 import { readNamedRecords } from '../../../store/settings/read.ts'
 import { generateApiToken, hashApiToken } from '../../../store/settings/tokens.ts'
@@ -13,7 +13,7 @@ import {
   type MasterForwardDeps,
   openLocalStore,
   replyFromLocalStore,
-  replyWithResults,
+  replyWithCommandResults,
   writeSetting,
 } from '../core/master-forward.ts'
 
@@ -23,7 +23,7 @@ export interface SettingsDeps extends MasterForwardDeps {
 }
 
 export interface NamedSettingRoute {
-  readonly Body: JsonRequest & { readonly name?: unknown }
+  readonly Body: JsonFlagRequest & { readonly name?: unknown }
 }
 
 /** Registers the routes of `netq config ts add|show|del <noun>` for every named setting. */
@@ -39,15 +39,15 @@ export function registerNamedSettingRoutes(server: FastifyInstance, deps: Settin
       if (outcome === 'FULL') throw new ApiError({ code: codes.full, facts: {} } as ErrorValue)
       const result = setting.describeAdded(record, token ?? '')
       if (token) return replyWithToken(reply, request.body, result, token)
-      return replyWithResults(reply, request.body, result)
+      return replyWithCommandResults(reply, request.body, result)
     })
     server.post<NamedSettingRoute>(`/v1/${key}/delete`, async (request, reply) => {
       const name = requireSettingName(request.body)
       const { outcome } = await writeSetting(deps, 'named', buildDeleteEdit(setting, name))
       if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create(codes.unknown, { name }))
-      return replyWithResults(reply, request.body, commandResults.create(codes.deleted, { name }))
+      return replyWithCommandResults(reply, request.body, commandResults.create(codes.deleted, { name }))
     })
-    server.post<{ Body: JsonRequest }>(`/v1/${key}/show`, async (request, reply) => {
+    server.post<{ Body: JsonFlagRequest }>(`/v1/${key}/show`, async (request, reply) => {
       const stored = await readNamedRecords(await openLocalStore(deps), setting)
       const records = setting.withBuiltins?.(stored) ?? stored
       return replyFromLocalStore(deps, reply, request.body, {
@@ -72,11 +72,11 @@ export async function listSettingNames(deps: LocalStoreDeps): Promise<Record<str
 /** Sends a new token. As text, the body is only the token, for scripts, and the explanation is a warning. */
 export function replyWithToken(
   reply: FastifyReply,
-  body: JsonRequest,
+  body: JsonFlagRequest,
   result: CommandResult,
   token: string,
 ): FastifyReply {
-  if (body.json) return replyWithResults(reply, body, result)
+  if (body.json) return replyWithCommandResults(reply, body, result)
   reply.header(WARNING_HEADER, encodeURIComponent(commandResults.format(result)))
   return reply.type('text/plain').send(`${token}\n`)
 }
@@ -85,7 +85,7 @@ export function replyWithToken(
 export function buildNamedRecord(
   { resolveUser, self }: SettingsDeps,
   { body, raw }: FastifyRequest<NamedSettingRoute>,
-): NamedRecord {
+): NamedSettingRecord {
   return { name: requireSettingName(body), created: Date.now(), by: `${resolveUser(raw)} on ${self}` }
 }
 
@@ -96,8 +96,8 @@ export function requireSettingName(body: { name?: unknown } | undefined): string
 }
 
 function formatRecords(
-  { columns, emptyText }: NamedSetting,
-  records: readonly NamedRecord[],
+  { columns, emptyText }: NamedSettingDefinition,
+  records: readonly NamedSettingRecord[],
   now: number,
 ): string {
   if (records.length === 0 && emptyText !== undefined) return `${emptyText}\n`

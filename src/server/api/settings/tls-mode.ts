@@ -2,14 +2,14 @@ import type { FastifyInstance } from 'fastify'
 import type { ServerReport } from '../../../model/cluster/report.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { commandResults } from '../../../model/messages/results.ts'
-import type { JsonRequest } from '../../../model/protocol/local-api.ts'
+import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
 import { REDIS_PORT } from '../../../store/client/constants.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { parseAnonymousClients } from '../../redis/client-list.ts'
 import {
   type MasterForwardDeps,
   replyFromLocalStore,
-  replyWithResults,
+  replyWithCommandResults,
   writeSetting,
 } from '../core/master-forward.ts'
 import { pollCluster } from '../core/poll.ts'
@@ -19,17 +19,20 @@ const MAX_LISTED_CLIENTS = 10
 const CLEAR_TEXT_CLIENT = new RegExp(` laddr=\\S+:${REDIS_PORT} `)
 
 /** Registers the routes of `netq config ts set|show clear-text`. */
-export function registerClearTextRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
-  server.post<{ Body: JsonRequest & { refused?: unknown } }>('/v1/clear-text/set', async (request, reply) => {
-    const refused = request.body?.refused
-    if (typeof refused !== 'boolean') throw new ApiError(apiErrors.create('bad-clear-text'))
-    if (refused) await requireTlsReady(deps)
-    await writeSetting(deps, 'clearText', { refused })
-    deps.controller.wakeUp()
-    const result = commandResults.create(refused ? 'clear-text-refused' : 'clear-text-allowed')
-    return replyWithResults(reply, request.body, result, commandResults.create('look-at-clear-text'))
-  })
-  server.post<{ Body: JsonRequest }>('/v1/clear-text/show', async (request, reply) => {
+export function registerClearTextSettingRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
+  server.post<{ Body: JsonFlagRequest & { refused?: unknown } }>(
+    '/v1/clear-text/set',
+    async (request, reply) => {
+      const refused = request.body?.refused
+      if (typeof refused !== 'boolean') throw new ApiError(apiErrors.create('bad-clear-text'))
+      if (refused) await requireTlsReady(deps)
+      await writeSetting(deps, 'clearText', { refused })
+      deps.controller.wakeUp()
+      const result = commandResults.create(refused ? 'clear-text-refused' : 'clear-text-allowed')
+      return replyWithCommandResults(reply, request.body, result, commandResults.create('look-at-clear-text'))
+    },
+  )
+  server.post<{ Body: JsonFlagRequest }>('/v1/clear-text/show', async (request, reply) => {
     const status = await fetchClearTextStatus(deps)
     const view = { json: () => status, text: () => formatClearTextStatus(status) }
     return replyFromLocalStore(deps, reply, request.body, view)

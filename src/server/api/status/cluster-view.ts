@@ -1,16 +1,18 @@
-import { encodeStatus } from '../../../model/messages/server-status.ts'
+import { encodeServerStatus } from '../../../model/messages/server-status.ts'
 import type { ClusterView } from '../../../model/protocol/local-api.ts'
 import { readMasterChanges } from '../../control/observe/failover-history.ts'
-import { buildServerRows } from '../../control/observe/server-status.ts'
-import { parseValidity } from '../../pki/x509.ts'
-import type { CommandDeps } from '../core/deps.ts'
+import { buildServerStatusRows } from '../../control/observe/server-status.ts'
+import { parseCertificateValidity } from '../../pki/x509.ts'
+import type { AdminCommandDeps } from '../core/deps.ts'
 import { pollCluster } from '../core/poll.ts'
 
 /** Builds the cluster status that the other daemons on this server consume. */
-export async function fetchClusterView(deps: Omit<CommandDeps, 'state' | 'peers'>): Promise<ClusterView> {
+export async function fetchClusterView(
+  deps: Omit<AdminCommandDeps, 'state' | 'peers'>,
+): Promise<ClusterView> {
   const { controller, local, self } = deps
   const { mine: localReport, peers, reports } = await pollCluster({ controller })
-  const rows = buildServerRows({ mine: localReport, peers, roles: new Map(), now: Date.now() })
+  const rows = buildServerStatusRows({ mine: localReport, peers, roles: new Map(), now: Date.now() })
   const { prefix } = controller.secrets
   const [lastChange] = await readMasterChanges(await local.redis(), prefix, 1).catch(() => [])
   return {
@@ -19,7 +21,7 @@ export async function fetchClusterView(deps: Omit<CommandDeps, 'state' | 'peers'
     servers: rows.map(({ server, role, status }) => {
       const report = reports.find(({ ip }) => ip === server)
       const { redis, clock, certificate, backups, policed, notifierSilentSeconds } = report ?? {}
-      const dates = certificate === undefined ? undefined : parseValidity(certificate)
+      const dates = certificate === undefined ? undefined : parseCertificateValidity(certificate)
       return {
         ...{ server, role, status },
         ...(redis?.load ? { room: redis.load } : {}),
@@ -38,6 +40,6 @@ export async function fetchClusterView(deps: Omit<CommandDeps, 'state' | 'peers'
 export function serializeClusterView({ servers, ...rest }: ClusterView): object {
   return {
     ...rest,
-    servers: servers.map(({ status, ...server }) => ({ ...server, ...encodeStatus(status) })),
+    servers: servers.map(({ status, ...server }) => ({ ...server, ...encodeServerStatus(status) })),
   }
 }

@@ -1,4 +1,4 @@
-import type { PeerObservation, ServerReport } from '../../../model/cluster/report.ts'
+import type { PeerPollResult, ServerReport } from '../../../model/cluster/report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { type UnreachableReason, unreachableReasons } from '../../../model/messages/unreachable.ts'
 import { formatTable } from '../../../text/format/table.ts'
@@ -18,11 +18,11 @@ interface ServerConfigRow {
 
 export function buildServerConfigRows(
   localReport: ServerReport,
-  peers: ReadonlyMap<string, PeerObservation>,
+  peers: ReadonlyMap<string, PeerPollResult>,
 ): ServerConfigRow[] {
   const order = localReport.desired?.order ?? [localReport.ip]
   return order.map((ip) => {
-    const probe: PeerObservation | undefined = ip === localReport.ip ? { report: localReport } : peers.get(ip)
+    const probe: PeerPollResult | undefined = ip === localReport.ip ? { report: localReport } : peers.get(ip)
     if (!probe || !('report' in probe)) {
       const reason = probe?.unreachable ?? unreachableReasons.create('not-asked')
       const doing = `unreachable: ${unreachableReasons.format(reason)}`

@@ -1,16 +1,16 @@
 import type { ClusterHealth } from '../../../model/cluster/health.ts'
 import type { ServerReport } from '../../../model/cluster/report.ts'
-import { serverStatuses, toStatusLevel } from '../../../model/messages/server-status.ts'
-import type { ConsoleCluster, ConsoleServer } from '../../../model/protocol/console.ts'
+import { serverStatuses, toStatusSeverity } from '../../../model/messages/server-status.ts'
+import type { ConsoleClusterStatus, ConsoleServerStatus } from '../../../model/protocol/console.ts'
 import { quorumSize } from '../../control/decide/cluster-facts.ts'
-import type { ServerRow } from '../../control/observe/server-status.ts'
+import type { ServerStatusRow } from '../../control/observe/server-status.ts'
 import { pollCluster } from '../core/poll.ts'
-import { type AgentSummary, readServerStatusRows, type ServerStatusDeps } from './show-servers.ts'
+import { type AgentHealthSummary, readServerStatusRows, type ServerStatusDeps } from './show-servers.ts'
 
 /** Builds the console's overview: the data of `show server` and `check`, with supporting details. */
 export async function fetchConsoleOverview(
   deps: ServerStatusDeps & { check(): ClusterHealth },
-): Promise<ConsoleCluster> {
+): Promise<ConsoleClusterStatus> {
   const [poll, agents] = await Promise.all([pollCluster(deps), deps.agents()])
   const now = Date.now()
   const rows = await readServerStatusRows(deps, poll, now)
@@ -36,10 +36,10 @@ function summarizeSentinels(reports: readonly ServerReport[], { length: all }: r
 }
 
 function toConsoleServer(
-  { server, role, master, status, since }: ServerRow,
+  { server, role, master, status, since }: ServerStatusRow,
   reports: readonly ServerReport[],
-  agents: AgentSummary | undefined,
-): ConsoleServer {
+  agents: AgentHealthSummary | undefined,
+): ConsoleServerStatus {
   const report = reports.find(({ ip }) => ip === server)
   const replica = reports.find(({ ip }) => ip === master)?.redis?.replicas.find(({ ip }) => ip === server)
   const load = report?.redis?.load
@@ -47,7 +47,7 @@ function toConsoleServer(
     server,
     role,
     status: serverStatuses.format(status),
-    grade: toStatusLevel(status.code) ?? null,
+    grade: toStatusSeverity(status.code) ?? null,
     since: since === undefined ? null : since / 1000,
     redis: report ? report.redis !== undefined : null,
     sentinel: report ? report.sentinel !== undefined : null,

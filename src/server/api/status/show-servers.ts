@@ -8,16 +8,16 @@ import { toPrintable } from '../../../text/format/table.ts'
 import { formatBytes } from '../../../text/format/units.ts'
 import { buildServerDetail, toServerDetailJson } from '../../control/observe/server-detail.ts'
 import {
-  buildServerRows,
+  buildServerStatusRows,
   formatServerTable,
-  type ServerRow,
+  type ServerStatusRow,
   type StoredRoles,
   toServersJson,
 } from '../../control/observe/server-status.ts'
-import type { CommandDeps } from '../core/deps.ts'
+import type { AdminCommandDeps } from '../core/deps.ts'
 import { type LocalStoreDeps, openLocalStore } from '../core/master-forward.ts'
 import { formatPendingChanges, listPendingChanges, toPendingChangesJson } from '../core/pending.ts'
-import { type ClusterPoll, pollCluster } from '../core/poll.ts'
+import { type ClusterPollResult, pollCluster } from '../core/poll.ts'
 
 /** Above this fraction of capacity the log is trimmed, and `show server` prints a memory breakdown. */
 const LOW_MEMORY_FRACTION = 0.75
@@ -72,12 +72,12 @@ function formatMemoryUsage(usage: StoreMemoryUsage | undefined): string {
   ].join('\n')
 }
 
-export interface ServerStatusDeps extends CommandDeps {
+export interface ServerStatusDeps extends AdminCommandDeps {
   /** Resolves to undefined while the store is unreachable. */
-  agents(): Promise<AgentSummary | undefined>
+  agents(): Promise<AgentHealthSummary | undefined>
 }
 
-export interface AgentSummary {
+export interface AgentHealthSummary {
   /** A one-line summary of agent health. */
   readonly description: string
   /** The number of agents reporting to the current master. */
@@ -122,11 +122,14 @@ export async function renderServerStatus(
 /** Builds one status row per server, with the time of its last change. `now` is in ms since the epoch. */
 export async function readServerStatusRows(
   deps: ServerStatusDeps,
-  { mine: localReport, peers }: ClusterPoll,
+  { mine: localReport, peers }: ClusterPollResult,
   now: number,
-): Promise<ServerRow[]> {
+): Promise<ServerStatusRow[]> {
   const roles = await readRoles(deps)
-  return deps.controller.statusAges.update(buildServerRows({ mine: localReport, peers, roles, now }), now)
+  return deps.controller.statusAges.update(
+    buildServerStatusRows({ mine: localReport, peers, roles, now }),
+    now,
+  )
 }
 
 /**

@@ -1,14 +1,14 @@
 import type { ClusterSecrets } from '../../../config/secrets.ts'
 import type { ServiceSupervisor } from '../../../platform/daemon/supervisor.ts'
-import type { Log } from '../../../platform/log.ts'
-import type { Paths } from '../../../platform/paths.ts'
+import type { Logger } from '../../../platform/log.ts'
+import type { InstallPaths } from '../../../platform/paths.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
 import type { AdminConnections } from '../../redis/admin-connections.ts'
 
 /** Dependencies of the code that executes control actions. */
 export interface ActionDeps {
-  readonly paths: Paths
+  readonly paths: InstallPaths
   readonly address: string | undefined
   readonly services: ServiceSupervisor
   readonly local: AdminConnections
@@ -16,7 +16,7 @@ export interface ActionDeps {
   readonly peers: PeerClient | undefined
   /** Admin password of the local Redis and Sentinel. */
   readonly admin: string
-  readonly log: Log
+  readonly log: Logger
 }
 
 /** Adds the changing state that ActionExecutor shares with its helpers. */
@@ -27,7 +27,7 @@ export interface ActionContext extends ActionDeps {
 }
 
 /** Unwraps a dependency that exists only once the server has an address, such as the peer client. */
-export function requireAddressed<T>(value: T | undefined): T {
+export function requireAddressDependency<T>(value: T | undefined): T {
   if (value === undefined) throw new Error('this server has no address: set NETQ_ADDRESS')
   return value
 }

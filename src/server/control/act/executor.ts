@@ -6,12 +6,12 @@ import { LEGACY_ADMIN_USER, REDIS_PORT } from '../../../store/client/constants.t
 import { loadLuaLibrary } from '../../../store/client/functions.ts'
 import { buildDefaultUserAcl, buildLegacyAdminAcl } from '../../redis/acl.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
-import { linkToArchive } from '../../redis/data-directory.ts'
+import { hardLinkDataToArchive } from '../../redis/data-directory.ts'
 import { forceSentinelFailover, setSentinelInfoPeriod } from '../../redis/sentinel.ts'
 import { collectReports, findHighestEpoch, quorumSize } from '../decide/cluster-facts.ts'
-import type { ControlAction, ControlView } from '../decide/types.ts'
-import { type ActionDeps, requireAddressed } from './deps.ts'
-import { formatPublishedPins, MasterHousekeeping } from './housekeeping.ts'
+import type { ControlAction, ControlDecisionInput } from '../decide/types.ts'
+import { type ActionDeps, requireAddressDependency } from './deps.ts'
+import { formatCertificatePins, LimitsAndRetentionUpdater } from './housekeeping.ts'
 import { MembershipExecutor } from './membership.ts'
 import { RedisLauncher } from './redis-launcher.ts'
 import { RestoreExecutor } from './restore.ts'
@@ -29,7 +29,7 @@ interface ExecutorOptions extends ActionDeps {
 export class ActionExecutor {
   private readonly deps: ActionDeps
   private readonly caBundle: PeerCaBundle
-  readonly housekeeping = new MasterHousekeeping()
+  readonly housekeeping = new LimitsAndRetentionUpdater()
   readonly restore: RestoreExecutor
   private readonly redisLauncher: RedisLauncher
   private readonly sentinelLauncher: SentinelLauncher
@@ -69,7 +69,7 @@ export class ActionExecutor {
   }
 
   /** Rejects if the action fails. */
-  async execute(action: ControlAction, view: ControlView): Promise<void> {
+  async execute(action: ControlAction, view: ControlDecisionInput): Promise<void> {
     const { paths, local, services, state } = this.deps
     if (this.caBundle.update(view) && view.mine.redis?.onlyTls) {
       // Redis reloads the CA file when the setting is set again; Sentinel needs a restart.
@@ -151,8 +151,8 @@ export class ActionExecutor {
   }
 
   /** Asks `helper` to fail over, and wakes the other peers so that they follow the new master promptly. */
-  private async requestFailover(helper: string, view: ControlView): Promise<void> {
-    const peers = requireAddressed(this.deps.peers)
+  private async requestFailover(helper: string, view: ControlDecisionInput): Promise<void> {
+    const peers = requireAddressDependency(this.deps.peers)
     await peers.failover(helper, findHighestEpoch(collectReports(view)))
     for (const ip of view.peers.keys()) if (ip !== helper) void peers.wakeUp(ip).catch(() => {})
   }
@@ -192,18 +192,20 @@ export class ActionExecutor {
     const { paths, log } = this.deps
     const subject = `demoting this server to a replica of ${master}`
     try {
-      log.warning(`${subject}; its data is archived in ${linkToArchive(paths)}`)
+      log.warning(`${subject}; its data is archived in ${hardLinkDataToArchive(paths)}`)
     } catch (error) {
       // Demote anyway: split brain is worse than a missing archive.
       log.error(`${subject}; cannot archive its data: ${errorMessage(error)}`)
     }
   }
 
-  private async runElection(epoch: number, view: ControlView): Promise<void> {
+  private async runElection(epoch: number, view: ControlDecisionInput): Promise<void> {
     const peers = [...view.peers.keys()]
     if (!this.deps.state.voteFor(epoch, view.self))
       throw new Error(`this server has already voted for another candidate in epoch ${epoch}`)
-    const granted = await Promise.all(peers.map((ip) => requireAddressed(this.deps.peers).vote(ip, epoch)))
+    const granted = await Promise.all(
+      peers.map((ip) => requireAddressDependency(this.deps.peers).vote(ip, epoch)),
+    )
     const votes = 1 + granted.filter(Boolean).length
     const needed = quorumSize(peers.length + 1)
     if (votes < needed)
@@ -230,7 +232,10 @@ export class ActionExecutor {
     await callStoreFunction(redis, 'netq_cluster', clusterId, String(generation), servers)
   }
 
-  private async writeHeartbeat(roles: Readonly<Record<string, string>>, view: ControlView): Promise<void> {
+  private async writeHeartbeat(
+    roles: Readonly<Record<string, string>>,
+    view: ControlDecisionInput,
+  ): Promise<void> {
     const redis = await this.deps.local.redis()
     const epoch = Math.max(view.mine.sentinel?.epoch ?? 0, this.deps.state.vote.epoch)
     const staged = view.mine.redis?.staged !== undefined
@@ -238,7 +243,7 @@ export class ActionExecutor {
     const args = [epoch, cutoffs.log, cutoffs.stats, this.promotionCause].map(String)
     await callStoreFunction(redis, 'netq_marker', ...args, ...Object.entries(roles).flat())
     this.promotionCause = MASTER_CHANGE_CAUSES.failover
-    const certificates = formatPublishedPins(view)
+    const certificates = formatCertificatePins(view)
     if (certificates !== (view.mine.redis?.certificates ?? ''))
       await callStoreFunction(redis, 'netq_vouch', certificates)
   }

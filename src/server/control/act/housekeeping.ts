@@ -6,14 +6,14 @@ import { buildStoreKeys } from '../../../store/client/keys.ts'
 import { FINGERPRINT_PATTERN } from '../../../text/net/fingerprint.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { collectReports } from '../decide/cluster-facts.ts'
-import type { ControlView } from '../decide/types.ts'
-import { parseDataMemory, StreamRetention, StreamSizeEstimator } from './stream-retention.ts'
+import type { ControlDecisionInput } from '../decide/types.ts'
+import { parseRedisMemoryUsage, StreamRetention, StreamSizeEstimator } from './stream-retention.ts'
 
 /**
  * Returns the pins published to agents, as `<address> <fingerprint> ...`. Agents use only TLS with a pinned
  * server, so it is listed once its Redis and Sentinel both offer TLS. An unreachable server keeps its pin.
  */
-export function formatPublishedPins(view: ControlView): string {
+export function formatCertificatePins(view: ControlDecisionInput): string {
   const { mine } = view
   const reports = collectReports(view)
   const published = mine.redis?.certificates?.split(' ') ?? []
@@ -42,7 +42,7 @@ const MEMORY_USAGE_SAMPLES = 1000
 const STREAMS = ['log', 'stats'] as const
 
 /** The master's once-a-second maintenance: publishes the effective limits and adapts stream retention. */
-export class MasterHousekeeping {
+export class LimitsAndRetentionUpdater {
   private readonly retention = new StreamRetention()
   private readonly sizes = { log: new StreamSizeEstimator(), stats: new StreamSizeEstimator() }
   private lastRunAt = Number.NEGATIVE_INFINITY
@@ -74,7 +74,7 @@ export class MasterHousekeeping {
       callStoreFunction(redis, 'netq_tend', text.join(' ')) as Promise<string[]>,
     ])
     const now = Date.now()
-    const dataMemory = parseDataMemory(memory, settings)
+    const dataMemory = parseRedisMemoryUsage(memory, settings)
     const oldest = firstEntries.map(([entry]) => (entry ? parseEntryTime(entry[0]) : now))
     const isContinuous = performance.now() - this.lastRunAt < STALE_AFTER_MS
     for (const [i, name] of STREAMS.entries()) {

@@ -9,10 +9,10 @@ import {
   SENTINEL_USER,
 } from '../../../store/client/constants.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
-import { FENCE_ADDRESS } from '../../redis/config.ts'
-import { moveToArchive } from '../../redis/data-directory.ts'
-import type { ControlView } from '../decide/types.ts'
-import { type ActionDeps, requireAddressed } from './deps.ts'
+import { FENCED_MASTER_ADDRESS } from '../../redis/config.ts'
+import { moveDataToArchive } from '../../redis/data-directory.ts'
+import type { ControlDecisionInput } from '../decide/types.ts'
+import { type ActionDeps, requireAddressDependency } from './deps.ts'
 import { getPeerTlsOptions } from './tls.ts'
 
 /** Time for a replica to acknowledge a new list. Shorter than the admin connection's command timeout. */
@@ -36,13 +36,13 @@ export class MembershipExecutor {
   }
 
   /** Joins the cluster of `member`. Standalone data is archived, and Redis then starts empty. */
-  async join(member: string, view: ControlView): Promise<void> {
+  async join(member: string, view: ControlDecisionInput): Promise<void> {
     const observation = view.peers.get(member)
     const clusterConfig = observation && 'report' in observation ? observation.report.desired : undefined
     if (!clusterConfig) throw new Error(`${member} is no longer reachable`)
-    const key = await requireAddressed(this.deps.peers).clusterKey(member)
+    const key = await requireAddressDependency(this.deps.peers).clusterKey(member)
     await this.deps.services.stop('redis')
-    const archivePath = moveToArchive(this.deps.paths)
+    const archivePath = moveDataToArchive(this.deps.paths)
     if ((view.mine.redis?.applied ?? 0) > 0)
       this.deps.log.warning(`archived this server's standalone data in ${archivePath}`)
     writeSecrets(this.deps.paths, key)
@@ -66,7 +66,7 @@ export class MembershipExecutor {
 
   leave(generation: number): void {
     const { clusterId } = this.deps.state.desired!
-    this.deps.state.leave({ clusterId, generation, order: [requireAddressed(this.deps.address)] })
+    this.deps.state.leave({ clusterId, generation, order: [requireAddressDependency(this.deps.address)] })
   }
 
   /**
@@ -77,7 +77,7 @@ export class MembershipExecutor {
     const { paths, services, state, log } = this.deps
     await services.stop('sentinel')
     await services.stop('redis')
-    log.warning(`this server left the cluster; its data is archived in ${moveToArchive(paths)}`)
+    log.warning(`this server left the cluster; its data is archived in ${moveDataToArchive(paths)}`)
     this.secrets = generateSecrets(paths)
     state.leave(ended)
   }
@@ -92,7 +92,11 @@ export class MembershipExecutor {
     // Send the credentials only to former members, which already know them.
     for (const host of removedServers.filter((ip) => this.deps.state.pin(ip) !== undefined)) {
       await this.detach(host, SENTINEL_PORT, ['SENTINEL', 'REMOVE', SENTINEL_MASTER_NAME])
-      await this.detach(host, REDIS_PORT, ['SLAVEOF', FENCE_ADDRESS.ip, String(FENCE_ADDRESS.port)])
+      await this.detach(host, REDIS_PORT, [
+        'SLAVEOF',
+        FENCED_MASTER_ADDRESS.ip,
+        String(FENCED_MASTER_ADDRESS.port),
+      ])
     }
   }
 

@@ -1,8 +1,8 @@
 import { ensureServiceLogFile, readServiceAccount } from '../../../platform/accounts.ts'
 import { quarantineIfDirectory, replaceFile } from '../../../platform/files.ts'
 import { pluralize } from '../../../text/format/prose.ts'
-import { formatRedisConfig, type RedisStartOptions } from '../../redis/config.ts'
-import { isAofCorrupt, moveToArchive, prepareDataDirectory } from '../../redis/data-directory.ts'
+import { formatRedisConfig, type RedisConfigParams } from '../../redis/config.ts'
+import { isAofCorrupt, moveDataToArchive, prepareDataDirectory } from '../../redis/data-directory.ts'
 import type { ActionContext } from './deps.ts'
 
 /** After this many starts that ended while loading, Redis is started only every RESTART_BACKOFF_MS. */
@@ -33,7 +33,7 @@ export class RedisLauncher {
     }
     this.failedLoads++
     this.startedAt = now
-    const follow: RedisStartOptions['follow'] = as === 'fenced' ? 'nobody' : { ip: as.replicaOf }
+    const follow: RedisConfigParams['follow'] = as === 'fenced' ? 'nobody' : { ip: as.replicaOf }
     const options = { address, follow, member: state.desired?.formed === true, onlyTls }
     ensureServiceLogFile(paths, paths.logs.redis)
     const limit = await this.deps.services.memoryLimit?.('redis')
@@ -64,7 +64,7 @@ export class RedisLauncher {
   /** The archive is only for diagnosis: the master has all of this data. */
   async archiveCorruptData(): Promise<void> {
     await this.deps.services.stop('redis')
-    const path = moveToArchive(this.deps.paths, 'damaged')
+    const path = moveDataToArchive(this.deps.paths, 'damaged')
     this.resetLoadState()
     this.deps.log.warning(
       `the Redis data on disk is corrupt and was moved to ${path}; resyncing from the master`,

@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import type { ArchiveStatus } from '../../../model/cluster/report.ts'
-import { publishFile } from '../../../platform/files.ts'
+import type { PreRestoreArchiveStatus } from '../../../model/cluster/report.ts'
+import { commitTempFile } from '../../../platform/files.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { formatBackupName } from '../../backup/files.ts'
 import { freeBackupSpace } from '../../backup/retention.ts'
@@ -13,7 +13,7 @@ import type { ActionContext } from './deps.ts'
 export class RestoreExecutor {
   private readonly deps: ActionContext
   /** State of the last safety copy, if any. */
-  aside: ArchiveStatus | undefined
+  aside: PreRestoreArchiveStatus | undefined
 
   constructor(deps: ActionContext) {
     this.deps = deps
@@ -48,7 +48,7 @@ export class RestoreExecutor {
         ...{ paths, store, prefix: this.deps.secrets().prefix, target },
         reserveSpace: async (needs) => void (await freeBackupSpace(needs, [])),
       })
-      publishFile(target, path)
+      commitTempFile(target, path)
       return path
     } catch (error) {
       // An empty directory would count against the number of safety copies that are retained.

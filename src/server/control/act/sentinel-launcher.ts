@@ -4,7 +4,7 @@ import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../../
 import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
 import { formatSentinelConfig, parseSentinelEpoch } from '../../redis/config.ts'
 import { setSentinelInfoPeriod } from '../../redis/sentinel.ts'
-import { type ActionContext, requireAddressed } from './deps.ts'
+import { type ActionContext, requireAddressDependency } from './deps.ts'
 
 const START_TIMEOUT_MS = 2000
 
@@ -36,7 +36,7 @@ export class SentinelLauncher {
   private async restart(master: string, epoch: number): Promise<void> {
     const { paths, admin, services, local, state, log } = this.deps
     const { order, clusterId } = state.desired!
-    const address = requireAddressed(this.deps.address)
+    const address = requireAddressDependency(this.deps.address)
     const options = { address, order, clusterId, master, onlyTls: isRedisTlsOnly(paths) }
     const secrets = this.deps.secrets()
     await services.stop('sentinel')

@@ -83,7 +83,7 @@ interface StreamUsage {
   readonly oldest: number
 }
 
-export interface RetentionInput extends DataMemory {
+export interface StreamRetentionInput extends DataMemory {
   readonly log: StreamUsage
   readonly stats: StreamUsage
   readonly hosts: number
@@ -95,7 +95,7 @@ export interface RetentionInput extends DataMemory {
  * Parses the replies of INFO memory and CONFIG GET. Client, replication and AOF buffers are not data, so
  * connections or a lagging replica cannot shorten retention. server/redis/config.ts budgets them separately.
  */
-export function parseDataMemory(info: string, config: readonly string[]): DataMemory {
+export function parseRedisMemoryUsage(info: string, config: readonly string[]): DataMemory {
   const memory = new RedisInfo(info)
   const setting = (name: string) => Number(config[config.indexOf(name) + 1] ?? 0)
   const buffers =
@@ -128,7 +128,7 @@ export class StreamRetention {
    * Called once a second on the master.
    * @returns the cutoff times for trimming, in Unix milliseconds
    */
-  adapt(input: RetentionInput, now: number): { log: number; stats: number } {
+  adapt(input: StreamRetentionInput, now: number): { log: number; stats: number } {
     const { taken, most, log, stats, hosts, minLogRetentionMs } = input
     const isCritical = taken > CRITICAL_USAGE * most
     const mustShrink = ({ bytes }: StreamUsage, { budget, beyond, within }: typeof LOG_THRESHOLDS) =>

@@ -1,10 +1,10 @@
 import type { Redis } from 'ioredis'
-import { PROTOCOL } from '../../../model/protocol/version.ts'
+import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
 import { connectRedis } from '../../../store/client/connection.ts'
 import { LEGACY_ADMIN_USER, REDIS_PORT } from '../../../store/client/constants.ts'
-import { demoteMaster, promoteAtOffset } from '../../redis/switchover.ts'
-import type { ControlView } from '../decide/types.ts'
-import { type ActionContext, requireAddressed } from './deps.ts'
+import { demoteMaster, promoteWhenCaughtUp } from '../../redis/switchover.ts'
+import type { ControlDecisionInput } from '../decide/types.ts'
+import { type ActionContext, requireAddressDependency } from './deps.ts'
 import { getPeerTlsOptions } from './tls.ts'
 
 /** Executes this server's side of a switchover, as the old master or as the candidate. */
@@ -15,12 +15,16 @@ export class SwitchoverExecutor {
     this.deps = deps
   }
 
-  async demote(to: string, view: ControlView): Promise<void> {
-    const self = requireAddressed(this.deps.address)
-    const peers = requireAddressed(this.deps.peers)
+  async demote(to: string, view: ControlDecisionInput): Promise<void> {
+    const self = requireAddressDependency(this.deps.address)
+    const peers = requireAddressDependency(this.deps.peers)
     const redis = await this.deps.local.redis()
     const observation = view.peers.get(to)
-    if (observation && 'report' in observation && observation.report.protocol >= PROTOCOL.localAdministration)
+    if (
+      observation &&
+      'report' in observation &&
+      observation.report.protocol >= PROTOCOL_VERSIONS.localAdministration
+    )
       await demoteMaster(redis, to, (offset) => peers.promote(to, offset), getPeerTlsOptions(this.deps, to))
     else await this.demoteToLegacyPeer(redis, self, to)
     await peers.wakeUp(to)
@@ -31,7 +35,7 @@ export class SwitchoverExecutor {
     const login = { username: LEGACY_ADMIN_USER, password: this.deps.secrets().legacyAdmin }
     const candidate = await connectRedis({ host: to, port: REDIS_PORT, login })
     try {
-      await demoteMaster(redis, to, (offset) => promoteAtOffset(candidate, to, self, offset))
+      await demoteMaster(redis, to, (offset) => promoteWhenCaughtUp(candidate, to, self, offset))
     } finally {
       candidate.disconnect()
     }
@@ -41,6 +45,12 @@ export class SwitchoverExecutor {
   async promote(master: string, offset: number, isAwaited: () => boolean): Promise<void> {
     const { state, local, address } = this.deps
     state.requireMember()
-    await promoteAtOffset(await local.redis(), requireAddressed(address), master, offset, isAwaited)
+    await promoteWhenCaughtUp(
+      await local.redis(),
+      requireAddressDependency(address),
+      master,
+      offset,
+      isAwaited,
+    )
   }
 }

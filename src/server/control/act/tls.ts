@@ -3,17 +3,17 @@ import type { TLSSocket } from 'node:tls'
 import type { Redis } from 'ioredis'
 import { readServiceAccount } from '../../../platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../../platform/files.ts'
-import type { Paths } from '../../../platform/paths.ts'
+import type { InstallPaths } from '../../../platform/paths.ts'
 import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
 import { REDIS_PORT, toTlsPort } from '../../../store/client/constants.ts'
 import { getSignerFingerprint } from '../../../store/ingest/dial.ts'
 import type { PeerTlsOptions } from '../../redis/switchover.ts'
 import { collectMemberReports, collectReports, listMasters } from '../decide/cluster-facts.ts'
-import type { ControlView } from '../decide/types.ts'
+import type { ControlDecisionInput } from '../decide/types.ts'
 import type { ActionDeps } from './deps.ts'
 
 /** Switches a running Redis to TLS-only, or back to also accepting clear text. */
-export async function setRedisTlsOnly(redis: Redis, paths: Paths, tlsOnly: boolean): Promise<void> {
+export async function setRedisTlsOnly(redis: Redis, paths: InstallPaths, tlsOnly: boolean): Promise<void> {
   const set = (...settings: (string | number)[]) => redis.call('CONFIG', 'SET', ...settings)
   if (tlsOnly) {
     await set('tls-ca-cert-file', paths.peerCaBundle, 'tls-replication', 'yes')
@@ -27,7 +27,7 @@ export async function setRedisTlsOnly(redis: Redis, paths: Paths, tlsOnly: boole
 }
 
 /** Returns the TLS mode for a starting Redis: the master's setting if known, or else the previous mode. */
-export function shouldStartTlsOnly(view: ControlView, paths: Paths): boolean {
+export function shouldStartTlsOnly(view: ControlDecisionInput, paths: InstallPaths): boolean {
   if (!view.mine.desired?.formed) return isRedisTlsOnly(paths)
   const members = collectMemberReports(view)
   const [master] = listMasters(members)
@@ -64,7 +64,7 @@ export class PeerCaBundle {
   }
 
   /** Rewrites the file if necessary. @returns whether it changed */
-  update(view: ControlView): boolean {
+  update(view: ControlDecisionInput): boolean {
     const { paths, state, log } = this.deps
     const { peerCaBundle } = paths
     const previous = this.written ?? readIfRegularFile(peerCaBundle) ?? ''

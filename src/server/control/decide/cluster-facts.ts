@@ -1,12 +1,12 @@
 import type {
   ClusterMembership,
-  PeerObservation,
+  PeerPollResult,
   SentinelReport,
   ServerReport,
 } from '../../../model/cluster/report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { type UnreachableReason, unreachableReasons } from '../../../model/messages/unreachable.ts'
-import type { ControlAction, ControlDecision, ControlView } from './types.ts'
+import type { ControlAction, ControlDecision, ControlDecisionInput } from './types.ts'
 
 /** Quorum loss counts only after this time, which is longer than one poll interval. */
 const QUORUM_LOSS_GRACE_MS = 700
@@ -14,7 +14,7 @@ const QUORUM_LOSS_GRACE_MS = 700
 /** The reports of the servers that responded. */
 export type ReportsByAddress = ReadonlyMap<string, ServerReport>
 
-type Observations = Pick<ControlView, 'mine' | 'peers'>
+type Observations = Pick<ControlDecisionInput, 'mine' | 'peers'>
 
 export function collectReports({ mine, peers }: Observations): Map<string, ServerReport> {
   const reports = new Map<string, ServerReport>([[mine.ip, mine]])
@@ -23,14 +23,14 @@ export function collectReports({ mine, peers }: Observations): Map<string, Serve
 }
 
 /** Returns why there is no report from a peer. */
-export const getUnreachableReason = (seen: PeerObservation | undefined): UnreachableReason =>
+export const getUnreachableReason = (seen: PeerPollResult | undefined): UnreachableReason =>
   seen && 'unreachable' in seen ? seen.unreachable : unreachableReasons.create('not-asked')
 
 /**
  * Returns the master's clock at the time of the reports, in Unix milliseconds. Heartbeat ages must use this
  * clock, because the servers' clocks can differ arbitrarily. Falls back to the reporting server's clock.
  */
-export function getHeartbeatClock(
+export function getMasterClockTime(
   report: ServerReport,
   master: ServerReport | undefined,
   now: number,
@@ -82,7 +82,7 @@ export function isFailoverInProgress(members: ReportsByAddress): boolean {
  * Returns true if a Sentinel has `ip` as master in a newer epoch than the majority. The others learn that
  * within 2 s; a forced failover in the meantime would elect yet another master.
  */
-export function isNamedInNewerEpoch(ip: string, members: ReportsByAddress): boolean {
+export function isMasterInNewerEpoch(ip: string, members: ReportsByAddress): boolean {
   const epoch = findSentinelMaster(members)?.epoch ?? 0
   return [...members.values()].some(({ sentinel }) => sentinel?.master === ip && sentinel.epoch > epoch)
 }

@@ -8,7 +8,7 @@ import {
   getPendingServerList,
   getUnreachableReason,
   isFailoverInProgress,
-  isNamedInNewerEpoch,
+  isMasterInNewerEpoch,
   listMasters,
   noAction,
   type ReportsByAddress,
@@ -22,17 +22,17 @@ import {
   hasNewerData,
   hasSentinelFailoverStalled,
 } from './election.ts'
-import { decideProposal, findSwitchoverCandidate, hasSwitchedOverToSelf } from './reconfigure.ts'
-import { decideSafetyCopy, decideStandaloneRestore } from './restore.ts'
+import { decideProposalStep, findSwitchoverCandidate, hasSwitchedOverToSelf } from './reconfigure.ts'
+import { decidePreRestoreCopy, decideStandaloneRestore } from './restore.ts'
 import { decideLegacyAdminAccess, decideRollingRestart } from './rolling-restart.ts'
 import {
   decideDisagreeingSentinelRestart,
   decideStaleSentinelRestart,
   isReadyForSentinel,
-  toSentinelStart,
+  toStartSentinelAction,
 } from './sentinels.ts'
 import { decideTlsMode } from './tls-mode.ts'
-import type { ControlDecision, ControlView } from './types.ts'
+import type { ControlDecision, ControlDecisionInput } from './types.ts'
 
 const toReason = controllerReasons.create
 
@@ -51,7 +51,7 @@ const toReason = controllerReasons.create
  * batches) promotes itself once a majority is present. Each member votes once per epoch
  * (server/control/act/executor.ts), so a partial partition cannot elect two masters.
  */
-export function decideNextAction(view: ControlView): ControlDecision {
+export function decideNextAction(view: ControlDecisionInput): ControlDecision {
   const desired = view.mine.desired
   if (!desired) return decideStandalone(view)
   if (!desired.formed) return decideFormation(view, desired.order)
@@ -68,7 +68,7 @@ const SPLIT_BRAIN_GRACE_MS = 1500
  */
 const WRONG_MASTER_GRACE_MS = 5000
 
-function decideStandalone(view: ControlView): ControlDecision {
+function decideStandalone(view: ControlDecisionInput): ControlDecision {
   const { mine, isConfigApplied } = view
   const { redis, sentinel } = mine
   if (redis?.loading) return noAction('redis-loading')
@@ -87,7 +87,7 @@ function decideStandalone(view: ControlView): ControlDecision {
   return decideTlsMode(view, redis, new Map()) ?? decideStandaloneRestore(view, toReason('alone'))
 }
 
-function decideFormation(view: ControlView, order: readonly string[]): ControlDecision {
+function decideFormation(view: ControlDecisionInput, order: readonly string[]): ControlDecision {
   const { mine, self } = view
   const formedPeer = [...collectReports(view).values()].find(
     (r) =>
@@ -126,7 +126,7 @@ function decideFormation(view: ControlView, order: readonly string[]): ControlDe
   return wait(toReason('waiting-for-first', { server: order[0]! }))
 }
 
-function decideMember(view: ControlView, order: readonly string[]): ControlDecision {
+function decideMember(view: ControlDecisionInput, order: readonly string[]): ControlDecision {
   const { mine, self } = view
   const members = collectMemberReports(view)
   const agreed = findSentinelMaster(members)
@@ -176,14 +176,14 @@ function decideMember(view: ControlView, order: readonly string[]): ControlDecis
       hasSwitchedOverToSelf(sentinelMaster, view, members, masters)
     ) {
       if (isFailoverInProgress(members)) return noAction('sentinels-learning')
-      if (!isNamedInNewerEpoch(self, members))
+      if (!isMasterInNewerEpoch(self, members))
         return toDecision({ do: 'finish-switchover' }, 'took-over', { server: sentinelMaster })
     }
-    if (sentinelDue) return toDecision(toSentinelStart(members, self), 'watching-replicas')
+    if (sentinelDue) return toDecision(toStartSentinelAction(members, self), 'watching-replicas')
     const minReplicas = redis.replicas.length > 0 || redis.minReplicas > 0 ? 1 : 0
     if (!view.isConfigApplied || redis.minReplicas !== minReplicas)
       return toDecision({ do: 'apply-settings', minReplicas }, 'master-settings')
-    const change = decideProposal(view, members, order)
+    const change = decideProposalStep(view, members, order)
     if (change && 'action' in change) return change
     const roles = Object.fromEntries(order.map((ip) => [ip, ip === self ? 'master' : 'replica']))
     return { action: { do: 'heartbeat', roles }, reason: change?.wait ?? toReason('idle') }
@@ -204,14 +204,18 @@ function decideMember(view: ControlView, order: readonly string[]): ControlDecis
     (isUnmanaged || view.wrongMasterMs > WRONG_MASTER_GRACE_MS)
   if (fenced || followsWrongMaster)
     return toDecision({ do: 'follow', master }, 'following', { server: master })
-  if (sentinelDue) return toDecision(toSentinelStart(members, master), 'watching-master', { server: master })
+  if (sentinelDue)
+    return toDecision(toStartSentinelAction(members, master), 'watching-master', { server: master })
   return redis.linkUp
-    ? (decideSafetyCopy(view) ?? noAction('replica', { server: redis.follows! }))
+    ? (decidePreRestoreCopy(view) ?? noAction('replica', { server: redis.follows! }))
     : noAction('waiting-for-link', { server: redis.follows! })
 }
 
 /** Adopts the newest membership known to the store or the peers. A server that is no longer in it leaves. */
-function decideMembershipUpdate(view: ControlView, members: ReportsByAddress): ControlDecision | undefined {
+function decideMembershipUpdate(
+  view: ControlDecisionInput,
+  members: ReportsByAddress,
+): ControlDecision | undefined {
   const { redis, desired } = view.mine
   const current = redis && (redis.role === 'master' || redis.linkUp) && redis.clusterId === desired!.clusterId
   const stored =
@@ -241,7 +245,7 @@ function decideMembershipUpdate(view: ControlView, members: ReportsByAddress): C
  * Completes a committed change to standalone once a peer has seen it. Otherwise a partitioned server would
  * continue standalone while the others elect their own master.
  */
-function decideDisableHa(view: ControlView, generation: number): ControlDecision | undefined {
+function decideDisableHa(view: ControlDecisionInput, generation: number): ControlDecision | undefined {
   const { mine, peers, self } = view
   const isAcknowledged = [...peers.values()].some(
     ({ newer }) => newer?.generation === generation && newer.order.join() === self,
@@ -253,7 +257,7 @@ function decideDisableHa(view: ControlView, generation: number): ControlDecision
 
 /** Decides how to start a member's stopped Redis. */
 function decideRedisStart(
-  view: ControlView,
+  view: ControlDecisionInput,
   reports: ReportsByAddress,
   sentinelMaster: string | undefined,
   master: string | undefined,

@@ -7,7 +7,7 @@ import {
   type ReportsByAddress,
   toDecision,
 } from './cluster-facts.ts'
-import type { ControlDecision, ControlView } from './types.ts'
+import type { ControlDecision, ControlDecisionInput } from './types.ts'
 
 /** Time that an election with two servers present waits for the third. */
 const WAIT_FOR_THIRD_MS = 8000
@@ -33,7 +33,7 @@ const isActivelyFailingOver = ({ sentinel }: ServerReport) => sentinel?.failover
  * every Sentinel (or its server, during TILT) must consider the master lost.
  */
 export function hasSentinelFailoverStalled(
-  view: ControlView,
+  view: ControlDecisionInput,
   reports: ReportsByAddress,
   sentinelMaster: string,
 ): boolean {
@@ -53,7 +53,7 @@ export function hasSentinelFailoverStalled(
 
 /** Decides for a running replica that sees no master. */
 export function decideElection(
-  view: ControlView,
+  view: ControlDecisionInput,
   reports: ReportsByAddress,
   order: readonly string[],
   sentinelMaster: string | undefined,
@@ -98,7 +98,7 @@ export function decideElection(
  * of 5 failovers on a busy machine).
  */
 export function decideFastFailover(
-  view: ControlView,
+  view: ControlDecisionInput,
   members: ReportsByAddress,
   order: readonly string[],
   sentinelMaster: string | undefined,
@@ -133,7 +133,7 @@ export function decideFastFailover(
  * it repoints the other replica, and the new master rejects writes until then.
  */
 export function decideFollowPromoted(
-  { mine, self }: ControlView,
+  { mine, self }: ControlDecisionInput,
   members: ReportsByAddress,
   masters: readonly string[],
 ): ControlDecision | undefined {

@@ -1,6 +1,10 @@
-import type { DesiredConfig, Proposal, ServerReport } from '../../../model/cluster/report.ts'
+import type {
+  ClusterChangeProposal,
+  DesiredClusterConfig,
+  ServerReport,
+} from '../../../model/cluster/report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
-import { isRestored } from './restore.ts'
+import { isRestoreDurable } from './restore.ts'
 
 /** Long, because a proposal may wait for an operator to configure the new server. */
 const PROPOSAL_TIMEOUT_MS = 3600 * 1000
@@ -35,13 +39,13 @@ export function listJoiningServers(
  * @param now Unix milliseconds by this server's clock
  */
 export function findProposalOutcome(
-  proposal: Proposal,
-  desired: DesiredConfig | undefined,
+  proposal: ClusterChangeProposal,
+  desired: DesiredClusterConfig | undefined,
   reports: readonly ServerReport[],
   now: number,
 ): ProposalOutcome | undefined {
   const isApplied = proposal.restore
-    ? isRestored(proposal.id, reports, desired?.formed === true)
+    ? isRestoreDurable(proposal.id, reports, desired?.formed === true)
     : desired?.order.join() === proposal.order.join()
   if (isApplied) return 'made'
   const refusal = reports.find((report) => report.refusal?.id === proposal.id)?.refusal

@@ -1,4 +1,4 @@
-import type { Proposal } from '../../../model/cluster/report.ts'
+import type { ClusterChangeProposal } from '../../../model/cluster/report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import {
   findSentinelMaster,
@@ -7,13 +7,13 @@ import {
   toDecision,
 } from './cluster-facts.ts'
 import {
-  createRejecter,
+  createProposalRejecter,
   type DeferredDecision,
-  decideDropStaged,
+  decideDropStagedBackup,
+  decidePreRestoreCopy,
   decideRestore,
-  decideSafetyCopy,
 } from './restore.ts'
-import type { ControlDecision, ControlView } from './types.ts'
+import type { ControlDecision, ControlDecisionInput } from './types.ts'
 
 const toReason = controllerReasons.create
 
@@ -28,18 +28,18 @@ export const MAX_SWITCHOVER_LAG_SECONDS = 2
  * leave according to the committed list. After a crash between steps, the next master resumes from the
  * proposal and the current state.
  */
-export function decideProposal(
-  view: ControlView,
+export function decideProposalStep(
+  view: ControlDecisionInput,
   members: ReportsByAddress,
   order: readonly string[],
 ): ControlDecision | DeferredDecision | undefined {
-  const restore = decideSafetyCopy(view) ?? decideDropStaged(view, members)
+  const restore = decidePreRestoreCopy(view) ?? decideDropStagedBackup(view, members)
   if (restore) return restore
   const { stepsDown } = view.mine
   if (stepsDown?.to !== undefined) return decideSwitchover(view, members, stepsDown.to)
   const proposal = findNextProposal(view, members)
   if (!proposal) return undefined
-  const refuse = createRejecter(proposal)
+  const refuse = createProposalRejecter(proposal)
   if (proposal.cancelled !== undefined) return refuse(toReason('taken-back', { server: proposal.cancelled }))
   const { generation } = view.mine.desired!
   if (proposal.base !== generation) return refuse(toReason('changed-before', { order }))
@@ -69,7 +69,7 @@ export function decideProposal(
  */
 export function hasSwitchedOverToSelf(
   sentinelMaster: string,
-  { mine, self }: ControlView,
+  { mine, self }: ControlDecisionInput,
   members: ReportsByAddress,
   masters: readonly string[],
 ): boolean {
@@ -84,7 +84,10 @@ export function hasSwitchedOverToSelf(
 }
 
 /** Returns the server that a pending change will make master, so that it can prepare itself. */
-export function findSwitchoverCandidate(view: ControlView, members: ReportsByAddress): string | undefined {
+export function findSwitchoverCandidate(
+  view: ControlDecisionInput,
+  members: ReportsByAddress,
+): string | undefined {
   const steppingDown = [...members.values()].find(
     (r) => r.stepsDown?.to !== undefined && r.redis?.role === 'master',
   )
@@ -96,7 +99,10 @@ export function findSwitchoverCandidate(view: ControlView, members: ReportsByAdd
 }
 
 /** Returns the oldest proposal that would change something and has not been rejected. */
-function findNextProposal(view: ControlView, members: ReportsByAddress): Proposal | undefined {
+function findNextProposal(
+  view: ControlDecisionInput,
+  members: ReportsByAddress,
+): ClusterChangeProposal | undefined {
   const order = view.mine.desired!.order.join(' ')
   const restored = view.mine.redis?.restored?.id
   const refused = new Set([...members.values()].flatMap((r) => (r.refusal ? [r.refusal.id] : [])))
@@ -109,9 +115,9 @@ function findNextProposal(view: ControlView, members: ReportsByAddress): Proposa
 
 /** Returns why a replacement cannot start yet: the operator must also run `add server` on the new server. */
 function findJoinBlocker(
-  { mine, peers }: ControlView,
+  { mine, peers }: ControlDecisionInput,
   members: ReportsByAddress,
-  proposal: Proposal,
+  proposal: ClusterChangeProposal,
 ): ControllerReason | undefined {
   const joining = proposal.order.find((ip) => !mine.desired!.order.includes(ip))
   if (joining === undefined) return undefined
@@ -123,7 +129,7 @@ function findJoinBlocker(
 }
 
 function decideSwitchover(
-  view: ControlView,
+  view: ControlDecisionInput,
   members: ReportsByAddress,
   server: string,
 ): ControlDecision | DeferredDecision {

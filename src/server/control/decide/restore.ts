@@ -1,7 +1,7 @@
-import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
+import type { ClusterChangeProposal, ServerReport } from '../../../model/cluster/report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { findMasterReport, type ReportsByAddress, toDecision } from './cluster-facts.ts'
-import type { ControlDecision, ControlView } from './types.ts'
+import type { ControlDecision, ControlDecisionInput } from './types.ts'
 
 const toReason = controllerReasons.create
 
@@ -19,9 +19,9 @@ const ORPHAN_TIMEOUT_MS = 5000
  * changes before that call, and replicas receive the swap in replication order.
  */
 export function decideRestore(
-  view: ControlView,
+  view: ControlDecisionInput,
   members: ReportsByAddress,
-  { id }: Proposal,
+  { id }: ClusterChangeProposal,
   name: string,
   refuse: (reason: ControllerReason) => ControlDecision,
 ): ControlDecision | DeferredDecision {
@@ -42,36 +42,39 @@ export function decideRestore(
 }
 
 /** Decides the next restore step on a standalone server, or a heartbeat with this reason. */
-export function decideStandaloneRestore(view: ControlView, reason: ControllerReason): ControlDecision {
+export function decideStandaloneRestore(
+  view: ControlDecisionInput,
+  reason: ControllerReason,
+): ControlDecision {
   const { mine, self } = view
   const heartbeat: ControlDecision = { action: { do: 'heartbeat', roles: { [self]: 'master' } }, reason }
   const members = new Map([[self, mine]])
-  const first = decideSafetyCopy(view) ?? decideDropStaged(view, members)
+  const first = decidePreRestoreCopy(view) ?? decideDropStagedBackup(view, members)
   if (first) return first
   const { proposal } = mine
   if (proposal?.restore === undefined) return heartbeat
   if (proposal.id === mine.redis!.restored?.id || proposal.id === mine.refusal?.id) return heartbeat
-  const refuse = createRejecter(proposal)
+  const refuse = createProposalRejecter(proposal)
   if (proposal.cancelled !== undefined) return refuse(toReason('taken-back', { server: proposal.cancelled }))
   const next = decideRestore(view, members, proposal, proposal.restore, refuse)
   return 'action' in next ? next : { ...heartbeat, reason: next.wait }
 }
 
 /** Returns a function that builds the decision to reject this proposal. */
-export const createRejecter =
-  ({ id }: Proposal) =>
+export const createProposalRejecter =
+  ({ id }: ClusterChangeProposal) =>
   (reason: ControllerReason): ControlDecision => ({ action: { do: 'refuse', id, reason }, reason })
 
 /** Starts the safety copy once agents are fenced, so that it contains every acknowledged write. */
-export function decideSafetyCopy({ mine }: ControlView): ControlDecision | undefined {
+export function decidePreRestoreCopy({ mine }: ControlDecisionInput): ControlDecision | undefined {
   const staged = mine.redis?.staged
   if (!staged?.fenced || mine.aside?.id === staged.id) return undefined
   return toDecision({ do: 'save-safety-copy', id: staged.id }, 'putting-aside')
 }
 
 /** Drops a staged backup that was rejected or abandoned, which also unfences the agents. */
-export function decideDropStaged(
-  { mine, stagedOrphanMs = 0 }: ControlView,
+export function decideDropStagedBackup(
+  { mine, stagedOrphanMs = 0 }: ControlDecisionInput,
   members: ReportsByAddress,
 ): ControlDecision | undefined {
   const id = mine.redis?.staged?.id
@@ -86,7 +89,7 @@ export function decideDropStaged(
  * link up: a crashed master comes back with the restore in its AOF, but discards it when it syncs from its
  * successor.
  */
-export function isRestored(id: string, reports: readonly ServerReport[], formed: boolean): boolean {
+export function isRestoreDurable(id: string, reports: readonly ServerReport[], formed: boolean): boolean {
   const restoredOn = reports.filter(({ redis }) => redis?.restored?.id === id)
   if (!formed) return restoredOn.length > 0
   const master = findMasterReport(reports)

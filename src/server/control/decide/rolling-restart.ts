@@ -1,6 +1,6 @@
-import { PROTOCOL } from '../../../model/protocol/version.ts'
+import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
 import { type ReportsByAddress, toDecision } from './cluster-facts.ts'
-import type { ControlDecision, ControlView } from './types.ts'
+import type { ControlDecision, ControlDecisionInput } from './types.ts'
 
 /**
  * Restarts services that run with another release's settings, and corrects the INFO period of a Sentinel that
@@ -8,7 +8,7 @@ import type { ControlDecision, ControlView } from './types.ts'
  * upgrade causes no failover and loses no write. A master's Redis keeps running until it becomes a replica.
  */
 export function decideRollingRestart(
-  { mine, self }: ControlView,
+  { mine, self }: ControlDecisionInput,
   members: ReportsByAddress,
   order: readonly string[],
 ): ControlDecision | undefined {
@@ -30,13 +30,15 @@ export function decideRollingRestart(
  * login until all members are reachable and none runs that build.
  */
 export function decideLegacyAdminAccess(
-  { mine }: ControlView,
+  { mine }: ControlDecisionInput,
   members: ReportsByAddress,
   order: readonly string[],
 ): ControlDecision | undefined {
   // A Redis started by f0105f5 already has this user as its administrator.
   if (mine.outdated?.includes('redis')) return undefined
-  const legacy = [...members.values()].find(({ protocol }) => protocol < PROTOCOL.localAdministration)
+  const legacy = [...members.values()].find(
+    ({ protocol }) => protocol < PROTOCOL_VERSIONS.localAdministration,
+  )
   const isAllowed = mine.redis?.letsFormerIn === true
   if (legacy && !isAllowed)
     return toDecision({ do: 'set-legacy-login', enabled: true }, 'former-let-in', { server: legacy.ip })

@@ -5,7 +5,7 @@ import {
   type ReportsByAddress,
   toDecision,
 } from './cluster-facts.ts'
-import type { ControlAction, ControlDecision, ControlView } from './types.ts'
+import type { ControlAction, ControlDecision, ControlDecisionInput } from './types.ts'
 
 /** Minimum time between restarts for the same removed servers, which may announce themselves again. */
 const MIN_RESTART_INTERVAL_MS = 30_000
@@ -17,7 +17,7 @@ const MAX_DISAGREEMENT_MS = 8000
  * Servers restart one at a time, and only while the master is up and no failover is in progress.
  */
 export function decideStaleSentinelRestart(
-  view: ControlView,
+  view: ControlDecisionInput,
   members: ReportsByAddress,
   order: readonly string[],
   master: string | undefined,
@@ -44,7 +44,7 @@ export function decideStaleSentinelRestart(
  * master forever.
  */
 export function decideDisagreeingSentinelRestart(
-  view: ControlView,
+  view: ControlDecisionInput,
   members: ReportsByAddress,
   sentinelMaster: string | undefined,
 ): ControlDecision | undefined {
@@ -63,7 +63,7 @@ export function decideDisagreeingSentinelRestart(
 }
 
 /** Returns the action that starts the local Sentinel for this master. */
-export function toSentinelStart(reports: ReportsByAddress, master: string): ControlAction {
+export function toStartSentinelAction(reports: ReportsByAddress, master: string): ControlAction {
   // Sentinels with different masters in one epoch never converge, so a disagreement needs a new epoch.
   const disputed = [...reports.values()].some((r) => r.sentinel && r.sentinel.master !== master)
   return { do: 'start-sentinel', master, epoch: findHighestEpoch(reports) + (disputed ? 1 : 0) }
@@ -73,7 +73,11 @@ export function toSentinelStart(reports: ReportsByAddress, master: string): Cont
  * Sentinels start last, on the master or a linked replica. The first one waits until every reachable server
  * is an online replica, so that none starts with an incomplete topology.
  */
-export function isReadyForSentinel(view: ControlView, members: ReportsByAddress, master: string): boolean {
+export function isReadyForSentinel(
+  view: ControlDecisionInput,
+  members: ReportsByAddress,
+  master: string,
+): boolean {
   const isFirst = ![...members.values()].some((r) => r.sentinel)
   const online = members.get(master)?.redis?.replicas.length ?? 0
   const needed = isFirst ? Math.max(1, collectReports(view).size - 1) : 1

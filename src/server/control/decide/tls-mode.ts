@@ -1,6 +1,6 @@
 import type { RedisReport } from '../../../model/cluster/report.ts'
 import { type ReportsByAddress, toDecision } from './cluster-facts.ts'
-import type { ControlDecision, ControlView } from './types.ts'
+import type { ControlDecision, ControlDecisionInput } from './types.ts'
 
 /**
  * Decides the next step in switching between clear text and TLS-only. Addresses and ports stay the same, and
@@ -10,7 +10,7 @@ import type { ControlDecision, ControlView } from './types.ts'
  * @param master the master's own Redis report
  */
 export function decideTlsMode(
-  { mine }: ControlView,
+  { mine }: ControlDecisionInput,
   master: RedisReport | undefined,
   members: ReportsByAddress,
 ): ControlDecision | undefined {

@@ -1,12 +1,12 @@
-import type { ClusterMembership, PeerObservation, ServerReport } from '../../../model/cluster/report.ts'
+import type { ClusterMembership, PeerPollResult, ServerReport } from '../../../model/cluster/report.ts'
 import type { ControllerReason } from '../../../model/messages/controller-reasons.ts'
 
 /** All input of a control decision. */
-export interface ControlView {
+export interface ControlDecisionInput {
   readonly self: string
   readonly mine: ServerReport
   /** The other servers in the list or in a proposal. */
-  readonly peers: ReadonlyMap<string, PeerObservation>
+  readonly peers: ReadonlyMap<string, PeerPollResult>
   /** Time since any reachable server was a master. */
   readonly leaderlessMs: number
   /** Time since the local Redis was last seen as master; undefined if this process has not seen that. */

@@ -5,14 +5,14 @@ import { parseEntryTime } from '../../../model/protocol/entry-id.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../../../store/client/replication.ts'
 import { formatTable } from '../../../text/format/table.ts'
-import { formatWriteGap, type WriteGap } from '../../../text/format/write-gap.ts'
+import { type FailoverWriteGap, formatWriteGap } from '../../../text/format/write-gap.ts'
 import { parseFieldPairs } from '../../redis/admin-connections.ts'
 
 /**
  * One master change. After a full stop the same server may be reelected, so `from` can equal `to`. Times are
  * Unix milliseconds by the new master's clock.
  */
-export interface MasterChange extends Partial<WriteGap> {
+export interface MasterChange extends Partial<FailoverWriteGap> {
   readonly time: number
   readonly from: string
   readonly to: string
@@ -98,12 +98,12 @@ export function toFailoverHistoryJson(changes: readonly MasterChange[]): object 
   }
 }
 
-function hasWriteGap(change: Partial<WriteGap>): change is WriteGap {
+function hasWriteGap(change: Partial<FailoverWriteGap>): change is FailoverWriteGap {
   return change.gap !== undefined
 }
 
 /** Finds the longest interval between points: heartbeats at both ends, agent writes in between. */
-function computeWriteGap(points: readonly number[], causeText: string): WriteGap {
+function computeWriteGap(points: readonly number[], causeText: string): FailoverWriteGap {
   const gaps = points.slice(1).map((point, i) => point - points[i]!)
   const gap = Math.max(...gaps)
   const index = gaps.indexOf(gap)

@@ -14,7 +14,7 @@ const RESULT_WAIT_MS = 20
  * pings, so it cannot distinguish a stalled process from a dead one. A TCP connect can: the kernel accepts
  * for a stalled process, refuses if nothing listens, and stays silent if the machine is gone.
  */
-export class MasterProbe {
+export class MasterLossDetector {
   private readonly localAddress: string | undefined
   private master: string | undefined
   private inFlight: Promise<void> | undefined

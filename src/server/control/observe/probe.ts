@@ -6,9 +6,9 @@ import { readIfRegularFile } from '../../../platform/files.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { LEGACY_ADMIN_USER, SENTINEL_MASTER_NAME } from '../../../store/client/constants.ts'
 import { RedisInfo } from '../../../store/client/info.ts'
-import { buildStoreKeys, requireSupportedStore } from '../../../store/client/keys.ts'
+import { buildStoreKeys, requireSupportedStoreFormat } from '../../../store/client/keys.ts'
 import { type AdminConnections, parseFieldPairs } from '../../redis/admin-connections.ts'
-import { FENCE_ADDRESS } from '../../redis/config.ts'
+import { FENCED_MASTER_ADDRESS } from '../../redis/config.ts'
 import { SENTINEL_INFO_PERIOD_MS } from '../../redis/sentinel.ts'
 
 /** The part of a server's report that comes from its Redis and Sentinel. */
@@ -74,13 +74,14 @@ async function readRedisReport(redis: Redis, prefix: string): Promise<RedisRepor
   const fields = new RedisInfo(info)
   const master = fields.text('role') === 'master'
   const follows = fields.text('master_host')
-  const fenced = follows === FENCE_ADDRESS.ip && fields.number('master_port') === FENCE_ADDRESS.port
+  const fenced =
+    follows === FENCED_MASTER_ADDRESS.ip && fields.number('master_port') === FENCED_MASTER_ADDRESS.port
   const settings = parseFieldPairs((config as string[] | undefined) ?? [])
   const stored = (cluster as (string | null)[] | undefined) ?? []
   const [format, epoch, marker, markerTime, clusterId, generation, servers, alone, certificates, clearText] =
     stored
   // Without a report the control loop leaves this Redis alone, and logs the error.
-  requireSupportedStore(format)
+  requireSupportedStoreFormat(format)
   const total = fields.number('master_sync_total_bytes')
   const linkUp = fields.text('master_link_status') === 'up'
   const disk = await statfs(settings.get('dir') ?? '/')

@@ -1,5 +1,5 @@
-import { type PolicingStatus, REDIS_PROCESS_NAMES } from '../../../model/cluster/connections.ts'
-import type { PeerObservation, ServerReport } from '../../../model/cluster/report.ts'
+import { type ClientThrottlingStatus, REDIS_PROCESS_NAMES } from '../../../model/cluster/connections.ts'
+import type { PeerPollResult, ServerReport } from '../../../model/cluster/report.ts'
 import { serverStatuses } from '../../../model/messages/server-status.ts'
 import { unreachableReasons } from '../../../model/messages/unreachable.ts'
 import { encodeServerReport } from '../../../model/protocol/peer-report.ts'
@@ -7,12 +7,12 @@ import { formatAge } from '../../../text/format/duration.ts'
 import { convertTimesToSeconds } from '../../../text/format/json.ts'
 import { pluralize } from '../../../text/format/prose.ts'
 import { formatBytes } from '../../../text/format/units.ts'
-import { parseValidity } from '../../pki/x509.ts'
-import { getHeartbeatClock } from '../decide/cluster-facts.ts'
-import { formatReplicas, type ServerRow, toServersJson } from './server-status.ts'
+import { parseCertificateValidity } from '../../pki/x509.ts'
+import { getMasterClockTime } from '../decide/cluster-facts.ts'
+import { formatReplicasCell, type ServerStatusRow, toServersJson } from './server-status.ts'
 
 /** Returns the server's row with its report, or with the reason why it is unreachable. */
-export function toServerDetailJson(row: ServerRow, observation: PeerObservation): object {
+export function toServerDetailJson(row: ServerStatusRow, observation: PeerPollResult): object {
   const [summary] = (toServersJson([row]) as { servers: object[] }).servers
   const common = { ...summary, ...(observation.newer ? { newer: observation.newer } : {}) }
   if (!('report' in observation))
@@ -36,8 +36,8 @@ export function toServerDetailJson(row: ServerRow, observation: PeerObservation)
  * @param master the master's report, if it responds
  */
 export function buildServerDetail(
-  row: ServerRow,
-  observation: PeerObservation,
+  row: ServerStatusRow,
+  observation: PeerPollResult,
   now: number,
   agents: string | undefined,
   master: ServerReport | undefined,
@@ -46,7 +46,7 @@ export function buildServerDetail(
     ['Server', row.server],
     ['Role', row.role],
     ['Master', row.master],
-    ['Replicas', formatReplicas(row)],
+    ['Replicas', formatReplicasCell(row)],
     ['Status', serverStatuses.format(row.status)],
     ['Last Changed', row.since === undefined ? '-' : formatAge(now - row.since)],
     ...(agents === undefined ? [] : [['Agents', agents] as [string, string]]),
@@ -54,7 +54,7 @@ export function buildServerDetail(
   if (!('report' in observation)) return rows
   const { report } = observation
   const { redis, sentinel, desired, refuses, policed, certificate, doorFingerprint } = report
-  const heartbeatClock = getHeartbeatClock(report, master, now)
+  const heartbeatClock = getMasterClockTime(report, master, now)
   const { version, protocol, fingerprint } = report
   rows.push(['Version', version], ['Protocol', String(protocol)], ['Fingerprint', fingerprint])
   if (doorFingerprint) rows.push(['HTTPS fingerprint', doorFingerprint])
@@ -103,12 +103,12 @@ export function buildServerDetail(
 
 function formatValidity(pem: string, now: number): string {
   const day = (ms: number) => new Date(ms).toISOString().slice(0, 10)
-  const dates = parseValidity(pem)
+  const dates = parseCertificateValidity(pem)
   if (!dates) return 'unreadable'
   const { from, until } = dates
   if (from > now) return `not valid before ${day(from)}: check the system clocks`
   return until < now ? `expired on ${day(until)}` : `valid until ${day(until)}`
 }
 
-const formatThrottled = ({ held, off }: PolicingStatus) =>
+const formatThrottled = ({ held, off }: ClientThrottlingStatus) =>
   [...held, ...(off ? [`rate limiting for Redis and Sentinel is disabled: ${off}`] : [])].join(', ') || '-'

@@ -1,6 +1,10 @@
-import type { PeerObservation, RedisReport, ServerReport } from '../../../model/cluster/report.ts'
-import { encodeStatus, type ServerStatus, serverStatuses } from '../../../model/messages/server-status.ts'
-import type { StoredRole } from '../../../store/client/keys.ts'
+import type { PeerPollResult, RedisReport, ServerReport } from '../../../model/cluster/report.ts'
+import {
+  encodeServerStatus,
+  type ServerStatus,
+  serverStatuses,
+} from '../../../model/messages/server-status.ts'
+import type { StoredServerRole } from '../../../store/client/keys.ts'
 import {
   filterResponsiveReplicas,
   MASTER_HEARTBEAT_STALE_MS,
@@ -11,14 +15,14 @@ import { formatTable } from '../../../text/format/table.ts'
 import {
   collectReports,
   findSentinelMaster,
-  getHeartbeatClock,
+  getMasterClockTime,
   getUnreachableReason,
   lacksQuorum,
   type ReportsByAddress,
 } from '../decide/cluster-facts.ts'
 
 /** One row of `netq config ts show server`. The fields are JSON keys. */
-export interface ServerRow {
+export interface ServerStatusRow {
   readonly server: string
   readonly role: string
   readonly master: string
@@ -32,16 +36,16 @@ export interface ServerRow {
 }
 
 /** Each server's stored role and the time of the last master or membership change, by address. */
-export type StoredRoles = ReadonlyMap<string, StoredRole>
+export type StoredRoles = ReadonlyMap<string, StoredServerRole>
 
-export interface ServerRowsInput {
+export interface ServerStatusRowsInput {
   readonly mine: ServerReport
-  readonly peers: ReadonlyMap<string, PeerObservation>
+  readonly peers: ReadonlyMap<string, PeerPollResult>
   readonly roles: StoredRoles
   readonly now: number
 }
 
-export function buildServerRows({ mine, peers, roles, now }: ServerRowsInput): ServerRow[] {
+export function buildServerStatusRows({ mine, peers, roles, now }: ServerStatusRowsInput): ServerStatusRow[] {
   const order = mine.desired?.order ?? [mine.ip]
   const reports = collectReports({ mine, peers })
   const formed = mine.desired?.formed === true
@@ -68,7 +72,7 @@ export function buildServerRows({ mine, peers, roles, now }: ServerRowsInput): S
 function splitReplicas(
   redis: RedisReport | undefined,
   order: readonly string[],
-): Pick<ServerRow, 'replicas' | 'silentReplicas'> {
+): Pick<ServerStatusRow, 'replicas' | 'silentReplicas'> {
   const connected = redis?.replicas ?? []
   const responsive = filterResponsiveReplicas(connected)
   const members = order.flatMap((ip) => connected.find((replica) => replica.ip === ip) ?? [])
@@ -81,7 +85,7 @@ function splitReplicas(
 }
 
 /** Formats the Replicas cell, including how long a replica has been unresponsive. */
-export function formatReplicas({ replicas, silentReplicas }: ServerRow): string {
+export function formatReplicasCell({ replicas, silentReplicas }: ServerStatusRow): string {
   const silent = silentReplicas.map(
     ({ server, silentSeconds }) => `${server} (unresponsive for ${formatAge(silentSeconds * 1000)})`,
   )
@@ -94,14 +98,14 @@ function compareAddresses(a: string, b: string): number {
 }
 
 /** Formats the table of `netq config ts show server`. */
-export function formatServerTable(rows: readonly ServerRow[], now: number): string {
+export function formatServerTable(rows: readonly ServerStatusRow[], now: number): string {
   return formatTable(
     ['Server', 'Role', 'Master', 'Replicas', 'Status', 'Last Changed'],
     rows.map((row) => [
       row.server,
       row.role,
       row.master,
-      formatReplicas(row),
+      formatReplicasCell(row),
       serverStatuses.format(row.status),
       row.since === undefined ? '-' : formatAge(now - row.since),
     ]),
@@ -109,11 +113,11 @@ export function formatServerTable(rows: readonly ServerRow[], now: number): stri
 }
 
 /** Times are Unix seconds, and `state` is the structured form of the status. */
-export function toServersJson(rows: readonly ServerRow[]): object {
+export function toServersJson(rows: readonly ServerStatusRow[]): object {
   return {
     servers: rows.map(({ since, status, ...rest }) => ({
       ...rest,
-      ...encodeStatus(status),
+      ...encodeServerStatus(status),
       lastChanged: since === undefined ? null : since / 1000,
     })),
   }
@@ -155,7 +159,7 @@ function determineStatus(
   if (cluster.servers === 1 && redis.memoryFull) return create('no-writes-memory')
   if (cluster.servers === 1) return create(report.refuses ? 'refuses-connections' : 'ok')
   if (!desired?.formed) return create('waiting')
-  const heartbeatAgeMs = getHeartbeatClock(report, master, cluster.now) - redis.markerTime
+  const heartbeatAgeMs = getMasterClockTime(report, master, cluster.now) - redis.markerTime
   if (redis.role === 'replica') {
     if (redis.syncing !== undefined) return create('syncing', { percent: redis.syncing })
     if (redis.follows === undefined) return create('fenced')

@@ -1,6 +1,6 @@
-import type { PeerObservation, ServerReport } from '../../../model/cluster/report.ts'
+import type { PeerPollResult, ServerReport } from '../../../model/cluster/report.ts'
 import { collectReports, findSentinelMaster, type ReportsByAddress } from '../decide/cluster-facts.ts'
-import type { ControlAction, ControlView } from '../decide/types.ts'
+import type { ControlAction, ControlDecisionInput } from '../decide/types.ts'
 
 /** A staged backup without progress for this long is considered abandoned. */
 const STAGING_IDLE_TIMEOUT_MS = 5000
@@ -33,7 +33,11 @@ export class ConditionTimers {
   }
 
   /** Combines the latest reports with the durations of their conditions. */
-  buildView(self: string, mine: ServerReport, peers: ReadonlyMap<string, PeerObservation>): ControlView {
+  buildView(
+    self: string,
+    mine: ServerReport,
+    peers: ReadonlyMap<string, PeerPollResult>,
+  ): ControlDecisionInput {
     const now = this.now()
     const reports = collectReports({ mine, peers })
     const masters = [...reports.values()].filter((r) => r.redis?.role === 'master' && r.desired?.formed)

@@ -16,12 +16,12 @@ export function getObject(item: JsonObject, field: string): JsonObject {
   return isJsonObject(value) ? value : {}
 }
 
-export function getObjects(item: JsonObject, field: string): JsonObject[] {
+export function getObjectList(item: JsonObject, field: string): JsonObject[] {
   const value = item[field]
   return Array.isArray(value) ? value.filter(isJsonObject) : []
 }
 
-export function getStrings(item: JsonObject, field: string): string[] {
+export function getStringList(item: JsonObject, field: string): string[] {
   const value = item[field]
   return Array.isArray(value) ? value.filter((entry) => typeof entry === 'string') : []
 }
@@ -31,6 +31,6 @@ export function isJsonObject(value: unknown): value is JsonObject {
 }
 
 /** Returns the entries whose value is an object. */
-export function getChildren(item: JsonObject): [string, JsonObject][] {
+export function getObjectValuedEntries(item: JsonObject): [string, JsonObject][] {
   return Object.entries(item).filter((entry): entry is [string, JsonObject] => isJsonObject(entry[1]))
 }

@@ -2,13 +2,13 @@ import type { TableSource } from '../../core/source.ts'
 import { parseJsonOutput } from './json.ts'
 
 /** Replaces the response of a daemon that is not running, which is a valid result and not a failure. */
-export const formatNoDaemonLine = (daemon: string) => `no ${daemon}\n`
+export const formatDaemonNotRunningLine = (daemon: string) => `no ${daemon}\n`
 
 /** Matches the error that vtysh prints when the daemon is not running. */
-export const VTYSH_NO_DAEMON = /failed to connect to any daemons/
+export const VTYSH_NO_DAEMON_PATTERN = /failed to connect to any daemons/
 
 /** Precedes the response of a daemon that runs in a pathspace. */
-export const formatPathspaceLine = (pathspace: string) => `pathspace ${pathspace}\n`
+export const formatFrrPathspaceHeader = (pathspace: string) => `pathspace ${pathspace}\n`
 
 /** One JSON document from a daemon. FRR started with `-N NAME` runs in a pathspace, with its own daemons. */
 export interface FrrResponse {

@@ -38,7 +38,7 @@ export function parseJsonOutput(output: string, origin: OutputOrigin): unknown {
   try {
     return parseLenientJson(output)
   } catch {
-    const sample = sampleOutput(output)
+    const sample = truncateOutputForError(output)
     throw unexpectedOutputError(origin, sample === '' ? 'empty output' : `expected JSON, got "${sample}"`)
   }
 }
@@ -50,4 +50,4 @@ export function unexpectedOutputError(origin: OutputOrigin, problem: string): Er
 }
 
 /** Shortens output for an error message. */
-export const sampleOutput = (text: string): string => text.trim().slice(0, 60)
+export const truncateOutputForError = (text: string): string => text.trim().slice(0, 60)

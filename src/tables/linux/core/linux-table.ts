@@ -16,17 +16,17 @@ interface Collection {
    */
   parse(outputs: SourceOutputs, at?: number): Row[]
   /** Set for a large table, which netlink events update in place. */
-  readonly incremental?: IncrementalSpec
+  readonly incremental?: IncrementalTableSpec
 }
 
-export interface LinuxTable extends Table, Collection {}
+export interface LinuxTableDefinition extends Table, Collection {}
 
 /**
  * Describes how to update a large table from netlink events. The agent rebuilds only the affected rows and
  * rarely dumps the whole table. Netlink sources supply the objects; the other sources are small and are
  * read in full.
  */
-export interface IncrementalSpec {
+export interface IncrementalTableSpec {
   /** The table whose changes cause changes in this one, and are therefore reported first. */
   readonly dependsOn?: string
   /**
@@ -47,7 +47,7 @@ export interface IncrementalSpec {
 }
 
 /** Adds a collection to a table's schema. The parsed rows are deduplicated and sorted by key. */
-export function defineLinuxTable(table: Table, collection: Collection): LinuxTable {
+export function defineLinuxTable(table: Table, collection: Collection): LinuxTableDefinition {
   const parse: Collection['parse'] = (outputs, at) => uniqueRows(table.keys, collection.parse(outputs, at))
   return { ...table, ...collection, parse }
 }
@@ -55,9 +55,9 @@ export function defineLinuxTable(table: Table, collection: Collection): LinuxTab
 /** Derives `parse` from an incremental spec. The table is empty if `requiredSource` is not installed. */
 export function defineIncrementalTable(
   table: Table,
-  incremental: IncrementalSpec,
+  incremental: IncrementalTableSpec,
   { sources, requiredSource }: { sources: readonly TableSource[]; requiredSource: number },
-): LinuxTable {
+): LinuxTableDefinition {
   const parse: Collection['parse'] = (outputs) => {
     if (outputs[requiredSource] === undefined) return []
     const objects = sources.flatMap((source, index) => {

@@ -1,4 +1,4 @@
-import { EVERY_SECOND_POLL, scriptSource } from '../../core/source.ts'
+import { defineScriptSource, POLL_EVERY_OTHER_CYCLE } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { containerdTable } from '../../host/containerd.ts'
 import { unexpectedOutputError } from '../core/json.ts'
@@ -9,7 +9,7 @@ import { defineLinuxTable } from '../core/linux-table.ts'
  * the Docker tables cover in more detail. Containers outlive a stopped containerd, so that case is a failure
  * and not an empty table.
  */
-const source = scriptSource(
+const source = defineScriptSource(
   'containerd',
   `command -v ctr >/dev/null || exit 127
 if [ ! -S /run/containerd/containerd.sock ]; then
@@ -24,7 +24,7 @@ for namespace in $namespaces; do
   echo "# $namespace"
   ctr --namespace "$namespace" containers list && ctr --namespace "$namespace" tasks list || exit
 done`,
-  EVERY_SECOND_POLL,
+  POLL_EVERY_OTHER_CYCLE,
 )
 
 export const linuxContainerdTable = defineLinuxTable(containerdTable, {

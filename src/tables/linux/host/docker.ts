@@ -1,11 +1,23 @@
-import { EVERY_SECOND_POLL, type JsonObject, type SocketSource, type TableSource } from '../../core/source.ts'
+import {
+  type JsonObject,
+  POLL_EVERY_OTHER_CYCLE,
+  type TableSource,
+  type UnixHttpSource,
+} from '../../core/source.ts'
 import {
   dockerContainerTable,
   dockerNetworkTable,
   dockerServiceTable,
   dockerSummaryTable,
 } from '../../host/docker.ts'
-import { getNumber, getObject, getObjects, getString, getStrings, isJsonObject } from '../core/fields.ts'
+import {
+  getNumber,
+  getObject,
+  getObjectList,
+  getString,
+  getStringList,
+  isJsonObject,
+} from '../core/fields.ts'
 import { parseJsonObjects, parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
@@ -19,9 +31,9 @@ const EVENT_FILTERS = {
 }
 const eventsPath = `/events?filters=${encodeURIComponent(JSON.stringify(EVENT_FILTERS))}`
 
-const dockerSource = (path: string): SocketSource => ({
+const dockerSource = (path: string): UnixHttpSource => ({
   ...{ kind: 'socket', name: 'docker', socket: '/run/docker.sock', pidFile: '/run/docker.pid' },
-  ...{ path, eventsPath, triggers: [], ...EVERY_SECOND_POLL },
+  ...{ path, eventsPath, triggers: [], ...POLL_EVERY_OTHER_CYCLE },
 })
 const containerSource = dockerSource('/containers/json?all=1')
 const networkSource = dockerSource('/networks')
@@ -54,7 +66,7 @@ const containerTable = defineLinuxTable(dockerContainerTable, {
     return parseList(containers, containerSource, 'Id').map((item) => {
       const attached = getAttachments(item)
       // Skip `--link` aliases such as `/app/db`.
-      const primaryName = getStrings(item, 'Names').find((name) => name.lastIndexOf('/') <= 0)
+      const primaryName = getStringList(item, 'Names').find((name) => name.lastIndexOf('/') <= 0)
       return {
         name: primaryName?.replace(/^\//, '') || getString(item, 'Id')!.slice(0, 12),
         state: getString(item, 'State') ?? null,
@@ -63,7 +75,7 @@ const containerTable = defineLinuxTable(dockerContainerTable, {
         network: attached.map(([name]) => name).sort(),
         serviceName: getString(getObject(item, 'Labels'), 'com.docker.swarm.service.name') ?? null,
         image: getString(item, 'Image') ?? null,
-        ports: [...new Set(getObjects(item, 'Ports').flatMap(formatPort))].sort(),
+        ports: [...new Set(getObjectList(item, 'Ports').flatMap(formatPort))].sort(),
       }
     })
   },
@@ -94,7 +106,9 @@ const networkTable = defineLinuxTable(dockerNetworkTable, {
       name: getString(item, 'Name')!,
       driver: getString(item, 'Driver') ?? null,
       scope: getString(item, 'Scope') ?? null,
-      subnets: getObjects(getObject(item, 'IPAM'), 'Config').flatMap((ip) => getString(ip, 'Subnet') ?? []),
+      subnets: getObjectList(getObject(item, 'IPAM'), 'Config').flatMap(
+        (ip) => getString(ip, 'Subnet') ?? [],
+      ),
       ipMasq: isMasqueraded(item),
       containers: attachedNetworks.filter((name) => name === getString(item, 'Name')).length,
     }))
@@ -111,7 +125,7 @@ const serviceTable = defineLinuxTable(dockerServiceTable, {
       const [mode = null] = Object.keys(getObject(spec, 'Mode'))
       const replicas = getNumber(getObject(getObject(spec, 'Mode'), 'Replicated'), 'Replicas')
       const image = getString(getObject(getObject(spec, 'TaskTemplate'), 'ContainerSpec'), 'Image')
-      const ports = getObjects(getObject(item, 'Endpoint'), 'Ports').flatMap((port) => {
+      const ports = getObjectList(getObject(item, 'Endpoint'), 'Ports').flatMap((port) => {
         const [targetPort, publicPort] = [getNumber(port, 'TargetPort'), getNumber(port, 'PublishedPort')]
         if (targetPort === undefined) return []
         return [`${publicPort ?? ''}->${targetPort}/${getString(port, 'Protocol') ?? 'tcp'}`]

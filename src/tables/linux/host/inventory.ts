@@ -1,8 +1,8 @@
-import { scriptSource, type TableSource } from '../../core/source.ts'
+import { defineScriptSource, type TableSource } from '../../core/source.ts'
 import type { Table } from '../../core/table.ts'
 import * as inventory from '../../host/inventory.ts'
 import { unexpectedOutputError } from '../core/json.ts'
-import { defineLinuxTable, type LinuxTable } from '../core/linux-table.ts'
+import { defineLinuxTable, type LinuxTableDefinition } from '../core/linux-table.ts'
 import { detectAsic, summarizePorts } from './asic.ts'
 
 /**
@@ -10,7 +10,7 @@ import { detectAsic, summarizePorts } from './asic.ts'
  * section name. The license is a secret and is never read: `switchd -lic` validates it, and exits with 99 if
  * its terms have not been accepted yet.
  */
-const inventorySource = scriptSource(
+const inventorySource = defineScriptSource(
   'inventory',
   `echo "arch $(uname -m)"
 sed 's/^/os /' /etc/os-release 2>/dev/null
@@ -33,7 +33,7 @@ fi
 )
 
 /** Polled only once an hour, because reading a switch's EEPROM over its slow bus takes a second. */
-const hardwareSource = scriptSource(
+const hardwareSource = defineScriptSource(
   'hardware',
   `cd /sys/class/dmi/id 2>/dev/null && grep -s . sys_vendor product_name product_version product_sku \
   product_serial | sed 's/^/dmi /'
@@ -70,7 +70,7 @@ function collectComponent(
   table: Table,
   sources: readonly TableSource[],
   parse: (lines: SectionLines) => Record<string, string | null | undefined>[],
-): LinuxTable {
+): LinuxTableDefinition {
   const sections = sources.flatMap((source) =>
     source === inventorySource ? INVENTORY_SECTIONS : HARDWARE_SECTIONS,
   )
@@ -120,7 +120,7 @@ function parseOs(lines: SectionLines): { name?: string | undefined; version?: st
   return { name: setting('NAME'), version: hasPointRelease ? debian : (version ?? setting('VERSION')) }
 }
 
-const cpu = collectComponent(inventory.cpuTable, software, (lines) =>
+const cpu = collectComponent(inventory.cpuInventoryTable, software, (lines) =>
   lines('arch').map((arch) => ({ arch, ...parseCpu(lines('cpu')) })),
 )
 
@@ -137,7 +137,7 @@ function parseCpu(lines: readonly string[]) {
   }
 }
 
-const disk = collectComponent(inventory.diskTable, software, (lines) =>
+const disk = collectComponent(inventory.diskInventoryTable, software, (lines) =>
   lines('disk')
     .map(parseDisk)
     .filter(({ name, type, size }) => isDisk(name, type, size)),
@@ -167,7 +167,7 @@ function isDisk(name?: string, type?: string, size?: string): boolean {
   return !/^(zram|ram|nbd|fd)\d/.test(name) && !/^0B?$/.test(size ?? '0')
 }
 
-const memory = collectComponent(inventory.memoryTable, hardware, (lines) => {
+const memory = collectComponent(inventory.memoryInventoryTable, hardware, (lines) => {
   const modules = parseMemoryModules(lines('memory'))
   return modules.length > 0
     ? modules
@@ -206,7 +206,7 @@ function parseMemoryModules(lines: readonly string[]) {
     })
 }
 
-const board = collectComponent(inventory.boardTable, hardware, (lines) =>
+const board = collectComponent(inventory.boardInventoryTable, hardware, (lines) =>
   [parseBoard(lines)].filter(({ vendor, model }) => vendor !== undefined || model !== undefined),
 )
 

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { EVERY_SECOND_POLL, scriptSource } from '../../core/source.ts'
+import { defineScriptSource, POLL_EVERY_OTHER_CYCLE } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { ntpTable } from '../../host/ntp.ts'
 import { unexpectedOutputError } from '../core/json.ts'
@@ -31,7 +31,7 @@ fi
 has chronyc && answer chrony ''
 has ntpq && answer ntp ''
 echo none`
-const source = scriptSource('ntp', script, EVERY_SECOND_POLL)
+const source = defineScriptSource('ntp', script, POLL_EVERY_OTHER_CYCLE)
 
 export const linuxNtpTable = defineLinuxTable(ntpTable, {
   sources: [source],

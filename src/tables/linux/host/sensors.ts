@@ -1,19 +1,19 @@
 import { compareStrings } from '../../../text/format/natural-sort.ts'
-import { EVERY_SECOND_POLL, scriptSource } from '../../core/source.ts'
+import { defineScriptSource, POLL_EVERY_OTHER_CYCLE } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { sensorsTable } from '../../host/sensors.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 /** Reads sysfs directly, so that no vendor tool is needed. */
-const source = scriptSource(
+const source = defineScriptSource(
   'sensors',
   `cd /sys/class 2>/dev/null || exit 0
 grep -sH . hwmon/hwmon*/name hwmon/hwmon*/temp*_* hwmon/hwmon*/fan*_* hwmon/hwmon*/in1_* \
   hwmon/hwmon*/in*_*alarm hwmon/hwmon*/curr*_*alarm hwmon/hwmon*/power*_*alarm \
   power_supply/*/type power_supply/*/online power_supply/*/present power_supply/*/health
 [ $? -le 2 ]`,
-  EVERY_SECOND_POLL,
+  POLL_EVERY_OTHER_CYCLE,
 )
 
 export const linuxSensorsTable = defineLinuxTable(sensorsTable, {

@@ -1,8 +1,8 @@
-import { EVERY_SECOND_POLL, scriptSource } from '../../core/source.ts'
+import { defineScriptSource, POLL_EVERY_OTHER_CYCLE } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { servicesTable } from '../../host/services.ts'
-import { getNumber, getObject, getObjects, getString } from '../core/fields.ts'
-import { parseJsonOutput, sampleOutput, unexpectedOutputError } from '../core/json.ts'
+import { getNumber, getObject, getObjectList, getString } from '../core/fields.ts'
+import { parseJsonOutput, truncateOutputForError, unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 /** The units that matter to network operators. Units that a host does not have are skipped. */
@@ -27,7 +27,7 @@ const PRINT_BOOT_TIME = `sed -n 's/^btime /BootTime=/p' /proc/stat 2>/dev/null; 
  * (measured: 43 ms for 25 units of which 5 exist, 7 ms for those 5). Reports start times in UTC and not
  * uptimes, which would change on every poll.
  */
-const systemdSource = scriptSource(
+const systemdSource = defineScriptSource(
   'services',
   `[ -d /run/systemd/system ] || exit 0
 export TZ=UTC
@@ -43,7 +43,7 @@ done
 ${PRINT_BOOT_TIME}
 exec systemctl show --no-pager -p ${UNIT_PROPERTIES} "$@"`,
   {
-    ...EVERY_SECOND_POLL,
+    ...POLL_EVERY_OTHER_CYCLE,
     // Follow systemd's own log lines about these units. Template instances cannot be listed in advance.
     watch: {
       argv: [
@@ -61,7 +61,7 @@ exec systemctl show --no-pager -p ${UNIT_PROPERTIES} "$@"`,
  * that do. A daemon can have several instances (`ospfd-1.pid`, `ospfd-2.pid`), and a pathspace has its own
  * subdirectory.
  */
-const frrSource = scriptSource(
+const frrSource = defineScriptSource(
   'FRR daemons',
   `began() { shift 19; echo "start $name $1"; }
 for file in /run/frr/*.pid /run/frr/*/*.pid; do
@@ -82,14 +82,14 @@ for file in /etc/frr/daemons /etc/frr/*/daemons; do
   space=\${file#/etc/frr/} space=\${space%daemons}
   sed -nE "s|^[a-z0-9]+d(_instances)?=|$space&|p" "$file"
 done`,
-  EVERY_SECOND_POLL,
+  POLL_EVERY_OTHER_CYCLE,
 )
 
 /** Reads the results of user-defined commands, which agent/user-commands.ts writes. */
-const commandSource = scriptSource(
+const commandSource = defineScriptSource(
   'user commands',
   '[ ! -e /var/lib/netq/agent/commands.json ] || exec cat /var/lib/netq/agent/commands.json',
-  EVERY_SECOND_POLL,
+  POLL_EVERY_OTHER_CYCLE,
 )
 
 export const linuxServicesTable = defineLinuxTable(servicesTable, {
@@ -102,7 +102,7 @@ export const linuxServicesTable = defineLinuxTable(servicesTable, {
 function parseUserCommands(output: string): Row[] {
   if (output === '') return []
   const response = { file: parseJsonOutput(output, commandSource) }
-  return getObjects(getObject(response, 'file'), 'commands').flatMap((entry) => {
+  return getObjectList(getObject(response, 'file'), 'commands').flatMap((entry) => {
     const [service, key, status] = ['service', 'key', 'status'].map((field) => getString(entry, field))
     if (!service || !key || !status) return []
     const succeeds = status === 'ok'
@@ -130,7 +130,10 @@ function parseSystemdUnits(output: string): Row[] {
     const property = (name: string) => values.get(name)?.trim() ?? ''
     const id = /^([^@]+)(?:@(.*))?\.service$/.exec(property('Id'))
     if (!id || property('ActiveState') === '')
-      throw unexpectedOutputError('systemctl show', `expected a systemd unit, got "${sampleOutput(block)}"`)
+      throw unexpectedOutputError(
+        'systemctl show',
+        `expected a systemd unit, got "${truncateOutputForError(block)}"`,
+      )
     if (property('LoadState') !== 'loaded') return []
     const active = property('ActiveState') === 'active'
     const instance = id[2] !== undefined

@@ -1,5 +1,5 @@
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
-import { type JsonObject, scriptSource } from '../../core/source.ts'
+import { defineScriptSource, type JsonObject } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { clagTable } from '../../l2/clag.ts'
 import { getObject, getString, isJsonObject } from '../core/fields.ts'
@@ -10,7 +10,7 @@ import { defineLinuxTable } from '../core/linux-table.ts'
  * Prints the clagd status, then bond members and LLDP neighbors. clagd knows its peer only by IP address, so
  * LLDP supplies the hostname when it is available.
  */
-const source = scriptSource(
+const source = defineScriptSource(
   'clagctl',
   `command -v clagctl >/dev/null || exit 127
 if out=$(clagctl -j); then printf '%s\\n' "$out"

@@ -1,8 +1,8 @@
 import type { JsonObject, TableSource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { macTable } from '../../l2/mac.ts'
-import { getNumber, getString, getStrings } from '../core/fields.ts'
-import { defineIncrementalTable, type IncrementalSpec, uniqueRows } from '../core/linux-table.ts'
+import { getNumber, getString, getStringList } from '../core/fields.ts'
+import { defineIncrementalTable, type IncrementalTableSpec, uniqueRows } from '../core/linux-table.ts'
 import { expandNexthopGroup, indexNexthops, type NexthopObjects, nexthopSource } from '../l3/nexthops.ts'
 import {
   createVlanAwareLookup,
@@ -22,7 +22,7 @@ const source: TableSource = {
 }
 const sources: readonly TableSource[] = [source, interfaceSource, vlanTunnelSource, nexthopSource]
 
-const incremental: IncrementalSpec = {
+const incremental: IncrementalTableSpec = {
   dependsOn: 'link',
   groupKey: (item) => {
     const address = getString(item, 'mac')!
@@ -87,7 +87,7 @@ function toMacRows(items: readonly JsonObject[], context: BridgeContext): Row[] 
   const bridged = entries.filter(({ item }) => getString(item, 'master') !== undefined)
   const vlans = Map.groupBy(bridged, getPortKey)
   const vxlanEntries = entries.filter(
-    ({ port, item }) => vxlans.has(port) && getStrings(item, 'flags').includes('self'),
+    ({ port, item }) => vxlans.has(port) && getStringList(item, 'flags').includes('self'),
   )
   const tunneled = [...Map.groupBy(vxlanEntries, getPortKey)].flatMap(([key, group]) =>
     assignVlans(group, vlans.get(key) ?? [], vlanByVni),
@@ -119,7 +119,7 @@ function toMacRows(items: readonly JsonObject[], context: BridgeContext): Row[] 
 function toBridgedRow(entry: FdbEntry, vxlans: BridgeContext['vxlans'], vteps: Map<string, string>): Row {
   const { macAddress, port, vlan, item } = entry
   const isLocal =
-    getString(item, 'state') === 'permanent' && !getStrings(item, 'flags').includes('extern_learn')
+    getString(item, 'state') === 'permanent' && !getStringList(item, 'flags').includes('extern_learn')
   const vtep = vteps.get(getPortVlanKey(entry)) ?? null
   return {
     macAddress,

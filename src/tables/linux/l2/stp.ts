@@ -1,5 +1,5 @@
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
-import { EVERY_SECOND_POLL, type JsonObject, scriptSource } from '../../core/source.ts'
+import { defineScriptSource, type JsonObject, POLL_EVERY_OTHER_CYCLE } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { stpTable } from '../../l2/stp.ts'
 import { getNumber, getString } from '../core/fields.ts'
@@ -12,12 +12,12 @@ import { interfaceSource, type LinuxLink, parseInterfaces } from '../link/ip-lin
  * bridges that mstpd manages (`stp_state` 2) are queried, because any other, such as docker0, makes mstpctl
  * fail. An error counts only if such a bridge exists.
  */
-const mstpSource = scriptSource(
+const mstpSource = defineScriptSource(
   'mstpctl',
   `command -v mstpctl >/dev/null || exit 0
 left=$(grep -lsx 2 /sys/class/net/*/bridge/stp_state | cut -d/ -f5)
 mstpctl -f json showbridge $left || [ -z "$left" ]`,
-  { ...EVERY_SECOND_POLL, triggers: ['link'] },
+  { ...POLL_EVERY_OTHER_CYCLE, triggers: ['link'] },
 )
 
 export const linuxStpTable = defineLinuxTable(stpTable, {

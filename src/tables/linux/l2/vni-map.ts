@@ -1,9 +1,9 @@
-import { scriptSource } from '../../core/source.ts'
-import { getNumber, getObjects, getString } from '../core/fields.ts'
+import { defineScriptSource } from '../../core/source.ts'
+import { getNumber, getObjectList, getString } from '../core/fields.ts'
 import { parseJsonObjects } from '../core/json.ts'
 
 /** Lists the VLAN-to-VNI map of single VXLAN devices. A system that lacks the command has none. */
-export const vlanTunnelSource = scriptSource(
+export const vlanTunnelSource = defineScriptSource(
   'vlan tunnels',
   `command -v bridge >/dev/null || exit 0
 bridge -compressvlans -j vlan tunnelshow 2>/dev/null || echo '[]'`,
@@ -23,7 +23,7 @@ export interface VlanVniRange {
 export function parseVlanVniRanges(output: string | undefined): VlanVniRange[] {
   const ports = output?.trim() ? parseJsonObjects(output, vlanTunnelSource, ['ifname']) : []
   return ports.flatMap((port) =>
-    getObjects(port, 'tunnels').map((tunnel) => {
+    getObjectList(port, 'tunnels').map((tunnel) => {
       const [vlan = 0, vni = 0] = ['vlan', 'tunid'].map((field) => getNumber(tunnel, field))
       return { port: getString(port, 'ifname')!, vlan, vni, last: getNumber(tunnel, 'tunidEnd') ?? vni }
     }),

@@ -1,8 +1,8 @@
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
-import { scriptSource } from '../../core/source.ts'
+import { defineScriptSource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { vxlanTable } from '../../l2/vxlan.ts'
-import { getNumber, getObjects, getString } from '../core/fields.ts'
+import { getNumber, getObjectList, getString } from '../core/fields.ts'
 import { parseJsonObjects, unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { bridgeVlanSource, parsePortVlans } from '../link/bridge-vlans.ts'
@@ -13,7 +13,7 @@ import { parseVlanVniRanges, vlanTunnelSource } from './vni-map.ts'
  * Prints the flood lists (all-zero FDB entries), then the VNIs of devices that carry several. This dumps the
  * whole FDB, so it has no triggers and exits early if the host has no VXLAN device.
  */
-const floodSource = scriptSource(
+const floodSource = defineScriptSource(
   'flood lists',
   `for port in /sys/class/net/*/uevent; do
   read -r type 2>/dev/null <"$port" && [ "$type" = DEVTYPE=vxlan ] && break
@@ -102,7 +102,7 @@ function parseFloodLists(output: string): FloodLists {
   const ports =
     jsonStart < 0 ? [] : parseJsonObjects(lines.slice(jsonStart).join('\n'), floodSource, ['ifname'])
   const vnis = ports.flatMap((port) =>
-    getObjects(port, 'vnis').flatMap((range) => {
+    getObjectList(port, 'vnis').flatMap((range) => {
       const vni = getNumber(range, 'vni')
       const last = getNumber(range, 'vniEnd') ?? vni
       return vni === undefined ? [] : [{ port: getString(port, 'ifname')!, vni, last: last!, vlan: null }]

@@ -1,8 +1,8 @@
 import type { JsonObject, TableSource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { neighborTable } from '../../l3/neighbor.ts'
-import { getString, getStrings } from '../core/fields.ts'
-import { defineIncrementalTable, type IncrementalSpec } from '../core/linux-table.ts'
+import { getString, getStringList } from '../core/fields.ts'
+import { defineIncrementalTable, type IncrementalTableSpec } from '../core/linux-table.ts'
 import { createInterfaceVrfLookup, interfaceSource, isMacAddress, parseInterfaces } from '../link/ip-link.ts'
 
 // `nud all` includes NOARP entries, which is the state of neighbors learned through EVPN.
@@ -15,7 +15,7 @@ const source: TableSource = {
 }
 const sources: readonly TableSource[] = [source, interfaceSource]
 
-const incremental: IncrementalSpec = {
+const incremental: IncrementalTableSpec = {
   dependsOn: 'link',
   groupKey: (item) => `${getString(item, 'dst')} ${getString(item, 'dev')}`,
   applyEvent: (_, { op, item }) => (op === 'gone' ? [] : [item]),
@@ -34,7 +34,7 @@ function toNeighborRows(item: JsonObject, vrf: (name: string) => string): Row[] 
   const ipAddress = getString(item, 'dst')!
   const dev = getString(item, 'dev')!
   const macAddress = getString(item, 'lladdr')
-  const states = getStrings(item, 'state')
+  const states = getStringList(item, 'state')
   const remote = 'extern_learn' in item
   // FAILED and INCOMPLETE entries can keep an old address. Multicast and loopback entries are NOARP. On an
   // NHRP tunnel, the link-layer address is an IP address.

@@ -1,5 +1,5 @@
-import { type JsonObject, scriptSource } from '../../core/source.ts'
-import { getNumber, getObject, getObjects } from '../core/fields.ts'
+import { defineScriptSource, type JsonObject } from '../../core/source.ts'
+import { getNumber, getObject, getObjectList } from '../core/fields.ts'
 import { parseJsonObjects } from '../core/json.ts'
 
 /**
@@ -7,7 +7,7 @@ import { parseJsonObjects } from '../core/json.ts'
  * net.ipv4.nexthop_compat_mode is 0; otherwise each route includes its hops. If `ip` lacks the command, the
  * routes' `nh_info` is used.
  */
-export const nexthopSource = scriptSource(
+export const nexthopSource = defineScriptSource(
   'nexthops',
   `read -r compat 2>/dev/null </proc/sys/net/ipv4/nexthop_compat_mode
 [ "$compat" = 0 ] || only=fdb
@@ -32,7 +32,7 @@ export function indexNexthops(routes: readonly JsonObject[], output?: string): N
 /** Returns the members of a group, which never nests, or the nexthop itself. Unknown ones have only an ID. */
 export function expandNexthopGroup(id: number, objects: NexthopObjects): JsonObject[] {
   const object = objects.get(id) ?? { id }
-  const group = getObjects(object, 'group')
+  const group = getObjectList(object, 'group')
   if (group.length === 0) return [object]
   return group.map((member) => {
     const [memberId, weight] = [getNumber(member, 'id'), getNumber(member, 'weight')]

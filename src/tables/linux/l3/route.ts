@@ -2,8 +2,8 @@ import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import type { JsonObject, KernelEvent, KernelObjectKind, TableSource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { DISCARD_ROUTE_LABELS, isLoopbackOrLinkLocal, routeTable } from '../../l3/route.ts'
-import { getNumber, getObject, getObjects, getString, getStrings } from '../core/fields.ts'
-import { defineIncrementalTable, type IncrementalSpec } from '../core/linux-table.ts'
+import { getNumber, getObject, getObjectList, getString, getStringList } from '../core/fields.ts'
+import { defineIncrementalTable, type IncrementalTableSpec } from '../core/linux-table.ts'
 import { createRouteTableVrfLookup, interfaceSource, parseInterfaces } from '../link/ip-link.ts'
 import { expandNexthopGroup, indexNexthops, type NexthopObjects, nexthopSource } from './nexthops.ts'
 
@@ -21,7 +21,7 @@ const sources: readonly TableSource[] = [routeSource(4), routeSource(6), interfa
 /** Route types that the kernel creates automatically for every address. */
 const IGNORED_TYPES = new Set(['broadcast', 'multicast', 'anycast'])
 
-const incremental: IncrementalSpec = {
+const incremental: IncrementalTableSpec = {
   dependsOn: 'link',
   groupKey: (item, kind) => {
     const dst = getString(item, 'dst')!
@@ -116,7 +116,7 @@ function hasGateway(hop: JsonObject): boolean {
 
 /** Returns a route's inline next hops, or those of the nexthop object that it refers to. */
 function getHops(item: JsonObject, objects: NexthopObjects): JsonObject[] {
-  const multipath = getObjects(item, 'nexthops')
+  const multipath = getObjectList(item, 'nexthops')
   if (multipath.length > 0) return multipath
   const id = getNumber(item, 'nhid')
   if (id === undefined || 'dev' in item || hasGateway(item)) return [item]
@@ -127,7 +127,7 @@ function getHops(item: JsonObject, objects: NexthopObjects): JsonObject[] {
 function formatHop(hop: JsonObject, tos: string | undefined): string {
   const gateway = getString(hop, 'gateway') ?? getString(getObject(hop, 'via'), 'host')
   const weight = getNumber(hop, 'weight') ?? 1
-  const notes: string[] = getStrings(hop, 'flags').filter((flag) => flag === 'dead' || flag === 'linkdown')
+  const notes: string[] = getStringList(hop, 'flags').filter((flag) => flag === 'dead' || flag === 'linkdown')
   if (weight !== 1) notes.push(`weight ${weight}`)
   notes.push(...formatEncap(hop))
   if (tos) notes.push(`tos ${tos}`)

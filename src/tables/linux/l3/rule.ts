@@ -1,16 +1,19 @@
-import { execSource, type JsonObject, type TableSource } from '../../core/source.ts'
+import { defineExecSource, type JsonObject, type TableSource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
-import { ruleTable } from '../../l3/rule.ts'
+import { ipRuleTable } from '../../l3/rule.ts'
 import { getNumber, getString } from '../core/fields.ts'
 import { parseJsonObjects } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 /** Netlink reports every rule change, so the periodic poll only catches missed events. */
 const sources: readonly TableSource[] = ([4, 6] as const).map((version) =>
-  execSource(['ip', `-${version}`, '-d', '-j', 'rule', 'show'], { triggers: ['rule'], isEventDriven: true }),
+  defineExecSource(['ip', `-${version}`, '-d', '-j', 'rule', 'show'], {
+    triggers: ['rule'],
+    isEventDriven: true,
+  }),
 )
 
-export const linuxRuleTable = defineLinuxTable(ruleTable, {
+export const linuxIpRuleTable = defineLinuxTable(ipRuleTable, {
   sources,
   parse: (outputs) =>
     outputs.flatMap((output, i) =>

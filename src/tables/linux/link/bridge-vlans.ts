@@ -1,9 +1,9 @@
-import { execSource, type JsonObject } from '../../core/source.ts'
-import { getNumber, getObjects, getString, getStrings, isJsonObject } from '../core/fields.ts'
+import { defineExecSource, type JsonObject } from '../../core/source.ts'
+import { getNumber, getObjectList, getString, getStringList, isJsonObject } from '../core/fields.ts'
 import { parseJsonObjects, parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
 
 /** `-compressvlans` prints ranges, so a trunk with 4,094 VLANs is one object instead of 4,094. */
-export const bridgeVlanSource = execSource(['bridge', '-compressvlans', '-j', 'vlan', 'show'], {
+export const bridgeVlanSource = defineExecSource(['bridge', '-compressvlans', '-j', 'vlan', 'show'], {
   triggers: ['link'],
   isEventDriven: true,
 })
@@ -19,11 +19,11 @@ export interface PortVlans {
 export function parsePortVlans(output: string | undefined): Map<string, PortVlans> {
   if (output === undefined) return new Map()
   const ports = parsePorts(output).map((port): [string, PortVlans] => {
-    const entries = getObjects(port, 'vlans')
+    const entries = getObjectList(port, 'vlans')
       .map((entry) => ({
         first: getNumber(entry, 'vlan') ?? 0,
         last: getNumber(entry, 'vlanEnd'),
-        untagged: getStrings(entry, 'flags').includes('PVID'),
+        untagged: getStringList(entry, 'flags').includes('PVID'),
       }))
       .sort((a, b) => a.first - b.first)
     const vlans = entries.map(({ first, last }) => (last === undefined ? `${first}` : `${first}-${last}`))

@@ -1,9 +1,9 @@
-import { execSource, type JsonObject } from '../../core/source.ts'
-import { getNumber, getObject, getObjects, getString, getStrings } from '../core/fields.ts'
+import { defineExecSource, type JsonObject } from '../../core/source.ts'
+import { getNumber, getObject, getObjectList, getString, getStringList } from '../core/fields.ts'
 import { parseJsonObjects } from '../core/json.ts'
 
 /** Lists interfaces and addresses. All tables share this source, which keeps them consistent. */
-export const interfaceSource = execSource(['ip', '-d', '-j', 'addr', 'show'], {
+export const interfaceSource = defineExecSource(['ip', '-d', '-j', 'addr', 'show'], {
   triggers: ['link', 'address'],
 })
 
@@ -38,7 +38,7 @@ export function parseInterfaces(output: string): LinuxLink[] {
       name: getString(item, 'ifname')!,
       kind: getString(info, 'info_kind'),
       linkType,
-      flags: getStrings(item, 'flags'),
+      flags: getStringList(item, 'flags'),
       operstate: getString(item, 'operstate') ?? 'UNKNOWN',
       mtu: getNumber(item, 'mtu') ?? null,
       macAddress: linkType === 'ether' ? (getString(item, 'address') ?? null) : null,
@@ -47,7 +47,7 @@ export function parseInterfaces(output: string): LinuxLink[] {
       parent: getString(item, 'link') ?? null,
       data: getObject(info, 'info_data'),
       port: getObject(info, 'info_slave_data'),
-      addresses: getObjects(item, 'addr_info'),
+      addresses: getObjectList(item, 'addr_info'),
     }
   })
 }

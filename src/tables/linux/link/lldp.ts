@@ -1,15 +1,15 @@
-import { EVERY_SECOND_POLL, type JsonObject, scriptSource } from '../../core/source.ts'
+import { defineScriptSource, type JsonObject, POLL_EVERY_OTHER_CYCLE } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { lldpTable } from '../../link/lldp.ts'
 import { getString, isJsonObject } from '../core/fields.ts'
-import { parseJsonOutput, sampleOutput, unexpectedOutputError } from '../core/json.ts'
+import { parseJsonOutput, truncateOutputForError, unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 /**
  * Uses `json0`, the format that lldpd documents as stable. lldpcli before 0.9.8 does not support it and
  * prints plain text, so the script falls back to `json`.
  */
-const source = scriptSource(
+const source = defineScriptSource(
   'lldpcli',
   `command -v lldpcli >/dev/null || exit 127
 out=$(lldpcli -f json0 show neighbors) || exit
@@ -18,7 +18,7 @@ case $out in
   *) exec lldpcli -f json show neighbors ;;
 esac`,
   {
-    ...EVERY_SECOND_POLL,
+    ...POLL_EVERY_OTHER_CYCLE,
     // lldpd waits one second before it acts on a link change.
     dependsOn: { table: 'link', ms: 1100 },
     // A neighbor appears with its first advertisement, which can be long after the link comes up.
@@ -47,7 +47,7 @@ function parseLldpNeighbors(output: string): Row[] {
     return [{ interface: name, peerHostname: peerName, peerInterface }]
   })
   if (rows.length > 0 || interfaces.length === 0) return rows
-  const sample = sampleOutput(JSON.stringify(interfaces[0]))
+  const sample = truncateOutputForError(JSON.stringify(interfaces[0]))
   throw unexpectedOutputError(LABEL, `missing the name or chassis in ${sample}`)
 }
 

@@ -1,6 +1,6 @@
-import { scriptSource } from '../../core/source.ts'
+import { defineScriptSource } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
-import { portTable } from '../../link/port.ts'
+import { physicalPortTable } from '../../link/port.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
@@ -8,7 +8,7 @@ import { defineLinuxTable } from '../core/linux-table.ts'
  * Lists interfaces backed by hardware. Carrier and speed are unreadable while a port is admin down, hence
  * `grep -s`; `operstate` is always readable and keeps the port listed.
  */
-const linkSource = scriptSource(
+const linkSource = defineScriptSource(
   'ports',
   `cd /sys/class/net || exit 0
 for port in *; do [ -e "$port/device" ] && set -- "$@" "$port/operstate" "$port/carrier" "$port/speed"; done
@@ -22,7 +22,7 @@ for port in *; do [ -e "$port/device" ] && set -- "$@" "$port/operstate" "$port/
  * events still report a plugged cable immediately. The error text is kept, because it distinguishes an empty
  * cage (no response) from a port without a cage (not supported).
  */
-const moduleSource = scriptSource(
+const moduleSource = defineScriptSource(
   'modules',
   `command -v ethtool >/dev/null || exit 0
 cd /sys/class/net || exit 0
@@ -36,7 +36,7 @@ done
   { pollEvery: 4 },
 )
 
-export const linuxPortTable = defineLinuxTable(portTable, {
+export const linuxPortTable = defineLinuxTable(physicalPortTable, {
   sources: [linkSource, moduleSource],
   parse: ([links, modules]) => parsePorts(links ?? '', modules ?? ''),
 })

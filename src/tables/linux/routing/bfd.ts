@@ -1,4 +1,4 @@
-import { AFTER_LINK_CHANGE, type JsonObject, vtySource } from '../../core/source.ts'
+import { defineVtySource, type JsonObject, POLL_AFTER_LINK_CHANGE } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { bfdTable } from '../../routing/bfd.ts'
 import { getNumber, getString, isJsonObject } from '../core/fields.ts'
@@ -6,7 +6,7 @@ import { parseFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
-const source = vtySource('bfdd', 'show bfd peers json', AFTER_LINK_CHANGE)
+const source = defineVtySource('bfdd', 'show bfd peers json', POLL_AFTER_LINK_CHANGE)
 
 export const linuxBfdTable = defineLinuxTable(bfdTable, {
   sources: [source],

@@ -1,4 +1,4 @@
-import { AFTER_LINK_CHANGE, type JsonObject, vtySource } from '../../core/source.ts'
+import { defineVtySource, type JsonObject, POLL_AFTER_LINK_CHANGE } from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import {
   BGP_PFX_RX_FAMILIES,
@@ -7,14 +7,18 @@ import {
   bgpPrefixesTable,
   bgpTable,
 } from '../../routing/bgp.ts'
-import { getChildren, getNumber, getObject, getString, isJsonObject } from '../core/fields.ts'
+import { getNumber, getObject, getObjectValuedEntries, getString, isJsonObject } from '../core/fields.ts'
 import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
-export const bgpSummarySource = vtySource('bgpd', 'show bgp vrf all summary json', AFTER_LINK_CHANGE)
+export const bgpSummarySource = defineVtySource(
+  'bgpd',
+  'show bgp vrf all summary json',
+  POLL_AFTER_LINK_CHANGE,
+)
 /** Requires FRR 7.5 or later. It covers only sessions that are not established, so it is cheap. */
-const failedSource = vtySource('bgpd', 'show bgp vrf all summary failed json', AFTER_LINK_CHANGE)
+const failedSource = defineVtySource('bgpd', 'show bgp vrf all summary failed json', POLL_AFTER_LINK_CHANGE)
 
 interface BgpSession {
   readonly vrf: string
@@ -36,7 +40,8 @@ function parseSessions(output: string | undefined): BgpSession[] {
   if (output?.trim() === '') throw unexpectedOutputError(bgpSummarySource, 'empty output')
   return parseFrrResponses(output, bgpSummarySource).flatMap((response) => {
     const vrfs = getVrfSummaries(response)
-    const [populated] = getChildren(response.value as JsonObject).find(([, vrf]) => hasFields(vrf)) ?? []
+    const [populated] =
+      getObjectValuedEntries(response.value as JsonObject).find(([, vrf]) => hasFields(vrf)) ?? []
     if (populated !== undefined && !vrfs.some(({ families }) => families.size > 0))
       throw unexpectedOutputError(bgpSummarySource, `VRF "${populated.slice(0, 30)}" has no address families`)
     return vrfs.flatMap(({ vrf, families }) => {
@@ -51,7 +56,7 @@ function parseFailureReasons(output?: string): (vrf: string, peerName: string) =
   const reasons = new Map<string, string>()
   for (const { vrf, families } of parseOptionalFrrResponses(output, failedSource).flatMap(getVrfSummaries)) {
     for (const peers of [...families.values()].map((family) => getObject(family, 'peers'))) {
-      for (const [name, peer] of getChildren(peers)) {
+      for (const [name, peer] of getObjectValuedEntries(peers)) {
         const reason = getResetReason(peer)
         if (reason !== undefined) reasons.set(`${vrf} ${name}`, reason)
       }
@@ -134,7 +139,7 @@ function getPrefixCount(peer: JsonObject): number | undefined {
  * Polled only once a minute. With 300 sessions, this takes bgpd 32 ms and the summary 8 ms (measured on FRR
  * 8.4.4 with three address families each).
  */
-const neighborsSource = vtySource('bgpd', 'show bgp vrf all neighbors json', { pollEvery: 4 })
+const neighborsSource = defineVtySource('bgpd', 'show bgp vrf all neighbors json', { pollEvery: 4 })
 
 export const linuxBgpDetailsTable = defineLinuxTable(bgpDetailsTable, {
   sources: [neighborsSource],
@@ -145,7 +150,7 @@ export const linuxBgpDetailsTable = defineLinuxTable(bgpDetailsTable, {
       return Object.keys(vrfs).flatMap((name) => {
         const neighbors = getObject(vrfs, name)
         const vrf = response.qualifyVrf(name)
-        return getChildren(neighbors).map(([peerName, peer]) => ({
+        return getObjectValuedEntries(neighbors).map(([peerName, peer]) => ({
           vrf,
           peerName,
           ...toDetailsRow(peer, at),

@@ -1,16 +1,32 @@
-import { EVERY_SECOND_POLL, type JsonObject, type TableSource, vtySource } from '../../core/source.ts'
+import {
+  defineVtySource,
+  type JsonObject,
+  POLL_EVERY_OTHER_CYCLE,
+  type TableSource,
+} from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { evpnTable } from '../../routing/evpn.ts'
-import { getChildren, getNumber, getObjects, getString, getStrings, isJsonObject } from '../core/fields.ts'
+import {
+  getNumber,
+  getObjectList,
+  getObjectValuedEntries,
+  getString,
+  getStringList,
+  isJsonObject,
+} from '../core/fields.ts'
 import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
-const zebraSource = vtySource('zebra', 'show evpn vni detail json')
-const bgpSource = vtySource('bgpd', 'show bgp l2vpn evpn vni json')
+const zebraSource = defineVtySource('zebra', 'show evpn vni detail json')
+const bgpSource = defineVtySource('bgpd', 'show bgp l2vpn evpn vni json')
 /** These commands scan every address that zebra knows, so they run less often. */
-const macSource = vtySource('zebra', 'show evpn mac vni all duplicate json', EVERY_SECOND_POLL)
-const ipSource = vtySource('zebra', 'show evpn arp-cache vni all duplicate json', EVERY_SECOND_POLL)
+const macSource = defineVtySource('zebra', 'show evpn mac vni all duplicate json', POLL_EVERY_OTHER_CYCLE)
+const ipSource = defineVtySource(
+  'zebra',
+  'show evpn arp-cache vni all duplicate json',
+  POLL_EVERY_OTHER_CYCLE,
+)
 
 export const linuxEvpnTable = defineLinuxTable(evpnTable, {
   sources: [zebraSource, bgpSource, macSource, ipSource],
@@ -71,13 +87,13 @@ function toVniRow(response: FrrResponse, item: JsonObject, bgpVni: BgpVni | unde
 /** FRR up to 9 lists the addresses under `numRemoteVteps`; later versions list objects with `ip`. */
 function getRemoteVteps(item: JsonObject): string[] {
   const lists = ['remoteVteps', 'numRemoteVteps']
-  const objects = lists.flatMap((field) => getObjects(item, field))
-  const texts = lists.flatMap((field) => getStrings(item, field))
+  const objects = lists.flatMap((field) => getObjectList(item, field))
+  const texts = lists.flatMap((field) => getStringList(item, field))
   return [...texts, ...objects.flatMap((vtep) => getString(vtep, 'ip') ?? [])]
 }
 
 const getRouteTargets = (item: JsonObject, ...fields: string[]) =>
-  fields.flatMap((field) => getStrings(item, field)).sort()
+  fields.flatMap((field) => getStringList(item, field)).sort()
 
 /** Maps FRR's placeholders for an unset address or name to undefined. */
 function dropPlaceholder(text: string | undefined): string | undefined {
@@ -104,7 +120,7 @@ function parseBgpVnis(output: string | undefined): BgpVni[] {
     if (!isJsonObject(entries)) throw unexpectedOutputError(bgpSource, 'expected a JSON object of VNIs')
     const daemon = response.qualifyDaemon('zebra')
     const advertiseAll = parseFlag(getString(entries, 'advertiseAllVnis'))
-    return getChildren(entries).flatMap(([, item]) => {
+    return getObjectValuedEntries(entries).flatMap(([, item]) => {
       const vni = getNumber(item, 'vni')
       return vni === undefined ? [] : [{ daemon, vni, response, item, advertiseAll }]
     })
@@ -115,10 +131,10 @@ function parseBgpVnis(output: string | undefined): BgpVni[] {
 function parseDuplicates(output: string | undefined, source: TableSource) {
   return parseOptionalFrrResponses(output, source).flatMap((response) => {
     const vnis = isJsonObject(response.value) ? response.value : {}
-    return getChildren(vnis).flatMap(([name, vni]) => {
+    return getObjectValuedEntries(vnis).flatMap(([name, vni]) => {
       const entries = isJsonObject(vni.macs) ? vni.macs : vni
       const daemon = response.qualifyDaemon('zebra')
-      return getChildren(entries).map(([address]) => ({ daemon, vni: Number(name), address }))
+      return getObjectValuedEntries(entries).map(([address]) => ({ daemon, vni: Number(name), address }))
     })
   })
 }

@@ -1,17 +1,33 @@
-import { AFTER_LINK_CHANGE, type JsonObject, type TableSource, vtySource } from '../../core/source.ts'
+import {
+  defineVtySource,
+  type JsonObject,
+  POLL_AFTER_LINK_CHANGE,
+  type TableSource,
+} from '../../core/source.ts'
 import type { Row } from '../../core/table.ts'
 import { ospfTable } from '../../routing/ospf.ts'
-import { getChildren, getNumber, getObject, getObjects, getString, isJsonObject } from '../core/fields.ts'
+import {
+  getNumber,
+  getObject,
+  getObjectList,
+  getObjectValuedEntries,
+  getString,
+  isJsonObject,
+} from '../core/fields.ts'
 import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 /** The OSPFv3 commands require FRR 8.2 or later. */
 const ospfSources = {
-  interfaces: vtySource('ospfd', 'show ip ospf vrf all interface json', AFTER_LINK_CHANGE),
-  neighbors: vtySource('ospfd', 'show ip ospf vrf all neighbor detail json', AFTER_LINK_CHANGE),
-  interfaces6: vtySource('ospf6d', 'show ipv6 ospf6 vrf all interface json', AFTER_LINK_CHANGE),
-  neighbors6: vtySource('ospf6d', 'show ipv6 ospf6 vrf all neighbor detail json', AFTER_LINK_CHANGE),
+  interfaces: defineVtySource('ospfd', 'show ip ospf vrf all interface json', POLL_AFTER_LINK_CHANGE),
+  neighbors: defineVtySource('ospfd', 'show ip ospf vrf all neighbor detail json', POLL_AFTER_LINK_CHANGE),
+  interfaces6: defineVtySource('ospf6d', 'show ipv6 ospf6 vrf all interface json', POLL_AFTER_LINK_CHANGE),
+  neighbors6: defineVtySource(
+    'ospf6d',
+    'show ipv6 ospf6 vrf all neighbor detail json',
+    POLL_AFTER_LINK_CHANGE,
+  ),
 }
 
 interface OspfNeighbor {
@@ -27,7 +43,7 @@ interface OspfNeighbor {
 function parseOspfv2Interfaces(interfaces: string | undefined, neighbors: string | undefined): Row[] {
   const parsedNeighbors = parseOspfv2Neighbors(neighbors)
   return parseVrfs(interfaces, ospfSources.interfaces).flatMap(({ daemon, vrf, value }) => {
-    return getChildren(getObject(value, 'interfaces'))
+    return getObjectValuedEntries(getObject(value, 'interfaces'))
       .filter(([, item]) => item.ospfEnabled === true)
       .map(([name, item]) =>
         toOspfRow(daemon, name, parsedNeighbors, {
@@ -52,7 +68,7 @@ function parseOspfv2Interfaces(interfaces: string | undefined, neighbors: string
 function parseOspfv3Interfaces(interfaces: string | undefined, neighbors: string | undefined): Row[] {
   const parsedNeighbors = parseOspfv3Neighbors(neighbors)
   return parseOptionalFrrResponses(interfaces, ospfSources.interfaces6).flatMap((response) => {
-    return getChildren(requireObject(response, ospfSources.interfaces6))
+    return getObjectValuedEntries(requireObject(response, ospfSources.interfaces6))
       .filter(([, item]) => item.attachedToArea === true)
       .map(([name, item]) =>
         toOspfRow(response.qualifyDaemon('ospf6d'), name, parsedNeighbors, {
@@ -113,7 +129,7 @@ function parseOspfv2Neighbors(output: string | undefined): OspfNeighbor[] {
     // FRR before 7.5 lists neighbors directly in the VRF object, with one object each.
     const byId = isJsonObject(value.neighbors) ? value.neighbors : value
     return Object.keys(byId).flatMap((id) => {
-      const items = Array.isArray(byId[id]) ? getObjects(byId, id) : [getObject(byId, id)]
+      const items = Array.isArray(byId[id]) ? getObjectList(byId, id) : [getObject(byId, id)]
       return items.flatMap((item) => {
         const [name, state] = [getString(item, 'ifaceName'), getString(item, 'nbrState')]
         if (!name || !state) return []
@@ -132,7 +148,7 @@ const OSPFV2_STATE_NAMES = new Map([
 
 function parseOspfv3Neighbors(output: string | undefined): OspfNeighbor[] {
   return parseOptionalFrrResponses(output, ospfSources.neighbors6).flatMap((response) => {
-    return getChildren(requireObject(response, ospfSources.neighbors6)).flatMap(([key, item]) => {
+    return getObjectValuedEntries(requireObject(response, ospfSources.neighbors6)).flatMap(([key, item]) => {
       const [name, state] = [getString(item, 'interface'), getString(item, 'neighborState')]
       if (!name || !state) return []
       const interfaceKey = `${response.qualifyDaemon('ospf6d')} ${name}`
@@ -149,7 +165,7 @@ function parseVrfs(output: string | undefined, source: TableSource) {
     const entries = requireObject(response, source)
     const instance = getNumber(entries, 'ospfInstance')
     const daemon = response.qualifyDaemon(instance ? `ospfd-${instance}` : 'ospfd')
-    return getChildren(entries).map(([name, value]) => ({
+    return getObjectValuedEntries(entries).map(([name, value]) => ({
       daemon,
       vrf: response.qualifyVrf(name),
       value,
@@ -185,7 +201,7 @@ const stripRole = (state: string) => state.split('/')[0]!
 const toSeconds = (ms: number | undefined) => (ms === undefined ? null : ms / 1000)
 
 function getLinkLocalAddress(item: JsonObject): string | null {
-  const addresses = getObjects(item, 'internetAddress').map((item) => getString(item, 'address') ?? '')
+  const addresses = getObjectList(item, 'internetAddress').map((item) => getString(item, 'address') ?? '')
   return addresses.find((address) => address.startsWith('fe80:'))?.split('/')[0] ?? null
 }
 

@@ -6,7 +6,7 @@ import type { LabServer } from '../../../../lab/cluster/server.ts'
 import { createSyntheticAgent, type SyntheticAgent } from '../../../../lab/cluster/synthetic-agent.ts'
 import { readLog } from '../../../../lab/verify/read-log.ts'
 import { readSecrets } from '../../../../src/config/secrets.ts'
-import { parsePayload, parseStoredRowText } from '../../../../src/model/protocol/batch.ts'
+import { parseBatchPayload, parseStoredRowText } from '../../../../src/model/protocol/batch.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { TempRedis } from '../../../../src/server/backup/temp-redis.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
@@ -121,7 +121,7 @@ test('the current agent sends the unsent batches in an f0105f5 spool exactly onc
       const sent = entries.filter(({ seq }) => seq > fixture.marks.load1 && seq <= fixture.last)
       expect(sent.map(({ seq }) => seq)).toEqual(fixture.spooled.map(({ seq }) => seq))
       const rows = (text: string) =>
-        parsePayload(text).map((change) => ('row' in change ? change.row : change))
+        parseBatchPayload(text).map((change) => ('row' in change ? change.row : change))
       expect(sent.map(({ text }) => rows(text))).toEqual(fixture.spooled.map(({ payload }) => rows(payload)))
       return true
     })

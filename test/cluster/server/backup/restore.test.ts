@@ -5,7 +5,7 @@ import { openAdminConnection } from '../../../../lab/cluster/admin-connection.ts
 import type { LabServer } from '../../../../lab/cluster/server.ts'
 import { readSecrets } from '../../../../src/config/secrets.ts'
 import { replaceFile } from '../../../../src/platform/files.ts'
-import { listBackups, listSafetyCopies } from '../../../../src/server/backup/files.ts'
+import { listBackups, listPreRestoreCopies } from '../../../../src/server/backup/files.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { callAsAdmin } from '../../../support/admin.ts'
 import { RecordingAgents, runOn } from '../../../support/backups.ts'
@@ -84,12 +84,12 @@ describe('a restore under load', () => {
         async () => (await agents.findViolations(server, whole)).length === 0,
       )
       expect(await restoredOn(server.name)).toBe(name)
-      expect(listSafetyCopies(server.paths).map(({ role }) => role)).toEqual([
+      expect(listPreRestoreCopies(server.paths).map(({ role }) => role)).toEqual([
         server === ts01 ? 'master' : 'replica',
       ])
     }
     // The safety copy is a regular backup, so it can undo the restore.
-    const [before] = listSafetyCopies(ts02.paths)
+    const [before] = listPreRestoreCopies(ts02.paths)
     expect(await restore('ts02', before!.path, 'yes')).toMatchObject({ status: 0 })
     // Agents resend the acknowledged batches that the restore removed, or report them as lost.
     await until('all batches are applied again', async () => {
@@ -126,7 +126,7 @@ describe('a restore whose safety copy fails verification', () => {
     )
     expect(status).toBe(1)
     expect(await restoredOn('ts01')).toBeUndefined()
-    expect(listSafetyCopies(ts03.paths)).toEqual([])
+    expect(listPreRestoreCopies(ts03.paths)).toEqual([])
     await waitForMoreChanges(30)
     agents.pause()
     await agents.waitForAcks()

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { createLabAgent } from '../../../../lab/cluster/synthetic-agent.ts'
 import { readLog } from '../../../../lab/verify/read-log.ts'
-import { Backlog } from '../../../../src/agent/diff/backlog.ts'
+import { PacedUpdateBacklog } from '../../../../src/agent/diff/backlog.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import type { Table } from '../../../../src/tables/core/table.ts'
 import { findTable } from '../../../../src/tables/index.ts'
@@ -61,7 +61,7 @@ test('spools each payload once and in table order, for any sequence of adds and 
   fc.assert(
     fc.property(fc.array(step), (steps) => {
       const [added, spooled]: [string[], string[]] = [[], []]
-      const backlog = new Backlog((payload) => spooled.push(payload.slice(0, 10).trim()))
+      const backlog = new PacedUpdateBacklog((payload) => spooled.push(payload.slice(0, 10).trim()))
       for (const action of steps) {
         if (typeof action === 'number') backlog.onAcknowledged(action)
         else {
@@ -86,7 +86,7 @@ test('spools each payload once and in table order, for any sequence of adds and 
 test('flushes after 10 s without progress and preserves the age of each payload', () => {
   vi.useFakeTimers()
   const ages: number[] = []
-  new Backlog((_, ageMs) => ages.push(ageMs)).add('route', Array(3).fill('x'.repeat(200_000)))
+  new PacedUpdateBacklog((_, ageMs) => ages.push(ageMs)).add('route', Array(3).fill('x'.repeat(200_000)))
   expect(ages).toEqual([0])
   vi.advanceTimersByTime(10_000)
   expect(ages).toEqual([0, 10_000, 10_000])
@@ -94,7 +94,7 @@ test('flushes after 10 s without progress and preserves the age of each payload'
 
 test('flushes after a minute even if a slow store makes steady progress', () => {
   vi.useFakeTimers()
-  const backlog = new Backlog(() => {})
+  const backlog = new PacedUpdateBacklog(() => {})
   backlog.add('route', Array(100).fill('x'.repeat(200_000)))
   for (let seconds = 5; seconds <= 60; seconds += 5) {
     expect(backlog.count).toBeGreaterThan(0)
@@ -105,7 +105,7 @@ test('flushes after a minute even if a slow store makes steady progress', () => 
 })
 
 test('holds at most 48 MiB in memory', () => {
-  const backlog = new Backlog(() => {})
+  const backlog = new PacedUpdateBacklog(() => {})
   onTestFinished(() => backlog.flush())
   backlog.add('route', Array(400).fill('x'.repeat(2 ** 18)))
   expect(backlog.size).toBe(48 * 2 ** 20)

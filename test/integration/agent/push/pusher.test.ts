@@ -1,9 +1,13 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { AgentState } from '../../../../src/agent/identity/agent-state.ts'
+import { PersistentAgentState } from '../../../../src/agent/identity/agent-state.ts'
 import type { DeliveryListener, HeartbeatSource } from '../../../../src/agent/pipeline.ts'
 import { Pusher } from '../../../../src/agent/push/pusher.ts'
-import { Outbox } from '../../../../src/agent/spool/outbox.ts'
-import { batchLines, parseLogEntry, type RawStreamEntry } from '../../../../src/model/protocol/batch.ts'
+import { BatchOutbox } from '../../../../src/agent/spool/outbox.ts'
+import {
+  batchLineEncoders,
+  parseLogEntry,
+  type RawStreamEntry,
+} from '../../../../src/model/protocol/batch.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
@@ -20,7 +24,7 @@ afterAll(() => store.stop())
 function createPusher(host: string, beforeHeartbeat: () => void = () => {}) {
   const paths = resolvePaths(createTempDir())
   const log = recordingLog()
-  const outbox = new Outbox(paths.spool, LARGE_SPOOL.capBytes, log)
+  const outbox = new BatchOutbox(paths.spool, LARGE_SPOOL.capBytes, log)
   const { spool } = outbox
   const seen = { acknowledged: 0, fullSyncs: 0 }
   const listener: DeliveryListener = {
@@ -37,7 +41,7 @@ function createPusher(host: string, beforeHeartbeat: () => void = () => {}) {
       return { version: '1', systemStart: 0, agentStart: 0, heartbeatMs: 1000, ...queued }
     },
   }
-  const state = new AgentState({ paths, host, servers: [store.address!], log })
+  const state = new PersistentAgentState({ paths, host, servers: [store.address!], log })
   const pusher = new Pusher(
     { host, port: REDIS_PORT, heartbeatMs: 1000, statusFile: paths.agentStatus, hasStats: false, log },
     { outbox, state, listener, heartbeat },
@@ -46,7 +50,8 @@ function createPusher(host: string, beforeHeartbeat: () => void = () => {}) {
     await pusher.stop()
     spool.close()
   })
-  const change = (key: string, payload = batchLines.put('port', key, '{"size":1}')) => outbox.append(payload)
+  const change = (key: string, payload = batchLineEncoders.put('port', key, '{"size":1}')) =>
+    outbox.append(payload)
   const waitForAcks = () =>
     until('all batches are acknowledged', () => seen.acknowledged === spool.last && spool.last > 0)
   return { pusher, seen, log, change, waitForAcks }
@@ -75,7 +80,7 @@ test('delivers each batch once and in order across a dropped connection', async 
   for (const key of ['d', 'e']) change(key)
   await waitForAcks()
   expect(await readLoggedPayloads('leaf01')).toEqual(
-    ['a', 'b', 'c', 'd', 'e'].map((key) => batchLines.put('port', key, '{"size":1}')),
+    ['a', 'b', 'c', 'd', 'e'].map((key) => batchLineEncoders.put('port', key, '{"size":1}')),
   )
 })
 
@@ -89,7 +94,7 @@ test('replaces a rejected batch with a gap and continues with the next one', asy
   expect(seen.fullSyncs).toBeGreaterThan(0)
   expect(log.lines.join('\n')).toMatch(/ERROR: .*recording a gap/)
   const lines = await readLoggedPayloads('leaf02')
-  expect(lines[0]).toBe(batchLines.put('port', 'a', '{"size":1}'))
+  expect(lines[0]).toBe(batchLineEncoders.put('port', 'a', '{"size":1}'))
   expect(lines.slice(1).join('\n')).toMatch(/^G\t2\t2\trejected: .*\nP\tport\tb\t/)
 })
 

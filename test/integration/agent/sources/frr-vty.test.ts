@@ -3,7 +3,7 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { readVtySource } from '../../../../src/agent/sources/frr-vty.ts'
-import { vtySource } from '../../../../src/tables/core/source.ts'
+import { defineVtySource } from '../../../../src/tables/core/source.ts'
 import { bgpSummarySource } from '../../../../src/tables/linux/routing/bgp.ts'
 import { skip } from '../../../setup/skip.ts'
 import { createTempDir } from '../../../support/agent/helpers.ts'
@@ -43,7 +43,7 @@ describe('an FRR daemon', () => {
     const directory = createRunDir()
     startBgpd(join(directory, 'frr'))
     expect(await query(join(directory, 'frr'))).toEqual({ kind: 'output', text: '{\n}\n\n' })
-    const unknown = await query(join(directory, 'frr'), vtySource('bgpd', 'show weather json'))
+    const unknown = await query(join(directory, 'frr'), defineVtySource('bgpd', 'show weather json'))
     expect(unknown).toMatchObject({ kind: 'output', text: expect.stringMatching(/^% .*Unknown command/) })
   })
 

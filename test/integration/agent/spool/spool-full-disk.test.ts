@@ -1,7 +1,7 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import type { LostRange } from '../../../../src/agent/spool/lost-ranges.ts'
+import type { LostBatchRange } from '../../../../src/agent/spool/lost-ranges.ts'
 import {
   createTempDir,
   FakeStore,
@@ -60,7 +60,7 @@ it('logs a full disk once, sends from memory, and writes the batches when space 
 
 it('turns the oldest batches into a gap when the memory buffer is also full', () => {
   const disk = mountTestDisk()
-  const lost: LostRange[] = []
+  const lost: LostBatchRange[] = []
   const log = recordingLog()
   const spool = openSpool(disk, { ...LARGE_SPOOL, onLoss: (range) => lost.push(range) }, log)
   spool.reconcile(0)

@@ -10,7 +10,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import type { LostRange } from '../../../../src/agent/spool/lost-ranges.ts'
+import type { LostBatchRange } from '../../../../src/agent/spool/lost-ranges.ts'
 import {
   createTempDir,
   FakeStore,
@@ -146,7 +146,7 @@ it("keeps the final numbering if killed while finalizing a generation's segments
 })
 
 it('drops unsent batches, reports a gap and requests a full sync if the store gets ahead at run time', () => {
-  const lost: LostRange[] = []
+  const lost: LostBatchRange[] = []
   const log = recordingLog()
   const spool = openSpool(createTempDir(), { ...LARGE_SPOOL, onLoss: (range) => lost.push(range) }, log)
   spool.reconcile(0)
@@ -200,9 +200,9 @@ it('replaces a rejected batch with a gap of the same number, also after a restar
 
 it('over the size limit, keeps the newest batches and merges the oldest into one growing gap', () => {
   const directory = createTempDir()
-  const lost: LostRange[] = []
+  const lost: LostBatchRange[] = []
   const log = recordingLog()
-  const options = { capBytes: 4000, segmentBytes: 500, onLoss: (range: LostRange) => lost.push(range) }
+  const options = { capBytes: 4000, segmentBytes: 500, onLoss: (range: LostBatchRange) => lost.push(range) }
   const spool = openSpool(directory, options, log)
   spool.reconcile(0)
   for (let i = 1; i <= 100; i++) spool.append(i, `batch ${i}`)
@@ -272,8 +272,12 @@ it('reports the rest of a corrupt older segment as a gap', () => {
 
 it('reports corruption that is found on read as a gap and a loss', () => {
   const directory = createTempDir()
-  const lost: LostRange[] = []
-  const options = { capBytes: 1 << 20, segmentBytes: 500, onLoss: (range: LostRange) => lost.push(range) }
+  const lost: LostBatchRange[] = []
+  const options = {
+    capBytes: 1 << 20,
+    segmentBytes: 500,
+    onLoss: (range: LostBatchRange) => lost.push(range),
+  }
   const spool = openSpool(directory, options)
   for (let i = 1; i <= 30; i++) spool.append(i, `batch ${i}`)
   spool.close()

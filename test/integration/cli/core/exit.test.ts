@@ -4,11 +4,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
-import { type CliCommand, formatUsageLines, getGrammar } from '../../../../src/cli/core/command.ts'
+import { type CliCommand, formatUsageLines, getCommandGrammar } from '../../../../src/cli/core/command.ts'
 import { runCommandLine } from '../../../../src/cli/main.ts'
 import type { GrammarNode } from '../../../../src/grammar/grammar.ts'
-import { parseRangeName } from '../../../../src/grammar/values.ts'
-import { EXIT_HEADER, EXIT_LINE_PREFIX, WARNING_HEADER } from '../../../../src/model/protocol/local-api.ts'
+import { parseRangePlaceholder } from '../../../../src/grammar/values.ts'
+import {
+  EXIT_LINE_PREFIX,
+  EXIT_STATUS_HEADER,
+  WARNING_HEADER,
+} from '../../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { FakeDaemon } from '../../../support/cli/daemon.ts'
@@ -35,7 +39,7 @@ function toShortestWords(node: GrammarNode): string[] {
     case 'word':
       return [node.word]
     case 'value':
-      return [samples[node.name] ?? String(parseRangeName(node.name)?.low ?? 'a1')]
+      return [samples[node.name] ?? String(parseRangePlaceholder(node.name)?.low ?? 'a1')]
     case 'sequence':
       return node.nodes.flatMap(toShortestWords)
     case 'choice':
@@ -81,7 +85,7 @@ async function netq(...words: string[]): Promise<[status: number, err: string]> 
 async function expectAll(expected: (command: Remote) => number): Promise<void> {
   const statuses: Record<string, number> = {}
   for (const command of remote) {
-    const [status] = await netq(...toShortestWords(getGrammar(command).root))
+    const [status] = await netq(...toShortestWords(getCommandGrammar(command).root))
     statuses[formatUsageLines(command)[0]!] = status
   }
   expect(statuses).toEqual(
@@ -97,13 +101,13 @@ const plain = (status: number, headers: Record<string, string | number> = {}) =>
 describe('all commands follow the same exit status rules', () => {
   it.each([
     ['a success', plain(200), 0],
-    ['a negative result', plain(200, { [EXIT_HEADER]: 1 }), 1],
-    ['no writes', plain(200, { [EXIT_HEADER]: 2 }), 2],
+    ['a negative result', plain(200, { [EXIT_STATUS_HEADER]: 1 }), 1],
+    ['no writes', plain(200, { [EXIT_STATUS_HEADER]: 2 }), 2],
     ['error: bad request', plain(400), 1],
     ['error: forbidden', plain(403), 1],
     ['error: not found', plain(404), 1],
     ['error: service unavailable', plain(503), 3],
-    ['error: writes unavailable', plain(503, { [EXIT_HEADER]: 2 }), 2],
+    ['error: writes unavailable', plain(503, { [EXIT_STATUS_HEADER]: 2 }), 2],
     ['a success trailer', (r: ServerResponse) => r.end(`done\n${EXIT_LINE_PREFIX}0\n`), 0],
     ['a failure trailer', (r: ServerResponse) => r.end(`no\n${EXIT_LINE_PREFIX}1\n`), 1],
   ] as const)('%s', async (label, respond, status) => {
@@ -188,7 +192,7 @@ it('prints a JSON error on stderr if stdout cannot be written', async () => {
 it('prints the warnings of a text response on stderr', async () => {
   await startDaemons((response) => {
     response.setHeader(WARNING_HEADER, encodeURIComponent('STALE: old\nUNKNOWN: no agent called leaf9'))
-    response.setHeader(EXIT_HEADER, 1)
+    response.setHeader(EXIT_STATUS_HEADER, 1)
     response.end('No matching link records found\n')
   })
   expect(await netq('show', 'interfaces')).toEqual([1, 'STALE: old\nUNKNOWN: no agent called leaf9\n'])

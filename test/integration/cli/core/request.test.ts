@@ -4,7 +4,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createServer } from 'node:net'
 import { dirname } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { EXIT } from '../../../../src/model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../../src/model/messages/exit.ts'
 import { createProblem, PROBLEM_CONTENT_TYPE } from '../../../../src/model/messages/problem.ts'
 import {
   EXIT_LINE_PREFIX,
@@ -153,8 +153,8 @@ describe('on a server', () => {
     [['--watch=0', 'show', 'bgp', 'json'], 'said', expect.stringContaining('`--watch`')],
   ])('reports a usage error as JSON: netq %j', async (words, code, sentence) => {
     const { status, out, err } = await checkout.run(words)
-    expect(JSON.parse(out)).toEqual({ code, facts: {}, sentence, exit: EXIT.failed })
-    expect([status, err]).toEqual([EXIT.failed, ''])
+    expect(JSON.parse(out)).toEqual({ code, facts: {}, sentence, exit: EXIT_STATUS.failed })
+    expect([status, err]).toEqual([EXIT_STATUS.failed, ''])
   })
 
   it('with `json`, prints an error as one JSON line that includes the exit status', async () => {
@@ -172,7 +172,7 @@ describe('on a server', () => {
     }
     // No daemon is running yet.
     expect(await runJson()).toEqual([
-      EXIT.failed,
+      EXIT_STATUS.failed,
       {
         code: 'unanswered',
         facts: { problem: expect.stringContaining('not running') },
@@ -184,10 +184,13 @@ describe('on a server', () => {
       response.writeHead(404, { 'content-type': type }).end(body)
     })
     const sentence = '10.0.0.9 is not a server of this cluster.'
-    expect(await runJson()).toEqual([EXIT.negative, { code: 'no-server', facts: { server: 'x' }, sentence }])
+    expect(await runJson()).toEqual([
+      EXIT_STATUS.negative,
+      { code: 'no-server', facts: { server: 'x' }, sentence },
+    ])
     // Older daemons send only the message text.
     ;[type, body] = ['text/plain', sentence]
-    expect(await runJson()).toEqual([EXIT.negative, { code: 'said', facts: {}, sentence }])
+    expect(await runJson()).toEqual([EXIT_STATUS.negative, { code: 'said', facts: {}, sentence }])
   })
 
   it('with `json`, never prompts for confirmation', async () => {
@@ -196,12 +199,15 @@ describe('on a server', () => {
       text(`{"code":"goes-on-alone"}\n${EXIT_LINE_PREFIX}${EXIT_NEEDS_CONFIRMATION}\n`),
     )
     const { status, out, err } = await checkout.run(['config', 'ts', 'del', 'server', 'json'])
-    expect({ status, err }).toEqual({ status: EXIT.negative, err: '' })
+    expect({ status, err }).toEqual({ status: EXIT_STATUS.negative, err: '' })
     const lines = out
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line))
-    expect(lines).toMatchObject([{ code: 'goes-on-alone' }, { code: 'not-confirmed', exit: EXIT.negative }])
+    expect(lines).toMatchObject([
+      { code: 'goes-on-alone' },
+      { code: 'not-confirmed', exit: EXIT_STATUS.negative },
+    ])
   })
 
   it('prints the message of a JSON error response', async () => {
@@ -326,7 +332,7 @@ describe('on a server', () => {
       setTimeout(
         () =>
           response.end(
-            `${plan.slice(20)}${EXIT_LINE_PREFIX}${isConfirmed ? EXIT.success : EXIT_NEEDS_CONFIRMATION}\n`,
+            `${plan.slice(20)}${EXIT_LINE_PREFIX}${isConfirmed ? EXIT_STATUS.success : EXIT_NEEDS_CONFIRMATION}\n`,
           ),
         20,
       )
@@ -335,7 +341,7 @@ describe('on a server', () => {
     const terminal = new PseudoTerminal(`"${checkout.directory}/bin/netq" config ts del server`, env)
     await until('the prompt appears', () => terminal.output.includes('Continue?'))
     terminal.type('y\n')
-    expect(await terminal.exited).toBe(EXIT.success)
+    expect(await terminal.exited).toBe(EXIT_STATUS.success)
     expect(terminal.output).toBe('A goes on alone.\nB becomes empty.\nContinue? [y/N] y\nC is away.\ndone\n')
     expect(server.requests.map(({ body }) => body)).toEqual([{}, { yes: true }])
   })

@@ -15,15 +15,15 @@ import fc from 'fast-check'
 import { afterEach, describe, expect, test } from 'vitest'
 import { backUpHistory } from '../../../../src/history/backup/create.ts'
 import { HistoryImporter } from '../../../../src/history/backup/import.ts'
-import { compactHost } from '../../../../src/history/ingest/compactor.ts'
+import { compactHostLog } from '../../../../src/history/ingest/compactor.ts'
 import { pruneBefore } from '../../../../src/history/maintenance/time-retention.ts'
 import { readStateAt } from '../../../../src/history/read/snapshot-reader.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
-import { batchLines } from '../../../../src/model/protocol/batch.ts'
+import { batchLineEncoders } from '../../../../src/model/protocol/batch.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { isBackupInLocalHistory } from '../../../../src/server/api/cluster/restore-history.ts'
-import { findHistoryBackups, stageHistory } from '../../../../src/server/backup/history.ts'
-import { buildStoreKeys, computeStoreDigest } from '../../../../src/store/client/keys.ts'
+import { findHistoryBackups, stageHistoryRestore } from '../../../../src/server/backup/history.ts'
+import { buildStoreKeys, computeStoreIdDigest } from '../../../../src/store/client/keys.ts'
 import { listBackupChains, sumFileSizes } from '../../../../src/store/history-backup.ts'
 import { corruptChunk, readRowsAt } from '../../../support/history/backfill.ts'
 
@@ -61,7 +61,7 @@ class Server {
   }
 
   mark(restored = '') {
-    const store = computeStoreDigest(buildStoreKeys(PREFIX))
+    const store = computeStoreIdDigest(buildStoreKeys(PREFIX))
     this.file.metadata.setCheckpoint({
       cursor: '0-0',
       replid: '',
@@ -77,15 +77,15 @@ class Server {
     this.now += 1000
     const text =
       value === undefined
-        ? batchLines.delete('link', key)
-        : batchLines.put('link', key, JSON.stringify({ value }))
+        ? batchLineEncoders.delete('link', key)
+        : batchLineEncoders.put('link', key, JSON.stringify({ value }))
     this.file.appendEntry({ id: `${this.now}-0`, host, seq: 1, changed: this.now, text })
     this.file.agents.add(host, this.now, JSON.stringify({ value }))
     this.mark()
   }
 
   compact() {
-    for (const host of ['leaf01', 'leaf02']) compactHost(this.file, host, this.now)
+    for (const host of ['leaf01', 'leaf02']) compactHostLog(this.file, host, this.now)
   }
 
   backUp({ spareBytes = Number.MAX_SAFE_INTEGER, expireBeforeMs = 0 } = {}) {
@@ -101,7 +101,7 @@ class Server {
 
   stage(from) {
     const { backups } = findHistoryBackups(this.paths, join(from.paths.backup, 'a.gz'), PREFIX)
-    return stageHistory(this.paths, backups, RESTORE_ID)
+    return stageHistoryRestore(this.paths, backups, RESTORE_ID)
   }
 
   /** Runs the importer until it is idle, or for a number of steps, as if netq-history then crashed. */

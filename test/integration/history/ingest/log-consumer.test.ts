@@ -4,17 +4,17 @@ import { join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { ClockStepDetector } from '../../../../src/history/ingest/clock-step.ts'
-import { LogConsumer } from '../../../../src/history/ingest/log-consumer.ts'
+import { ChangeLogConsumer } from '../../../../src/history/ingest/log-consumer.ts'
 import {
   isUnusableFileError,
   openHistory,
   toQuarantinePath,
 } from '../../../../src/history/maintenance/recover.ts'
 import { removeCorruptChunk } from '../../../../src/history/maintenance/scrub.ts'
-import { forEachTransition, type Transition } from '../../../../src/history/read/change-scan.ts'
-import { SnapshotReader } from '../../../../src/history/read/snapshot-reader.ts'
+import { forEachTransition, type RowTransition } from '../../../../src/history/read/change-scan.ts'
+import { PointInTimeReader } from '../../../../src/history/read/snapshot-reader.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
-import { batchLines } from '../../../../src/model/protocol/batch.ts'
+import { batchLineEncoders } from '../../../../src/model/protocol/batch.ts'
 import { parseEntryTime } from '../../../../src/model/protocol/entry-id.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { corruptChunk } from '../../../support/history/backfill.ts'
@@ -61,14 +61,14 @@ async function registerAgent(host: string) {
   }
 }
 const put = (mtu: number, name = 'swp1') =>
-  batchLines.put('link', name, `{"interface":"${name}","mtu":${mtu}}`)
+  batchLineEncoders.put('link', name, `{"interface":"${name}","mtu":${mtu}}`)
 
-async function catchUp(consumer: LogConsumer, ahead = 0): Promise<void> {
+async function catchUp(consumer: ChangeLogConsumer, ahead = 0): Promise<void> {
   await writeHeartbeat(ahead)
   while ((await consumer.step()) === 0);
 }
 const readMtusAt = async (at: number) => {
-  const [rows = []] = await new SnapshotReader(db, at).rows(['link'], ['leaf01', 'leaf02'])
+  const [rows = []] = await new PointInTimeReader(db, at).rows(['link'], ['leaf01', 'leaf02'])
   return rows.map(({ hostname, row }) => `${hostname} ${row.interface} ${row.mtu}`)
 }
 /** Ensures that the next change gets a later timestamp. */
@@ -80,18 +80,18 @@ const waitForNextMs = async () => {
 test('records the initial rows and every later change', async () => {
   const push = await registerAgent('leaf01')
   await push(put(1500), put(1500, 'swp2'))
-  const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  const consumer = new ChangeLogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
   await catchUp(consumer)
   const startMs = db.metadata.readStartTime()!
   await waitForNextMs()
   const first = await push(put(9000))
   await waitForNextMs()
-  const second = await push(batchLines.delete('link', 'swp2'))
+  const second = await push(batchLineEncoders.delete('link', 'swp2'))
   await catchUp(consumer)
   expect(await readMtusAt(startMs)).toEqual(['leaf01 swp1 1500', 'leaf01 swp2 1500'])
   expect(await readMtusAt(first)).toEqual(['leaf01 swp1 9000', 'leaf01 swp2 1500'])
   expect(await readMtusAt(second)).toEqual(['leaf01 swp1 9000'])
-  const [known] = await new SnapshotReader(db, second).agents()
+  const [known] = await new PointInTimeReader(db, second).agents()
   expect(known).toMatchObject({ hostname: 'leaf01', seen: second })
 })
 
@@ -101,12 +101,12 @@ test('records observations of servers without listing them as hosts', async () =
     return store.admin.call('FCALL', 'netq_observe', 0, 'cluster', '10.0.0.6', 'server 10.0.0.6', row)
   }
   await observe('ok')
-  const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  const consumer = new ChangeLogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
   await catchUp(consumer)
   await waitForNextMs()
   await observe('down')
   await catchUp(consumer)
-  const changes: Transition[] = []
+  const changes: RowTransition[] = []
   const span = { from: db.metadata.readStartTime()!, to: Date.now() }
   for (const host of db.listServerNames())
     forEachTransition(db, host, ['cluster'], span, (change) => changes.push(change))
@@ -116,7 +116,7 @@ test('records observations of servers without listing them as hosts', async () =
 
 test('a new server has no history from before its first heartbeat', async () => {
   await store.admin.hdel(keys.cluster, 'marker-time')
-  const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  const consumer = new ChangeLogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
   await consumer.step()
   expect(db.metadata.readStartTime()).toBeUndefined()
   const before = Date.now()
@@ -128,7 +128,7 @@ test('discards entries lost in a failover, and records their replacements once',
   const push = await registerAgent('leaf01')
   const other = await registerAgent('leaf02')
   await push(put(1500))
-  const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  const consumer = new ChangeLogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
   await catchUp(consumer)
   const kept = await push(put(1600))
   await waitForNextMs()
@@ -148,7 +148,7 @@ test('discards entries lost in a failover, and records their replacements once',
 test('records a gap when the master clock was ahead and is set back', async () => {
   const push = await registerAgent('leaf01')
   await push(put(1500))
-  const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  const consumer = new ChangeLogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
   await catchUp(consumer)
   const correctMs = Date.now()
   const hour = 3_600_000
@@ -166,7 +166,7 @@ test('records a gap when the master clock was ahead and is set back', async () =
     { until: ahead + 1, why: expect.stringContaining('set back') },
   ])
   expect(db.metadata.readGaps()[0]!.from).toBeLessThanOrEqual(correctMs)
-  expect((await new SnapshotReader(db, Date.now()).health()).past?.gap).toBeDefined()
+  expect((await new PointInTimeReader(db, Date.now()).health()).past?.gap).toBeDefined()
   expect(await readMtusAt(ahead)).toEqual(['leaf01 swp1 1600'])
 })
 
@@ -184,7 +184,7 @@ test('a forward step long ago is not part of the gap of a later backward step', 
 test('records a gap and continues when the log was trimmed', async () => {
   const push = await registerAgent('leaf01')
   await push(put(1500))
-  const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  const consumer = new ChangeLogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
   await catchUp(consumer)
   const before = db.metadata.readCheckpoint()!.until
   await waitForNextMs()
@@ -201,7 +201,7 @@ test('records a gap and continues when the log was trimmed', async () => {
 test('retains the history from before a restore', async () => {
   const push = await registerAgent('leaf01')
   const before = await push(put(1500))
-  const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  const consumer = new ChangeLogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
   await catchUp(consumer)
   const startMs = Math.max(db.metadata.readStartTime()!, before)
   await waitForNextMs()
@@ -222,7 +222,7 @@ test('takes a new baseline when the newest chunk of a table is corrupt, and reta
   const [push, other] = [await registerAgent('leaf01'), await registerAgent('leaf02')]
   await push(put(1500), put(1500, 'swp2'))
   await other(put(1400))
-  const consumer = new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  const consumer = new ChangeLogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
   await catchUp(consumer)
   const startMs = db.metadata.readStartTime()!
   await waitForNextMs()
@@ -239,7 +239,7 @@ test('takes a new baseline when the newest chunk of a table is corrupt, and reta
   expect(await readMtusAt(startMs)).toEqual(['leaf02 swp1 1400'])
   expect(await readMtusAt(unread)).toContain('leaf02 swp1 1300')
   const listUnreadable = async (at: number) =>
-    (await new SnapshotReader(db, at).agents()).map(({ info }) => Object.keys(info.unreadable ?? {}))
+    (await new PointInTimeReader(db, at).agents()).map(({ info }) => Object.keys(info.unreadable ?? {}))
   expect([await listUnreadable(startMs), await listUnreadable(now)]).toEqual([
     [['link'], []],
     [[], []],
@@ -249,10 +249,14 @@ test('takes a new baseline when the newest chunk of a table is corrupt, and reta
 test('rejects the history of a previous cluster after joining another', async () => {
   const push = await registerAgent('leaf01')
   await push(put(1500))
-  await catchUp(new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log))
+  await catchUp(new ChangeLogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log))
   const joined = buildStoreKeys('nq:another:')
   await store.admin.hset(joined.cluster, 'marker-time', Date.now())
-  const error = await new LogConsumer({ get: async () => ({ redis: store.admin, keys: joined }) }, db, log)
+  const error = await new ChangeLogConsumer(
+    { get: async () => ({ redis: store.admin, keys: joined }) },
+    db,
+    log,
+  )
     .step()
     .catch((error: unknown) => error)
   expect(isUnusableFileError(error)).toBe(true)
@@ -267,7 +271,7 @@ test('on a full disk, fails without corrupting the history and catches up once t
   const reopen = () => {
     db.close()
     db = openHistory(path, log)
-    return new LogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+    return new ChangeLogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
   }
   const push = await registerAgent('leaf01')
   await push(put(1500))
@@ -284,7 +288,7 @@ test('on a full disk, fails without corrupting the history and catches up once t
   for (const round of [1, 2]) {
     await expect(consumer.step()).rejects.toThrow('database or disk is full')
     expect(await readMtusAt(startMs)).toEqual(['leaf01 swp1 1500'])
-    expect((await new SnapshotReader(db, changed).health()).markerTime).toBeLessThan(changed)
+    expect((await new PointInTimeReader(db, changed).health()).markerTime).toBeLessThan(changed)
     if (round === 1) consumer = reopen()
   }
   expect(existsSync(toQuarantinePath(path))).toBe(false)
@@ -292,5 +296,5 @@ test('on a full disk, fails without corrupting the history and catches up once t
   await catchUp(consumer)
   expect(await readMtusAt(startMs)).toEqual(['leaf01 swp1 1500'])
   expect(await readMtusAt(changed)).toHaveLength(400)
-  expect((await new SnapshotReader(db, changed).health()).markerTime).toBe(changed)
+  expect((await new PointInTimeReader(db, changed).health()).markerTime).toBe(changed)
 })

@@ -4,8 +4,11 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, statfsSync, truncateSync, w
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
-import { PLACEHOLDER_AGENT, recordHostMembership } from '../../../../src/history/ingest/agent-snapshots.ts'
-import { compactHost } from '../../../../src/history/ingest/compactor.ts'
+import {
+  PLACEHOLDER_AGENT_STATUS,
+  recordHostMembership,
+} from '../../../../src/history/ingest/agent-snapshots.ts'
+import { compactHostLog } from '../../../../src/history/ingest/compactor.ts'
 import { openHistory, toQuarantinePath } from '../../../../src/history/maintenance/recover.ts'
 import {
   computeFairQuota,
@@ -14,7 +17,11 @@ import {
   readUsedBytes,
 } from '../../../../src/history/maintenance/size-retention.ts'
 import { enforceRetention, pruneBefore } from '../../../../src/history/maintenance/time-retention.ts'
-import { readPrunedAt, readStateAt, SnapshotReader } from '../../../../src/history/read/snapshot-reader.ts'
+import {
+  PointInTimeReader,
+  readPrunedHistory,
+  readStateAt,
+} from '../../../../src/history/read/snapshot-reader.ts'
 import { decodeChunk, encodeChunk } from '../../../../src/history/storage/chunk.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import type { LimitOverrides } from '../../../../src/model/settings/limits.ts'
@@ -50,7 +57,7 @@ test('prunes only the noisy host, and reports it', async () => {
   for (const host of ['leaf01', 'leaf02'])
     for (let ms = 1; ms <= 20; ms++) append(ms * 100, host, put(`${ms}`))
   for (let ms = 1; ms <= 2000; ms++) append(ms, 'noisy', put(randomBytes(500).toString('hex')))
-  for (const host of ['leaf01', 'leaf02', 'noisy']) compactHost(db, host, 5000)
+  for (const host of ['leaf01', 'leaf02', 'noisy']) compactHostLog(db, host, 5000)
   const valueAt = (host: string, ms: number) => readStateAt(db, host, 'link', ms).get('swp1')?.row
   const last = valueAt('noisy', 2000)
   pruneLargestHosts(db, 600_000, log)
@@ -59,12 +66,12 @@ test('prunes only the noisy host, and reports it', async () => {
     for (const ms of [1, 10, 20]) expect(valueAt(host, ms * 100)).toBe(`{"interface":"${ms}"}`)
   expect(valueAt('noisy', 2000)).toBe(last)
   const unknownAt = async (ms: number) => {
-    const agents = await new SnapshotReader(db, ms).agents()
+    const agents = await new PointInTimeReader(db, ms).agents()
     return agents.filter(({ info }) => info.unreadable?.link).map(({ hostname }) => hostname)
   }
   expect(await unknownAt(150)).toEqual(['noisy'])
   expect(await unknownAt(2000)).toEqual([])
-  expect([...readPrunedAt(db, 100).hosts]).toEqual([
+  expect([...readPrunedHistory(db, 100).hosts]).toEqual([
     ['noisy', expect.stringMatching(/^history of noisy before .* was pruned \(size limit reached; /)],
   ])
   expect(readUsedBytes(db)).toBeLessThan(700_000)
@@ -79,7 +86,7 @@ test('prunes all but the current state when other files fill the disk, and logs 
   db = new HistoryDb(path)
   db.metadata.setStartTime(1)
   for (let ms = 1; ms <= 2000; ms++) append(ms, 'leaf01', put(randomBytes(500).toString('hex')))
-  compactHost(db, 'leaf01', 5000)
+  compactHostLog(db, 'leaf01', 5000)
   const now = readStateAt(db, 'leaf01', 'link', 2000)
   enforceSizeLimit(db, path, log)
   expect(countChunks()).toBeGreaterThan(1)
@@ -91,7 +98,7 @@ test('prunes all but the current state when other files fill the disk, and logs 
   expect(logged).toHaveLength(1)
   expect(readStateAt(db, 'leaf01', 'link', 2000)).toEqual(now)
   db.metadata.setHostCutoff('leaf01', 1)
-  expect([...readPrunedAt(db, 100).hosts.keys()]).toEqual(['leaf01'])
+  expect([...readPrunedHistory(db, 100).hosts.keys()]).toEqual(['leaf01'])
 })
 
 test('stores no unknown tables, and removes decommissioned hosts entirely', () => {
@@ -99,9 +106,9 @@ test('stores no unknown tables, and removes decommissioned hosts entirely', () =
   for (let i = 0; i < 50; i++) {
     append(300, `host${i}`, put('x'))
     append(400, `host${i}`, 'X\tdecommissioned')
-    compactHost(db, `host${i}`, 500)
+    compactHostLog(db, `host${i}`, 500)
   }
-  compactHost(db, 'leaf01', 500)
+  compactHostLog(db, 'leaf01', 500)
   expect(countChunks()).toBe(50)
   pruneBefore(db, 1000)
   expect(countChunks()).toBe(0)
@@ -120,7 +127,7 @@ test('a clock glitch prunes at most one hour', () => {
 /** Stores one chunk per table for each of 20 days. */
 function storeDays(tables: readonly string[], row: (day: number) => string): void {
   db.metadata.setStartTime(0)
-  db.agents.add('leaf01', 0, JSON.stringify(PLACEHOLDER_AGENT))
+  db.agents.add('leaf01', 0, JSON.stringify(PLACEHOLDER_AGENT_STATUS))
   for (const table of tables)
     for (let day = 1; day <= 20; day++) {
       const changes = [{ at: day * DAY_MS, changed: 0, key: 'swp1', row: row(day) }]
@@ -152,7 +159,7 @@ test('applies per-table retention, and reports pruned tables as unreadable', asy
     undefined,
   ])
   const unknownOn = async (day: number) => {
-    const [agent] = await new SnapshotReader(db, day * DAY_MS).agents()
+    const [agent] = await new PointInTimeReader(db, day * DAY_MS).agents()
     return ['bgp', 'link', 'route'].filter((table) => agent?.info.unreadable?.[table])
   }
   expect(await unknownOn(6)).toEqual(['link', 'route'])
@@ -224,7 +231,7 @@ test('prunes gradually toward a mistyped size limit', () => {
   // The oldest chunk is the only one of its table, and must stay.
   append(1, 'leaf01', put(randomBytes(50_000).toString('hex'), 'mac'))
   for (let ms = 2; ms <= 5000; ms++) append(ms, 'leaf01', put(randomBytes(100).toString('hex')))
-  compactHost(db, 'leaf01', 5000)
+  compactHostLog(db, 'leaf01', 5000)
   const before = countChunks()
   db.metadata.setLimits({ 'past-gigabytes': '0.0001' })
   enforceSizeLimit(db, join(directory, 'history.db'), log)

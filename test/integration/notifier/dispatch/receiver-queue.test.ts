@@ -6,7 +6,7 @@ import type { DeliveryRecord } from '../../../../src/model/events/notifications.
 import type { Channel, Event, Notification, SendResult } from '../../../../src/notifier/channels/types.ts'
 import { FlapDetector } from '../../../../src/notifier/dispatch/flap-detector.ts'
 import { MAX_HOST_EVENTS_PER_MINUTE } from '../../../../src/notifier/dispatch/host-rate-limit.ts'
-import { PendingRecords } from '../../../../src/notifier/dispatch/pending-records.ts'
+import { DeliveryRecordBuffer } from '../../../../src/notifier/dispatch/pending-records.ts'
 import { type EventRouter, ReceiverQueue } from '../../../../src/notifier/dispatch/receiver-queue.ts'
 import { formatNotifierOverview, type NotifierOverview } from '../../../../src/notifier/render.ts'
 import type { NotifierStore } from '../../../../src/notifier/store/notifier-store.ts'
@@ -21,7 +21,7 @@ let store: NotifierStore
 let queueCount = 0
 
 let directory: string
-let pendingRecords: PendingRecords
+let pendingRecords: DeliveryRecordBuffer
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'lane-'))
@@ -34,7 +34,7 @@ afterAll(async () => {
 })
 beforeEach(async () => {
   rmSync(join(directory, 'unrecorded.json'), { force: true })
-  pendingRecords = new PendingRecords(join(directory, 'unrecorded.json'), createLog('test', 'error'))
+  pendingRecords = new DeliveryRecordBuffer(join(directory, 'unrecorded.json'), createLog('test', 'error'))
   const keys = buildStoreKeys(redis.secrets.prefix)
   await redis.admin.del(keys.log, keys.observed, keys.notifications)
 })
@@ -409,7 +409,7 @@ test('notifications sent during a write outage are recorded once, even after a r
   await pendingRecords.flush(gone)
   expect(await records()).toEqual([])
   const written = (records: readonly DeliveryRecord[]) => store.record(records)
-  const next = new PendingRecords(join(directory, 'unrecorded.json'), createLog('test', 'error'))
+  const next = new DeliveryRecordBuffer(join(directory, 'unrecorded.json'), createLog('test', 'error'))
   next.load()
   await next.flush(written)
   const shown = async () =>

@@ -4,14 +4,14 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import type { DeliveryRecord } from '../../../../src/model/events/notifications.ts'
 import { MAX_RECORDS_PER_REQUEST, PEER_PORT } from '../../../../src/model/protocol/peer.ts'
-import { PendingRecords } from '../../../../src/notifier/dispatch/pending-records.ts'
+import { DeliveryRecordBuffer } from '../../../../src/notifier/dispatch/pending-records.ts'
 import {
   createLocalMasterStore,
   createRemoteMasterStore,
   handleNotifierRequest,
 } from '../../../../src/notifier/store/master-proxy.ts'
 import {
-  type MasterStore,
+  type MasterStoreOperations,
   type NotifierStore,
   VersionConflictError,
 } from '../../../../src/notifier/store/notifier-store.ts'
@@ -22,7 +22,7 @@ import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { PeerClient } from '../../../../src/server/peers/client.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
 import { createPeerServer, type PeerHandlers } from '../../../../src/server/peers/server.ts'
-import { loadIdentity } from '../../../../src/server/pki/identity.ts'
+import { loadOrCreateTlsIdentity } from '../../../../src/server/pki/identity.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -34,13 +34,13 @@ let masterStore: NotifierStore
 let server: ReturnType<typeof createPeerServer>
 let client: PeerClient
 /** The master's store as a replica sees it, over port 9001. */
-let store: MasterStore
+let store: MasterStoreOperations
 
 function member(name: string) {
   const paths = resolvePaths(join(directory, name))
   const state = new ClusterState(paths)
   state.setDesired({ order: [master, replica, third], clusterId: 'x', generation: 1, formed: true })
-  return { identity: loadIdentity(paths), state }
+  return { identity: loadOrCreateTlsIdentity(paths), state }
 }
 
 beforeAll(async () => {
@@ -129,7 +129,7 @@ test('records notifications from a write outage once, in batches', async () => {
     await store.record(batch)
   }
   for (let i = 0; i < 2; i++) {
-    const pendingRecords = new PendingRecords(
+    const pendingRecords = new DeliveryRecordBuffer(
       join(directory, `unrecorded${i}.json`),
       createLog('test', 'error'),
     )

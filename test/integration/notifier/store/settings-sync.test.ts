@@ -20,7 +20,7 @@ import {
   readNotifierSettings,
 } from '../../../../src/notifier/store/settings-sync.ts'
 import { createLog } from '../../../../src/platform/log.ts'
-import { type Paths, resolvePaths } from '../../../../src/platform/paths.ts'
+import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { skip } from '../../../setup/skip.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -28,7 +28,7 @@ import { startStore } from '../../../support/redis.ts'
 let redis: Awaited<ReturnType<typeof startStore>>
 let store: NotifierStore
 let directory: string
-let servers: { paths: Paths; keeper: NotifierSettingsSync }[]
+let servers: { paths: InstallPaths; keeper: NotifierSettingsSync }[]
 
 const open = async () => createLocalMasterStore(store)
 

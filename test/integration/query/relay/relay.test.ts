@@ -8,36 +8,36 @@ import { join } from 'node:path'
 import { PassThrough, type Readable } from 'node:stream'
 import { text as textOf } from 'node:stream/consumers'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest'
-import { KnownServers } from '../../../../src/http/known-servers.ts'
+import { PinnedServerCertificates } from '../../../../src/http/known-servers.ts'
 import { type HttpReply, toProblemReply } from '../../../../src/http/reply.ts'
-import { ResponseBudget } from '../../../../src/http/response-budget.ts'
+import { ResponseMemoryBudget } from '../../../../src/http/response-budget.ts'
 import { createProblem } from '../../../../src/model/messages/problem.ts'
-import { SHOW_PORT, type ShowRequest } from '../../../../src/model/protocol/local-api.ts'
-import type { Log } from '../../../../src/platform/log.ts'
+import { QUERY_HTTPS_PORT, type QueryRequest } from '../../../../src/model/protocol/local-api.ts'
+import type { Logger } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { QueryRelay, readUpstreamServers } from '../../../../src/query/relay/relay.ts'
 import { createQueryRpcListener } from '../../../../src/query/service/rpc-handler.ts'
 import { QueryScheduler } from '../../../../src/query/service/scheduler.ts'
-import { loadIdentity, type ServerIdentity } from '../../../../src/server/pki/identity.ts'
+import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../../src/server/pki/identity.ts'
 import { ensureHttpsCertificate } from '../../../../src/server/pki/service-certificates.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 
-const query: ShowRequest = { question: 'interfaces', hostname: 'leaf*', args: { json: true, state: 'up' } }
+const query: QueryRequest = { question: 'interfaces', hostname: 'leaf*', args: { json: true, state: 'up' } }
 
 let directory: string
-let one: ServerIdentity
-let identityB: ServerIdentity
+let one: ServerTlsIdentity
+let identityB: ServerTlsIdentity
 beforeAll(() => {
   directory = mkdtempSync(join(tmpdir(), 're-'))
-  one = loadIdentity(resolvePaths(join(directory, 'one')))
-  identityB = loadIdentity(resolvePaths(join(directory, 'other')))
+  one = loadOrCreateTlsIdentity(resolvePaths(join(directory, 'one')))
+  identityB = loadOrCreateTlsIdentity(resolvePaths(join(directory, 'other')))
 })
 afterAll(() => rmSync(directory, { recursive: true, force: true }))
 
 let servers: [string, string, string]
 let file: string
 let logged: string[]
-let log: Log
+let log: Logger
 const closers: (() => Promise<unknown>)[] = []
 beforeEach(() => {
   servers = freshAddresses()
@@ -51,7 +51,8 @@ afterEach(async () => {
   rmSync(file, { force: true })
 })
 
-const relayTo = (...addresses: string[]) => new QueryRelay(() => addresses, new KnownServers(file, log), log)
+const relayTo = (...addresses: string[]) =>
+  new QueryRelay(() => addresses, new PinnedServerCertificates(file, log), log)
 
 async function listen(server: Server, address: string): Promise<() => Promise<void>> {
   const open = new Set<Socket>()
@@ -59,7 +60,7 @@ async function listen(server: Server, address: string): Promise<() => Promise<vo
     open.add(socket)
     socket.on('error', () => {})
   })
-  server.listen({ host: address, port: SHOW_PORT })
+  server.listen({ host: address, port: QUERY_HTTPS_PORT })
   await once(server, 'listening')
   const close = async () => {
     for (const socket of open) socket.destroy()
@@ -73,11 +74,11 @@ async function listen(server: Server, address: string): Promise<() => Promise<vo
 /** Starts a fake netqd that records the queries it receives. */
 async function startNetqd(
   address: string,
-  respond: (request: ShowRequest) => Promise<HttpReply>,
-  { key, certificate }: ServerIdentity = one,
-): Promise<{ received: ShowRequest[]; close: () => Promise<void> }> {
-  const received: ShowRequest[] = []
-  const show = (request: ShowRequest) => {
+  respond: (request: QueryRequest) => Promise<HttpReply>,
+  { key, certificate }: ServerTlsIdentity = one,
+): Promise<{ received: QueryRequest[]; close: () => Promise<void> }> {
+  const received: QueryRequest[] = []
+  const show = (request: QueryRequest) => {
     received.push(request)
     return respond(request)
   }
@@ -85,7 +86,7 @@ async function startNetqd(
     show,
     log,
     scheduler: new QueryScheduler(),
-    responseBudget: new ResponseBudget(),
+    responseBudget: new ResponseMemoryBudget(),
   })
   const close = await listen(createServer({ key, cert: certificate }, listener), address)
   return { received, close }
@@ -107,7 +108,11 @@ async function readReply(
 
 describe('a server with a separate HTTPS key', () => {
   /** Returns the HTTPS certificate of a server. With `issuer`, the chain falsely claims another signer. */
-  function createHttpsIdentity(name: string, identity: ServerIdentity, issuer = identity): ServerIdentity {
+  function createHttpsIdentity(
+    name: string,
+    identity: ServerTlsIdentity,
+    issuer = identity,
+  ): ServerTlsIdentity {
     const paths = resolvePaths(join(directory, name))
     const fingerprint = ensureHttpsCertificate(paths, identity)!
     const pem = readFileSync(paths.httpsCertificate, 'utf8').replace(identity.certificate, issuer.certificate)
@@ -126,7 +131,7 @@ describe('a server with a separate HTTPS key', () => {
   })
 
   /** Returns a certificate that names the right issuer but has an invalid signature. */
-  function forged(): ServerIdentity {
+  function forged(): ServerTlsIdentity {
     const httpsIdentity = createHttpsIdentity('one', one)
     const der = Buffer.from(new X509Certificate(httpsIdentity.certificate).raw)
     der[der.length - 1]! ^= 1
@@ -185,7 +190,11 @@ describe('the relay', () => {
   it('uses the current cluster members, not a replaced server', async () => {
     const [replaced, ...others] = servers
     const status = join(directory, 'agent-status.json')
-    const relay = new QueryRelay(() => readUpstreamServers(status, servers), new KnownServers(file, log), log)
+    const relay = new QueryRelay(
+      () => readUpstreamServers(status, servers),
+      new PinnedServerCertificates(file, log),
+      log,
+    )
     await startNetqd(replaced, respondWith('nothing'))
     await startNetqd(others[0]!, respondWith('everything'))
     const respond = async () => (await readReply(await relay.show(query))).text

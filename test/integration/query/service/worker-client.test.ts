@@ -8,14 +8,14 @@ import { isUnexpectedError } from '../../../../src/http/unexpected-error.ts'
 import { ApiError, apiErrors } from '../../../../src/model/messages/errors.ts'
 import { describeUnexpectedError } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
-import type { ServerLocation } from '../../../../src/query/service/executor.ts'
+import type { ServerPathsAndAddress } from '../../../../src/query/service/executor.ts'
 import { QueryWorker } from '../../../../src/query/service/worker-client.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { show } from '../../../support/query/fake-reader.ts'
 import { startStore } from '../../../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
-let location: ServerLocation
+let location: ServerPathsAndAddress
 beforeAll(async () => {
   store = await startStore()
   const root = mkdtempSync(join(tmpdir(), 'ap-'))

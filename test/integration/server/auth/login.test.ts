@@ -6,7 +6,7 @@ import { type FastifyInstance, fastify } from 'fastify'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { installFakePam, PASSWORD, writePamConfig } from '../../../../lab/cluster/fake-pam.ts'
 import { createLog } from '../../../../src/platform/log.ts'
-import { type Paths, resolvePaths } from '../../../../src/platform/paths.ts'
+import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
 import { CallerResolver } from '../../../../src/server/auth/callers.ts'
 import { registerLoginRoutes } from '../../../../src/server/auth/login.ts'
 import { SessionManager } from '../../../../src/server/auth/sessions.ts'
@@ -15,7 +15,7 @@ import { SessionManager } from '../../../../src/server/auth/sessions.ts'
 const NOGROUP = 65_534
 
 let root: string
-let paths: Paths
+let paths: InstallPaths
 let server: FastifyInstance
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'pa-'))

@@ -13,7 +13,7 @@ import { encodeServerReport } from '../../../../src/model/protocol/peer-report.t
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { PeerClient } from '../../../../src/server/peers/client.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
-import { loadIdentity, type ServerIdentity } from '../../../../src/server/pki/identity.ts'
+import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../../src/server/pki/identity.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { configuredServer } from '../../../support/server/model/reports.ts'
 import { until } from '../../../support/until.ts'
@@ -21,9 +21,9 @@ import { until } from '../../../support/until.ts'
 const [a, b, c] = freshAddresses()
 const order = [a, b, c]
 let directory: string
-let clientIdentity: ServerIdentity
-let peerIdentity: ServerIdentity
-let other: ServerIdentity
+let clientIdentity: ServerTlsIdentity
+let peerIdentity: ServerTlsIdentity
+let other: ServerTlsIdentity
 let state: ClusterState
 let client: PeerClient
 let peer: Server
@@ -33,7 +33,7 @@ let respond: (reply: ServerResponse, request: IncomingMessage) => void
 
 beforeAll(() => {
   directory = mkdtempSync(join(tmpdir(), 'pc-'))
-  const identity = (name: string) => loadIdentity(resolvePaths(join(directory, name)))
+  const identity = (name: string) => loadOrCreateTlsIdentity(resolvePaths(join(directory, name)))
   ;[clientIdentity, peerIdentity, other] = [identity('mine'), identity('theirs'), identity('other')]
 })
 afterAll(() => rmSync(directory, { recursive: true, force: true }))

@@ -11,8 +11,8 @@ import { PEER_PORT } from '../../../../src/model/protocol/peer.ts'
 import { encodeServerReport } from '../../../../src/model/protocol/peer-report.ts'
 import { callDaemon } from '../../../../src/platform/net/rpc-client.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
-import { loadIdentity, type ServerIdentity } from '../../../../src/server/pki/identity.ts'
-import { parseProblem } from '../../../../src/text/parse/problem.ts'
+import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../../src/server/pki/identity.ts'
+import { parseErrorResponse } from '../../../../src/text/parse/problem.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { configuredServer } from '../../../support/server/model/reports.ts'
 import { until } from '../../../support/until.ts'
@@ -23,7 +23,7 @@ type Respond = (response: ServerResponse, call: IncomingMessage) => void
 
 let directory: string
 let server: LabServer
-let identity: ServerIdentity
+let identity: ServerTlsIdentity
 /** Impersonates the second server, with the certificate that the first has pinned. */
 let rogue: Server
 let respond: Respond
@@ -38,7 +38,7 @@ const redis = (change: object) => report({ redis: { ...configuredServer(b, order
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'rogue-'))
-  identity = loadIdentity(resolvePaths(join(directory, 'rogue')))
+  identity = loadOrCreateTlsIdentity(resolvePaths(join(directory, 'rogue')))
   respond = respondWith(report())
   rogue = createServer({ key: identity.key, cert: identity.certificate }, (call, response) =>
     respond(response, call),
@@ -172,7 +172,7 @@ function sendAsRogue(path: string, body: string, accept = PROBLEM_CONTENT_TYPE):
       response.setEncoding('utf8').on('data', (chunk: string) => {
         text += chunk
       })
-      response.on('end', () => resolve(`${response.statusCode} ${parseProblem(text).sentence}`))
+      response.on('end', () => resolve(`${response.statusCode} ${parseErrorResponse(text).sentence}`))
     })
     call.on('error', reject)
     call.end(body)

@@ -10,8 +10,8 @@ import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { PeerClient } from '../../../../src/server/peers/client.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
 import { createPeerServer, type PeerHandlers } from '../../../../src/server/peers/server.ts'
-import { loadIdentity, type ServerIdentity } from '../../../../src/server/pki/identity.ts'
-import { parseProblem } from '../../../../src/text/parse/problem.ts'
+import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../../src/server/pki/identity.ts'
+import { parseErrorResponse } from '../../../../src/text/parse/problem.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { configuredServer } from '../../../support/server/model/reports.ts'
 
@@ -19,8 +19,8 @@ const [a, b, c] = freshAddresses()
 const order = [a, b, c]
 const span = { begin: 1, settled: 2, gaps: [], shortened: [], tables: [], damages: [] }
 let directory: string
-let serverIdentity: ServerIdentity
-let clientIdentity: ServerIdentity
+let serverIdentity: ServerTlsIdentity
+let clientIdentity: ServerTlsIdentity
 let state: ClusterState
 const log = { error: vi.fn() }
 let handlers: { [K in Exclude<keyof PeerHandlers, 'log'>]: ReturnType<typeof vi.fn<PeerHandlers[K]>> }
@@ -29,8 +29,8 @@ let https: PinnedHttpsClient
 
 beforeAll(() => {
   directory = mkdtempSync(join(tmpdir(), 'psv-'))
-  serverIdentity = loadIdentity(resolvePaths(join(directory, 'mine')))
-  clientIdentity = loadIdentity(resolvePaths(join(directory, 'theirs')))
+  serverIdentity = loadOrCreateTlsIdentity(resolvePaths(join(directory, 'mine')))
+  clientIdentity = loadOrCreateTlsIdentity(resolvePaths(join(directory, 'theirs')))
 })
 afterAll(() => rmSync(directory, { recursive: true, force: true }))
 beforeEach(async () => {
@@ -58,7 +58,7 @@ beforeEach(async () => {
           : {},
     ),
     stats: vi.fn(async () => ({ counts: [], upTo: 0 })),
-    past: vi.fn(async () => span),
+    readHistory: vi.fn(async () => span),
     candidates: vi.fn(() => []),
   }
   server = createPeerServer(serverIdentity, state, { ...handlers, log }) as never
@@ -85,7 +85,7 @@ async function send(path: string, body?: object, from = https) {
   }
   const response = await from.request(payload).response
   const { statusCode: status, headers } = response
-  const { sentence: text, code } = parseProblem(await readResponseBody(response, 100_000, a))
+  const { sentence: text, code } = parseErrorResponse(await readResponseBody(response, 100_000, a))
   return { status, lists: headers[MEMBERSHIPS_HEADER], text, code }
 }
 
@@ -121,7 +121,7 @@ test("passes each member request to its handler, with the caller's address", asy
     await client.stage(a, { step: 'begin', id: 'id2' }, 5000)
     expect(await client.notifier(a, { do: 'settings' })).toEqual({ version: 3, text: 'x' })
     expect(await client.stats(a, { what: 'holding', from: 1, to: 2 })).toEqual({ counts: [], upTo: 0 })
-    expect(await client.past(a, { what: 'span' })).toEqual(span)
+    expect(await client.fetchHistory(a, { what: 'span' })).toEqual(span)
   } finally {
     client.close()
   }

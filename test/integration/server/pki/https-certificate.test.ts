@@ -3,24 +3,25 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { type Paths, resolvePaths } from '../../../../src/platform/paths.ts'
-import { loadIdentity, type ServerIdentity } from '../../../../src/server/pki/identity.ts'
+import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
+import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../../src/server/pki/identity.ts'
 import {
   ensureHttpsCertificate,
   ensureRedisCertificate,
 } from '../../../../src/server/pki/service-certificates.ts'
 
-let paths: Paths
-let identity: ServerIdentity
+let paths: InstallPaths
+let identity: ServerTlsIdentity
 let warnings: string[]
 beforeEach(() => {
   paths = resolvePaths(mkdtempSync(join(tmpdir(), 'dc-')))
-  identity = loadIdentity(paths)
+  identity = loadOrCreateTlsIdentity(paths)
   warnings = []
 })
 afterEach(() => rmSync(paths.root, { recursive: true }))
 
-const start = () => ensureHttpsCertificate(paths, loadIdentity(paths), (message) => warnings.push(message))
+const start = () =>
+  ensureHttpsCertificate(paths, loadOrCreateTlsIdentity(paths), (message) => warnings.push(message))
 const modes = () => [paths.identityKey, paths.httpsCertificate].map((path) => statSync(path).mode & 0o777)
 const holdsIdentity = () => readFileSync(paths.httpsCertificate, 'utf8').includes(identity.key)
 
@@ -43,7 +44,7 @@ test.each([
   const before = start()
   corrupt()
   expect(start()).not.toBe(before)
-  const signer = new X509Certificate(loadIdentity(paths).certificate)
+  const signer = new X509Certificate(loadOrCreateTlsIdentity(paths).certificate)
   expect(new X509Certificate(readFileSync(paths.httpsCertificate)).verify(signer.publicKey)).toBe(true)
 })
 

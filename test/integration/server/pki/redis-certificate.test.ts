@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
-import { loadIdentity } from '../../../../src/server/pki/identity.ts'
+import { loadOrCreateTlsIdentity } from '../../../../src/server/pki/identity.ts'
 import { ensureRedisCertificate } from '../../../../src/server/pki/service-certificates.ts'
 
 let directory: string
@@ -17,7 +17,7 @@ afterEach(() => {
 
 test('the Redis certificate is reissued only near its expiry or if it is not valid yet', () => {
   const paths = resolvePaths(directory)
-  const identity = loadIdentity(paths)
+  const identity = loadOrCreateTlsIdentity(paths)
   const isReissuedAt = (date?: number) => {
     if (date !== undefined) vi.useFakeTimers({ toFake: ['Date'], now: date })
     return ensureRedisCertificate(paths, identity)

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { createLog, type Log } from '../../../../src/platform/log.ts'
+import { createLog, type Logger } from '../../../../src/platform/log.ts'
 import { ConnectionLimiter } from '../../../../src/server/ratelimit/connection-limiter.ts'
 import {
   parseAnonymousClients,
@@ -72,7 +72,7 @@ describe('with a real Redis', () => {
   let limiter: ConnectionLimiter
   let local: { address: string; redis: () => Promise<unknown>; sentinel: () => Promise<never> }
   let logged: string[]
-  let log: Log
+  let log: Logger
   let open: Socket[]
   beforeEach(async () => {
     store = await startStore()

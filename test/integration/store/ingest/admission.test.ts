@@ -1,7 +1,7 @@
 import { createHash, randomBytes, randomUUID } from 'node:crypto'
 import type { Redis } from 'ioredis'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { batchLines } from '../../../../src/model/protocol/batch.ts'
+import { batchLineEncoders } from '../../../../src/model/protocol/batch.ts'
 import type { PendingAgent } from '../../../../src/model/settings/enrollment.ts'
 import { NOTIFIER_USER } from '../../../../src/store/client/constants.ts'
 import { buildLuaLibrary, loadLuaLibrary } from '../../../../src/store/client/functions.ts'
@@ -51,7 +51,7 @@ async function makeSilent(host: string): Promise<void> {
 }
 
 async function push(host: string, session: string, prev: number, ifname: string): Promise<string> {
-  const row = batchLines.put('link', ifname, '{}')
+  const row = batchLineEncoders.put('link', ifname, '{}')
   try {
     const reply = await network.call(
       'FCALL',

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import type { Redis } from 'ioredis'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import {
-  type LogEntry,
+  type ChangeLogEntry,
   parseLogEntry,
   parseStoredRowText,
   type RawStreamEntry,
@@ -45,7 +45,7 @@ async function createAgent() {
   }
 }
 
-async function readHostLog(host: string): Promise<LogEntry[]> {
+async function readHostLog(host: string): Promise<ChangeLogEntry[]> {
   const entries = (await store.admin.xrange(keys.log, '-', '+')) as RawStreamEntry[]
   return entries.map(parseLogEntry).filter((entry) => entry.host === host)
 }

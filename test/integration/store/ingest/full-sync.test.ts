@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { batchLines } from '../../../../src/model/protocol/batch.ts'
+import { batchLineEncoders } from '../../../../src/model/protocol/batch.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { startStore } from '../../../support/redis.ts'
 
@@ -13,14 +13,14 @@ test('a row that is deleted and re-added during a full sync survives it', async 
   const network = await store.as()
   await network.call('FCALL', 'netq_hello', 0, 'leaf01', 'aa', 'bb', 1000)
   const row = '{"mtu":1}'
-  const syncRow = (key: string) => batchLines.syncRow('link', key, row)
+  const syncRow = (key: string) => batchLineEncoders.syncRow('link', key, row)
   const payloads = [
-    [batchLines.beginSync('link'), syncRow('a'), syncRow('b')],
+    [batchLineEncoders.beginSync('link'), syncRow('a'), syncRow('b')],
     // Once in the same batch as sync rows, and once in separate batches.
-    [batchLines.delete('link', 'a'), syncRow('c'), batchLines.put('link', 'a', row)],
-    [batchLines.delete('link', 'b')],
-    [batchLines.put('link', 'b', row)],
-    [batchLines.endSync('link')],
+    [batchLineEncoders.delete('link', 'a'), syncRow('c'), batchLineEncoders.put('link', 'a', row)],
+    [batchLineEncoders.delete('link', 'b')],
+    [batchLineEncoders.put('link', 'b', row)],
+    [batchLineEncoders.endSync('link')],
   ]
   const batches = payloads.flatMap((lines, i) => [i, i + 1, 2000, '', lines.join('\n')])
   await network.call('FCALL', 'netq_push', 0, 'leaf01', 'bb', ...batches)

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { batchLines } from '../../../../src/model/protocol/batch.ts'
+import { batchLineEncoders } from '../../../../src/model/protocol/batch.ts'
 import { buildLuaLibrary, loadLuaLibrary } from '../../../../src/store/client/functions.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { IngestSession, RetryLaterError } from '../../../../src/store/ingest/session.ts'
@@ -45,8 +45,8 @@ async function createAgent(host: string) {
     return `${(reply as string[])[0]} ${lastSeq}`
   }
 }
-const put = (key: string, row = '{}', table = 'made-up') => batchLines.put(table, key, row)
-const del = (key: string) => batchLines.delete('made-up', key)
+const put = (key: string, row = '{}', table = 'made-up') => batchLineEncoders.put(table, key, row)
+const del = (key: string) => batchLineEncoders.delete('made-up', key)
 const readUsage = () => store.admin.hmget(keys.agent('leaf01'), 'rows', 'size')
 
 test('the row limit blocks new rows, allows updates, and is relieved by deletions', async () => {
@@ -81,7 +81,7 @@ test('the table limit applies to both puts and full syncs', async () => {
   const push = await createAgent('leaf01')
   expect(await push([put('a', '{}', 'one'), put('a', '{}', 'two'), put('b', '{}', 'one')])).toBe('OK 1')
   expect(await push([put('a', '{}', 'three')])).toMatch(/^LIMITED tables 2/)
-  expect(await push([batchLines.beginSync('four')])).toMatch(/^LIMITED tables 2/)
+  expect(await push([batchLineEncoders.beginSync('four')])).toMatch(/^LIMITED tables 2/)
   expect(await push([put('c', '{}', 'two')])).toBe('OK 2')
   const long = await push([put('a', '{}', 'x'.repeat(41))])
   expect(long).toBe('REFUSED 2')
@@ -175,7 +175,7 @@ test('large full syncs end one at a time, without blocking other batches', async
     await createAgent('leaf03'),
   ]
   const rows = (nth: number) => Array.from({ length: 1000 }, (_, i) => put(`${nth}.${i}`))
-  const del = [batchLines.beginSync('made-up'), batchLines.endSync('made-up')]
+  const del = [batchLineEncoders.beginSync('made-up'), batchLineEncoders.endSync('made-up')]
   for (let nth = 0; nth < 150; nth++) await large(rows(nth))
   await larger(rows(0))
   await larger([put('a')])
@@ -194,15 +194,15 @@ test('large full syncs end one at a time, without blocking other batches', async
 test('rows added and deleted during a full sync do not accumulate in the sync set', async () => {
   const push = await createAgent('leaf01')
   await push([put('old')])
-  await push([batchLines.beginSync('made-up')])
-  for (let i = 0; i < 5; i++) await push([batchLines.syncRow('made-up', `k${i}`, '{}'), del(`k${i}`)])
+  await push([batchLineEncoders.beginSync('made-up')])
+  for (let i = 0; i < 5; i++) await push([batchLineEncoders.syncRow('made-up', `k${i}`, '{}'), del(`k${i}`)])
   expect(await store.admin.scard(`${store.secrets.prefix}d:sync:made-up:leaf01`)).toBeLessThan(2)
   // A row that is deleted and synced again is kept.
   await push([
-    batchLines.syncRow('made-up', 'a', '{}'),
+    batchLineEncoders.syncRow('made-up', 'a', '{}'),
     del('a'),
-    batchLines.syncRow('made-up', 'a', '{}'),
-    batchLines.endSync('made-up'),
+    batchLineEncoders.syncRow('made-up', 'a', '{}'),
+    batchLineEncoders.endSync('made-up'),
   ])
   expect(await store.admin.hkeys(keys.state('made-up', 'leaf01'))).toEqual(['a'])
 })

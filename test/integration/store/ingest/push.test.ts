@@ -6,10 +6,10 @@ import { readLog } from '../../../../lab/verify/read-log.ts'
 import { StateModel } from '../../../../lab/verify/state-model.ts'
 import {
   type Batch,
-  batchLines,
-  parsePayload,
+  batchLineEncoders,
+  parseBatchPayload,
   parseStoredRowText,
-  splitPayload,
+  splitPayloadLines,
 } from '../../../../src/model/protocol/batch.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildLuaLibrary } from '../../../../src/store/client/functions.ts'
@@ -30,7 +30,7 @@ beforeAll(async () => {
 })
 afterAll(() => store.stop())
 
-const put = (key: string, mtu: number, table = 'link') => batchLines.put(table, key, `{"mtu":${mtu}}`)
+const put = (key: string, mtu: number, table = 'link') => batchLineEncoders.put(table, key, `{"mtu":${mtu}}`)
 
 /** Builds consecutive batches that follow `lastSeq`. */
 function buildBatches(payloads: readonly string[], lastSeq = 0): Batch[] {
@@ -66,13 +66,13 @@ describe('netq_push', () => {
     for (const [seq, payload] of [
       [last, put('a', 2)],
       [3, put('a', 2)],
-      [9, batchLines.gap(2, 8, 'lost')],
-      [9, batchLines.gap(3, 9, 'lost')],
-      [9, `${batchLines.gap(2, 9, 'lost')}\n${put('a', 2)}`],
-      [last, batchLines.gap(2, last, 'all of them')],
+      [9, batchLineEncoders.gap(2, 8, 'lost')],
+      [9, batchLineEncoders.gap(3, 9, 'lost')],
+      [9, `${batchLineEncoders.gap(2, 9, 'lost')}\n${put('a', 2)}`],
+      [last, batchLineEncoders.gap(2, last, 'all of them')],
     ] as const)
       expect(await send(seq, payload)).toEqual(['REFUSED', 1, String(seq), reason])
-    expect(await send(9, batchLines.gap(2, 9, 'lost'))).toEqual(['OK', 9])
+    expect(await send(9, batchLineEncoders.gap(2, 9, 'lost'))).toEqual(['OK', 9])
     expect((await log()).map(({ prev, seq }) => [prev, seq])).toEqual([
       [0, 1],
       [1, 9],
@@ -82,7 +82,7 @@ describe('netq_push', () => {
   test('applies batches in order, and logs and counts each one', async () => {
     const { push, log, state } = await createAgent()
     const before = Number(await store.admin.get(keys.applied))
-    const payloads = [put('a', 1), `${put('a', 2)}\n${put('b', 1)}`, batchLines.delete('link', 'b')]
+    const payloads = [put('a', 1), `${put('a', 2)}\n${put('b', 1)}`, batchLineEncoders.delete('link', 'b')]
     expect(await push(buildBatches(payloads))).toEqual(['OK', 3])
     expect((await log()).map(({ prev, seq, text }) => [prev, seq, text])).toEqual(
       payloads.map((text, i) => [i, i + 1, text]),
@@ -147,15 +147,15 @@ describe('netq_push', () => {
     const table = fc.constantFrom('link', 'route')
     const row = fc.constantFrom('{"mtu":1}', '{"mtu":2}', '{no row}')
     const text = fc.oneof(
-      fc.tuple(table, key, row).map((fields) => batchLines.put(...fields)),
-      fc.tuple(table, key).map((fields) => batchLines.delete(...fields)),
-      fc.tuple(table, key, row).map((fields) => batchLines.syncRow(...fields)),
-      table.map(batchLines.beginSync),
-      fc.constant(batchLines.gap(1, 1, 'lost')),
+      fc.tuple(table, key, row).map((fields) => batchLineEncoders.put(...fields)),
+      fc.tuple(table, key).map((fields) => batchLineEncoders.delete(...fields)),
+      fc.tuple(table, key, row).map((fields) => batchLineEncoders.syncRow(...fields)),
+      table.map(batchLineEncoders.beginSync),
+      fc.constant(batchLineEncoders.gap(1, 1, 'lost')),
     )
     const payload = fc
       .tuple(fc.array(text, { minLength: 1, maxLength: 6 }), fc.option(table, { freq: 2 }))
-      .map(([lines, ended]) => [...lines, ...(ended ? [batchLines.endSync(ended)] : [])].join('\n'))
+      .map(([lines, ended]) => [...lines, ...(ended ? [batchLineEncoders.endSync(ended)] : [])].join('\n'))
     await fc.assert(
       fc.asyncProperty(
         fc.array(payload, { minLength: 1, maxLength: 12 }),
@@ -175,7 +175,7 @@ describe('netq_push', () => {
             for (const [at, row] of model.rows) rows.rows.set(at, row)
             const lines = model.apply(payload)
             const before = lines.map((line) => {
-              const [change] = parsePayload(line)
+              const [change] = parseBatchPayload(line)
               const rowKey = change && 'key' in change ? `${change.table}\t${change.key}` : ''
               const old = rowKey.startsWith('link\t') ? (rows.rows.get(rowKey) ?? '') : ''
               rows.apply(line)
@@ -185,7 +185,7 @@ describe('netq_push', () => {
           })
           const logged = (await log()).map(({ seq, text, before }) => ({
             seq,
-            pairs: pairWithPrevious(splitPayload(text), before),
+            pairs: pairWithPrevious(splitPayloadLines(text), before),
           }))
           expect(logged).toEqual(expected)
           const stored = new Map<string, string>()
@@ -214,7 +214,7 @@ test('a malformed row is reported and does not hide other rows', async () => {
     '{"a":{"b":1}}',
     '{\t"a":[1]}',
   ]
-  const lines = texts.map((text, i) => batchLines.put('link', `k${i}`, text))
+  const lines = texts.map((text, i) => batchLineEncoders.put('link', `k${i}`, text))
   expect(await bad.push(buildBatches([[...lines, put('swp1', 7)].join('\n')]))).toEqual(['OK', 1])
   await good.push(buildBatches([put('swp1', 9)]))
   const reader = await store.reader()

@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { readLog } from '../../../../lab/verify/read-log.ts'
-import { batchLines, parsePayload } from '../../../../src/model/protocol/batch.ts'
+import { batchLineEncoders, parseBatchPayload } from '../../../../src/model/protocol/batch.ts'
 import { PROTOCOL_VERSION } from '../../../../src/model/protocol/version.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { removeHosts } from '../../../../src/store/settings/hosts.ts'
@@ -20,8 +20,11 @@ afterEach(() => store.stop())
 /** Creates a host with two tables and a full sync in progress. */
 async function createHost(name: string): Promise<void> {
   await network.call('FCALL', 'netq_hello', 0, name, 'aa', 'bb', Date.now())
-  const payload = [batchLines.put('link', 'swp1', '{"mtu":1500}'), batchLines.put('a-made-up-one', 'x', '{}')]
-  const fullSync = [batchLines.beginSync('route'), batchLines.syncRow('route', 'r1', '{}')]
+  const payload = [
+    batchLineEncoders.put('link', 'swp1', '{"mtu":1500}'),
+    batchLineEncoders.put('a-made-up-one', 'x', '{}'),
+  ]
+  const fullSync = [batchLineEncoders.beginSync('route'), batchLineEncoders.syncRow('route', 'r1', '{}')]
   await network.call('FCALL', 'netq_push', 0, name, 'bb', 0, 1, 5, '', [...payload, ...fullSync].join('\n'))
 }
 /** Backdates the host's last heartbeat. */
@@ -46,7 +49,7 @@ test('removes a silent host with all its keys, logs it, and leaves other hosts a
   expect(await reader.rows(['link'], ['leaf01'])).toEqual([[]])
   const log = (await readLog(store.admin, keys.log)).filter((entry) => entry.host === 'leaf01')
   expect(log.map(({ seq }) => seq)).toEqual([1, 0])
-  expect(parsePayload(log[1]!.text)).toEqual([{ op: 'X', reason: 'decommissioned' }])
+  expect(parseBatchPayload(log[1]!.text)).toEqual([{ op: 'X', reason: 'decommissioned' }])
 })
 
 test('waits longer for a host with a slow heartbeat, and a returning host starts over', async () => {
@@ -67,7 +70,7 @@ test('waits longer for a host with a slow heartbeat, and a returning host starts
     2,
     6,
     '',
-    batchLines.put('link', 'swp1', '{}'),
+    batchLineEncoders.put('link', 'swp1', '{}'),
   )
   await expect(late).rejects.toThrow(/^FOREIGN /)
   expect(await network.call('FCALL', 'netq_hello', 0, 'slow', 'aa', 'cc', Date.now())).toEqual([

@@ -1,5 +1,5 @@
 import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
-import { decodeStatus } from '../../../../src/model/messages/server-status.ts'
+import { decodeServerStatus } from '../../../../src/model/messages/server-status.ts'
 import type {
   ClusterObservation,
   HealthSnapshot,
@@ -64,7 +64,7 @@ export function healthSnapshot(
         server,
         role: role(server),
         master: masterAddress,
-        status: decodeStatus({ status: 'ok' }),
+        status: decodeServerStatus({ status: 'ok' }),
       })),
       sentinelMaster: masterAddress,
       ...overrides.observation,

@@ -1,5 +1,5 @@
 import type {
-  PeerObservation,
+  PeerPollResult,
   RedisReport,
   SentinelReport,
   ServerReport,
@@ -7,7 +7,7 @@ import type {
 import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
 import { unreachableReasons } from '../../../../src/model/messages/unreachable.ts'
 import { PROTOCOL_VERSION } from '../../../../src/model/protocol/version.ts'
-import type { ControlView } from '../../../../src/server/control/decide/types.ts'
+import type { ControlDecisionInput } from '../../../../src/server/control/decide/types.ts'
 
 export const [A, B, C, D] = ['10.0.0.5', '10.0.0.6', '10.0.0.7', '10.0.0.8'] as const
 export const ORDER: readonly string[] = [A, B, C]
@@ -104,13 +104,13 @@ export function configuredServer(
 /** The view of the first server, given the other reports. The servers in `away` are unreachable. */
 export function view(
   [mine, ...others]: readonly [ServerReport, ...ServerReport[]],
-  overrides: Overrides<ControlView> & { away?: readonly string[] } = {},
-): ControlView {
+  overrides: Overrides<ControlDecisionInput> & { away?: readonly string[] } = {},
+): ControlDecisionInput {
   const { away = [], ...rest } = overrides
-  const peers = new Map<string, PeerObservation>(others.map((report) => [report.ip, { report }]))
+  const peers = new Map<string, PeerPollResult>(others.map((report) => [report.ip, { report }]))
   for (const ip of away)
     peers.set(ip, { unreachable: unreachableReasons.create('not-running', { server: ip }) })
-  return withOverrides<ControlView>(
+  return withOverrides<ControlDecisionInput>(
     {
       self: mine.ip,
       mine,

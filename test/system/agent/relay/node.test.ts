@@ -6,13 +6,13 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { LabServer } from '../../../../lab/cluster/server.ts'
-import { SHOW_PORT } from '../../../../src/model/protocol/local-api.ts'
+import { QUERY_HTTPS_PORT } from '../../../../src/model/protocol/local-api.ts'
 import {
   createChildProcessSupervisor,
   type ServiceSupervisor,
 } from '../../../../src/platform/daemon/supervisor.ts'
 import { callDaemon } from '../../../../src/platform/net/rpc-client.ts'
-import { type Paths, resolvePaths } from '../../../../src/platform/paths.ts'
+import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { until } from '../../../support/until.ts'
 
@@ -20,7 +20,7 @@ const program = join(import.meta.dirname, '../../../../dist/netq.cjs')
 
 let directory: string
 let servers: LabServer[]
-let node: Paths
+let node: InstallPaths
 let nodeServices: ServiceSupervisor
 const addresses = freshAddresses()
 beforeEach(async () => {
@@ -52,7 +52,14 @@ function netq(...args: string[]): Promise<{ status: number; out: string; err: st
 /** POSTs to a server over HTTPS without verifying its certificate. */
 function post(host: string, path: string, body: string): Promise<string> {
   return new Promise((resolve, reject) => {
-    const options = { host, port: SHOW_PORT, path, method: 'POST', rejectUnauthorized: false, agent: false }
+    const options = {
+      host,
+      port: QUERY_HTTPS_PORT,
+      path,
+      method: 'POST',
+      rejectUnauthorized: false,
+      agent: false,
+    }
     const httpRequest = request(options, async (response) =>
       resolve(`${response.statusCode} ${await text(response)}`),
     )
@@ -157,7 +164,7 @@ it('a server accepts only queries over the network, and presents its current cer
 function fetchFingerprint(host: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const httpRequest = request(
-      { host, port: SHOW_PORT, rejectUnauthorized: false, agent: false },
+      { host, port: QUERY_HTTPS_PORT, rejectUnauthorized: false, agent: false },
       (response) => {
         const { socket } = response as unknown as { socket: import('node:tls').TLSSocket }
         resolve(socket.getPeerCertificate().fingerprint256)

@@ -2,12 +2,12 @@ import { appendFileSync, chmodSync, readFileSync, renameSync, rmSync, writeFileS
 import { createServer, type ServerResponse } from 'node:http'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { Collector } from '../../../../src/agent/collect/collector.ts'
+import { TableCollector } from '../../../../src/agent/collect/collector.ts'
 import { execCommand } from '../../../../src/agent/sources/exec.ts'
 import { readFileIfExists } from '../../../../src/platform/files.ts'
-import { type SocketSource, scriptSource } from '../../../../src/tables/core/source.ts'
+import { defineScriptSource, type UnixHttpSource } from '../../../../src/tables/core/source.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
-import type { LinuxTable } from '../../../../src/tables/linux/core/linux-table.ts'
+import type { LinuxTableDefinition } from '../../../../src/tables/linux/core/linux-table.ts'
 import { createRowSink, createTempDir, recordingLog, sampleTable } from '../../../support/agent/helpers.ts'
 import { createPollGroup } from '../../../support/agent/poll-group.ts'
 
@@ -35,11 +35,11 @@ class Programs {
   }
 }
 
-function collect(tables: readonly LinuxTable[], periodMs = 100, timeoutMs = 60_000) {
+function collect(tables: readonly LinuxTableDefinition[], periodMs = 100, timeoutMs = 60_000) {
   const snapshots: { table: string; rows: readonly Row[] }[] = []
   const log = recordingLog()
   const sink = createRowSink({ onRows: (table, rows) => void snapshots.push({ table: table.name, rows }) })
-  const collector = new Collector({ tables, sink, log, periodMs, timeoutMs })
+  const collector = new TableCollector({ tables, sink, log, periodMs, timeoutMs })
   onTestFinished(() => collector.stop())
   const last = (table: string) => snapshots.findLast((entry) => entry.table === table)?.rows
   return { collector, snapshots, log, last }
@@ -140,7 +140,7 @@ it('keeps the rows of a program that disappears, and marks the table unreadable 
 
 it("distinguishes a script's subject that was never installed from one that disappeared", async () => {
   const programs = new Programs()
-  const source = scriptSource(
+  const source = defineScriptSource(
     'lldpcli',
     `command -v ${programs.path('lldpcli')} >/dev/null || exit 127; echo swp1 1`,
   )
@@ -162,7 +162,7 @@ it('parses a multi-source table only when all outputs are known, passing undefin
   const programs = new Programs()
   const seen: (readonly (string | undefined)[])[] = []
   const argvs = [[programs.write('a', 'echo a')], [programs.path('absent')], [programs.write('c', 'exit 1')]]
-  const table: LinuxTable = {
+  const table: LinuxTableDefinition = {
     ...sampleTable('joined', []),
     sources: argvs.map((argv) => ({ kind: 'exec', argv, triggers: [] })),
     parse: (outputs) => {
@@ -239,7 +239,7 @@ it('runs a source with pollEvery in every Nth cycle and reuses its output in bet
   const programs = new Programs()
   const frequent = [programs.write('often', 'echo swp1 1')]
   const rare = [programs.write('seldom', 'echo module 7')]
-  const table: LinuxTable = {
+  const table: LinuxTableDefinition = {
     ...sampleTable('both', frequent),
     sources: [
       { kind: 'exec', argv: frequent, triggers: [] },
@@ -262,7 +262,7 @@ it('runs a source with pollEvery in every Nth cycle and reuses its output in bet
 
 it('polls an event-driven source rarely only while netlink is subscribed', async () => {
   const programs = new Programs()
-  const table: LinuxTable = {
+  const table: LinuxTableDefinition = {
     ...sampleTable('both', []),
     sources: [
       { kind: 'exec', argv: [programs.write('polled', 'echo polled')], triggers: [] },
@@ -294,7 +294,10 @@ it('polls an event-driven source rarely only while netlink is subscribed', async
 
 it('names a failing script instead of quoting its code', async () => {
   const { collector, log } = collect([
-    { ...sampleTable('one', []), sources: [scriptSource('services', 'echo "no such bus" >&2\nexit 3')] },
+    {
+      ...sampleTable('one', []),
+      sources: [defineScriptSource('services', 'echo "no such bus" >&2\nexit 3')],
+    },
   ])
   collector.start()
   await expect
@@ -317,7 +320,7 @@ it('treats errors that differ only by a timestamp as identical', async () => {
 it('polls sources with the same trigger together, even if one is slow', async () => {
   const programs = new Programs()
   const [slow, fast] = [programs.write('slow', 'sleep 0.15; echo a 1'), programs.write('fast', 'echo b 1')]
-  const table: LinuxTable = {
+  const table: LinuxTableDefinition = {
     ...sampleTable('both', [slow]),
     sources: [slow, fast].map((path) => ({ kind: 'exec', argv: [path], triggers: ['route'] })),
     parse: (outputs) => outputs.map((text) => ({ name: String(text).trim(), size: 1 })),
@@ -339,7 +342,7 @@ it('polls sources with the same trigger together, even if one is slow', async ()
 it('does not replay queued events after a newer dump', async () => {
   const programs = new Programs()
   const routeAdded = (dst: string) => ({ kind: 'ipv4-route', op: 'added', item: { dst } }) as const
-  const table: LinuxTable = {
+  const table: LinuxTableDefinition = {
     ...sampleTable('route', []),
     sources: [
       {
@@ -401,7 +404,7 @@ it("polls immediately on an event from a daemon's socket, also after the daemon 
   }
   const table = sampleTable('all', [])
   const endpoint = { name: 'docker', path: '/all', socket, pidFile }
-  const source: SocketSource = { kind: 'socket', ...endpoint, eventsPath: '/events', triggers: [] }
+  const source: UnixHttpSource = { kind: 'socket', ...endpoint, eventsPath: '/events', triggers: [] }
   // Periodic polls are disabled, so every poll is caused by an event.
   const { collector, last } = collect([{ ...table, sources: [{ ...source, pollEvery: 1e9 }] }], 20)
   const stop = start()

@@ -1,14 +1,14 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import type { PollGroup } from '../../../../src/agent/collect/poll-group.ts'
+import type { TablePollGroup } from '../../../../src/agent/collect/poll-group.ts'
 import type { RowSink } from '../../../../src/agent/pipeline.ts'
 import { execCommand } from '../../../../src/agent/sources/exec.ts'
-import type { LinuxTable } from '../../../../src/tables/linux/core/linux-table.ts'
+import type { LinuxTableDefinition } from '../../../../src/tables/linux/core/linux-table.ts'
 import { createTempDir, sampleTable } from '../../../support/agent/helpers.ts'
 import { createPollGroup } from '../../../support/agent/poll-group.ts'
 
-const table: LinuxTable = {
+const table: LinuxTableDefinition = {
   ...sampleTable('route', []),
   sources: [
     {
@@ -29,7 +29,7 @@ const table: LinuxTable = {
 const added = (dst: string) => ({ kind: 'ipv4-route', op: 'added', item: { dst } }) as const
 
 /** Starts a group whose table is limited to two rows, and waits for its first snapshot. */
-async function startGroup(onSnapshot: (group: PollGroup) => void = () => {}) {
+async function startGroup(onSnapshot: (group: TablePollGroup) => void = () => {}) {
   const emitted: unknown[] = []
   const sink: Partial<RowSink> = {
     beginSnapshot: () => ({ add: () => {}, end: () => onSnapshot(group) }),

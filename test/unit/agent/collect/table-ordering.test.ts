@@ -1,11 +1,11 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { TableOrdering } from '../../../../src/agent/collect/table-ordering.ts'
-import type { LinuxTable } from '../../../../src/tables/linux/core/linux-table.ts'
+import { CausalOrdering } from '../../../../src/agent/collect/table-ordering.ts'
+import type { LinuxTableDefinition } from '../../../../src/tables/linux/core/linux-table.ts'
 import { linuxRouteTable } from '../../../../src/tables/linux/l3/route.ts'
 import { createRowSink, sampleTable } from '../../../support/agent/helpers.ts'
 
 const link = sampleTable('link', ['ip'], ['link'])
-const bgp: LinuxTable = {
+const bgp: LinuxTableDefinition = {
   ...sampleTable('bgp', ['vtysh']),
   sources: [{ kind: 'exec', argv: ['vtysh'], triggers: [], dependsOn: { table: 'link', ms: 100 } }],
 }
@@ -14,7 +14,7 @@ const bgp: LinuxTable = {
 function createOrdering() {
   const state = { isPending: false, isQueued: false, polled: [] as string[], emitted: [] as string[] }
   const scheduler = {
-    hasPendingChanges: (table: LinuxTable) => table === link && state.isPending,
+    hasPendingChanges: (table: LinuxTableDefinition) => table === link && state.isPending,
     pollDependents: (name: string) => void state.polled.push(name),
   }
   const drain = () => {
@@ -22,7 +22,7 @@ function createOrdering() {
   }
   const sink = createRowSink({ onRows: ({ name }) => state.emitted.push(name) })
   const netlink = { isListening: true, drain }
-  return { state, ordering: new TableOrdering([link, bgp], { scheduler, netlink, sink }) }
+  return { state, ordering: new CausalOrdering([link, bgp], { scheduler, netlink, sink }) }
 }
 const up = [{ name: 'swp1', size: 1 }]
 const down = [{ name: 'swp1', size: 0 }]
@@ -64,7 +64,7 @@ it.each([
     pollDependents: () => {},
   }
   const netlink = { isListening: true, drain: () => void drainCount++ }
-  const ordering = new TableOrdering([link, linuxRouteTable], { scheduler, netlink, sink: createRowSink() })
+  const ordering = new CausalOrdering([link, linuxRouteTable], { scheduler, netlink, sink: createRowSink() })
   await ordering.waitForDependency(linuxRouteTable)
   expect(drainCount).toBe(waited)
 })

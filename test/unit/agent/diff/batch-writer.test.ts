@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { BatchWriter } from '../../../../src/agent/diff/batch-writer.ts'
-import { Outbox } from '../../../../src/agent/spool/outbox.ts'
+import { BatchOutbox } from '../../../../src/agent/spool/outbox.ts'
 import type { CollectionFailure } from '../../../../src/model/queries/store-reader.ts'
 import { createTempDir, recordingLog, sampleTable } from '../../../support/agent/helpers.ts'
 
@@ -9,7 +9,7 @@ const rows = (size: number) => [{ name: 'swp1', size }]
 
 function createWriter(capBytes = 1 << 20) {
   const log = recordingLog()
-  const outbox = new Outbox(createTempDir(), capBytes, log)
+  const outbox = new BatchOutbox(createTempDir(), capBytes, log)
   onTestFinished(() => outbox.spool.close())
   const payloads: string[] = []
   const writer = new BatchWriter(outbox, log, { spooled: ({ payload }) => void payloads.push(payload) })

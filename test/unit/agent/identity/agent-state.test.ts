@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { AgentState } from '../../../../src/agent/identity/agent-state.ts'
+import { PersistentAgentState } from '../../../../src/agent/identity/agent-state.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { createTempDir, recordingLog } from '../../../support/agent/helpers.ts'
 
@@ -13,15 +13,23 @@ function createOptions() {
 
 it('keeps the learned servers across a restart, until the configuration changes', () => {
   const options = createOptions()
-  const first = new AgentState(options)
+  const first = new PersistentAgentState(options)
   first.update(cluster)
-  expect(new AgentState(options)).toMatchObject({ id: first.id, servers: SERVERS, isInCluster: true })
+  expect(new PersistentAgentState(options)).toMatchObject({
+    id: first.id,
+    servers: SERVERS,
+    isInCluster: true,
+  })
   const servers = ['192.0.2.9']
-  expect(new AgentState({ ...options, servers })).toMatchObject({ id: first.id, servers, isInCluster: false })
+  expect(new PersistentAgentState({ ...options, servers })).toMatchObject({
+    id: first.id,
+    servers,
+    isInCluster: false,
+  })
 })
 
 it('rejects a store of another cluster, unless that cluster succeeded its own', () => {
-  const state = new AgentState(createOptions())
+  const state = new PersistentAgentState(createOptions())
   state.update(cluster)
   const other = { ...cluster, servers: SERVERS.toReversed(), clusterId: 'c2' }
   expect(() => state.update(other)).toThrow("does not belong to this agent's cluster c1")

@@ -1,6 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { afterEach, expect, it, vi } from 'vitest'
-import { BatchClock, NtpSyncState, readUptimeMs, StartTime } from '../../../../src/agent/identity/clock.ts'
+import {
+  BatchTimestamper,
+  ClockAdjustedStartTime,
+  NtpSyncState,
+  readUptimeMs,
+} from '../../../../src/agent/identity/clock.ts'
 import { ThrottledLog } from '../../../../src/agent/throttled-log.ts'
 import { ntpTable } from '../../../../src/tables/host/ntp.ts'
 import { linuxNtpTable } from '../../../../src/tables/linux/host/ntp.ts'
@@ -30,7 +35,7 @@ it('79: the start time follows a clock step', () => {
   const { clockAtStart } = JSON.parse(caseFixture('79-clock-step')) as { clockAtStart: number }
   vi.useFakeTimers({ now: clockAtStart })
   const startedAt = performance.now()
-  const start = new StartTime(() => performance.now() - startedAt)
+  const start = new ClockAdjustedStartTime(() => performance.now() - startedAt)
   expect(start.time).toBe(clockAtStart)
   vi.advanceTimersByTime(40_000)
   expect(start.time).toBe(clockAtStart)
@@ -61,7 +66,7 @@ it('79: adjusts the timestamps of spooled batches after a clock step, also when 
   vi.useFakeTimers({ now: clockAtStart })
   const startedAt = performance.now()
   const steps: number[] = []
-  const times = new BatchClock(
+  const times = new BatchTimestamper(
     (stepMs) => void steps.push(stepMs),
     () => performance.now() - startedAt,
   )

@@ -3,20 +3,20 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { refreshCertificatePins } from '../../../../src/agent/push/pin-refresh.ts'
-import { KnownServers } from '../../../../src/http/known-servers.ts'
-import type { Dialer } from '../../../../src/store/ingest/dial.ts'
+import { PinnedServerCertificates } from '../../../../src/http/known-servers.ts'
+import type { RedisDialer } from '../../../../src/store/ingest/dial.ts'
 
 const [A, B, C] = ['10.0.0.5', '10.0.0.6', '10.0.0.7']
 const fingerprint = (pair: string) => Array.from({ length: 32 }, () => pair).join(':')
 const [OLD, NEW, OTHER] = [fingerprint('0A'), fingerprint('0B'), fingerprint('0C')]
 
 let directory: string
-let certificates: KnownServers
+let certificates: PinnedServerCertificates
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'vo-'))
   const silent = () => {}
   const log = { debug: silent, info: silent, warning: silent, error: silent }
-  certificates = new KnownServers(join(directory, 'known'), log)
+  certificates = new PinnedServerCertificates(join(directory, 'known'), log)
   for (const server of [A, B]) certificates.verifyOrPin(server, OTHER)
 })
 afterEach(() => rmSync(directory, { recursive: true, force: true }))
@@ -24,7 +24,7 @@ afterEach(() => rmSync(directory, { recursive: true, force: true }))
 /** Fakes each server's response: how recent its data is, and the certificate it lists for C. */
 function createDialer(
   responses: Readonly<Record<string, readonly [appliedSeq: number, certificate: string]>>,
-): Dialer {
+): RedisDialer {
   return async ({ host }) => {
     const [appliedSeq, certificate] = responses[host] ?? []
     if (appliedSeq === undefined) throw new Error('no response')
@@ -32,7 +32,7 @@ function createDialer(
     return { redis: { call: async () => response, disconnect() {} } as never, secure: true }
   }
 }
-const refresh = (dial: Dialer) =>
+const refresh = (dial: RedisDialer) =>
   refreshCertificatePins([A, B, C], { certificates, requireOwnCluster: () => {} }, dial, 6379)
 
 test("pins a reinstalled server's certificate only if the most recent replica confirms it", async () => {

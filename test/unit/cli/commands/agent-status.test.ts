@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
 import { getConnectionStatus, type LocalAgentState } from '../../../../src/cli/commands/agent-status.ts'
-import type { AgentStatus } from '../../../../src/model/protocol/local-api.ts'
+import type { AgentStatusFile } from '../../../../src/model/protocol/local-api.ts'
 
 const SERVER = '10.0.0.5'
 
-const running = (status: Partial<AgentStatus>): LocalAgentState => ({
+const running = (status: Partial<AgentStatusFile>): LocalAgentState => ({
   pid: 1,
-  status: { state: 'connected', servers: [SERVER], tried: {}, ...status } as AgentStatus,
+  status: { state: 'connected', servers: [SERVER], tried: {}, ...status } as AgentStatusFile,
 })
 const tried = { [SERVER]: { why: 'store is full', at: 1 } }
 

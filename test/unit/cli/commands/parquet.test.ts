@@ -4,7 +4,7 @@ import { parquetMetadata, parquetReadObjects } from 'hyparquet'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { runCommandLine } from '../../../../src/cli/main.ts'
 import { toErrorReply } from '../../../../src/http/reply.ts'
-import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
+import type { QueryRequest } from '../../../../src/model/protocol/local-api.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { FakeDaemon } from '../../../support/cli/daemon.ts'
@@ -25,7 +25,7 @@ beforeAll(async () => {
   checkout = TestCheckout.create()
   daemon = await FakeDaemon.listen(resolvePaths(checkout.root).netqdSocket, async ({ body }, response) => {
     const result = await show(
-      body as ShowRequest,
+      body as QueryRequest,
       new FakeReader([agent('leaf01')]),
       NOW,
       fixture.history,

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
+import type { QueryRequest } from '../../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { FakeDaemon } from '../../../support/cli/daemon.ts'
 import { TestCheckout } from '../../../support/cli/program.ts'
@@ -27,7 +27,7 @@ beforeAll(async () => {
   checkout = TestCheckout.create()
   daemon = await FakeDaemon.listen(resolvePaths(checkout.root).netqdSocket, async ({ body }, response) => {
     response.setHeader('content-type', 'application/json')
-    const request = body as ShowRequest
+    const request = body as QueryRequest
     // Simulates a replica that is one minute stale.
     response.end((await show(request, reader, request.args.around ? NOW + 60_000 : NOW)).body)
   })

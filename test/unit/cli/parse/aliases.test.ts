@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
-import { getGrammar } from '../../../../src/cli/core/command.ts'
+import { getCommandGrammar } from '../../../../src/cli/core/command.ts'
 import { runCommandLine } from '../../../../src/cli/main.ts'
 import { spellWithAliases } from '../../../../src/cli/parse/aliases.ts'
 import { findCommand, listNextKeywords } from '../../../../src/cli/parse/match.ts'
@@ -154,7 +154,7 @@ describe('help and completion', () => {
 
 it('every alias stands for a keyword of its command', () => {
   for (const command of commands) {
-    const { keywords, prefixes } = getGrammar(command)
+    const { keywords, prefixes } = getCommandGrammar(command)
     for (const word of Object.values(command.aliases ?? {}))
       expect([...keywords, ...prefixes.flatMap((prefix) => prefix.split(' '))]).toContain(word)
   }

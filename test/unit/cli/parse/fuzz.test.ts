@@ -3,9 +3,9 @@ import { expect, test } from 'vitest'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
 import {
   findCommand,
-  findContinuations,
+  findCommandContinuations,
   listNextKeywords,
-  quoteWords,
+  quoteWordsForError,
 } from '../../../../src/cli/parse/match.ts'
 import { tables } from '../../../../src/tables/index.ts'
 
@@ -32,11 +32,11 @@ const anyLine = fc
 
 test('any input either parses or yields a one-line error that quotes it', () => {
   const checkInput = (words: string[]) => {
-    findContinuations(commands, words)
+    findCommandContinuations(commands, words)
     const found = findCommand(commands, words)
     if (!('problem' in found)) return
     expect(found.problem).toMatch(/^\P{Cc}+[.?]$/u)
-    const named = [words, ...words.map((word) => [word])].map(quoteWords)
+    const named = [words, ...words.map((word) => [word])].map(quoteWordsForError)
     expect(
       named.some((text) => found.problem.includes(text)),
       found.problem,

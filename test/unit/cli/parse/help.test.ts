@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { buildCommands } from '../../../../src/cli/commands/index.ts'
-import { getGrammar, getValueHelp } from '../../../../src/cli/core/command.ts'
+import { getCommandGrammar, getValueHelp } from '../../../../src/cli/core/command.ts'
 import { runCommandLine } from '../../../../src/cli/main.ts'
 import { findCommand } from '../../../../src/cli/parse/match.ts'
 import { tables } from '../../../../src/tables/index.ts'
@@ -100,7 +100,8 @@ describe('-h and --help after a partial command', () => {
 it.each(commands.map((command) => [command.usage, command] as const))(
   '%s: every value is documented, and every example parses',
   (_usage, command) => {
-    for (const name of getGrammar(command).values) expect(getValueHelp(command, name), name).toBeDefined()
+    for (const name of getCommandGrammar(command).values)
+      expect(getValueHelp(command, name), name).toBeDefined()
     for (const example of command.examples ?? []) {
       const found = findCommand(
         commands,

@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
-import { compactHost } from '../../../../src/history/ingest/compactor.ts'
-import { Scrubber } from '../../../../src/history/maintenance/scrub.ts'
-import { SnapshotReader } from '../../../../src/history/read/snapshot-reader.ts'
+import { compactHostLog } from '../../../../src/history/ingest/compactor.ts'
+import { ChunkScrubber } from '../../../../src/history/maintenance/scrub.ts'
+import { PointInTimeReader } from '../../../../src/history/read/snapshot-reader.ts'
 import { encodeChunk } from '../../../../src/history/storage/chunk.ts'
 import { CorruptFileError, HistoryDb } from '../../../../src/history/storage/history-db.ts'
-import { MAX_CORRUPT_RANGES, OPEN_END } from '../../../../src/history/storage/metadata.ts'
+import { MAX_CORRUPT_RANGES, OPEN_RANGE_END } from '../../../../src/history/storage/metadata.ts'
 import { formatWarnings } from '../../../../src/model/messages/warnings.ts'
 import { backfillFrom, corruptChunk, readChanges, readRowsAt } from '../../../support/history/backfill.ts'
 import { HOSTS, recordSteps, steps } from '../../../support/history/random.ts'
@@ -17,7 +17,7 @@ const record = (text: string) => void logged.push(text)
 const log = { info: record, warning: record, error: record, debug: record }
 
 function runScrub(db: HistoryDb): void {
-  const scrub = new Scrubber(log)
+  const scrub = new ChunkScrubber(log)
   while (scrub.step(db) < HOUR);
 }
 
@@ -83,7 +83,7 @@ function createCountingDb(first = 1): HistoryDb {
       changed: ms,
       text: `P\tlink\tswp1\t{"mtu":${ms}}`,
     })
-  compactHost(db, 'leaf01', 2000)
+  compactHostLog(db, 'leaf01', 2000)
   return db
 }
 
@@ -111,8 +111,8 @@ test('backfill records a range that the peer finds corrupt during the transfer',
 test('rejects a query for check results in a corrupt range instead of returning older ones', async () => {
   const db = createCountingDb()
   db.metadata.setCorruptRanges([{ host: 'cluster', table: 'cluster', from: 500, until: 1000 }])
-  await expect(new SnapshotReader(db, 700).validations()).rejects.toThrow('is corrupt on this server')
-  expect(await new SnapshotReader(db, 1000).validations()).toEqual([])
+  await expect(new PointInTimeReader(db, 700).validations()).rejects.toThrow('is corrupt on this server')
+  expect(await new PointInTimeReader(db, 1000).validations()).toEqual([])
 })
 
 test('queries over a corrupt range warn about it and still return the other hosts', async () => {
@@ -124,7 +124,7 @@ test('queries over a corrupt range warn about it and still return the other host
       const at = NOW - (4 - Math.floor(n / 500)) * HOUR + n
       history.add(at, host, { link: { interface: 'swp1', state: 'up', mtu: 1000 + n } })
     }
-    compactHost(history.file, host, NOW)
+    compactHostLog(history.file, host, NOW)
   }
   corruptChunk(history.file, listClosedChunks(history.file)[1]!.id)
   runScrub(history.file)
@@ -156,7 +156,7 @@ test('gives up on a file with too many corrupt chunks', () => {
   const db = new HistoryDb(':memory:')
   onTestFinished(() => db.close())
   db.metadata.setCorruptRanges(
-    Array(MAX_CORRUPT_RANGES).fill({ host: 'leaf02', table: 'link', from: 0, until: OPEN_END }),
+    Array(MAX_CORRUPT_RANGES).fill({ host: 'leaf02', table: 'link', from: 0, until: OPEN_RANGE_END }),
   )
   db.addChunk({
     host: 'leaf01',

@@ -4,15 +4,15 @@ import {
   findNewestChanges,
   forEachDifference,
   forEachTransition,
-  type Transition,
+  type RowTransition,
 } from '../../../../src/history/read/change-scan.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { HOSTS, type Rows, recordSteps, steps, TABLES } from '../../../support/history/random.ts'
 
-const toKey = ({ hostname, table, key }: Transition) => `${hostname} ${table} ${key}`
+const toKey = ({ hostname, table, key }: RowTransition) => `${hostname} ${table} ${key}`
 
 /** Applies changes to rows, asserting that each `before` matches. */
-function replay(rows: Rows, changes: readonly Transition[]): Rows {
+function replay(rows: Rows, changes: readonly RowTransition[]): Rows {
   const after = new Map(rows)
   for (const change of changes) {
     expect(after.get(toKey(change))).toBe(change.before)
@@ -32,12 +32,12 @@ test('applying the changes of a range to its first state yields its last state',
       const states = recordSteps(db, steps)
       const [first, second] = [a, b].map((n) => n % states.length).sort((x, y) => x - y)
       const [[from, before], [to, after]] = [states[first!]!, states[second!]!]
-      const changes: Transition[] = []
+      const changes: RowTransition[] = []
       for (const host of HOSTS)
         forEachTransition(db, host, TABLES, { from, to }, (change) => changes.push(change))
       expect(changes.every(({ at }) => from < at && at <= to)).toBe(true)
       expect(Object.fromEntries(replay(before, changes))).toEqual(Object.fromEntries(after))
-      const differences: Transition[] = []
+      const differences: RowTransition[] = []
       for (const host of HOSTS)
         forEachDifference(db, host, TABLES, { from, to }, (item) => differences.push(item))
       expect(new Set(differences.map(toKey)).size).toBe(differences.length)
@@ -50,7 +50,7 @@ test('applying the changes of a range to its first state yields its last state',
       expect(Object.fromEntries(replay(before, inOrder))).toEqual(Object.fromEntries(after))
       const few = await findNewestChanges(db, request, { ...limits, limit: 3 }, (change) => change)
       expect(few.found).toEqual(newest.found.slice(0, 3))
-      const isLate = ({ at }: Transition) => at > few.since
+      const isLate = ({ at }: RowTransition) => at > few.since
       expect(few.found.filter(isLate)).toEqual(newest.found.filter(isLate))
       db.close()
     }),

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { zstdCompressSync } from 'node:zlib'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { compactHost } from '../../../../src/history/ingest/compactor.ts'
+import { compactHostLog } from '../../../../src/history/ingest/compactor.ts'
 import { pruneBefore } from '../../../../src/history/maintenance/time-retention.ts'
 import { readStateAt } from '../../../../src/history/read/snapshot-reader.ts'
 import { decodeChunk, encodeChunk, type RowChange } from '../../../../src/history/storage/chunk.ts'
@@ -39,7 +39,7 @@ test('splits a long history into chunks, of which the oldest can be pruned', () 
       changed: ms,
       text: `P\tlink\tswp1\t{"value":${ms}}`,
     })
-  compactHost(db, 'leaf01', 2500)
+  compactHostLog(db, 'leaf01', 2500)
   const valueAt = (ms: number) => readStateAt(db, 'leaf01', 'link', ms).get('swp1')?.row
   expect([1, 600, 2500, 2501, 3000].map(valueAt)).toEqual(
     [1, 600, 2500, 2501, 3000].map((ms) => `{"value":${ms}}`),
@@ -63,7 +63,7 @@ test('limits the size of chunks with long rows', () => {
       changed: ms,
       text: `P\tlink\tswp1\t${row(ms)}`,
     })
-  compactHost(db, 'leaf01', 200)
+  compactHostLog(db, 'leaf01', 200)
   for (const ms of [100, 103, 119])
     expect(readStateAt(db, 'leaf01', 'link', ms).get('swp1')?.row === row(ms)).toBe(true)
   const chunks = [...db.readChunksBetween('leaf01', 'link', 0, 200)]

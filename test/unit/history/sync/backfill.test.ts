@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { FINALITY_DELAY_MS } from '../../../../src/history/ingest/compactor.ts'
+import { COMPACTION_DELAY_MS } from '../../../../src/history/ingest/compactor.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { findBackfillRange, HistoryBackfill } from '../../../../src/history/sync/backfill.ts'
-import { readAvailability } from '../../../../src/history/sync/export.ts'
+import { readExportableRanges } from '../../../../src/history/sync/export.ts'
 import { createLog } from '../../../support/format-fixtures.ts'
 import { backfillFrom, readChanges, readRowsAt } from '../../../support/history/backfill.ts'
 import { recordSteps, steps } from '../../../support/history/random.ts'
@@ -58,9 +58,9 @@ test('a returning master does not export its last, possibly unreplicated writes'
     replid: '',
     restored: '',
     tables: '',
-    until: FINALITY_DELAY_MS + 1000,
+    until: COMPACTION_DELAY_MS + 1000,
   })
-  expect(readAvailability(db)).toMatchObject({ begin: 0, settled: 1000 })
+  expect(readExportableRanges(db)).toMatchObject({ begin: 0, settled: 1000 })
 })
 
 test('selects the part of a gap that the peer has, and waits for history that is almost final', () => {

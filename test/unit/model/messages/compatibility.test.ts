@@ -2,14 +2,14 @@ import { expect, test } from 'vitest'
 import { clusterViewSchema } from '../../../../src/model/cluster/view.ts'
 import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
 import {
-  decodeStatus,
-  encodeStatus,
+  decodeServerStatus,
+  encodeServerStatus,
   isRedisUnresponsive,
   isWriteOutage,
   type ServerStatus,
   serverStatuses,
   stripVolatileFacts,
-  toStatusLevel,
+  toStatusSeverity,
 } from '../../../../src/model/messages/server-status.ts'
 import { unreachableReasons } from '../../../../src/model/messages/unreachable.ts'
 import { peerResponseSchemas } from '../../../../src/model/protocol/peer.ts'
@@ -111,14 +111,14 @@ const statusTexts: readonly (readonly [ServerStatus, string])[] = [
 
 test.each(statusTexts)('decodes the status %o from its text: %s', (status, text) => {
   expect(serverStatuses.format(status)).toBe(text)
-  expect(decodeStatus({ status: text })).toEqual(status)
-  expect(decodeStatus(JSON.parse(JSON.stringify(encodeStatus(status))))).toEqual(status)
+  expect(decodeServerStatus({ status: text })).toEqual(status)
+  expect(decodeServerStatus(JSON.parse(JSON.stringify(encodeServerStatus(status))))).toEqual(status)
 })
 
 test('keeps the text of a status from a newer version and treats it as an error', () => {
-  const newer = decodeStatus({ status: 'on fire', state: { code: 'on-fire', facts: {} } })
+  const newer = decodeServerStatus({ status: 'on fire', state: { code: 'on-fire', facts: {} } })
   expect(serverStatuses.format(newer)).toBe('on fire')
-  expect([toStatusLevel(newer.code), isRedisUnresponsive(newer), isWriteOutage(newer)]).toEqual([
+  expect([toStatusSeverity(newer.code), isRedisUnresponsive(newer), isWriteOutage(newer)]).toEqual([
     2,
     false,
     false,
@@ -126,7 +126,8 @@ test('keeps the text of a status from a newer version and treats it as an error'
 })
 
 test('strips the volatile facts from a status', () => {
-  const strip = (text: string) => serverStatuses.format(stripVolatileFacts(decodeStatus({ status: text })))
+  const strip = (text: string) =>
+    serverStatuses.format(stripVolatileFacts(decodeServerStatus({ status: text })))
   expect(strip('unreachable: no answer within 1.2 s')).toBe('unreachable')
   expect(strip('syncing 42%')).toBe('syncing')
   expect(serverStatuses.format(serverStatuses.create('not-heard', { by: B, seconds: 64 }))).toBe(

@@ -2,14 +2,14 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import {
   type BatchLine,
-  batchLines,
+  BatchPayloadBuilder,
+  batchLineEncoders,
   createGapBatch,
-  PayloadBuilder,
   parseBatchLine,
+  parseBatchPayload,
   parseLogEntry,
-  parsePayload,
   parseStoredRowText,
-  splitPayload,
+  splitPayloadLines,
 } from '../../../../src/model/protocol/batch.ts'
 
 /** A field may contain anything but tabs and newlines. */
@@ -27,30 +27,30 @@ const change: fc.Arbitrary<BatchLine> = fc.oneof(
 function encodeLine(line: BatchLine): string {
   switch (line.op) {
     case 'P':
-      return batchLines.put(line.table, line.key, line.row)
+      return batchLineEncoders.put(line.table, line.key, line.row)
     case 'S':
-      return batchLines.syncRow(line.table, line.key, line.row)
+      return batchLineEncoders.syncRow(line.table, line.key, line.row)
     case 'A':
-      return batchLines.sample(line.key, line.row)
+      return batchLineEncoders.sample(line.key, line.row)
     case 'D':
-      return batchLines.delete(line.table, line.key)
+      return batchLineEncoders.delete(line.table, line.key)
     case 'B':
-      return batchLines.beginSync(line.table)
+      return batchLineEncoders.beginSync(line.table)
     case 'E':
-      return batchLines.endSync(line.table)
+      return batchLineEncoders.endSync(line.table)
     case 'X':
       return `X\t${line.reason}`
     case 'G':
-      return batchLines.gap(line.from, line.to, line.reason)
+      return batchLineEncoders.gap(line.from, line.to, line.reason)
   }
 }
 
 it('round-trips batch lines', () => {
   fc.assert(
     fc.property(fc.array(change, { minLength: 1, maxLength: 600 }), (changes) => {
-      const payloads = new PayloadBuilder()
+      const payloads = new BatchPayloadBuilder()
       for (const line of changes) payloads.add(encodeLine(line))
-      expect(payloads.finish().flatMap(parsePayload)).toEqual(changes)
+      expect(payloads.finish().flatMap(parseBatchPayload)).toEqual(changes)
     }),
     { numRuns: 50 },
   )
@@ -86,7 +86,7 @@ it('parses a log entry by field name and ignores unknown fields', () => {
     before: [],
   }
   expect(parseLogEntry(['5-0', fields])).toEqual(expected)
-  expect(splitPayload(expected.text)).toHaveLength(2)
+  expect(splitPayloadLines(expected.text)).toHaveLength(2)
   expect(parseLogEntry(['5000-0', [...fields, 'c', '900']]).changed).toBe(900)
   const extended = [...fields, 'r', '1', 'o', '{"mtu":1}\n', 'newer', 'x']
   expect(parseLogEntry(['5-0', extended])).toEqual({ ...expected, resent: true, before: ['{"mtu":1}', ''] })

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import { encodeServerReport, serverReportSchema } from '../../../../src/model/protocol/peer-report.ts'
-import { functionReplySchema, parseStoreProtocol } from '../../../../src/model/protocol/store.ts'
-import { PROTOCOL, PROTOCOL_VERSION } from '../../../../src/model/protocol/version.ts'
+import { luaFunctionReplySchema, parseStoreProtocolVersion } from '../../../../src/model/protocol/store.ts'
+import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/model/protocol/version.ts'
 import { A, member } from '../../../support/server/model/reports.ts'
 
 it('this build speaks the highest protocol version', () => {
-  expect(PROTOCOL_VERSION).toBe(Math.max(...Object.values(PROTOCOL)))
+  expect(PROTOCOL_VERSION).toBe(Math.max(...Object.values(PROTOCOL_VERSIONS)))
 })
 
 describe('the protocol version of a server', () => {
@@ -23,7 +23,9 @@ describe('the protocol version of a server', () => {
 
   it('is sent together with the field that build 4e69027 reads', () => {
     expect(encodeServerReport(member(A))).toMatchObject({ protocol: PROTOCOL_VERSION, ownAdmin: true })
-    expect(encodeServerReport(member(A, { protocol: PROTOCOL.initial }))).not.toHaveProperty('ownAdmin')
+    expect(encodeServerReport(member(A, { protocol: PROTOCOL_VERSIONS.initial }))).not.toHaveProperty(
+      'ownAdmin',
+    )
   })
 })
 
@@ -34,5 +36,5 @@ it.each([
   ['release 0.2.0', ['push', '', '', '3'], 3],
   ['a later release', ['', '', '', '99', 'more'], 99],
 ])('the protocol version of a store is read from the hello reply of %s', (_, rest, protocol) => {
-  expect(parseStoreProtocol(functionReplySchema.parse(['OK', '0', '', '', ...rest]))).toBe(protocol)
+  expect(parseStoreProtocolVersion(luaFunctionReplySchema.parse(['OK', '0', '', '', ...rest]))).toBe(protocol)
 })

@@ -2,30 +2,30 @@ import { describe, expect, test } from 'vitest'
 import { notifierCommands } from '../../../../src/cli/commands/notifier.ts'
 import { toAdminCommands } from '../../../../src/cli/core/command.ts'
 import { commandResults } from '../../../../src/model/messages/results.ts'
-import type { NotifierEdit } from '../../../../src/model/protocol/local-api.ts'
-import { applyNotifierEdit, type EditableSections } from '../../../../src/notifier/config/edits.ts'
+import type { NotifierConfigEdit } from '../../../../src/model/protocol/local-api.ts'
+import { applyNotifierEdit, type RawNotifierSections } from '../../../../src/notifier/config/edits.ts'
 import type { QueryArguments } from '../../../../src/tables/core/table.ts'
 
 const NOW = Date.UTC(2026, 10, 23, 15)
 
 /** Applies an edit and returns its result message. */
-const applyAndFormat = (sections: EditableSections, edit: NotifierEdit) =>
+const applyAndFormat = (sections: RawNotifierSections, edit: NotifierConfigEdit) =>
   commandResults.format(applyNotifierEdit(sections, edit, NOW))
 
 /** Applies the edits to empty sections. */
-function applyEdits(...edits: NotifierEdit[]): EditableSections {
-  const sections: EditableSections = {}
+function applyEdits(...edits: NotifierConfigEdit[]): RawNotifierSections {
+  const sections: RawNotifierSections = {}
   for (const edit of edits) applyNotifierEdit(sections, edit, NOW)
   return sections
 }
 
 const slack = { do: 'add-integration', type: 'slack', name: 'ops', keys: { webhook: 'https://a/b' } } as const
-const filter = (name: string, overrides: object = {}): NotifierEdit => ({
+const filter = (name: string, overrides: object = {}): NotifierConfigEdit => ({
   do: 'add-filter',
   name,
   ...overrides,
 })
-const names = (sections: EditableSections) => sections['notifier-filters']?.map(({ name }) => name)
+const names = (sections: RawNotifierSections) => sections['notifier-filters']?.map(({ name }) => name)
 
 describe('integrations', () => {
   test('re-adding an integration replaces it, unless the type differs', () => {
@@ -108,12 +108,12 @@ describe('the remote syslog server', () => {
 
 describe('CLI arguments to edits', () => {
   /** Returns the request body that the matching command builds from the arguments. */
-  function edit(usagePrefix: string, args: QueryArguments): NotifierEdit {
+  function edit(usagePrefix: string, args: QueryArguments): NotifierConfigEdit {
     const command = toAdminCommands(notifierCommands).find(({ usage }) =>
       usage.startsWith(`config ts add notifier ${usagePrefix}`),
     )
     if (!command || !('request' in command)) throw new Error(`there is no ${usagePrefix}`)
-    return command.request(args).body as NotifierEdit
+    return command.request(args).body as NotifierConfigEdit
   }
 
   test.each([

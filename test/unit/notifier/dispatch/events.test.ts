@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
-import { batchLines, type LogEntry } from '../../../../src/model/protocol/batch.ts'
+import { batchLineEncoders, type ChangeLogEntry } from '../../../../src/model/protocol/batch.ts'
 import { extractEvents } from '../../../../src/notifier/dispatch/events.ts'
 
 const up = '{"interface":"swp1","type":"swp","state":"up","adminState":"up"}'
 const down = '{"interface":"swp1","type":"swp","state":"down","adminState":"up"}'
 
-function entry(lines: readonly string[], before: readonly string[]): LogEntry {
+function entry(lines: readonly string[], before: readonly string[]): ChangeLogEntry {
   return {
     id: '5-0',
     host: 'leaf01',
@@ -20,14 +20,17 @@ function entry(lines: readonly string[], before: readonly string[]): LogEntry {
 
 it('derives an event from the old and new row, with its line number', () => {
   const placed = extractEvents(
-    entry([batchLines.put('route', 'r', '{}'), batchLines.put('link', 'swp1', down)], ['', up]),
+    entry([batchLineEncoders.put('route', 'r', '{}'), batchLineEncoders.put('link', 'swp1', down)], ['', up]),
   )
   expect(placed.map(({ event, line }) => [event.id, event.hostname, line])).toEqual([['5-0.1', 'leaf01', 1]])
 })
 
 it('treats a malformed row as neither a change nor a deletion', () => {
   for (const text of ['{"state":}', '{"state":"down"} {}', '{no row}']) {
-    expect(extractEvents(entry([batchLines.put('link', 'swp1', text)], [up])), text).toEqual([])
-    expect(() => extractEvents(entry([batchLines.put('link', 'swp1', down)], [text])), text).not.toThrow()
+    expect(extractEvents(entry([batchLineEncoders.put('link', 'swp1', text)], [up])), text).toEqual([])
+    expect(
+      () => extractEvents(entry([batchLineEncoders.put('link', 'swp1', down)], [text])),
+      text,
+    ).not.toThrow()
   }
 })

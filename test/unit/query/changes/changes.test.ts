@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { compactHost } from '../../../../src/history/ingest/compactor.ts'
-import { SnapshotReader } from '../../../../src/history/read/snapshot-reader.ts'
+import { compactHostLog } from '../../../../src/history/ingest/compactor.ts'
+import { PointInTimeReader } from '../../../../src/history/read/snapshot-reader.ts'
 import { formatWarnings } from '../../../../src/model/messages/warnings.ts'
-import { batchLines } from '../../../../src/model/protocol/batch.ts'
+import { batchLineEncoders } from '../../../../src/model/protocol/batch.ts'
 import { MAX_CHANGES_PER_RESULT } from '../../../../src/query/changes/range.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { HOUR, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
@@ -137,7 +137,7 @@ describe('warnings about incomplete history', () => {
 
   it('report pruned tables and hosts, without showing pruning as a change', async () => {
     const history = createFixture()
-    for (const host of ['leaf01', 'leaf02']) compactHost(history.file, host, NOW)
+    for (const host of ['leaf01', 'leaf02']) compactHostLog(history.file, host, NOW)
     const since = NOW - 20 * MINUTE
     history.file.metadata.setTableCutoff('bgp', since)
     history.file.metadata.setHostCutoff('leaf02', NOW - 15 * MINUTE)
@@ -164,7 +164,7 @@ describe('warnings about incomplete history', () => {
     expect(difference.said).toEqual([tableWarning, hostWarning])
     expect(difference.body).toMatch(/^link +0 +0 +1$/m)
     expect(difference.body).not.toContain('bgp')
-    const snapshot = new SnapshotReader(history.file, NOW - HOUR)
+    const snapshot = new PointInTimeReader(history.file, NOW - HOUR)
     const { warnings } = await show({ question: 'bgp', hostname: 'leaf01', args: {} }, snapshot, NOW - HOUR)
     expect(formatWarnings(warnings)).toContain(tableWarning)
   })
@@ -349,7 +349,7 @@ describe('the show events command', () => {
     const history = createEventFixture()
     for (const isCompacted of [false, true]) {
       if (isCompacted)
-        for (const host of ['leaf01', 'leaf02', 'leaf03', '10.0.0.6']) compactHost(history.file, host, NOW)
+        for (const host of ['leaf01', 'leaf02', 'leaf03', '10.0.0.6']) compactHostLog(history.file, host, NOW)
       const { body, warnings } = await history.query(events())
       expect(formatWarnings(warnings)).toBe(
         'PAST: changes in the last hour (source: ts01). For another time range, add for example: between 3h and 2h',
@@ -383,12 +383,17 @@ or the neighbor was removed from the configuration
 
   it('ignores agent and cluster rows that an agent has forged', async () => {
     const history = createEventFixture()
-    history.write(NOW - 50 * SECOND, 'leaf02', 7, batchLines.put('agent', 'leaf02', '{"status":"Fresh"}'))
+    history.write(
+      NOW - 50 * SECOND,
+      'leaf02',
+      7,
+      batchLineEncoders.put('agent', 'leaf02', '{"status":"Fresh"}'),
+    )
     history.write(
       NOW - 40 * SECOND,
       'leaf02',
       8,
-      batchLines.put('cluster', 'master', '{"master":"10.9.9.9"}'),
+      batchLineEncoders.put('cluster', 'master', '{"master":"10.9.9.9"}'),
     )
     expect((await history.query(events({ 'text-time': '55s', 'text-endtime': 'now' }))).body).toMatch(
       /^No matching/,
@@ -398,7 +403,7 @@ or the neighbor was removed from the configuration
 
 it('show retention reports the start, limit and growth of each table', async () => {
   const history = createFixture()
-  compactHost(history.file, 'leaf01', NOW)
+  compactHostLog(history.file, 'leaf01', NOW)
   history.file.metadata.setLimits({ 'past-days': '60', 'past-days:link': '7', 'past-gigabytes:link': '2' })
   history.file.metadata.setTableCutoff('link', NOW - 2 * HOUR)
   const { body } = await history.query({ question: 'retention', args: {} })

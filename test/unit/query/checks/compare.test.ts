@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest'
-import { PLACEHOLDER_AGENT } from '../../../../src/history/ingest/agent-snapshots.ts'
+import { PLACEHOLDER_AGENT_STATUS } from '../../../../src/history/ingest/agent-snapshots.ts'
 import { HOUR, NOW, show } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
@@ -58,7 +58,7 @@ it('netq check all compares every check, and includes the comparison in JSON', a
 
 it('does not report a node that has become unknown as healed', async () => {
   const history = createHistory()
-  const silent = { ...PLACEHOLDER_AGENT, seen: NOW - HOUR / 2 }
+  const silent = { ...PLACEHOLDER_AGENT_STATUS, seen: NOW - HOUR / 2 }
   history.file.agents.add('leaf01', NOW - HOUR / 2, JSON.stringify(silent))
   const { body, exit } = await compare(history, 'bgp', onlySessions)
   expect(body).toContain('0 new, 1 not judged any more, 0 still failing, 0 healed')
@@ -79,12 +79,15 @@ it('a test that is unknown at both times does not hide the result of another', a
   const vlan = (mtu: number) => ({ interface: 'vlan10', type: 'vlan', parent: 'swp1', mtu })
   history.add(NOW - 2 * HOUR, 'leaf01', { link: [{ interface: 'swp1', type: 'swp', mtu: 1500 }, vlan(9000)] })
   history.add(NOW - HOUR / 2, 'leaf01', { link: vlan(1500) })
-  const info = { ...PLACEHOLDER_AGENT.info, unreadable: { lldp: { since: 1, why: 'lldpd does not run' } } }
-  history.file.agents.add('leaf01', NOW - 2 * HOUR, JSON.stringify({ ...PLACEHOLDER_AGENT, info }))
+  const info = {
+    ...PLACEHOLDER_AGENT_STATUS.info,
+    unreadable: { lldp: { since: 1, why: 'lldpd does not run' } },
+  }
+  history.file.agents.add('leaf01', NOW - 2 * HOUR, JSON.stringify({ ...PLACEHOLDER_AGENT_STATUS, info }))
   const healed = await compare(history, 'mtu')
   expect(healed.body).toContain('0 new, 0 not judged any more, 0 still failing, 1 healed')
   expect(healed.exit).toBe(0)
-  const silent = { ...PLACEHOLDER_AGENT, info, seen: NOW - HOUR / 2 }
+  const silent = { ...PLACEHOLDER_AGENT_STATUS, info, seen: NOW - HOUR / 2 }
   history.file.agents.add('leaf01', NOW - HOUR / 2, JSON.stringify(silent))
   expect((await compare(history, 'mtu')).body).toContain(
     '0 new, 1 not judged any more, 0 still failing, 0 healed',

@@ -5,7 +5,7 @@ import { Ajv2020 } from 'ajv/dist/2020.js'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import type { HttpReply } from '../../../../src/http/reply.ts'
 import type { DeliveryRecord } from '../../../../src/model/events/notifications.ts'
-import { SHOW_PORT, type ShowRequest } from '../../../../src/model/protocol/local-api.ts'
+import { QUERY_HTTPS_PORT, type QueryRequest } from '../../../../src/model/protocol/local-api.ts'
 import { buildOpenApiDocument } from '../../../../src/query/rest/openapi.ts'
 import { getRestRoutes } from '../../../../src/query/rest/routes.ts'
 import { queryHandlers } from '../../../../src/query/service/registry.ts'
@@ -88,8 +88,8 @@ history.observe(NOW - HOUR / 3, 'cluster', 'cluster', 'validation peering', {
 })
 
 /** If set, replaces the real query execution. */
-let override: ((request: ShowRequest) => Promise<HttpReply>) | undefined
-let received: ShowRequest[] = []
+let override: ((request: QueryRequest) => Promise<HttpReply>) | undefined
+let received: QueryRequest[] = []
 let server: TestQueryServer
 
 const deps: ConstructorParameters<typeof TestQueryServer>[0] = {
@@ -304,7 +304,11 @@ describe('errors are problem documents', () => {
     const huge = await get(`agents?hostname=${'a'.repeat(20_000)}`)
     expect(huge.status).toBe(431)
     expectProblem(huge, { code: 'too-large' })
-    const socket: TLSSocket = tlsConnect({ host: server.address, port: SHOW_PORT, rejectUnauthorized: false })
+    const socket: TLSSocket = tlsConnect({
+      host: server.address,
+      port: QUERY_HTTPS_PORT,
+      rejectUnauthorized: false,
+    })
     await once(socket, 'secureConnect')
     let raw = ''
     socket.on('data', (chunk) => {

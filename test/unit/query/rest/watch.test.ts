@@ -6,9 +6,9 @@ import { PassThrough } from 'node:stream'
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import type { HttpReply } from '../../../../src/http/reply.ts'
-import { SHOW_PORT } from '../../../../src/model/protocol/local-api.ts'
+import { QUERY_HTTPS_PORT } from '../../../../src/model/protocol/local-api.ts'
 import { createLog } from '../../../../src/platform/log.ts'
-import { diffResults, WatchManager } from '../../../../src/query/rest/watch.ts'
+import { diffResults, QueryWatchManager } from '../../../../src/query/rest/watch.ts'
 import { TestQueryServer } from '../../../support/rest.ts'
 import { until } from '../../../support/until.ts'
 
@@ -28,7 +28,7 @@ beforeAll(async () => {
       return { status: 200, type: 'application/json', body: `${JSON.stringify(currentResult, null, 4)}\n` }
     },
     token: async (text) => (tokens.has(text) ? { name: text } : undefined),
-    watches: new WatchManager(),
+    watches: new QueryWatchManager(),
   })
   await server.open()
 })
@@ -74,7 +74,7 @@ class StreamReader {
 
 async function openStream(query = 'question=interfaces', token = 'one'): Promise<StreamReader> {
   const outgoing = request({
-    ...{ host: server.address, port: SHOW_PORT, path: `/api/v1/stream?${query}`, agent: false },
+    ...{ host: server.address, port: QUERY_HTTPS_PORT, path: `/api/v1/stream?${query}`, agent: false },
     ...{ rejectUnauthorized: false, headers: { authorization: `Bearer ${token}` } },
   })
   outgoing.end()
@@ -157,7 +157,7 @@ it('merges the changes for a slow reader into one event', async () => {
     const body = JSON.stringify(long(++runCount))
     return { status: 200, type: 'application/json', body }
   }
-  const [watches, quick] = [new WatchManager(), new Set<number>()]
+  const [watches, quick] = [new QueryWatchManager(), new Set<number>()]
   watches.start(
     { clientId: 'slow', response, runQuery: runQuery, isAllowed: async () => true, log: createLog('netqd') },
     await runQuery(),

@@ -2,11 +2,11 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
-import { ResponseBudget } from '../../../../src/http/response-budget.ts'
+import { ResponseMemoryBudget } from '../../../../src/http/response-budget.ts'
 import { ApiError, apiErrors } from '../../../../src/model/messages/errors.ts'
 import { PROBLEM_CONTENT_TYPE } from '../../../../src/model/messages/problem.ts'
 import { addLegacyFields } from '../../../../src/model/protocol/legacy-queries.ts'
-import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
+import type { QueryRequest } from '../../../../src/model/protocol/local-api.ts'
 import { listQuerySpecs } from '../../../../src/model/queries/specs.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { queryHandlers } from '../../../../src/query/service/registry.ts'
@@ -30,7 +30,7 @@ async function post(show: QueryListenerDeps['show'], body: object, headers = {})
     show,
     log: createLog('netqd', 'error'),
     scheduler: new QueryScheduler(),
-    responseBudget: new ResponseBudget(),
+    responseBudget: new ResponseMemoryBudget(),
   })
   const server = createServer(listener).listen(0, '127.0.0.1')
   onTestFinished(() => void server.close())
@@ -40,9 +40,9 @@ async function post(show: QueryListenerDeps['show'], body: object, headers = {})
 }
 
 /** Returns the query that netqd parses from a request body. */
-async function parseAsNetqd(body: object): Promise<ShowRequest | undefined> {
-  let parsed: ShowRequest | undefined
-  const show = async (request: ShowRequest) => {
+async function parseAsNetqd(body: object): Promise<QueryRequest | undefined> {
+  let parsed: QueryRequest | undefined
+  const show = async (request: QueryRequest) => {
     parsed = request
     return { status: 200, type: 'text/plain', body: 'yes' }
   }

@@ -7,8 +7,8 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { postToDaemon } from '../../../../src/cli/core/http-client.ts'
-import { ResponseBudget } from '../../../../src/http/response-budget.ts'
-import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
+import { ResponseMemoryBudget } from '../../../../src/http/response-budget.ts'
+import type { QueryRequest } from '../../../../src/model/protocol/local-api.ts'
 import { createRestListener } from '../../../../src/query/rest/handler.ts'
 import { routeByPath } from '../../../../src/query/service/https-server.ts'
 import { createQueryRpcListener } from '../../../../src/query/service/rpc-handler.ts'
@@ -22,7 +22,7 @@ async function startNetqd() {
   const errors: string[] = []
   const finished = Promise.withResolvers<void>()
   const deps = {
-    async show({ question }: ShowRequest, queryClass: string) {
+    async show({ question }: QueryRequest, queryClass: string) {
       started.push(`${question} ${queryClass}`)
       if (question === 'bug') throw new TypeError('x is not a function')
       if (question !== 'agents') await finished.promise
@@ -31,7 +31,7 @@ async function startNetqd() {
     token: async () => ({ name: 'alice' }),
     log: { debug() {}, info() {}, warning() {}, error: (message: string) => void errors.push(message) },
     scheduler: new QueryScheduler(),
-    responseBudget: new ResponseBudget(),
+    responseBudget: new ResponseMemoryBudget(),
   }
   const server = createServer(routeByPath(createQueryRpcListener(deps), createRestListener(deps)))
   await once(server.listen(socketPath), 'listening')

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { queryWarnings } from '../../../../src/model/messages/warnings.ts'
-import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
+import type { QueryRequest } from '../../../../src/model/protocol/local-api.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { wrapText } from '../../../../src/text/format/wrap.ts'
 import {
@@ -27,18 +27,18 @@ function storedRows(
   return rows.map((row) => stored(hostname, row, agentTime, serverTime))
 }
 
-function request(overrides: Partial<ShowRequest> = {}): ShowRequest {
+function request(overrides: Partial<QueryRequest> = {}): QueryRequest {
   return { question: 'interfaces', args: {}, ...overrides }
 }
 
-async function text(reader: FakeReader, overrides: Partial<ShowRequest> = {}, now = NOW): Promise<string> {
+async function text(reader: FakeReader, overrides: Partial<QueryRequest> = {}, now = NOW): Promise<string> {
   const result = await show(request(overrides), reader, now)
   expect(result.type).toBe('text')
   // As on a terminal, where the warnings come first, on stderr.
   return [...result.warnings.map((warning) => `${queryWarnings.format(warning)}\n`), result.body].join('')
 }
 
-async function json(reader: FakeReader, overrides: Partial<ShowRequest> = {}, now = NOW) {
+async function json(reader: FakeReader, overrides: Partial<QueryRequest> = {}, now = NOW) {
   const result = await show(request({ ...overrides, args: { ...overrides.args, json: true } }), reader, now)
   expect(result.type).toBe('json')
   const value = JSON.parse(result.body)

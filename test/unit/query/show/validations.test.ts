@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest'
-import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
+import type { QueryRequest } from '../../../../src/model/protocol/local-api.ts'
 import { withBuiltinValidations } from '../../../../src/model/settings/validation.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { agent, FakeReader, HOUR, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
@@ -131,7 +131,7 @@ it('validation-history lists every run, newest first', async () => {
     history.observe(at, 'cluster', 'cluster', 'validation bgp', row)
     history.observe(at, 'cluster', 'cluster', 'validation mtu', { ...row, check: 'mtu', verdict: 'passed' })
   }
-  const runQuery = async (args: ShowRequest['args']) =>
+  const runQuery = async (args: QueryRequest['args']) =>
     history.query({ question: 'validation-history', args })
   const all = JSON.parse((await runQuery({ name: 'bgp', json: true })).body)['validation-history'] as Row[]
   expect(all.map(({ verdict, time }) => [verdict, (NOW / 1000 - Number(time)) / 3600])).toEqual([

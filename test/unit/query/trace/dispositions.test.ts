@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import { dropReasons, pathWarnings, unknownReasons } from '../../../../src/query/trace/dispositions.ts'
+import { dropReasons, pathWarnings, untraceableReasons } from '../../../../src/query/trace/dispositions.ts'
 import { expectCatalogWording } from '../../../support/catalog-wording.ts'
 
 const CATALOGS = {
   'drop-reasons': dropReasons,
-  'unknown-reasons': unknownReasons,
+  'unknown-reasons': untraceableReasons,
   'path-warnings': pathWarnings,
 }
 
@@ -17,6 +17,6 @@ it.each([
   ['fd00::7', 'NDP'],
 ])('an unresolved neighbor %s is reported in terms of %s', (ip, protocol) => {
   const facts = { hostname: 'leaf01', interface: 'swp1', ip }
-  expect(unknownReasons.format(unknownReasons.create('no-neighbor', facts))).toContain(protocol)
+  expect(untraceableReasons.format(untraceableReasons.create('no-neighbor', facts))).toContain(protocol)
   expect(pathWarnings.format(pathWarnings.create('not-asked', facts))).toContain(protocol)
 })

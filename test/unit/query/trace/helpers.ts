@@ -1,4 +1,4 @@
-import type { Message } from '../../../../src/model/messages/catalog.ts'
+import type { MessageJson } from '../../../../src/model/messages/catalog.ts'
 import { wrapText } from '../../../../src/text/format/wrap.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
@@ -21,7 +21,7 @@ export async function trace(...request: Parameters<typeof runTrace>) {
   const { body: text, exit } = await runTrace(...request)
   const { paths, back } = await traceJson(...request)
   const body = [...paths, ...(back?.paths ?? [])]
-    .flatMap(({ errors, unknown, warnings }): Message[] => [...errors, ...unknown, ...warnings])
+    .flatMap(({ errors, unknown, warnings }): MessageJson[] => [...errors, ...unknown, ...warnings])
     .reduce(
       (output, { code, facts, sentence }) =>
         output.replaceAll(sentence, `${code}(${Object.values(facts).join(', ')})`),

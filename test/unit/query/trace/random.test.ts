@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { createRouteFilter } from '../../../../src/query/trace/route-lookup.ts'
-import { containsPrefix, parsePrefix } from '../../../../src/text/net/ip.ts'
+import { containsSubnet, parsePrefix } from '../../../../src/text/net/ip.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
 
@@ -176,7 +176,7 @@ it('the route filter agrees with testing each address against each prefix', () =
       const leads = createRouteFilter([...ips, 'nonsense'])
       for (const text of [...prefixes, ...prefixes]) {
         const route = parsePrefix(text)
-        const expected = route !== undefined && ips.some((item) => containsPrefix(route, parsePrefix(item)!))
+        const expected = route !== undefined && ips.some((item) => containsSubnet(route, parsePrefix(item)!))
         expect(leads(`default ${text} unicast 20`), text).toBe(expected)
       }
     }),

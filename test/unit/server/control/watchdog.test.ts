@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { withWatchdog } from '../../../../src/server/control/controller.ts'
-import type { ControlView } from '../../../../src/server/control/decide/types.ts'
+import type { ControlDecisionInput } from '../../../../src/server/control/decide/types.ts'
 
 it('only rounds that observed the servers feed the watchdog', () => {
   const calls: string[] = []
@@ -9,7 +9,7 @@ it('only rounds that observed the servers feed the watchdog', () => {
     () => calls.push('alive'),
   )
   listener.onRoundEnd()
-  listener.onObserved({} as ControlView, 0)
+  listener.onObserved({} as ControlDecisionInput, 0)
   expect(calls).toEqual(['ended', 'observed'])
   listener.onRoundEnd()
   listener.onRoundEnd()

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { createUnknownHealth, formatClusterHealth } from '../../../../src/model/cluster/health.ts'
 import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
-import { decodeStatus } from '../../../../src/model/messages/server-status.ts'
+import { decodeServerStatus } from '../../../../src/model/messages/server-status.ts'
 import { checkClusterHealth } from '../../../../src/server/health/cluster-check.ts'
 import type { ClusterObservation, HealthSnapshot } from '../../../../src/server/health/types.ts'
 import { A, B, C, healthSnapshot, master, NOW, replica } from '../../../support/server/health/snapshots.ts'
@@ -14,7 +14,7 @@ const withStatuses = (statuses: Record<string, string>, changed: Partial<Cluster
         server,
         role: server === A ? 'master' : 'replica',
         master: A,
-        status: decodeStatus({ status: statuses[server] ?? 'ok' }),
+        status: decodeServerStatus({ status: statuses[server] ?? 'ok' }),
       })),
       ...changed,
     },
@@ -25,14 +25,14 @@ const fromReplica = (ofMaster: Partial<typeof master> | undefined, status = 'ok'
   const reports = new Map(snapshot.observation!.reports)
   if (ofMaster) reports.set(B, { redis: { ...master, ...ofMaster } })
   const servers = snapshot.observation!.servers.map((line) =>
-    line.server === B ? { ...line, status: decodeStatus({ status }) } : line,
+    line.server === B ? { ...line, status: decodeServerStatus({ status }) } : line,
   )
   return { ...snapshot, observation: { ...snapshot.observation!, reports, servers } }
 }
 const alone = {
   formed: false,
   sentinelMaster: undefined,
-  servers: [{ server: A, role: 'master', master: A, status: decodeStatus({ status: 'ok' }) }],
+  servers: [{ server: A, role: 'master', master: A, status: decodeServerStatus({ status: 'ok' }) }],
 }
 const { observation: _, ...unobserved } = healthSnapshot(master)
 
@@ -121,7 +121,7 @@ test('reports no writes if all servers respond and none is master', () => {
     server,
     role: 'replica',
     master: '-',
-    status: decodeStatus({ status: 'fenced' }),
+    status: decodeServerStatus({ status: 'fenced' }),
   }))
   const checked = checkClusterHealth({ ...snapshot, observation: { ...snapshot.observation, servers } })
   expect([checked.exit, checked.writesTaken, checked.reasons[0]?.code]).toEqual([2, false, 'no-master'])

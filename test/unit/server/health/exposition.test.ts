@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it, test } from 'vitest'
-import { formatExposition } from '../../../../src/server/health/exposition.ts'
+import { formatPrometheusMetrics } from '../../../../src/server/health/exposition.ts'
 import { escapeUnprintable } from '../../../../src/text/format/json.ts'
 import { parseExposition } from '../../../support/server/health/exposition-parser.ts'
 
@@ -14,7 +14,7 @@ describe('the text format', () => {
         (help, texts, value) => {
           const samples = texts.map((text) => ({ labels: { text, more: 'x' }, value }))
           const family = { name: 'netq_x', type: 'gauge' as const, help, samples }
-          const metric = parseExposition(formatExposition([family])).get('netq_x')!
+          const metric = parseExposition(formatPrometheusMetrics([family])).get('netq_x')!
           expect(metric.help).toBe(escapeUnprintable(help))
           expect([...metric.samples.keys()]).toEqual(
             texts.map((text) => `text="${escapeUnprintable(text)}",more="x"`),
@@ -27,7 +27,7 @@ describe('the text format', () => {
   })
 
   it('omits families without samples', () => {
-    expect(formatExposition([{ name: 'a', type: 'gauge', help: 'A.', samples: [] }])).toBe('')
+    expect(formatPrometheusMetrics([{ name: 'a', type: 'gauge', help: 'A.', samples: [] }])).toBe('')
   })
 })
 

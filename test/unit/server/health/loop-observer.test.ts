@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { LoopObserver } from '../../../../src/server/health/loop-observer.ts'
+import { ControlLoopObserver } from '../../../../src/server/health/loop-observer.ts'
 
 const A = '10.0.0.5'
 const B = '10.0.0.6'
@@ -12,7 +12,7 @@ function viewWith(by: string | undefined, marker: number, markerTime: number, cl
 }
 
 function gapAfter(...views: ReturnType<typeof viewWith>[]): number | undefined {
-  const observer = new LoopObserver<ReturnType<typeof viewWith>>()
+  const observer = new ControlLoopObserver<ReturnType<typeof viewWith>>()
   for (const view of views) observer.onObserved(view, performance.now())
   return observer.gapMs
 }
@@ -50,7 +50,7 @@ test('joining a cluster is not a master change', () => {
 })
 
 test('ages use the monotonic clock', () => {
-  const observer = new LoopObserver<ReturnType<typeof viewWith>>()
+  const observer = new ControlLoopObserver<ReturnType<typeof viewWith>>()
   expect(observer.last).toBeUndefined()
   expect(observer.rounds).toBe(0)
   observer.onObserved(viewWith(A, 1, 1), performance.now() - 700)

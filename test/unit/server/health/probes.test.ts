@@ -1,6 +1,6 @@
 import { describe, expect, it, test } from 'vitest'
 import { healthReasons } from '../../../../src/model/messages/health-reasons.ts'
-import { decodeStatus } from '../../../../src/model/messages/server-status.ts'
+import { decodeServerStatus } from '../../../../src/model/messages/server-status.ts'
 import { buildHealthResponse, evaluateProbe, HEALTH_PROBES } from '../../../../src/server/health/probes.ts'
 import type { HealthSnapshot } from '../../../../src/server/health/types.ts'
 import { A, B, C, healthSnapshot, master, NOW, replica } from '../../../support/server/health/snapshots.ts'
@@ -12,7 +12,7 @@ const withTwoMasters = (named: string | undefined) => ({
       server,
       role: server === C ? 'replica' : 'master',
       master: '-',
-      status: decodeStatus({ status: 'ok' }),
+      status: decodeServerStatus({ status: 'ok' }),
     })),
   },
 })
@@ -94,8 +94,8 @@ const cases: [string, HealthSnapshot, string, Partial<Record<string, RegExp>>][]
       observation: {
         sentinelMaster: B,
         servers: [
-          { server: A, role: 'master', master: A, status: decodeStatus({ status: 'ok' }) },
-          { server: B, role: 'replica', master: A, status: decodeStatus({ status: 'ok' }) },
+          { server: A, role: 'master', master: A, status: decodeServerStatus({ status: 'ok' }) },
+          { server: B, role: 'replica', master: A, status: decodeServerStatus({ status: 'ok' }) },
         ],
       },
     }),

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
-import type { Log } from '../../../../src/platform/log.ts'
+import type { Logger } from '../../../../src/platform/log.ts'
 import { waitForLocalAddress } from '../../../../src/server/peers/local-address.ts'
 
 const logged: string[] = []
 const record = (message: string) => {
   logged.push(message)
 }
-const log: Log = { debug: record, info: record, warning: record, error: record }
+const log: Logger = { debug: record, info: record, warning: record, error: record }
 const list = (...order: string[]) => ({ clusterId: '', generation: 0, formed: false, order })
 
 it('returns the local address from the server list, or undefined without a list', async () => {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { portTable } from '../../../../src/tables/link/port.ts'
+import { physicalPortTable } from '../../../../src/tables/link/port.ts'
 import { linuxPortTable } from '../../../../src/tables/linux/link/port.ts'
 import { handwritten, renderRows } from '../../../support/tables/fixtures.ts'
 
 /** In ethtool 6.1's format. The eth0 entry was captured from a virtual machine. */
 const outputs = [handwritten('ports.txt'), handwritten('ethtool.txt')]
-const render = (args = {}) => renderRows(portTable.shows[0]!, linuxPortTable.parse(outputs), args)
+const render = (args = {}) => renderRows(physicalPortTable.shows[0]!, linuxPortTable.parse(outputs), args)
 
 describe('show interfaces physical', () => {
   it('shows ports and their modules', () => {
@@ -40,7 +40,7 @@ describe('ports', () => {
       ['swp2', '100M', null],
       ['swp3', null, null],
     ])
-    for (const row of rows) expect(Object.keys(row)).toEqual(portTable.fields)
+    for (const row of rows) expect(Object.keys(row)).toEqual(physicalPortTable.fields)
   })
 
   it('returns no rows on a host without physical ports', () => {

@@ -1,14 +1,14 @@
 import { fastify } from 'fastify'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { errorToProblem } from '../../../../../src/model/messages/error-http.ts'
-import { SETTING_WRITES } from '../../../../../src/model/protocol/setting-writes.ts'
+import { SETTING_WRITE_RPCS } from '../../../../../src/model/protocol/setting-writes.ts'
 import { NAMED_SETTINGS } from '../../../../../src/model/settings/registry.ts'
 import {
   listSettingNames,
   registerNamedSettingRoutes,
   type SettingsDeps,
 } from '../../../../../src/server/api/settings/named-settings.ts'
-import { AUDIT_NAMES } from '../../../../../src/server/auth/authorize.ts'
+import { AUDIT_LOG_NAME_BY_ROUTE } from '../../../../../src/server/auth/authorize.ts'
 import { applySettingEdit } from '../../../../../src/store/settings/write.ts'
 import { startStore } from '../../../../support/redis.ts'
 
@@ -33,7 +33,7 @@ beforeAll(async () => {
     peers: {
       writeSetting(_ip: string, kind: 'named', edit: unknown) {
         forwarded.push(edit)
-        return applySettingEdit(store.admin, 1, kind, SETTING_WRITES[kind].request.parse(edit))
+        return applySettingEdit(store.admin, 1, kind, SETTING_WRITE_RPCS[kind].request.parse(edit))
       },
     },
   } as unknown as SettingsDeps
@@ -112,7 +112,9 @@ test.each(cases)(
     expect(forwarded.at(-1)).toEqual({ do: del, name: 'first' })
     expect(await store.admin.exists(hash)).toBe(0)
     expect((await post(`/v1/${key}/delete`, request)).json().code).toBe(unknown)
-    expect(Object.keys(AUDIT_NAMES)).toEqual(expect.arrayContaining([`/v1/${key}/add`, `/v1/${key}/delete`]))
+    expect(Object.keys(AUDIT_LOG_NAME_BY_ROUTE)).toEqual(
+      expect.arrayContaining([`/v1/${key}/add`, `/v1/${key}/delete`]),
+    )
   },
 )
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { decodeStatus } from '../../../../../src/model/messages/server-status.ts'
-import type { ServerRow } from '../../../../../src/server/control/observe/server-status.ts'
-import { StatusAges } from '../../../../../src/server/control/observe/status-age.ts'
+import { decodeServerStatus } from '../../../../../src/model/messages/server-status.ts'
+import type { ServerStatusRow } from '../../../../../src/server/control/observe/server-status.ts'
+import { StatusAgeTracker } from '../../../../../src/server/control/observe/status-age.ts'
 import { buildStoreKeys } from '../../../../../src/store/client/keys.ts'
 import { startStore } from '../../../../support/redis.ts'
 import { A, B, C, D } from '../../../../support/server/model/reports.ts'
@@ -10,31 +10,31 @@ const T = 1_795_000_000_000
 const SECOND = 1000
 
 /** Three rows with A as master. `since` is the stored time of the last change, in seconds after T. */
-function buildRows(since: number, changed: Record<string, Partial<ServerRow>> = {}): ServerRow[] {
+function buildRows(since: number, changed: Record<string, Partial<ServerStatusRow>> = {}): ServerStatusRow[] {
   return [A, B, C].map((server) => ({
     server,
     role: server === A ? 'master' : 'replica',
     master: A,
     replicas: server === A ? [B, C] : [],
     silentReplicas: [],
-    status: decodeStatus({ status: 'ok' }),
+    status: decodeServerStatus({ status: 'ok' }),
     since: T + since * SECOND,
     ...changed[server],
   }))
 }
 
 /** Returns the Last Changed column at time `at`, both in seconds after T. */
-const lastChanged = (ages: StatusAges, at: number, of: readonly ServerRow[]) =>
+const lastChanged = (ages: StatusAgeTracker, at: number, of: readonly ServerStatusRow[]) =>
   ages
     .update(of, T + at * SECOND)
     .map(({ since }) => (since === undefined ? undefined : (since - T) / SECOND))
 
 describe('Last Changed', () => {
   test('is the time of the master change for all rows that recover soon after it', () => {
-    const ages = new StatusAges()
+    const ages = new StatusAgeTracker()
     expect(lastChanged(ages, 3600, buildRows(0))).toEqual([0, 0, 0])
     const moved = {
-      [A]: { role: 'replica', master: B, replicas: [], status: decodeStatus({ status: 'link down' }) },
+      [A]: { role: 'replica', master: B, replicas: [], status: decodeServerStatus({ status: 'link down' }) },
       [B]: { role: 'master', master: B, replicas: [C] },
     }
     expect(lastChanged(ages, 3611, buildRows(3610, moved))).toEqual([3611, 3610, 3610])
@@ -44,29 +44,29 @@ describe('Last Changed', () => {
   })
 
   test('reflects a later change of one server in its row and in the master row', () => {
-    const ages = new StatusAges()
+    const ages = new StatusAgeTracker()
     lastChanged(ages, 3600, buildRows(0))
     const gone = {
       [A]: { replicas: [B] },
-      [C]: { status: decodeStatus({ status: 'unreachable: no answer within 1.2 s' }) },
+      [C]: { status: decodeServerStatus({ status: 'unreachable: no answer within 1.2 s' }) },
     }
     expect(lastChanged(ages, 3700, buildRows(0, gone))).toEqual([3700, 0, 3700])
     const refused = {
       ...gone,
-      [C]: { status: decodeStatus({ status: 'unreachable: cts-auth is not running' }) },
+      [C]: { status: decodeServerStatus({ status: 'unreachable: cts-auth is not running' }) },
     }
     expect(lastChanged(ages, 3750, buildRows(0, refused))).toEqual([3700, 0, 3700])
     expect(lastChanged(ages, 3800, buildRows(0))).toEqual([3800, 0, 3800])
   })
 
   test('of a server that was already unhealthy at startup is the time of the first observation', () => {
-    const down = { [C]: { status: decodeStatus({ status: 'Redis is down' }) } }
-    expect(lastChanged(new StatusAges(), 3600, buildRows(0, down))).toEqual([0, 0, 3600])
+    const down = { [C]: { status: decodeServerStatus({ status: 'Redis is down' }) } }
+    expect(lastChanged(new StatusAgeTracker(), 3600, buildRows(0, down))).toEqual([0, 0, 3600])
   })
 
   test('is unknown if the store has no time and no change was observed', () => {
     const { since: _, ...line } = buildRows(0)[0]!
-    expect(lastChanged(new StatusAges(), 5, [line])).toEqual([undefined])
+    expect(lastChanged(new StatusAgeTracker(), 5, [line])).toEqual([undefined])
   })
 })
 

@@ -6,7 +6,7 @@ import type { LabServer } from '../../../../../lab/cluster/server.ts'
 import { HistoryChecker } from '../../../../../lab/faults/checkers/history.ts'
 import { StateModel } from '../../../../../lab/verify/state-model.ts'
 import { HistoryDb } from '../../../../../src/history/storage/history-db.ts'
-import { batchLines } from '../../../../../src/model/protocol/batch.ts'
+import { batchLineEncoders } from '../../../../../src/model/protocol/batch.ts'
 
 let folder: string
 beforeEach(() => {
@@ -14,7 +14,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
-const payloadAt = (ms: number) => batchLines.put('link', `swp${ms % 3}`, `{"mtu":${ms}}`)
+const payloadAt = (ms: number) => batchLineEncoders.put('link', `swp${ms % 3}`, `{"mtu":${ms}}`)
 
 /** A server whose history has changes at these timestamps. */
 function server(name: string, known: readonly number[]): LabServer {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { Suppression } from '../../../../../src/model/settings/suppression.ts'
+import type { CheckSuppression } from '../../../../../src/model/settings/suppression.ts'
 import { SuppressionFilter } from '../../../../../src/query/checks/engine/suppression.ts'
 import {
   agent,
@@ -25,11 +25,11 @@ const reader = new FakeReader(
   },
   healthy,
 )
-const rule = (changed: Partial<Suppression> = {}): Suppression => ({
+const rule = (changed: Partial<CheckSuppression> = {}): CheckSuppression => ({
   ...{ name: 'maintenance', check: 'bgp', created: NOW - HOUR / 2, by: 'alice on 10.0.0.5' },
   ...changed,
 })
-async function check(rules: readonly Suppression[], name = 'bgp', args = {}) {
+async function check(rules: readonly CheckSuppression[], name = 'bgp', args = {}) {
   const request = { question: `check-${name}`, args: { json: true, ...args } } as const
   const { body, exit, warnings } = await show(request, reader, NOW, undefined, rules)
   return { ...JSON.parse(body), exit, codes: warnings.map(({ code }) => code) }
@@ -53,7 +53,7 @@ it('lists suppressed failures with their suppression, and does not count them', 
   expect(body).toMatch(/^Suppressed:\nHostname .* Suppressed By\n[- ]+\nleaf01 .*swp51 .* maintenance\n/m)
 })
 
-it.each<[string, Partial<Suppression>, number]>([
+it.each<[string, Partial<CheckSuppression>, number]>([
   ['only matching items', { about: 'swp51' }, 1],
   ['only on its hosts', { hostname: 'spine*' }, 2],
   ['only in its tests', { tests: '1-3' }, 2],

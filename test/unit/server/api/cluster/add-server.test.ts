@@ -1,11 +1,15 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import type { PeerObservation, Proposal, ServerReport } from '../../../../../src/model/cluster/report.ts'
+import type {
+  ClusterChangeProposal,
+  PeerPollResult,
+  ServerReport,
+} from '../../../../../src/model/cluster/report.ts'
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
-import { EXIT } from '../../../../../src/model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../../../src/model/messages/exit.ts'
 import { type ProgressStep, progressSteps } from '../../../../../src/model/messages/progress.ts'
 import { unreachableReasons } from '../../../../../src/model/messages/unreachable.ts'
 import { applyServerList, type ServerListChange } from '../../../../../src/server/api/cluster/add-server.ts'
-import type { CommandDeps } from '../../../../../src/server/api/core/deps.ts'
+import type { AdminCommandDeps } from '../../../../../src/server/api/core/deps.ts'
 import type { ProposalOutcome } from '../../../../../src/server/control/decide/proposal.ts'
 import {
   A,
@@ -21,8 +25,8 @@ import {
 
 /** The cluster as A sees it: the reports, its own first, and the peers that it cannot reach. */
 let reports: readonly ServerReport[]
-let unreachablePeers: Readonly<Record<string, PeerObservation>>
-let proposal: Proposal | undefined
+let unreachablePeers: Readonly<Record<string, PeerPollResult>>
+let proposal: ClusterChangeProposal | undefined
 let outcome: ProposalOutcome | undefined
 
 beforeEach(() => {
@@ -40,7 +44,7 @@ const deps = {
   controller: {
     report: async () => reports[0],
     pollPeers: async () =>
-      new Map<string, PeerObservation>([
+      new Map<string, PeerPollResult>([
         ...reports.slice(1).map((report) => [report.ip, { report }] as const),
         ...Object.entries(unreachablePeers),
       ]),
@@ -55,11 +59,11 @@ const deps = {
     get proposal() {
       return proposal
     },
-    propose(proposed: Proposal) {
+    propose(proposed: ClusterChangeProposal) {
       proposal = proposed
     },
   },
-} as unknown as CommandDeps
+} as unknown as AdminCommandDeps
 
 /** Starts the command. `exit` stays undefined while it is running. */
 function startCommand(change: ServerListChange, isConnected = true) {
@@ -86,7 +90,7 @@ describe('forming a cluster', () => {
         '2 of 3 servers are configured.',
         `Now run the same command on ${C}, in any order. There is no need to wait in between.`,
       ],
-      exit: EXIT.success,
+      exit: EXIT_STATUS.success,
     })
   })
 
@@ -114,7 +118,7 @@ describe('forming a cluster', () => {
     const untrusted = startCommand(formation)
     await advance(0)
     expect(untrusted.lines[1]).toMatch(new RegExp(`^${C}: the certificate of ${C} has changed`))
-    expect([other.exit, untrusted.exit]).toEqual([EXIT.negative, EXIT.negative])
+    expect([other.exit, untrusted.exit]).toEqual([EXIT_STATUS.negative, EXIT_STATUS.negative])
   })
 
   test('reports progress until HA is on, and gives up after a minute without progress', async () => {
@@ -126,7 +130,7 @@ describe('forming a cluster', () => {
     reports = healthy(A)(A)
     await advance(1000)
     expect(command.lines.at(-1)).toBe(`HA mode is on: ${A} is the master, ${B} and ${C} are its replicas.`)
-    expect([command.exit, second.exit]).toEqual([EXIT.success, EXIT.success])
+    expect([command.exit, second.exit]).toEqual([EXIT_STATUS.success, EXIT_STATUS.success])
 
     reports = ORDER.map((ip) => configuredServer(ip, ORDER))
     const stuck = startCommand(formation)
@@ -135,7 +139,7 @@ describe('forming a cluster', () => {
       'The cluster is not fully formed yet: its work.',
       progressSteps.format(progressSteps.create('goes-on')),
     ])
-    expect(stuck.exit).toBe(EXIT.indeterminate)
+    expect(stuck.exit).toBe(EXIT_STATUS.indeterminate)
   })
 })
 
@@ -176,7 +180,7 @@ describe('changing the server list', () => {
     reports = healthy(B, { [A]: { desired }, [B]: { desired }, [C]: { desired } })(A)
     await advance(1000)
     expect(command.lines.at(-1)).toBe(`${B} is the master, ${A} and ${C} are its replicas; all three agree.`)
-    expect(command.exit).toBe(EXIT.success)
+    expect(command.exit).toBe(EXIT_STATUS.success)
   })
 
   /**
@@ -202,7 +206,7 @@ describe('changing the server list', () => {
     // A server that stays unreachable is not waited for.
     await advance(4000)
     expect(command.lines.at(-1)).toContain(`${C} is unreachable`)
-    expect(command.exit).toBe(EXIT.success)
+    expect(command.exit).toBe(EXIT_STATUS.success)
   })
 
   test('does not finish because of one late report while another server has long been down', async () => {
@@ -222,7 +226,7 @@ describe('changing the server list', () => {
     const command = startCommand(change(B, A, C), false)
     await advance(1000)
     expect(proposal).toBeUndefined()
-    expect(command.exit).toBe(EXIT.negative)
+    expect(command.exit).toBe(EXIT_STATUS.negative)
   })
 
   test('fails with the reason if the change is canceled or lost', async () => {
@@ -232,13 +236,13 @@ describe('changing the server list', () => {
     outcome = controllerReasons.create('taken-back', { server: C })
     await advance(1000)
     expect(refused.lines.at(-1)).toBe(`${controllerReasons.format(outcome)}.`)
-    expect(refused.exit).toBe(EXIT.negative)
+    expect(refused.exit).toBe(EXIT_STATUS.negative)
     outcome = undefined
     const lost = startCommand(change(B, A, C))
     await advance(0)
     reports = [member(A, { desired: undefined })]
     await advance(1000)
-    expect(lost).toMatchObject({ exit: EXIT.negative })
+    expect(lost).toMatchObject({ exit: EXIT_STATUS.negative })
     expect(lost.lines.at(-1)).toBe(progressSteps.format(progressSteps.create('change-lost')))
   })
 
@@ -254,7 +258,7 @@ describe('changing the server list', () => {
         `Now run the same command on ${D}: netq config ts add server ${A} ${B} ${D}`,
         progressSteps.format(progressSteps.create('made-later')),
       ],
-      exit: EXIT.success,
+      exit: EXIT_STATUS.success,
     })
   })
 })

@@ -6,13 +6,13 @@ import { postToDaemon } from '../../../../../src/cli/core/http-client.ts'
 import type { ServerReport } from '../../../../../src/model/cluster/report.ts'
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import { ApiError, apiErrors } from '../../../../../src/model/messages/errors.ts'
-import { EXIT } from '../../../../../src/model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../../../src/model/messages/exit.ts'
 import { type EmitProgress, progressSteps } from '../../../../../src/model/messages/progress.ts'
 import { unreachableReasons } from '../../../../../src/model/messages/unreachable.ts'
 import { EXIT_LINE_PREFIX } from '../../../../../src/model/protocol/local-api.ts'
 import { cancelPendingChanges } from '../../../../../src/server/api/cluster/cancel.ts'
-import { resetCluster } from '../../../../../src/server/api/cluster/reset.ts'
-import { stepDown } from '../../../../../src/server/api/cluster/step-down.ts'
+import { resetClusterSentinels } from '../../../../../src/server/api/cluster/reset.ts'
+import { stepDownAsMaster } from '../../../../../src/server/api/cluster/step-down.ts'
 import { ProgressReporter } from '../../../../../src/server/api/core/progress.ts'
 import { type AdminApiDeps, createAdminApi } from '../../../../../src/server/api/routes.ts'
 import {
@@ -86,18 +86,18 @@ describe('timeouts, with a fake clock', () => {
   })
 
   test('step-down is indeterminate if the successor is not promoted in time', async () => {
-    const { exit, said: output } = await runToEnd((emit) => stepDown(cluster(), emit))
+    const { exit, said: output } = await runToEnd((emit) => stepDownAsMaster(cluster(), emit))
     expect(output).toContain(`${B} did not become the master within 12 s`)
-    expect(exit).toBe(EXIT.indeterminate)
+    expect(exit).toBe(EXIT_STATUS.indeterminate)
   })
 
   test('reset-cluster is indeterminate if a restarted Sentinel does not discover the others', async () => {
     const isolated = { ...working, [A]: { ...working[A], sentinel: sentinel(A, { others: 1 }) } }
     const { exit, said: output } = await runToEnd((emit) =>
-      resetCluster(createDeps(healthy(A, isolated)(A)), true, emit),
+      resetClusterSentinels(createDeps(healthy(A, isolated)(A)), true, emit),
     )
     expect(output).toContain(`The Sentinel on ${A} did not discover the other Sentinels within 15 s`)
-    expect(exit).toBe(EXIT.indeterminate)
+    expect(exit).toBe(EXIT_STATUS.indeterminate)
   })
 
   test('cancel is indeterminate if the origin server does not confirm', async () => {
@@ -109,19 +109,19 @@ describe('timeouts, with a fake clock', () => {
       cancelPendingChanges({ ...deps, peers } as never, emit),
     )
     expect(output).toContain(`${B} has not confirmed the cancellation: no answer within 1.2 s`)
-    expect(exit).toBe(EXIT.indeterminate)
+    expect(exit).toBe(EXIT_STATUS.indeterminate)
   })
 })
 
 test('step-down and reset fail on a standalone server, and step-down succeeds on a replica', async () => {
   const single = createDeps([member(A, { desired: undefined, redis: asMaster({ replicas: [] }) })])
-  expect(await stepDown(single, () => {})).toBe(EXIT.negative)
-  expect(await resetCluster(single, true, () => {})).toBe(EXIT.negative)
+  expect(await stepDownAsMaster(single, () => {})).toBe(EXIT_STATUS.negative)
+  expect(await resetClusterSentinels(single, true, () => {})).toBe(EXIT_STATUS.negative)
   const replica = createDeps([
     member(A, { redis: following(B) }),
     member(B, { redis: asMaster({ replicas: online(A, C) }) }),
   ])
-  expect(await stepDown(replica, () => {})).toBe(EXIT.success)
+  expect(await stepDownAsMaster(replica, () => {})).toBe(EXIT_STATUS.success)
   expect(replica.state.desired?.order).toEqual(ORDER)
 })
 
@@ -184,7 +184,7 @@ describe('an operation that throws', () => {
         sentence: 'Redis closed the connection.',
       },
       { code: 'not-known', facts: {}, sentence: progressSteps.format(progressSteps.create('not-known')) },
-      { exit: EXIT.indeterminate },
+      { exit: EXIT_STATUS.indeterminate },
     ])
     expect(lines[3]).toBe(`${EXIT_LINE_PREFIX}2`)
   })

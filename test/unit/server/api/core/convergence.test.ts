@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { ServerReport } from '../../../../../src/model/cluster/report.ts'
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
-import { findConvergenceGap } from '../../../../../src/server/api/core/convergence.ts'
+import { findNonConvergenceReason } from '../../../../../src/server/api/core/convergence.ts'
 import { configuredServer } from '../../../../support/server/model/reports.ts'
 
 const order = ['10.0.0.5', '10.0.0.6', '10.0.0.7'] as const
@@ -32,7 +32,7 @@ function buildReports(changes: Partial<Record<string, (report: ServerReport) => 
   })
 }
 const describeGap = (reports: readonly ServerReport[], absent: readonly string[] = []) => {
-  const gap = findConvergenceGap(reports, order, absent)
+  const gap = findNonConvergenceReason(reports, order, absent)
   return gap && controllerReasons.format(gap)
 }
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import {
-  parseDataMemory,
-  type RetentionInput,
+  parseRedisMemoryUsage,
   StreamRetention,
+  type StreamRetentionInput,
   StreamSizeEstimator,
 } from '../../../../../src/server/control/act/stream-retention.ts'
 
@@ -22,7 +22,7 @@ function usage(
   reach: PerStream,
   sizes: PerStream = { log: 0.5, stats: 0.4 },
   hosts = 4,
-): RetentionInput {
+): StreamRetentionInput {
   return {
     ...{ taken: share * 1000, most: 1000, hosts, minLogRetentionMs: 30 * MINUTE },
     log: { bytes: sizes.log * 1000, oldest: NOW - reach.log },
@@ -123,8 +123,8 @@ test('client, replication and AOF buffers do not count as data', () => {
     'maxmemory:2000',
   ].join('\r\n')
   const config = ['maxmemory-clients', '400', 'repl-backlog-size', '100']
-  expect(parseDataMemory(info, config)).toEqual({ taken: 450, most: 1500 })
-  expect(parseDataMemory('used_memory:1000\r\nmaxmemory:0', config).most).toBe(Number.MAX_SAFE_INTEGER)
+  expect(parseRedisMemoryUsage(info, config)).toEqual({ taken: 450, most: 1500 })
+  expect(parseRedisMemoryUsage('used_memory:1000\r\nmaxmemory:0', config).most).toBe(Number.MAX_SAFE_INTEGER)
 })
 
 test("estimates a stream's size from its initial size and the bytes added since its oldest entry", () => {

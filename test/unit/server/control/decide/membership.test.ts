@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { PeerObservation } from '../../../../../src/model/cluster/report.ts'
+import type { PeerPollResult } from '../../../../../src/model/cluster/report.ts'
 import type { ControlAction } from '../../../../../src/server/control/decide/types.ts'
 import {
   A,
@@ -37,7 +37,7 @@ const reportsNewerList = (by: string, order: readonly string[]) => (self: string
     unreachable: freeTextUnreachable('it left the cluster'),
     newer: ended(order),
   }
-  return { ...base, peers: new Map<string, PeerObservation>([...base.peers, [by, observation]]) }
+  return { ...base, peers: new Map<string, PeerPollResult>([...base.peers, [by, observation]]) }
 }
 const proposal = (order: readonly string[], base = 1) => ({ id: 'p', order, base, at: 1 })
 

@@ -8,7 +8,7 @@ import {
   listMasters,
 } from '../../../../../src/server/control/decide/cluster-facts.ts'
 import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
-import type { ControlAction, ControlView } from '../../../../../src/server/control/decide/types.ts'
+import type { ControlAction, ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
 import { anyView } from '../simulator/views.ts'
 
 const RUNS = { numRuns: 8000, seed: 7 }
@@ -22,9 +22,9 @@ const decisions = fc.sample(anyView, RUNS).map((view) => ({ view, action: decide
 /** Checks a rule for every sampled view that leads to the action `which`. Such views must exist. */
 function forAllDecisions<Kind extends ControlAction['do']>(
   which: Kind,
-  rule: (view: ControlView, action: Extract<ControlAction, { do: Kind }>) => void,
+  rule: (view: ControlDecisionInput, action: Extract<ControlAction, { do: Kind }>) => void,
 ): void {
-  const holds = (view: ControlView, action: ControlAction) =>
+  const holds = (view: ControlDecisionInput, action: ControlAction) =>
     rule(view, action as Extract<ControlAction, { do: Kind }>)
   const cases = decisions.filter(({ action }) => action.do === which)
   expect(cases.length).toBeGreaterThan(2)
@@ -113,7 +113,7 @@ test('two servers with the same view never both promote themselves', () => {
   fc.assert(
     fc.property(anyView, (view) => {
       const reports = collectReports(view)
-      const viewFrom = (ip: string): ControlView => {
+      const viewFrom = (ip: string): ControlDecisionInput => {
         const others = [...reports.values()].filter((r) => r.ip !== ip)
         return {
           ...view,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Proposal, ServerReport } from '../../../../../src/model/cluster/report.ts'
+import type { ClusterChangeProposal, ServerReport } from '../../../../../src/model/cluster/report.ts'
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import {
   findProposalOutcome,
@@ -20,7 +20,7 @@ import {
 
 const HOUR = 3_600_000
 const replaced = [A, B, D]
-const pending: Proposal = { id: 'p', order: replaced, base: 1, at: 0 }
+const pending: ClusterChangeProposal = { id: 'p', order: replaced, base: 1, at: 0 }
 const reports = healthy(A, { [B]: { proposal: pending } })(A)
 const { desired } = reports[0]
 
@@ -47,7 +47,7 @@ test('a proposal is pending until it is applied, rejected, superseded or an hour
 })
 
 test('a restore on a standalone server is complete once its store has it', () => {
-  const restore: Proposal = { ...pending, order: [A], base: 0, restore: 'a backup' }
+  const restore: ClusterChangeProposal = { ...pending, order: [A], base: 0, restore: 'a backup' }
   const alone = (overrides = {}) => [
     member(A, { desired: undefined, redis: asMaster({ replicas: [], ...overrides }) }),
   ]

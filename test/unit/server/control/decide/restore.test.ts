@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { isRestored } from '../../../../../src/server/control/decide/restore.ts'
+import { isRestoreDurable } from '../../../../../src/server/control/decide/restore.ts'
 import {
   A,
   asMaster,
@@ -30,11 +30,11 @@ test.each([
   ],
 ])('a restore in a cluster needs the master and a linked replica: %s', (_, ofA, ofB, expected) => {
   const reports = [member(A, { redis: ofA }), member(B, { redis: ofB }), member(C, { redis: following(A) })]
-  expect(isRestored('p', reports, true)).toBe(expected)
+  expect(isRestoreDurable('p', reports, true)).toBe(expected)
 })
 
 test('a restore on a standalone server is complete once that server has it', () => {
   const alone = member(A, { desired: undefined, redis: asMaster({ replicas: [], restored }) })
-  expect(isRestored('p', [alone], false)).toBe(true)
-  expect(isRestored('other', [alone], false)).toBe(false)
+  expect(isRestoreDurable('p', [alone], false)).toBe(true)
+  expect(isRestoreDurable('other', [alone], false)).toBe(false)
 })

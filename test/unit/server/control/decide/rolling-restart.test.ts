@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import type { RedisReport } from '../../../../../src/model/cluster/report.ts'
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
-import { PROTOCOL } from '../../../../../src/model/protocol/version.ts'
+import { PROTOCOL_VERSIONS } from '../../../../../src/model/protocol/version.ts'
 import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
-import type { ControlAction, ControlView } from '../../../../../src/server/control/decide/types.ts'
+import type { ControlAction, ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
 import {
   A,
   asMaster,
@@ -19,9 +19,19 @@ import {
 } from '../../../../support/server/model/reports.ts'
 import type { ExpectedReason } from '../simulator/decision-cases.ts'
 
-type Row = readonly [title: string, view: ControlView, action: ControlAction['do'], reason: ExpectedReason]
+type Row = readonly [
+  title: string,
+  view: ControlDecisionInput,
+  action: ControlAction['do'],
+  reason: ExpectedReason,
+]
 
-const check = (_: string, input: ControlView, action: ControlAction['do'], expected: ExpectedReason) => {
+const check = (
+  _: string,
+  input: ControlDecisionInput,
+  action: ControlAction['do'],
+  expected: ExpectedReason,
+) => {
   const decision = decideNextAction(input)
   const reason = typeof expected === 'string' ? decision.reason.code : decision.reason
   expect([decision.action.do, reason]).toEqual([action, expected])
@@ -89,9 +99,9 @@ describe('a rolling restart for outdated settings', () => {
 })
 
 describe('the switchover login for a member of build f0105f5', () => {
-  const legacy = { protocol: PROTOCOL.initial } as const
+  const legacy = { protocol: PROTOCOL_VERSIONS.initial } as const
   const allowsLegacyLogin = (ip: string) => ({ redis: following(ip, { letsFormerIn: true }) })
-  test.each<readonly [string, ControlView, ControlAction]>([
+  test.each<readonly [string, ControlDecisionInput, ControlAction]>([
     ['is enabled', view(healthy(A, { [A]: legacy })(B)), { do: 'set-legacy-login', enabled: true }],
     [
       'is disabled once there is no such member',

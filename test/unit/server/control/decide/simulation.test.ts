@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
-import type { ControlView } from '../../../../../src/server/control/decide/types.ts'
+import type { ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
 import { freeTextReason } from '../../../../support/server/model/reports.ts'
 import {
   anyCanceledChange,
@@ -120,7 +120,7 @@ test.each(regressions)('%s', (_, scenario) => {
 })
 
 /** Returns the violations of the first generated scenario in which this decision function fails. */
-function findViolations(rule: (view: ControlView) => ReturnType<typeof decideNextAction>): string[] {
+function findViolations(rule: (view: ControlDecisionInput) => ReturnType<typeof decideNextAction>): string[] {
   const found = fc.check(
     fc.property(anyScenario, (scenario) => runScenario(scenario, rule).length === 0),
     { numRuns: 100, seed: 1, endOnFailure: true },
@@ -186,7 +186,7 @@ test.each(transientCases)('a proposal survives when %s', (_, scenario) => {
 })
 
 test('the simulation catches a master that rejects a proposal because of a transient condition', () => {
-  const rule = (view: ControlView) => {
+  const rule = (view: ControlDecisionInput) => {
     const decision = decideNextAction(view)
     const [proposal] = [view.mine, ...listPeerReports(view)].flatMap((r) => (r.proposal ? [r.proposal] : []))
     if (!proposal || decision.reason.code !== 'waiting-for-replica') return decision
@@ -202,5 +202,5 @@ test('the simulation catches a master that rejects a proposal because of a trans
   expect(found.failed).toBe(true)
 })
 
-const listPeerReports = ({ peers }: ControlView) =>
+const listPeerReports = ({ peers }: ControlDecisionInput) =>
   [...peers.values()].flatMap((observation) => ('report' in observation ? [observation.report] : []))

@@ -3,20 +3,20 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { buildHealthSnapshot } from '../../../../../src/app/health-snapshot.ts'
-import type { PeerObservation } from '../../../../../src/model/cluster/report.ts'
+import type { PeerPollResult } from '../../../../../src/model/cluster/report.ts'
 import { serverStatuses } from '../../../../../src/model/messages/server-status.ts'
 import { resolvePaths } from '../../../../../src/platform/paths.ts'
 import { formatPendingChanges, listPendingChanges } from '../../../../../src/server/api/core/pending.ts'
-import type { ControlView } from '../../../../../src/server/control/decide/types.ts'
+import type { ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
 import { buildServerDetail } from '../../../../../src/server/control/observe/server-detail.ts'
 import {
-  buildServerRows,
+  buildServerStatusRows,
   formatServerTable,
   toServersJson,
 } from '../../../../../src/server/control/observe/server-status.ts'
 import { checkClusterHealth } from '../../../../../src/server/health/cluster-check.ts'
 import { evaluateProbe } from '../../../../../src/server/health/probes.ts'
-import { loadIdentity } from '../../../../../src/server/pki/identity.ts'
+import { loadOrCreateTlsIdentity } from '../../../../../src/server/pki/identity.ts'
 import {
   A,
   asMaster,
@@ -42,14 +42,14 @@ function buildRows(changed: Parameters<typeof healthy>[1] = {}, without: readonl
   }
   const [mine, ...others] = healthy(A, { ...withHeartbeats, ...changed })(A)
   const peers = new Map(
-    others.map((report): [string, PeerObservation] => [
+    others.map((report): [string, PeerPollResult] => [
       report.ip,
       without.includes(report.ip)
         ? { unreachable: freeTextUnreachable('no answer within 1.2 s') }
         : { report },
     ]),
   )
-  return buildServerRows({ mine, peers, roles: new Map(), now: NOW })
+  return buildServerStatusRows({ mine, peers, roles: new Map(), now: NOW })
 }
 
 const statuses = (of: ReturnType<typeof buildRows>) => of.map(({ status }) => serverStatuses.format(status))
@@ -70,7 +70,7 @@ test('reports a lack of quorum only when it lasts', () => {
 test("the server detail shows the certificate's expiry, and tolerates an invalid certificate", () => {
   const directory = mkdtempSync(join(tmpdir(), 'sv-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
-  const { certificate } = loadIdentity(resolvePaths(directory))
+  const { certificate } = loadOrCreateTlsIdentity(resolvePaths(directory))
   const certificateCell = (pem: string, now = Date.now()) => {
     const [row] = buildRows()
     const report = { ...member(A), certificate: pem }
@@ -153,7 +153,7 @@ describe('with clock skew between the servers', () => {
       const [mine, ...others] = healthy(A, withSkew(NOW - HOUR))(A)
       const redis = { ...mine.redis!, markerTime: NOW - HOUR - age }
       const peers = new Map(others.map((report) => [report.ip, { report }]))
-      const view = { self: A, mine: { ...mine, redis }, peers } as unknown as ControlView
+      const view = { self: A, mine: { ...mine, redis }, peers } as unknown as ControlDecisionInput
       const last = { view, ageMs: 100 }
       const loop = { last, rounds: 1, roundAgeMs: 100, gapMs: undefined }
       return buildHealthSnapshot(loop, { activity: freeTextReason('its work') }, {})

@@ -1,10 +1,10 @@
-import type { ControlAction, ControlView } from '../../../../../src/server/control/decide/types.ts'
+import type { ControlAction, ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
 import { EMPTY, type ModelRedis, type StoreData } from './redis.ts'
 import { ModelSentinel } from './sentinel.ts'
 import type { ModelServer } from './server.ts'
 
 /** One atomic step of an action; anything may happen between two steps. Throws if it fails. */
-export type Step = (server: ModelServer, view: ControlView) => 'again' | undefined
+export type Step = (server: ModelServer, view: ControlDecisionInput) => 'again' | undefined
 
 /** The write pause and the catch-up timeout of a switchover; see server/redis/switchover.ts. */
 const PAUSE_MS = 1500
@@ -12,7 +12,7 @@ const CATCH_UP_MS = 700
 
 /** Models server/control/act/executor.ts as steps between which a server may die. */
 export function planActionSteps(action: ControlAction): Step[] {
-  const once = (step: (server: ModelServer, view: ControlView) => void): Step[] => [
+  const once = (step: (server: ModelServer, view: ControlDecisionInput) => void): Step[] => [
     (server, view) => {
       step(server, view)
       return undefined

@@ -1,5 +1,5 @@
 import type {
-  PeerObservation,
+  PeerPollResult,
   ProposalRejection,
   ServerReport,
 } from '../../../../../src/model/cluster/report.ts'
@@ -13,7 +13,7 @@ import {
   listJoiningServers,
   listProposedServers,
 } from '../../../../../src/server/control/decide/proposal.ts'
-import type { ControlDecision, ControlView } from '../../../../../src/server/control/decide/types.ts'
+import type { ControlDecision, ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
 import { ConditionTimers } from '../../../../../src/server/control/observe/timers.ts'
 import { planActionSteps, type Step } from './actions.ts'
 import type { ModelServer } from './server.ts'
@@ -33,7 +33,7 @@ export class ModelController {
   decision: ControlDecision = { action: { do: 'nothing' }, reason: controllerReasons.create('starting') }
   private readonly server: ModelServer
   private nextAt: number
-  private todo: { steps: Step[]; view: ControlView; after: () => void } | undefined
+  private todo: { steps: Step[]; view: ControlDecisionInput; after: () => void } | undefined
   private delaySteps = 0
   private readonly timers: ConditionTimers
   private lastHeartbeatAt = 0
@@ -118,7 +118,7 @@ export class ModelController {
     this.todo = { steps: planActionSteps(action), view, after }
   }
 
-  private finalizeProposal(mine: ServerReport, peers: ReadonlyMap<string, PeerObservation>): void {
+  private finalizeProposal(mine: ServerReport, peers: ReadonlyMap<string, PeerPollResult>): void {
     const reports = [...collectReports({ mine, peers }).values()]
     const { disk, world } = this.server
     const { proposal, desired } = disk

@@ -1,7 +1,7 @@
 import { expect } from 'vitest'
 import type { ControllerReason } from '../../../../../src/model/messages/controller-reasons.ts'
 import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
-import type { ControlAction, ControlView } from '../../../../../src/server/control/decide/types.ts'
+import type { ControlAction, ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
 import {
   A,
   configuredServer,
@@ -18,14 +18,14 @@ export type ExpectedReason = ControllerReason['code'] | ControllerReason
 /** A view and the decision expected for it. */
 export type DecisionCase = readonly [
   title: string,
-  view: ControlView,
+  view: ControlDecisionInput,
   action: ControlAction,
   reason: ExpectedReason,
 ]
 
 export const expectDecision = (
   _: string,
-  view: ControlView,
+  view: ControlDecisionInput,
   action: ControlAction,
   reason: ExpectedReason,
 ) => {

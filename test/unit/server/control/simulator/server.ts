@@ -1,7 +1,7 @@
 import type {
-  DesiredConfig,
-  PeerObservation,
-  Proposal,
+  ClusterChangeProposal,
+  DesiredClusterConfig,
+  PeerPollResult,
   RedisReport,
   ServerReport,
 } from '../../../../../src/model/cluster/report.ts'
@@ -20,8 +20,8 @@ export interface Disk {
   /** Identifies the machine to its peers. Losing the disk creates a new one. */
   readonly identity: string
   key: string
-  desired: DesiredConfig | undefined
-  proposal: Proposal | undefined
+  desired: DesiredClusterConfig | undefined
+  proposal: ClusterChangeProposal | undefined
   vote: { epoch: number; to: string }
   sentinelVoted: number
   data: StoreData
@@ -116,7 +116,7 @@ export class ModelServer {
     this.controller?.step()
   }
 
-  /** Models MasterProbe: a frozen process still accepts connections, and a dead one refuses them. */
+  /** Models MasterLossDetector: a frozen process still accepts connections, and a dead one refuses them. */
   private get lost(): RedisReport['lost'] {
     const { redis, world } = this
     if (redis?.follows === undefined) return undefined
@@ -149,7 +149,7 @@ export class ModelServer {
    * Models server/peers/pinning.ts. Returns undefined if `other` is trusted, or else the reason and any newer
    * membership.
    */
-  private checkTrust(other: ModelServer): { problem: string; replacedBy?: DesiredConfig } | undefined {
+  private checkTrust(other: ModelServer): { problem: string; replacedBy?: DesiredClusterConfig } | undefined {
     const { desired, pins, suspects } = this.disk
     const pinned = pins.get(other.ip)
     const { identity } = other.disk
@@ -172,13 +172,15 @@ export class ModelServer {
     return seen.server
   }
 
-  private connect(ip: string): { server: ModelServer } | { problem: string; replacedBy?: DesiredConfig } {
+  private connect(
+    ip: string,
+  ): { server: ModelServer } | { problem: string; replacedBy?: DesiredClusterConfig } {
     const server = this.world.server(ip)
     if (!this.world.reachable(this.ip, ip) || !server.controller) return { problem: 'it does not answer' }
     return server.checkTrust(this) ?? this.checkTrust(server) ?? { server }
   }
 
-  poll(ip: string): PeerObservation {
+  poll(ip: string): PeerPollResult {
     const seen = this.connect(ip)
     if ('server' in seen) return { report: seen.server.report() }
     const { desired } = this.disk

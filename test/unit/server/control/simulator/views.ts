@@ -1,13 +1,13 @@
 import fc from 'fast-check'
 import type {
+  ClusterChangeProposal,
   ClusterMembership,
-  DesiredConfig,
-  PeerObservation,
-  Proposal,
+  DesiredClusterConfig,
+  PeerPollResult,
   RedisReport,
   ServerReport,
 } from '../../../../../src/model/cluster/report.ts'
-import type { ControlView } from '../../../../../src/server/control/decide/types.ts'
+import type { ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
 import {
   A,
   B,
@@ -81,7 +81,7 @@ const sentinel = fc
   })
   .map(clean)
 
-const desired: fc.Arbitrary<DesiredConfig> = fc.oneof(
+const desired: fc.Arbitrary<DesiredClusterConfig> = fc.oneof(
   {
     weight: 5,
     arbitrary: fc.record({
@@ -108,7 +108,12 @@ const newer: fc.Arbitrary<ClusterMembership> = fc.record({
 })
 
 const id = fc.constantFrom('p', 'q')
-const proposal: fc.Arbitrary<Proposal> = fc.record({ id, order, base: smallNumber, at: smallNumber })
+const proposal: fc.Arbitrary<ClusterChangeProposal> = fc.record({
+  id,
+  order,
+  base: smallNumber,
+  at: smallNumber,
+})
 
 /** Generates the optional fields of a report, with these probabilities in percent. */
 function optionalFields(often: number, rarely: number) {
@@ -151,7 +156,7 @@ const typicalStates: readonly (readonly ServerReport[])[] = [
 ]
 
 /** A typical state with random changes. */
-const nearTypical: fc.Arbitrary<Map<string, PeerObservation>> = fc
+const nearTypical: fc.Arbitrary<Map<string, PeerPollResult>> = fc
   .tuple(
     fc.constantFrom(...typicalStates),
     fc.tuple(optionalFields(8, 3), optionalFields(8, 3), optionalFields(8, 3)),
@@ -160,13 +165,13 @@ const nearTypical: fc.Arbitrary<Map<string, PeerObservation>> = fc
   )
   .map(([three, changes, answering, fourth]) => {
     const reports = three.map((item, i) => clean({ ...item, ...clean(changes[i]!) }) as ServerReport)
-    const all = reports.map((item): [string, PeerObservation] => [
+    const all = reports.map((item): [string, PeerPollResult] => [
       item.ip,
       answering.some((ip) => ip === item.ip)
         ? { report: item }
         : { unreachable: freeTextUnreachable('it does not answer') },
     ])
-    return new Map<string, PeerObservation>([...all, [D, fourth]])
+    return new Map<string, PeerPollResult>([...all, [D, fourth]])
   })
 
 const peers = fc
@@ -176,7 +181,7 @@ const peers = fc
       new Map(all.flatMap(([of, item, proposed]) => (proposed || of !== D ? [[of, item] as const] : []))),
   )
 
-function observation(of: string): fc.Arbitrary<PeerObservation> {
+function observation(of: string): fc.Arbitrary<PeerPollResult> {
   return fc.oneof(
     { weight: 4, arbitrary: report(of).map((item) => ({ report: item })) },
     { weight: 1, arbitrary: fc.constant({ unreachable: freeTextUnreachable('it does not answer') }) },
@@ -188,7 +193,7 @@ function observation(of: string): fc.Arbitrary<PeerObservation> {
 }
 
 /** Any view, reachable or not. The server may even be missing from its own list. */
-export const anyView: fc.Arbitrary<ControlView> = fc
+export const anyView: fc.Arbitrary<ControlDecisionInput> = fc
   .record({
     self: fc.constantFrom(A, B, C),
     own: fc.tuple(report(A), report(B), report(C)),
@@ -206,7 +211,7 @@ export const anyView: fc.Arbitrary<ControlView> = fc
     const observed = all.get(self)!
     const mine = 'report' in observed ? observed.report : localReports.find((item) => item.ip === self)!
     const others = new Map([...all].filter(([of]) => of !== self))
-    return clean({ self, mine, peers: others, ...rest }) as ControlView
+    return clean({ self, mine, peers: others, ...rest }) as ControlDecisionInput
   })
 
 /** Removes undefined fields, which real reports never have. */

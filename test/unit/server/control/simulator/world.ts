@@ -1,5 +1,5 @@
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
-import type { ControlDecision, ControlView } from '../../../../../src/server/control/decide/types.ts'
+import type { ControlDecision, ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
 import { ModelAgent } from './agent.ts'
 import { createRandom } from './random.ts'
 import type { ModelRedis } from './redis.ts'
@@ -12,7 +12,7 @@ export class World {
   now = 1_000_000
   readonly random: () => number
   /** The decision function under test. */
-  readonly decide: (view: ControlView) => ControlDecision
+  readonly decide: (view: ControlDecisionInput) => ControlDecision
   readonly servers: readonly ModelServer[]
   readonly agents: readonly ModelAgent[]
   /** Violated invariants. */
@@ -26,7 +26,7 @@ export class World {
   private acknowledging: ModelRedis | undefined
   private acknowledgedAt = 0
 
-  constructor(seed: number, ips: readonly string[], decide: (view: ControlView) => ControlDecision) {
+  constructor(seed: number, ips: readonly string[], decide: (view: ControlDecisionInput) => ControlDecision) {
     this.decide = decide
     this.random = createRandom(seed)
     this.servers = ips.map((ip) => new ModelServer(this, ip))
