@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import type { RecordedAgentStatus } from '../src/history/ingest/agent-snapshots.ts'
+import type { RecordedAgentStatus } from '../src/history/ingest/agent-status-recorder.ts'
 import { compactHostLog, RECORDED_TABLE_LIST } from '../src/history/ingest/compactor.ts'
 import { HistoryDb } from '../src/history/storage/history-db.ts'
 import { batchLineEncoders, parseBatchLine } from '../src/model/protocol/batch.ts'

@@ -1,4 +1,4 @@
-import type { RowSource } from '../src/agent/pipeline.ts'
+import type { RowSource } from '../src/agent/pipeline-interfaces.ts'
 import type { Row, Table } from '../src/tables/core/table.ts'
 import { findTable } from '../src/tables/index.ts'
 

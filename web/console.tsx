@@ -1,6 +1,6 @@
 import { type FunctionComponent, render } from 'preact'
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks'
-import type { ConsoleSession } from '../src/model/protocol/console.ts'
+import type { ConsoleSession } from '../src/model/protocol/console-api.ts'
 import { formatAge } from '../src/text/format/duration.ts'
 import { LoadingIndicator, OfflineBanner, PageLink, WarningBanner } from './components/common.tsx'
 import { TimePicker } from './components/time-picker.tsx'
@@ -11,7 +11,7 @@ import {
   SessionContext,
   setLogoutHandler,
 } from './lib/api.ts'
-import { useQueryCatalog } from './lib/openapi.ts'
+import { useQueryCatalog } from './lib/query-catalog.ts'
 import { navigate, useLocation } from './lib/router.ts'
 import { ClusterPage } from './pages/cluster/cluster.tsx'
 import { CompareTimesPage } from './pages/compare.tsx'

@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs'
 import { Agent, type AgentOptions } from '../../src/agent/agent.ts'
-import type { RowSource } from '../../src/agent/pipeline.ts'
+import type { RowSource } from '../../src/agent/pipeline-interfaces.ts'
 import { createLog, type LogLevel } from '../../src/platform/log.ts'
 import { resolvePaths } from '../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../src/store/client/constants.ts'

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { belongsToAnotherUser, canFitDemoSocketPaths } from '../../src/platform/installation.ts'
+import { belongsToAnotherUser, canFitDemoSocketPaths } from '../../src/platform/install-location.ts'
 import { errorMessage } from '../../src/platform/log.ts'
 
 /** Where `--check` runs: below the demo's directory, unless that is too long for the sockets of a backup. */

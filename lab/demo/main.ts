@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { basename, join, relative } from 'node:path'
-import { CONSOLE_PORT } from '../../src/model/protocol/console.ts'
+import { CONSOLE_PORT } from '../../src/model/protocol/console-api.ts'
 import type { ServiceName } from '../../src/platform/daemon/supervisor.ts'
 import { readFileIfExists } from '../../src/platform/files.ts'
 import {
@@ -13,7 +13,7 @@ import {
   INSTALLATION_KIND,
   PACKAGE_ROOT,
   quoteForShell,
-} from '../../src/platform/installation.ts'
+} from '../../src/platform/install-location.ts'
 import { errorMessage } from '../../src/platform/log.ts'
 import { INFLUX_BACKUP_PORT, INFLUX_HTTP_PORT, INFLUX_PROXY_PORT } from '../../src/stats/influx/constants.ts'
 import { LabCluster } from '../cluster/cluster.ts'

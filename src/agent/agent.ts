@@ -3,13 +3,13 @@ import type { AgentReportedInfo } from '../model/queries/store-reader.ts'
 import type { Logger } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { VERSION } from '../version.ts'
-import { COUNTER_SAMPLE_INTERVAL_MS } from './collect/counters.ts'
+import { COUNTER_SAMPLE_INTERVAL_MS } from './collect/interface-counters.ts'
 import { BatchWriter } from './diff/batch-writer.ts'
 import { PersistentAgentState } from './identity/agent-state.ts'
-import { ClockAdjustedStartTime, readUptimeMs } from './identity/clock.ts'
-import type { HeartbeatSource, PipelineObserver, RowSink, RowSource } from './pipeline.ts'
+import { ClockAdjustedStartTime, readUptimeMs } from './identity/clock-tracking.ts'
+import type { HeartbeatSource, PipelineObserver, RowSink, RowSource } from './pipeline-interfaces.ts'
 import { Pusher } from './push/pusher.ts'
-import { BatchOutbox } from './spool/outbox.ts'
+import { BatchOutbox } from './spool/batch-outbox.ts'
 
 export interface AgentOptions {
   readonly paths: InstallPaths
@@ -32,7 +32,7 @@ export interface AgentOptions {
 
 const SPOOL_CAP_BYTES = 256 * 1024 * 1024
 
-/** Builds, starts and stops the stages of one agent (see pipeline.ts). */
+/** Builds, starts and stops the stages of one agent (see pipeline-interfaces.ts). */
 export class Agent implements HeartbeatSource {
   private readonly options: AgentOptions
   private readonly createdAt = performance.now()

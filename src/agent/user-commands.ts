@@ -1,7 +1,7 @@
 import type { UserCommand } from '../config/user-commands.ts'
 import { readFileIfExists, replaceFile } from '../platform/files.ts'
 import { errorMessage, type Logger } from '../platform/log.ts'
-import { defineScriptSource, type ExecCommand } from '../tables/core/source.ts'
+import { defineScriptSource, type ExecCommand } from '../tables/core/source-definitions.ts'
 import { execCommand } from './sources/exec.ts'
 
 /** A command with a shorter period is killed just before its next run. */

@@ -3,13 +3,13 @@ import { appendFileSync, mkdirSync, statSync } from 'node:fs'
 import { type BackupSettings, readNetqConfig } from '../config/netq-yml.ts'
 import { readServiceSecrets } from '../config/secrets.ts'
 import { backUpHistory } from '../history/backup/create.ts'
-import { EXIT_STATUS } from '../model/messages/exit.ts'
+import { EXIT_STATUS } from '../model/messages/exit-status.ts'
 import { createLog, errorMessage, isStderrJournal, type Logger } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { createBackup } from '../server/backup/create.ts'
 import { listBackups } from '../server/backup/files.ts'
 import { readSpareDiskBytes } from '../server/backup/retention.ts'
-import { consumeBackupRequest } from '../server/backup/service.ts'
+import { consumeBackupRequest } from '../server/backup/trigger-and-monitor.ts'
 
 /**
  * Space that a history backup leaves for the next store backup, relative to the last one: that run needs the

@@ -6,7 +6,7 @@ import {
   getMasterClockTime,
 } from '../server/control/decide/cluster-facts.ts'
 import type { ControlDecisionInput } from '../server/control/decide/types.ts'
-import { buildServerStatusRows } from '../server/control/observe/server-status.ts'
+import { buildServerStatusRows } from '../server/control/observe/server-status-table.ts'
 import type { ControlLoopObserver } from '../server/health/loop-observer.ts'
 import type { HealthSnapshot } from '../server/health/types.ts'
 import type { ConnectionLimiter } from '../server/ratelimit/connection-limiter.ts'

@@ -4,11 +4,15 @@ import { requireServiceSecrets } from '../config/secrets.ts'
 import { HistoryImporter } from '../history/backup/import.ts'
 import { ChangeLogConsumer } from '../history/ingest/log-consumer.ts'
 import {
+  ChunkScrubber,
+  removeCorruptChunk,
+  runRemovingCorruptChunks,
+} from '../history/maintenance/chunk-scrubber.ts'
+import {
   isUnusableFileError,
   openHistory,
   quarantineAndResetHistory,
-} from '../history/maintenance/recover.ts'
-import { ChunkScrubber, removeCorruptChunk, runRemovingCorruptChunks } from '../history/maintenance/scrub.ts'
+} from '../history/maintenance/corruption-recovery.ts'
 import { enforceSizeLimit } from '../history/maintenance/size-retention.ts'
 import { enforceRetention, readRetentionCutoff } from '../history/maintenance/time-retention.ts'
 import { migrateHistory } from '../history/storage/migration.ts'

@@ -8,7 +8,7 @@ import { ensureInfluxPassword, toInfluxEndpoint } from '../stats/influx/credenti
 import { InfluxReadProxy } from '../stats/influx/read-proxy.ts'
 import { InfluxStore } from '../stats/influx/store.ts'
 import { createStatsPeers } from '../stats/peer-client.ts'
-import { StatsStreamReader } from '../stats/stream.ts'
+import { StatsStreamReader } from '../stats/redis-stream-reader.ts'
 import { StatsWriter } from '../stats/writer.ts'
 import { VERSION } from '../version.ts'
 

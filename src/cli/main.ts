@@ -1,4 +1,4 @@
-import { EXIT_STATUS } from '../model/messages/exit.ts'
+import { EXIT_STATUS } from '../model/messages/exit-status.ts'
 import { tables } from '../tables/index.ts'
 import { VERSION } from '../version.ts'
 import { demoCommand, isDemoCommand } from './commands/demo.ts'
@@ -7,7 +7,7 @@ import type { CliCommand, CommandContext } from './core/command.ts'
 import { type CommandIo, printResult, printThrownError } from './core/io.ts'
 import { runWithPager } from './core/pager.ts'
 import { RootRequiredError, rerunWithSudo } from './core/sudo.ts'
-import { getTargetByName, readCliTargets } from './core/targets.ts'
+import { getTargetByName, readCliTargets } from './core/target-servers.ts'
 import { COMPLETE_SUBCOMMAND, completeCommandLine } from './parse/completion.ts'
 import { printContextHelp } from './parse/help.ts'
 import { detectJsonFlag, parseCommandOrReport, parseGlobalOptions } from './parse/parse.ts'
@@ -40,7 +40,7 @@ export async function runCommandLine(
     const runOnce = async (output: CommandIo) => {
       const context: CommandContext = { io: output, targets, commands, ...(on && { on }) }
       if ('run' in command) return await command.run(args, context)
-      const remote = await import('./core/request.ts')
+      const remote = await import('./core/remote-command.ts')
       return await remote.runRemoteCommand(command, args, context)
     }
     if (seconds === undefined)

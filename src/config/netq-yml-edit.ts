@@ -2,7 +2,7 @@ import { realpathSync, statSync } from 'node:fs'
 import { readFileIfExists, replaceFile } from '../platform/files.ts'
 import type { LogLevel } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
-import { ConfigError, parseYamlFile } from './yml-file.ts'
+import { ConfigError, parseYamlFile } from './yaml-validation.ts'
 
 /** The servers that an agent reports to. An omitted key is reset to its default. */
 export interface AgentServers {

@@ -5,7 +5,7 @@ import { readFileIfExists } from '../platform/files.ts'
 import type { LogLevel } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { parseDuration } from '../text/parse/time.ts'
-import { findServerListProblem } from './servers.ts'
+import { findServerListProblem } from './server-list-validation.ts'
 import { toUserCommands, type UserCommand, userCommandsSchema } from './user-commands.ts'
 import {
   ConfigError,
@@ -17,7 +17,7 @@ import {
   parseYamlFile,
   strictMappingSchema,
   toConfigIssues,
-} from './yml-file.ts'
+} from './yaml-validation.ts'
 
 /** The merged settings of netq.yml and config.d, with defaults applied. */
 export interface NetqConfig {

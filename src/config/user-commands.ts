@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { strictMappingSchema } from './yml-file.ts'
+import { strictMappingSchema } from './yaml-validation.ts'
 
 /** An operator-defined command that the agent runs periodically and reports as a service. */
 export interface UserCommand {

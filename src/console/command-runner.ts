@@ -1,6 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { ConsoleCaller } from '../cli/embedded.ts'
-import type { AdminActionEvent, AdminActionRequest, CommandOutputChunk } from '../model/protocol/console.ts'
+import type { ConsoleCaller } from '../cli/console-cli.ts'
+import type {
+  AdminActionEvent,
+  AdminActionRequest,
+  CommandOutputChunk,
+} from '../model/protocol/console-api.ts'
 import { MAX_ARGUMENT_CHARS } from '../model/protocol/local-api.ts'
 import { readBodyText } from '../platform/net/body.ts'
 import { toSafeJson } from '../text/format/json.ts'
@@ -11,7 +15,7 @@ const MAX_WORDS = 200
 const MAX_CONCURRENT = { total: 16, perUser: 4 }
 
 /** The CLI is loaded on first use, because it needs more memory than the rest of the console. */
-const loadCli = () => import('../cli/embedded.ts')
+const loadCli = () => import('../cli/console-cli.ts')
 
 export type ConsoleRequestKind = 'command' | 'action'
 type Send = (message: CommandOutputChunk | AdminActionEvent) => Promise<void>

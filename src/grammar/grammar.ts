@@ -1,4 +1,4 @@
-import { findPlaceholderType } from './values.ts'
+import { findPlaceholderType } from './placeholder-types.ts'
 
 /**
  * A parsed usage line. One usage line defines the parser, help and completion of a command:
@@ -6,7 +6,7 @@ import { findPlaceholderType } from './values.ts'
  * | notation | meaning |
  * |---|---|
  * | `show` | a keyword |
- * | `<name>` | a value, whose name determines its type (values.ts) |
+ * | `<name>` | a value, whose name determines its type (placeholder-types.ts) |
  * | `<name>...` | one or more values, joined with spaces into one argument |
  * | `[ ... ]` | optional; adjacent optional groups may appear in any order, each at most once |
  * | `(a\|b c\|d)` | alternatives; also inside `[ ]`, or bare between single keywords: `ip\|ipv6` |

@@ -1,6 +1,6 @@
 import type { QueryArguments } from '../tables/core/table.ts'
 import type { GrammarNode, UsageGrammar } from './grammar.ts'
-import { findPlaceholderType, isPlainWord } from './values.ts'
+import { findPlaceholderType, isPlainWord } from './placeholder-types.ts'
 
 /** One valid interpretation of the words. */
 export interface UsageInterpretation {

@@ -7,7 +7,7 @@ import { createProblem, PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../mod
 import { EXIT_STATUS_HEADER, WARNING_HEADER } from '../model/protocol/local-api.ts'
 import { errorMessage, type Logger } from '../platform/log.ts'
 import { toSafeJson } from '../text/format/json.ts'
-import { ensurePeriod } from '../text/format/prose.ts'
+import { ensurePeriod } from '../text/format/plurals-and-periods.ts'
 import { OverloadedError } from './request-queue.ts'
 import { isUnexpectedError, reportUnexpectedError } from './unexpected-error.ts'
 

@@ -1,10 +1,14 @@
 import { hostname } from 'node:os'
 import type { FastifyInstance } from 'fastify'
-import { ConfigError } from '../config/yml-file.ts'
+import { ConfigError } from '../config/yaml-validation.ts'
+import {
+  type CommandResult,
+  commandResults,
+  formatCommandResults,
+} from '../model/messages/command-results.ts'
 import { validateRequest } from '../model/messages/error-http.ts'
 import { ApiError, apiErrors } from '../model/messages/errors.ts'
-import { EXIT_STATUS } from '../model/messages/exit.ts'
-import { type CommandResult, commandResults, formatCommandResults } from '../model/messages/results.ts'
+import { EXIT_STATUS } from '../model/messages/exit-status.ts'
 import {
   type ClusterView,
   type CompletionNames,
@@ -24,9 +28,9 @@ import { createChannel, listReceivers } from './channels/index.ts'
 import { type Event, SEVERITIES } from './channels/types.ts'
 import { applyNotifierEdit, type RawNotifierSections } from './config/edits.ts'
 import { type NotifierSections, parseNotifierSections } from './config/parse.ts'
+import { formatNotifierOverview, toRedactedOverview } from './config-overview.ts'
 import { explainRouting } from './dispatch/routing.ts'
-import { formatNotifierOverview, toRedactedOverview } from './render.ts'
-import { readNotifierStatus } from './status.ts'
+import { readNotifierStatus } from './status-file.ts'
 import {
   type MasterStoreOperations,
   type NotifierRedisConnections,

@@ -6,12 +6,12 @@ import {
   type ScheduledValidation,
   type ValidationResult,
   withBuiltinValidations,
-} from '../model/settings/validation.ts'
+} from '../model/settings/scheduled-validation.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { formatValidationResultField } from '../store/settings/read.ts'
-import { CLUSTER_PSEUDO_HOST } from './observer.ts'
+import { CLUSTER_PSEUDO_HOST } from './status-change-observer.ts'
 import type { NotifierRedisConnections, ObservedStatusRow } from './store/notifier-store.ts'
 
 const POLL_INTERVAL_MS = 2000

@@ -1,18 +1,27 @@
-import { clusterViewSchema } from '../model/cluster/view.ts'
+import { clusterViewSchema } from '../model/cluster/cluster-view-schema.ts'
 import type { ClusterView } from '../model/protocol/local-api.ts'
-import { BackgroundLoop } from '../platform/daemon/loop.ts'
+import { BackgroundLoop } from '../platform/daemon/background-loop.ts'
 import { readFileIfExists, replaceFile } from '../platform/files.ts'
 import type { Logger, LogLevel } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { CheckScheduler } from './check-scheduler.ts'
+import { DeliveryRecordBuffer } from './dispatch/delivery-record-buffer.ts'
 import { NotificationDispatcher } from './dispatch/dispatcher.ts'
-import { DeliveryRecordBuffer } from './dispatch/pending-records.ts'
-import { type AgentStatusGetter, StatusChangeObserver, type UnreadableTableLister } from './observer.ts'
-import type { NotifierStatus } from './status.ts'
+import {
+  type AgentStatusGetter,
+  StatusChangeObserver,
+  type UnreadableTableLister,
+} from './status-change-observer.ts'
+import type { NotifierStatus } from './status-file.ts'
 import { NotifierRedisConnections } from './store/notifier-store.ts'
 import { readNotifierSettings } from './store/settings-sync.ts'
-import { findLiveMaster, getWriteOutageReason, type WriteOutage, WriteOutageAlarm } from './write-outage.ts'
+import {
+  findLiveMaster,
+  getWriteOutageReason,
+  type WriteOutage,
+  WriteOutageAlarm,
+} from './write-outage-alarm.ts'
 
 /** The interval for polling the servers, the agents and the settings. */
 const POLL_INTERVAL_MS = 2000

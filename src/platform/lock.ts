@@ -2,7 +2,7 @@ import { linkSync, readFileSync, renameSync, rmSync, unlinkSync, writeFileSync }
 import { join } from 'node:path'
 import { readFileIfExists } from './files.ts'
 import { errorMessage, type Logger } from './log.ts'
-import { parseProcStat } from './process.ts'
+import { parseProcStat } from './process-identity.ts'
 
 /** Wording for lock errors. */
 export interface LockErrorWording {

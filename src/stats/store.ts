@@ -1,4 +1,4 @@
-import type { CounterValues } from './rates.ts'
+import type { CounterValues } from './counter-increases.ts'
 
 /** The position up to which netq-stats-pushd has written the stream. */
 export interface StatsCheckpoint {

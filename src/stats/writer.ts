@@ -2,8 +2,8 @@ import { isEntryBefore, parseEntryTime } from '../model/protocol/entry-id.ts'
 import type { Logger } from '../platform/log.ts'
 import { CardinalityLimiter } from './cardinality-limit.ts'
 import { entryToLineProtocol } from './influx/line-protocol.ts'
+import type { StatsStreamReader } from './redis-stream-reader.ts'
 import type { StatsCheckpoint, StatsStore } from './store.ts'
-import type { StatsStreamReader } from './stream.ts'
 
 /** The poll interval once the writer has caught up. */
 const IDLE_INTERVAL_MS = 1000

@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { Agent } from '../../src/agent/agent.ts'
-import type { RowSource } from '../../src/agent/pipeline.ts'
+import type { RowSource } from '../../src/agent/pipeline-interfaces.ts'
 import { createLog } from '../../src/platform/log.ts'
 import { resolvePaths } from '../../src/platform/paths.ts'
 import type { Row, Table } from '../../src/tables/core/table.ts'

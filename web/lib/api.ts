@@ -1,6 +1,6 @@
 import { createContext } from 'preact'
 import { useContext, useEffect, useState } from 'preact/hooks'
-import type { ConsoleSession } from '../../src/model/protocol/console.ts'
+import type { ConsoleSession } from '../../src/model/protocol/console-api.ts'
 import { useLocation } from './router.ts'
 
 const NO_SESSION: ConsoleSession = { user: '', administers: false, server: '', version: '' }

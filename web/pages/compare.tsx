@@ -1,15 +1,15 @@
 import { LoadingIndicator, PageLink, WarningBanner } from '../components/common.tsx'
 import { DataTable } from '../components/table.tsx'
 import { useFetch } from '../lib/api.ts'
-import { type FieldSchemas, getQueryCatalog } from '../lib/openapi.ts'
-import { buildUrl, navigate, toAbsoluteTime, type UrlParams, useLocation } from '../lib/router.ts'
 import {
   type ApiResponse,
   getResponseRows,
   getResponseWarnings,
   listNonEmptyFields,
   toLazyRows,
-} from '../lib/rows.ts'
+} from '../lib/api-rows.ts'
+import { type FieldSchemas, getQueryCatalog } from '../lib/query-catalog.ts'
+import { buildUrl, navigate, toAbsoluteTime, type UrlParams, useLocation } from '../lib/router.ts'
 
 /** Labels for the `dbState` values of the REST API. The sign conveys the change without color. */
 const CHANGE_LABELS: Readonly<Record<string, string>> = {

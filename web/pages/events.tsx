@@ -9,9 +9,9 @@ import {
   WarningBanner,
 } from '../components/common.tsx'
 import { useFetch } from '../lib/api.ts'
-import { getQueryCatalog, toTimeParams } from '../lib/openapi.ts'
+import { type ApiResponse, type ApiRow, getResponseRows, getResponseWarnings } from '../lib/api-rows.ts'
+import { getQueryCatalog, toTimeParams } from '../lib/query-catalog.ts'
 import { buildUrl, navigate, type UrlParams, useLocation } from '../lib/router.ts'
-import { type ApiResponse, type ApiRow, getResponseRows, getResponseWarnings } from '../lib/rows.ts'
 
 const RANGE_LABELS: UrlParams = { '1h': '1 hour', '6h': '6 hours', '1d': '1 day', '1w': '1 week' }
 const SEVERITY_LABELS: UrlParams = { '': 'all', warning: 'warning and above', error: 'error and above' }

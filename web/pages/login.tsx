@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { ConsoleSession } from '../../src/model/protocol/console.ts'
+import type { ConsoleSession } from '../../src/model/protocol/console-api.ts'
 import { WarningBanner } from '../components/common.tsx'
 import { type FetchError, fetchConsoleJson } from '../lib/api.ts'
 

@@ -3,8 +3,6 @@ import { formatIsoSeconds } from '../../src/text/parse/time.ts'
 import { LoadingIndicator, PageLink, WarningBanner } from '../components/common.tsx'
 import { DataTable, humanizeField } from '../components/table.tsx'
 import { useFetch } from '../lib/api.ts'
-import { type ApiParameter, type ApiQuery, getQueryCatalog, toTimeParams } from '../lib/openapi.ts'
-import { buildUrl, navigate, type UrlParams, useLocation } from '../lib/router.ts'
 import {
   type ApiResponse,
   chooseColumns,
@@ -13,7 +11,9 @@ import {
   getResponseRows,
   getResponseWarnings,
   toLazyRows,
-} from '../lib/rows.ts'
+} from '../lib/api-rows.ts'
+import { type ApiParameter, type ApiQuery, getQueryCatalog, toTimeParams } from '../lib/query-catalog.ts'
+import { buildUrl, navigate, type UrlParams, useLocation } from '../lib/router.ts'
 
 const DEFAULT_QUERY = 'agents'
 /** URL parameters that belong to the page and are not passed to the query. */

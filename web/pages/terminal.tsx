@@ -1,9 +1,9 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { EXIT_STATUS } from '../../src/model/messages/exit.ts'
+import { EXIT_STATUS } from '../../src/model/messages/exit-status.ts'
 import { colorize } from '../../src/text/format/color.ts'
 import { wrapText } from '../../src/text/format/wrap.ts'
 import { WarningBanner } from '../components/common.tsx'
-import { fetchCompletions, runConsoleCommand } from '../lib/command.ts'
+import { fetchCompletions, runConsoleCommand } from '../lib/command-client.ts'
 import { useLocation } from '../lib/router.ts'
 import { joinShellWords, splitShellWords, UNCLOSED_QUOTE_MESSAGE } from '../lib/shell-words.ts'
 

@@ -1,5 +1,5 @@
 import { forEachTransition, type HistoryRange } from '../../../src/history/read/change-scan.ts'
-import { readStateAt } from '../../../src/history/read/snapshot-reader.ts'
+import { readStateAt } from '../../../src/history/read/point-in-time-reader.ts'
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { parseBatchLine } from '../../../src/model/protocol/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../../src/model/protocol/entry-id.ts'

@@ -1,15 +1,15 @@
 import type { CollectionFailure } from '../../model/queries/store-reader.ts'
 import type { Logger } from '../../platform/log.ts'
-import type { KernelEvent, TableSource } from '../../tables/core/source.ts'
+import type { KernelEvent, TableSource } from '../../tables/core/source-definitions.ts'
 import type { LinuxTableDefinition } from '../../tables/linux/core/linux-table.ts'
-import type { RowSink, RowSource } from '../pipeline.ts'
+import type { RowSink, RowSource } from '../pipeline-interfaces.ts'
 import { createChangeWatch, type DaemonChangeWatch, toWatchKey } from '../sources/change-watch.ts'
 import { type KernelEventListener, listPollTriggers, NetlinkMonitor } from '../sources/netlink-monitor.ts'
 import { ThrottledLog } from '../throttled-log.ts'
+import { CausalOrdering, type PollScheduler } from './causal-ordering.ts'
 import { CollectionHealth } from './collection-health.ts'
 import { TablePollGroup } from './poll-group.ts'
-import { toSourceKey } from './source-state.ts'
-import { CausalOrdering, type PollScheduler } from './table-ordering.ts'
+import { toSourceKey } from './source-poll-state.ts'
 
 export interface TableCollectorOptions {
   readonly tables: readonly LinuxTableDefinition[]

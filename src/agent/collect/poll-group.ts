@@ -1,15 +1,15 @@
 import { describeError, errorMessage } from '../../platform/log.ts'
-import type { KernelEvent, TableSource } from '../../tables/core/source.ts'
+import type { KernelEvent, TableSource } from '../../tables/core/source-definitions.ts'
 import type { LinuxTableDefinition } from '../../tables/linux/core/linux-table.ts'
-import type { RowSink } from '../pipeline.ts'
+import type { RowSink } from '../pipeline-interfaces.ts'
 import { execCommand } from '../sources/exec.ts'
 import { type NetlinkEventQueue, POLL_TRIGGER_BY_OBJECT_KIND } from '../sources/netlink-monitor.ts'
 import { readTableSource } from '../sources/read-source.ts'
 import type { ThrottledLog } from '../throttled-log.ts'
+import type { CausalOrdering, PollScheduler } from './causal-ordering.ts'
 import type { CollectionHealth } from './collection-health.ts'
-import { KernelObjectCache } from './incremental-table.ts'
-import { SourcePollState, toSourceKey } from './source-state.ts'
-import type { CausalOrdering, PollScheduler } from './table-ordering.ts'
+import { KernelObjectCache } from './kernel-object-cache.ts'
+import { SourcePollState, toSourceKey } from './source-poll-state.ts'
 
 interface PollGroupOptions {
   readonly timeoutMs: number

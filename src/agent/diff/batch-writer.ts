@@ -4,12 +4,12 @@ import { describeError, type Logger } from '../../platform/log.ts'
 import type { Row, Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { truncateToFitHeartbeat } from '../collect/collection-health.ts'
-import { NtpSyncState } from '../identity/clock.ts'
-import type { DeliveryListener, PipelineObserver, RowSink, RowSource } from '../pipeline.ts'
-import type { BatchOutbox } from '../spool/outbox.ts'
+import { NtpSyncState } from '../identity/clock-tracking.ts'
+import type { DeliveryListener, PipelineObserver, RowSink, RowSource } from '../pipeline-interfaces.ts'
+import type { BatchOutbox } from '../spool/batch-outbox.ts'
 import { ThrottledLog } from '../throttled-log.ts'
-import { PacedUpdateBacklog } from './backlog.ts'
 import { RowDiffer } from './differ.ts'
+import { PacedUpdateBacklog } from './paced-update-backlog.ts'
 
 /** Samples are skipped once the spool is fuller than this, because state changes matter more. */
 const MAX_SPOOL_FRACTION_FOR_SAMPLES = 0.5

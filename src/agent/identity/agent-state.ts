@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { PinnedServerCertificates } from '../../http/known-servers.ts'
+import { PinnedServerCertificates } from '../../http/pinned-certificates.ts'
 import { readFileIfExists, replaceFile } from '../../platform/files.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
@@ -7,8 +7,8 @@ import { parseJsonObject } from '../../platform/versioned-files.ts'
 import type { ClusterInfo } from '../../store/ingest/cluster-info.ts'
 import type { AgentCredentials } from '../../store/ingest/session.ts'
 import { isDefaultHostname } from '../hostname-watcher.ts'
+import { AgentSecret } from './agent-secret.ts'
 import { deriveAgentId, readMachineId } from './machine-id.ts'
-import { AgentSecret } from './secret.ts'
 
 /** The state file. Keys added by a later release are preserved. */
 const stateSchema = z.looseObject({

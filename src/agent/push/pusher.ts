@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Batch } from '../../model/protocol/batch.ts'
-import { HEALTHY_PROBE_INTERVAL_MS } from '../../model/protocol/heartbeat.ts'
+import { HEALTHY_PROBE_INTERVAL_MS } from '../../model/protocol/heartbeat-timing.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'
 import { createAgentDialer, probeTlsSupport, type RedisDialer } from '../../store/ingest/dial.ts'
 import {
@@ -18,12 +18,12 @@ import {
   RetryLaterError,
 } from '../../store/ingest/session.ts'
 import type { PersistentAgentState } from '../identity/agent-state.ts'
-import type { DeliveryListener, HeartbeatSource } from '../pipeline.ts'
-import type { BatchOutbox } from '../spool/outbox.ts'
+import type { DeliveryListener, HeartbeatSource } from '../pipeline-interfaces.ts'
+import type { BatchOutbox } from '../spool/batch-outbox.ts'
 import { ThrottledLog } from '../throttled-log.ts'
 import { AckTracker } from './ack-tracker.ts'
-import { refreshCertificatePins } from './pin-refresh.ts'
-import { PushStatusReporter } from './status.ts'
+import { refreshCertificatePins } from './certificate-pin-refresh.ts'
+import { PushStatusReporter } from './status-reporter.ts'
 
 /**
  * A push is large enough to fill a round trip, and small enough for a heavily loaded master to respond in

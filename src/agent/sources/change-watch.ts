@@ -1,6 +1,10 @@
 import { existsSync } from 'node:fs'
 import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
-import type { ChangeWatchCommand, TableSource, UnixHttpEndpoint } from '../../tables/core/source.ts'
+import type {
+  ChangeWatchCommand,
+  TableSource,
+  UnixHttpEndpoint,
+} from '../../tables/core/source-definitions.ts'
 import { execCommand } from './exec.ts'
 
 /** A subscription to a daemon's change notifications. They only trigger polls; their content is ignored. */

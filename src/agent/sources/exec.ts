@@ -1,6 +1,6 @@
 import { errorMessage } from '../../platform/log.ts'
 import { type SpawnedProcess, spawnProcess } from '../../platform/native/spawn.ts'
-import { type ExecCommand, formatExecCommand } from '../../tables/core/source.ts'
+import { type ExecCommand, formatExecCommand } from '../../tables/core/source-definitions.ts'
 
 /** Result of reading a source once. */
 export type SourceReadResult =

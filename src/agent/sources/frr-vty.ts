@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { errorMessage } from '../../platform/log.ts'
 import { findExecutable } from '../../platform/native/spawn.ts'
-import { type FrrVtySource, toVtyshCommand } from '../../tables/core/source.ts'
+import { type FrrVtySource, toVtyshCommand } from '../../tables/core/source-definitions.ts'
 import {
   formatDaemonNotRunningLine,
   formatFrrPathspaceHeader,

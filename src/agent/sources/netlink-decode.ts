@@ -1,4 +1,4 @@
-import type { JsonObject, KernelEvent, KernelObjectKind } from '../../tables/core/source.ts'
+import type { JsonObject, KernelEvent, KernelObjectKind } from '../../tables/core/source-definitions.ts'
 
 /** A bare trigger, an event with the object's new state, or `needsDump` if the change cannot be decoded. */
 export type NetlinkMessage =

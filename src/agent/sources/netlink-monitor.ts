@@ -6,7 +6,7 @@ import {
   type NetlinkSocket,
   openNetlinkSocket,
 } from '../../platform/native/netlink.ts'
-import type { KernelEvent, KernelObjectKind, TableSource } from '../../tables/core/source.ts'
+import type { KernelEvent, KernelObjectKind, TableSource } from '../../tables/core/source-definitions.ts'
 import { readIprouteNames } from './iproute-names.ts'
 import { decodeNetlinkMessages } from './netlink-decode.ts'
 

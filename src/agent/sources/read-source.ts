@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { errorMessage } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
-import type { TableSource, UnixHttpEndpoint } from '../../tables/core/source.ts'
+import type { TableSource, UnixHttpEndpoint } from '../../tables/core/source-definitions.ts'
 import { execCommand, MAX_OUTPUT_BYTES, type SourceReadResult } from './exec.ts'
 import { readVtySource } from './frr-vty.ts'
 

@@ -1,7 +1,7 @@
 import { readdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Logger } from '../../platform/log.ts'
-import type { LostBatchRanges } from './lost-ranges.ts'
+import type { LostBatchRanges } from './lost-batch-ranges.ts'
 import { SEGMENT_HEADER_BYTES, Segment, type SegmentHeader } from './segment.ts'
 
 const SEGMENT_FILE_NAME = /^(\d{10})\.seg$/

@@ -13,7 +13,7 @@ import { crc32 } from 'node:zlib'
 import type { Batch } from '../../model/protocol/batch.ts'
 import { useAndClose } from '../../platform/files.ts'
 import { FORMAT_VERSIONS, requireSupportedVersion } from '../../platform/storage-format.ts'
-import type { LostBatchRange } from './lost-ranges.ts'
+import type { LostBatchRange } from './lost-batch-ranges.ts'
 
 /**
  * A record in a segment file: `length u32 | crc32 u32 | kind u8 | a f64 | b f64 | c f64 | text utf8`, little

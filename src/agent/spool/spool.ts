@@ -2,11 +2,11 @@ import { mkdirSync } from 'node:fs'
 import { type Batch, createGapBatch } from '../../model/protocol/batch.ts'
 import { lockDirectory } from '../../platform/lock.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
-import { pluralize } from '../../text/format/prose.ts'
-import { type LostBatchRange, LostBatchRanges } from './lost-ranges.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { type LostBatchRange, LostBatchRanges } from './lost-batch-ranges.ts'
+import { RecentBatchCache } from './recent-batch-cache.ts'
 import { CorruptSegmentError, encodeBatchRecord, SEGMENT_HEADER_BYTES } from './segment.ts'
 import { SegmentSet } from './segment-set.ts'
-import { RecentBatchCache } from './tail-cache.ts'
 
 export interface SpoolOptions {
   /** Disk space limit. Beyond it, the oldest batches become a gap. */

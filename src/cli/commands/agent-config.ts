@@ -9,9 +9,9 @@ import {
   writeAgentServers,
   writeAgentStatsEnabled,
 } from '../../config/netq-yml-edit.ts'
-import { validateServerList } from '../../config/servers.ts'
-import { ConfigError } from '../../config/yml-file.ts'
-import { EXIT_STATUS, UserError } from '../../model/messages/exit.ts'
+import { validateServerList } from '../../config/server-list-validation.ts'
+import { ConfigError } from '../../config/yaml-validation.ts'
+import { EXIT_STATUS, UserError } from '../../model/messages/exit-status.ts'
 import { createSupervisor, type ServiceName } from '../../platform/daemon/supervisor.ts'
 import { commitTempFile, replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
@@ -22,7 +22,7 @@ import { formatTable } from '../../text/format/table.ts'
 import type { CommandContext, CommandHandler } from '../core/command.ts'
 import { type CommandIo, printCommandError, printResult } from '../core/io.ts'
 import { RootRequiredError } from '../core/sudo.ts'
-import { getTargetByName } from '../core/targets.ts'
+import { getTargetByName } from '../core/target-servers.ts'
 import {
   getConnectionStatus,
   listAgentWarnings,

@@ -1,4 +1,4 @@
-import { HEALTHY_PROBE_INTERVAL_MS } from '../../model/protocol/heartbeat.ts'
+import { HEALTHY_PROBE_INTERVAL_MS } from '../../model/protocol/heartbeat-timing.ts'
 import type { AgentStatusFile } from '../../model/protocol/local-api.ts'
 import { readFileIfExists } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
@@ -6,7 +6,7 @@ import { NewerFormatError } from '../../platform/storage-format.ts'
 import { parseJsonObject, readVersionedFile } from '../../platform/versioned-files.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { convertTimesToSeconds } from '../../text/format/json.ts'
-import { pluralize } from '../../text/format/prose.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
 
 /** The state of the local agent, as seen from its process and its status file. */
 export interface LocalAgentState {

@@ -9,8 +9,8 @@ import { COMPLETION_SCRIPTS } from '../parse/completion.ts'
 import { EXAMPLE_USAGE, printExample } from '../parse/examples.ts'
 import { printHelp, printHelpList, printVerboseHelp } from '../parse/help.ts'
 import { clusterCommands } from './cluster.ts'
+import { settingCommands } from './cluster-settings.ts'
 import { notifierCommands } from './notifier.ts'
-import { settingCommands } from './settings.ts'
 
 /** Builds the list of all commands, in help order. */
 export function buildCommands(tables: readonly Table[]): CliCommand[] {
@@ -141,13 +141,13 @@ const shellCommands: readonly CliCommand[] = [
     summary: 'Export the result of a SQL query as a Parquet file, for tools such as pandas and DuckDB',
     values: { file: 'output path; an existing Parquet file is overwritten' },
     handledBy: 'here',
-    run: async (args, context) => (await import('./parquet.ts')).runParquetExport(args, context),
+    run: async (args, context) => (await import('./parquet-export.ts')).runParquetExport(args, context),
   },
   {
     usage: 'resolve [vrf <vrf>|vlan <1-4096>] [around <text-time>]',
     summary: 'Annotate each address on standard input with its host and interface: ip route | netq resolve',
     handledBy: 'here',
-    run: async (args, context) => (await import('./resolve.ts')).runResolveFilter(args, context),
+    run: async (args, context) => (await import('./resolve-addresses.ts')).runResolveFilter(args, context),
   },
   {
     usage: 'completion (bash|zsh)',

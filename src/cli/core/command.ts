@@ -1,8 +1,8 @@
 import { compileUsage, type UsageGrammar } from '../../grammar/grammar.ts'
-import { findPlaceholderHelp, type PlaceholderHelp } from '../../grammar/values.ts'
+import { findPlaceholderHelp, type PlaceholderHelp } from '../../grammar/placeholder-types.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { CommandIo } from './io.ts'
-import type { CliTargets } from './targets.ts'
+import type { CliTargets } from './target-servers.ts'
 
 /** The environment in which a command runs. */
 export interface CommandContext {
@@ -26,7 +26,7 @@ interface CommandHelp {
   /** Maps the earlier spelling of a keyword to the one in `usage`; see parse/aliases.ts. */
   readonly aliases?: Readonly<Record<string, string>>
   readonly summary: string
-  /** Help for values whose names are not described in grammar/values.ts. */
+  /** Help for values whose names are not described in grammar/placeholder-types.ts. */
   readonly values?: Readonly<Record<string, PlaceholderHelp | string>>
   /** Complete example command lines, including `netq`. */
   readonly examples?: readonly string[]

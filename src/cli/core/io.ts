@@ -1,11 +1,11 @@
-import { EXIT_STATUS, UserError } from '../../model/messages/exit.ts'
+import { EXIT_STATUS, UserError } from '../../model/messages/exit-status.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { colorize } from '../../text/format/color.ts'
 import { toSafeJson } from '../../text/format/json.ts'
-import { ensurePeriod } from '../../text/format/prose.ts'
+import { ensurePeriod } from '../../text/format/plurals-and-periods.ts'
 import { TextWrapper } from '../../text/format/wrap.ts'
-import type { ParsedErrorResponse } from '../../text/parse/problem.ts'
+import type { ParsedErrorResponse } from '../../text/parse/error-response.ts'
 
 /** Reported when a command requires confirmation and the user cannot be prompted. */
 export const NOT_CONFIRMED_ERROR: ParsedErrorResponse = {

@@ -4,7 +4,7 @@ import { readBodyText } from '../../platform/net/body.ts'
 import { resolvePaths } from '../../platform/paths.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { type CliCommand, getCommandGrammar, getValueHelp } from '../core/command.ts'
-import { type CliTarget, type CliTargets, getTargetByName, listTargetNames } from '../core/targets.ts'
+import { type CliTarget, type CliTargets, getTargetByName, listTargetNames } from '../core/target-servers.ts'
 import { findPartialMatches } from './match.ts'
 
 /** Hidden subcommand through which the shell scripts request completions. */

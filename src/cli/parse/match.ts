@@ -1,5 +1,5 @@
 import { matchUsage, type UsageInterpretation, type UsageMatch } from '../../grammar/match.ts'
-import { findPlaceholderType } from '../../grammar/values.ts'
+import { findPlaceholderType } from '../../grammar/placeholder-types.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import {

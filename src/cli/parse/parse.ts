@@ -1,8 +1,8 @@
-import { EXIT_STATUS } from '../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { CliCommand } from '../core/command.ts'
 import { type CommandIo, printCommandError } from '../core/io.ts'
-import type { CliTargets } from '../core/targets.ts'
+import type { CliTargets } from '../core/target-servers.ts'
 import { isReportingHost } from './completion.ts'
 import { type CommandMatch, findCommand, formatUsageProblem } from './match.ts'
 

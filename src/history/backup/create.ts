@@ -14,11 +14,16 @@ import {
   listBackupManifests,
   readCompleteBackup,
   sumFileSizes,
-} from '../../store/history-backup.ts'
+} from '../../store/history-backup-layout.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { readUsedBytes } from '../maintenance/size-retention.ts'
 import { HistoryDb } from '../storage/history-db.ts'
-import { type BackupCoverage, verifyDatabase, writeFullBackup, writeIncrementalBackup } from './files.ts'
+import {
+  type BackupCoverage,
+  verifyDatabase,
+  writeFullBackup,
+  writeIncrementalBackup,
+} from './full-and-incremental.ts'
 
 /** A chain ends when its deltas reach this fraction of its base, and at least the minimum size. */
 const MAX_DELTA_FRACTION = 0.25

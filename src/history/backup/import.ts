@@ -2,13 +2,13 @@ import { existsSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { commitTempFile, listDirectory } from '../../platform/files.ts'
 import { describeError, errorMessage, type Logger } from '../../platform/log.ts'
-import { listStagedBackupFiles } from '../../store/history-backup.ts'
-import { ChunkScrubber, SCRUB_INTERVAL_MS } from '../maintenance/scrub.ts'
+import { listStagedBackupFiles } from '../../store/history-backup-layout.ts'
+import { ChunkScrubber, SCRUB_INTERVAL_MS } from '../maintenance/chunk-scrubber.ts'
 import { readRetentionCutoff } from '../maintenance/time-retention.ts'
 import { HistoryDb } from '../storage/history-db.ts'
 import { BACKFILL_IDLE_MS, HistoryBackfill } from '../sync/backfill.ts'
 import { readExportableRanges, readExportPage } from '../sync/export.ts'
-import { applyIncrementalBackup } from './files.ts'
+import { applyIncrementalBackup } from './full-and-incremental.ts'
 
 /** Staged files of a restore that never took place are deleted after this time. */
 const STAGED_EXPIRY_MS = 3_600_000

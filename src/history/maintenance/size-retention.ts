@@ -2,9 +2,9 @@ import { rmSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { BYTES_PER_GB, resolveLimits } from '../../model/settings/limits.ts'
 import type { Logger } from '../../platform/log.ts'
-import { CLUSTER_STATUS_PSEUDO_HOST, PLACEHOLDER_AGENT_STATUS } from '../ingest/agent-snapshots.ts'
+import { CLUSTER_STATUS_PSEUDO_HOST, PLACEHOLDER_AGENT_STATUS } from '../ingest/agent-status-recorder.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
-import { toQuarantinePath } from './recover.ts'
+import { toQuarantinePath } from './corruption-recovery.ts'
 import { pruneBefore } from './time-retention.ts'
 
 const MAX_DISK_FRACTION = 1 / 3

@@ -9,7 +9,7 @@ import {
 } from '../storage/chunk.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 import { indexChangesByTable } from '../storage/row-changes.ts'
-import { NewestChangesBuffer } from './newest-buffer.ts'
+import { NewestChangesBuffer } from './newest-changes-buffer.ts'
 
 /** Long scans yield to the event loop this often. */
 export const SCAN_YIELD_INTERVAL_MS = 10

@@ -1,8 +1,8 @@
 import type { ChangeLogEntry } from '../../model/protocol/batch.ts'
-import { AgentStatusHistory } from './agent-records.ts'
+import { AgentStatusHistory } from './agent-status-history.ts'
+import { installChangeJournal } from './backup-change-journal.ts'
 import { decodeChunk, type HistoryChunk } from './chunk.ts'
-import { installChangeJournal } from './journal.ts'
-import { type GapRange, HistoryMetadata, type HostTableSeries } from './metadata.ts'
+import { type GapRange, HistoryMetadata, type HostTableSeries } from './coverage-metadata.ts'
 import { SqliteDatabase } from './sqlite.ts'
 
 /**

@@ -12,8 +12,8 @@ import {
   type HistoryChunk,
   trimChunkStart,
 } from '../storage/chunk.ts'
+import { type GapRange, type HostTableSeries, OPEN_RANGE_END } from '../storage/coverage-metadata.ts'
 import type { EncodedChunk, HistoryDb } from '../storage/history-db.ts'
-import { type GapRange, type HostTableSeries, OPEN_RANGE_END } from '../storage/metadata.ts'
 import {
   type ExportPage,
   type ExportRequest,

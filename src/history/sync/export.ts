@@ -2,8 +2,8 @@ import type { HistoryPeerRequest } from '../../model/protocol/peer.ts'
 import { COMPACTION_DELAY_MS, RECORDED_TABLES } from '../ingest/compactor.ts'
 import { SCAN_YIELD_INTERVAL_MS } from '../read/change-scan.ts'
 import { decodeChunk, encodeChunk, type RowChange, trimChunkStart } from '../storage/chunk.ts'
+import { type CorruptRange, type HostTableSeries, MAX_CORRUPT_RANGES } from '../storage/coverage-metadata.ts'
 import type { EncodedChunk, HistoryDb } from '../storage/history-db.ts'
-import { type CorruptRange, type HostTableSeries, MAX_CORRUPT_RANGES } from '../storage/metadata.ts'
 import { indexChangesByTable } from '../storage/row-changes.ts'
 
 /** A page ends with the first chunk that reaches either limit. */

@@ -6,11 +6,11 @@ import {
 } from '../../tables/core/event-builder.ts'
 import type { EventDraft, Row, TableChange } from '../../tables/core/table.ts'
 import { formatAge } from '../../text/format/duration.ts'
+import { formatWriteGap } from '../../text/format/failover-write-gap.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
-import { formatWriteGap } from '../../text/format/write-gap.ts'
 import { parseMasterChangeCause } from '../messages/failover-causes.ts'
 import { decodeStatusCode, type ServerStatus, toStatusSeverity } from '../messages/server-status.ts'
-import type { ValidationResult, ValidationStatus } from '../settings/validation.ts'
+import type { ValidationResult, ValidationStatus } from '../settings/scheduled-validation.ts'
 
 /*
  * Derives events from the `agent` and `cluster` tables, which the servers write themselves. Except for the
@@ -126,13 +126,13 @@ function toCollectionEvent({ hostname, key, before, after }: KeyedRowChange): Ev
  *
  * | key | row |
  * |---|---|
- * | `master` | {master, why, gapMs (or null), exact, stopped}; see text/format/write-gap.ts |
+ * | `master` | {master, why, gapMs (or null), exact, stopped}; see text/format/failover-write-gap.ts |
  * | `server <ip>` | {status, code, role}; see messages/server-status.ts |
  * | `writes` | {taken: boolean, reason, since: ms since the epoch} |
  * | `names`, `enrolment` | {state: 'asked' or 'quiet', detail}: pending agents with known and new hostnames |
  * | `memory <ip>`, `disk <ip>` | {state: 'ok' or 'low', detail} |
  * | `held <ip>` | {state: 'held' or 'quiet', detail: the throttled addresses} |
- * | `validation <name>` | ValidationResult (validation.ts) |
+ * | `validation <name>` | ValidationResult (scheduled-validation.ts) |
  */
 export function toClusterEvent(change: KeyedRowChange): EventDraft | undefined {
   if (change.key.startsWith(VALIDATION_KEY_PREFIX)) return toValidationEvent(change.key, change)

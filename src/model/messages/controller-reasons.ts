@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { pluralize, stripPeriod } from '../../text/format/prose.ts'
+import { pluralize, stripPeriod } from '../../text/format/plurals-and-periods.ts'
 import { nameListSchema, numberFactSchema, safeNameSchema, safeTextSchema } from '../schemas.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage, serverMessage } from './catalog.ts'
-import { unreachableReasons } from './unreachable.ts'
+import { unreachableReasons } from './unreachable-reasons.ts'
 
 const server = { server: safeNameSchema }
 

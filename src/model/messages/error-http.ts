@@ -1,7 +1,7 @@
 import type { z } from 'zod'
 import { validateWithSchema } from '../schemas.ts'
 import { ApiError, apiErrors, type ErrorValue, errorCodeToHttpStatus } from './errors.ts'
-import { EXIT_STATUS } from './exit.ts'
+import { EXIT_STATUS } from './exit-status.ts'
 import { createProblem, type ProblemDetails } from './problem.ts'
 import { explainWriteRejection } from './write-errors.ts'
 

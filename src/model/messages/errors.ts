@@ -1,4 +1,4 @@
-import { pluralize, stripPeriod } from '../../text/format/prose.ts'
+import { pluralize, stripPeriod } from '../../text/format/plurals-and-periods.ts'
 import { TIME_OR_SNAPSHOT_EXAMPLES } from '../../text/parse/time.ts'
 import {
   nameListSchema,
@@ -10,7 +10,7 @@ import {
 } from '../schemas.ts'
 import { toLimitCliName } from '../settings/limits.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
-import { UserError } from './exit.ts'
+import { UserError } from './exit-status.ts'
 import { HTTP_RETRY_STATUS } from './problem.ts'
 
 const listHint = (plural: string, keyword: string) =>

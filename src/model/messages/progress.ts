@@ -1,5 +1,5 @@
 import { formatAge } from '../../text/format/duration.ts'
-import { ensurePeriod, pluralize, stripPeriod } from '../../text/format/prose.ts'
+import { ensurePeriod, pluralize, stripPeriod } from '../../text/format/plurals-and-periods.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import {
@@ -11,11 +11,11 @@ import {
   safeTextSchema,
   textListSchema,
 } from '../schemas.ts'
-import { changeBlockers } from './blockers.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage, serverMessage } from './catalog.ts'
+import { changeBlockers } from './change-blockers.ts'
 import { controllerReasons } from './controller-reasons.ts'
 import { apiErrors, noMasterMessage } from './errors.ts'
-import { unreachableReasons } from './unreachable.ts'
+import { unreachableReasons } from './unreachable-reasons.ts'
 
 const server = { server: safeNameSchema }
 const reason = { reason: controllerReasons.schema }

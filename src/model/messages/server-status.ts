@@ -1,7 +1,7 @@
 import { formatAge } from '../../text/format/duration.ts'
 import { numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from '../schemas.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
-import { unreachableReasons } from './unreachable.ts'
+import { unreachableReasons } from './unreachable-reasons.ts'
 
 /**
  * The values of the Status column of `show server`. Volatile facts are optional (see stripVolatileFacts).

@@ -6,7 +6,7 @@
  * end with a hidden line, `\u0000exit N`, that carries the exit status.
  */
 
-import type { clusterViewSchema } from '../cluster/view.ts'
+import type { clusterViewSchema } from '../cluster/cluster-view-schema.ts'
 import type { SchemaOutput } from '../schemas.ts'
 
 /** The HTTPS port on which a server's netqd accepts the same queries from nodes as on its socket. */

@@ -4,13 +4,13 @@ import {
   type ProposalRejection,
   reportFieldsSchema,
   type ServerReport,
-} from '../cluster/report.ts'
+} from '../cluster/server-report.ts'
 import { type ControllerReason, controllerReasons } from '../messages/controller-reasons.ts'
 import { idSchema, optionalField, safeTextSchema, uncheckedField } from '../schemas.ts'
 import { formatLegacyReason, parseLegacyReason } from './legacy-reasons.ts'
 import { PROTOCOL_VERSIONS, resolveProtocolVersion } from './version.ts'
 
-/** The wire format of a server report (cluster/report.ts), compatible with other versions. */
+/** The wire format of a server report (model/cluster/server-report.ts), compatible with other versions. */
 
 /** Decodes a reason, falling back to its text if the peer sent no code or an unknown one. */
 function decodeReason({ sentence, reason }: { sentence: string; reason?: unknown }): ControllerReason {

@@ -10,7 +10,7 @@ import {
   safeTextSchema,
 } from '../schemas.ts'
 import { serverReportSchema } from './peer-report.ts'
-import { RESTORE_STAGING_STEPS, STAGING_REDIS_COMMANDS } from './restore-stage.ts'
+import { RESTORE_STAGING_STEPS, STAGING_REDIS_COMMANDS } from './restore-staging.ts'
 
 /**
  * The schemas and size limits of the messages between servers. Unknown fields from other versions are

@@ -2,7 +2,7 @@ import type { StoredRow } from '../../tables/core/table.ts'
 import type { DeliveryRecord } from '../events/notifications.ts'
 import type { DeferredNewHostStats, QuotaViolation } from '../messages/quota-reasons.ts'
 import type { PendingAgent } from '../settings/enrollment.ts'
-import type { ValidationStatus } from '../settings/validation.ts'
+import type { ValidationStatus } from '../settings/scheduled-validation.ts'
 
 /** The stored state of one agent. Times are in epoch milliseconds. */
 export interface AgentRecord {

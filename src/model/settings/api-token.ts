@@ -1,7 +1,7 @@
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { commandResults } from '../messages/command-results.ts'
 import { ApiError, apiErrors } from '../messages/errors.ts'
-import { commandResults } from '../messages/results.ts'
 import {
   type NamedSettingDefinition,
   type NamedSettingRecord,

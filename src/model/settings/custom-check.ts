@@ -19,8 +19,8 @@ export interface CustomTableCheck extends CustomCheckBase {
   /** A hostname or glob. */
   readonly hosts: string
   /**
-   * Conditions by field (text/parse/condition.ts), of which any one must match. `where` selects rows, and
-   * `must` tests them.
+   * Conditions by field (text/parse/filter-condition.ts), of which any one must match. `where` selects rows,
+   * and `must` tests them.
    */
   readonly where: Readonly<Record<string, readonly string[]>>
   readonly must: Readonly<Record<string, readonly string[]>>

@@ -1,6 +1,6 @@
 import { z } from 'zod'
+import type { CommandResult } from '../messages/command-results.ts'
 import type { ErrorValue } from '../messages/errors.ts'
-import type { CommandResult } from '../messages/results.ts'
 import { safeTextSchema } from '../schemas.ts'
 
 export const SETTING_NAME_PATTERN = /^[A-Za-z0-9][\w.-]{0,63}$/

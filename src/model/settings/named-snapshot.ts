@@ -1,8 +1,8 @@
 import { z } from 'zod'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatIsoSeconds, isSnapshotName } from '../../text/parse/time.ts'
+import { commandResults } from '../messages/command-results.ts'
 import { ApiError, apiErrors } from '../messages/errors.ts'
-import { commandResults } from '../messages/results.ts'
 import { type NamedSettingDefinition, type NamedSettingRecord, namedRecordSchema } from './named-setting.ts'
 
 /** A point in time that an operator has named. */

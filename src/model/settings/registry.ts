@@ -1,9 +1,9 @@
 import { z } from 'zod'
 import { apiTokenSetting } from './api-token.ts'
+import { suppressionSetting } from './check-suppression.ts'
 import type { NamedSettingDefinition, NamedSettingRecord } from './named-setting.ts'
 import { snapshotSetting } from './named-snapshot.ts'
-import { suppressionSetting } from './suppression.ts'
-import { validationSetting } from './validation.ts'
+import { validationSetting } from './scheduled-validation.ts'
 
 export const NAMED_SETTINGS: readonly NamedSettingDefinition[] = [
   apiTokenSetting,

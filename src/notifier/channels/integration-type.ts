@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { strictMappingSchema } from '../../config/yml-file.ts'
+import { strictMappingSchema } from '../../config/yaml-validation.ts'
 import type { Logger } from '../../platform/log.ts'
 import { type Channel, SEVERITIES, type Severity } from './types.ts'
 

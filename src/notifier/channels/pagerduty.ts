@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { AdaptiveBatcher, type DeliveryResult } from './adaptive-batcher.ts'
 import { formatIsoTimeOrEpoch, summarizeBatch, toSingleLine, truncateMessage } from './format.ts'
-import { postToReceiver } from './http.ts'
+import { postToReceiver } from './http-post.ts'
 import {
   defineIntegration,
   httpUrlSchema,

@@ -6,7 +6,7 @@ import {
   toSingleLine,
   truncateMessage,
 } from './format.ts'
-import { postToReceiver } from './http.ts'
+import { postToReceiver } from './http-post.ts'
 import {
   defineIntegration,
   httpUrlSchema,

@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto'
 import { toSafeJson } from '../../text/format/json.ts'
 import { createBatchingChannel } from './adaptive-batcher.ts'
 import { formatIsoTimeOrEpoch } from './format.ts'
-import { postToReceiver } from './http.ts'
+import { postToReceiver } from './http-post.ts'
 import {
   defineIntegration,
   httpUrlSchema,

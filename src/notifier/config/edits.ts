@@ -1,5 +1,5 @@
+import { type CommandResult, commandResults } from '../../model/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { type CommandResult, commandResults } from '../../model/messages/results.ts'
 import type { NotifierConfigEdit } from '../../model/protocol/local-api.ts'
 
 /** The notifier's sections of netq.yml as plain, unvalidated values. */

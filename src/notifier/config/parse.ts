@@ -7,7 +7,7 @@ import {
   type ParsedYamlFile,
   parseYamlFile,
   toConfigIssues,
-} from '../../config/yml-file.ts'
+} from '../../config/yaml-validation.ts'
 import type { LogLevel } from '../../platform/log.ts'
 import { applyDefaultProxy, type Integration } from '../channels/index.ts'
 import type { SyslogServer } from '../channels/syslog.ts'

@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { configFileSchema, strictMappingSchema } from '../../config/yml-file.ts'
+import { configFileSchema, strictMappingSchema } from '../../config/yaml-validation.ts'
 import { FILTER_RULE_KEYS, type FilterRuleKey } from '../../model/events/notifications.ts'
 import { validateRegex } from '../../text/parse/regex.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'

@@ -1,5 +1,5 @@
 import { hostname } from 'node:os'
-import { BackgroundLoop } from '../../platform/daemon/loop.ts'
+import { BackgroundLoop } from '../../platform/daemon/background-loop.ts'
 import type { Logger } from '../../platform/log.ts'
 import { createChannel, listReceivers, type Receiver } from '../channels/index.ts'
 import type { Event } from '../channels/types.ts'

@@ -1,4 +1,4 @@
-import type { EventWithLineNumber } from './events.ts'
+import type { EventWithLineNumber } from './event-extraction.ts'
 
 /** A subject with this many events within the window is flapping. */
 const FLAP_THRESHOLD = 4

@@ -1,5 +1,5 @@
 import type { Event } from '../channels/types.ts'
-import type { EventWithLineNumber } from './events.ts'
+import type { EventWithLineNumber } from './event-extraction.ts'
 
 /** High enough to report every session of a switch that loses a thousand of them. */
 export const MAX_HOST_EVENTS_PER_MINUTE = 2000

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { chmodSync, chownSync, realpathSync, statSync } from 'node:fs'
-import { ConfigError } from '../../config/yml-file.ts'
+import { ConfigError } from '../../config/yaml-validation.ts'
 import { readServiceAccount } from '../../platform/accounts.ts'
 import { readFileIfExists, replaceFile } from '../../platform/files.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'

@@ -1,6 +1,6 @@
 import { describeError, describeUnexpectedError, type Logger } from '../log.ts'
 import { type InstallPaths, resolvePaths } from '../paths.ts'
-import { BackgroundLoop } from './loop.ts'
+import { BackgroundLoop } from './background-loop.ts'
 import { createSystemdNotifier, type SystemdNotifier } from './sd-notify.ts'
 import { onStopSignal, ShutdownHooks } from './shutdown-hooks.ts'
 

@@ -3,13 +3,13 @@ import { once } from 'node:events'
 import { closeSync, mkdirSync, openSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { listDirectory, readFileIfExists } from '../files.ts'
-import { BUNDLE_DIR } from '../installation.ts'
+import { BUNDLE_DIR } from '../install-location.ts'
 import type { InstallPaths } from '../paths.ts'
-import { isProcessAlive, type ProcessIdentity, parseProcStat } from '../process.ts'
+import { isProcessAlive, type ProcessIdentity, parseProcStat } from '../process-identity.ts'
 import { getServiceDeclaration, type ServiceName, type ServiceSupervisor } from '../service-catalog.ts'
 import { createSystemdSupervisor, hasSystemd } from './systemd.ts'
 
-export { BUNDLE_DIR } from '../installation.ts'
+export { BUNDLE_DIR } from '../install-location.ts'
 export type { ServiceName, ServiceSupervisor } from '../service-catalog.ts'
 
 /**

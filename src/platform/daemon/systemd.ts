@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { isProcessAlive, type ProcessIdentity, readLiveProcess } from '../process.ts'
+import { isProcessAlive, type ProcessIdentity, readLiveProcess } from '../process-identity.ts'
 import { getServiceDeclaration, type ServiceName, type ServiceSupervisor } from '../service-catalog.ts'
 
 /** netq ships its own units for Redis and Sentinel; Debian's are not used. */

@@ -1,5 +1,5 @@
 import { formatSiUnits } from '../../text/format/units.ts'
-import { parseErrorResponse } from '../../text/parse/problem.ts'
+import { parseErrorResponse } from '../../text/parse/error-response.ts'
 import { readBodyText } from './body.ts'
 import { requestUnixSocket } from './unix-http-client.ts'
 

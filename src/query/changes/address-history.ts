@@ -1,5 +1,5 @@
 import { forEachHost, type RowTransition } from '../../history/read/change-scan.ts'
-import { readStateAt } from '../../history/read/snapshot-reader.ts'
+import { readStateAt } from '../../history/read/point-in-time-reader.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { formatFieldForEvent } from '../../tables/core/event-builder.ts'
@@ -38,7 +38,7 @@ import {
   type ParsedChange,
   parseTransition,
   scanHistory,
-} from './range.ts'
+} from './history-range-scan.ts'
 
 /** Extracts the location of an address from a row, by table. */
 const LOCATORS_BY_TABLE: Readonly<Record<string, (row: Row) => AddressLocation>> = {

@@ -1,10 +1,10 @@
 import { forEachDifference, forEachHost } from '../../history/read/change-scan.ts'
-import { NewestChangesBuffer } from '../../history/read/newest-buffer.ts'
+import { NewestChangesBuffer } from '../../history/read/newest-changes-buffer.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { EXIT_STATUS } from '../../model/messages/exit.ts'
-import { type QueryWarning, queryWarnings, warningsToJson } from '../../model/messages/warnings.ts'
+import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
+import { type QueryWarning, queryWarnings, warningsToJson } from '../../model/messages/query-warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
-import { buildReplicaWarnings } from '../../store/read/staleness.ts'
+import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { getTableTitle, queryableTableTitles, selectTables } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatTable } from '../../text/format/table.ts'
@@ -35,8 +35,8 @@ import {
   parseTransition,
   readStaleAgentWarnings,
   toRangeMessageDetails,
-} from './range.ts'
-import { changeSummaryFields, groupSimilarChanges, toChangeSummaryJson } from './summary.ts'
+} from './history-range-scan.ts'
+import { changeSummaryFields, groupSimilarChanges, toChangeSummaryJson } from './show-changes.ts'
 import { toDbStateLabel } from './table-changes.ts'
 
 /**

@@ -11,7 +11,7 @@ import { createEnumSchema, type ResultSchema } from '../core/json-schema.ts'
 import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
 import { type ResultTable, renderCell } from '../core/result-table.ts'
 import { formatFieldChanges, formatValueChange, isCompoundValue } from './field-diff.ts'
-import { type HistoryScanResult, type ParsedChange, readChanges } from './range.ts'
+import { type HistoryScanResult, type ParsedChange, readChanges } from './history-range-scan.ts'
 
 const DB_STATES = ['Add', 'Update', 'Del'] as const
 

@@ -1,7 +1,7 @@
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { EXIT_STATUS } from '../../model/messages/exit.ts'
-import { type QueryWarning, warningsToJson } from '../../model/messages/warnings.ts'
-import { EPOCH_SECONDS_DESCRIPTION } from '../../model/protocol/console.ts'
+import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
+import { type QueryWarning, warningsToJson } from '../../model/messages/query-warnings.ts'
+import { EPOCH_SECONDS_DESCRIPTION } from '../../model/protocol/console-api.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatTable } from '../../text/format/table.ts'
 import {
@@ -9,7 +9,7 @@ import {
   changeSummaryFields,
   formatChangeRows,
   toChangeSummaryJson,
-} from '../changes/summary.ts'
+} from '../changes/show-changes.ts'
 import type { QueryContent, QueryHandler, QueryParams } from '../core/handler.ts'
 import {
   createEnumSchema,
@@ -20,12 +20,12 @@ import {
   stringSchema,
   timestampSchema,
 } from '../core/json-schema.ts'
-import { type CheckComparison, checkComparisonSchema, compareWithEarlier } from './compare.ts'
+import { type CheckComparison, checkComparisonSchema, compareWithEarlier } from './compare-with-earlier.ts'
 import type { CheckFinding, SuppressedFailure } from './engine/evaluate.ts'
 import { runChecks } from './engine/run.ts'
 import type { CheckDefinition, CheckVerdict } from './engine/types.ts'
-import { explainFailures, type FailureExplanation } from './explain.ts'
-import { formatPerTestReport, type PerTestReport, toPerTestJson } from './render-numbered.ts'
+import { explainFailures, type FailureExplanation } from './explain-failures.ts'
+import { formatPerTestReport, type PerTestReport, toPerTestJson } from './per-test-report.ts'
 
 export const EXIT_STATUS_BY_VERDICT: Readonly<Record<CheckVerdict, number>> = {
   passed: EXIT_STATUS.success,

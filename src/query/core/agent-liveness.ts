@@ -1,6 +1,6 @@
-import { computeHeartbeatTimeoutMs } from '../../model/protocol/heartbeat.ts'
+import { computeHeartbeatTimeoutMs } from '../../model/protocol/heartbeat-timing.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
-import { isReplicaStale } from '../../store/read/staleness.ts'
+import { isReplicaStale } from '../../store/read/replica-staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
 
 const MAX_TOLERATED_SKEW_MS = 5_000

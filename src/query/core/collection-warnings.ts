@@ -1,4 +1,4 @@
-import { type QueryWarning, queryWarnings } from '../../model/messages/warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import type { AgentRecord, MissingRowsCallback, StoreHealth } from '../../model/queries/store-reader.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { correctClockSkew, evaluateLiveness } from './agent-liveness.ts'

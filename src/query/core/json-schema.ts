@@ -1,4 +1,4 @@
-import { EPOCH_SECONDS_DESCRIPTION } from '../../model/protocol/console.ts'
+import { EPOCH_SECONDS_DESCRIPTION } from '../../model/protocol/console-api.ts'
 
 /** A JSON Schema fragment in the dialect of OpenAPI 3.1. */
 export type JsonSchema = Readonly<Record<string, unknown>>

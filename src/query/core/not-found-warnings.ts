@@ -1,4 +1,4 @@
-import { type QueryWarning, queryWarnings } from '../../model/messages/warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import { createNameFilter, findArgumentField, getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, StoredRow, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import { LINK_STATES } from '../../tables/link/link.ts'

@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http'
 import { z } from 'zod'
-import type { PinnedServerCertificates } from '../../http/known-servers.ts'
+import type { PinnedServerCertificates } from '../../http/pinned-certificates.ts'
 import { PinnedHttpsClient } from '../../http/pinned-client.ts'
 import { type HttpReply, toProblemReply } from '../../http/reply.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
-import { HTTPS_CERT_SUBJECT } from '../../model/cluster/connections.ts'
+import { HTTPS_CERT_SUBJECT } from '../../model/cluster/connection-stats.ts'
 import { createProblem } from '../../model/messages/problem.ts'
 import { addLegacyFields } from '../../model/protocol/legacy-queries.ts'
 import {
@@ -17,8 +17,8 @@ import { errorMessage, type Logger } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
 import { readVersionedFile } from '../../platform/versioned-files.ts'
-import { stripPeriod } from '../../text/format/prose.ts'
-import { parseErrorResponse } from '../../text/parse/problem.ts'
+import { stripPeriod } from '../../text/format/plurals-and-periods.ts'
+import { parseErrorResponse } from '../../text/parse/error-response.ts'
 
 const serverListSchema = z.object({ configured: z.array(z.string()), servers: z.array(z.string()).min(1) })
 

@@ -1,6 +1,6 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { InvalidParametersError } from '../../grammar/parameters.ts'
+import { InvalidParametersError } from '../../grammar/rest-parameters.ts'
 import { abortResponse, type HttpReply, sendReply, toErrorReply, toProblemReply } from '../../http/reply.ts'
 import { TokenBucket } from '../../http/token-bucket.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'

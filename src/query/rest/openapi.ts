@@ -1,5 +1,5 @@
-import type { RestParameter } from '../../grammar/parameters.ts'
-import { parseRangePlaceholder } from '../../grammar/values.ts'
+import { parseRangePlaceholder } from '../../grammar/placeholder-types.ts'
+import type { RestParameter } from '../../grammar/rest-parameters.ts'
 import { PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
 import { VERSION } from '../../version.ts'
 import { unreadableTableSchema } from '../core/collection-warnings.ts'

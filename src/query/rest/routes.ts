@@ -2,7 +2,7 @@ import {
   deriveRestParameters,
   InvalidParametersError,
   type RestParameterMapping,
-} from '../../grammar/parameters.ts'
+} from '../../grammar/rest-parameters.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
 import type { QueryParams } from '../core/handler.ts'
 import type { ResultSchema } from '../core/json-schema.ts'

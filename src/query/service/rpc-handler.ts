@@ -7,7 +7,7 @@ import {
   toErrorReply,
   toProblemReply,
 } from '../../http/reply.ts'
-import type { ResponseMemoryBudget } from '../../http/response-budget.ts'
+import type { ResponseMemoryBudget } from '../../http/response-memory-budget.ts'
 import { createProblem } from '../../model/messages/problem.ts'
 import { fromLegacyRequest } from '../../model/protocol/legacy-queries.ts'
 import { MAX_ARGUMENT_CHARS, type QueryRequest } from '../../model/protocol/local-api.ts'

@@ -1,6 +1,6 @@
 import { SEVERITIES } from '../../model/events/notifications.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
-import { buildReplicaWarnings } from '../../store/read/staleness.ts'
+import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { createHostFilter, defineQuery, renderResultTable } from '../core/handler.ts'
 import {

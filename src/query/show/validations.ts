@@ -1,9 +1,9 @@
 import type { RowTransition } from '../../history/read/change-scan.ts'
 import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../model/events/system-events.ts'
-import { type QueryWarning, queryWarnings } from '../../model/messages/warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
-import type { ValidationStatus } from '../../model/settings/validation.ts'
-import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/staleness.ts'
+import type { ValidationStatus } from '../../model/settings/scheduled-validation.ts'
+import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import { createNameFilter, getStringArgument } from '../../tables/core/filters.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
@@ -13,7 +13,7 @@ import {
   defaultToLastDay,
   scanHistoryRange,
   toRangeMessageDetails,
-} from '../changes/range.ts'
+} from '../changes/history-range-scan.ts'
 import { CHECK_VERDICTS } from '../checks/handler.ts'
 import { defineQuery, renderResultTable } from '../core/handler.ts'
 import {

@@ -1,5 +1,5 @@
 import { ApiError } from '../../model/messages/errors.ts'
-import { type QueryWarning, queryWarnings } from '../../model/messages/warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { SqlColumn } from '../../model/queries/sql-column.ts'
 import { formatCell } from '../../tables/core/columns.ts'
@@ -9,9 +9,9 @@ import { defineQuery, renderResultTable } from '../core/handler.ts'
 import { createArraySchema, createEnumSchema, createObjectSchema, stringSchema } from '../core/json-schema.ts'
 import type { ResultTable } from '../core/result-table.ts'
 import { runSqlInSandbox, type SqlResult } from './engine-client.ts'
-import { type SqlLoadSummary, SqlViewLoader } from './loader.ts'
 import { translateNetql } from './netql.ts'
 import { inferColumnType, SQLITE_COLUMN_TYPES, sqlValueToJson } from './types.ts'
+import { type SqlLoadSummary, SqlViewLoader } from './view-loader.ts'
 import { sqlFieldsByView } from './views.ts'
 
 const columnFields = { name: stringSchema, type: createEnumSchema(...Object.keys(SQLITE_COLUMN_TYPES)) }

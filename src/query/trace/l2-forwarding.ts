@@ -1,14 +1,7 @@
 import { macTable } from '../../tables/l2/mac.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { isInRanges } from '../../text/parse/ranges.ts'
-import {
-  addPathWarning,
-  markDropped,
-  markUntraceable,
-  pathWarnings,
-  untraceableReasons,
-} from './dispositions.ts'
+import { isInRanges } from '../../text/parse/number-ranges.ts'
 import {
   appendHop,
   getLastHop,
@@ -20,6 +13,13 @@ import {
   type TracePath,
   updateLastHop,
 } from './path.ts'
+import {
+  addPathWarning,
+  markDropped,
+  markUntraceable,
+  pathWarnings,
+  untraceableReasons,
+} from './path-outcomes.ts'
 import type { NetworkSnapshot, PortRef, TraceInterface, VniMapping } from './snapshot.ts'
 
 interface Frame {

@@ -1,7 +1,9 @@
+import { ipRuleTable, isDefaultRule } from '../../tables/l3/ip-rule.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { type Nexthop, routeTable } from '../../tables/l3/route.ts'
-import { ipRuleTable, isDefaultRule } from '../../tables/l3/rule.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
+import { type L2DeliveredPath, L2Forwarder } from './l2-forwarding.ts'
+import { getLastHop, markVisited, type PartialPath, type PathStream, updateLastHop } from './path.ts'
 import {
   addPathWarning,
   markDelivered,
@@ -9,9 +11,7 @@ import {
   markUntraceable,
   pathWarnings,
   untraceableReasons,
-} from './dispositions.ts'
-import { type L2DeliveredPath, L2Forwarder } from './l2-forwarding.ts'
-import { getLastHop, markVisited, type PartialPath, type PathStream, updateLastHop } from './path.ts'
+} from './path-outcomes.ts'
 import { lookUpRoute, type ResolvedRoute } from './route-lookup.ts'
 import type { NetworkSnapshot, PortRef, TraceInterface } from './snapshot.ts'
 

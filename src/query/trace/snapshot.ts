@@ -4,14 +4,19 @@ import { macTable } from '../../tables/l2/mac.ts'
 import { stpTable } from '../../tables/l2/stp.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
+import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { routeTable } from '../../tables/l3/route.ts'
-import { ipRuleTable } from '../../tables/l3/rule.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { toListItems } from '../checks/engine/row-tests.ts'
 import type { CheckSnapshot } from '../checks/engine/snapshot.ts'
-import { type PathWarning, pathWarnings, type UntraceableReason, untraceableReasons } from './dispositions.ts'
+import {
+  type PathWarning,
+  pathWarnings,
+  type UntraceableReason,
+  untraceableReasons,
+} from './path-outcomes.ts'
 
 /** Tables loaded in full for each node on a path. Routes are loaded only for the traced addresses. */
 export const PER_NODE_TABLES: readonly Table[] = [

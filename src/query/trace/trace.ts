@@ -1,10 +1,10 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
-import { addPathWarning, markUntraceable, pathWarnings, untraceableReasons } from './dispositions.ts'
 import { L3Forwarder } from './l3-forwarding.ts'
 import { getLastHop, type PathStream, startPath, type TracePath } from './path.ts'
+import { addPathWarning, markUntraceable, pathWarnings, untraceableReasons } from './path-outcomes.ts'
 import type { NetworkSnapshot } from './snapshot.ts'
-import { findTraceStarts, findVlanEgresses, resolveTraceSource, selectSourceAddress } from './source.ts'
+import { findTraceStarts, findVlanEgresses, resolveTraceSource, selectSourceAddress } from './start-points.ts'
 
 /** Limits the work per trace: any host can report state that yields endless paths. */
 export const MAX_TRACE_CPU_MS = 5000

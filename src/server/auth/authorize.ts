@@ -4,7 +4,7 @@ import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { NAMED_SETTINGS } from '../../model/settings/registry.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
-import type { CallerResolver } from './callers.ts'
+import type { CallerResolver } from './caller-resolver.ts'
 
 /** Routes open to every local user. Any route that is not listed requires an administrator. */
 const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {

@@ -1,5 +1,5 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
-import { MAX_REVOKED_SESSIONS, type RevokedSession } from '../../model/cluster/report.ts'
+import { MAX_REVOKED_SESSIONS, type RevokedSession } from '../../model/cluster/server-report.ts'
 
 /** Long enough for a night shift. */
 const SESSION_TTL_MS = 12 * 3_600_000

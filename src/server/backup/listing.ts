@@ -1,4 +1,4 @@
-import { type HistoryBackup, sumFileSizes } from '../../store/history-backup.ts'
+import { type HistoryBackup, sumFileSizes } from '../../store/history-backup-layout.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatSiUnits } from '../../text/format/units.ts'

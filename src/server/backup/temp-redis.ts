@@ -17,10 +17,10 @@ import { readServiceAccount, removeAsServiceUser, serviceUserCommandPrefix } fro
 import { hasSystemd } from '../../platform/daemon/systemd.ts'
 import { type FileOwner, openUntrustedFile } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
-import { readLiveProcess } from '../../platform/process.ts'
+import { readLiveProcess } from '../../platform/process-identity.ts'
 import { type AofEncoding, checkAofFile, readAofEncoding } from '../../store/aof/format.ts'
 import { connectRedis } from '../../store/client/connection.ts'
-import { RedisInfo } from '../../store/client/info.ts'
+import { RedisInfo } from '../../store/client/redis-info.ts'
 import { readSpareDiskBytes } from './retention.ts'
 
 /** Free disk space is checked at this interval while unpacking. */

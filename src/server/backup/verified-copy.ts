@@ -2,10 +2,10 @@ import { rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { Redis } from 'ioredis'
 import type { InstallPaths } from '../../platform/paths.ts'
-import { RedisInfo } from '../../store/client/info.ts'
-import { AofSnapshot } from './aof.ts'
-import { findCopyMismatch, readBackupSummary, readStoreSummary, type StoreSummary } from './inspect.ts'
+import { RedisInfo } from '../../store/client/redis-info.ts'
+import { AofSnapshot } from './aof-snapshot.ts'
 import { readAvailableMemoryBytes } from './retention.ts'
+import { findCopyMismatch, readBackupSummary, readStoreSummary, type StoreSummary } from './store-summary.ts'
 import { TempRedis } from './temp-redis.ts'
 
 /** Memory that loading a copy needs, relative to the store's own. */

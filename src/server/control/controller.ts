@@ -1,6 +1,6 @@
 import type { ClusterSecrets } from '../../config/secrets.ts'
 import { isUnexpectedError } from '../../http/unexpected-error.ts'
-import type { PeerPollResult, ServerReport } from '../../model/cluster/report.ts'
+import type { PeerPollResult, ServerReport } from '../../model/cluster/server-report.ts'
 import { type ControllerReason, controllerReasons } from '../../model/messages/controller-reasons.ts'
 import { MASTER_CHANGE_CAUSES } from '../../model/messages/failover-causes.ts'
 import { PROTOCOL_VERSION } from '../../model/protocol/version.ts'
@@ -17,13 +17,13 @@ import {
   listJoiningServers,
   listProposedServers,
   type ProposalOutcome,
-} from './decide/proposal.ts'
+} from './decide/proposal-outcome.ts'
 import type { ControlDecision, ControlDecisionInput } from './decide/types.ts'
-import { MasterLossDetector } from './observe/master-probe.ts'
-import { probeLocalServices } from './observe/probe.ts'
-import { buildServerStatusRows } from './observe/server-status.ts'
-import { StatusAgeTracker } from './observe/status-age.ts'
-import { ConditionTimers } from './observe/timers.ts'
+import { ConditionTimers } from './observe/condition-timers.ts'
+import { probeLocalServices } from './observe/local-probe.ts'
+import { MasterLossDetector } from './observe/master-loss-detector.ts'
+import { buildServerStatusRows } from './observe/server-status-table.ts'
+import { StatusAgeTracker } from './observe/status-age-tracker.ts'
 
 const AFTER_ACTION_INTERVAL_MS = 50
 const IDLE_INTERVAL_MS = 500

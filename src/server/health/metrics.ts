@@ -1,7 +1,6 @@
-import type { ConnectionStats } from '../../model/cluster/connections.ts'
-import type { MemoryBreakdown } from '../../model/cluster/report.ts'
+import type { ConnectionStats } from '../../model/cluster/connection-stats.ts'
+import type { MemoryBreakdown } from '../../model/cluster/server-report.ts'
 import type { HistoryStats } from '../../model/protocol/history-stats.ts'
-import type { MetricFamily, MetricSample } from './exposition.ts'
 import {
   evaluateProbe,
   getFreshObservation,
@@ -9,6 +8,7 @@ import {
   getReplicationLagMs,
   HEALTH_PROBES,
 } from './probes.ts'
+import type { MetricFamily, MetricSample } from './prometheus-format.ts'
 import type { HealthSnapshot, StoreStats } from './types.ts'
 
 /** Help text of every metric. Names get the prefix `netq_`; counters end in `_total`. */

@@ -1,7 +1,6 @@
 import { PER_HOST_QUOTA_CODES, QUOTA_VIOLATION_TTL_MS } from '../../model/messages/quota-reasons.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { PENDING_AGENT_ACTIVE_MS } from '../../model/settings/enrollment.ts'
-import { RedisInfo } from '../../store/client/info.ts'
 import { parseStoredRole } from '../../store/client/keys.ts'
 import {
   createReaderConnection,
@@ -9,6 +8,7 @@ import {
   type LocalRedisOptions,
   type StoreHandle,
 } from '../../store/client/local-connection.ts'
+import { RedisInfo } from '../../store/client/redis-info.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { getTableTitle, tables } from '../../tables/index.ts'
 import type { StoreStats } from './types.ts'

@@ -2,8 +2,8 @@ import type {
   ClientThrottlingStatus,
   ConnectionStats,
   RedisProcess,
-} from '../../model/cluster/connections.ts'
-import type { RedisReport, SentinelReport } from '../../model/cluster/report.ts'
+} from '../../model/cluster/connection-stats.ts'
+import type { RedisReport, SentinelReport } from '../../model/cluster/server-report.ts'
 import type { ControllerReason } from '../../model/messages/controller-reasons.ts'
 import type { ServerStatus } from '../../model/messages/server-status.ts'
 

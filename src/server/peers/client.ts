@@ -2,8 +2,8 @@ import type { IncomingMessage } from 'node:http'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { z } from 'zod'
 import { PinnedHttpsClient, readResponseBody } from '../../http/pinned-client.ts'
-import type { ClusterMembership, PeerPollResult, ServerReport } from '../../model/cluster/report.ts'
-import { unreachableReasons } from '../../model/messages/unreachable.ts'
+import type { ClusterMembership, PeerPollResult, ServerReport } from '../../model/cluster/server-report.ts'
+import { unreachableReasons } from '../../model/messages/unreachable-reasons.ts'
 import {
   type DecommissionPeerRequest,
   type DecommissionPeerResponse,
@@ -30,11 +30,15 @@ import {
 import { parseJsonWithSchema } from '../../model/schemas.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { toPrintable } from '../../text/format/table.ts'
-import { parseErrorResponse } from '../../text/parse/problem.ts'
+import { parseErrorResponse } from '../../text/parse/error-response.ts'
 import type { ServerTlsIdentity } from '../pki/identity.ts'
 import { PROMOTE_TIMEOUT_MS } from '../redis/switchover.ts'
+import {
+  PeerUnreachableError,
+  type ProposedServerSource,
+  verifyPeerCertificate,
+} from './certificate-pinning.ts'
 import type { ClusterState } from './cluster-state.ts'
-import { PeerUnreachableError, type ProposedServerSource, verifyPeerCertificate } from './pinning.ts'
 
 /** A peer that has not responded within this time is shown as unreachable. */
 const PEER_TIMEOUT_MS = 1200

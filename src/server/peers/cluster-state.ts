@@ -3,7 +3,7 @@ import type {
   ClusterChangeProposal,
   ClusterMembership,
   DesiredClusterConfig,
-} from '../../model/cluster/report.ts'
+} from '../../model/cluster/server-report.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { quarantineFile, replaceFile, writeRecoveryCopy } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'

@@ -4,7 +4,7 @@ import type { z } from 'zod'
 import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../../http/connection-limiter.ts'
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
-import type { ServerReport } from '../../model/cluster/report.ts'
+import type { ServerReport } from '../../model/cluster/server-report.ts'
 import { errorToProblem, validateRequest } from '../../model/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { createProblem, PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../../model/messages/problem.ts'
@@ -30,8 +30,12 @@ import {
 import type { Logger } from '../../platform/log.ts'
 import { getPeerFingerprint } from '../../platform/net/tls-connect.ts'
 import type { ServerTlsIdentity } from '../pki/identity.ts'
+import {
+  type ProposedServerSource,
+  UntrustedPeerError,
+  verifyPeerCertificate,
+} from './certificate-pinning.ts'
 import type { ClusterState } from './cluster-state.ts'
-import { type ProposedServerSource, UntrustedPeerError, verifyPeerCertificate } from './pinning.ts'
 
 const HANDSHAKE_TIMEOUT_MS = 5000
 const REQUEST_TIMEOUT_MS = 10_000

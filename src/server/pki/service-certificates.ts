@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { chmodSync, existsSync, statSync } from 'node:fs'
-import { HTTPS_CERT_SUBJECT, REDIS_CERT_SUBJECT } from '../../model/cluster/connections.ts'
+import { HTTPS_CERT_SUBJECT, REDIS_CERT_SUBJECT } from '../../model/cluster/connection-stats.ts'
 import { readServiceAccount } from '../../platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'

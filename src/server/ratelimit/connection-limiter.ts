@@ -3,20 +3,20 @@ import {
   type ConnectionStats,
   REDIS_PROCESS_NAMES,
   type RedisProcess,
-} from '../../model/cluster/connections.ts'
+} from '../../model/cluster/connection-stats.ts'
 import type { Logger } from '../../platform/log.ts'
 import { RedisConnectError } from '../../store/client/connection.ts'
-import { RedisInfo } from '../../store/client/info.ts'
-import { pluralize } from '../../text/format/prose.ts'
+import { RedisInfo } from '../../store/client/redis-info.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import type { AdminConnections } from '../redis/admin-connections.ts'
+import { MAX_REDIS_CONNECTIONS } from '../redis/config.ts'
 import {
   type ExcessClients,
   parseAnonymousClients,
   type RedisClientInfo,
   selectExcessClients,
-} from '../redis/client-list.ts'
-import { MAX_REDIS_CONNECTIONS } from '../redis/config.ts'
-import { killTopClientSockets } from '../redis/sockets.ts'
+} from '../redis/excess-clients.ts'
+import { killTopClientSockets } from '../redis/ports-and-sockets.ts'
 
 /** A poll is one short request. The client list is read only above the eviction threshold. */
 const POLL_INTERVAL_MS = 250

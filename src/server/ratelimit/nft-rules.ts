@@ -1,8 +1,8 @@
-import type { RedisProcess } from '../../model/cluster/connections.ts'
-import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../model/protocol/console.ts'
+import type { RedisProcess } from '../../model/cluster/connection-stats.ts'
+import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../model/protocol/console-api.ts'
 import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../model/protocol/local-api.ts'
 import { PEER_PORT } from '../../model/protocol/peer.ts'
-import { listServicePorts } from '../redis/sockets.ts'
+import { listServicePorts } from '../redis/ports-and-sockets.ts'
 
 /** Per-address limit for Redis and Sentinel: 10,000 changes of 200 bytes. */
 const STORE_MIB_PER_SECOND = 2

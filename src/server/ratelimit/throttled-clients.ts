@@ -1,6 +1,6 @@
 import { isIPv4 } from 'node:net'
 import type { FastifyInstance } from 'fastify'
-import { type ClientThrottlingStatus, MAX_THROTTLED_ADDRESSES } from '../../model/cluster/connections.ts'
+import { type ClientThrottlingStatus, MAX_THROTTLED_ADDRESSES } from '../../model/cluster/connection-stats.ts'
 
 /** A listener reports an offender once a minute, so a persistent one is reported again before it expires. */
 const RETENTION_MS = 90_000

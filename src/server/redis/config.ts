@@ -3,8 +3,8 @@ import { lstatSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { type ClusterSecrets, deriveSecrets } from '../../config/secrets.ts'
 import { readFileIfExists, readIfRegularFile } from '../../platform/files.ts'
-import { readUsableMemoryBytes } from '../../platform/memory.ts'
 import { type InstallPaths, resolvePaths } from '../../platform/paths.ts'
+import { readUsableMemoryBytes } from '../../platform/usable-memory.ts'
 import {
   REDIS_PORT,
   REPLICA_USER,
@@ -15,7 +15,7 @@ import {
 } from '../../store/client/constants.ts'
 import { MAX_REPLICA_LAG_S } from '../../store/client/replication.ts'
 import { buildRedisAcl, buildSentinelAcl } from './acl.ts'
-import { listBindAddresses } from './sockets.ts'
+import { listBindAddresses } from './ports-and-sockets.ts'
 
 const UNIT_DIRECTORY = '/usr/lib/systemd/system'
 /** The comment line that holds the hash. CONFIG REWRITE preserves it. */
@@ -177,7 +177,7 @@ const REDIS_CONFIG_HASH = formatConfigHash(
 
 /**
  * Longer than a process may stall on a busy machine. A master that is really gone is detected sooner by the
- * servers (server/control/observe/master-probe.ts).
+ * servers (server/control/observe/master-loss-detector.ts).
  */
 const DOWN_AFTER_MS = 3000
 /** After a failover attempt or a vote, Sentinel waits twice this time before the next failover. */

@@ -26,7 +26,7 @@ import {
   readAofManifest,
 } from '../../store/aof/format.ts'
 import { findAofHoles } from '../../store/aof/repair.ts'
-import { pluralize } from '../../text/format/prose.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
 
 /**
  * Checks the append-only file of a stopped Redis with redis-check-aof. Redis itself reports a failed load

@@ -2,7 +2,7 @@ import type { Redis } from 'ioredis'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { connectRedis, type RedisConnectOptions } from '../../store/client/connection.ts'
 import { REDIS_PORT } from '../../store/client/constants.ts'
-import { RedisInfo } from '../../store/client/info.ts'
+import { RedisInfo } from '../../store/client/redis-info.ts'
 
 /** Redis resumes writes by itself after this time. Shorter than Sentinel's down-after time. */
 const WRITE_PAUSE_MS = 900

@@ -1,4 +1,4 @@
-import { INTERFACE_COUNTERS } from '../rates.ts'
+import { INTERFACE_COUNTERS } from '../counter-increases.ts'
 import { SAMPLES_MEASUREMENT } from './constants.ts'
 
 /** An entry of the statistics stream (store/lua/batch.lua): one host's samples at one time. */

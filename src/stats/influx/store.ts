@@ -1,5 +1,5 @@
 import { NewerFormatError, requireSupportedVersion } from '../../platform/storage-format.ts'
-import { INTERFACE_COUNTERS } from '../rates.ts'
+import { INTERFACE_COUNTERS } from '../counter-increases.ts'
 import type {
   InterfaceFilter,
   InterfaceUsage,
@@ -17,8 +17,8 @@ import {
   STATE_RETENTION_POLICY,
 } from './constants.ts'
 import type { InfluxEndpoint } from './credentials.ts'
+import { formatTimeCondition, queryInterfaceUsage } from './interface-usage-query.ts'
 import { csvToLineProtocol } from './line-protocol.ts'
-import { formatTimeCondition, queryInterfaceUsage } from './usage.ts'
 
 /** InfluxDB rejects requests over 25 MB, and a point with long names and numbers takes 700 bytes. */
 const MAX_POINTS_PER_WRITE = 5000

@@ -1,6 +1,6 @@
 import type { RawStreamEntry } from '../../model/protocol/batch.ts'
-import { RedisInfo } from './info.ts'
 import type { StoreHandle } from './local-connection.ts'
+import { RedisInfo } from './redis-info.ts'
 
 /** A page of one of the store's streams, read from the local Redis. */
 export interface RedisStreamPage {

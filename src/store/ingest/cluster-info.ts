@@ -1,5 +1,5 @@
 import { isIPv4 } from 'node:net'
-import { type LuaFunctionReply, luaFunctionReplySchema } from '../../model/protocol/store.ts'
+import { type LuaFunctionReply, luaFunctionReplySchema } from '../../model/protocol/redis-replies.ts'
 import { validateWithSchema } from '../../model/schemas.ts'
 import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
 import type { DialedConnection } from './dial.ts'

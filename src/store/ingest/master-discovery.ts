@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Redis } from 'ioredis'
-import { masterAddressReplySchema, redisRoleReplySchema } from '../../model/protocol/store.ts'
+import { masterAddressReplySchema, redisRoleReplySchema } from '../../model/protocol/redis-replies.ts'
 import { validateWithSchema } from '../../model/schemas.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { SENTINEL_MASTER_NAME, SENTINEL_PORT } from '../client/constants.ts'

@@ -3,7 +3,7 @@ import type { Redis } from 'ioredis'
 import { parseQuotaReason, quotaReasons } from '../../model/messages/quota-reasons.ts'
 import { explainWriteRejection } from '../../model/messages/write-errors.ts'
 import type { Batch } from '../../model/protocol/batch.ts'
-import { type LuaFunctionReply, parseStoreProtocolVersion } from '../../model/protocol/store.ts'
+import { type LuaFunctionReply, parseStoreProtocolVersion } from '../../model/protocol/redis-replies.ts'
 import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
 import type { AgentReportedInfo } from '../../model/queries/store-reader.ts'
 import {
@@ -42,7 +42,7 @@ export class HostnameConflictError extends Error {}
 /** An operator must approve this agent before it can use its hostname. */
 export class ApprovalRequiredError extends HostnameConflictError {}
 
-/** The credentials that an agent presents in its hello (agent/identity/secret.ts). */
+/** The credentials that an agent presents in its hello (agent/identity/agent-secret.ts). */
 export interface AgentCredentials {
   readonly secret?: string | undefined
   /** The enrollment token, if the servers require one for new hosts. */

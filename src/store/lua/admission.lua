@@ -4,7 +4,7 @@
 -- Assumed for agents that do not report their heartbeat interval.
 local DEFAULT_HEARTBEAT_MS = 30000
 -- An agent without a secret can take over a hostname only after its holder has missed three heartbeats and
--- been silent for at least this long (model/protocol/heartbeat.ts).
+-- been silent for at least this long (model/protocol/heartbeat-timing.ts).
 local MIN_SILENCE_MS = 90000
 -- Limits on the list of agents pending approval, which has one entry per hostname. An entry that has not
 -- retried for a minute can be evicted, and it expires after ten (model/settings/enrollment.ts). Agents retry
@@ -14,7 +14,7 @@ local MIN_SILENCE_MS = 90000
 local MAX_PENDING, EVICTABLE_MS, EXPIRY_MS, REFRESH_MS, SWEEP_INTERVAL_MS = 1000, 60000, 600000, 5000, 10000
 local PENDING, PENDING_COUNT, OWNERS = DATA .. 'asking', DATA .. 'asking-n', DATA .. 'owners'
 
--- Returns the silence in ms after which an agent counts as dead (model/protocol/heartbeat.ts).
+-- Returns the silence in ms after which an agent counts as dead (model/protocol/heartbeat-timing.ts).
 local function silence_threshold(heartbeat)
   return max(MIN_SILENCE_MS, 3 * (heartbeat or DEFAULT_HEARTBEAT_MS))
 end

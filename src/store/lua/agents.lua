@@ -116,9 +116,9 @@ local function heartbeat_interval(info)
   return floor(min(MAX_HEARTBEAT_MS, max(MIN_HEARTBEAT_MS, type(value) == 'number' and value or DEFAULT_HEARTBEAT_MS)))
 end
 
--- netq_beat host session agent-time info
--- Records a heartbeat, which is neither numbered nor logged. `info` is the agent's status as JSON (AgentReportedInfo
--- in model/queries/store-reader.ts). Returns the same reply as netq_hello.
+-- netq_beat host session agent-time info Records a heartbeat, which is neither numbered nor logged. `info` is
+-- the agent's status as JSON (AgentReportedInfo in model/queries/store-reader.ts). Returns the same reply as
+-- netq_hello.
 local function agent_heartbeat(_, args)
   local host, session, agent_time, info = canonical_host(args[1]), args[2], parse_uint(args[3]),
     parse_agent_info(args[4])

@@ -1,6 +1,6 @@
 -- The master's heartbeat and the cluster membership. Called by cts-auth.
 
--- The version of the key layout. server/backup/inspect.ts checks it before a restore.
+-- The version of the key layout. server/backup/store-summary.ts checks it before a restore.
 local FORMAT_VERSION = '@FORMAT@'
 -- Entries trimmed from a stream per call. Redis' default of 10,000 is less than a few hosts can write in a
 -- second, while freeing a million blocks Redis long enough to trigger a failover.

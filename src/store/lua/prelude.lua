@@ -1,7 +1,7 @@
 #!lua name=netq
 -- The netq function library: the only way to write to the store. It is loaded on the master and replicated.
--- store/client/functions.ts concatenates the files of this directory into one chunk, starting with this one,
--- so a local is visible in all later files.
+-- store/client/lua-library.ts concatenates the files of this directory into one chunk, starting with this
+-- one, so a local is visible in all later files.
 --
 -- Every key starts with a secret prefix. Redis checks a function's commands against the *caller's* ACL
 -- (measured on 7.0.15), so the network's `default` user needs HSET, XADD and so on. It has them for DATA*

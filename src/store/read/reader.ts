@@ -13,7 +13,7 @@ import type {
   StoreReader,
 } from '../../model/queries/store-reader.ts'
 import type { PendingAgent } from '../../model/settings/enrollment.ts'
-import type { ValidationStatus } from '../../model/settings/validation.ts'
+import type { ValidationStatus } from '../../model/settings/scheduled-validation.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { requireSupportedStoreFormat } from '../client/keys.ts'

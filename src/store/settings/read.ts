@@ -7,8 +7,8 @@ import {
   type ValidationStatus,
   validationSetting,
   withBuiltinValidations,
-} from '../../model/settings/validation.ts'
-import type { ExpectedCable } from '../../text/net/cable.ts'
+} from '../../model/settings/scheduled-validation.ts'
+import type { ExpectedCable } from '../../text/net/expected-cable.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
 /** Reads all stored records of a named setting, in the setting's order. */

@@ -115,7 +115,9 @@ export interface EventDraft {
   readonly recovers?: true
 }
 
-/** The schema, queries and events of a network table. The agent's `LinuxTableDefinition` adds its collection. */
+/**
+ * The schema, queries and events of a network table. The agent's `LinuxTableDefinition` adds its collection.
+ */
 export interface Table {
   /** The name in the store, in `Matching <name> records:` and in JSON output. Matches `[a-z][a-z0-9-]*`. */
   readonly name: string

@@ -1,5 +1,5 @@
 import { truncatePrintable } from '../../text/format/table.ts'
-import { subtractList } from '../../text/parse/difference.ts'
+import { subtractList } from '../../text/parse/subtract-list.ts'
 import { fieldColumn, hostnameColumn, toColumns } from '../core/columns.ts'
 import {
   createEventBuilder,

@@ -1,7 +1,7 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { readSecrets } from '../../../src/config/secrets.ts'
-import { readNotifierStatus } from '../../../src/notifier/status.ts'
+import { readNotifierStatus } from '../../../src/notifier/status-file.ts'
 import { readFileIfExists } from '../../../src/platform/files.ts'
 import { READER_USER, REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'

@@ -1,6 +1,6 @@
 import { createServer } from 'node:net'
 import { expect, test } from 'vitest'
-import { MasterLossDetector } from '../../../src/server/control/observe/master-probe.ts'
+import { MasterLossDetector } from '../../../src/server/control/observe/master-loss-detector.ts'
 import { REDIS_PORT, SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import type { FailoverRig } from '../../support/failover-rig.ts'

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { runBackupCommand } from '../../../src/app/cts-backup.ts'
 import { runSupportCommand } from '../../../src/app/cts-support.ts'
 import { handlePamRequest } from '../../../src/app/netq-pam.ts'
-import { EXIT_STATUS } from '../../../src/model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../src/model/messages/exit-status.ts'
 import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
 
 let paths: InstallPaths

@@ -169,7 +169,7 @@ it('only known modules rename files, because an unsynced rename is undone by a p
   // A lock lasts for one boot, a corrupt file would be quarantined again, and the other two sync their
   // renames.
   expect(renaming.sort()).toEqual([
-    'history/maintenance/recover.ts',
+    'history/maintenance/corruption-recovery.ts',
     'platform/files.ts',
     'platform/lock.ts',
     'server/backup/create.ts',

@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import type { ExecSource } from '../../../src/tables/core/source.ts'
+import type { ExecSource } from '../../../src/tables/core/source-definitions.ts'
 import { findTable } from '../../../src/tables/index.ts'
 import { captured, caseFixture, getLinuxTable, handwritten } from '../../support/tables/fixtures.ts'
 

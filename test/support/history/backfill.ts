@@ -1,6 +1,6 @@
 import { compactHostLog } from '../../../src/history/ingest/compactor.ts'
 import { forEachTransition, type RowTransition } from '../../../src/history/read/change-scan.ts'
-import { readStateAt } from '../../../src/history/read/snapshot-reader.ts'
+import { readStateAt } from '../../../src/history/read/point-in-time-reader.ts'
 import type { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { HistoryBackfill } from '../../../src/history/sync/backfill.ts'
 import { readExportableRanges, readExportPage } from '../../../src/history/sync/export.ts'

@@ -7,9 +7,9 @@ import type {
   StoreHealth,
   StoreReader,
 } from '../../../src/model/queries/store-reader.ts'
+import type { CheckSuppression } from '../../../src/model/settings/check-suppression.ts'
 import type { PendingAgent } from '../../../src/model/settings/enrollment.ts'
-import type { CheckSuppression } from '../../../src/model/settings/suppression.ts'
-import type { ValidationStatus } from '../../../src/model/settings/validation.ts'
+import type { ValidationStatus } from '../../../src/model/settings/scheduled-validation.ts'
 import type { QueryDataSources, SerializedQueryResult } from '../../../src/query/core/handler.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { executeQuery } from '../../../src/query/service/registry.ts'

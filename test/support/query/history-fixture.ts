@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { recordHostMembership } from '../../../src/history/ingest/agent-snapshots.ts'
+import { recordHostMembership } from '../../../src/history/ingest/agent-status-recorder.ts'
 import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { batchLineEncoders } from '../../../src/model/protocol/batch.ts'
 import type { QueryRequest } from '../../../src/model/protocol/local-api.ts'

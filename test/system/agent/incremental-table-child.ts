@@ -13,7 +13,7 @@ import { TableCollector } from '../../../src/agent/collect/collector.ts'
 import { RowDiffer } from '../../../src/agent/diff/differ.ts'
 import { commandEnvironment } from '../../../src/agent/sources/exec.ts'
 import { parseBatchPayload } from '../../../src/model/protocol/batch.ts'
-import { type ExecCommand, formatTableSource } from '../../../src/tables/core/source.ts'
+import { type ExecCommand, formatTableSource } from '../../../src/tables/core/source-definitions.ts'
 import { linuxTables } from '../../../src/tables/linux/index.ts'
 import { createRandom, generateChanges, SETUP_COMMANDS } from './random-changes.ts'
 

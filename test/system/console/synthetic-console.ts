@@ -5,13 +5,13 @@ import { dirname, join } from 'node:path'
 import { buildLeafSpine, type FabricSizes, listNeighbors, type Node } from '../../../lab/fabric/topology.ts'
 import { createConsoleListener } from '../../../src/console/handler.ts'
 import { StaticFiles } from '../../../src/console/static-files.ts'
-import { CLUSTER_STATUS_PSEUDO_HOST } from '../../../src/history/ingest/agent-snapshots.ts'
-import { ResponseMemoryBudget } from '../../../src/http/response-budget.ts'
+import { CLUSTER_STATUS_PSEUDO_HOST } from '../../../src/history/ingest/agent-status-recorder.ts'
+import { ResponseMemoryBudget } from '../../../src/http/response-memory-budget.ts'
 import type {
   ConsoleClusterStatus,
   ConsoleMasterChanges,
   ConsoleServerStatus,
-} from '../../../src/model/protocol/console.ts'
+} from '../../../src/model/protocol/console-api.ts'
 import type { QueryRequest } from '../../../src/model/protocol/local-api.ts'
 import type { StoreReader } from '../../../src/model/queries/store-reader.ts'
 import { createLog } from '../../../src/platform/log.ts'

@@ -6,7 +6,7 @@
 import { createServer } from 'node:https'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { PinnedServerCertificates } from '../../../src/http/known-servers.ts'
+import { PinnedServerCertificates } from '../../../src/http/pinned-certificates.ts'
 import { QUERY_HTTPS_PORT } from '../../../src/model/protocol/local-api.ts'
 import { createLog, errorMessage } from '../../../src/platform/log.ts'
 import { toVrfDevice } from '../../../src/platform/native/vrf.ts'

@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { createLog } from '../../../src/platform/log.ts'
+import { INTERFACE_COUNTERS } from '../../../src/stats/counter-increases.ts'
 import { formatBasicAuth } from '../../../src/stats/influx/client.ts'
 import { INFLUX_PROXY_PORT } from '../../../src/stats/influx/constants.ts'
 import { entryToLineProtocol } from '../../../src/stats/influx/line-protocol.ts'
 import { InfluxReadProxy } from '../../../src/stats/influx/read-proxy.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
-import { INTERFACE_COUNTERS } from '../../../src/stats/rates.ts'
 import { hasInflux, needsInflux, TestInflux } from '../../support/influx.ts'
 
 interface Dashboard {

@@ -13,7 +13,7 @@ import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { readNetqConfig } from '../../../src/config/netq-yml.ts'
 import { writeAgentServers, writeAgentStatsEnabled } from '../../../src/config/netq-yml-edit.ts'
-import { ConfigError } from '../../../src/config/yml-file.ts'
+import { ConfigError } from '../../../src/config/yaml-validation.ts'
 import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
 
 let paths: InstallPaths

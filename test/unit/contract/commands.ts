@@ -5,7 +5,7 @@ import { listAllSpellings } from '../../../src/cli/parse/aliases.ts'
 import { parseGlobalOptions } from '../../../src/cli/parse/parse.ts'
 import type { GrammarNode } from '../../../src/grammar/grammar.ts'
 import { CLUSTER_HEALTH_STATES } from '../../../src/model/cluster/health.ts'
-import { EXIT_STATUS } from '../../../src/model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../src/model/messages/exit-status.ts'
 import { tables } from '../../../src/tables/index.ts'
 
 const FLAGS = ['-h', '--help', '--version', '--on ts01', '--on=ts01', '--watch', '--watch 5', '--watch=5']

@@ -1,4 +1,4 @@
-import { EPOCH_SECONDS_DESCRIPTION } from '../../../src/model/protocol/console.ts'
+import { EPOCH_SECONDS_DESCRIPTION } from '../../../src/model/protocol/console-api.ts'
 import type { QueryRequest } from '../../../src/model/protocol/local-api.ts'
 import { ALL_CHECKS } from '../../../src/query/checks/index.ts'
 import { buildOpenApiDocument } from '../../../src/query/rest/openapi.ts'

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest'
-import { BackgroundLoop } from '../../../src/platform/daemon/loop.ts'
+import { BackgroundLoop } from '../../../src/platform/daemon/background-loop.ts'
 import { describeError, describeUnexpectedError } from '../../../src/platform/log.ts'
 import { recordingLog } from '../../support/agent/helpers.ts'
 

@@ -142,7 +142,7 @@ describe('single responsibility', () => {
     const asking = commands.filter((file) =>
       /\.pollPeers\(|setTimeout\(/.test(readFileSync(join(root, file), 'utf8')),
     )
-    expect(asking).toEqual(['src/server/api/core/poll.ts'])
+    expect(asking).toEqual(['src/server/api/core/cluster-poll.ts'])
   })
 
   it('the message catalogs do not import the wire protocols', () => {

@@ -39,16 +39,16 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
       'incorrect header check',
     ],
   },
-  'src/server/control/act/tls.ts': {
+  'src/server/control/act/redis-tls.ts': {
     why: 'PEM',
     literals: ['/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g'],
   },
-  'src/server/control/observe/probe.ts': {
+  'src/server/control/observe/local-probe.ts': {
     why: 'Sentinel, and its configuration',
     literals: ['/No such master/', '/s_down|disconnected/', '/^tls-replication yes$/m'],
   },
   'src/server/redis/config.ts': { why: 'a line of a file', literals: ['/^# settings [0-9a-f]+$/m'] },
-  'src/store/history-backup.ts': { why: 'file names', literals: ['/^\\d{6}\\.(base|delta|tail)$/'] },
+  'src/store/history-backup-layout.ts': { why: 'file names', literals: ['/^\\d{6}\\.(base|delta|tail)$/'] },
   'src/store/client/stream.ts': { why: 'Redis', literals: ['/no such key/'] },
   'src/store/client/admin-connection.ts': {
     why: "Redis' configuration",

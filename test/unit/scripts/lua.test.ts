@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { expect, it } from 'vitest'
-import { buildLuaLibrary } from '../../../src/store/client/functions.ts'
+import { buildLuaLibrary } from '../../../src/store/client/lua-library.ts'
 import prelude from '../../../src/store/lua/prelude.lua'
 
 const folder = join(resolve(import.meta.dirname, '../../..'), 'src/store/lua')

@@ -1,4 +1,4 @@
-import type { ConsoleClusterStatus, ConsoleServerStatus } from '../../../src/model/protocol/console.ts'
+import type { ConsoleClusterStatus, ConsoleServerStatus } from '../../../src/model/protocol/console-api.ts'
 import type { AdminAction } from '../../components/action-form.tsx'
 import { WarningBanner } from '../../components/common.tsx'
 import { useSession } from '../../lib/api.ts'

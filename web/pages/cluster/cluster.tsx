@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { ConsoleClusterStatus, ConsoleServerStatus } from '../../../src/model/protocol/console.ts'
-import { CONSOLE_PORT } from '../../../src/model/protocol/console.ts'
+import type { ConsoleClusterStatus, ConsoleServerStatus } from '../../../src/model/protocol/console-api.ts'
+import { CONSOLE_PORT } from '../../../src/model/protocol/console-api.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { formatBytes } from '../../../src/text/format/units.ts'
 import { type AdminAction, AdminActionForm } from '../../components/action-form.tsx'

@@ -3,8 +3,6 @@ import { formatIsoSeconds, isSnapshotName } from '../../../src/text/parse/time.t
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
 import { DataTable } from '../../components/table.tsx'
 import { type FetchState, useFetch } from '../../lib/api.ts'
-import { getQueryCatalog, toDisplayName, toTimeParams } from '../../lib/openapi.ts'
-import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
 import {
   type ApiResponse,
   type ApiRow,
@@ -12,7 +10,9 @@ import {
   getResponseTime,
   getResponseWarnings,
   toTableData,
-} from '../../lib/rows.ts'
+} from '../../lib/api-rows.ts'
+import { getQueryCatalog, toDisplayName, toTimeParams } from '../../lib/query-catalog.ts'
+import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
 import { LinkTable } from '../topology/link-table.tsx'
 import { useTopology } from '../topology/use-topology.ts'
 import { TrafficChart } from './traffic-chart.tsx'

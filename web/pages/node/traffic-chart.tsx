@@ -2,8 +2,8 @@ import { formatSiUnits } from '../../../src/text/format/units.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { WarningBanner } from '../../components/common.tsx'
 import { fetchConsoleJson, useFetch, usePolling } from '../../lib/api.ts'
+import { type ApiResponse, type ApiRow, getResponseRows } from '../../lib/api-rows.ts'
 import { buildUrl, navigate, resolveSelectedTime, type UrlParams, useLocation } from '../../lib/router.ts'
-import { type ApiResponse, type ApiRow, getResponseRows } from '../../lib/rows.ts'
 
 /** The chart covers one hour in 3-minute buckets of 12 samples each. */
 const BUCKET_COUNT = 20

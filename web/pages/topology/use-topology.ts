@@ -1,7 +1,12 @@
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { type FetchError, fetchConsoleJson, type PollState, usePolling } from '../../lib/api.ts'
+import {
+  type ApiResponse,
+  getResponseRows,
+  getResponseTime,
+  getResponseWarnings,
+} from '../../lib/api-rows.ts'
 import { buildUrl } from '../../lib/router.ts'
-import { type ApiResponse, getResponseRows, getResponseTime, getResponseWarnings } from '../../lib/rows.ts'
 import { buildTopologyGraph, type TopologyGraph } from './graph.ts'
 
 const POLL_INTERVAL_MS = 10_000

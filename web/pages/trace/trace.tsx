@@ -8,8 +8,8 @@ import {
   WarningBanner,
 } from '../../components/common.tsx'
 import { useFetch } from '../../lib/api.ts'
+import { type ApiResponse, getResponseWarnings } from '../../lib/api-rows.ts'
 import { buildUrl, navigate, type UrlParams, useLocation } from '../../lib/router.ts'
-import { type ApiResponse, getResponseWarnings } from '../../lib/rows.ts'
 import { useElementWidth } from '../../lib/use-width.ts'
 import { layOutPaths, type PathOutcome, type TracedPathJson } from './path-layout.ts'
 

@@ -1,8 +1,8 @@
 import { useMemo } from 'preact/hooks'
 import { formatIsoSeconds, parseTime } from '../../../src/text/parse/time.ts'
 import { useFetch } from '../../lib/api.ts'
+import { type ApiResponse, type ApiRow, getResponseRows } from '../../lib/api-rows.ts'
 import { buildUrl } from '../../lib/router.ts'
-import { type ApiResponse, type ApiRow, getResponseRows } from '../../lib/rows.ts'
 
 const HOURS = 24
 const HOUR_MS = 3_600_000

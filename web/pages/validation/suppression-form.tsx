@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import { type AdminAction, AdminActionForm } from '../../components/action-form.tsx'
 import { useSession } from '../../lib/api.ts'
-import type { ApiResponse, ApiRow } from '../../lib/rows.ts'
+import type { ApiResponse, ApiRow } from '../../lib/api-rows.ts'
 
 const CONFIG_TS = ['config', 'ts'] as const
 

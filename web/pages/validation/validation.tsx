@@ -9,9 +9,9 @@ import {
 } from '../../components/common.tsx'
 import { DataTable } from '../../components/table.tsx'
 import { useFetch } from '../../lib/api.ts'
-import { type ApiQuery, getQueryCatalog, toDisplayName } from '../../lib/openapi.ts'
+import { type ApiResponse, type ApiRow, getResponseWarnings, toTableData } from '../../lib/api-rows.ts'
+import { type ApiQuery, getQueryCatalog, toDisplayName } from '../../lib/query-catalog.ts'
 import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
-import { type ApiResponse, type ApiRow, getResponseWarnings, toTableData } from '../../lib/rows.ts'
 import { CheckHistoryStrip, useCheckHistory } from './history-strip.tsx'
 import { SuppressionForm } from './suppression-form.tsx'
 

@@ -4,7 +4,7 @@ import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { BGP_STATE_SHUT_DOWN, bgpDetailsTable, bgpTable as table } from '../../../tables/routing/bgp.ts'
 import { containsSubnet, parsePrefix } from '../../../text/net/ip.ts'
-import { subtractList } from '../../../text/parse/difference.ts'
+import { subtractList } from '../../../text/parse/subtract-list.ts'
 import {
   createRowTest,
   createUniquenessTest,

@@ -1,4 +1,7 @@
-import { computeFreeSpaceFractions, LOW_FREE_SPACE_FRACTION } from '../../../model/cluster/view.ts'
+import {
+  computeFreeSpaceFractions,
+  LOW_FREE_SPACE_FRACTION,
+} from '../../../model/cluster/cluster-view-schema.ts'
 import { isRedisUnresponsive, serverStatuses } from '../../../model/messages/server-status.ts'
 import type { ClusterView } from '../../../model/protocol/local-api.ts'
 import { checkSpecs } from '../../../model/queries/check-specs.ts'

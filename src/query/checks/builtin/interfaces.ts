@@ -12,7 +12,7 @@ import {
 } from '../engine/link-pairs.ts'
 import { createRowTest } from '../engine/row-tests.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
-import { linkFlapTest } from './flaps.ts'
+import { linkFlapTest } from './link-flaps.ts'
 
 function createMatchTest(name: string, table: Table, field: string): CheckTest {
   const findMismatch = compareLinkEndField(field, `${name} mismatch`, 'string')

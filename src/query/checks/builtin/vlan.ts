@@ -9,8 +9,8 @@ import {
   LINK_SUMMARY_COUNTERS,
 } from '../engine/link-pairs.ts'
 import { toListItems } from '../engine/row-tests.ts'
-import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/subnets.ts'
 import type { CheckDefinition } from '../engine/types.ts'
+import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/untagged-subnets.ts'
 
 const BONDED = { table: linkTable, useBond: true } as const
 

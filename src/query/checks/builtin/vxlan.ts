@@ -14,8 +14,8 @@ import {
   toListItems,
 } from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
-import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/subnets.ts'
 import type { CheckDefinition } from '../engine/types.ts'
+import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/untagged-subnets.ts'
 
 const toVni = ({ vni }: Row) => String(vni)
 const toSubject = (row: Row) => ({ vni: toVni(row), vtepIp: String(row.vtepIp ?? '-') })

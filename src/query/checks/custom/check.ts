@@ -1,10 +1,10 @@
-import { queryWarnings } from '../../../model/messages/warnings.ts'
+import { queryWarnings } from '../../../model/messages/query-warnings.ts'
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { CustomTableCheck } from '../../../model/settings/custom-check.ts'
 import { formatRowKey, type Row, type StoredRow, type Table } from '../../../tables/core/table.ts'
 import { findTable } from '../../../tables/index.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
-import { compileFilterCondition, formatConditionValue } from '../../../text/parse/condition.ts'
+import { compileFilterCondition, formatConditionValue } from '../../../text/parse/filter-condition.ts'
 import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
 import {
   type CheckDefinition,

@@ -8,12 +8,12 @@ import {
   parseYamlFile,
   strictMappingSchema,
   toConfigIssues,
-} from '../../../config/yml-file.ts'
+} from '../../../config/yaml-validation.ts'
 import type { CustomCheck } from '../../../model/settings/custom-check.ts'
 import { SETTING_NAME_PATTERN } from '../../../model/settings/named-setting.ts'
 import { readFileIfExists } from '../../../platform/files.ts'
 import { findTable, tables } from '../../../tables/index.ts'
-import { formatConditionValue, validateFilterCondition } from '../../../text/parse/condition.ts'
+import { formatConditionValue, validateFilterCondition } from '../../../text/parse/filter-condition.ts'
 import { customCheckFieldsByView } from '../../sql/views.ts'
 
 const MAX_CHECKS = 100

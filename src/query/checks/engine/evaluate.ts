@@ -1,6 +1,6 @@
 import { toUnknownOutcome } from './row-tests.ts'
-import type { TestSelector } from './scope.ts'
 import type { CheckSnapshot } from './snapshot.ts'
+import type { TestSelector } from './test-and-host-selection.ts'
 import type { CheckDefinition, CheckVerdict, SummaryCounter, TestFinding } from './types.ts'
 
 const NO_AGENT = 'no agent with this hostname'

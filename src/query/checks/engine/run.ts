@@ -1,6 +1,6 @@
-import { type QueryWarning, queryWarnings } from '../../../model/messages/warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../../model/messages/query-warnings.ts'
 import { toCheckName } from '../../../model/queries/check-specs.ts'
-import { buildReplicaWarnings } from '../../../store/read/staleness.ts'
+import { buildReplicaWarnings } from '../../../store/read/replica-staleness.ts'
 import { createNameFilter, getStringArgument } from '../../../tables/core/filters.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
@@ -12,9 +12,9 @@ import {
 } from '../../core/handler.ts'
 import { buildUnknownValueWarning } from '../../core/not-found-warnings.ts'
 import { type CheckResult, evaluateCheck } from './evaluate.ts'
-import { buildScopeWarnings, selectHosts, selectTests } from './scope.ts'
 import { CheckSnapshot } from './snapshot.ts'
 import { SuppressionFilter } from './suppression.ts'
+import { buildScopeWarnings, selectHosts, selectTests } from './test-and-host-selection.ts'
 import type { CheckDefinition, TestDataLoader } from './types.ts'
 
 /** The results of a run, the snapshot they are based on, and warnings about its data. */

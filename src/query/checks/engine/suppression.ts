@@ -1,7 +1,7 @@
-import { type QueryWarning, queryWarnings } from '../../../model/messages/warnings.ts'
-import { type CheckSuppression, compileFailureMatcher } from '../../../model/settings/suppression.ts'
+import { type QueryWarning, queryWarnings } from '../../../model/messages/query-warnings.ts'
+import { type CheckSuppression, compileFailureMatcher } from '../../../model/settings/check-suppression.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
-import { isInRanges } from '../../../text/parse/ranges.ts'
+import { isInRanges } from '../../../text/parse/number-ranges.ts'
 import type { CheckFinding, CheckResult, SuppressionLookup } from './evaluate.ts'
 import { toLegacyReason } from './legacy-reasons.ts'
 

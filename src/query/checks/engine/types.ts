@@ -3,7 +3,7 @@
  * snapshot. The verdict, text and JSON are derived from the findings (evaluate.ts, ../handler.ts).
  */
 
-import type { QueryWarning } from '../../../model/messages/warnings.ts'
+import type { QueryWarning } from '../../../model/messages/query-warnings.ts'
 import type { QuerySpec, Table } from '../../../tables/core/table.ts'
 import type { QueryDataSources } from '../../core/handler.ts'
 import type { CheckSnapshot } from './snapshot.ts'

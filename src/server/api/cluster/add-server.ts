@@ -1,9 +1,15 @@
-import type { ClusterChangeProposal, ServerReport } from '../../../model/cluster/report.ts'
+import type { ClusterChangeProposal, ServerReport } from '../../../model/cluster/server-report.ts'
 import type { ControllerReason } from '../../../model/messages/controller-reasons.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { EXIT_STATUS } from '../../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import { findMasterReport, getPendingServerList } from '../../control/decide/cluster-facts.ts'
+import {
+  type ClusterPollResult,
+  createDeadlineCheck,
+  pollCluster,
+  pollClusterFor,
+} from '../core/cluster-poll.ts'
 import {
   buildConvergedProgressStep,
   findNonConvergenceReason,
@@ -11,9 +17,8 @@ import {
   listAbsentServers,
 } from '../core/convergence.ts'
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
-import { type ClusterPollResult, createDeadlineCheck, pollCluster, pollClusterFor } from '../core/poll.ts'
 import { awaitChangeOutcome, finishCommand, ProgressReporter } from '../core/progress.ts'
-import { dryRunServerList, type ProposalRequest, proposeChange } from './propose.ts'
+import { dryRunServerList, type ProposalRequest, proposeChange } from './propose-change.ts'
 
 /** Leaving includes stopping the local Redis and Sentinel. */
 const LEAVE_TIMEOUT_MS = 10_000

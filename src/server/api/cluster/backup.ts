@@ -1,9 +1,9 @@
-import { EXIT_STATUS } from '../../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
-import { findNewestHistoryBackup, sumFileSizes } from '../../../store/history-backup.ts'
+import { findNewestHistoryBackup, sumFileSizes } from '../../../store/history-backup-layout.ts'
 import { listBackups } from '../../backup/files.ts'
-import { triggerBackup } from '../../backup/service.ts'
+import { triggerBackup } from '../../backup/trigger-and-monitor.ts'
 import { finishCommand, ProgressReporter } from '../core/progress.ts'
 
 /** How often to check whether a progress reminder is due. */

@@ -1,12 +1,12 @@
-import { EXIT_STATUS } from '../../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
 import { findMasterReport } from '../../control/decide/cluster-facts.ts'
+import { pollCluster } from '../core/cluster-poll.ts'
 import { listAbsentServers } from '../core/convergence.ts'
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
-import { pollCluster } from '../core/poll.ts'
 import { awaitChangeOutcome, finishCommand, ProgressReporter } from '../core/progress.ts'
-import { proposeChange } from './propose.ts'
+import { proposeChange } from './propose-change.ts'
 
 /**
  * Runs `netq config ts del server`. The master becomes a standalone server with all the data, and the others

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { EXIT_STATUS } from '../../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import {
   HISTORY_STATS_PATH,
@@ -9,8 +9,12 @@ import {
 } from '../../../model/protocol/history-stats.ts'
 import { callDaemon } from '../../../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
-import { type HistoryBackup, isHistoryImportPending } from '../../../store/history-backup.ts'
-import { findHistoryBackups, stageHistoryRestore, unstageHistoryRestore } from '../../backup/history.ts'
+import { type HistoryBackup, isHistoryImportPending } from '../../../store/history-backup-layout.ts'
+import {
+  findHistoryBackups,
+  stageHistoryRestore,
+  unstageHistoryRestore,
+} from '../../backup/history-restore-staging.ts'
 
 /** How long the command waits for the import, which then continues in the background. */
 const IMPORT_WAIT_MS = 10_000

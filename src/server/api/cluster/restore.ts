@@ -1,34 +1,34 @@
 import { randomUUID } from 'node:crypto'
 import { basename } from 'node:path'
 import type { Redis } from 'ioredis'
-import type { ServerReport } from '../../../model/cluster/report.ts'
-import { changeBlockers } from '../../../model/messages/blockers.ts'
+import type { ServerReport } from '../../../model/cluster/server-report.ts'
+import { changeBlockers } from '../../../model/messages/change-blockers.ts'
 import { RESTORE_REASON_CODES } from '../../../model/messages/controller-reasons.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { EXIT_STATUS } from '../../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import { EXIT_NEEDS_CONFIRMATION, type RestoreRequest } from '../../../model/protocol/local-api.ts'
-import type { RestoreStagingTarget } from '../../../model/protocol/restore-stage.ts'
+import type { RestoreStagingTarget } from '../../../model/protocol/restore-staging.ts'
 import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
-import { RedisInfo } from '../../../store/client/info.ts'
+import { RedisInfo } from '../../../store/client/redis-info.ts'
 import { formatSiUnits } from '../../../text/format/units.ts'
 import { resolveBackupPath } from '../../backup/files.ts'
-import { readBackupSummary, type StoreSummary } from '../../backup/inspect.ts'
+import { LocalRestoreStaging, stageBackupForRestore } from '../../backup/restore-staging.ts'
 import { readAvailableMemoryBytes } from '../../backup/retention.ts'
-import { LocalRestoreStaging, stageBackupForRestore } from '../../backup/stage.ts'
+import { readBackupSummary, type StoreSummary } from '../../backup/store-summary.ts'
 import { TempRedis } from '../../backup/temp-redis.ts'
 import { getMasterClockTime } from '../../control/decide/cluster-facts.ts'
-import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
 import {
   type ClusterPollResult,
   createDeadlineCheck,
   findWritableServer,
   pollCluster,
   pollClusterFor,
-} from '../core/poll.ts'
+} from '../core/cluster-poll.ts'
+import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
 import { awaitChangeOutcome, ProgressReporter } from '../core/progress.ts'
-import { RemoteRestoreStaging } from './remote-staging.ts'
+import { RemoteRestoreStaging } from './remote-restore-staging.ts'
 import { HistoryRestore } from './restore-history.ts'
 
 /** How long the command reports progress. The restore continues in the background. */

@@ -1,11 +1,11 @@
-import type { ServerReport } from '../../../model/cluster/report.ts'
-import { EXIT_STATUS } from '../../../model/messages/exit.ts'
+import type { ServerReport } from '../../../model/cluster/server-report.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { lacksQuorum } from '../../control/decide/cluster-facts.ts'
 import { MAX_SWITCHOVER_LAG_SECONDS } from '../../control/decide/reconfigure.ts'
+import { pollCluster, pollClusterWhile } from '../core/cluster-poll.ts'
 import { findNonConvergenceReason, listAbsentServers } from '../core/convergence.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
-import { pollCluster, pollClusterWhile } from '../core/poll.ts'
 import { finishCommand } from '../core/progress.ts'
 
 /**
@@ -19,7 +19,8 @@ const AVOID_AS_MASTER_MS = 30_000
 /**
  * Switches the master role over to the next in-sync server without changing the server list, so that this
  * server can be stopped without a failover. Gives up after SWITCHOVER_TIMEOUT_MS.
- * @returns the exit status of the command: `EXIT_STATUS.success` if this server is not, or no longer, the master
+ * @returns the exit status of the command: `EXIT_STATUS.success` if this server is not, or no longer, the
+ *   master
  */
 export async function stepDownAsMaster(deps: AdminCommandDeps, emit: EmitProgress): Promise<number> {
   const { self, controller, state, peers } = deps

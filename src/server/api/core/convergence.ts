@@ -1,4 +1,4 @@
-import type { PeerPollResult, ServerReport } from '../../../model/cluster/report.ts'
+import type { PeerPollResult, ServerReport } from '../../../model/cluster/server-report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 

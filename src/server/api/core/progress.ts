@@ -1,9 +1,9 @@
-import type { ServerReport } from '../../../model/cluster/report.ts'
-import { EXIT_STATUS } from '../../../model/messages/exit.ts'
+import type { ServerReport } from '../../../model/cluster/server-report.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import type { ClusterController } from '../../control/controller.ts'
 import { findMasterReport } from '../../control/decide/cluster-facts.ts'
-import { type ClusterPollResult, pollClusterWhile } from './poll.ts'
+import { type ClusterPollResult, pollClusterWhile } from './cluster-poll.ts'
 
 /** A command stops waiting after this long without a new step. The servers continue in the background. */
 const IDLE_TIMEOUT_MS = 60_000

@@ -1,6 +1,6 @@
-import { EXIT_STATUS } from '../../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
-import { computeHeartbeatTimeoutMs } from '../../../model/protocol/heartbeat.ts'
+import { computeHeartbeatTimeoutMs } from '../../../model/protocol/heartbeat-timing.ts'
 import { type DecommissionRequest, EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
 import {
   type DecommissionPeerRequest,
@@ -9,13 +9,13 @@ import {
 } from '../../../model/protocol/peer.ts'
 import type { AgentRecord, AgentReportedInfo } from '../../../model/queries/store-reader.ts'
 import { LocalStoreReader } from '../../../store/read/reader.ts'
-import { removeHosts } from '../../../store/settings/hosts.ts'
+import { removeHosts } from '../../../store/settings/remove-hosts.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
 import { isGlobPattern } from '../../../text/parse/glob.ts'
+import { findWritableServer, pollCluster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
-import { fetchClusterSize, type LocalStoreDeps, openLocalStore } from '../core/master-forward.ts'
-import { findWritableServer, pollCluster } from '../core/poll.ts'
+import { fetchClusterSize, type LocalStoreDeps, openLocalStore } from '../core/forward-to-master.ts'
 import { finishCommand } from '../core/progress.ts'
 
 const MAX_LISTED_HOSTS = 20

@@ -1,8 +1,8 @@
 import type { FastifyInstance } from 'fastify'
+import { commandResults } from '../../../model/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { EXIT_STATUS } from '../../../model/messages/exit.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
-import { commandResults } from '../../../model/messages/results.ts'
 import {
   type AcceptAgentRequest,
   EXIT_NEEDS_CONFIRMATION,
@@ -26,6 +26,7 @@ import { formatTable } from '../../../text/format/table.ts'
 import { formatAgentFingerprint, parseAgentFingerprint } from '../../../text/net/fingerprint.ts'
 import { createHostMatcher, normalizeHostname } from '../../../text/net/hostname.ts'
 import { isGlobPattern } from '../../../text/parse/glob.ts'
+import { findWritableServer, pollCluster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import {
   type LocalStoreDeps,
@@ -34,8 +35,7 @@ import {
   replyWithCommandResults,
   writeSetting,
   writeSettingOnMaster,
-} from '../core/master-forward.ts'
-import { findWritableServer, pollCluster } from '../core/poll.ts'
+} from '../core/forward-to-master.ts'
 import { finishCommand } from '../core/progress.ts'
 import { truncateHostList } from './decommission.ts'
 import {

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
+import { commandResults } from '../../../model/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import { commandResults } from '../../../model/messages/results.ts'
 import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
 import {
   formatLimitUnit,
@@ -22,7 +22,7 @@ import {
   replyFromLocalStore,
   replyWithCommandResults,
   writeSetting,
-} from '../core/master-forward.ts'
+} from '../core/forward-to-master.ts'
 
 type SetLimitRequest = JsonFlagRequest & { name?: unknown; amount?: unknown; table?: unknown }
 

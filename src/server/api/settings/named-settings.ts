@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import { type CommandResult, commandResults } from '../../../model/messages/command-results.ts'
 import { ApiError, apiErrors, type ErrorValue } from '../../../model/messages/errors.ts'
-import { type CommandResult, commandResults } from '../../../model/messages/results.ts'
 import { type JsonFlagRequest, WARNING_HEADER } from '../../../model/protocol/local-api.ts'
 import type { NamedSettingDefinition, NamedSettingRecord } from '../../../model/settings/named-setting.ts'
 import { buildAddEdit, buildDeleteEdit, NAMED_SETTINGS } from '../../../model/settings/registry.ts'
@@ -15,7 +15,7 @@ import {
   replyFromLocalStore,
   replyWithCommandResults,
   writeSetting,
-} from '../core/master-forward.ts'
+} from '../core/forward-to-master.ts'
 
 export interface SettingsDeps extends MasterForwardDeps {
   /** Returns the name of the account that sent a request. */

@@ -1,10 +1,10 @@
 import { encodeServerStatus } from '../../../model/messages/server-status.ts'
 import type { ClusterView } from '../../../model/protocol/local-api.ts'
 import { readMasterChanges } from '../../control/observe/failover-history.ts'
-import { buildServerStatusRows } from '../../control/observe/server-status.ts'
+import { buildServerStatusRows } from '../../control/observe/server-status-table.ts'
 import { parseCertificateValidity } from '../../pki/x509.ts'
+import { pollCluster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
-import { pollCluster } from '../core/poll.ts'
 
 /** Builds the cluster status that the other daemons on this server consume. */
 export async function fetchClusterView(

@@ -1,4 +1,4 @@
-import type { ServerReport } from '../../../model/cluster/report.ts'
+import type { ServerReport } from '../../../model/cluster/server-report.ts'
 import { controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import type { ShowServersRequest } from '../../../model/protocol/local-api.ts'
@@ -13,11 +13,11 @@ import {
   type ServerStatusRow,
   type StoredRoles,
   toServersJson,
-} from '../../control/observe/server-status.ts'
+} from '../../control/observe/server-status-table.ts'
+import { type ClusterPollResult, pollCluster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
-import { type LocalStoreDeps, openLocalStore } from '../core/master-forward.ts'
-import { formatPendingChanges, listPendingChanges, toPendingChangesJson } from '../core/pending.ts'
-import { type ClusterPollResult, pollCluster } from '../core/poll.ts'
+import { type LocalStoreDeps, openLocalStore } from '../core/forward-to-master.ts'
+import { formatPendingChanges, listPendingChanges, toPendingChangesJson } from '../core/pending-changes.ts'
 
 /** Above this fraction of capacity the log is trimmed, and `show server` prints a memory breakdown. */
 const LOW_MEMORY_FRACTION = 0.75

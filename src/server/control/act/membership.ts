@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { type ClusterSecrets, deriveSecrets, generateSecrets, writeSecrets } from '../../../config/secrets.ts'
-import type { ClusterMembership } from '../../../model/cluster/report.ts'
+import type { ClusterMembership } from '../../../model/cluster/server-report.ts'
 import { connectRedis } from '../../../store/client/connection.ts'
 import {
   REDIS_PORT,
@@ -13,7 +13,7 @@ import { FENCED_MASTER_ADDRESS } from '../../redis/config.ts'
 import { moveDataToArchive } from '../../redis/data-directory.ts'
 import type { ControlDecisionInput } from '../decide/types.ts'
 import { type ActionDeps, requireAddressDependency } from './deps.ts'
-import { getPeerTlsOptions } from './tls.ts'
+import { getPeerTlsOptions } from './redis-tls.ts'
 
 /** Time for a replica to acknowledge a new list. Shorter than the admin connection's command timeout. */
 const REPLICA_ACK_TIMEOUT_MS = 400

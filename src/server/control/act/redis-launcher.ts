@@ -1,6 +1,6 @@
 import { ensureServiceLogFile, readServiceAccount } from '../../../platform/accounts.ts'
 import { quarantineIfDirectory, replaceFile } from '../../../platform/files.ts'
-import { pluralize } from '../../../text/format/prose.ts'
+import { pluralize } from '../../../text/format/plurals-and-periods.ts'
 import { formatRedisConfig, type RedisConfigParams } from '../../redis/config.ts'
 import { isAofCorrupt, moveDataToArchive, prepareDataDirectory } from '../../redis/data-directory.ts'
 import type { ActionContext } from './deps.ts'

@@ -1,6 +1,6 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import type { PreRestoreArchiveStatus } from '../../../model/cluster/report.ts'
+import type { PreRestoreArchiveStatus } from '../../../model/cluster/server-report.ts'
 import { commitTempFile } from '../../../platform/files.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { formatBackupName } from '../../backup/files.ts'

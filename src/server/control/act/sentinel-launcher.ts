@@ -3,7 +3,7 @@ import { ensureServiceLogFile, readServiceAccount } from '../../../platform/acco
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../../platform/files.ts'
 import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
 import { formatSentinelConfig, parseSentinelEpoch } from '../../redis/config.ts'
-import { setSentinelInfoPeriod } from '../../redis/sentinel.ts'
+import { setSentinelInfoPeriod } from '../../redis/sentinel-failover.ts'
 import { type ActionContext, requireAddressDependency } from './deps.ts'
 
 const START_TIMEOUT_MS = 2000

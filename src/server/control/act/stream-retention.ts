@@ -1,4 +1,4 @@
-import { RedisInfo } from '../../../store/client/info.ts'
+import { RedisInfo } from '../../../store/client/redis-info.ts'
 
 /** A day has 17,280 checkpoints. */
 const CHECKPOINT_INTERVAL_MS = 5000

@@ -5,7 +5,7 @@ import { LEGACY_ADMIN_USER, REDIS_PORT } from '../../../store/client/constants.t
 import { demoteMaster, promoteWhenCaughtUp } from '../../redis/switchover.ts'
 import type { ControlDecisionInput } from '../decide/types.ts'
 import { type ActionContext, requireAddressDependency } from './deps.ts'
-import { getPeerTlsOptions } from './tls.ts'
+import { getPeerTlsOptions } from './redis-tls.ts'
 
 /** Executes this server's side of a switchover, as the old master or as the candidate. */
 export class SwitchoverExecutor {

@@ -30,7 +30,7 @@ import {
   decideStaleSentinelRestart,
   isReadyForSentinel,
   toStartSentinelAction,
-} from './sentinels.ts'
+} from './sentinel-restarts.ts'
 import { decideTlsMode } from './tls-mode.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
 

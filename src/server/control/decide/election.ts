@@ -1,4 +1,4 @@
-import type { ServerReport } from '../../../model/cluster/report.ts'
+import type { ServerReport } from '../../../model/cluster/server-report.ts'
 import {
   findHighestEpoch,
   listMasters,

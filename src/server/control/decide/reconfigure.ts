@@ -1,4 +1,4 @@
-import type { ClusterChangeProposal } from '../../../model/cluster/report.ts'
+import type { ClusterChangeProposal } from '../../../model/cluster/server-report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import {
   findSentinelMaster,

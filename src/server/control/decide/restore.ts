@@ -1,4 +1,4 @@
-import type { ClusterChangeProposal, ServerReport } from '../../../model/cluster/report.ts'
+import type { ClusterChangeProposal, ServerReport } from '../../../model/cluster/server-report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { findMasterReport, type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'

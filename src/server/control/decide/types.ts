@@ -1,4 +1,4 @@
-import type { ClusterMembership, PeerPollResult, ServerReport } from '../../../model/cluster/report.ts'
+import type { ClusterMembership, PeerPollResult, ServerReport } from '../../../model/cluster/server-report.ts'
 import type { ControllerReason } from '../../../model/messages/controller-reasons.ts'
 
 /** All input of a control decision. */

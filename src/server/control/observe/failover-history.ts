@@ -4,8 +4,8 @@ import { parseLogEntry, type RawStreamEntry } from '../../../model/protocol/batc
 import { parseEntryTime } from '../../../model/protocol/entry-id.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../../../store/client/replication.ts'
+import { type FailoverWriteGap, formatWriteGap } from '../../../text/format/failover-write-gap.ts'
 import { formatTable } from '../../../text/format/table.ts'
-import { type FailoverWriteGap, formatWriteGap } from '../../../text/format/write-gap.ts'
 import { parseFieldPairs } from '../../redis/admin-connections.ts'
 
 /**

@@ -1,15 +1,15 @@
-import { type ClientThrottlingStatus, REDIS_PROCESS_NAMES } from '../../../model/cluster/connections.ts'
-import type { PeerPollResult, ServerReport } from '../../../model/cluster/report.ts'
+import { type ClientThrottlingStatus, REDIS_PROCESS_NAMES } from '../../../model/cluster/connection-stats.ts'
+import type { PeerPollResult, ServerReport } from '../../../model/cluster/server-report.ts'
 import { serverStatuses } from '../../../model/messages/server-status.ts'
-import { unreachableReasons } from '../../../model/messages/unreachable.ts'
+import { unreachableReasons } from '../../../model/messages/unreachable-reasons.ts'
 import { encodeServerReport } from '../../../model/protocol/peer-report.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { convertTimesToSeconds } from '../../../text/format/json.ts'
-import { pluralize } from '../../../text/format/prose.ts'
+import { pluralize } from '../../../text/format/plurals-and-periods.ts'
 import { formatBytes } from '../../../text/format/units.ts'
 import { parseCertificateValidity } from '../../pki/x509.ts'
 import { getMasterClockTime } from '../decide/cluster-facts.ts'
-import { formatReplicasCell, type ServerStatusRow, toServersJson } from './server-status.ts'
+import { formatReplicasCell, type ServerStatusRow, toServersJson } from './server-status-table.ts'
 
 /** Returns the server's row with its report, or with the reason why it is unreachable. */
 export function toServerDetailJson(row: ServerStatusRow, observation: PeerPollResult): object {

@@ -1,4 +1,4 @@
-import type { TableSource } from '../../core/source.ts'
+import type { TableSource } from '../../core/source-definitions.ts'
 import { parseJsonOutput } from './json.ts'
 
 /** Replaces the response of a daemon that is not running, which is a valid result and not a failure. */

@@ -1,4 +1,4 @@
-import type { JsonObject, NetlinkSource } from '../../core/source.ts'
+import type { JsonObject, NetlinkSource } from '../../core/source-definitions.ts'
 import { parseJsonObjects } from './json.ts'
 
 const QUOTE = 0x22

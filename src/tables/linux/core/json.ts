@@ -1,5 +1,5 @@
-import { formatTableSource, type JsonObject, type TableSource } from '../../core/source.ts'
-import { getString, isJsonObject } from './fields.ts'
+import { formatTableSource, type JsonObject, type TableSource } from '../../core/source-definitions.ts'
+import { getString, isJsonObject } from './json-getters.ts'
 import { parseLenientJson } from './lenient-json.ts'
 
 /** The source that printed an output, or a label for it in error messages. */

@@ -1,5 +1,5 @@
 import { compareStrings } from '../../../text/format/natural-sort.ts'
-import type { JsonObject, KernelEvent, KernelObjectKind, TableSource } from '../../core/source.ts'
+import type { JsonObject, KernelEvent, KernelObjectKind, TableSource } from '../../core/source-definitions.ts'
 import type { Row, Table } from '../../core/table.ts'
 import { parseJsonObjects } from './json.ts'
 

@@ -1,4 +1,4 @@
-import { defineScriptSource, POLL_EVERY_OTHER_CYCLE } from '../../core/source.ts'
+import { defineScriptSource, POLL_EVERY_OTHER_CYCLE } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { containerdTable } from '../../host/containerd.ts'
 import { unexpectedOutputError } from '../core/json.ts'

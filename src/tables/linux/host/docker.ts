@@ -3,13 +3,14 @@ import {
   POLL_EVERY_OTHER_CYCLE,
   type TableSource,
   type UnixHttpSource,
-} from '../../core/source.ts'
+} from '../../core/source-definitions.ts'
 import {
   dockerContainerTable,
   dockerNetworkTable,
   dockerServiceTable,
   dockerSummaryTable,
 } from '../../host/docker.ts'
+import { parseJsonObjects, parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
 import {
   getNumber,
   getObject,
@@ -17,8 +18,7 @@ import {
   getString,
   getStringList,
   isJsonObject,
-} from '../core/fields.ts'
-import { parseJsonObjects, parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
+} from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 /** Excludes exec events, which health checks cause every few seconds. */

@@ -1,4 +1,4 @@
-import { defineScriptSource, type TableSource } from '../../core/source.ts'
+import { defineScriptSource, type TableSource } from '../../core/source-definitions.ts'
 import type { Table } from '../../core/table.ts'
 import * as inventory from '../../host/inventory.ts'
 import { unexpectedOutputError } from '../core/json.ts'

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { defineScriptSource, POLL_EVERY_OTHER_CYCLE } from '../../core/source.ts'
+import { defineScriptSource, POLL_EVERY_OTHER_CYCLE } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { ntpTable } from '../../host/ntp.ts'
 import { unexpectedOutputError } from '../core/json.ts'

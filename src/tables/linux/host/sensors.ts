@@ -1,5 +1,5 @@
 import { compareStrings } from '../../../text/format/natural-sort.ts'
-import { defineScriptSource, POLL_EVERY_OTHER_CYCLE } from '../../core/source.ts'
+import { defineScriptSource, POLL_EVERY_OTHER_CYCLE } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { sensorsTable } from '../../host/sensors.ts'
 import { unexpectedOutputError } from '../core/json.ts'

@@ -1,8 +1,8 @@
-import { defineScriptSource, POLL_EVERY_OTHER_CYCLE } from '../../core/source.ts'
+import { defineScriptSource, POLL_EVERY_OTHER_CYCLE } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { servicesTable } from '../../host/services.ts'
-import { getNumber, getObject, getObjectList, getString } from '../core/fields.ts'
 import { parseJsonOutput, truncateOutputForError, unexpectedOutputError } from '../core/json.ts'
+import { getNumber, getObject, getObjectList, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 /** The units that matter to network operators. Units that a host does not have are skipped. */

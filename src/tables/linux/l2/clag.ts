@@ -1,9 +1,9 @@
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
-import { defineScriptSource, type JsonObject } from '../../core/source.ts'
+import { defineScriptSource, type JsonObject } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { clagTable } from '../../l2/clag.ts'
-import { getObject, getString, isJsonObject } from '../core/fields.ts'
 import { parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
+import { getObject, getString, isJsonObject } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 /**

@@ -1,7 +1,7 @@
-import type { JsonObject, TableSource } from '../../core/source.ts'
+import type { JsonObject, TableSource } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { macTable } from '../../l2/mac.ts'
-import { getNumber, getString, getStringList } from '../core/fields.ts'
+import { getNumber, getString, getStringList } from '../core/json-getters.ts'
 import { defineIncrementalTable, type IncrementalTableSpec, uniqueRows } from '../core/linux-table.ts'
 import { expandNexthopGroup, indexNexthops, type NexthopObjects, nexthopSource } from '../l3/nexthops.ts'
 import {

@@ -1,9 +1,9 @@
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
-import { defineScriptSource, type JsonObject, POLL_EVERY_OTHER_CYCLE } from '../../core/source.ts'
+import { defineScriptSource, type JsonObject, POLL_EVERY_OTHER_CYCLE } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { stpTable } from '../../l2/stp.ts'
-import { getNumber, getString } from '../core/fields.ts'
 import { parseJsonObjects } from '../core/json.ts'
+import { getNumber, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { interfaceSource, type LinuxLink, parseInterfaces } from '../link/ip-link.ts'
 

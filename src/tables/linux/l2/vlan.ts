@@ -1,6 +1,6 @@
 import type { Row } from '../../core/table.ts'
 import { vlanTable } from '../../l2/vlan.ts'
-import { getNumber } from '../core/fields.ts'
+import { getNumber } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { bridgeVlanSource, mergeVlanRanges, type PortVlans, parsePortVlans } from '../link/bridge-vlans.ts'
 import { createVlanAwareLookup, interfaceSource, type LinuxLink, parseInterfaces } from '../link/ip-link.ts'

@@ -1,6 +1,6 @@
-import { defineScriptSource } from '../../core/source.ts'
-import { getNumber, getObjectList, getString } from '../core/fields.ts'
+import { defineScriptSource } from '../../core/source-definitions.ts'
 import { parseJsonObjects } from '../core/json.ts'
+import { getNumber, getObjectList, getString } from '../core/json-getters.ts'
 
 /** Lists the VLAN-to-VNI map of single VXLAN devices. A system that lacks the command has none. */
 export const vlanTunnelSource = defineScriptSource(

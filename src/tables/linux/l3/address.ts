@@ -1,6 +1,6 @@
 import type { Row } from '../../core/table.ts'
 import { addressTable } from '../../l3/address.ts'
-import { getNumber, getString } from '../core/fields.ts'
+import { getNumber, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { createInterfaceVrfLookup, interfaceSource, parseInterfaces } from '../link/ip-link.ts'
 

@@ -1,7 +1,7 @@
-import type { JsonObject, TableSource } from '../../core/source.ts'
+import type { JsonObject, TableSource } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { neighborTable } from '../../l3/neighbor.ts'
-import { getString, getStringList } from '../core/fields.ts'
+import { getString, getStringList } from '../core/json-getters.ts'
 import { defineIncrementalTable, type IncrementalTableSpec } from '../core/linux-table.ts'
 import { createInterfaceVrfLookup, interfaceSource, isMacAddress, parseInterfaces } from '../link/ip-link.ts'
 

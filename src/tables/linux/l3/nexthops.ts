@@ -1,6 +1,6 @@
-import { defineScriptSource, type JsonObject } from '../../core/source.ts'
-import { getNumber, getObject, getObjectList } from '../core/fields.ts'
+import { defineScriptSource, type JsonObject } from '../../core/source-definitions.ts'
 import { parseJsonObjects } from '../core/json.ts'
+import { getNumber, getObject, getObjectList } from '../core/json-getters.ts'
 
 /**
  * Lists nexthop objects. FDB entries use them for EVPN multihoming. Routes need them only if

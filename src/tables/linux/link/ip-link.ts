@@ -1,6 +1,6 @@
-import { defineExecSource, type JsonObject } from '../../core/source.ts'
-import { getNumber, getObject, getObjectList, getString, getStringList } from '../core/fields.ts'
+import { defineExecSource, type JsonObject } from '../../core/source-definitions.ts'
 import { parseJsonObjects } from '../core/json.ts'
+import { getNumber, getObject, getObjectList, getString, getStringList } from '../core/json-getters.ts'
 
 /** Lists interfaces and addresses. All tables share this source, which keeps them consistent. */
 export const interfaceSource = defineExecSource(['ip', '-d', '-j', 'addr', 'show'], {

@@ -1,8 +1,8 @@
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
-import type { JsonObject } from '../../core/source.ts'
+import type { JsonObject } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { isPhysicalPortName, linkTable } from '../../link/link.ts'
-import { getNumber, getObject, getString } from '../core/fields.ts'
+import { getNumber, getObject, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { bridgeVlanSource, type PortVlans, parsePortVlans } from './bridge-vlans.ts'
 import {

@@ -1,8 +1,8 @@
-import { defineScriptSource, type JsonObject, POLL_EVERY_OTHER_CYCLE } from '../../core/source.ts'
+import { defineScriptSource, type JsonObject, POLL_EVERY_OTHER_CYCLE } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { lldpTable } from '../../link/lldp.ts'
-import { getString, isJsonObject } from '../core/fields.ts'
 import { parseJsonOutput, truncateOutputForError, unexpectedOutputError } from '../core/json.ts'
+import { getString, isJsonObject } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { defineScriptSource } from '../../core/source.ts'
+import { defineScriptSource } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { physicalPortTable } from '../../link/port.ts'
 import { unexpectedOutputError } from '../core/json.ts'

@@ -1,9 +1,9 @@
-import { defineVtySource, type JsonObject, POLL_AFTER_LINK_CHANGE } from '../../core/source.ts'
+import { defineVtySource, type JsonObject, POLL_AFTER_LINK_CHANGE } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { bfdTable } from '../../routing/bfd.ts'
-import { getNumber, getString, isJsonObject } from '../core/fields.ts'
 import { parseFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
+import { getNumber, getString, isJsonObject } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 const source = defineVtySource('bfdd', 'show bfd peers json', POLL_AFTER_LINK_CHANGE)

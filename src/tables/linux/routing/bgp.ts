@@ -1,4 +1,4 @@
-import { defineVtySource, type JsonObject, POLL_AFTER_LINK_CHANGE } from '../../core/source.ts'
+import { defineVtySource, type JsonObject, POLL_AFTER_LINK_CHANGE } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import {
   BGP_PFX_RX_FAMILIES,
@@ -7,9 +7,15 @@ import {
   bgpPrefixesTable,
   bgpTable,
 } from '../../routing/bgp.ts'
-import { getNumber, getObject, getObjectValuedEntries, getString, isJsonObject } from '../core/fields.ts'
 import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
+import {
+  getNumber,
+  getObject,
+  getObjectValuedEntries,
+  getString,
+  isJsonObject,
+} from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 export const bgpSummarySource = defineVtySource(

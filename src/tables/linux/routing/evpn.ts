@@ -3,9 +3,11 @@ import {
   type JsonObject,
   POLL_EVERY_OTHER_CYCLE,
   type TableSource,
-} from '../../core/source.ts'
+} from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { evpnTable } from '../../routing/evpn.ts'
+import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
+import { unexpectedOutputError } from '../core/json.ts'
 import {
   getNumber,
   getObjectList,
@@ -13,9 +15,7 @@ import {
   getString,
   getStringList,
   isJsonObject,
-} from '../core/fields.ts'
-import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
-import { unexpectedOutputError } from '../core/json.ts'
+} from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 const zebraSource = defineVtySource('zebra', 'show evpn vni detail json')

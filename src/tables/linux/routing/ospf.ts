@@ -3,9 +3,11 @@ import {
   type JsonObject,
   POLL_AFTER_LINK_CHANGE,
   type TableSource,
-} from '../../core/source.ts'
+} from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { ospfTable } from '../../routing/ospf.ts'
+import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
+import { unexpectedOutputError } from '../core/json.ts'
 import {
   getNumber,
   getObject,
@@ -13,9 +15,7 @@ import {
   getObjectValuedEntries,
   getString,
   isJsonObject,
-} from '../core/fields.ts'
-import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
-import { unexpectedOutputError } from '../core/json.ts'
+} from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 /** The OSPFv3 commands require FRR 8.2 or later. */

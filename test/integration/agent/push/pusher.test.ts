@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { PersistentAgentState } from '../../../../src/agent/identity/agent-state.ts'
-import type { DeliveryListener, HeartbeatSource } from '../../../../src/agent/pipeline.ts'
+import type { DeliveryListener, HeartbeatSource } from '../../../../src/agent/pipeline-interfaces.ts'
 import { Pusher } from '../../../../src/agent/push/pusher.ts'
-import { BatchOutbox } from '../../../../src/agent/spool/outbox.ts'
+import { BatchOutbox } from '../../../../src/agent/spool/batch-outbox.ts'
 import {
   batchLineEncoders,
   parseLogEntry,

@@ -3,7 +3,7 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { readVtySource } from '../../../../src/agent/sources/frr-vty.ts'
-import { defineVtySource } from '../../../../src/tables/core/source.ts'
+import { defineVtySource } from '../../../../src/tables/core/source-definitions.ts'
 import { bgpSummarySource } from '../../../../src/tables/linux/routing/bgp.ts'
 import { skip } from '../../../setup/skip.ts'
 import { createTempDir } from '../../../support/agent/helpers.ts'

@@ -1,7 +1,7 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import type { LostBatchRange } from '../../../../src/agent/spool/lost-ranges.ts'
+import type { LostBatchRange } from '../../../../src/agent/spool/lost-batch-ranges.ts'
 import {
   createTempDir,
   FakeStore,

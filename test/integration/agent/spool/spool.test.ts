@@ -10,7 +10,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import type { LostBatchRange } from '../../../../src/agent/spool/lost-ranges.ts'
+import type { LostBatchRange } from '../../../../src/agent/spool/lost-batch-ranges.ts'
 import {
   createTempDir,
   FakeStore,

@@ -7,7 +7,7 @@ import { buildCommands } from '../../../../src/cli/commands/index.ts'
 import { type CliCommand, formatUsageLines, getCommandGrammar } from '../../../../src/cli/core/command.ts'
 import { runCommandLine } from '../../../../src/cli/main.ts'
 import type { GrammarNode } from '../../../../src/grammar/grammar.ts'
-import { parseRangePlaceholder } from '../../../../src/grammar/values.ts'
+import { parseRangePlaceholder } from '../../../../src/grammar/placeholder-types.ts'
 import {
   EXIT_LINE_PREFIX,
   EXIT_STATUS_HEADER,

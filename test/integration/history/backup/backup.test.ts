@@ -17,14 +17,17 @@ import { backUpHistory } from '../../../../src/history/backup/create.ts'
 import { HistoryImporter } from '../../../../src/history/backup/import.ts'
 import { compactHostLog } from '../../../../src/history/ingest/compactor.ts'
 import { pruneBefore } from '../../../../src/history/maintenance/time-retention.ts'
-import { readStateAt } from '../../../../src/history/read/snapshot-reader.ts'
+import { readStateAt } from '../../../../src/history/read/point-in-time-reader.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { batchLineEncoders } from '../../../../src/model/protocol/batch.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { isBackupInLocalHistory } from '../../../../src/server/api/cluster/restore-history.ts'
-import { findHistoryBackups, stageHistoryRestore } from '../../../../src/server/backup/history.ts'
+import {
+  findHistoryBackups,
+  stageHistoryRestore,
+} from '../../../../src/server/backup/history-restore-staging.ts'
 import { buildStoreKeys, computeStoreIdDigest } from '../../../../src/store/client/keys.ts'
-import { listBackupChains, sumFileSizes } from '../../../../src/store/history-backup.ts'
+import { listBackupChains, sumFileSizes } from '../../../../src/store/history-backup-layout.ts'
 import { corruptChunk, readRowsAt } from '../../../support/history/backfill.ts'
 
 const PREFIX = `nq:${'ab'.repeat(12)}:`

@@ -5,14 +5,14 @@ import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { ClockStepDetector } from '../../../../src/history/ingest/clock-step.ts'
 import { ChangeLogConsumer } from '../../../../src/history/ingest/log-consumer.ts'
+import { removeCorruptChunk } from '../../../../src/history/maintenance/chunk-scrubber.ts'
 import {
   isUnusableFileError,
   openHistory,
   toQuarantinePath,
-} from '../../../../src/history/maintenance/recover.ts'
-import { removeCorruptChunk } from '../../../../src/history/maintenance/scrub.ts'
+} from '../../../../src/history/maintenance/corruption-recovery.ts'
 import { forEachTransition, type RowTransition } from '../../../../src/history/read/change-scan.ts'
-import { PointInTimeReader } from '../../../../src/history/read/snapshot-reader.ts'
+import { PointInTimeReader } from '../../../../src/history/read/point-in-time-reader.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { batchLineEncoders } from '../../../../src/model/protocol/batch.ts'
 import { parseEntryTime } from '../../../../src/model/protocol/entry-id.ts'

@@ -7,9 +7,9 @@ import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import {
   PLACEHOLDER_AGENT_STATUS,
   recordHostMembership,
-} from '../../../../src/history/ingest/agent-snapshots.ts'
+} from '../../../../src/history/ingest/agent-status-recorder.ts'
 import { compactHostLog } from '../../../../src/history/ingest/compactor.ts'
-import { openHistory, toQuarantinePath } from '../../../../src/history/maintenance/recover.ts'
+import { openHistory, toQuarantinePath } from '../../../../src/history/maintenance/corruption-recovery.ts'
 import {
   computeFairQuota,
   enforceSizeLimit,
@@ -21,7 +21,7 @@ import {
   PointInTimeReader,
   readPrunedHistory,
   readStateAt,
-} from '../../../../src/history/read/snapshot-reader.ts'
+} from '../../../../src/history/read/point-in-time-reader.ts'
 import { decodeChunk, encodeChunk } from '../../../../src/history/storage/chunk.ts'
 import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import type { LimitOverrides } from '../../../../src/model/settings/limits.ts'

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import type { DeliveryRecord } from '../../../../src/model/events/notifications.ts'
 import { MAX_RECORDS_PER_REQUEST, PEER_PORT } from '../../../../src/model/protocol/peer.ts'
-import { DeliveryRecordBuffer } from '../../../../src/notifier/dispatch/pending-records.ts'
+import { DeliveryRecordBuffer } from '../../../../src/notifier/dispatch/delivery-record-buffer.ts'
 import {
   createLocalMasterStore,
   createRemoteMasterStore,

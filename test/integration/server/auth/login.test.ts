@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { installFakePam, PASSWORD, writePamConfig } from '../../../../lab/cluster/fake-pam.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
-import { CallerResolver } from '../../../../src/server/auth/callers.ts'
+import { CallerResolver } from '../../../../src/server/auth/caller-resolver.ts'
 import { registerLoginRoutes } from '../../../../src/server/auth/login.ts'
 import { SessionManager } from '../../../../src/server/auth/sessions.ts'
 

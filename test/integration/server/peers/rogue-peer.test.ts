@@ -12,7 +12,7 @@ import { encodeServerReport } from '../../../../src/model/protocol/peer-report.t
 import { callDaemon } from '../../../../src/platform/net/rpc-client.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../../src/server/pki/identity.ts'
-import { parseErrorResponse } from '../../../../src/text/parse/problem.ts'
+import { parseErrorResponse } from '../../../../src/text/parse/error-response.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { configuredServer } from '../../../support/server/model/reports.ts'
 import { until } from '../../../support/until.ts'

@@ -11,7 +11,7 @@ import { PeerClient } from '../../../../src/server/peers/client.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
 import { createPeerServer, type PeerHandlers } from '../../../../src/server/peers/server.ts'
 import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../../../src/server/pki/identity.ts'
-import { parseErrorResponse } from '../../../../src/text/parse/problem.ts'
+import { parseErrorResponse } from '../../../../src/text/parse/error-response.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { configuredServer } from '../../../support/server/model/reports.ts'
 

@@ -8,7 +8,7 @@ import {
   parseAnonymousClients,
   type RedisClientInfo,
   selectExcessClients,
-} from '../../../../src/server/redis/client-list.ts'
+} from '../../../../src/server/redis/excess-clients.ts'
 import { connectRedis as openRedis } from '../../../../src/store/client/connection.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { startStore } from '../../../support/redis.ts'

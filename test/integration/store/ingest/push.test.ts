@@ -12,8 +12,8 @@ import {
   splitPayloadLines,
 } from '../../../../src/model/protocol/batch.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
-import { buildLuaLibrary } from '../../../../src/store/client/functions.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
+import { buildLuaLibrary } from '../../../../src/store/client/lua-library.ts'
 import { BatchRejectedError, IngestSession } from '../../../../src/store/ingest/session.ts'
 import { connect } from '../../../support/connection.ts'
 import { startStore } from '../../../support/redis.ts'

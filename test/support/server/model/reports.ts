@@ -3,9 +3,9 @@ import type {
   RedisReport,
   SentinelReport,
   ServerReport,
-} from '../../../../src/model/cluster/report.ts'
+} from '../../../../src/model/cluster/server-report.ts'
 import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
-import { unreachableReasons } from '../../../../src/model/messages/unreachable.ts'
+import { unreachableReasons } from '../../../../src/model/messages/unreachable-reasons.ts'
 import { PROTOCOL_VERSION } from '../../../../src/model/protocol/version.ts'
 import type { ControlDecisionInput } from '../../../../src/server/control/decide/types.ts'
 

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { BatchWriter } from '../../../../src/agent/diff/batch-writer.ts'
-import { BatchOutbox } from '../../../../src/agent/spool/outbox.ts'
+import { BatchOutbox } from '../../../../src/agent/spool/batch-outbox.ts'
 import type { CollectionFailure } from '../../../../src/model/queries/store-reader.ts'
 import { createTempDir, recordingLog, sampleTable } from '../../../support/agent/helpers.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { clusterViewSchema } from '../../../../src/model/cluster/view.ts'
+import { clusterViewSchema } from '../../../../src/model/cluster/cluster-view-schema.ts'
 import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
 import {
   decodeServerStatus,
@@ -11,7 +11,7 @@ import {
   stripVolatileFacts,
   toStatusSeverity,
 } from '../../../../src/model/messages/server-status.ts'
-import { unreachableReasons } from '../../../../src/model/messages/unreachable.ts'
+import { unreachableReasons } from '../../../../src/model/messages/unreachable-reasons.ts'
 import { peerResponseSchemas } from '../../../../src/model/protocol/peer.ts'
 import { encodeServerReport } from '../../../../src/model/protocol/peer-report.ts'
 import { parseJsonWithSchema } from '../../../../src/model/schemas.ts'

@@ -3,7 +3,7 @@ import {
   type ControllerReason,
   controllerReasons,
 } from '../../../../src/model/messages/controller-reasons.ts'
-import { unreachableReasons } from '../../../../src/model/messages/unreachable.ts'
+import { unreachableReasons } from '../../../../src/model/messages/unreachable-reasons.ts'
 import { encodeServerReport, serverReportSchema } from '../../../../src/model/protocol/peer-report.ts'
 import { A, B, C, member } from '../../../support/server/model/reports.ts'
 

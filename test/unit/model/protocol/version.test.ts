@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { encodeServerReport, serverReportSchema } from '../../../../src/model/protocol/peer-report.ts'
-import { luaFunctionReplySchema, parseStoreProtocolVersion } from '../../../../src/model/protocol/store.ts'
+import {
+  luaFunctionReplySchema,
+  parseStoreProtocolVersion,
+} from '../../../../src/model/protocol/redis-replies.ts'
 import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/model/protocol/version.ts'
 import { A, member } from '../../../support/server/model/reports.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { queryWarnings } from '../../../../src/model/messages/warnings.ts'
+import { queryWarnings } from '../../../../src/model/messages/query-warnings.ts'
 import type { QueryRequest } from '../../../../src/model/protocol/local-api.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { wrapText } from '../../../../src/text/format/wrap.ts'

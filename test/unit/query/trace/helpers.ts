@@ -15,7 +15,7 @@ export async function traceJson(...[network, to, from, args = {}, hostname]: Par
 
 /**
  * Returns the text output, wrapped for an 80-column terminal. Each catalog message is replaced by its code
- * and facts, as in `no-vrf(leaf01, red)`; dispositions.test.ts covers the wording.
+ * and facts, as in `no-vrf(leaf01, red)`; path-outcomes.test.ts covers the wording.
  */
 export async function trace(...request: Parameters<typeof runTrace>) {
   const { body: text, exit } = await runTrace(...request)

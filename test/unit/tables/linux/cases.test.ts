@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { NetlinkSource } from '../../../../src/tables/core/source.ts'
+import type { NetlinkSource } from '../../../../src/tables/core/source-definitions.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { JsonArrayStream } from '../../../../src/tables/linux/core/json-stream.ts'
 import { captured, caseFixture, getLinuxTable, renderRows } from '../../../support/tables/fixtures.ts'

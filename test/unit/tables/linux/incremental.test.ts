@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { JsonObject, KernelEvent } from '../../../../src/tables/core/source.ts'
+import type { JsonObject, KernelEvent } from '../../../../src/tables/core/source-definitions.ts'
 import { linuxMacTable } from '../../../../src/tables/linux/l2/mac.ts'
 import { linuxRouteTable } from '../../../../src/tables/linux/l3/route.ts'
 

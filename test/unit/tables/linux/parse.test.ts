@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { toSourceKey } from '../../../../src/agent/collect/source-state.ts'
+import { toSourceKey } from '../../../../src/agent/collect/source-poll-state.ts'
 import { formatRowKey } from '../../../../src/tables/core/table.ts'
 import { findTable, tables } from '../../../../src/tables/index.ts'
 import { linuxTables } from '../../../../src/tables/linux/index.ts'

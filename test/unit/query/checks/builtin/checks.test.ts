@@ -9,7 +9,7 @@ const silent = { seen: NOW - 10 * MINUTE }
 async function check(reader: FakeReader, name: string, args = {}, hostname?: string) {
   const request = { question: `check-${name}`, args, ...(hostname === undefined ? {} : { hostname }) }
   const { body, exit = 0, warnings } = await show(request, reader, NOW)
-  // Drop the trailing table of tests, which scope.test.ts covers.
+  // Drop the trailing table of tests, which test-and-host-selection.test.ts covers.
   const [found = ''] = body.split('\nTest  ')
   return { lines: found.split('\n'), exit, notes: warnings }
 }

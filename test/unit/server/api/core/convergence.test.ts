@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { ServerReport } from '../../../../../src/model/cluster/report.ts'
+import type { ServerReport } from '../../../../../src/model/cluster/server-report.ts'
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import { findNonConvergenceReason } from '../../../../../src/server/api/core/convergence.ts'
 import { configuredServer } from '../../../../support/server/model/reports.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { RedisReport } from '../../../../../src/model/cluster/report.ts'
+import type { RedisReport } from '../../../../../src/model/cluster/server-report.ts'
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import { PROTOCOL_VERSIONS } from '../../../../../src/model/protocol/version.ts'
 import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'

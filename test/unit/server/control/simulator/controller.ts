@@ -2,7 +2,7 @@ import type {
   PeerPollResult,
   ProposalRejection,
   ServerReport,
-} from '../../../../../src/model/cluster/report.ts'
+} from '../../../../../src/model/cluster/server-report.ts'
 import {
   type ControllerReason,
   controllerReasons,
@@ -12,9 +12,9 @@ import {
   findProposalOutcome,
   listJoiningServers,
   listProposedServers,
-} from '../../../../../src/server/control/decide/proposal.ts'
+} from '../../../../../src/server/control/decide/proposal-outcome.ts'
 import type { ControlDecision, ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
-import { ConditionTimers } from '../../../../../src/server/control/observe/timers.ts'
+import { ConditionTimers } from '../../../../../src/server/control/observe/condition-timers.ts'
 import { planActionSteps, type Step } from './actions.ts'
 import type { ModelServer } from './server.ts'
 

@@ -1,4 +1,4 @@
-import type { RedisReport } from '../../../../../src/model/cluster/report.ts'
+import type { RedisReport } from '../../../../../src/model/cluster/server-report.ts'
 import type { World } from './world.ts'
 
 /** The contents of a store. Immutable, so a replica can share its master's value. */

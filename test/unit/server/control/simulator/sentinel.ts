@@ -1,4 +1,4 @@
-import type { SentinelReport } from '../../../../../src/model/cluster/report.ts'
+import type { SentinelReport } from '../../../../../src/model/cluster/server-report.ts'
 import type { ModelRedis } from './redis.ts'
 import type { World } from './world.ts'
 

@@ -4,7 +4,7 @@ import type {
   PeerPollResult,
   RedisReport,
   ServerReport,
-} from '../../../../../src/model/cluster/report.ts'
+} from '../../../../../src/model/cluster/server-report.ts'
 import { PROTOCOL_VERSION } from '../../../../../src/model/protocol/version.ts'
 import { freeTextReason, freeTextUnreachable } from '../../../../support/server/model/reports.ts'
 import { ModelController } from './controller.ts'
@@ -12,7 +12,7 @@ import { EMPTY, ModelRedis, type StoreData } from './redis.ts'
 import type { ModelSentinel } from './sentinel.ts'
 import type { World } from './world.ts'
 
-/** See server/control/observe/master-probe.ts. */
+/** See server/control/observe/master-loss-detector.ts. */
 const SILENT_MS = 600
 
 /** A server's persistent state, which outlives its processes. */
@@ -146,8 +146,8 @@ export class ModelServer {
   }
 
   /**
-   * Models server/peers/pinning.ts. Returns undefined if `other` is trusted, or else the reason and any newer
-   * membership.
+   * Models server/peers/certificate-pinning.ts. Returns undefined if `other` is trusted, or else the reason
+   * and any newer membership.
    */
   private checkTrust(other: ModelServer): { problem: string; replacedBy?: DesiredClusterConfig } | undefined {
     const { desired, pins, suspects } = this.disk

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import type { JsonObject, NetlinkSource } from '../../../../../src/tables/core/source.ts'
+import type { JsonObject, NetlinkSource } from '../../../../../src/tables/core/source-definitions.ts'
 import { JsonArrayStream } from '../../../../../src/tables/linux/core/json-stream.ts'
 import { linuxRouteTable } from '../../../../../src/tables/linux/l3/route.ts'
 

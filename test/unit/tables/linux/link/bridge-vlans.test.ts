@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { mergeVlanRanges } from '../../../../../src/tables/linux/link/bridge-vlans.ts'
-import { isInRanges } from '../../../../../src/text/parse/ranges.ts'
+import { isInRanges } from '../../../../../src/text/parse/number-ranges.ts'
 
 it.each([
   [

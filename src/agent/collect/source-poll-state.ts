@@ -1,0 +1,110 @@
+import type { TableSource } from '../../tables/core/source-definitions.ts'
+import type { SourceReadResult } from '../sources/exec.ts'
+import type { ThrottledLog } from '../throttled-log.ts'
+
+/** A burst of triggers causes one poll, this long after the last one or MAX_DEBOUNCE_MS after the first. */
+const DEBOUNCE_MS = 50
+const MAX_DEBOUNCE_MS = 250
+/** Sources covered by netlink events are polled every 5 minutes. */
+const EVENT_DRIVEN_POLL_CYCLES = 20
+/** Sources that are not installed are checked every minute. */
+const ABSENT_POLL_CYCLES = 4
+/** A failed source is retried within this many cycles, whatever its normal interval. */
+const MAX_RETRY_CYCLES = 2
+
+/** Poll state of one source, which several tables may share. Times are in performance.now() milliseconds. */
+export class SourcePollState {
+  readonly source: TableSource
+  /** The latest output, retained only for tables with several sources. Undefined if not installed. */
+  output: string | undefined
+  status: 'unread' | 'read' | 'missing' | 'absent' = 'unread'
+  /** Reason for the status `unread` or `missing`. Undefined before the first poll. */
+  problem: string | undefined
+  /** End of the cooldown for triggered polls. */
+  notBefore = 0
+  /** Times of the first and last pending trigger. */
+  private due: { readonly first: number; readonly last: number } | undefined
+  private isServingTrigger = false
+  /** True once the source has been found since the agent started. */
+  private wasInstalled = false
+
+  constructor(source: TableSource) {
+    this.source = source
+  }
+
+  get isDue(): boolean {
+    return this.due !== undefined
+  }
+
+  /** True if there was a trigger that the output does not reflect yet. */
+  get hasPendingChanges(): boolean {
+    return this.isDue || this.isServingTrigger
+  }
+
+  /** Earliest start of a triggered poll; infinity if none is due. */
+  get earliestStart(): number {
+    const { due, notBefore } = this
+    if (!due) return Number.POSITIVE_INFINITY
+    return Math.max(Math.min(due.first + MAX_DEBOUNCE_MS, due.last + DEBOUNCE_MS), notBefore)
+  }
+
+  /** Returns N, where the source runs every Nth cycle. `netlinkMode` is false without a subscription. */
+  cyclesPerPoll(netlinkMode: 'incremental' | 'triggers' | false): number {
+    const { pollEvery = 1, isEventDriven } = this.source
+    if (this.status === 'absent') return ABSENT_POLL_CYCLES
+    if (this.status !== 'read') return Math.min(pollEvery, MAX_RETRY_CYCLES)
+    if (netlinkMode === 'incremental') return EVENT_DRIVEN_POLL_CYCLES
+    return netlinkMode && isEventDriven ? EVENT_DRIVEN_POLL_CYCLES : pollEvery
+  }
+
+  /** @param delayMs expected delay until the change shows in the source's output */
+  markDue(delayMs = 0): void {
+    const at = performance.now() + delayMs
+    if (this.status !== 'absent') this.due = { first: this.due?.first ?? at, last: at }
+  }
+
+  begin(): void {
+    this.isServingTrigger = this.isDue
+    this.due = undefined
+  }
+
+  /** Records the result of a poll and logs any failure. */
+  recordResult(result: SourceReadResult, log: ThrottledLog): void {
+    this.isServingTrigger = false
+    const program = getProgramName(this.source)
+    if (result.kind === 'absent') {
+      // Absence means "no rows" only if the program was never there. It may vanish during a package upgrade
+      // or by accident, while its earlier data is still valid.
+      this.status = this.wasInstalled ? 'missing' : 'absent'
+      this.output = undefined
+      if (this.wasInstalled) {
+        this.problem = `${program} is no longer installed (if this is intended, run: netq config restart agent)`
+        log.warn(`${this.problem}; keeping the previous data`)
+      } else log.warn(`${program} is not installed; its data is not collected`)
+      return
+    }
+    this.wasInstalled = true
+    if (result.kind === 'output') {
+      this.status = 'read'
+      this.output = result.text
+      this.problem = undefined
+      return
+    }
+    log.warn(`${result.message}; keeping the previous data`)
+    // The previous output may have been freed, so it cannot be parsed together with another source's.
+    this.status = 'unread'
+    this.problem = result.message
+  }
+}
+
+/** Sources with the same key share one poll. */
+export function toSourceKey(source: TableSource): string {
+  if (source.kind === 'vty') return JSON.stringify([source.kind, source.daemon, source.command])
+  return JSON.stringify([source.kind, source.kind === 'socket' ? [source.socket, source.path] : source.argv])
+}
+
+/** Names a source in "not installed" messages: its program, daemon or script name. */
+function getProgramName(source: TableSource): string {
+  if (source.kind === 'vty') return 'vtysh'
+  return source.kind === 'socket' ? source.name : (source.scriptName ?? source.argv[0] ?? '')
+}

@@ -1,0 +1,55 @@
+/**
+ * The interfaces between the agent's stages: sources -> collect -> diff -> spool -> push. Data flows only to
+ * the right. Acknowledgments and requests for a full sync are the only feedback.
+ */
+
+import type { Batch } from '../model/protocol/batch.ts'
+import type { AgentReportedInfo, CollectionFailure } from '../model/queries/store-reader.ts'
+import type { Row, Table } from '../tables/core/table.ts'
+
+/**
+ * Produces table rows for a RowSink: the TableCollector on a node, or synthetic data in tests and benchmarks.
+ */
+export interface RowSource {
+  start(): void
+  /** Emits a snapshot of every table soon. */
+  readAll(): void
+  stop(): Promise<void>
+  /** Tables that cannot be collected, by name. Absent if the source does not track this. */
+  readonly unreadable?: Readonly<Record<string, CollectionFailure>>
+  /** Number of rows over the row limit, per table. */
+  readonly leftOut?: Readonly<Record<string, number>>
+}
+
+/** Receives collected rows. If a method throws, the table becomes unreadable and is polled again later. */
+export interface RowSink {
+  /** Receives a complete snapshot of a table, changed or not. Safe to call unbound. */
+  readonly onRows: (table: Table, rows: readonly Row[]) => void
+  /** Receives a large snapshot in slices, so that it does not block other work. */
+  beginSnapshot(table: Table): { add(rows: readonly Row[]): void; end(): void }
+  /** Replaces the rows `before` with the rows `after`. Other rows are unaffected. */
+  update(table: Table, before: readonly Row[], after: readonly Row[]): void
+  /** The set of unreadable tables, or one of the reasons, has changed. */
+  onHealthChange(): void
+}
+
+/** Feedback from the push stage. */
+export interface DeliveryListener {
+  /** The master `ip` has applied all batches up to `seq` and, in a cluster, a replica has confirmed them. */
+  onAcknowledged(seq: number, ip: string): void
+  /** The store has everything in the spool. */
+  onCaughtUp(): void
+  /** The store's state of this node is unreliable, so every table must be sent again. */
+  requestFullSync(): void
+}
+
+export interface HeartbeatSource {
+  getAgentInfo(): AgentReportedInfo
+}
+
+/** Observes the pipeline without affecting it: for the systemd watchdog and for consistency checkers. */
+export interface PipelineObserver {
+  collected?(): void
+  spooled?(batch: Batch): void
+  acknowledged?(seq: number, ip: string): void
+}

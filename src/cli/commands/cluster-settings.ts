@@ -1,0 +1,136 @@
+import { readFileSync } from 'node:fs'
+import { UserError } from '../../model/messages/exit-status.ts'
+import { checkNames } from '../../model/queries/check-specs.ts'
+import { errorMessage } from '../../platform/log.ts'
+import { parseDuration, parseTime } from '../../text/parse/time.ts'
+import type { AdminCommandSpecs } from '../core/command.ts'
+
+/** The servers know `mlag` as `clag`, and `custom` as `own`. */
+const toWireCheckName = (word: unknown) => (word === 'mlag' ? 'clag' : word === 'custom' ? 'own' : word)
+const CHECK_CHOICES = checkNames.map((name) => (name === 'own' ? 'custom' : name))
+const CHECK_HELP = { description: 'check name', choices: CHECK_CHOICES }
+const NAME_HELP = 'a descriptive name: 1 to 64 letters, digits, dots, dashes or underscores'
+const SNAPSHOT_HELP = 'up to 64 letters, digits, dots, dashes or underscores, starting with a letter'
+
+/** Commands for the replicated settings: API tokens, snapshots, suppressions, validations, the blueprint. */
+export const settingCommands: AdminCommandSpecs = {
+  'config ts add api-token <name>': {
+    summary: 'Create a REST API token, valid on all servers. The token is shown only once',
+    values: { name: NAME_HELP },
+    examples: ['netq config ts add api-token dashboard'],
+    path: '/v1/tokens/add',
+    body: ({ name }) => ({ name }),
+  },
+  'config ts show api-token': {
+    summary: 'List the REST API tokens, with their creation time and creator',
+    path: '/v1/tokens/show',
+  },
+  'config ts del api-token <name>': {
+    summary: 'Revoke a REST API token on all servers',
+    values: { name: { description: 'token name', completeFrom: 'tokens' } },
+    path: '/v1/tokens/delete',
+    body: ({ name }) => ({ name }),
+  },
+  'config ts add snapshot <name> [<time>]': {
+    aliases: { moment: 'snapshot' },
+    summary: 'Save the current or an earlier time as a snapshot. Its name is accepted wherever a time is',
+    values: { name: SNAPSHOT_HELP },
+    examples: ['netq config ts add snapshot before-upgrade', 'netq config ts add snapshot outage 2h'],
+    path: '/v1/moments/add',
+    body: ({ name, time }) => ({ name, time: time && parseTime(String(time), Date.now()) }),
+  },
+  // History already holds the state, so a snapshot only records the time.
+  'check all save <name>': {
+    summary: 'Save a snapshot as a baseline for later comparison: netq check all against <name>',
+    values: { name: SNAPSHOT_HELP },
+    examples: ['netq check all save before-upgrade'],
+    path: '/v1/moments/add',
+    body: ({ name }) => ({ name }),
+  },
+  'config ts show snapshot': {
+    aliases: { moment: 'snapshot' },
+    summary: 'List the snapshots, oldest first',
+    path: '/v1/moments/show',
+  },
+  'config ts del snapshot <name>': {
+    aliases: { moment: 'snapshot' },
+    summary: 'Delete a snapshot. History is not affected',
+    values: { name: { description: 'snapshot name', completeFrom: 'moments' } },
+    path: '/v1/moments/delete',
+    body: ({ name }) => ({ name }),
+  },
+  'config ts add suppression <name> check <check> [include <tests>] [hostname <hostname>] [about <text>] [for <span>]':
+    {
+      summary: 'Suppress known failures of a check, for a set time or until they change',
+      values: {
+        name: NAME_HELP,
+        check: CHECK_HELP,
+        text: "pattern or /regex/ for the failing object or reason, or for one column: swp51, 'peerName=swp5*'",
+      },
+      examples: [
+        'netq config ts add suppression maintenance check bgp hostname leaf01 for 2h',
+        "netq config ts add suppression spare-links check interfaces about 'swp3*'",
+      ],
+      path: '/v1/suppressions/add',
+      body({ name, check, tests, hostname, text, span }) {
+        const forMs = parseDuration(String(span))
+        return { name, check: toWireCheckName(check), tests, hostname, about: text, forMs }
+      },
+    },
+  'config ts show suppression': {
+    summary: 'List the suppressions, with their expiry and creator',
+    path: '/v1/suppressions/show',
+  },
+  'config ts del suppression <name>': {
+    summary: 'Delete a suppression, so that its failures are reported again',
+    values: { name: { description: 'suppression name', completeFrom: 'suppressions' } },
+    path: '/v1/suppressions/delete',
+    body: ({ name }) => ({ name }),
+  },
+  'config ts add validation <name> type <check> every <span> [include <tests>|exclude <tests>] [hostnames <hostnames>]':
+    {
+      summary: 'Schedule a check, with a notification when it fails',
+      values: { name: NAME_HELP, check: CHECK_HELP },
+      examples: [
+        'netq config ts add validation peering type bgp every 5m',
+        'netq config ts add validation leafs type mtu every 1h include 0 hostnames leaf01,leaf02',
+      ],
+      path: '/v1/validations/add',
+      body({ name, check, span, include, exclude, tests, hostnames }) {
+        const args = { include, exclude, tests, hostnames }
+        return { name, check: toWireCheckName(check), every: parseDuration(String(span)), args }
+      },
+    },
+  'config ts show validation': {
+    summary: 'List the scheduled validations, with their interval and creator',
+    path: '/v1/validations/show',
+  },
+  'config ts del validation <name>': {
+    summary: 'Delete a scheduled validation',
+    values: { name: { description: 'validation name', completeFrom: 'validations' } },
+    path: '/v1/validations/delete',
+    body: ({ name }) => ({ name }),
+  },
+  'config ts add blueprint <file>': {
+    summary: 'Set the expected cabling for check topology, from a DOT or JSON file',
+    values: { file: 'path of the topology file; DOT edges look like "leaf01":"swp51" -- "spine01":"swp1"' },
+    examples: ['netq config ts add blueprint topology.dot'],
+    readsFile: true,
+    path: '/v1/blueprint/add',
+    body: ({ file }) => ({ file, text: readUserFile(String(file)) }),
+  },
+  'config ts show blueprint': { summary: 'Show the expected cabling', path: '/v1/blueprint/show' },
+  'config ts del blueprint': { summary: 'Delete the expected cabling', path: '/v1/blueprint/delete' },
+  'config ts show checks': {
+    summary: 'List the custom checks, and any errors in their files on this server',
+    path: '/v1/checks/show',
+  },
+}
+
+function readUserFile(path: string): string {
+  try {
+    return readFileSync(path, 'utf8')
+  } catch (error) {
+    throw new UserError(`cannot read ${path} (${errorMessage(error)}). Nothing was changed.`)
+  }
+}

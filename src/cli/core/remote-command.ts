@@ -1,0 +1,362 @@
+/** Sends a command to netqd or cts-auth, with fallback to other servers, and prints the response. */
+
+import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
+import { HTTP_RETRY_STATUS } from '../../model/messages/problem.ts'
+import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../model/protocol/local-api.ts'
+import { formatDemoCommand } from '../../platform/install-location.ts'
+import { TruncatedResponseError } from '../../platform/net/unix-http-client.ts'
+import { resolvePaths } from '../../platform/paths.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
+import { ensurePeriod } from '../../text/format/plurals-and-periods.ts'
+import { type ParsedErrorResponse, parseErrorResponse } from '../../text/parse/error-response.ts'
+import type { CliCommand, CommandContext } from './command.ts'
+import { DaemonConnectError, type DaemonResponse, postToDaemon } from './http-client.ts'
+import { type CommandIo, NOT_CONFIRMED_ERROR, printCommandError } from './io.ts'
+import { type CliTarget, formatTargetName, getTargetByName } from './target-servers.ts'
+
+/**
+ * Avoids printing a plan twice. After confirmation the daemon is called again and repeats its plan; only
+ * lines that are new or have changed are printed.
+ */
+class OutputDeduper {
+  private readonly io: CommandIo
+  private readonly decoder = new TextDecoder()
+  private readonly lines: string[] = []
+  private partialLine = ''
+
+  constructor(io: CommandIo) {
+    this.io = io
+  }
+
+  /** Prints and records the first response. */
+  readonly record: CommandIo['out'] = async (text, isPartial) => {
+    this.lines.push(...this.takeLines(text, isPartial))
+    await this.io.out(text, isPartial)
+  }
+
+  /** Prints the second response, skipping each recorded line once. */
+  readonly printUnseen: CommandIo['out'] = async (text, isPartial = false) => {
+    const unseen = this.takeLines(text, isPartial).filter((line) => {
+      const index = this.lines.indexOf(line)
+      if (index >= 0) this.lines.splice(index, 1)
+      return index < 0
+    })
+    await this.io.out(unseen.join(''), isPartial)
+  }
+
+  /** Returns the complete lines so far, with their terminators, plus the remainder at the end of the text. */
+  private takeLines(text: string | Uint8Array, isPartial = false): string[] {
+    this.partialLine += typeof text === 'string' ? text : this.decoder.decode(text, { stream: isPartial })
+    const lines = this.partialLine.split(/(?<=\n)/)
+    this.partialLine = isPartial && !lines.at(-1)!.endsWith('\n') ? lines.pop()! : ''
+    return lines.filter((line) => line !== '')
+  }
+}
+
+interface WithWarnings {
+  readonly notes?: readonly { readonly sentence: string }[]
+}
+
+/**
+ * Runs a query and parses its JSON response, for commands that process the result themselves. Warnings and
+ * errors go to `io.err`.
+ * @returns the response, or the exit status if it is nonzero
+ */
+export async function fetchQueryJson<T>(
+  queryName: string,
+  args: QueryArguments,
+  context: CommandContext,
+): Promise<(T & WithWarnings) | number> {
+  const { io, commands } = context
+  const command = commands.find((candidate) => 'queryName' in candidate && candidate.queryName === queryName)
+  if (command?.handledBy !== 'netqd') throw new Error(`unknown query ${queryName}`)
+  const chunks: Buffer[] = []
+  const out = async (chunk: string | Uint8Array) => void chunks.push(Buffer.from(chunk))
+  const jsonCommand = {
+    ...command,
+    request(requestArgs: QueryArguments) {
+      const { path, body } = command.request({ ...requestArgs, json: true })
+      return { path, body: { ...body, inOneLine: true } }
+    },
+  }
+  const status = await runRemoteCommand(jsonCommand, args, { ...context, io: { ...io, out } })
+  // With exit status 1 there may still be a response, whose warnings explain what is missing.
+  if (status !== EXIT_STATUS.success && (status !== EXIT_STATUS.negative || chunks.length === 0))
+    return status
+  const response = JSON.parse(Buffer.concat(chunks).toString()) as T & WithWarnings
+  for (const { sentence } of response.notes ?? []) await io.err(`${sentence}\n`)
+  return status === EXIT_STATUS.success ? response : status
+}
+
+type RemoteCommand = Extract<CliCommand, { handledBy: 'netqd' | 'cts-auth' }>
+
+const FIRST_BYTE_TIMEOUT_MS = 5000
+const NEWLINE = 10
+
+/** Time to keep retrying after a daemon reports that it is restarting. */
+const RESTART_WAIT_MS = 15_000
+
+interface RequestFailure {
+  readonly target: CliTarget
+  /** A message without a trailing period. */
+  readonly reason: string
+  /** The daemon is not running, so it cannot have received the request. */
+  readonly notRunning: boolean
+}
+
+/**
+ * Tries the servers in order, streams the first response, and resolves to the exit status. A server that is
+ * unreachable or returns 5xx is skipped with a warning. A mutating command goes only to the first server.
+ */
+export async function runRemoteCommand(
+  command: RemoteCommand,
+  args: QueryArguments,
+  context: CommandContext,
+): Promise<number> {
+  if (!command.needsConfirmation || args.yes) return sendCommand(command, args, context)
+  const { io } = context
+  if (args.json) {
+    // JSON callers are never prompted: they either pass `yes` or receive the plan.
+    const status = await sendCommand(command, args, context)
+    return status === EXIT_NEEDS_CONFIRMATION
+      ? printCommandError(io, args, NOT_CONFIRMED_ERROR, EXIT_STATUS.negative)
+      : status
+  }
+  const deduper = new OutputDeduper(io)
+  const withOutput = (out: CommandIo['out']) => ({ ...context, io: { ...io, out } })
+  const status = await sendCommand(command, args, withOutput(deduper.record))
+  if (status !== EXIT_NEEDS_CONFIRMATION) return status
+  const confirmed = await io.confirm('Continue?')
+  if (confirmed) return sendCommand(command, { ...args, yes: true }, withOutput(deduper.printUnseen))
+  if (confirmed === undefined) return printCommandError(io, args, NOT_CONFIRMED_ERROR, EXIT_STATUS.negative)
+  await io.err('Nothing was changed.\n')
+  return EXIT_STATUS.negative
+}
+
+async function sendCommand(
+  command: RemoteCommand,
+  args: QueryArguments,
+  context: CommandContext,
+): Promise<number> {
+  const { io, targets, on } = context
+  const session = command.mutates ? context.session : undefined
+  const candidates = on === undefined ? targets.servers : [getTargetByName(targets, on)]
+  const servers = command.mutates ? candidates.slice(0, 1) : candidates
+  const { path, body } = command.request(args)
+  const failures: RequestFailure[] = []
+  for (const target of servers) {
+    const paths = resolvePaths(target.root)
+    const publicSocket = command.handledBy === 'netqd' ? paths.netqdSocket : paths.ctsAuthSocket
+    // A console user has the permissions of the session, not those of this process.
+    const sockets =
+      command.mutates && context.session === undefined ? [paths.ctsAdminSocket, publicSocket] : [publicSocket]
+    let response: DaemonResponse
+    try {
+      response = await postWithRetry(sockets, (socket) =>
+        postToDaemon(socket, path, body, command.timeoutMs ?? FIRST_BYTE_TIMEOUT_MS, session),
+      )
+    } catch (error) {
+      if (!(error instanceof DaemonConnectError)) throw error
+      failures.push({ target, reason: error.message, notRunning: error.notRunning })
+      continue
+    }
+    if (response.status < 400) {
+      if (failures.length > 0)
+        await io.err(failures.map((failure) => formatFallbackWarning(failure, target)).join(''))
+      if (response.warning !== undefined) await io.err(`${response.warning}\n`)
+      return printResponse(response, io, command, formatTargetName(target))
+    }
+    const apiError = await readErrorResponse(response)
+    if (!command.onUnreachable && (response.status < 500 || servers.length === 1)) {
+      const exit = response.exit ?? (response.status < 500 ? EXIT_STATUS.negative : EXIT_STATUS.failed)
+      return printCommandError(io, args, { ...apiError, sentence: ensurePeriod(apiError.sentence) }, exit)
+    }
+    failures.push({ target, reason: apiError.sentence, notRunning: false })
+  }
+  const problem = failures.map((failure) => formatFailure(command, failure)).join(', ')
+  const fallback = command.onUnreachable?.(problem, args)
+  if (fallback) {
+    await io.out(fallback.text)
+    return fallback.status
+  }
+  const sentence = formatUnreachableError(command, failures, context)
+  const exit = mayHaveChanged(command, failures) ? EXIT_STATUS.indeterminate : EXIT_STATUS.failed
+  return printCommandError(io, args, { code: 'unanswered', facts: { problem }, sentence }, exit, 'netq: ')
+}
+
+/** Sends the request to one socket. Throws DaemonConnectError. */
+type Send = (socket: string) => Promise<DaemonResponse>
+
+/** Retries transparently while the daemon restarts to apply a change. */
+async function postWithRetry(sockets: readonly string[], send: Send): Promise<DaemonResponse> {
+  let response = await postToFirstAccessible(sockets, send)
+  const deadline = performance.now() + RESTART_WAIT_MS
+  while (response.status === HTTP_RETRY_STATUS && performance.now() < deadline) {
+    for await (const _ of response.body);
+    response = await retryUntil(deadline, () => postToFirstAccessible(sockets, send))
+  }
+  return response
+}
+
+const HTTP_FORBIDDEN = 403
+
+/**
+ * Posts to the first socket that this user can open. A user without access to the admin socket falls back to
+ * the public one, where cts-auth rejects and logs the request. Build f0105f5 has only the public socket.
+ */
+async function postToFirstAccessible(
+  [socket = '', ...fallbacks]: readonly string[],
+  send: Send,
+): Promise<DaemonResponse> {
+  try {
+    return await send(socket)
+  } catch (error) {
+    if (!(error instanceof DaemonConnectError) || !error.inaccessible || fallbacks.length === 0) throw error
+    const response = await postToFirstAccessible(fallbacks, send)
+    if (response.status !== HTTP_FORBIDDEN || !error.notRunning) return response
+    // A starting cts-auth opens its sockets one after the other, so root may have been rejected in between.
+    const retried = await send(socket).catch(() => undefined)
+    if (!retried) return response
+    for await (const _ of response.body);
+    return retried
+  }
+}
+
+/** Retries until an attempt succeeds. After the deadline (`performance.now()`), rethrows the error. */
+async function retryUntil(deadline: number, attempt: () => Promise<DaemonResponse>): Promise<DaemonResponse> {
+  for (;;) {
+    await new Promise((resolve) => setTimeout(resolve, 100))
+    try {
+      return await attempt()
+    } catch (error) {
+      if (!(error instanceof DaemonConnectError) || performance.now() > deadline) throw error
+    }
+  }
+}
+
+function formatFallbackWarning(failure: RequestFailure, responder: CliTarget): string {
+  return `${failure.target.name} is not responding (${failure.reason}); showing the response from ${responder.name}.\n`
+}
+
+const formatFailure = ({ handledBy }: RemoteCommand, { target, reason }: RequestFailure) =>
+  `${handledBy} on ${formatTargetName(target)} is not responding (${reason})`
+
+/** A daemon that received the request may have applied the change before it failed to respond. */
+function mayHaveChanged(command: RemoteCommand, failures: readonly RequestFailure[]): boolean {
+  return command.mutates === true && !failures.every(({ notRunning }) => notRunning)
+}
+
+/** Explains how to start the demo, or to restart one of its servers. */
+function formatDemoHint(target: CliTarget | undefined): string {
+  const start = `To start the demo, run: ${formatDemoCommand(process.env)}`
+  if (target?.address === undefined) return start
+  return `To restart this demo server, run: ${formatDemoCommand(process.env, `--start ${target.name}`)}. ${start}`
+}
+
+/** The command that shows whether a change was applied, where findVerifyCommand cannot derive it. */
+const VERIFY_COMMANDS: Readonly<Record<string, string>> = {
+  decommission: 'show agents',
+  'check all save': 'config ts show snapshot',
+  'config ts accept agent': 'config ts show enrollment',
+  'config ts add enrollment-token': 'config ts show enrollment',
+  'config ts del enrollment-token': 'config ts show enrollment',
+  'config ts restore': 'config ts show backups',
+  // Matches `config ts (start|stop|status|restart) notifier`.
+  'config ts': 'config ts show notifier',
+}
+
+/** Maps `config ts set limit` to `config ts show limits`, and so on. Defaults to `config ts show server`. */
+function findVerifyCommand({ usage }: RemoteCommand, commands: readonly CliCommand[]): string {
+  const leadingKeywords = (line: string) => /^[^[(<]*/.exec(line)![0].trim()
+  const [, , third, fourth] = leadingKeywords(usage).split(' ')
+  const usages = commands.map((command) => leadingKeywords(command.usage))
+  const matches = [fourth, third].flatMap((name) => {
+    const showCommand = `config ts show ${name}`
+    return usages.find((usage) => usage === showCommand || usage === `${showCommand}s`) ?? []
+  })
+  return VERIFY_COMMANDS[leadingKeywords(usage)] ?? matches[0] ?? 'config ts show server'
+}
+
+/** Explains why no daemon responded, and what to do next. */
+function formatUnreachableError(
+  command: RemoteCommand,
+  failures: readonly RequestFailure[],
+  { commands, targets }: CommandContext,
+): string {
+  const daemon = command.handledBy
+  const onlyFailure = failures.length === 1 ? failures[0] : undefined
+  const lines = onlyFailure
+    ? [`${formatFailure(command, onlyFailure)}.`]
+    : [
+        `${daemon} is not responding on any server:`,
+        ...failures.map((failure) => `  ${formatTargetName(failure.target)}: ${failure.reason}`),
+      ]
+  const noneRunning = failures.every(({ notRunning }) => notRunning)
+  if (mayHaveChanged(command, failures)) {
+    const verifyCommand = findVerifyCommand(command, commands)
+    lines.push(`The change may or may not have been applied. To check, run: netq ${verifyCommand}`)
+  } else if (command.mutates) lines.push('Nothing was changed.')
+  // systemd restarts a daemon that fails at startup and keeps its socket open; only the log shows the cause.
+  if (!noneRunning && onlyFailure)
+    lines.push(`Check its log: ${resolvePaths(onlyFailure.target.root).logs[daemon]}`)
+  if (noneRunning && targets.isDemo) lines.push(formatDemoHint(onlyFailure?.target))
+  else if (noneRunning) {
+    const alternative = targets.canStartDemo
+      ? `start a local demo: ${formatDemoCommand(process.env)}`
+      : `start the service here: systemctl start ${daemon}`
+    lines.push(`Run this command on a telemetry server, or ${alternative}`)
+  }
+  return lines.join('\n')
+}
+
+async function readErrorResponse(response: DaemonResponse): Promise<ParsedErrorResponse> {
+  const chunks: Buffer[] = []
+  try {
+    for await (const chunk of response.body) chunks.push(chunk)
+  } catch {
+    // A partial error message is better than none.
+  }
+  const apiError = parseErrorResponse(Buffer.concat(chunks).toString())
+  const fallbackMessage = `The request failed with HTTP status ${response.status} and no error message.`
+  return { ...apiError, sentence: apiError.sentence || fallbackMessage }
+}
+
+/** Streams a response, except for its exit trailer. Returns the status from the trailer or header, or 0. */
+async function printResponse(
+  response: DaemonResponse,
+  io: CommandIo,
+  command: RemoteCommand,
+  targetName: string,
+): Promise<number> {
+  const exitMarker = Buffer.from(EXIT_LINE_PREFIX)
+  let trailer: Buffer = Buffer.alloc(0)
+  let interruption = ''
+  let lastByte: number | undefined
+  try {
+    for await (const chunk of response.body) {
+      const bytes = trailer.length === 0 ? chunk : Buffer.concat([trailer, chunk])
+      const index = bytes.indexOf(exitMarker[0]!)
+      const end = index < 0 ? bytes.length : index
+      if (end > 0) {
+        await io.out(bytes.subarray(0, end), true)
+        lastByte = bytes[end - 1]
+      }
+      trailer = bytes.subarray(end)
+    }
+  } catch (error) {
+    if (!(error instanceof TruncatedResponseError)) throw error
+    interruption = error.message
+  }
+  // Fastify sends JSON without a final newline, which would leave the shell prompt on the same line.
+  await io.out(response.contentType.includes('json') && lastByte !== NEWLINE ? '\n' : '')
+  const trailerText = trailer.subarray(0, exitMarker.length).equals(exitMarker)
+    ? trailer.subarray(exitMarker.length).toString()
+    : undefined
+  const status = /^(\d{1,3})\s*$/.exec(trailerText ?? '')?.[1]
+  if (status !== undefined) return Number(status)
+  if (response.delimited && interruption === '' && trailer.length === 0)
+    return response.exit ?? EXIT_STATUS.success
+  const reason = interruption || 'the response was interrupted'
+  await io.err(`netq: ${reason}: the output from ${targetName} is incomplete.\n`)
+  return command.mutates ? EXIT_STATUS.indeterminate : EXIT_STATUS.failed
+}

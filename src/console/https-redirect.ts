@@ -1,0 +1,35 @@
+import { once } from 'node:events'
+import { createServer, type Server } from 'node:http'
+import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../http/connection-limiter.ts'
+import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../model/protocol/console-api.ts'
+
+const CONNECTION_LIMITS = {
+  maxConnections: 64,
+  maxConnectionsPerClient: 16,
+  connectsPerClientPerSecond: 20,
+  anonymousConnectsPerSecond: 100,
+  requestsPerSecond: 50,
+}
+const REQUEST_TIMEOUT_MS = 5000
+/** Captures the hostname or IP address of a Host header, without the port. */
+const HOST_HEADER = /^([\w.-]+|\[[\da-fA-F:.]+\])(?::\d+)?$/
+
+/** Redirects all requests on NetQ's plain HTTP port to the HTTPS console. Rejects if the port is in use. */
+export async function startConsoleRedirect(address: string | undefined): Promise<Server> {
+  const limits = {
+    requestTimeout: REQUEST_TIMEOUT_MS,
+    connectionsCheckingInterval: SLOW_REQUEST_CHECK_INTERVAL_MS,
+  }
+  const server = createServer(limits, (request, response) => {
+    const [, host = request.socket.localAddress ?? ''] = HOST_HEADER.exec(request.headers.host ?? '') ?? []
+    // Keep only a path, so that the request cannot redirect to another host.
+    const path = (request.url ?? '').replace(/^[^/].*|^\/{2,}/, '/')
+    const location = `https://${host}:${CONSOLE_PORT}${path}`
+    response.writeHead(308, { location, 'cache-control': 'no-store' }).end()
+  })
+  limitConnections(server, CONNECTION_LIMITS)
+  server.setTimeout(REQUEST_TIMEOUT_MS)
+  server.listen({ host: address ?? '0.0.0.0', port: CONSOLE_PLAIN_PORT })
+  await once(server, 'listening')
+  return server
+}

@@ -1,0 +1,111 @@
+/**
+ * The three kinds of SQLite file in a history backup. A base is a complete history database. A delta has the
+ * rows of the journaled tables that changed since the previous run. A tail has the other tables in full; it
+ * is a separate file because each run supersedes it.
+ */
+import { DatabaseSync } from 'node:sqlite'
+import { pathToFileURL } from 'node:url'
+import type { HistoryManifest } from '../../store/history-backup-layout.ts'
+import { JOURNALED_TABLES } from '../storage/backup-change-journal.ts'
+
+type Position = HistoryManifest['position']
+
+/** The point in the life of the source database that a set of backup files represents. */
+export type BackupCoverage = Pick<HistoryManifest, 'position' | 'beginMs' | 'untilMs'>
+
+/** The caller syncs and renames each file, so SQLite needs neither a journal nor fsync for it. */
+const formatNoJournalPragmas = (schema: string): string =>
+  `pragma ${schema}.journal_mode = off; pragma ${schema}.synchronous = off`
+
+/** Copies the whole database in one read transaction, while netq-history keeps writing. */
+export function writeFullBackup(source: string, path: string): BackupCoverage {
+  using db = new DatabaseSync(source, { readOnly: true, timeout: 5000 })
+  db.prepare('vacuum into ?').run(path)
+  using base = new DatabaseSync(path)
+  const coverage = readCoverage(base, 'main')
+  // A base that an operator puts in place of history.db must not pass for the database it was copied from.
+  base.exec(`${formatNoJournalPragmas('main')}; delete from journal; delete from mark where name = 'id'`)
+  requireIntact(base, path)
+  return coverage
+}
+
+/**
+ * Writes the changes after `since` as a delta and a tail, in one read transaction.
+ * @returns undefined if the journal no longer has `since`; only a new base can follow then
+ */
+export function writeIncrementalBackup(
+  source: string,
+  since: Position,
+  paths: { readonly delta: string; readonly tail: string },
+): BackupCoverage | undefined {
+  using db = new DatabaseSync(paths.delta, { timeout: 5000 })
+  db.prepare('attach ? as source').run(`${pathToFileURL(source)}?mode=ro`)
+  db.prepare('attach ? as tail').run(paths.tail)
+  db.exec(`${formatNoJournalPragmas('main')}; ${formatNoJournalPragmas('tail')}; begin`)
+  if (!db.prepare('select 1 from source.journal where seq = ? and nonce = ?').get(since.seq, since.nonce))
+    return undefined
+  const changed = 'select distinct piece, host, ms from source.journal where seq > ?'
+  db.prepare(`create table main.changed as ${changed}`).run(since.seq)
+  for (const table of listTables(db, 'source')) {
+    if (table === 'journal') continue
+    const filter = formatChangedFilter(table, 'main')
+    const target = filter === undefined ? 'tail' : 'main'
+    db.exec(`create table ${target}.${table} as select * from source.${table} where ${filter ?? 'true'}`)
+  }
+  const coverage = readCoverage(db, 'source')
+  db.exec('commit; detach source')
+  requireIntact(db, paths.delta)
+  return coverage
+}
+
+/** Applies a delta or a tail to a base, atomically. Applying the same file again changes nothing. */
+export function applyIncrementalBackup(base: string, increment: string): void {
+  using db = new DatabaseSync(base)
+  db.prepare('attach ? as increment').run(`${pathToFileURL(increment)}?mode=ro`)
+  db.exec('begin')
+  for (const table of listTables(db, 'increment')) {
+    if (table === 'changed') continue
+    db.exec(`delete from main.${table} where ${formatChangedFilter(table, 'increment') ?? 'true'}`)
+    db.exec(`insert into main.${table} select * from increment.${table}`)
+  }
+  db.exec('commit')
+}
+
+/** Reads every page of a database, and throws if one is corrupt. */
+export function verifyDatabase(path: string): void {
+  using db = new DatabaseSync(path, { readOnly: true, timeout: 5000 })
+  requireIntact(db, path)
+}
+
+/** Returns the SQL condition for rows listed in a delta's table `changed`; undefined if not journaled. */
+function formatChangedFilter(table: string, schema: string): string | undefined {
+  if (!Object.hasOwn(JOURNALED_TABLES, table)) return undefined
+  const { key, journalKey } = JOURNALED_TABLES[table as keyof typeof JOURNALED_TABLES]
+  return `(${key}) in (select ${journalKey} from ${schema}.changed)`
+}
+
+/** Table names end up in SQL text, and a backup is a file that anyone may have written. */
+function listTables(db: DatabaseSync, schema: string): string[] {
+  const rows = db.prepare(`select name from ${schema}.sqlite_schema where type = 'table'`).all()
+  return rows.map(({ name }) => {
+    if (!/^[a-z_]+$/.test(String(name))) throw new Error(`unexpected table ${JSON.stringify(name)}`)
+    return String(name)
+  })
+}
+
+function readCoverage(db: DatabaseSync, schema: string): BackupCoverage {
+  const readMark = (name: string): number =>
+    Number(db.prepare(`select value from ${schema}.mark where name = ?`).get(name)?.value)
+  const last = db.prepare(`select seq, nonce from ${schema}.journal order by seq desc limit 1`).get()
+  return {
+    position: { seq: Number(last?.seq), nonce: Number(last?.nonce) },
+    beginMs: readMark('begin'),
+    untilMs: readMark('until'),
+  }
+}
+
+/** Checks every attached file. */
+function requireIntact(db: DatabaseSync, path: string): void {
+  const result = db.prepare('pragma quick_check(1)').get()?.quick_check
+  if (result !== 'ok') throw new Error(`${path} failed verification: ${result}`)
+}

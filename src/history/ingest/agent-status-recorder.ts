@@ -1,0 +1,79 @@
+import { parseEntryTime } from '../../model/protocol/entry-id.ts'
+import { computeHeartbeatTimeoutMs } from '../../model/protocol/heartbeat-timing.ts'
+import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
+import type { HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
+
+/** The recorded part of an agent's status. It rarely changes, and shows how reliable the agent's rows are. */
+export type RecordedAgentStatus = Omit<AgentRecord, 'hostname' | 'mark' | 'bytes' | 'limited' | 'seen'> & {
+  /** The last heartbeat in ms since the epoch; set only while the agent is silent. */
+  readonly seen?: number
+}
+
+/** The recorded part of the cluster's status. */
+export type RecordedClusterStatus = Pick<StoreHealth, 'writableSince'>
+
+/** The pseudo host under which the cluster's status is recorded. */
+export const CLUSTER_STATUS_PSEUDO_HOST = ''
+
+/** Clock skew is rounded to this step, so that constant small drift does not create records. */
+const SKEW_STEP_MS = 1000
+
+/** Stands in for a new agent until its status is first polled. */
+export const PLACEHOLDER_AGENT_STATUS: RecordedAgentStatus = {
+  skew: 0,
+  initialized: 0,
+  info: {
+    version: '',
+    systemStart: 0,
+    agentStart: 0,
+    spooledBatches: 0,
+    spooledBytes: 0,
+    heartbeatMs: 30_000,
+  },
+}
+
+/**
+ * Records hosts as added or decommissioned at the exact time of their log entries, so that a query for that
+ * time sees their rows.
+ */
+export function recordHostMembership(db: HistoryDb, entries: readonly StoredLogEntry[]): void {
+  const hasAgentByHost = new Map<string, boolean>()
+  for (const { host, id, seq, text } of entries) {
+    const isDecommission = text.startsWith('X')
+    // Entries with sequence number 0 are written by servers, not by agents.
+    if (seq === 0 && !isDecommission) continue
+    if ((hasAgentByHost.get(host) ?? db.agents.has(host)) === isDecommission)
+      db.agents.add(host, parseEntryTime(id), isDecommission ? '' : JSON.stringify(PLACEHOLDER_AGENT_STATUS))
+    hasAgentByHost.set(host, !isDecommission)
+  }
+}
+
+/** Records the status of every agent, and of the cluster, that has changed since the last call. */
+export async function recordAgentStatuses(store: StoreReader, db: HistoryDb, now: number): Promise<void> {
+  const [agents, health] = await Promise.all([store.agents(), store.health()])
+  const records = new Map(agents.map((agent) => [agent.hostname, JSON.stringify(toStoredAgent(agent, now))]))
+  records.set(
+    CLUSTER_STATUS_PSEUDO_HOST,
+    JSON.stringify({ writableSince: health.writableSince } satisfies RecordedClusterStatus),
+  )
+  const previous = db.agents.readAllAt(Number.MAX_SAFE_INTEGER)
+  const changed = [...records].filter(([host, record]) => previous.get(host) !== record)
+  const removed = [...previous.keys()].filter((host) => !records.has(host))
+  if (changed.length + removed.length === 0) return
+  db.sql.writeTransaction(() => {
+    for (const [host, record] of changed) db.agents.add(host, now, record)
+    for (const host of removed) db.agents.add(host, now, '')
+  })
+}
+
+function toStoredAgent({ seen, skew, initialized, info }: AgentRecord, now: number): RecordedAgentStatus {
+  // Record silence at half the Rotten threshold, so that queries for later times report Rotten on time.
+  const isSilent = now - seen > computeHeartbeatTimeoutMs(info.heartbeatMs) / 2
+  return {
+    skew: Math.round(skew / SKEW_STEP_MS) * SKEW_STEP_MS,
+    initialized,
+    // Spool sizes change constantly and are of no historical interest.
+    info: { ...info, spooledBatches: 0, spooledBytes: 0 },
+    ...(isSilent ? { seen } : {}),
+  }
+}

@@ -1,0 +1,70 @@
+import { SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
+import { parseLogEntry, parseStoredRowText, type RawStreamEntry } from '../../model/protocol/batch.ts'
+import { parseEntryTime } from '../../model/protocol/entry-id.ts'
+import type { StoreHandle } from '../../store/client/local-connection.ts'
+import { scanHash } from '../../store/client/paging.ts'
+import { RedisInfo } from '../../store/client/redis-info.ts'
+import { encodeChunk, type TableRowsByKey } from '../storage/chunk.ts'
+import type { EncodedChunk, HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
+import { RECORDED_TABLES } from './compactor.ts'
+
+/** A full snapshot from which the history starts, or resumes after a gap. */
+interface Baseline {
+  readonly chunks: readonly EncodedChunk[]
+  /** The time from which the snapshot is valid. */
+  readonly startMs: number
+  /** The log entry to continue from; undefined if the log is empty. */
+  readonly newest: StoredLogEntry | undefined
+  readonly replid: string
+}
+
+/**
+ * Reads the current rows host by host while writes continue. The log is later replayed from `newest`, and
+ * every change carries the full row, so the state is consistent as of `startMs`.
+ */
+export async function readBaselineRows({ redis, keys }: StoreHandle, db: HistoryDb): Promise<Baseline> {
+  const [raw] = (await redis.xrevrange(keys.log, '+', '-', 'COUNT', 1)) as RawStreamEntry[]
+  const chunks: EncodedChunk[] = []
+  const previousByHost = Map.groupBy(db.listSeries(), ({ host }) => host)
+  const observed = parseObservedRows(await redis.hgetall(keys.observed))
+  const hosts = new Set([...(await redis.smembers(keys.hosts)), ...previousByHost.keys(), ...observed.keys()])
+  for (const host of hosts) {
+    const previousTables = new Set(previousByHost.get(host)?.map(({ table }) => table))
+    for (const table of RECORDED_TABLES) {
+      const isObserved = SERVER_WRITTEN_TABLES.includes(table)
+      const observedRows = observed.get(host)?.filter((entry) => entry.table === table) ?? []
+      const base = isObserved
+        ? new Map(observedRows.map(({ key, stored }) => [key, stored]))
+        : await readTableState({ redis }, keys.state(table, host))
+      // After a restore the servers observe agents afresh. One they have not seen yet is not deleted.
+      if (base.size > 0 || (previousTables.has(table) && !isObserved))
+        chunks.push({ host, table, ms: 0, bytes: encodeChunk({ base, changes: [] }) })
+    }
+  }
+  const [last] = (await redis.xrevrange(keys.log, '+', '-', 'COUNT', 1)) as RawStreamEntry[]
+  const heartbeatMs = Number((await redis.hget(keys.cluster, 'marker-time')) ?? 0)
+  const startMs = Math.max(heartbeatMs, last ? parseEntryTime(last[0]) : 0)
+  const replid = new RedisInfo(await redis.info('replication')).text('master_replid') ?? ''
+  return {
+    chunks: chunks.map((chunk) => ({ ...chunk, ms: startMs })),
+    startMs,
+    newest: raw ? parseLogEntry(raw) : undefined,
+    replid,
+  }
+}
+
+/** Groups the servers' latest observations of agents and servers by host. They have no timestamps. */
+function parseObservedRows(fields: Readonly<Record<string, string>>) {
+  const rows = Object.entries(fields).map(([field, row]) => {
+    const [table = '', host = '', key = ''] = field.split('\t')
+    return { host, table, key, stored: { taken: 0, changed: 0, row } }
+  })
+  return Map.groupBy(rows, ({ host }) => host)
+}
+
+/** HSCAN returns every row that exists throughout the scan, possibly twice. */
+async function readTableState({ redis }: Pick<StoreHandle, 'redis'>, key: string): Promise<TableRowsByKey> {
+  const state: TableRowsByKey = new Map()
+  for await (const [field, text] of scanHash(redis, key)) state.set(field, parseStoredRowText(text))
+  return state
+}

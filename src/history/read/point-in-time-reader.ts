@@ -1,0 +1,149 @@
+import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../model/events/system-events.ts'
+import type {
+  AgentRecord,
+  MissingRowsCallback,
+  StoreHealth,
+  StoreReader,
+} from '../../model/queries/store-reader.ts'
+import type { ValidationStatus } from '../../model/settings/scheduled-validation.ts'
+import { BoundedRowBuffer } from '../../store/read/row-buffer.ts'
+import type { StoredRow } from '../../tables/core/table.ts'
+import { getTableTitle, queryableTableTitles } from '../../tables/index.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
+import {
+  CLUSTER_STATUS_PSEUDO_HOST,
+  type RecordedAgentStatus,
+  type RecordedClusterStatus,
+} from '../ingest/agent-status-recorder.ts'
+import { CorruptChunkError, replayChunk, type TableRowsByKey } from '../storage/chunk.ts'
+import type { CorruptRange } from '../storage/coverage-metadata.ts'
+import type { HistoryDb } from '../storage/history-db.ts'
+import { parseTableChanges } from '../storage/row-changes.ts'
+import { forEachHost } from './change-scan.ts'
+
+/** A StoreReader that shows the store as it was at one point in time, from the local history. */
+export class PointInTimeReader implements StoreReader {
+  private readonly db: HistoryDb
+  private readonly at: number
+  private readonly server: string
+
+  /** `at` is in ms since the epoch. `server` names this server in responses. */
+  constructor(db: HistoryDb, at: number, server = 'this server') {
+    this.server = server
+    this.db = db
+    this.at = at
+  }
+
+  async agents(matches: (hostname: string) => boolean = () => true): Promise<AgentRecord[]> {
+    const agents: AgentRecord[] = []
+    const pruned = readPrunedHistory(this.db, this.at)
+    const corruptByHost = Map.groupBy(this.db.metadata.readCorruptRangesAt(this.at), ({ host }) => host)
+    const isRequested = (hostname: string) => hostname !== CLUSTER_STATUS_PSEUDO_HOST && matches(hostname)
+    for (const [hostname, record] of this.db.agents.readAllAt(this.at, isRequested)) {
+      const { info, ...agent } = JSON.parse(record) as RecordedAgentStatus
+      const corrupt = (corruptByHost.get(hostname) ?? []).map((range) => toUnreadableEntry(range, agent.skew))
+      const prunedTables = toUnreadableTables(pruned, hostname, this.at)
+      const unreadable = { ...info.unreadable, ...Object.fromEntries(corrupt), ...prunedTables }
+      const extra = Object.keys(unreadable).length > 0 ? { unreadable } : {}
+      agents.push({ hostname, mark: 0, seen: this.at, ...agent, info: { ...info, ...extra } })
+    }
+    return agents
+  }
+
+  /** Pending enrollments are not recorded. */
+  async asking(): Promise<[]> {
+    return []
+  }
+
+  async rows(
+    tables: readonly string[],
+    hostnames: readonly string[],
+    onMissing?: MissingRowsCallback,
+    isWanted: (key: string) => boolean = () => true,
+  ): Promise<StoredRow[][]> {
+    const buffer = new BoundedRowBuffer(tables.length, onMissing)
+    await forEachHost(hostnames, Number.POSITIVE_INFINITY, (host) => {
+      for (const [table, name] of tables.entries())
+        for (const [key, stored] of readStateAt(this.db, host, name, this.at))
+          if (isWanted(key)) buffer.add(host, table, stored)
+    })
+    return buffer.collect(hostnames)
+  }
+
+  async health(): Promise<StoreHealth> {
+    const cluster = this.db.agents.readAt(CLUSTER_STATUS_PSEUDO_HOST, this.at)
+    const { writableSince } = cluster ? (JSON.parse(cluster) as RecordedClusterStatus) : { writableSince: 0 }
+    const gap = this.db.metadata.readGaps().find(({ from, until }) => from < this.at && this.at < until)
+    return {
+      markerTime: Math.min(this.at, this.db.metadata.readCheckpoint()?.until ?? 0),
+      writableSince,
+      past: { at: this.at, server: this.server, ...(gap ? { gap } : {}) },
+    }
+  }
+
+  /** The notification log is not recorded. */
+  async notifications(): Promise<[]> {
+    return []
+  }
+
+  async validations(): Promise<ValidationStatus[]> {
+    // These rows belong to no agent, so the corruption cannot be reported as an unreadable table.
+    if (this.db.metadata.readCorruptRangesAt(this.at).some(({ table }) => table === 'cluster'))
+      throw new CorruptChunkError()
+    const rows = [...readStateAt(this.db, 'cluster', 'cluster', this.at)]
+    return rows
+      .filter(([key]) => key.startsWith(VALIDATION_KEY_PREFIX))
+      .map(([key, { row }]) => parseValidationRow(key, row))
+  }
+
+  async statsEnd(): Promise<undefined> {
+    return undefined
+  }
+}
+
+/** Tables and hosts whose history was pruned, each with the reason. */
+interface PrunedHistory {
+  /** Keyed by display name. */
+  readonly tables: ReadonlyMap<string, string>
+  readonly hosts: ReadonlyMap<string, string>
+}
+
+/** Returns what retention has pruned at a time that the history otherwise covers. */
+export function readPrunedHistory(db: HistoryDb, at: number): PrunedHistory {
+  const describe = (subject: string, since: number, why: string) =>
+    `history of ${subject} before ${formatIsoSeconds(since)} was pruned (${why})`
+  const [tables, hosts] = [new Map<string, string>(), new Map<string, string>()]
+  for (const { table, since } of db.metadata.readTableCutoffs()) {
+    const title = getTableTitle(table)
+    if (since > at) tables.set(title, describe(`table ${title}`, since, 'table retention limit'))
+  }
+  for (const { host, since } of db.metadata.readHostCutoffs())
+    if (since > at)
+      hosts.set(host, describe(host, since, 'size limit reached; the host was among the largest'))
+  return { tables, hosts }
+}
+
+/** Reports a host's pruned tables as unreadable, so that they do not look empty. */
+function toUnreadableTables({ tables, hosts }: PrunedHistory, host: string, at: number) {
+  const hostReason = hosts.get(host)
+  const reasons =
+    hostReason === undefined ? tables : new Map(queryableTableTitles.map((table) => [table, hostReason]))
+  return Object.fromEntries(
+    [...reasons].map(([table, why]) => [table, { since: at, why, forgotten: true } as const]),
+  )
+}
+
+/** Reports a corrupt table as unreadable, because its rows are stale. Times are on the agent's clock. */
+function toUnreadableEntry({ table, from }: CorruptRange, skew: number) {
+  const why = 'its history is corrupt on this server'
+  return [getTableTitle(table), { since: from - skew, read: from - skew, why }] as const
+}
+
+/** Returns the rows of one table of one host at a point in time. */
+export function readStateAt(db: HistoryDb, host: string, table: string, at: number): TableRowsByKey {
+  const [chunk, entries] = db.sql.readTransaction(() => [
+    db.readChunkAt(host, table, at),
+    db.hasChunkAfter(host, table, at) ? [] : db.readTableEntries(host, table, at),
+  ])
+  return replayChunk(chunk, parseTableChanges(entries, table), at)
+}

@@ -1,0 +1,161 @@
+import { z } from 'zod'
+import { toSafeJson } from '../../text/format/json.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { numberFactSchema, safeNameSchema, safeTextSchema } from '../schemas.ts'
+import { ENROLLMENT_MODE_DESCRIPTIONS, ENROLLMENT_MODES } from '../settings/enrollment.ts'
+import {
+  formatLimitScope,
+  formatLimitUnit,
+  type LimitName,
+  limitNames,
+  toLimitCliName,
+} from '../settings/limits.ts'
+import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
+import { EXIT_STATUS } from './exit-status.ts'
+
+const named = { name: safeTextSchema }
+const server = { server: safeTextSchema }
+const limit = z.enum(limitNames as [LimitName, ...LimitName[]])
+
+/** The output of commands that complete immediately. Long-running commands use progress.ts. */
+export const commandResults = defineCatalog({
+  // Tokens. With `json` the token is a fact; otherwise it is the only text on standard output.
+  'api-token-made': defineMessage(
+    { name: safeTextSchema, token: safeTextSchema },
+    (f) => `Created API token ${f.name}. It is valid on every telemetry server and will not be shown again.`,
+  ),
+  'api-token-deleted': defineMessage(
+    named,
+    (f) => `Deleted API token ${f.name}. Each server rejects it as soon as the change has replicated.`,
+  ),
+  'enrolment-token-made': defineMessage(
+    { name: safeTextSchema, token: safeTextSchema },
+    (f) =>
+      `Created enrollment token ${f.name}. It will not be shown again. To use it on a new node: netq config add server <servers> token <token>`,
+  ),
+  'enrolment-token-deleted': defineMessage(
+    named,
+    (f) => `Deleted enrollment token ${f.name}. Hosts that enrolled with it are not affected.`,
+  ),
+
+  // Replicated settings.
+  'enrolment-set': defineMessage(
+    { enrolment: z.enum(ENROLLMENT_MODES) },
+    (f) => `${ENROLLMENT_MODE_DESCRIPTIONS[f.enrolment]} Enrolled hosts are not affected.`,
+  ),
+  'limit-set': defineMessage(
+    { limit, amount: numberFactSchema, table: z.exactOptional(safeTextSchema) },
+    (f) =>
+      `Set the limit ${toLimitCliName(f.limit)} to ${f.amount}${formatLimitUnit(f.limit)} ${f.table === undefined ? formatLimitScope(f.limit) : `for table ${f.table}`}.`,
+  ),
+  'limit-of-all': defineMessage(
+    { limit, table: safeTextSchema },
+    (f) => `Table ${f.table} now uses the global limit ${toLimitCliName(f.limit)}.`,
+  ),
+  'clear-text-refused': fixedMessage(
+    'Clear text is now refused. Servers and agents switch to TLS-only connections within seconds. Agents that use protocol 1 (build f0105f5) can no longer report.',
+  ),
+  'clear-text-allowed': fixedMessage(
+    'Clear text is now allowed. Agents that have pinned the server certificates keep using TLS.',
+  ),
+  'look-at-clear-text': fixedMessage('To verify: netq config ts show clear-text'),
+  'moment-named': defineMessage(
+    { name: safeTextSchema, time: numberFactSchema },
+    (f) =>
+      `Saved snapshot ${f.name} at ${formatIsoSeconds(f.time)}. Use its name in place of a time, for example: netq diff ${f.name} now`,
+  ),
+  'moment-deleted': defineMessage(
+    named,
+    (f) => `Deleted snapshot ${f.name}. The history itself is not affected.`,
+  ),
+  'suppression-added': defineMessage(
+    { name: safeTextSchema, check: safeTextSchema, end: safeTextSchema },
+    (f) =>
+      `Added suppression ${f.name}: check ${f.check} ignores these failures until ${f.end}. Affected results include a warning.`,
+  ),
+  'suppression-deleted': defineMessage(
+    named,
+    (f) => `Deleted suppression ${f.name}. Matching failures are reported again.`,
+  ),
+  'validation-added': defineMessage(
+    { name: safeTextSchema, check: safeTextSchema, every: safeTextSchema },
+    (f) =>
+      `Added validation ${f.name}: the master runs check ${f.check} every ${f.every} and sends an event when it fails or recovers. To see the results: netq show validation ${f.name}`,
+  ),
+  'blueprint-added': defineMessage(
+    { cables: numberFactSchema },
+    (f) =>
+      `Saved the blueprint with ${pluralize(f.cables, 'link')}. To compare it with the actual cabling: netq check topology`,
+  ),
+  'blueprint-deleted': fixedMessage('Deleted the blueprint.'),
+  'validation-deleted': defineMessage(named, (f) => `Deleted validation ${f.name}.`),
+
+  // Notifier settings.
+  'item-added': defineMessage(
+    { what: safeNameSchema, name: safeTextSchema },
+    (f) => `Added ${f.what} ${f.name}.`,
+  ),
+  'item-changed': defineMessage(
+    { what: safeNameSchema, name: safeTextSchema },
+    (f) => `Updated ${f.what} ${f.name}.`,
+  ),
+  'item-deleted': defineMessage(
+    { what: safeNameSchema, name: safeTextSchema },
+    (f) => `Deleted ${f.what} ${f.name}.`,
+  ),
+  'silence-added': defineMessage(
+    { name: safeTextSchema, key: safeTextSchema, value: safeTextSchema, until: safeTextSchema },
+    (f) =>
+      `Added silence ${f.name}: events with ${f.key} ${f.value} are not sent until ${f.until}. To list silenced events: netq show notifications`,
+  ),
+  'log-level-set': defineMessage(
+    { level: safeTextSchema },
+    (f) => `Set the notifier log level to ${f.level}.`,
+  ),
+  'log-level-deleted': fixedMessage('Reset the notifier log level to the default, info.'),
+  'syslog-set': defineMessage(server, (f) => `Syslog notifications are now also sent to ${f.server}.`),
+  'syslog-deleted': fixedMessage('Removed the remote syslog server.'),
+  'used-by-all': defineMessage(
+    { servers: numberFactSchema },
+    (f) => `The change applies to all ${f.servers} servers.`,
+  ),
+
+  // Notifier service.
+  'test-taken': defineMessage(named, (f) => `${f.name} accepted the test notification`),
+  'notifier-runs': defineMessage(
+    { pid: numberFactSchema },
+    (f) => `netq-notifier is running (pid ${f.pid}).`,
+  ),
+  'notifier-ran-already': defineMessage(
+    { pid: numberFactSchema },
+    (f) => `netq-notifier is already running (pid ${f.pid}).`,
+  ),
+  'notifier-stopped': fixedMessage('netq-notifier is not running.'),
+  'notifier-told': defineMessage(
+    { do: z.enum(['start', 'stop', 'restart']) },
+    (f) =>
+      `${{ start: 'Starting', stop: 'Stopping', restart: 'Restarting' }[f.do]} netq-notifier... Success!`,
+  ),
+})
+
+export type CommandResult = CatalogValue<typeof commandResults>
+
+/**
+ * Formats one line per result. With `json`, each line is a message object and the last has the exit status,
+ * as in the output of a long-running command.
+ */
+export function formatCommandResults(
+  request: { readonly json?: boolean } | undefined,
+  results: readonly CommandResult[],
+  exit: number = EXIT_STATUS.success,
+) {
+  const lines =
+    request?.json === true
+      ? [...results.map((result) => toSafeJson(commandResults.toMessage(result))), formatJsonExitLine(exit)]
+      : results.map(commandResults.format)
+  return lines.map((line) => `${line}\n`).join('')
+}
+
+/** The last line of every JSON Lines response. */
+export const formatJsonExitLine = (exit: number) => JSON.stringify({ exit })

@@ -1,0 +1,338 @@
+import { z } from 'zod'
+import { formatAge } from '../../text/format/duration.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { toPrintable, truncatePrintable } from '../../text/format/table.ts'
+import {
+  booleanFactSchema,
+  numberFactSchema,
+  optionalField,
+  safeNameSchema,
+  safeTextSchema,
+  textListSchema,
+} from '../schemas.ts'
+import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
+import { quotaReasons } from './quota-reasons.ts'
+
+const formatSeconds = (seconds: number) => formatAge(Math.round(seconds * 1000))
+
+/** A formatted UTC timestamp. */
+const timestamp = z.string().max(40)
+
+/** Each server has its own history, so results from it name the server. */
+const source = ({ server }: { readonly server: string }) => `(source: ${server})`
+
+/** The first few hosts and the number omitted, so that warnings do not push the table off the screen. */
+const hostSample = <S extends z.ZodRawShape>(fields: S) => ({
+  hosts: z.array(z.object({ hostname: safeNameSchema, ...fields })).readonly(),
+  more: numberFactSchema,
+})
+interface HostSample<T> {
+  readonly hosts: readonly (T & { readonly hostname: string })[]
+  readonly more: number
+}
+function formatHosts<T>({ hosts, more }: HostSample<T>, describe: (host: T) => string): string {
+  const entries = hosts.map((host) => `${toPrintable(host.hostname)} (${describe(host)})`)
+  return [...entries, ...(more > 0 ? [`and ${more} more`] : [])].join(', ')
+}
+const silenceFacts = { silentSeconds: optionalField(numberFactSchema) }
+const formatSilence = ({ silentSeconds }: { readonly silentSeconds?: number | undefined }) =>
+  silentSeconds === undefined ? 'never reported' : formatSeconds(silentSeconds)
+
+/**
+ * Warnings that qualify a query result: stale data, gaps in the history, unhealthy agents and unknown names.
+ * Scripts grep for the uppercase prefix, so it must not change.
+ */
+export const queryWarnings = defineCatalog({
+  // Replication.
+  'no-writes': defineMessage(
+    { seconds: optionalField(numberFactSchema) },
+    (f) =>
+      `NO WRITES: this server is the master but has accepted no writes ${f.seconds === undefined ? 'yet' : `for ${formatSeconds(f.seconds)}`}. Newer changes are spooled on the agents and not shown. For details: netq config ts check`,
+  ),
+  'no-copy': fixedMessage(
+    'STALE: this server has never synced with the master, so an empty result does not mean that there is no data.',
+  ),
+  stale: defineMessage({ seconds: numberFactSchema, ofPast: optionalField(booleanFactSchema) }, (f) =>
+    f.ofPast
+      ? `STALE: history on this server ends ${formatSeconds(f.seconds)} before the requested time. Its netq-history is stopped or lagging, or replication from the master has stalled.`
+      : `STALE: this data is ${formatSeconds(f.seconds)} old. Replication from the master has stalled, or this server's clock is ahead.`,
+  ),
+  'clock-behind': defineMessage(
+    { seconds: numberFactSchema },
+    (f) =>
+      `CLOCK: this server's clock is ${formatSeconds(f.seconds)} behind the master's, so the ages shown are too low by that amount.`,
+  ),
+
+  // History.
+  'as-of': defineMessage(
+    { time: timestamp, server: safeTextSchema },
+    (f) => `PAST: state as of ${f.time} ${source(f)}.`,
+  ),
+  'past-unknown': defineMessage(
+    { from: timestamp, until: timestamp, why: safeTextSchema },
+    (f) =>
+      `PAST: this server has no history from ${f.from} to ${f.until} (${f.why}). Showing the last state before the gap.`,
+  ),
+  changes: defineMessage(
+    { from: timestamp, until: timestamp, server: safeTextSchema },
+    (f) => `PAST: changes from ${f.from} to ${f.until} ${source(f)}.`,
+  ),
+  differences: defineMessage(
+    { from: timestamp, until: timestamp, server: safeTextSchema },
+    (f) => `PAST: differences between ${f.from} and ${f.until} ${source(f)}.`,
+  ),
+  /** Wraps a warning that applies to the earlier of two compared times. */
+  'of-earlier': defineMessage(
+    { time: timestamp, note: safeTextSchema },
+    (f) => `${f.note} This applies to the earlier time, ${f.time}.`,
+  ),
+  'changes-lately': defineMessage(
+    { server: safeTextSchema },
+    (f) =>
+      `PAST: changes in the last hour ${source(f)}. For another time range, add for example: between 3h and 2h`,
+  ),
+  'past-kept': defineMessage(
+    {
+      time: timestamp,
+      days: numberFactSchema,
+      size: safeTextSchema,
+      growth: safeTextSchema,
+      most: safeTextSchema,
+    },
+    (f) =>
+      `PAST: history on this server starts at ${f.time} and is retained for ${pluralize(f.days, 'day')}. It uses ${f.size} of at most ${f.most}${f.growth && ` and grows by ${f.growth} per day`}.`,
+  ),
+  'past-begins': defineMessage(
+    { time: timestamp },
+    (f) => `PAST: history on this server starts at ${f.time}; earlier changes are unknown.`,
+  ),
+  'changes-unknown': defineMessage(
+    { from: timestamp, until: timestamp, why: safeTextSchema },
+    (f) =>
+      `PAST: this server has no history from ${f.from} to ${f.until} (${f.why}). Changes during the gap are dated at its end.`,
+  ),
+  /** A table or host whose history was pruned earlier than the rest. */
+  forgotten: defineMessage({ why: safeTextSchema }, (f) => `FORGOTTEN: ${toPrintable(f.why)}.`),
+  'more-forgotten': defineMessage(
+    { more: numberFactSchema },
+    (f) => `FORGOTTEN: history was pruned for ${f.more} more. For details: netq show storage`,
+  ),
+  'changes-cut': defineMessage(
+    { time: timestamp },
+    (f) =>
+      `INCOMPLETE: too many changes; showing only those since ${f.time}. For earlier changes, query a time range that ends there.`,
+  ),
+
+  'failed-before': defineMessage(
+    { time: timestamp, why: safeTextSchema },
+    (f) =>
+      `PAST: failures with a duration marked "over" already existed at ${f.time}; their start is unknown (${f.why}).`,
+  ),
+
+  // Telemetry servers.
+  'servers-unknown': defineMessage(
+    { why: safeTextSchema },
+    (f) => `UNREADABLE: cannot get the status of the telemetry servers: ${f.why}`,
+  ),
+
+  // Suppressions.
+  suppressed: defineMessage(
+    { name: safeTextSchema, failures: numberFactSchema },
+    (f) => `SUPPRESSED: ${pluralize(f.failures, 'failure')} ignored by suppression ${toPrintable(f.name)}.`,
+  ),
+  'suppression-over': defineMessage(
+    { name: safeTextSchema, failures: numberFactSchema },
+    (f) =>
+      `SUPPRESSED: suppression ${toPrintable(f.name)} no longer applies to ${pluralize(f.failures, 'failure')} that changed after it was added. To delete it: netq config ts del suppression ${toPrintable(f.name)}`,
+  ),
+  'suppression-ended': defineMessage(
+    { name: safeTextSchema },
+    (f) =>
+      `SUPPRESSED: suppression ${toPrintable(f.name)} no longer matches any failure. To delete it: netq config ts del suppression ${toPrintable(f.name)}`,
+  ),
+
+  // Agents.
+  rotten: defineMessage(
+    hostSample(silenceFacts),
+    (f) => `ROTTEN: no heartbeat from ${formatHosts(f, formatSilence)}; the data shown is stale.`,
+  ),
+  /** `writableSeconds` is the time since the cluster resumed accepting writes. */
+  waiting: defineMessage(
+    { ...hostSample(silenceFacts), writableSeconds: numberFactSchema },
+    (f) =>
+      `WAITING: no heartbeat from ${formatHosts(f, formatSilence)}, but the cluster has only been accepting writes again for ${formatSeconds(f.writableSeconds)}; the data shown is stale.`,
+  ),
+  /** `behindSeconds` is negative for a clock that is ahead. */
+  'clocks-wrong': defineMessage(
+    hostSample({ behindSeconds: numberFactSchema }),
+    (f) =>
+      `CLOCK: clock skew on ${formatHosts(f, ({ behindSeconds }) => `${formatSeconds(Math.abs(behindSeconds))} ${behindSeconds > 0 ? 'behind' : 'ahead'}`)}. The times shown are corrected for it. Check NTP there.`,
+  ),
+  /** `read` is true if the table has been collected at least once since the agent started. */
+  unreadable: defineMessage(
+    {
+      table: safeNameSchema,
+      why: safeTextSchema,
+      ...hostSample({ seconds: numberFactSchema, read: booleanFactSchema }),
+    },
+    (f) => {
+      const formatDuration = (host: { readonly seconds: number; readonly read: boolean }) =>
+        host.read
+          ? `for ${formatSeconds(host.seconds)}`
+          : `since the agent started ${formatSeconds(host.seconds)} ago`
+      // Even if this agent never collected the table, rows from its previous run may remain.
+      const rows = f.hosts.some(({ read }) => read)
+        ? 'Rows marked ? are stale, and newer rows are missing.'
+        : 'Rows are missing or, if marked ?, stale.'
+      return `UNREADABLE: cannot collect ${toPrintable(f.table)} on ${formatHosts(f, formatDuration)}: ${f.why}. ${rows}`
+    },
+  ),
+  'more-unreadable': defineMessage(
+    { tables: numberFactSchema },
+    (f) => `UNREADABLE: and ${pluralize(f.tables, 'more table')}; add json to list them all.`,
+  ),
+  'no-rows': defineMessage(hostSample({ rows: numberFactSchema }), (f) => {
+    const entries = f.hosts.map(
+      (host) => `${pluralize(host.rows, 'invalid row')} from ${toPrintable(host.hostname)}`,
+    )
+    const more = f.more > 0 ? [`and others from ${pluralize(f.more, 'more host')}`] : []
+    return `UNREADABLE: skipped ${[...entries, ...more].join(', ')}.`
+  }),
+  'no-room': defineMessage(hostSample({}), (f) => {
+    const names = f.hosts.map(({ hostname }) => toPrintable(hostname))
+    const hosts = [...names, ...(f.more > 0 ? [pluralize(f.more, 'more host')] : [])].join(', ')
+    return `INCOMPLETE: the result is too large; rows were omitted for ${hosts}. Query one host at a time.`
+  }),
+  'left-out': defineMessage(
+    hostSample({ table: safeNameSchema, rows: numberFactSchema }),
+    (f) =>
+      `INCOMPLETE: rows not collected on ${formatHosts(f, ({ table, rows }) => `${rows} in ${toPrintable(table)}`)}. The limit is \`rows_per_table\` in the node's netq.yml.`,
+  ),
+  /** A second agent claims the hostname of an enrolled host. */
+  'name-asked-for': defineMessage(
+    {
+      hostname: safeNameSchema,
+      seconds: numberFactSchema,
+      address: optionalField(safeTextSchema),
+      fingerprint: optionalField(safeTextSchema),
+    },
+    (f) => {
+      const from = f.address === undefined ? '' : `self-reported address ${f.address}, `
+      const identity = f.fingerprint === undefined ? 'no secret' : `fingerprint ${f.fingerprint}`
+      return (
+        `ASKING: another agent (${from}${identity}) has been claiming the hostname ${toPrintable(f.hostname)} for ${formatSeconds(f.seconds)}; ` +
+        `its data is rejected. If that node was reinstalled: netq config ts accept agent ${toPrintable(f.hostname)}`
+      )
+    },
+  ),
+  'more-names-asked-for': defineMessage(
+    { agents: numberFactSchema },
+    (f) => `ASKING: and ${f.agents} more. To list them: netq config ts show enrollment`,
+  ),
+  'new-hosts-wait': defineMessage(
+    { hosts: numberFactSchema },
+    (f) =>
+      `ASKING: ${pluralize(f.hosts, 'new host is', 'new hosts are')} waiting for approval. For details: netq config ts show enrollment`,
+  ),
+  limited: defineMessage(
+    { hostname: safeNameSchema, seconds: numberFactSchema, why: quotaReasons.schema },
+    (f) =>
+      `LIMITED: updates from ${toPrintable(f.hostname)} have been rejected for ${formatSeconds(f.seconds)}: ${quotaReasons.format(f.why)}. The agent is spooling them. To see the limits: netq config ts show limits`,
+  ),
+  'more-limited': defineMessage(
+    { hosts: numberFactSchema },
+    (f) => `LIMITED: and ${pluralize(f.hosts, 'more host')}`,
+  ),
+  'hellos-late': defineMessage(
+    { hellos: numberFactSchema, seconds: numberFactSchema },
+    (f) =>
+      `LIMITED: ${pluralize(f.hellos, 'connection attempt')} by new hosts ${f.hellos === 1 ? 'was' : 'were'} deferred, most recently ${formatSeconds(f.seconds)} ago. See the limits hosts and new-hosts: netq config ts show limits`,
+  ),
+
+  // Query arguments.
+  'not-asked': defineMessage(
+    { hosts: numberFactSchema, of: numberFactSchema },
+    (f) =>
+      `LEFT OUT: ${f.hosts} of ${f.of} hosts did not match the host filter and ${f.hosts === 1 ? 'was' : 'were'} not checked.`,
+  ),
+  'unknown-host': defineMessage(
+    { hostname: safeTextSchema },
+    (f) => `UNKNOWN: no agent named ${truncatePrintable(f.hostname)} has ever reported to these servers.`,
+  ),
+  /** A server that was replaced, or emptied when HA was turned off, is healthy but has no data. */
+  'no-agents': fixedMessage(
+    'NO AGENTS: no agent has reported to this server, so it has no network data. To check its cluster membership: netq config ts show server',
+  ),
+  'unknown-state': defineMessage(
+    { state: safeTextSchema, states: textListSchema },
+    (f) =>
+      `UNKNOWN: ${truncatePrintable(f.state)} is not a valid state. Valid states: ${f.states.join(', ')}.`,
+  ),
+  /** `instead` lists the first few existing values. */
+  'unknown-value': defineMessage(
+    { what: safeTextSchema, value: safeTextSchema, instead: textListSchema, more: numberFactSchema },
+    (f) => {
+      const more = f.more > 0 ? ` and ${f.more} more` : ''
+      const alternatives =
+        f.instead.length === 0
+          ? ''
+          : `; known values: ${f.instead.map((value) => truncatePrintable(value)).join(', ')}${more}`
+      const noun = f.what === 'kind of interfaces' ? 'interface kind' : f.what
+      return `UNKNOWN: ${noun} ${truncatePrintable(f.value)} was not found on the selected hosts${alternatives}.`
+    },
+  ),
+
+  'no-validation': defineMessage(
+    { name: safeTextSchema, instead: textListSchema },
+    (f) =>
+      `UNKNOWN: there is no validation named ${truncatePrintable(f.name)}. Available validations: ${f.instead.join(', ')}.`,
+  ),
+
+  'no-blueprint': fixedMessage(
+    'NO BLUEPRINT: the expected topology is not defined. To define it: netq config ts add blueprint <file>',
+  ),
+  'no-own-checks': fixedMessage(
+    'NO CHECKS: no custom checks are defined. Add them as files in /etc/netq/checks.d on any server.',
+  ),
+
+  // SQL.
+  'read-as-netql': defineMessage(
+    { sql: safeTextSchema },
+    (f) => `NETQL: the query was translated to the SQL \`${f.sql}\`.`,
+  ),
+  'query-cut': defineMessage(
+    { rows: numberFactSchema },
+    (f) => `INCOMPLETE: the result was truncated to ${pluralize(f.rows, 'row')}. Narrow the query.`,
+  ),
+
+  // Interface statistics.
+  'samples-late': defineMessage(
+    { seconds: numberFactSchema },
+    (f) =>
+      `BEHIND: netq-stats-pushd has not yet written the last ${formatSeconds(f.seconds)} of samples to this server's InfluxDB.`,
+  ),
+  'statistics-off': defineMessage(
+    { hostname: optionalField(safeTextSchema) },
+    (f) =>
+      `OFF: ${f.hostname === undefined ? 'no agent is collecting' : `${truncatePrintable(f.hostname)} is not collecting`} interface statistics. To enable them, run netq config add stats on the node, then: netq config restart agent`,
+  ),
+})
+
+export type QueryWarning = CatalogValue<typeof queryWarnings>
+
+/** True if the operator named something that does not exist, which makes the command exit with 1. */
+export const isNotFoundWarning = ({ code }: QueryWarning) => NOT_FOUND_CODES.includes(code)
+const NOT_FOUND_CODES: readonly QueryWarning['code'][] = [
+  'unknown-host',
+  'unknown-state',
+  'unknown-value',
+  'no-validation',
+]
+
+/** Formats one warning per line. */
+export const formatWarnings = (warnings: readonly QueryWarning[]) =>
+  warnings.map((warning) => queryWarnings.format(warning)).join('\n')
+
+/** Returns the `notes` key of a JSON result, which is omitted if there are no warnings. */
+export const warningsToJson = (warnings: readonly QueryWarning[]) =>
+  warnings.length > 0 ? { notes: warnings.map(queryWarnings.toMessage) } : {}

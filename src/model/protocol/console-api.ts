@@ -1,0 +1,120 @@
+/**
+ * The web console's own API, in addition to the REST API. The browser bundle imports this file, so it must
+ * have no imports. Times are in epoch seconds, and null means unknown.
+ */
+
+/** The console serves HTTPS. The plain port, which NetQ uses, only redirects to it. */
+export const CONSOLE_PORT = 9443
+export const CONSOLE_PLAIN_PORT = 9000
+
+/** The OpenAPI description that marks a timestamp field. The console shows such fields as ages. */
+export const EPOCH_SECONDS_DESCRIPTION = 'seconds since the epoch'
+
+/** Response of GET /console/session. */
+export interface ConsoleSession {
+  readonly user: string
+  /** True if the user may make changes through this server. */
+  readonly administers: boolean
+  readonly server: string
+  readonly version: string
+}
+
+/**
+ * POST /console/command: the arguments after `netq`. Streams CommandOutputChunk lines, the exit status last.
+ */
+export interface ConsoleCommandRequest {
+  readonly words: readonly string[]
+}
+
+/** A chunk of a command's stdout or stderr, or its exit status. */
+export type CommandOutputChunk =
+  | { readonly out: string }
+  | { readonly err: string }
+  | { readonly exit: number }
+
+/**
+ * Request of POST /console/action: an administrative command, without `yes`, `dry-run` or `json`. The
+ * response streams one AdminActionEvent per line and ends with the result.
+ */
+export interface AdminActionRequest extends ConsoleCommandRequest {
+  /** If true, only reports the plan, and fails if the command has none. If false, confirms the command. */
+  readonly preview: boolean
+}
+
+/** A progress step or an error, with a code from the message catalogs. */
+export interface AdminActionStep {
+  readonly code: string
+  readonly facts: Readonly<Record<string, unknown>>
+  readonly sentence: string
+}
+
+export interface AdminActionResult {
+  /** `previewed`: nothing was changed, and the action can be applied. `unknown`: it may have been applied. */
+  readonly outcome: 'succeeded' | 'previewed' | 'failed' | 'unknown'
+}
+
+export type AdminActionEvent = { readonly step: AdminActionStep } | { readonly result: AdminActionResult }
+
+/** Response of GET /console/completion?word=...&word=...: completions for the last word. */
+export interface ConsoleCompletion {
+  readonly candidates: readonly string[]
+}
+
+/** Response of GET /console/cluster: the cluster state as this server sees it. */
+export interface ConsoleClusterStatus {
+  /** The reporting server, and the time of the report. */
+  readonly self: string
+  readonly at: number
+  /** True if HA is on. */
+  readonly formed: boolean
+  /** The result of `netq config ts check`. */
+  readonly state: 'in order' | 'degraded' | 'no writes' | 'not known'
+  readonly writesTaken: boolean | null
+  readonly reasons: readonly string[]
+  readonly servers: readonly ConsoleServerStatus[]
+  /** A short summary of the agents; null if the local store is unavailable. */
+  readonly agents: string | null
+  /** The Sentinels that agree on the master, the total, and the quorum. Null if HA is off. */
+  readonly sentinels: { readonly agree: number; readonly all: number; readonly needed: number } | null
+}
+
+export interface ConsoleServerStatus {
+  readonly server: string
+  readonly role: string
+  readonly status: string
+  /** 0 for healthy, 1 for transient, 2 if an operator must act. */
+  readonly grade: 0 | 1 | 2 | null
+  readonly since: number | null
+  /** True if the process responds. */
+  readonly redis: boolean | null
+  readonly sentinel: boolean | null
+  /** The number of Fresh agents that have reported to this server since it became the master. */
+  readonly agents: number | null
+  /** For a replica, the time since the master last heard from it. */
+  readonly lagSeconds: number | null
+  /** The total number of batches applied. The console derives a rate from successive values. */
+  readonly applied: number | null
+  readonly version: string | null
+  /** Memory and disk usage in bytes. */
+  readonly room: {
+    readonly memoryUsed: number
+    readonly memoryMax: number
+    readonly diskFree: number
+    readonly diskTotal: number
+  } | null
+}
+
+/** Response of GET /console/changes: recent changes of master, newest first. */
+export interface ConsoleMasterChanges {
+  readonly changes: readonly {
+    readonly time: number
+    /** Empty if there was no previous master. */
+    readonly from: string
+    readonly to: string
+    readonly why: string
+    /** The duration of the write outage, if known. */
+    readonly gapSeconds: number | null
+    /** Batches that agents resent because they got no reply. Each was applied only once. */
+    readonly resent: number
+  }[]
+}

@@ -1,0 +1,116 @@
+import { formatAge } from '../text/format/duration.ts'
+import { convertTimesToSeconds } from '../text/format/json.ts'
+import { formatTable } from '../text/format/table.ts'
+import { listReceivers, type Receiver, redactIntegration } from './channels/index.ts'
+import { formatSyslogUrl } from './channels/syslog.ts'
+import type { NotifierSettings } from './config/parse.ts'
+import type { FilterRule } from './config/schema.ts'
+import type { ReceiverStatus } from './dispatch/receiver-queue.ts'
+import type { NotifierStatus } from './status-file.ts'
+
+/** The notifier updates its status every 2 s. An older status is shown with a warning. */
+const MAX_STATUS_AGE_MS = 10_000
+
+/** A healthy receiver occasionally lags by this much. */
+const MAX_NORMAL_LAG_MS = 30_000
+
+export interface NotifierOverview {
+  readonly running: boolean
+  /** True if this server is the master, whose notifier does the sending. */
+  readonly master: boolean
+  /** The time since the notifier on another master last updated its status. Absent if it is responsive. */
+  readonly masterSilentSeconds?: number | undefined
+  readonly status: NotifierStatus | undefined
+  readonly settings: NotifierSettings
+  /** Each receiver's lag behind the change log, keyed by name. */
+  readonly behind: Readonly<Record<string, { readonly behindMs?: number | undefined }>>
+  /** The errors in the local netq.yml, one line each. */
+  readonly mistakes: readonly string[]
+}
+
+/** Builds the output of `netq config ts show notifier json`, which every user may read. */
+export function toRedactedOverview({ settings, ...rest }: NotifierOverview): object {
+  const overview = {
+    ...rest,
+    // Build f0105f5 has `mistakes` inside `status`, so it appears in both places.
+    status: rest.status && { ...rest.status, mistakes: rest.mistakes },
+    settings: { ...settings, integrations: settings.integrations.map(redactIntegration) },
+  }
+  return convertTimesToSeconds(overview, ['updated', 'lastSent', 'since', 'time', 'until']) as object
+}
+
+/** Builds the output of `netq config ts show notifier`. */
+export function formatNotifierOverview(overview: NotifierOverview, logFile: string, now: number): string {
+  const { running, master, masterSilentSeconds, status, settings, behind, mistakes: errors } = overview
+  const isMasterSending = !master && masterSilentSeconds === undefined
+  const { filters, silences, logLevel } = settings
+  const receivers = listReceivers(settings).map((receiver) => {
+    const { name, type, severity, ...rest } = describeReceiver(receiver, logFile)
+    const details = Object.entries(rest).map(([key, value]) => `${key}: ${value}`)
+    const receiverStatus = status?.sends
+      ? formatReceiverStatus(status.lanes[receiver.name], now)
+      : formatLag(behind[receiver.name]?.behindMs, isMasterSending)
+    return [name ?? receiver.name, type ?? receiver.type, severity ?? '-', details.join(', '), receiverStatus]
+  })
+  const filterRows = filters.map(({ name, rule, output, terminateOnMatch }) => {
+    const outputs = typeof output === 'string' ? output : output.join(', ') || 'syslog only'
+    return [name, formatRule(rule), terminateOnMatch ? outputs : `${outputs} (continue)`]
+  })
+  const sections = [
+    `${formatState(overview)}\nLog level: ${logLevel}\n`,
+    ...(running && status && now - status.updated > MAX_STATUS_AGE_MS
+      ? [`Its status was last updated ${formatAge(now - status.updated)} ago; it may be hung.\n`]
+      : []),
+    ...errors.map((error) => `${error}\n`),
+    `\n${formatTable(['Integration', 'Type', 'Severity', 'Details', 'Status'], receivers)}`,
+    `\n${formatTable(['Filter', 'Rule', 'Output'], filterRows)}`,
+  ]
+  const active = silences.filter(({ until }) => until > now)
+  if (active.length > 0) {
+    const rows = active.map(({ name, rule, until }) => [name, formatRule(rule), formatAge(until - now)])
+    sections.push(`\n${formatTable(['Silence', 'Rule', 'Ends In'], rows)}`)
+  }
+  return sections.join('')
+}
+
+function describeReceiver(receiver: Receiver, logFile: string): Record<string, string> {
+  if (receiver.type === 'syslog') return { file: logFile }
+  if (receiver.type === 'syslog-server') return { server: formatSyslogUrl(receiver.server) }
+  return redactIntegration(receiver)
+}
+
+function formatState(overview: NotifierOverview): string {
+  const { running, master, masterSilentSeconds: silentSeconds, status } = overview
+  if (!running) {
+    const consequence = master ? ', which is the master: no notifications are being sent' : ''
+    return `netq-notifier is not running on this server${consequence}. To start it: netq config ts start notifier`
+  }
+  if (silentSeconds !== undefined)
+    return `netq-notifier is running; the notifier on the master has been unresponsive for ${formatAge(silentSeconds * 1000)}: no notifications are being sent.`
+  if (status?.sends)
+    return 'netq-notifier is running; this server is the master and is sending notifications.'
+  return master
+    ? 'netq-notifier is running; this server is the master but is not sending notifications yet.'
+    : 'netq-notifier is running on standby; the master sends the notifications.'
+}
+
+function formatReceiverStatus(receiverStatus: ReceiverStatus | undefined, now: number): string {
+  if (!receiverStatus) return '-'
+  const { trouble, refused, lastSent } = receiverStatus
+  if (trouble) return `failing for ${formatAge(now - trouble.since)}: ${trouble.problem}`
+  if (refused && (lastSent ?? 0) <= refused.time)
+    return `last notification rejected ${formatAge(now - refused.time)} ago: ${refused.problem}`
+  return lastSent === undefined ? 'nothing sent yet' : `ok, last sent ${formatAge(now - lastSent)} ago`
+}
+
+/** Describes a receiver by its cursor lag. On a standby server, this reveals a hung master notifier. */
+function formatLag(behindMs: number | undefined, isMasterSending: boolean): string {
+  if (behindMs === undefined) return '-'
+  if (behindMs < MAX_NORMAL_LAG_MS) return isMasterSending ? 'sent by the master' : 'not sending'
+  return `${formatAge(behindMs)} behind${isMasterSending ? '; check the notifier on the master' : ''}`
+}
+
+function formatRule(rule: FilterRule): string {
+  const conditions = Object.entries(rule).map(([key, value]) => `${key}: ${value}`)
+  return conditions.join(', ') || '(everything)'
+}

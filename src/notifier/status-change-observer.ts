@@ -1,0 +1,224 @@
+import { computeFreeSpaceFractions, LOW_FREE_SPACE_FRACTION } from '../model/cluster/cluster-view-schema.ts'
+import { LIMIT_REACHED_KEY, UNREADABLE_TABLE_KEY_PREFIX } from '../model/events/system-events.ts'
+import { QUOTA_VIOLATION_TTL_MS, type QuotaViolation, quotaReasons } from '../model/messages/quota-reasons.ts'
+import { serverStatuses, stripVolatileFacts } from '../model/messages/server-status.ts'
+import type { ClusterView } from '../model/protocol/local-api.ts'
+import type { AgentRecord, StoreHealth } from '../model/queries/store-reader.ts'
+import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../model/settings/enrollment.ts'
+import { findTable } from '../tables/index.ts'
+import type { ObservedStatusRow } from './store/notifier-store.ts'
+
+/** Returns an agent's status, such as Fresh or Rotten. See query/core/agent-liveness.ts. */
+export type AgentStatusGetter = (agent: AgentRecord, health: StoreHealth, now: number) => { status: string }
+
+/** Lists the tables that agents cannot read. `since` is server time, in milliseconds since the epoch. */
+export type UnreadableTableLister = (agents: readonly AgentRecord[]) => readonly {
+  readonly hostname: string
+  readonly table: string
+  readonly since: number
+  readonly reason: string
+}[]
+
+/** The state that the master's notifier sees in one poll. Times are milliseconds since the epoch. */
+export interface ObservedClusterState {
+  readonly agents: readonly AgentRecord[]
+  readonly asking: readonly PendingAgent[]
+  readonly health: StoreHealth
+  readonly view: ClusterView
+  readonly now: number
+}
+
+/** Rows as JSON, keyed by `<table>\t<host>\t<key>`. */
+type StoredRows = Readonly<Record<string, string>>
+type ObservedRow = Readonly<Record<string, unknown>>
+type AgentObservation = Omit<ObservedStatusRow, 'table'>
+
+/** Low memory or disk space recovers only above this free ratio, to prevent flapping. */
+const RECOVERED_FREE_RATIO = 0.15
+/**
+ * A table is reported only after it has been unreadable for this long: three consecutive polls that time out
+ * (every 15 s, with a 10 s timeout). Recovery needs the same time, so that an intermittent failure does not
+ * flap.
+ */
+const UNREADABLE_HOLD_MS = 45_000
+const MAX_LISTED_HOSTS = 5
+/** The hostname under which cluster-wide observations are stored. */
+export const CLUSTER_PSEUDO_HOST = 'cluster'
+
+/**
+ * Compares the current state with the stored observations and returns the rows that changed. A server's
+ * status must be the same in two consecutive polls, which hides transient states during startup and
+ * switchover.
+ */
+export class StatusChangeObserver {
+  private readonly getAgentStatus: AgentStatusGetter
+  private readonly listUnreadableTables: UnreadableTableLister
+  private previousServerRows = new Map<string, string>()
+  /** The time at which each table reported as unreadable became readable again, keyed by `<host>\t<key>`. */
+  private readonly readableSince = new Map<string, number>()
+
+  constructor(getAgentStatus: AgentStatusGetter, listUnreadableTables: UnreadableTableLister) {
+    this.getAgentStatus = getAgentStatus
+    this.listUnreadableTables = listUnreadableTables
+  }
+
+  findChanges(snapshot: ObservedClusterState, observed: StoredRows): ObservedStatusRow[] {
+    const desired = new Map<string, ObservedStatusRow>()
+    const put = (table: string, host: string, key: string, row: object | undefined) =>
+      desired.set(`${table}\t${host}\t${key}`, { table, host, key, row })
+    for (const agent of snapshot.agents) {
+      const { status } = this.getAgentStatus(agent, snapshot.health, snapshot.now)
+      put('agent', agent.hostname, agent.hostname, { status })
+    }
+    for (const { hostname, limited } of snapshot.agents) {
+      const previous = parseObservedRow(observed, `agent\t${hostname}\t${LIMIT_REACHED_KEY}`)
+      const row = toLimitRow(limited, snapshot.now, previous)
+      if (row) put('agent', hostname, LIMIT_REACHED_KEY, row)
+    }
+    for (const entry of this.findCollectionChanges(snapshot, observed))
+      put('agent', entry.host, entry.key, entry.row)
+    const known = (host: string, key: string) => parseObservedRow(observed, `cluster\t${host}\t${key}`)
+    for (const row of this.getStableServerRows(snapshot.view))
+      put('cluster', row.server, `server ${row.server}`, row.row)
+    for (const { server, room } of snapshot.view.servers) {
+      if (!room) continue
+      const { memory, disk } = computeFreeSpaceFractions(room)
+      put('cluster', server, `memory ${server}`, toCapacityRow(memory, known(server, `memory ${server}`)))
+      put('cluster', server, `disk ${server}`, toCapacityRow(disk, known(server, `disk ${server}`)))
+    }
+    for (const { server, held } of snapshot.view.servers) {
+      const before = known(server, `held ${server}`)
+      if (held && (before || held.length > 0))
+        put('cluster', server, `held ${server}`, toHostListRow('held', held, before))
+    }
+    for (const { key, hosts } of groupPendingAgents(snapshot))
+      put('cluster', CLUSTER_PSEUDO_HOST, key, toHostListRow('asked', hosts, known(CLUSTER_PSEUDO_HOST, key)))
+    const { lastChange } = snapshot.view
+    // Do not rewrite a recorded master change: its write gap becomes inexact once the log is trimmed.
+    if (lastChange && known(CLUSTER_PSEUDO_HOST, 'master')?.at !== lastChange.time) {
+      const { time, to, why, gap, exact, stopped } = lastChange
+      const writeGap = gap === undefined ? {} : { gapMs: gap, exact, stopped }
+      put('cluster', CLUSTER_PSEUDO_HOST, 'master', { master: to, why, gapMs: null, ...writeGap, at: time })
+    }
+    const isChanged = ({ table, host, key, row }: ObservedStatusRow) =>
+      (observed[`${table}\t${host}\t${key}`] ?? '') !== (row ? JSON.stringify(row) : '')
+    return [...this.findRemovedRows(snapshot, observed), ...desired.values()].filter(isChanged)
+  }
+
+  /** Returns the tables that became unreadable or recovered. */
+  private findCollectionChanges(snapshot: ObservedClusterState, observed: StoredRows): AgentObservation[] {
+    const unreadable = this.listUnreadableTables(snapshot.agents)
+    const toKey = (table: string) => `${UNREADABLE_TABLE_KEY_PREFIX}${table}`
+    const isReported = (host: string, key: string) =>
+      parseObservedRow(observed, `agent\t${host}\t${key}`)?.state === 'unreadable'
+    const fresh = new Set(
+      snapshot.agents
+        .filter((agent) => this.getAgentStatus(agent, snapshot.health, snapshot.now).status === 'Fresh')
+        .map(({ hostname }) => hostname),
+    )
+    // Skip unresponsive hosts, which are already reported as such.
+    const failures = unreadable
+      .filter(({ table, hostname }) => findTable(table) && fresh.has(hostname))
+      .filter(({ since }) => snapshot.now - since >= UNREADABLE_HOLD_MS)
+      .map(({ hostname, table, reason }) => {
+        return { host: hostname, key: toKey(table), row: { state: 'unreadable', why: reason } }
+      })
+    const stillUnreadable = new Set(unreadable.map(({ hostname, table }) => `${hostname}\t${toKey(table)}`))
+    const agents = new Map(snapshot.agents.map((agent) => [agent.hostname, agent]))
+    const recoveries = Object.keys(observed).flatMap((field): AgentObservation[] => {
+      const [table, host = '', key = ''] = field.split('\t')
+      const agent = agents.get(host)
+      if (
+        table !== 'agent' ||
+        !key.startsWith(UNREADABLE_TABLE_KEY_PREFIX) ||
+        !agent ||
+        !isReported(host, key)
+      )
+        return []
+      const tableKey = `${host}\t${key}`
+      // An unresponsive host gives no evidence of recovery.
+      if (stillUnreadable.has(tableKey) || !fresh.has(host)) {
+        this.readableSince.delete(tableKey)
+        return []
+      }
+      // An older agent does not report collection health, so delete the row instead of reporting a recovery.
+      if (!agent.info.unreadable) return [{ host, key, row: undefined }]
+      const since = this.readableSince.get(tableKey) ?? snapshot.now
+      this.readableSince.set(tableKey, since)
+      if (snapshot.now - since < UNREADABLE_HOLD_MS) return []
+      this.readableSince.delete(tableKey)
+      return [{ host, key, row: { state: 'readable' } }]
+    })
+    // The failure reason can change with every poll, so report each table only once.
+    return [...failures.filter(({ host, key }) => !isReported(host, key)), ...recoveries]
+  }
+
+  private getStableServerRows({ servers }: ClusterView): { server: string; row: object }[] {
+    const rows = servers.map(({ server, status, role }) => ({
+      server,
+      row: { status: serverStatuses.format(stripVolatileFacts(status)), code: status.code, role },
+    }))
+    const texts = new Map(rows.map(({ server, row }) => [server, JSON.stringify(row)]))
+    const stable = rows.filter(({ server }) => this.previousServerRows.get(server) === texts.get(server))
+    this.previousServerRows = texts
+    return stable
+  }
+
+  /** Returns deletions for the rows of removed agents and replaced servers. */
+  private findRemovedRows({ agents, view }: ObservedClusterState, observed: StoredRows): ObservedStatusRow[] {
+    const hosts = new Set(agents.map(({ hostname }) => hostname))
+    const servers = new Set(view.servers.map(({ server }) => server))
+    return Object.keys(observed).flatMap((field) => {
+      const [table = '', host = '', key = ''] = field.split('\t')
+      const exists = table === 'agent' ? hosts.has(host) : host === CLUSTER_PSEUDO_HOST || servers.has(host)
+      return exists ? [] : [{ table, host, key, row: undefined }]
+    })
+  }
+}
+
+/** Splits the agents pending approval into those that claim a known hostname and those with a new one. */
+function groupPendingAgents({
+  asking,
+  agents,
+  now,
+}: ObservedClusterState): { key: string; hosts: string[] }[] {
+  const known = new Set(agents.map(({ hostname }) => hostname))
+  const recent = asking
+    .filter((entry) => now - entry.asked < PENDING_AGENT_ACTIVE_MS)
+    .map(({ hostname }) => hostname)
+  return [
+    { key: 'names', hosts: recent.filter((host) => known.has(host)) },
+    { key: 'enrolment', hosts: recent.filter((host) => !known.has(host)) },
+  ]
+}
+
+/**
+ * Builds one row for a whole list of hosts, because an attacker can claim every hostname or use many
+ * addresses. The list is frozen when the condition begins.
+ */
+function toHostListRow(activeState: 'asked' | 'held', hosts: readonly string[], previous?: ObservedRow) {
+  const state = hosts.length > 0 ? activeState : 'quiet'
+  if (previous?.state === state) return previous
+  const overflow = hosts.length > MAX_LISTED_HOSTS ? [`${hosts.length - MAX_LISTED_HOSTS} more`] : []
+  return { state, detail: [...hosts.slice(0, MAX_LISTED_HOSTS), ...overflow].join(', ') }
+}
+
+/** Returns a host's quota state, or undefined if it has never reached a limit. */
+function toLimitRow(limited: QuotaViolation | undefined, now: number, previous?: ObservedRow) {
+  const isLimited = limited !== undefined && now - limited.last < QUOTA_VIOLATION_TTL_MS
+  if (!isLimited) return previous && { state: 'free' }
+  // The limit that was hit can change with every batch, so keep the first reason.
+  if (previous?.state === 'limited') return previous
+  return { state: 'limited', why: quotaReasons.format(limited.limitation) }
+}
+
+function toCapacityRow(free: number, previous?: ObservedRow): object {
+  const low = free < LOW_FREE_SPACE_FRACTION || (previous?.state === 'low' && free < RECOVERED_FREE_RATIO)
+  if ((previous?.state === 'low') === low && previous) return previous
+  return { state: low ? 'low' : 'ok', detail: `${Math.max(0, Math.round(free * 100))} % free` }
+}
+
+function parseObservedRow(observed: StoredRows, field: string): ObservedRow | undefined {
+  const text = observed[field]
+  return text === undefined ? undefined : (JSON.parse(text) as ObservedRow)
+}

@@ -1,0 +1,193 @@
+import { findNewestChanges, type HistoryRange, type RowTransition } from '../../history/read/change-scan.ts'
+import { readPrunedHistory } from '../../history/read/point-in-time-reader.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
+import { buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
+import { parseStoredRow } from '../../store/read/stored-row.ts'
+import type { StoredRow, Table } from '../../tables/core/table.ts'
+import { findTable, getTableTitle } from '../../tables/index.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
+import {
+  buildCollectionWarnings,
+  buildPrunedHistoryWarnings,
+  listUnreadableTables,
+  MissingRowTracker,
+} from '../core/collection-warnings.ts'
+import {
+  type AvailableHistoryRange,
+  buildUnknownHostWarnings,
+  createHostFilter,
+  type HistoryAccess,
+  type QueryDataSources,
+  type QueryParams,
+} from '../core/handler.ts'
+import { parseTimeRange } from '../core/time-range.ts'
+
+const DEFAULT_RANGE_MS = 3_600_000
+/** These limits bound netqd's memory, and keep the response within the CLI's timeout. */
+export const MAX_CHANGES_PER_RESULT = 2000
+export const CHANGE_SCAN_TIMEOUT_MS = 3000
+
+/** A row change from the history, with its rows parsed. */
+export interface ParsedChange {
+  readonly hostname: string
+  readonly table: Table
+  readonly before?: StoredRow | undefined
+  readonly after?: StoredRow | undefined
+  /** The time the agent observed the change, in ms since the epoch on the master's clock. */
+  readonly changed: number
+}
+
+/** The items selected from a range of history, newest first. */
+export interface HistoryScanResult<T> {
+  readonly items: readonly T[]
+  readonly count: number
+  readonly isTruncated: boolean
+  readonly range: AvailableHistoryRange
+  readonly warnings: readonly QueryWarning[]
+}
+
+/**
+ * Reads the changes to the given tables in the query's time range, newest first.
+ * @param filter returns the change, possibly narrowed, or undefined to skip it
+ */
+export async function readChanges(
+  tables: readonly Table[],
+  params: QueryParams,
+  sources: QueryDataSources,
+  now: number,
+  filter: (change: ParsedChange) => ParsedChange | undefined = (change) => change,
+): Promise<HistoryScanResult<ParsedChange>> {
+  const missing = new MissingRowTracker()
+  const scan = await scanHistory(tables, params, sources, now, (transition) => {
+    const change = parseTransition(transition)
+    if (!change) missing.record(transition.hostname, 'no-row')
+    return change && filter(change)
+  })
+  return { ...scan, warnings: [...scan.warnings, ...missing.warnings] }
+}
+
+/**
+ * Scans the changes in the query's time range and collects the items that `select` returns.
+ * @param serverTables additional tables that servers write, rather than agents
+ */
+export async function scanHistory<T>(
+  tables: readonly Table[],
+  params: QueryParams,
+  { history }: QueryDataSources,
+  now: number,
+  select: (transition: RowTransition) => T | undefined,
+  serverTables: readonly string[] = [],
+): Promise<HistoryScanResult<T>> {
+  const { range, warnings: rangeWarnings } = resolveChangeRange(params, tables, history, now)
+  const matchesHost = createHostFilter(params.hostname)
+  const servers = serverTables.length > 0 ? range.file.listServerNames() : []
+  // Deduplicate, because a host can have the same name as a server.
+  const hosts = [...new Set([...range.hosts, ...servers])].filter(matchesHost).sort(naturalCompare)
+  const names = [...tables.map(({ name }) => name), ...serverTables]
+  const scan = await scanHistoryRange(range, hosts, names, params, select)
+  if (scan.since === range.to && range.from < range.to) throw new ApiError(apiErrors.create('many-changes'))
+  const warnings = [
+    ...rangeWarnings,
+    ...scan.warnings,
+    ...(hosts.length > 0 ? [] : buildUnknownHostWarnings([], params.hostname, await range.store.health())),
+    ...(await readStaleAgentWarnings(range, tables, matchesHost)),
+  ]
+  return { ...scan, range, warnings }
+}
+
+/** Collects the newest selected items within the scan limits, and warns if those cut the range short. */
+export async function scanHistoryRange<T>(
+  { file, from, to }: AvailableHistoryRange,
+  hosts: readonly string[],
+  tables: readonly string[],
+  { args }: QueryParams,
+  select: (transition: RowTransition) => T | undefined,
+) {
+  const limits = { limit: MAX_CHANGES_PER_RESULT, timeoutMs: CHANGE_SCAN_TIMEOUT_MS }
+  const options = { ...limits, countAll: args.count === true }
+  const { found, count, since } = await findNewestChanges(file, { hosts, tables, from, to }, options, select)
+  const isTruncated = since > from
+  const warnings = isTruncated
+    ? [queryWarnings.create('changes-cut', { time: new Date(since).toISOString() })]
+    : []
+  return { items: found, count, isTruncated, since, warnings }
+}
+
+/** Defaults the time range to the last day, for data that changes rarely or hourly. */
+export function defaultToLastDay(params: QueryParams): QueryParams {
+  const day = { 'text-time': '1d', 'text-endtime': 'now' }
+  return { ...params, args: { ...day, ...params.args } }
+}
+
+/** Returns the available part of the query's time range (default: the last hour), with warnings about it. */
+export function resolveChangeRange(
+  params: QueryParams,
+  tables: readonly Table[],
+  history: HistoryAccess,
+  now: number,
+): { readonly range: AvailableHistoryRange; readonly warnings: readonly QueryWarning[] } {
+  const range = parseTimeRange(params, now)
+  const { from, to } = range ?? { from: now - DEFAULT_RANGE_MS, to: now }
+  const available = history.openRange({ from, to: Math.min(to, now) }, now)
+  // With `around`, the default range is not the last hour, so its times are spelled out.
+  const isDefaultRange = !range && params.args.around !== true
+  const heading = isDefaultRange
+    ? queryWarnings.create('changes-lately', { server: available.server })
+    : queryWarnings.create('changes', toRangeMessageDetails(available))
+  const pruned = buildRetentionWarnings(available, tables, createHostFilter(params.hostname))
+  return { range: available, warnings: [heading, ...available.warnings, ...pruned] }
+}
+
+/** Returns the message details that name a range and the server that it was read from. */
+export const toRangeMessageDetails = ({
+  from,
+  to,
+  server,
+}: HistoryRange & Pick<AvailableHistoryRange, 'server'>) => ({
+  from: formatIsoSeconds(from),
+  until: formatIsoSeconds(to),
+  server,
+})
+
+/** Parses the rows of a stored change. Returns undefined if either is malformed. */
+export function parseTransition(
+  { hostname, table, at, changed, before, after }: RowTransition,
+  parseRow = parseStoredRow,
+): ParsedChange | undefined {
+  const toRow = (row: string | undefined) =>
+    row === undefined ? undefined : parseRow(hostname, { taken: at, changed, row })
+  const rows = { before: toRow(before), after: toRow(after) }
+  if ((before !== undefined && !rows.before) || (after !== undefined && !rows.after)) return undefined
+  return { hostname, table: findTable(table)!, changed, before: rows.before, after: rows.after }
+}
+
+/** Warns about selected tables and hosts whose history was pruned beyond the start of the range. */
+export function buildRetentionWarnings(
+  { file, from }: Pick<AvailableHistoryRange, 'file' | 'from'>,
+  tables: readonly Table[],
+  matchesHost: (hostname: string) => boolean,
+): QueryWarning[] {
+  const pruned = readPrunedHistory(file, from)
+  const names = new Set(tables.map(({ name }) => getTableTitle(name)))
+  const selectReasons = (reasonsByName: ReadonlyMap<string, string>, isSelected: (name: string) => boolean) =>
+    [...reasonsByName].flatMap(([name, reason]) => (isSelected(name) ? reason : []))
+  return buildPrunedHistoryWarnings([
+    ...selectReasons(pruned.tables, (name) => names.has(name)),
+    ...selectReasons(pruned.hosts, matchesHost),
+  ])
+}
+
+/** Warns about hosts whose latest changes may be missing, as of the end of the range. */
+export async function readStaleAgentWarnings(
+  { store, to }: Pick<AvailableHistoryRange, 'store' | 'to'>,
+  tables: readonly Table[],
+  matchesHost: (hostname: string) => boolean,
+): Promise<QueryWarning[]> {
+  const [agents, health] = await Promise.all([store.agents(matchesHost), store.health()])
+  const names = new Set(tables.map(({ name }) => getTableTitle(name)))
+  const unreadable = listUnreadableTables(agents).filter((entry) => names.has(entry.table) && !entry.isPruned)
+  const collectionWarnings = buildCollectionWarnings(agents, health, to, names, unreadable)
+  return [...buildStalenessWarnings(health, to), ...collectionWarnings]
+}

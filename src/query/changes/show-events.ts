@@ -1,0 +1,60 @@
+import type { RowTransition } from '../../history/read/change-scan.ts'
+import { changeToEvent, type EventWithoutId } from '../../model/events/events.ts'
+import { SEVERITIES } from '../../model/events/notifications.ts'
+import { SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
+import { builtinQueries } from '../../model/queries/specs.ts'
+import { EVENT_TYPES } from '../../tables/core/table.ts'
+import { tables } from '../../tables/index.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { defineQuery, type QueryParams, renderResultTable } from '../core/handler.ts'
+import { booleanSchema, createEnumSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
+import { scanHistory } from './history-range-scan.ts'
+
+const EVENT_SOURCE_TABLES = tables.filter(({ toEvent }) => toEvent)
+
+const EVENTS_SCHEMA = {
+  name: 'events',
+  fields: {
+    time: timestampSchema,
+    hostname: stringSchema,
+    type: createEnumSchema(...EVENT_TYPES),
+    severity: createEnumSchema(...SEVERITIES),
+    message: stringSchema,
+    subject: stringSchema,
+    recovers: booleanSchema,
+  },
+}
+
+/** Handles `show events`: derives events from the history by the same rules as the notifier. */
+export const showEventsHandler = defineQuery(
+  builtinQueries.events,
+  EVENTS_SCHEMA,
+  async (params, sources, now) => {
+    const select = createEventSelector(params)
+    const scan = await scanHistory(EVENT_SOURCE_TABLES, params, sources, now, select, SERVER_WRITTEN_TABLES)
+    const { items, count, isTruncated, warnings } = scan
+    const resultTable = {
+      name: 'events',
+      count,
+      isTruncated,
+      headers: ['When', 'Severity', 'Type', 'Message'],
+      cells: () =>
+        items.map(({ time, severity, type, message }) => [formatAge(now - time), severity, type, message]),
+      records: () => items.map((event) => ({ ...event, time: event.time / 1000 })),
+    }
+    return renderResultTable(resultTable, params, warnings)
+  },
+)
+
+/** Creates a function that returns the event for a change, if it matches the query's filters. */
+function createEventSelector({ args }: QueryParams): (change: RowTransition) => EventWithoutId | undefined {
+  const hasOption = (keyword: string) => args[keyword.toLowerCase()] === true
+  const minSeverity = SEVERITIES.findIndex(hasOption)
+  const type = EVENT_TYPES.find(hasOption)
+  return (change) => {
+    // Rows that were removed by decommissioning a host are expected, and raise no events.
+    const event = change.isDecommission ? undefined : changeToEvent(change, change.at)
+    if (!event || SEVERITIES.indexOf(event.severity) < minSeverity) return undefined
+    return type === undefined || event.type === type ? event : undefined
+  }
+}

@@ -1,0 +1,138 @@
+import { isDeepStrictEqual } from 'node:util'
+import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
+import type { QueryWarning } from '../../model/messages/query-warnings.ts'
+import { toCheckName } from '../../model/queries/check-specs.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
+import { formatTable } from '../../text/format/table.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
+import type { QueryDataSources, QueryParams } from '../core/handler.ts'
+import { createArraySchema, createEnumSchema, createObjectSchema, stringSchema } from '../core/json-schema.ts'
+import { parseAgainstTime } from '../core/time-range.ts'
+import { type CheckFinding, type CheckResult, dedupeFindings, toFindingKey } from './engine/evaluate.ts'
+import { type CheckRun, runChecks } from './engine/run.ts'
+import type { CheckSnapshot } from './engine/snapshot.ts'
+import type { CheckDefinition } from './engine/types.ts'
+
+/** How a finding changed between the two times, worst first. These are values in the JSON output. */
+const CHANGE_KINDS = ['new', 'not judged then', 'not judged any more', 'still failing', 'healed'] as const
+type ChangeKind = (typeof CHANGE_KINDS)[number]
+/** This kind is rare, because the history usually covers the earlier time. */
+const OMITTED_IF_ZERO: ChangeKind = 'not judged then'
+
+interface FindingChange {
+  readonly change: ChangeKind
+  readonly finding: CheckFinding
+}
+
+interface CheckChange extends FindingChange {
+  readonly check: string
+}
+
+/** The failures at two points in time, which show whether a network change broke anything. */
+export interface CheckComparison {
+  readonly text: string
+  readonly records: readonly object[]
+  /** Warnings that apply only to the earlier time. */
+  readonly warnings: readonly QueryWarning[]
+  /** 1 if there is a new failure; otherwise 2 if a result is unknown or nothing was checked. */
+  readonly exit: number
+}
+
+const TEXT_FIELDS = ['check', 'hostname', 'what', 'reason', 'test'].map((key) => [key, stringSchema])
+const CHANGE_FIELDS = { change: createEnumSchema(...CHANGE_KINDS), ...Object.fromEntries(TEXT_FIELDS) }
+export const checkComparisonSchema = {
+  ...createArraySchema(createObjectSchema(CHANGE_FIELDS)),
+  description: 'Only with `against`: findings that differ from the earlier time',
+}
+
+/** Runs the same checks at the time given by `against`, and compares the results with the current run. */
+export async function compareWithEarlier(
+  checks: readonly CheckDefinition[],
+  { results, snapshot, warnings }: CheckRun,
+  params: QueryParams,
+  sources: QueryDataSources,
+  at: number,
+): Promise<CheckComparison> {
+  const earlierMs = parseAgainstTime(params, at)
+  const store = sources.history.openAt(earlierMs, at)
+  const before = await runChecks(checks, params, { ...sources, store }, earlierMs)
+  const changes = checks.flatMap(({ line }, i) => {
+    const check = toCheckName(line)
+    return classifyChanges(before.results[i]!, results[i]!, snapshot).map((entry) => ({ check, ...entry }))
+  })
+  changes.sort((a, b) => CHANGE_KINDS.indexOf(a.change) - CHANGE_KINDS.indexOf(b.change))
+  const count = (change: ChangeKind) => changes.filter((entry) => entry.change === change).length
+  const isEmpty = results.every(({ counts }) => counts.checkedItems === 0)
+  const isUnknown = isEmpty || count('not judged then') + count('not judged any more') > 0
+  return {
+    text: formatComparison(changes, earlierMs, isEmpty),
+    records: changes.map(toChangeRecord),
+    warnings: before.warnings.filter((old) => !warnings.some((warning) => isDeepStrictEqual(warning, old))),
+    exit:
+      count('new') > 0 ? EXIT_STATUS.negative : isUnknown ? EXIT_STATUS.indeterminate : EXIT_STATUS.success,
+  }
+}
+
+/**
+ * Compares per test. A failure has healed only if the same test evaluated it now, regardless of what other
+ * tests could not evaluate.
+ */
+function classifyChanges(before: CheckResult, after: CheckResult, snapshot: CheckSnapshot): FindingChange[] {
+  // A suppressed failure has not healed, and is not new when the suppression ends.
+  const failedBefore = createFindingMatcher([...before.failed, ...before.suppressed])
+  const failsNow = createFindingMatcher([...after.failed, ...after.suppressed])
+  const wasUnknown = createFindingMatcher(before.unknownByTest)
+  const isUnknown = createFindingMatcher(after.unknownByTest)
+  const classifyFailure = (finding: CheckFinding): ChangeKind => {
+    if (failedBefore(finding)) return 'still failing'
+    // If it was unknown then, it may have been failing for weeks.
+    return appliesToFindingOrHost(wasUnknown, finding) ? 'not judged then' : 'new'
+  }
+  const toUnknown = (finding: CheckFinding): FindingChange => ({ finding, change: 'not judged any more' })
+  return [
+    ...after.failed.map((finding): FindingChange => ({ finding, change: classifyFailure(finding) })),
+    ...dedupeFindings(after.unknownByTest.filter((finding) => !wasUnknown(finding))).map(toUnknown),
+    ...before.failed.flatMap((finding): FindingChange | [] => {
+      if (failsNow(finding)) return []
+      if (!snapshot.getLiveness(finding.hostname))
+        return toUnknown({ ...finding, reason: 'no agent with this hostname' })
+      if (isLinkGone(finding, snapshot)) return toUnknown({ ...finding, reason: 'no LLDP neighbor' })
+      // If it is unknown now, it was already listed above.
+      return appliesToFindingOrHost(isUnknown, finding) ? [] : { finding, change: 'healed' }
+    }),
+  ]
+}
+
+const appliesToFindingOrHost = (matches: (finding: CheckFinding) => boolean, finding: CheckFinding) =>
+  matches({ ...finding, about: {} }) || matches(finding)
+
+/** True if the finding compared two ends of a link that no longer exists. That is not a fix. */
+function isLinkGone({ hostname, about }: CheckFinding, snapshot: CheckSnapshot): boolean {
+  const neighbors = about.peerInterface === undefined ? undefined : snapshot.rows(lldpTable, hostname)
+  // A blueprint may name a port by MAC address. Its test already fails if there is no LLDP neighbor.
+  const isPort = snapshot.findLink(hostname, about.interface) !== undefined
+  return isPort && neighbors?.every(({ row }) => row.interface !== about.interface) === true
+}
+
+/** Returns a predicate that matches findings of the same test and subject. */
+function createFindingMatcher(findings: readonly CheckFinding[]): (finding: CheckFinding) => boolean {
+  const toKey = (finding: CheckFinding) => `${finding.test}\t${toFindingKey(finding)}`
+  const keys = new Set(findings.map(toKey))
+  return (finding) => keys.has(toKey(finding))
+}
+
+function formatComparison(changes: readonly CheckChange[], earlierMs: number, isEmpty: boolean): string {
+  const counts = CHANGE_KINDS.flatMap((change) => {
+    const { length } = changes.filter((entry) => entry.change === change)
+    return length === 0 && change === OMITTED_IF_ZERO ? [] : `${length} ${change}`
+  })
+  const summary = `Compared with ${formatIsoSeconds(earlierMs)}: ${counts.join(', ')}.\n`
+  if (isEmpty) return `${summary}Nothing to check.\n`
+  if (changes.length === 0) return summary
+  const cells = changes.map((entry) => Object.values(toChangeRecord(entry)).slice(0, 5))
+  return `${summary}\n${formatTable(['Change', 'Check', 'Hostname', 'What', 'Reason'], cells)}`
+}
+
+function toChangeRecord({ change, check, finding: { hostname, about, reason, test } }: CheckChange) {
+  return { change, check, hostname, what: Object.values(about).join(' ') || '-', reason, test }
+}

@@ -1,0 +1,109 @@
+/**
+ * The per-test output format of NetQ 2.4 and later. Scripts look for `passed` in it, so unknown findings are
+ * listed as unverified and do not pass.
+ */
+
+import { toCheckName } from '../../model/queries/check-specs.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { type CheckFinding, type CheckResult, listFindingHosts } from './engine/evaluate.ts'
+import type { CheckSnapshot } from './engine/snapshot.ts'
+import type { CheckDefinition } from './engine/types.ts'
+
+export interface PerTestReport {
+  readonly check: CheckDefinition
+  readonly result: CheckResult
+  readonly snapshot: CheckSnapshot
+}
+
+function summarizeNodes({ result: { hostnames, failed, counts }, snapshot }: PerTestReport) {
+  const rotten = hostnames.filter((name) => (snapshot.getLiveness(name)?.status ?? 'Fresh') !== 'Fresh')
+  return { checked: counts.checkedNodes, total: hostnames.length, rotten, failed: listFindingHosts(failed) }
+}
+
+const listItemCounts = ({ check, result }: PerTestReport) =>
+  check.summary.flatMap(([label, , counter]) =>
+    counter.endsWith('Items') ? [[label, result.counts[counter]] as const] : [],
+  )
+const filterByTest = (name: string, findings: readonly CheckFinding[]) =>
+  findings.filter((f) => f.test === name)
+
+export function formatPerTestReport(
+  report: PerTestReport,
+  formatFindings: (findings: CheckFinding[]) => string,
+) {
+  const { check, result } = report
+  const { checked, total, rotten, failed } = summarizeNodes(report)
+  const nodes = {
+    'Total nodes': total,
+    'Checked nodes': checked,
+    'Failed nodes': failed.length,
+    'Rotten nodes': rotten.length,
+    'Warning nodes': 0,
+  }
+  const additional = listItemCounts(report)
+  const tests = result.tests.map(({ name, verdict, failed, unknown }): [string, string] => {
+    if (verdict === 'failed') return [`${name} Test`, `0 warnings, ${pluralize(failed, 'error')}`]
+    return [`${name} Test`, unknown > 0 ? `unknown, ${unknown} unverified` : verdict]
+  })
+  const details = result.tests.flatMap(({ name }) => {
+    const [errors, unverified] = [filterByTest(name, result.failed), filterByTest(name, result.unknownByTest)]
+    return [
+      ...(errors.length > 0 ? [`${name} Test details:\n${formatFindings(errors)}`] : []),
+      ...(unverified.length > 0 ? [`${name} Test unverified:\n${formatFindings(unverified)}`] : []),
+    ]
+  })
+  return [
+    `${toCheckName(check.line)} check result summary:\n`,
+    alignColons(Object.entries(nodes)),
+    ...(additional.length > 0 ? [`Additional summary:\n${alignColons(additional)}`] : []),
+    alignColons(tests),
+    ...details,
+  ].join('\n')
+}
+
+function alignColons(lines: readonly (readonly [string, string | number])[]): string {
+  const width = Math.max(...lines.map(([name]) => name.length))
+  return lines.map(([name, value]) => `${name.padEnd(width)} : ${value}\n`).join('')
+}
+
+export function toPerTestJson(report: PerTestReport): object {
+  const { check, result } = report
+  const { checked, total, rotten, failed } = summarizeNodes(report)
+  const tests = result.tests.map(({ name, verdict }) => [
+    `${name} Test`,
+    {
+      passed: verdict === 'passed',
+      enabled: verdict !== 'skipped',
+      errors: filterByTest(name, result.failed).map(toNumberedRecord),
+      warnings: [],
+      unverified: filterByTest(name, result.unknownByTest).map(toNumberedRecord),
+      suppressed_errors: filterByTest(name, result.suppressed).map(toNumberedRecord),
+      suppressed_warnings: [],
+      suppressed_unverified: [],
+    },
+  ])
+  const itemCounts = listItemCounts(report).map(([label, count]) => [toSnakeCase(label), count])
+  return {
+    validation: toCheckName(check.line),
+    verdict: result.verdict,
+    tests: Object.fromEntries(tests),
+    summary: {
+      ...{ checked_cnt: checked, total_cnt: total, rotten_node_cnt: rotten.length },
+      ...{ failed_node_cnt: failed.length, warn_node_cnt: 0 },
+    },
+    additional_summary: Object.fromEntries(itemCounts),
+    ...{ failed_node_set: failed, rotten_node_set: rotten, warn_node_set: [] },
+  }
+}
+
+function toNumberedRecord({ hostname, about, reason, since }: CheckFinding): object {
+  const subject = Object.entries(about).map(([key, value]) => [toSnakeCase(key), value])
+  const changed = since === undefined ? null : since / 1000
+  return { hostname, ...Object.fromEntries(subject), reason, last_changed: changed }
+}
+
+const toSnakeCase = (name: string) =>
+  name
+    .replace(/([a-z])([A-Z])/g, '$1_$2')
+    .replaceAll(' ', '_')
+    .toLowerCase()

@@ -1,0 +1,187 @@
+import { forEachTransition } from '../../history/read/change-scan.ts'
+import type { QueryWarning } from '../../model/messages/query-warnings.ts'
+import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
+import { buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
+import { parseStoredRow } from '../../store/read/stored-row.ts'
+import type { StoredRow } from '../../tables/core/table.ts'
+import { getTableTitle } from '../../tables/index.ts'
+import { formatIsoMillis } from '../../text/parse/time.ts'
+import { parseTransition, resolveChangeRange } from '../changes/history-range-scan.ts'
+import { toDbStateLabel } from '../changes/table-changes.ts'
+import { evaluateLiveness } from '../core/agent-liveness.ts'
+import {
+  buildCollectionWarnings,
+  listUnreadableTables,
+  MissingRowTracker,
+  type UnreadableTable,
+} from '../core/collection-warnings.ts'
+import {
+  createHostFilter,
+  type QueryDataSources,
+  type QueryParams,
+  readSelectedHosts,
+} from '../core/handler.ts'
+import { parseStatsRange, readInterfaceUsage } from '../core/interface-usage.ts'
+import type { ViewRowSender } from './engine-client.ts'
+import {
+  AFTER_SUFFIX,
+  AGENTS_VIEW,
+  BEFORE_SUFFIX,
+  INTERFACE_STATS_VIEW,
+  type SqlView,
+  sqlViews,
+} from './views.ts'
+
+/** Describes the data that was loaded for a SQL query. */
+export interface SqlLoadSummary {
+  readonly warnings: readonly QueryWarning[]
+  readonly health: StoreHealth
+  readonly unreadable: readonly UnreadableTable[]
+  /** True if rows were omitted because of the size limit. */
+  readonly isTruncated: boolean
+  /** The hosts whose rows or changes were read. */
+  readonly hosts: readonly string[]
+}
+
+/** Loads only the views and fields that a SQL query reads. */
+export class SqlViewLoader {
+  private readonly params: QueryParams
+  private readonly sources: QueryDataSources
+  private readonly at: number
+  private readonly missing = new MissingRowTracker()
+  private readonly rangeWarnings: QueryWarning[] = []
+  private changeHosts: readonly string[] = []
+
+  /** @param at the point in time to query, in ms since the epoch */
+  constructor(params: QueryParams, sources: QueryDataSources, at: number) {
+    this.params = params
+    this.sources = sources
+    this.at = at
+  }
+
+  /** @param reads the required fields, by view */
+  async load(
+    reads: Readonly<Record<string, readonly string[]>>,
+    sendRows: ViewRowSender,
+  ): Promise<SqlLoadSummary> {
+    const { store } = this.sources
+    const { agents, health, hostWarnings } = await readSelectedHosts(store, this.params, this.at)
+    const needed = sqlViews.filter(({ name }) => Object.hasOwn(reads, name))
+    const stateViews = needed.filter(({ table, isChangeLog }) => table && !isChangeLog)
+    const hostnames = agents.map(({ hostname }) => hostname)
+    const names = stateViews.map(({ table }) => table!.name)
+    const rows = names.length > 0 ? await store.rows(names, hostnames, this.missing.record) : []
+    for (const [i, { name }] of stateViews.entries())
+      await sendRows(name, rows[i]!.map(createRowProjector(reads[name]!)))
+    const changeViews = needed.filter((view) => view.isChangeLog)
+    if (changeViews.length > 0) await this.loadChanges(changeViews, reads, sendRows)
+    const sendRecords = ({ name }: SqlView, records: readonly Record<string, unknown>[]) =>
+      sendRows(name, projectRecords(records, reads[name]!))
+    const toRow = (agent: AgentRecord) => toAgentRow(agent, health, this.at)
+    if (needed.includes(AGENTS_VIEW)) await sendRecords(AGENTS_VIEW, agents.map(toRow))
+    if (needed.includes(INTERFACE_STATS_VIEW))
+      await sendRecords(INTERFACE_STATS_VIEW, await this.readStatistics(hostnames))
+    const tables = new Set(needed.flatMap(({ table }) => (table ? [getTableTitle(table.name)] : [])))
+    const unreadable = listUnreadableTables(agents).filter(({ table }) => tables.has(table))
+    const collectionWarnings = buildCollectionWarnings(agents, health, this.at, tables, unreadable)
+    const warnings = [...hostWarnings, ...collectionWarnings, ...this.rangeWarnings, ...this.missing.warnings]
+    const hosts = [...hostnames, ...this.changeHosts]
+    return { warnings, health, unreadable, isTruncated: this.missing.isTruncated, hosts }
+  }
+
+  /** Streams changes one host and table at a time, because there can be very many. */
+  private async loadChanges(
+    views: readonly SqlView[],
+    reads: Readonly<Record<string, readonly string[]>>,
+    sendRows: ViewRowSender,
+  ): Promise<void> {
+    const tables = views.map(({ table }) => table!)
+    const { range, warnings } = resolveChangeRange(this.params, tables, this.sources.history, this.at)
+    // The history can lag even when the live rows are fresh.
+    const health = await range.store.health()
+    this.rangeWarnings.push(...warnings)
+    if (this.params.args.around !== true) this.rangeWarnings.push(...buildStalenessWarnings(health, range.to))
+    this.changeHosts = range.hosts.filter(createHostFilter(this.params.hostname))
+    for (const { name, table } of views) {
+      const values = createChangeProjector(reads[name]!)
+      for (const host of this.changeHosts) {
+        const rows: unknown[][] = []
+        const parseRow = createCachedRowParser()
+        forEachTransition(range.file, host, [table!.name], range, (transition) => {
+          const change = parseTransition(transition, parseRow)
+          if (change) rows.push(values(change))
+          else this.missing.record(host, 'no-row')
+        })
+        await sendRows(name, rows)
+      }
+    }
+  }
+
+  private async readStatistics(hostnames: readonly string[]): Promise<Record<string, unknown>[]> {
+    const hosts = new Set(hostnames)
+    const range = parseStatsRange(this.params.args, this.at)
+    const { usages } = await readInterfaceUsage(this.sources.statistics, range)
+    return usages
+      .filter(({ hostname }) => hosts.has(hostname))
+      .map(({ totals, from, to, ...usage }) => ({
+        ...usage,
+        ...totals,
+        firstSample: toSqlTime(from),
+        lastSample: toSqlTime(to),
+      }))
+  }
+}
+
+/** Formats a timestamp for SQLite's date functions. Returns null if it is unset or out of range. */
+function toSqlTime(ms: number): string | null {
+  return ms > 0 && ms < 8.64e15 ? formatIsoMillis(ms) : null
+}
+
+function createRowProjector(fields: readonly string[]): (stored: StoredRow) => unknown[] {
+  const values = fields.map((field) => {
+    if (field === 'hostname') return ({ hostname }: StoredRow) => hostname
+    if (field === 'lastChanged') return ({ agentTime }: StoredRow) => toSqlTime(agentTime)
+    return ({ row }: StoredRow) => row[field] ?? null
+  })
+  return (stored) => values.map((value) => value(stored))
+}
+
+/**
+ * Caches parsed rows by their text, because a flapping object repeats the same rows. A cached row has the
+ * timestamps of its first occurrence, so callers must use those of the change.
+ */
+function createCachedRowParser(): typeof parseStoredRow {
+  const cache = new Map<string, StoredRow | undefined>()
+  return (hostname, stored) => {
+    const cached = cache.get(stored.row)
+    if (cached || cache.has(stored.row)) return cached
+    const parsed = parseStoredRow(hostname, stored)
+    cache.set(stored.row, parsed)
+    return parsed
+  }
+}
+
+type Change = NonNullable<ReturnType<typeof parseTransition>>
+
+function createChangeProjector(fields: readonly string[]): (change: Change) => unknown[] {
+  const values = fields.map((field): ((change: Change) => unknown) => {
+    if (field === 'hostname') return ({ hostname }) => hostname
+    if (field === 'lastChanged') return ({ changed }) => toSqlTime(changed)
+    if (field === 'dbState') return toDbStateLabel
+    const beforeField = field.slice(0, -BEFORE_SUFFIX.length)
+    const afterField = field.slice(0, -AFTER_SUFFIX.length)
+    if (field.endsWith(BEFORE_SUFFIX)) return ({ before }) => before?.row[beforeField] ?? null
+    if (field.endsWith(AFTER_SUFFIX)) return ({ after }) => after?.row[afterField] ?? null
+    return ({ before, after }) => (after ?? before)!.row[field] ?? null
+  })
+  return (change) => values.map((value) => value(change))
+}
+
+const projectRecords = (records: readonly Readonly<Record<string, unknown>>[], fields: readonly string[]) =>
+  records.map((record) => fields.map((field) => record[field] ?? null))
+
+function toAgentRow(agent: AgentRecord, health: StoreHealth, at: number): Record<string, unknown> {
+  const { hostname, info, seen } = agent
+  const { status } = evaluateLiveness(agent, health, at)
+  return { hostname, status, version: info.version, lastHeard: toSqlTime(seen) }
+}

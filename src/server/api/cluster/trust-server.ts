@@ -1,0 +1,75 @@
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
+import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
+import { unreachableReasons } from '../../../model/messages/unreachable-reasons.ts'
+import type { TrustServerRequest } from '../../../model/protocol/local-api.ts'
+import { errorMessage } from '../../../platform/log.ts'
+import { parseFingerprintPrefix } from '../../../text/net/fingerprint.ts'
+import { PeerUnreachableError } from '../../peers/certificate-pinning.ts'
+import type { PeerClient } from '../../peers/client.ts'
+import type { AdminCommandDeps } from '../core/deps.ts'
+
+interface TrustTarget {
+  readonly server: string
+  /** The fingerprint or its first pairs, in uppercase. */
+  readonly fingerprintPrefix: string
+  readonly peers: PeerClient
+}
+
+/** Validates a `trust server` request. Throws ApiError if it is invalid. */
+export function parseTrustRequest(
+  { self, controller, state, peers }: AdminCommandDeps,
+  { server, fingerprint }: TrustServerRequest,
+): TrustTarget {
+  const knownServers = [...(state.desired?.order ?? []), ...controller.candidates()]
+  if (!peers || server === self || !knownServers.includes(server))
+    throw new ApiError(apiErrors.create('not-to-be-trusted', { server: String(server) }))
+  const fingerprintPrefix = parseFingerprintPrefix(String(fingerprint))
+  if (fingerprintPrefix === undefined)
+    throw new ApiError(apiErrors.create('bad-fingerprint', { fingerprint: String(fingerprint) }))
+  return { server, fingerprintPrefix, peers }
+}
+
+/**
+ * Runs `netq config ts trust server`: pins the certificate that a server presents if it matches the
+ * operator's fingerprint, and distributes the pin to the other members.
+ */
+export async function trustServer(
+  { self, controller, state }: AdminCommandDeps,
+  { server, fingerprintPrefix, peers }: TrustTarget,
+  emit: EmitProgress,
+): Promise<number> {
+  let presented: string
+  try {
+    presented = await peers.fingerprint(server)
+  } catch (error) {
+    const problem = unreachableReasons.create('failed', { problem: errorMessage(error) })
+    const why = error instanceof PeerUnreachableError ? error.reason : problem
+    emit(progressSteps.create('certificate-unseen', { server, why }))
+    return EXIT_STATUS.negative
+  }
+  if (!presented.startsWith(fingerprintPrefix)) {
+    emit(progressSteps.create('certificate-differs', { server, shown: presented, typed: fingerprintPrefix }))
+    return EXIT_STATUS.negative
+  }
+  if (state.pin(server) === presented) emit(progressSteps.create('certificate-known', { server }))
+  else {
+    state.setPin(server, presented)
+    controller.wakeUp()
+    emit(progressSteps.create('certificate-believed', { server }))
+  }
+  // Do this even if the pin was already known here: a member may have been down last time.
+  const members = state.desired?.formed ? state.desired.order : []
+  const others = members.filter((ip) => ip !== self && ip !== server)
+  const updated: string[] = []
+  for (const member of others) {
+    try {
+      await peers.trust(member, server, presented)
+      updated.push(member)
+    } catch (error) {
+      emit(progressSteps.create('untold-there', { on: member, problem: errorMessage(error) }))
+    }
+  }
+  if (updated.length > 0) emit(progressSteps.create('believed-there', { server, on: updated }))
+  return updated.length === others.length ? EXIT_STATUS.success : EXIT_STATUS.indeterminate
+}

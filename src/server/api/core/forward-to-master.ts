@@ -1,0 +1,90 @@
+import type { FastifyReply } from 'fastify'
+import { type CommandResult, formatCommandResults } from '../../../model/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { formatWarnings, queryWarnings } from '../../../model/messages/query-warnings.ts'
+import { type ClusterView, type JsonFlagRequest, WARNING_HEADER } from '../../../model/protocol/local-api.ts'
+import type { SettingEdit, SettingKind, SettingWriteResult } from '../../../model/protocol/setting-writes.ts'
+import { buildStoreKeys } from '../../../store/client/keys.ts'
+import type { StoreHandle } from '../../../store/client/local-connection.ts'
+import { buildReplicaWarnings } from '../../../store/read/replica-staleness.ts'
+import { applySettingEdit } from '../../../store/settings/write.ts'
+import type { AdminCommandDeps } from './deps.ts'
+
+// Cluster-wide settings live in the store. Writes are forwarded to the master; reads use the local replica.
+
+/** The dependencies for reading or writing the local store. */
+export type LocalStoreDeps = Pick<AdminCommandDeps, 'controller' | 'local'>
+
+export interface MasterForwardDeps extends LocalStoreDeps, Pick<AdminCommandDeps, 'self' | 'peers'> {
+  view(): Promise<ClusterView>
+}
+
+/** Changes a setting on the current master. Throws ApiError if there is none. */
+export async function writeSetting<K extends SettingKind>(
+  deps: MasterForwardDeps,
+  kind: K,
+  edit: SettingEdit<K>,
+): Promise<SettingWriteResult<K>> {
+  const { self, formed, servers } = await deps.view()
+  const master = formed ? servers.find(({ role }) => role === 'master')?.server : self
+  if (master === undefined) throw new ApiError(apiErrors.create('nobody-to-keep-it'))
+  return writeSettingOnMaster(deps, master, kind, edit)
+}
+
+/** Changes a setting on `master`: directly if it is this server, otherwise through its cts-auth. */
+export function writeSettingOnMaster<K extends SettingKind>(
+  deps: Omit<MasterForwardDeps, 'view'>,
+  master: string,
+  kind: K,
+  edit: SettingEdit<K>,
+): Promise<SettingWriteResult<K>> {
+  if (master === deps.self || !deps.peers) return writeSettingLocally(deps, kind, edit)
+  return deps.peers.writeSetting(master, kind, edit)
+}
+
+/** Changes a setting on this server, which must be the master. */
+export async function writeSettingLocally<K extends SettingKind>(
+  deps: LocalStoreDeps,
+  kind: K,
+  edit: SettingEdit<K>,
+): Promise<SettingWriteResult<K>> {
+  const redis = await deps.local.redisWithLongTimeout()
+  const result = await applySettingEdit(redis, await fetchClusterSize(deps), kind, edit)
+  // The control loop applies this mode to Redis and Sentinel.
+  if (kind === 'clearText') deps.controller.wakeUp()
+  return result
+}
+
+/** Returns the number of servers in the cluster, or 1 with HA off. */
+export async function fetchClusterSize({ controller }: Pick<LocalStoreDeps, 'controller'>): Promise<number> {
+  const { desired } = await controller.report()
+  return desired?.formed ? desired.order.length : 1
+}
+
+/** Returns a handle to the local Redis. Rejects if it is unreachable. */
+export async function openLocalStore({ local, controller }: LocalStoreDeps): Promise<StoreHandle> {
+  return { redis: await local.redis(), keys: buildStoreKeys(controller.secrets.prefix) }
+}
+
+/** Sends the results of a command that changed a setting, as JSON lines or text. */
+export const replyWithCommandResults = (
+  reply: FastifyReply,
+  body: JsonFlagRequest | undefined,
+  ...results: CommandResult[]
+): FastifyReply => reply.type('text/plain').send(formatCommandResults(body, results))
+
+/** Sends a result read from the local replica as JSON or text, with a warning if the replica is stale. */
+export async function replyFromLocalStore(
+  { controller }: Pick<LocalStoreDeps, 'controller'>,
+  reply: FastifyReply,
+  request: JsonFlagRequest | undefined,
+  view: { readonly json: () => object; readonly text: () => string },
+): Promise<object> {
+  const { redis } = await controller.report()
+  const warnings = redis
+    ? buildReplicaWarnings({ ...redis, isMaster: redis.role === 'master' }, Date.now())
+    : []
+  if (request?.json) return { ...view.json(), notes: warnings.map(queryWarnings.toMessage) }
+  if (warnings.length > 0) reply.header(WARNING_HEADER, encodeURIComponent(formatWarnings(warnings)))
+  return reply.type('text/plain').send(view.text())
+}

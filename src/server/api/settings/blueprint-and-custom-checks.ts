@@ -1,0 +1,139 @@
+import type { FastifyInstance } from 'fastify'
+import { parseCablingBlueprint } from '../../../config/cabling-blueprint.ts'
+import { ConfigError } from '../../../config/yaml-validation.ts'
+import { commandResults } from '../../../model/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import type { AddBlueprintRequest, JsonFlagRequest } from '../../../model/protocol/local-api.ts'
+import { MAX_CHECK_INPUT_CHARS } from '../../../model/protocol/setting-writes.ts'
+import type { CustomCheck } from '../../../model/settings/custom-check.ts'
+import type { Logger } from '../../../platform/log.ts'
+import {
+  BLUEPRINT_FIELD,
+  formatCustomChecksField,
+  readBlueprint,
+  readCustomChecks,
+} from '../../../store/settings/read.ts'
+import { formatTable } from '../../../text/format/table.ts'
+import type { ExpectedCable } from '../../../text/net/expected-cable.ts'
+import {
+  type MasterForwardDeps,
+  openLocalStore,
+  replyFromLocalStore,
+  replyWithCommandResults,
+  writeSetting,
+} from '../core/forward-to-master.ts'
+
+/** How often the custom checks directory is read. */
+const POLL_INTERVAL_MS = 5000
+
+/** Registers the routes of `netq config ts add|show|del blueprint` and `netq config ts show checks`. */
+export function registerCheckInputRoutes(
+  server: FastifyInstance,
+  deps: MasterForwardDeps,
+  publisher: CustomCheckPublisher,
+): void {
+  const bodyLimit = 2 * MAX_CHECK_INPUT_CHARS
+  server.post<{ Body: AddBlueprintRequest }>('/v1/blueprint/add', { bodyLimit }, async (request, reply) => {
+    const cables = await parseBlueprintRequest(request.body ?? {})
+    const text = JSON.stringify(cables)
+    if (text.length > MAX_CHECK_INPUT_CHARS) throw new ApiError(apiErrors.create('large-blueprint'))
+    await writeSetting(deps, 'named', { do: 'set-basis', name: BLUEPRINT_FIELD, text })
+    const result = commandResults.create('blueprint-added', { cables: cables.length })
+    return replyWithCommandResults(reply, request.body, result)
+  })
+  server.post<{ Body: JsonFlagRequest }>('/v1/blueprint/delete', async (request, reply) => {
+    await writeSetting(deps, 'named', { do: 'set-basis', name: BLUEPRINT_FIELD, text: '' })
+    return replyWithCommandResults(reply, request.body, commandResults.create('blueprint-deleted'))
+  })
+  server.post<{ Body: JsonFlagRequest }>('/v1/blueprint/show', async (request, reply) => {
+    const cables = (await readBlueprint(await openLocalStore(deps))) ?? []
+    return replyFromLocalStore(deps, reply, request.body, {
+      json: () => ({ links: cables.map(toLinkJson) }),
+      text: () => formatBlueprint(cables),
+    })
+  })
+  server.post<{ Body: JsonFlagRequest }>('/v1/checks/show', async (request, reply) => {
+    const checks = await readCustomChecks(await openLocalStore(deps))
+    const { mistakes } = publisher
+    return replyFromLocalStore(deps, reply, request.body, {
+      json: () => ({ checks, mistakes }),
+      text: () => [...mistakes.map((item) => `${item}\n`), formatCustomChecks(checks)].join(''),
+    })
+  })
+}
+
+/** Publishes the checks in this server's custom checks directory to the store, which replicates them. */
+export class CustomCheckPublisher {
+  private readonly deps: MasterForwardDeps
+  private readonly loadChecks: () => Promise<readonly CustomCheck[]>
+  private readonly log: Logger
+  /** Validation errors in the directory, one per line. The last valid checks stay in effect. */
+  mistakes: readonly string[] = []
+
+  /** @param loadChecks rejects with a configuration error if the checks are invalid */
+  constructor(deps: MasterForwardDeps, loadChecks: () => Promise<readonly CustomCheck[]>, log: Logger) {
+    this.deps = deps
+    this.loadChecks = loadChecks
+    this.log = log
+  }
+
+  /** @returns the delay until the next poll, in milliseconds */
+  async poll(): Promise<number> {
+    const checks = await this.loadValidChecks()
+    const store = await openLocalStore(this.deps).catch(() => undefined)
+    if (!checks || !store) return POLL_INTERVAL_MS
+    const name = formatCustomChecksField(this.deps.self)
+    const text = checks.length === 0 ? '' : JSON.stringify(checks)
+    if (((await store.redis.hget(store.keys.checks, name)) ?? '') === text) return POLL_INTERVAL_MS
+    await writeSetting(this.deps, 'named', { do: 'set-basis', name, text })
+    this.log.info(`published this server's custom checks to all servers (${checks.length} in total)`)
+    return POLL_INTERVAL_MS
+  }
+
+  private async loadValidChecks(): Promise<readonly CustomCheck[] | undefined> {
+    let mistakes: readonly string[] = []
+    try {
+      return await this.loadChecks()
+    } catch (error) {
+      if (!(error instanceof ConfigError)) throw error
+      mistakes = error.lines
+      if (mistakes.join() !== this.mistakes.join()) for (const line of mistakes) this.log.error(line)
+      return undefined
+    } finally {
+      this.mistakes = mistakes
+    }
+  }
+}
+
+async function parseBlueprintRequest({ file, text }: AddBlueprintRequest): Promise<ExpectedCable[]> {
+  if (typeof text !== 'string') throw new ApiError(apiErrors.create('file-missing'))
+  try {
+    return await parseCablingBlueprint(typeof file === 'string' ? file : 'the blueprint', text)
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error
+    throw new ApiError(apiErrors.create('mistakes', { mistakes: error.lines }), { cause: error })
+  }
+}
+
+const toLinkJson = ([node, port, peer, peerPort]: ExpectedCable) => [
+  { node, interface: port },
+  { node: peer, interface: peerPort },
+]
+
+function formatBlueprint(cables: readonly ExpectedCable[]): string {
+  if (cables.length === 0)
+    return 'No blueprint is configured. To add one, run: netq config ts add blueprint <file>\n'
+  const rows = cables.map((cable) => [...cable])
+  return formatTable(['Hostname', 'Interface', 'Peer Hostname', 'Peer Interface'], rows)
+}
+
+function formatCustomChecks(checks: readonly CustomCheck[]): string {
+  if (checks.length === 0)
+    return 'No custom checks are defined. To add one, create a file in /etc/netq/checks.d.\n'
+  const rows = checks.map((check) => [
+    check.name,
+    ...('query' in check ? ['(SQL)', '*'] : [check.table, check.hosts]),
+    check.message,
+  ])
+  return formatTable(['Name', 'Table', 'Hosts', 'Message'], rows)
+}

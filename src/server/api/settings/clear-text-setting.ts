@@ -1,0 +1,100 @@
+import type { FastifyInstance } from 'fastify'
+import type { ServerReport } from '../../../model/cluster/server-report.ts'
+import { commandResults } from '../../../model/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
+import { REDIS_PORT } from '../../../store/client/constants.ts'
+import { formatTable } from '../../../text/format/table.ts'
+import { parseAnonymousClients } from '../../redis/excess-clients.ts'
+import { pollCluster } from '../core/cluster-poll.ts'
+import {
+  type MasterForwardDeps,
+  replyFromLocalStore,
+  replyWithCommandResults,
+  writeSetting,
+} from '../core/forward-to-master.ts'
+
+const MAX_LISTED_CLIENTS = 10
+/** Matches a line of CLIENT LIST that is a connection to the clear-text port. */
+const CLEAR_TEXT_CLIENT = new RegExp(` laddr=\\S+:${REDIS_PORT} `)
+
+/** Registers the routes of `netq config ts set|show clear-text`. */
+export function registerClearTextSettingRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
+  server.post<{ Body: JsonFlagRequest & { refused?: unknown } }>(
+    '/v1/clear-text/set',
+    async (request, reply) => {
+      const refused = request.body?.refused
+      if (typeof refused !== 'boolean') throw new ApiError(apiErrors.create('bad-clear-text'))
+      if (refused) await requireTlsReady(deps)
+      await writeSetting(deps, 'clearText', { refused })
+      deps.controller.wakeUp()
+      const result = commandResults.create(refused ? 'clear-text-refused' : 'clear-text-allowed')
+      return replyWithCommandResults(reply, request.body, result, commandResults.create('look-at-clear-text'))
+    },
+  )
+  server.post<{ Body: JsonFlagRequest }>('/v1/clear-text/show', async (request, reply) => {
+    const status = await fetchClearTextStatus(deps)
+    const view = { json: () => status, text: () => formatClearTextStatus(status) }
+    return replyFromLocalStore(deps, reply, request.body, view)
+  })
+}
+
+/** Throws ApiError if any server is unhealthy or lacks TLS support, because it would be locked out. */
+async function requireTlsReady(deps: MasterForwardDeps): Promise<void> {
+  const { servers } = await deps.view()
+  const { reports } = await pollCluster(deps)
+  const supportsTls = (server: string) =>
+    reports.some(
+      ({ ip, redis, certificate, outdated }) =>
+        ip === server && redis?.tls === true && certificate !== undefined && !outdated?.length,
+    )
+  const notReady = servers
+    .filter(({ server, status }) => status.code !== 'ok' || !supportsTls(server))
+    .map(({ server }) => server)
+  if (notReady.length > 0) throw new ApiError(apiErrors.create('clear-text-needs', { servers: notReady }))
+}
+
+interface ClearTextStatus {
+  /** The configured mode, according to the local replica. */
+  readonly clearText: 'allowed' | 'refused'
+  /** The mode in effect on each server; null if unknown. */
+  readonly servers: readonly { readonly server: string; readonly clearText: string | null }[]
+  /** Addresses of the clients, other than servers, connected to the local Redis in clear text. */
+  readonly speakers: readonly string[]
+}
+
+async function fetchClearTextStatus(deps: MasterForwardDeps): Promise<ClearTextStatus> {
+  const { mine: localReport, reports } = await pollCluster(deps)
+  const order = localReport.desired?.order ?? [deps.self]
+  const clientList = String(await (await deps.local.redis()).call('CLIENT', 'LIST'))
+  const clearTextClients = clientList.split('\n').filter((line) => CLEAR_TEXT_CLIENT.test(line))
+  const addresses = localReport.redis?.onlyTls
+    ? []
+    : parseAnonymousClients(clearTextClients.join('\n'))
+        .map(({ ip }) => ip)
+        .filter((ip) => ip !== deps.self && !order.includes(ip))
+  const getClearTextMode = ({ redis, sentinel }: ServerReport) => {
+    if (!redis) return null
+    const refuses = redis.onlyTls === true && (!sentinel || sentinel.onlyTls === true)
+    return refuses ? 'refused' : 'allowed'
+  }
+  return {
+    clearText: localReport.redis?.clearText ?? 'allowed',
+    servers: order.map((server) => {
+      const report = reports.find(({ ip }) => ip === server)
+      return { server, clearText: report ? getClearTextMode(report) : null }
+    }),
+    speakers: [...new Set(addresses)].sort(),
+  }
+}
+
+function formatClearTextStatus({ clearText, servers, speakers: addresses }: ClearTextStatus): string {
+  const rows = servers.map((item) => [item.server, item.clearText ?? 'unknown'])
+  const table = `Clear text is ${clearText}.\n\n${formatTable(['Server', 'Clear Text'], rows)}`
+  if (clearText === 'refused') return table
+  if (addresses.length === 0)
+    return `${table}No clients are connected to this server in clear text (other servers are not counted).\n`
+  const { length } = addresses
+  const more = length > MAX_LISTED_CLIENTS ? ` and ${length - MAX_LISTED_CLIENTS} more` : ''
+  return `${table}Clients connected to this server in clear text: ${addresses.slice(0, MAX_LISTED_CLIENTS).join(', ')}${more}\n`
+}

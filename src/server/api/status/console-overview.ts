@@ -1,0 +1,67 @@
+import type { ClusterHealth } from '../../../model/cluster/health.ts'
+import type { ServerReport } from '../../../model/cluster/server-report.ts'
+import { serverStatuses, toStatusSeverity } from '../../../model/messages/server-status.ts'
+import type { ConsoleClusterStatus, ConsoleServerStatus } from '../../../model/protocol/console-api.ts'
+import { quorumSize } from '../../control/decide/cluster-facts.ts'
+import type { ServerStatusRow } from '../../control/observe/server-status-table.ts'
+import { pollCluster } from '../core/cluster-poll.ts'
+import { type AgentHealthSummary, readServerStatusRows, type ServerStatusDeps } from './show-servers.ts'
+
+/** Builds the console's overview: the data of `show server` and `check`, with supporting details. */
+export async function fetchConsoleOverview(
+  deps: ServerStatusDeps & { check(): ClusterHealth },
+): Promise<ConsoleClusterStatus> {
+  const [poll, agents] = await Promise.all([pollCluster(deps), deps.agents()])
+  const now = Date.now()
+  const rows = await readServerStatusRows(deps, poll, now)
+  const { state, writesTaken, reasons } = deps.check()
+  return {
+    self: deps.self,
+    at: now / 1000,
+    formed: poll.mine.desired?.formed === true,
+    state,
+    writesTaken,
+    reasons: reasons.map(({ sentence }) => sentence),
+    servers: rows.map((row) => toConsoleServer(row, poll.reports, agents)),
+    agents: agents?.description ?? null,
+    sentinels: poll.mine.desired?.formed ? summarizeSentinels(poll.reports, poll.mine.desired.order) : null,
+  }
+}
+
+/** Counts the Sentinels that agree on a master. An unreachable Sentinel counts as not agreeing. */
+function summarizeSentinels(reports: readonly ServerReport[], { length: all }: readonly string[]) {
+  const masters = reports.flatMap(({ sentinel }) => sentinel?.master ?? [])
+  const agree = Math.max(0, ...masters.map((master) => masters.filter((other) => other === master).length))
+  return { agree, all, needed: quorumSize(all) }
+}
+
+function toConsoleServer(
+  { server, role, master, status, since }: ServerStatusRow,
+  reports: readonly ServerReport[],
+  agents: AgentHealthSummary | undefined,
+): ConsoleServerStatus {
+  const report = reports.find(({ ip }) => ip === server)
+  const replica = reports.find(({ ip }) => ip === master)?.redis?.replicas.find(({ ip }) => ip === server)
+  const load = report?.redis?.load
+  return {
+    server,
+    role,
+    status: serverStatuses.format(status),
+    grade: toStatusSeverity(status.code) ?? null,
+    since: since === undefined ? null : since / 1000,
+    redis: report ? report.redis !== undefined : null,
+    sentinel: report ? report.sentinel !== undefined : null,
+    agents: role === 'replica' ? 0 : (agents?.reporting ?? null),
+    lagSeconds: replica?.lag ?? null,
+    applied: report?.redis?.applied ?? null,
+    version: report?.version ?? null,
+    room: load
+      ? {
+          memoryUsed: load.memoryUsed,
+          memoryMax: load.memoryMax,
+          diskFree: load.diskFree,
+          diskTotal: load.diskTotal,
+        }
+      : null,
+  }
+}

@@ -1,0 +1,78 @@
+import { spawn } from 'node:child_process'
+import { existsSync, unlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { readNetqConfig } from '../../config/netq-yml.ts'
+import type { BackupStatus } from '../../model/cluster/server-report.ts'
+import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
+import { hasSystemd } from '../../platform/daemon/systemd.ts'
+import { replaceFile } from '../../platform/files.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
+import { findNewestHistoryBackup } from '../../store/history-backup-layout.ts'
+import { listBackups } from './files.ts'
+
+/** The file whose presence makes the next cts-backup run create a backup even if none is due. */
+const getRequestPath = (paths: InstallPaths) => join(paths.backupTempDir, 'asked-for')
+
+/** Returns true, and clears the request, if a backup was requested since the last run. */
+export function consumeBackupRequest(paths: InstallPaths): boolean {
+  if (!existsSync(getRequestPath(paths))) return false
+  unlinkSync(getRequestPath(paths))
+  return true
+}
+
+/**
+ * Runs cts-backup, through its systemd service if possible, because cts-auth may not write to the backup
+ * directories. Resolves to whether it succeeded; its log has the details.
+ */
+export async function triggerBackup(paths: InstallPaths): Promise<boolean> {
+  // This runs as root in the service user's directory, so it must not follow a symlink.
+  replaceFile(getRequestPath(paths), '')
+  const succeeded = await runBackup(paths)
+  // A run that was already in progress has not seen the request.
+  return succeeded && existsSync(getRequestPath(paths)) ? runBackup(paths) : succeeded
+}
+
+function runBackup(paths: InstallPaths): Promise<boolean> {
+  const [command = '', ...rest] =
+    paths.root === '/' && hasSystemd()
+      ? ['systemctl', 'start', 'cts-backup.service']
+      : [process.execPath, join(BUNDLE_DIR, 'cts-backup.js'), '--due']
+  return new Promise((resolve, reject) => {
+    const env = { ...process.env, NETQ_ROOT: paths.root }
+    const child = spawn(command, rest, { env, stdio: 'ignore' })
+    child.once('error', reject)
+    child.once('exit', (code) => resolve(code === 0))
+  })
+}
+
+const POLL_INTERVAL_MS = 60_000
+
+/** Caches the state of this server's backups, so that frequent reports need not read the directories. */
+export class BackupMonitor {
+  status: BackupStatus | undefined
+  private readonly paths: InstallPaths
+  private readonly since = Date.now()
+
+  constructor(paths: InstallPaths) {
+    this.paths = paths
+  }
+
+  /**
+   * Rejects if netq.yml is invalid, in which case cts-backup creates no backups either.
+   * @returns the delay until the next poll, in milliseconds
+   */
+  async poll(): Promise<number> {
+    const { backup } = await readNetqConfig(this.paths)
+    const [newest] = listBackups(this.paths)
+    const historyMs = findNewestHistoryBackup(this.paths.historyBackups)?.manifest.createdMs
+    this.status = {
+      ...{ every: backup.intervalMs, since: this.since },
+      ...(newest ? { last: newest.time } : {}),
+      ...(existsSync(this.paths.history)
+        ? { history: historyMs === undefined ? {} : { last: historyMs } }
+        : {}),
+      ...(backup.on === 'master' ? { onMaster: true } : {}),
+    }
+    return POLL_INTERVAL_MS
+  }
+}

@@ -1,0 +1,99 @@
+import type { Redis } from 'ioredis'
+import type { MemoryBreakdown, ServerReport } from '../../../model/cluster/server-report.ts'
+import { parseEntryTime } from '../../../model/protocol/entry-id.ts'
+import { resolveLimits } from '../../../model/settings/limits.ts'
+import { buildStoreKeys } from '../../../store/client/keys.ts'
+import { FINGERPRINT_PATTERN } from '../../../text/net/fingerprint.ts'
+import { callStoreFunction } from '../../redis/admin-connections.ts'
+import { collectReports } from '../decide/cluster-facts.ts'
+import type { ControlDecisionInput } from '../decide/types.ts'
+import { parseRedisMemoryUsage, StreamRetention, StreamSizeEstimator } from './stream-retention.ts'
+
+/**
+ * Returns the pins published to agents, as `<address> <fingerprint> ...`. Agents use only TLS with a pinned
+ * server, so it is listed once its Redis and Sentinel both offer TLS. An unreachable server keeps its pin.
+ */
+export function formatCertificatePins(view: ControlDecisionInput): string {
+  const { mine } = view
+  const reports = collectReports(view)
+  const published = mine.redis?.certificates?.split(' ') ?? []
+  const previousPin = (ip: string) =>
+    published.indexOf(ip) < 0 ? undefined : published[published.indexOf(ip) + 1]
+  return (mine.desired?.order ?? [mine.ip])
+    .flatMap((ip) => {
+      const report = reports.get(ip)
+      const fingerprint = report ? getPublishablePin(report) : previousPin(ip)
+      return fingerprint === undefined ? [] : [`${ip} ${fingerprint}`]
+    })
+    .join(' ')
+}
+
+function getPublishablePin({ redis, fingerprint, outdated }: ServerReport): string | undefined {
+  const offersTls =
+    redis?.tls === true && !outdated?.includes('sentinel') && FINGERPRINT_PATTERN.test(fingerprint)
+  return offersTls ? fingerprint : undefined
+}
+
+/** A longer pause between runs means that this server was not the master, so its state is stale. */
+const STALE_AFTER_MS = 5000
+/** Stream nodes sampled to estimate a stream's size, which takes 1 ms. */
+const MEMORY_USAGE_SAMPLES = 1000
+
+const STREAMS = ['log', 'stats'] as const
+
+/** The master's once-a-second maintenance: publishes the effective limits and adapts stream retention. */
+export class LimitsAndRetentionUpdater {
+  private readonly retention = new StreamRetention()
+  private readonly sizes = { log: new StreamSizeEstimator(), stats: new StreamSizeEstimator() }
+  private lastRunAt = Number.NEGATIVE_INFINITY
+  private lastUsage: MemoryBreakdown | undefined
+
+  get memoryUsage(): MemoryBreakdown | undefined {
+    return performance.now() - this.lastRunAt < STALE_AFTER_MS ? this.lastUsage : undefined
+  }
+
+  /**
+   * @param staged true while a staged backup temporarily doubles the store, which must not cause trimming
+   * @returns the cutoff times for the log and the statistics, in Unix milliseconds
+   */
+  async run(redis: Redis, prefix: string, staged: boolean): Promise<{ log: number; stats: number }> {
+    const keys = buildStoreKeys(prefix)
+    const limits = resolveLimits(await redis.hgetall(keys.limits))
+    const { fairBytesPerSecond: fair, isThrottling, rowQuotaBytes } = this.retention
+    const bytes = Math.min(limits.mebibytes * 2 ** 20, rowQuotaBytes ?? Number.POSITIVE_INFINITY)
+    const { rows, tables, changes } = limits
+    const effective = {
+      ...{ rows, tables, bytes, changes, hosts: limits.hosts, arrivals: limits['new-hosts'] },
+      ...(fair === undefined ? {} : { fair, ...(isThrottling ? { pace: fair } : {}) }),
+    }
+    const text = Object.entries(effective).map(([name, amount]) => `${name}=${Math.floor(amount)}`)
+    const [memory, settings, firstEntries, reply] = await Promise.all([
+      redis.info('memory'),
+      redis.config('GET', 'maxmemory-clients', 'repl-backlog-size') as Promise<string[]>,
+      Promise.all(STREAMS.map((name) => redis.xrange(keys[name], '-', '+', 'COUNT', 1))),
+      callStoreFunction(redis, 'netq_tend', text.join(' ')) as Promise<string[]>,
+    ])
+    const now = Date.now()
+    const dataMemory = parseRedisMemoryUsage(memory, settings)
+    const oldest = firstEntries.map(([entry]) => (entry ? parseEntryTime(entry[0]) : now))
+    const isContinuous = performance.now() - this.lastRunAt < STALE_AFTER_MS
+    for (const [i, name] of STREAMS.entries()) {
+      if (isContinuous) this.sizes[name].add(Number(reply[i]), now)
+      else {
+        const streamBytes = await redis.call('MEMORY', 'USAGE', keys[name], 'SAMPLES', MEMORY_USAGE_SAMPLES)
+        this.sizes[name].begin(oldest[i]!, Number(streamBytes ?? 0), now)
+      }
+    }
+    const [log, stats] = STREAMS.map((name, i) => ({
+      bytes: this.sizes[name].bytesSince(oldest[i]!),
+      oldest: oldest[i]!,
+    }))
+    const usage = { log: log!, stats: stats!, hosts: Number(reply[2]) }
+    const taken = staged ? 0 : dataMemory.taken
+    const minLogRetentionMs = limits['log-minutes'] * 60_000
+    const cutoffs = this.retention.adapt({ ...dataMemory, ...usage, taken, minLogRetentionMs }, now)
+    this.lastRunAt = performance.now()
+    this.lastUsage = { ...dataMemory, log: Math.round(log!.bytes), stats: Math.round(stats!.bytes) }
+    return cutoffs
+  }
+}

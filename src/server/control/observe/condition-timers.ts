@@ -1,0 +1,126 @@
+import type { PeerPollResult, ServerReport } from '../../../model/cluster/server-report.ts'
+import { collectReports, findSentinelMaster, type ReportsByAddress } from '../decide/cluster-facts.ts'
+import type { ControlAction, ControlDecisionInput } from '../decide/types.ts'
+
+/** A staged backup without progress for this long is considered abandoned. */
+const STAGING_IDLE_TIMEOUT_MS = 5000
+/** Limits fast polling, so that a cluster that cannot recover does not keep its servers busy. */
+const MAX_FAST_POLL_MS = 30_000
+
+/** Tracks how long conditions have held across rounds. Losing this in a restart only delays decisions. */
+export class ConditionTimers {
+  private readonly now: () => number
+  private leaderSeen: number
+  private leaderless = false
+  private urgentSince: number | undefined
+  private localMasterSeen: number | undefined
+  private wrongMasterSince: number | undefined
+  private sentinelDisagreesSince: number | undefined
+  private splitBrainSince: number | undefined
+  private stagedOrphanSince: number | undefined
+  /** The last staging progress and when it was seen. Timed locally, because masters' clocks may differ. */
+  private staged: { readonly progress: string; readonly since: number } | undefined
+  private unstaged: { readonly id: string; readonly since: number } | undefined
+  private noQuorumSince: number | undefined
+  private appliedConfigKey = ''
+  private sentinelRestarted = Number.NEGATIVE_INFINITY
+  private restartedFor: readonly string[] = []
+
+  /** @param now a monotonic clock in milliseconds */
+  constructor(now: () => number) {
+    this.now = now
+    this.leaderSeen = now()
+  }
+
+  /** Combines the latest reports with the durations of their conditions. */
+  buildView(
+    self: string,
+    mine: ServerReport,
+    peers: ReadonlyMap<string, PeerPollResult>,
+  ): ControlDecisionInput {
+    const now = this.now()
+    const reports = collectReports({ mine, peers })
+    const masters = [...reports.values()].filter((r) => r.redis?.role === 'master' && r.desired?.formed)
+    this.leaderless = masters.length === 0
+    if (!this.leaderless) this.leaderSeen = now
+    this.splitBrainSince =
+      masters.length > 1 && mine.redis?.role === 'master' ? (this.splitBrainSince ?? now) : undefined
+    if (mine.redis?.role !== 'master') this.appliedConfigKey = ''
+    if (mine.redis) this.localMasterSeen = mine.redis.role === 'master' ? now : undefined
+    this.stagedOrphanSince = this.isOrphan(mine, reports) ? (this.stagedOrphanSince ?? now) : undefined
+    const unstaged = findUnstagedRestore(mine, reports)
+    if (unstaged === undefined) this.unstaged = undefined
+    else if (this.unstaged?.id !== unstaged) this.unstaged = { id: unstaged, since: now }
+    const sentinelMaster = findSentinelMaster(reports)?.ip
+    const isWrongMaster = (ip: string | undefined) =>
+      sentinelMaster !== undefined && ip !== undefined && ip !== sentinelMaster
+    this.wrongMasterSince = isWrongMaster(mine.redis?.follows) ? (this.wrongMasterSince ?? now) : undefined
+    const sentinelDisagrees = isWrongMaster(mine.sentinel?.master)
+    this.sentinelDisagreesSince = sentinelDisagrees ? (this.sentinelDisagreesSince ?? now) : undefined
+    return {
+      self,
+      mine,
+      peers,
+      leaderlessMs: now - this.leaderSeen,
+      ...(this.localMasterSeen === undefined ? {} : { sinceLocalMasterDiedMs: now - this.localMasterSeen }),
+      sinceSentinelRestartMs: now - this.sentinelRestarted,
+      restartedFor: this.restartedFor,
+      splitBrainMs: now - (this.splitBrainSince ?? now),
+      ...(this.stagedOrphanSince === undefined ? {} : { stagedOrphanMs: now - this.stagedOrphanSince }),
+      ...(this.unstaged === undefined ? {} : { unstagedMs: now - this.unstaged.since }),
+      wrongMasterMs: now - (this.wrongMasterSince ?? now),
+      sentinelDisagreesMs: now - (this.sentinelDisagreesSince ?? now),
+      isConfigApplied: this.appliedConfigKey === toConfigKey(mine),
+    }
+  }
+
+  /** Records a completed action. `mine` is the report on which it was decided. */
+  recordAction(action: ControlAction, mine: ServerReport): void {
+    if (action.do === 'apply-settings') this.appliedConfigKey = toConfigKey(mine)
+    if (action.do === 'stop-sentinel') {
+      this.sentinelRestarted = this.now()
+      this.restartedFor = action.removedServers ?? []
+    }
+  }
+
+  /** Returns true if a staged backup has no proposal and its staging has stopped making progress. */
+  private isOrphan({ redis }: ServerReport, reports: ReadonlyMap<string, ServerReport>): boolean {
+    const now = this.now()
+    if (!redis?.staged) {
+      this.staged = undefined
+      return false
+    }
+    const { id, at } = redis.staged
+    const progress = `${id} ${at}`
+    if (this.staged?.progress !== progress) this.staged = { progress, since: now }
+    const isProposed = [...reports.values()].some(({ proposal }) => proposal?.id === id)
+    return !isProposed && now - this.staged.since > STAGING_IDLE_TIMEOUT_MS
+  }
+
+  /** Returns how long the local Sentinel has been without quorum, in milliseconds. */
+  trackQuorumLoss(sentinel: { readonly quorum: boolean } | undefined): number {
+    const now = this.now()
+    this.noQuorumSince = sentinel && !sentinel.quorum ? (this.noQuorumSince ?? now) : undefined
+    return now - (this.noQuorumSince ?? now)
+  }
+
+  /** Returns true while the cluster has no master or its master is suspect. */
+  needsFastPoll(formed: boolean, isMasterSuspect: boolean): boolean {
+    const now = this.now()
+    this.urgentSince = formed && (this.leaderless || isMasterSuspect) ? (this.urgentSince ?? now) : undefined
+    return this.urgentSince !== undefined && now - this.urgentSince < MAX_FAST_POLL_MS
+  }
+}
+
+/** Returns the ID of a proposed restore whose backup is not completely staged in the local store. */
+function findUnstagedRestore({ redis }: ServerReport, reports: ReportsByAddress): string | undefined {
+  const ready = redis?.staged?.ready ? redis.staged.id : undefined
+  return [...reports.values()]
+    .flatMap(({ proposal }) => (proposal?.restore === undefined ? [] : [proposal.id]))
+    .find((id) => id !== ready && id !== redis?.restored?.id)
+}
+
+/** The inputs of the master's settings. When any changes, the settings are applied again. */
+function toConfigKey({ redis, desired }: ServerReport): string {
+  return `${redis?.role} ${redis?.clusterId} ${desired?.formed} ${desired?.generation} ${redis?.minReplicas}`
+}

@@ -1,0 +1,190 @@
+import { statfs } from 'node:fs/promises'
+import type { Redis } from 'ioredis'
+import type { RedisReport, SentinelReport } from '../../../model/cluster/server-report.ts'
+import type { ServiceSupervisor } from '../../../platform/daemon/supervisor.ts'
+import { readIfRegularFile } from '../../../platform/files.ts'
+import { errorMessage } from '../../../platform/log.ts'
+import { LEGACY_ADMIN_USER, SENTINEL_MASTER_NAME } from '../../../store/client/constants.ts'
+import { buildStoreKeys, requireSupportedStoreFormat } from '../../../store/client/keys.ts'
+import { RedisInfo } from '../../../store/client/redis-info.ts'
+import { type AdminConnections, parseFieldPairs } from '../../redis/admin-connections.ts'
+import { FENCED_MASTER_ADDRESS } from '../../redis/config.ts'
+import { SENTINEL_INFO_PERIOD_MS } from '../../redis/sentinel-failover.ts'
+
+/** The part of a server's report that comes from its Redis and Sentinel. */
+export interface LocalProbeResult {
+  readonly redis?: RedisReport
+  /** Set if the process is running but unresponsive, in which case it must not be started again. */
+  readonly redisProblem?: string
+  readonly sentinel?: Omit<SentinelReport, 'noQuorumMs'>
+  readonly sentinelProblem?: string
+}
+
+export async function probeLocalServices(
+  services: ServiceSupervisor,
+  local: AdminConnections,
+  prefix: string,
+): Promise<LocalProbeResult> {
+  const [redis, sentinel] = await Promise.all([
+    probeService(services, 'redis', async () => readRedisReport(await local.redis(), prefix)),
+    probeService(services, 'sentinel', async () => readSentinelReport(await local.sentinel(), local)),
+  ])
+  return {
+    ...(redis.report ? { redis: redis.report } : {}),
+    ...(redis.problem ? { redisProblem: redis.problem } : {}),
+    ...(sentinel.report ? { sentinel: sentinel.report } : {}),
+    ...(sentinel.problem ? { sentinelProblem: sentinel.problem } : {}),
+  }
+}
+
+async function probeService<T>(
+  services: ServiceSupervisor,
+  name: 'redis' | 'sentinel',
+  read: () => Promise<T>,
+): Promise<{ report?: T; problem?: string }> {
+  if (!(await services.running(name))) return {}
+  try {
+    return { report: await read() }
+  } catch (error) {
+    return { problem: `${name} is running, but the status check failed: ${errorMessage(error)}` }
+  }
+}
+
+const CLUSTER_FIELDS = [
+  ...['format', 'marker-epoch', 'marker-n', 'marker-time', 'id', 'generation'],
+  ...['servers', 'alone', 'certificates', 'clear-text'],
+]
+const RESTORE_FIELDS = ['staged', 'staged-at', 'ready', 'fence', 'restored']
+
+async function readRedisReport(redis: Redis, prefix: string): Promise<RedisReport> {
+  const keys = buildStoreKeys(prefix)
+  const pipeline = redis.pipeline()
+  pipeline.info('replication', 'persistence', 'memory', 'clients')
+  pipeline.config('GET', 'min-replicas-to-write', 'replica-priority', 'dir', 'port', 'tls-port')
+  pipeline.hmget(keys.cluster, ...CLUSTER_FIELDS, ...RESTORE_FIELDS)
+  pipeline.get(keys.applied)
+  pipeline.call('ACL', 'GETUSER', 'default')
+  pipeline.call('ACL', 'GETUSER', LEGACY_ADMIN_USER)
+  const replies = ((await pipeline.exec()) ?? []).map(([error, value]) => {
+    // While loading its data, Redis responds to INFO and rejects other commands.
+    if (error && !error.message.startsWith('LOADING')) throw error
+    return error ? undefined : value
+  })
+  const [info, config, cluster, applied, defaultUser, legacyAdmin] = replies
+  const fields = new RedisInfo(info)
+  const master = fields.text('role') === 'master'
+  const follows = fields.text('master_host')
+  const fenced =
+    follows === FENCED_MASTER_ADDRESS.ip && fields.number('master_port') === FENCED_MASTER_ADDRESS.port
+  const settings = parseFieldPairs((config as string[] | undefined) ?? [])
+  const stored = (cluster as (string | null)[] | undefined) ?? []
+  const [format, epoch, marker, markerTime, clusterId, generation, servers, alone, certificates, clearText] =
+    stored
+  // Without a report the control loop leaves this Redis alone, and logs the error.
+  requireSupportedStoreFormat(format)
+  const total = fields.number('master_sync_total_bytes')
+  const linkUp = fields.text('master_link_status') === 'up'
+  const disk = await statfs(settings.get('dir') ?? '/')
+  return {
+    role: master ? 'master' : 'replica',
+    ...(isMemoryFull(fields) ? { memoryFull: true } : {}),
+    diskOk: fields.text('aof_last_write_status') !== 'err' && fields.text('rdb_last_bgsave_status') !== 'err',
+    ...(master || fenced || follows === undefined ? {} : { follows }),
+    load: {
+      memoryUsed: fields.number('used_memory'),
+      memoryMax: fields.number('maxmemory'),
+      aofBytes: fields.number('aof_current_size'),
+      diskFree: disk.bavail * disk.bsize,
+      diskTotal: disk.blocks * disk.bsize,
+      connections: fields.number('connected_clients'),
+    },
+    linkUp,
+    ...(linkUp ? { silentSeconds: fields.number('master_last_io_seconds_ago') } : {}),
+    everLinked: !master && fields.number('master_link_down_since_seconds') !== -1,
+    loading: fields.text('loading') === '1',
+    ...(isUserDisabled(defaultUser as unknown[] | undefined) ? { closed: true } : {}),
+    ...(legacyAdmin ? { letsFormerIn: true } : {}),
+    ...(fields.text('master_sync_in_progress') === '1'
+      ? { syncing: total > 0 ? Math.floor((100 * fields.number('master_sync_read_bytes')) / total) : 0 }
+      : {}),
+    offset: fields.number(master ? 'master_repl_offset' : 'slave_repl_offset'),
+    replicas: fields.listOnlineReplicas(),
+    minReplicas: Number(settings.get('min-replicas-to-write') ?? 0),
+    priority: Number(settings.get('replica-priority') ?? 100),
+    epoch: Number(epoch ?? 0),
+    marker: Number(marker ?? 0),
+    markerTime: Number(markerTime ?? 0),
+    applied: Number(applied ?? 0),
+    clusterId: clusterId ?? '',
+    generation: Number(generation ?? 0),
+    servers: alone ? [alone] : servers ? servers.split(' ') : [],
+    ...(Number(settings.get('tls-port') ?? 0) > 0 ? { tls: true } : {}),
+    ...(settings.get('port') === '0' ? { onlyTls: true } : {}),
+    ...(certificates ? { certificates } : {}),
+    ...(clearText === 'refused' ? { clearText } : {}),
+    ...parseRestoreFields(stored.slice(CLUSTER_FIELDS.length)),
+  }
+}
+
+/** Mirrors Redis's check before each command (getMaxmemoryState), which excludes replica buffers. */
+function isMemoryFull(info: RedisInfo): boolean {
+  const maxBytes = info.number('maxmemory')
+  return maxBytes > 0 && info.number('used_memory') - info.number('mem_not_counted_for_evict') > maxBytes
+}
+
+/** @param user the reply of ACL GETUSER: `flags`, an array of flags, `passwords`, ... */
+function isUserDisabled(user: readonly unknown[] | undefined): boolean {
+  return (user?.[user.indexOf('flags') + 1] as string[] | undefined)?.includes('off') === true
+}
+
+/** Parses the fields that netq_restore writes. */
+function parseRestoreFields(fields: readonly (string | null)[]): Pick<RedisReport, 'staged' | 'restored'> {
+  const [id, at, ready, fence, restored] = fields
+  const [, restoredId = '', time, name = ''] = /^(\S+) (\d+) (.*)$/.exec(restored ?? '') ?? []
+  return {
+    ...(id ? { staged: { id, ready: ready === id, fenced: fence === id, at: Number(at) } } : {}),
+    ...(restored ? { restored: { id: restoredId, time: Number(time), name } } : {}),
+  }
+}
+
+async function readSentinelReport(
+  sentinel: Redis,
+  { address: self, paths }: AdminConnections,
+): Promise<Omit<SentinelReport, 'noQuorumMs'> | undefined> {
+  const pipeline = sentinel.pipeline()
+  pipeline.call('SENTINEL', 'MASTER', SENTINEL_MASTER_NAME)
+  pipeline.call('SENTINEL', 'CKQUORUM', SENTINEL_MASTER_NAME)
+  pipeline.info('sentinel')
+  pipeline.call('SENTINEL', 'REPLICAS', SENTINEL_MASTER_NAME)
+  pipeline.call('SENTINEL', 'SENTINELS', SENTINEL_MASTER_NAME)
+  pipeline.call('SENTINEL', 'DEBUG')
+  const [master, quorum, info, replicas, sentinels, periods] = (await pipeline.exec()) ?? []
+  // After SENTINEL REMOVE it monitors nothing. Report it as absent, so that it is restarted.
+  if (/No such master/.test(master?.[0]?.message ?? '')) return undefined
+  if (master?.[0]) throw master[0]
+  const masterFields = parseFieldPairs(master![1] as string[])
+  const flags = (masterFields.get('flags') ?? '').split(',')
+  const members = (reply: typeof replicas) =>
+    ((reply?.[1] as string[][] | undefined) ?? []).map(parseFieldPairs)
+  const replicaList = members(replicas)
+  const usable = replicaList.filter((replica) => !/s_down|disconnected/.test(replica.get('flags') ?? ''))
+  const localPriority = replicaList.find((replica) => replica.get('ip') === self)?.get('slave-priority')
+  const infoPeriod = parseFieldPairs((periods?.[1] as string[] | undefined) ?? []).get('INFO-PERIOD')
+  // Sentinel has no command that reports this setting.
+  const onlyTls = /^tls-replication yes$/m.test(readIfRegularFile(paths.sentinelConfig) ?? '')
+  const known = [...replicaList, ...members(sentinels)].map((member) => member.get('ip') ?? '')
+  return {
+    master: masterFields.get('ip') ?? '',
+    epoch: Number(masterFields.get('config-epoch') ?? 0),
+    replicas: usable.length,
+    others: Number(masterFields.get('num-other-sentinels') ?? 0),
+    knows: [...new Set(known)],
+    quorum: !quorum?.[0],
+    ...(localPriority === undefined ? {} : { ownPriority: Number(localPriority) }),
+    ...(Number(infoPeriod) > SENTINEL_INFO_PERIOD_MS ? { slow: true } : {}),
+    tilt: new RedisInfo(info?.[1]).text('sentinel_tilt') === '1',
+    failover: flags.includes('failover_in_progress'),
+    masterDown: flags.includes('s_down') || flags.includes('o_down'),
+    ...(onlyTls ? { onlyTls } : {}),
+  }
+}

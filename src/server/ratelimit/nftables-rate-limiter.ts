@@ -1,0 +1,222 @@
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import {
+  type ClientThrottlingStatus,
+  MAX_THROTTLED_ADDRESSES,
+  type RedisProcess,
+} from '../../model/cluster/connection-stats.ts'
+import { readServiceAccount, readUserName } from '../../platform/accounts.ts'
+import { errorMessage, type Logger } from '../../platform/log.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import {
+  buildNftRuleset,
+  formatStorePorts,
+  STORE_RATE_LIMIT_TEXT,
+  STRICT_RATE_LIMIT_SECONDS,
+} from './nft-rules.ts'
+
+/** Interval for checking whether Redis and Sentinel respond slowly. */
+const POLL_INTERVAL_MS = 250
+const LIST_INTERVAL_MS = 2000
+/** Delay before the next attempt when nftables is unavailable. */
+const RETRY_INTERVAL_MS = 600_000
+const NFT_TIMEOUT_MS = 5000
+const LOOPBACK = '127.0.0.1'
+/** Minimum time between log lines about newly throttled sources; an attacker may have many addresses. */
+const LOG_INTERVAL_MS = 10_000
+
+/**
+ * Uses nftables to rate-limit each address's traffic to the local Redis and Sentinel, like control plane
+ * policing on a switch. Neither limits a client's share of its time: 50 busy connections blocked all writes
+ * for 15 s out of 15 (measured).
+ */
+export class NftablesRateLimiter {
+  private readonly slowPrograms: () => readonly RedisProcess[]
+  private readonly paths: InstallPaths
+  private readonly address: string | undefined
+  private readonly exempt: () => readonly string[]
+  private readonly log: Logger
+  private readonly table: string
+  private readonly program: string
+  private nft: NftProcess | undefined
+  private exempted = ''
+  private state: ClientThrottlingStatus = { held: [] }
+  private held: readonly ThrottledSource[] = []
+  private loggedAt = Number.NEGATIVE_INFINITY
+  private listedAt = Number.NEGATIVE_INFINITY
+  private strictAt = Number.NEGATIVE_INFINITY
+
+  /**
+   * @param members returns the servers' addresses, which are exempt
+   * @param slowPrograms returns the programs that currently respond slowly (see ConnectionLimiter)
+   */
+  constructor(
+    paths: InstallPaths,
+    address: string | undefined,
+    members: () => readonly string[],
+    slowPrograms: () => readonly RedisProcess[],
+    log: Logger,
+    program = 'nft',
+  ) {
+    this.paths = paths
+    this.slowPrograms = slowPrograms
+    this.address = address
+    this.program = program
+    this.exempt = () => [LOOPBACK, ...members()]
+    this.log = log
+    this.table = address === undefined ? 'netq' : `netq_${address}`
+  }
+
+  /** The currently throttled addresses, or the reason why policing is off. */
+  get policed(): ClientThrottlingStatus {
+    return this.state
+  }
+
+  /**
+   * Installs the rules if necessary and reads the throttled sources.
+   * @returns the delay until the next poll, in milliseconds
+   */
+  async poll(): Promise<number> {
+    try {
+      this.tightenLimits(this.slowPrograms())
+      if (performance.now() - this.listedAt < LIST_INTERVAL_MS) return POLL_INTERVAL_MS
+      this.listedAt = performance.now()
+      const held = await this.readThrottled()
+      this.logThrottled(held.filter(({ name }) => this.held.every((previous) => previous.name !== name)))
+      this.held = held
+      this.state = { held: [...new Set(held.map(({ ip }) => ip))].slice(0, MAX_THROTTLED_ADDRESSES) }
+      return POLL_INTERVAL_MS
+    } catch (error) {
+      this.stop()
+      const off = errorMessage(error)
+      if (off !== this.state.off)
+        // Not a warning: most containers lack the permission, which is normal.
+        this.log.info(`per-address rate limiting for Redis and Sentinel is disabled: ${off}`)
+      this.state = { held: [], off }
+      return RETRY_INTERVAL_MS
+    }
+  }
+
+  /** Stops nft, which also removes the rules. */
+  stop(): void {
+    this.nft?.end()
+    this.nft = undefined
+  }
+
+  /** Applies the strict limit to heavy senders while one of these programs responds slowly. */
+  private tightenLimits(slowPrograms: readonly RedisProcess[]): void {
+    if (slowPrograms.length === 0 || performance.now() - this.strictAt < STRICT_RATE_LIMIT_SECONDS * 1000)
+      return
+    this.strictAt = performance.now()
+    this.nft?.send(`add element ip ${this.table} late { ${formatStorePorts(...slowPrograms)} }`)
+  }
+
+  /** Logs the sources that were not throttled at the previous poll. */
+  private logThrottled([first, ...others]: readonly ThrottledSource[]): void {
+    if (first === undefined || performance.now() - this.loggedAt < LOG_INTERVAL_MS) return
+    this.loggedAt = performance.now()
+    const { name, limit } = first
+    const subject = others.length === 0 ? name : `${name} and ${pluralize(others.length, 'other')}`
+    this.log.warning(`throttling ${subject}: traffic to Redis or Sentinel exceeds ${limit} per second`)
+  }
+
+  private async readThrottled(): Promise<readonly ThrottledSource[]> {
+    if (!this.nft?.running) {
+      this.nft = new NftProcess(this.program)
+      const uid = readServiceAccount(this.paths)?.uid
+      this.nft.send(buildNftRuleset(this.table, this.address, uid === undefined ? '0' : `0, ${uid}`))
+      this.exempted = ''
+    }
+    const exempt = [...new Set(this.exempt())].join(', ')
+    if (exempt !== this.exempted)
+      this.nft.send(`flush set ip ${this.table} exempt; add element ip ${this.table} exempt { ${exempt} }`)
+    this.exempted = exempt
+    const addresses = (await this.listSet(this.nft, 'held')).map(String)
+    const users = await this.listSet(this.nft, 'user_held')
+    return [
+      ...addresses.map((ip) => ({ ip, name: ip, limit: STORE_RATE_LIMIT_TEXT.perAddress })),
+      ...users.map((uid) => ({
+        ip: this.address ?? LOOPBACK,
+        name: `local user ${readUserName(Number(uid), this.paths)}`,
+        limit: STORE_RATE_LIMIT_TEXT.perUser,
+      })),
+    ]
+  }
+
+  private async listSet(nft: NftProcess, set: string): Promise<readonly (string | number)[]> {
+    const { nftables } = JSON.parse(await nft.request(`list set ip ${this.table} ${set}`)) as NftSetListing
+    return nftables.flatMap((entry) => entry.set?.elem ?? []).map(({ elem }) => elem.val)
+  }
+}
+
+/** A throttled remote address, or a local user, who is reported under this server's address. */
+interface ThrottledSource {
+  readonly ip: string
+  readonly name: string
+  /** The exceeded limit, as text. */
+  readonly limit: string
+}
+
+/** Output of `nft -j list set`. */
+interface NftSetListing {
+  readonly nftables: readonly {
+    readonly set?: { readonly elem?: { readonly elem: { readonly val: string | number } }[] }
+  }[]
+}
+
+/** An interactive nft process. It exits when it is stopped or when its parent exits. */
+class NftProcess {
+  private readonly child: ChildProcessWithoutNullStreams
+  private readonly ended: Promise<never>
+  private output = ''
+  running = true
+
+  constructor(program: string) {
+    // nft saves a command history in $HOME, hence /dev/null.
+    const path = `${process.env.PATH}:/usr/sbin:/sbin`
+    this.child = spawn(program, ['--json', '--interactive'], { env: { PATH: path, HOME: '/dev/null' } })
+    // nft reports a failed command on standard error and keeps running, so any output there is a failure.
+    this.ended = new Promise((_, reject) => {
+      const end = (reason: string) => {
+        this.running = false
+        reject(new Error(reason))
+      }
+      this.child.stderr.setEncoding('utf8').on('data', (text: string) => end(text.split('\n')[0]!))
+      this.child.on('error', (error) => end(errorMessage(error)))
+      this.child.on('exit', () => end('nft exited'))
+    })
+    this.ended.catch(() => {})
+    this.child.stdin.on('error', () => {})
+    this.child.stdout.setEncoding('utf8').on('data', (text: string) => {
+      this.output += text
+    })
+  }
+
+  send(command: string): void {
+    this.child.stdin.write(`${command}\n`)
+  }
+
+  /** Sends a command and returns its one-line response. */
+  async request(command: string): Promise<string> {
+    this.output = ''
+    this.send(command)
+    const { stdout } = this.child
+    const response = new Promise<string>((resolve, reject) => {
+      const timer = setTimeout(() => reject(new Error('nft did not respond')), NFT_TIMEOUT_MS)
+      const onData = () => {
+        if (!this.output.endsWith('\n')) return
+        clearTimeout(timer)
+        stdout.off('data', onData)
+        resolve(this.output)
+      }
+      stdout.on('data', onData)
+    })
+    response.catch(() => {})
+    return Promise.race([response, this.ended])
+  }
+
+  end(): void {
+    this.running = false
+    this.child.stdin.end()
+  }
+}

@@ -1,0 +1,46 @@
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import type { RedisProcess } from '../../model/cluster/connection-stats.ts'
+import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../store/client/constants.ts'
+
+const run = promisify(execFile)
+
+/** Returns the clear-text and TLS ports of Redis or Sentinel. */
+export function listServicePorts(program: RedisProcess): readonly [number, number] {
+  const port = program === 'redis' ? REDIS_PORT : SENTINEL_PORT
+  return [port, toTlsPort(port)]
+}
+
+/** Redis also binds the loopback address, so that local programs need not know the server's address. */
+export const listBindAddresses = (address: string): readonly string[] =>
+  address.startsWith('127.') ? [address] : [address, '127.0.0.1']
+
+/**
+ * Has the kernel close all connections to the program from the address that holds the most, if it holds more
+ * than `threshold`. Used when the program has no free connection for CLIENT KILL. If the address is a peer's
+ * (a user there is responsible), its replica and Sentinel reconnect and resume. Rejects without
+ * INET_DIAG_DESTROY support or permission.
+ * @param address this server's address; undefined matches all local addresses
+ */
+export async function killTopClientSockets(
+  program: RedisProcess,
+  address: string | undefined,
+  threshold: number,
+): Promise<{ readonly ip: string; readonly connectionCount: number } | undefined> {
+  const ports = listServicePorts(program).flatMap((port) =>
+    (address === undefined ? [''] : listBindAddresses(address)).map(
+      (bindAddress) => `src ${bindAddress}:${port}`,
+    ),
+  )
+  const filter = ['--no-header', '--tcp', '--numeric', 'state', 'established', `( ${ports.join(' or ')} )`]
+  const { stdout } = await run('ss', filter, { maxBuffer: 2 ** 24 })
+  const counts = new Map<string, number>()
+  for (const line of stdout.split('\n')) {
+    const [, ip = ''] = /(\S+):\d+\s*$/.exec(line) ?? []
+    if (ip !== '') counts.set(ip, (counts.get(ip) ?? 0) + 1)
+  }
+  const [top] = [...counts].sort(([, a], [, b]) => b - a)
+  if (!top || top[1] <= threshold) return undefined
+  await run('ss', ['--kill', ...filter, 'and', 'dst', top[0]], { maxBuffer: 2 ** 24 })
+  return { ip: top[0], connectionCount: top[1] }
+}

@@ -1,0 +1,98 @@
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import {
+  type CounterSample,
+  INTERFACE_COUNTERS,
+  mapCounters,
+  sumCounterIncreases,
+} from '../counter-increases.ts'
+import type { InterfaceFilter, InterfaceUsage, SampleTimeRange } from '../store.ts'
+import type { InfluxClient, InfluxSeries } from './client.ts'
+import { INFLUX_DATABASE, QUALIFIED_SAMPLES_MEASUREMENT, SAMPLES_MEASUREMENT } from './constants.ts'
+
+/** The agents' sampling interval, used to estimate the number of samples in a range. */
+const SAMPLE_INTERVAL_MS = 15_000
+/** Up to this many samples are read individually: 5 minutes of 2,700 interfaces, or 4 hours of 54. */
+const MAX_EXACT_SAMPLES = 60_000
+/** Larger queries are rejected as too slow: 650,000 samples took 5 s on two busy cores. */
+const MAX_SAMPLES = 1_000_000
+
+/**
+ * Returns the counter increases of each interface. A long range is downsampled to the last sample of each
+ * bucket. A restart is still detected, but the traffic before it in its bucket is lost.
+ * @param exact the number of samples above which to downsample
+ */
+export async function queryInterfaceUsage(
+  client: InfluxClient,
+  range: SampleTimeRange,
+  filter: InterfaceFilter,
+  exact = MAX_EXACT_SAMPLES,
+): Promise<InterfaceUsage[]> {
+  const tags = Object.entries(filter).map(([tag, value]) => `"${tag}" = ${quoteString(value)}`)
+  // SHOW SERIES CARDINALITY, exact or not, is no use here: InfluxDB 1.x counts a series once per shard, which
+  // is thirty times by default.
+  const { length: interfaces } = await client.queryRows(
+    `SHOW SERIES ON "${INFLUX_DATABASE}" FROM "${SAMPLES_MEASUREMENT}"${tags.length > 0 ? ` WHERE ${tags.join(' AND ')}` : ''}`,
+  )
+  const samples = Math.round((interfaces * (range.to - range.from)) / SAMPLE_INTERVAL_MS)
+  if (samples > MAX_SAMPLES) throw new ApiError(apiErrors.create('many-samples', { samples, interfaces }))
+  const where = `FROM ${QUALIFIED_SAMPLES_MEASUREMENT} WHERE ${[formatTimeCondition(range), ...tags].join(' AND ')}`
+  if (samples <= exact) return readExact(client, where)
+  const steps = Math.max(10, Math.floor(MAX_EXACT_SAMPLES / interfaces))
+  return readDownsampled(client, where, Math.ceil((range.to - range.from) / steps))
+}
+
+async function readExact(client: InfluxClient, where: string): Promise<InterfaceUsage[]> {
+  const [found = []] = await client.query(`SELECT ${INTERFACE_COUNTERS.join(', ')} ${where} ${BY_INTERFACE}`)
+  return found.map((series) => toUsage(series, toSamples(series), series.values.length))
+}
+
+/** @param step the bucket width in milliseconds */
+async function readDownsampled(client: InfluxClient, where: string, step: number): Promise<InterfaceUsage[]> {
+  // With a selector on rx_bytes, InfluxDB takes the other counters from the same sample.
+  const [, ...others] = INTERFACE_COUNTERS
+  const select = (selector: string) =>
+    `SELECT ${selector}(rx_bytes) AS rx_bytes, ${others.join(', ')} ${where}`
+  const [firsts = [], steps = [], lasts = [], counts = []] = await client.query(
+    [
+      `${select('first')} ${BY_INTERFACE}`,
+      `${select('last')} ${BY_INTERFACE}, time(${step}ms) fill(none)`,
+      `${select('last')} ${BY_INTERFACE}`,
+      `SELECT count(rx_bytes) ${where} ${BY_INTERFACE}`,
+    ].join('; '),
+  )
+  const [between, end, count] = [steps, lasts, counts].map(
+    (seriesList) => new Map(seriesList.map((series) => [seriesName(series), series])),
+  )
+  return firsts.flatMap((first) => {
+    const name = seriesName(first)
+    const [inSteps, last, counted] = [between!.get(name), end!.get(name), count!.get(name)]
+    // Samples may have been added or expired between the statements.
+    if (!inSteps || !last || !counted) return []
+    const examined = [...toSamples(first), ...toSamples(inSteps), ...toSamples(last)]
+    return [toUsage(first, examined, Number(counted.values[0]![1]))]
+  })
+}
+
+const BY_INTERFACE = 'GROUP BY hostname, interface'
+
+function toUsage(series: InfluxSeries, examined: readonly CounterSample[], samples: number): InterfaceUsage {
+  const { hostname = '', interface: name = '' } = series.tags ?? {}
+  const [from, to] = [examined[0]!.time, examined.at(-1)!.time]
+  return { hostname, interface: name, from, to, samples, totals: sumCounterIncreases(examined) }
+}
+
+const seriesName = ({ tags }: InfluxSeries) => `${tags?.hostname} ${tags?.interface}`
+
+function toSamples({ columns, values }: InfluxSeries): CounterSample[] {
+  return values.map((row) => ({
+    time: Number(row[0]),
+    counters: mapCounters((counter) => Number(row[columns.indexOf(counter)] ?? 0)),
+  }))
+}
+
+/** Quotes a string for InfluxQL. */
+function quoteString(text: string): string {
+  return `'${text.replace(/[\\']/g, '\\$&').replace(/\n/g, '\\n')}'`
+}
+
+export const formatTimeCondition = ({ from, to }: SampleTimeRange) => `time >= ${from}ms AND time < ${to}ms`

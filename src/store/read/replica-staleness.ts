@@ -1,0 +1,37 @@
+import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
+import type { StoreHealth } from '../../model/queries/store-reader.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { MASTER_HEARTBEAT_STALE_MS } from '../client/replication.ts'
+
+type ReplicaState = Pick<StoreHealth, 'isMaster' | 'markerTime' | 'past'>
+
+/** Checks whether the local replica is too old to count as current. Times are in ms since the epoch. */
+export function isReplicaStale(replica: Pick<ReplicaState, 'markerTime'>, now: number): boolean {
+  return now - replica.markerTime > MASTER_HEARTBEAT_STALE_MS
+}
+
+/** Builds the warnings about the local replica and its clock that accompany a query result. */
+export function buildReplicaWarnings(replica: ReplicaState, now: number): QueryWarning[] {
+  const historyWarnings = replica.past ? buildHistoryWarnings(replica.past) : []
+  return [...historyWarnings, ...buildStalenessWarnings(replica, now)]
+}
+
+function buildHistoryWarnings({ at, server, gap }: NonNullable<ReplicaState['past']>): QueryWarning[] {
+  const asOf = queryWarnings.create('as-of', { time: formatIsoSeconds(at), server })
+  if (!gap) return [asOf]
+  const [from, until] = [formatIsoSeconds(gap.from), formatIsoSeconds(gap.until)]
+  return [asOf, queryWarnings.create('past-unknown', { from, until, why: gap.why })]
+}
+
+/** Builds the warning, if any, that the local replica is not up to date at `now`. */
+export function buildStalenessWarnings(replica: ReplicaState, now: number): QueryWarning[] {
+  const seconds = (now - replica.markerTime) / 1000
+  if (replica.isMaster && isReplicaStale(replica, now))
+    return [queryWarnings.create('no-writes', replica.markerTime > 0 ? { seconds } : {})]
+  if (replica.markerTime <= 0) return [queryWarnings.create('no-copy')]
+  if (isReplicaStale(replica, now))
+    return [queryWarnings.create('stale', { seconds, ...(replica.past ? { ofPast: true } : {}) })]
+  if (replica.markerTime - now > MASTER_HEARTBEAT_STALE_MS)
+    return [queryWarnings.create('clock-behind', { seconds: -seconds })]
+  return []
+}

@@ -1,0 +1,89 @@
+import { defineExecSource, type JsonObject, type TableSource } from '../../core/source-definitions.ts'
+import type { Row } from '../../core/table.ts'
+import { ipRuleTable } from '../../l3/ip-rule.ts'
+import { parseJsonObjects } from '../core/json.ts'
+import { getNumber, getString } from '../core/json-getters.ts'
+import { defineLinuxTable } from '../core/linux-table.ts'
+
+/** Netlink reports every rule change, so the periodic poll only catches missed events. */
+const sources: readonly TableSource[] = ([4, 6] as const).map((version) =>
+  defineExecSource(['ip', `-${version}`, '-d', '-j', 'rule', 'show'], {
+    triggers: ['rule'],
+    isEventDriven: true,
+  }),
+)
+
+export const linuxIpRuleTable = defineLinuxTable(ipRuleTable, {
+  sources,
+  parse: (outputs) =>
+    outputs.flatMap((output, i) =>
+      output === undefined
+        ? []
+        : parseJsonObjects(output, sources[i]!, ['src']).map((item) => toRuleRow(item, i === 0 ? 4 : 6)),
+    ),
+})
+
+function toRuleRow(item: JsonObject, version: 4 | 6): Row {
+  return {
+    version,
+    priority: getNumber(item, 'priority') ?? 0,
+    packets: formatSelector(item),
+    action: formatAction(item),
+    protocol: getString(item, 'protocol') ?? null,
+  }
+}
+
+/** Maps the JSON keys of rule selectors to their `ip rule` keywords. */
+const SELECTOR_KEYWORDS: Readonly<Record<string, string>> = {
+  ...{ tos: 'tos', dscp: 'dscp', fwmark: 'fwmark', iif: 'iif', oif: 'oif', ipproto: 'ipproto' },
+  ...{ uid_start: 'uidrange', sport: 'sport', sport_start: 'sport', dport: 'dport', dport_start: 'dport' },
+  ...{ tun_id: 'tun_id', flowlabel: 'flowlabel' },
+}
+/** The separator and JSON key of each selector's range end or mask. */
+const SELECTOR_SUFFIXES: Readonly<Record<string, readonly [sign: string, field: string]>> = {
+  uid_start: ['-', 'uid_end'],
+  sport_start: ['-', 'sport_end'],
+  dport_start: ['-', 'dport_end'],
+  fwmark: ['/', 'fwmask'],
+  sport: ['/', 'sport_mask'],
+  dport: ['/', 'dport_mask'],
+  dscp: ['/', 'dscp_mask'],
+  flowlabel: ['/', 'flowlabel_mask'],
+}
+/** All-ones masks, which `ip` prints only in JSON. */
+const FULL_MASKS: Readonly<Record<string, number>> = {
+  sport: 0xffff,
+  dport: 0xffff,
+  dscp: 0x3f,
+  flowlabel: 0xfffff,
+}
+
+/** Formats a selector as `ip rule` does, e.g. `from 10.0.0.0/8 to 192.0.2.0/24 iif swp1`. */
+function formatSelector(item: JsonObject): string {
+  const prefix = (field: 'src' | 'dst') => {
+    const length = getNumber(item, `${field}len`)
+    return `${getString(item, field)}${length === undefined ? '' : `/${length}`}`
+  }
+  const selectors = Object.entries(SELECTOR_KEYWORDS).flatMap(([field, keyword]) => {
+    const value = formatScalar(item[field])
+    const [sign = '', end = ''] = SELECTOR_SUFFIXES[field] ?? []
+    const last = Number(formatScalar(item[end])) === FULL_MASKS[field] ? undefined : formatScalar(item[end])
+    return value === undefined ? [] : [`${keyword} ${value}${last === undefined ? '' : `${sign}${last}`}`]
+  })
+  const from = `${'not' in item ? 'not ' : ''}from ${prefix('src')}`
+  return [from, ...(getString(item, 'dst') ? [`to ${prefix('dst')}`] : []), ...selectors].join(' ')
+}
+
+function formatAction(item: JsonObject): string {
+  const table = getString(item, 'table')
+  const option = (keyword: string, field = keyword) =>
+    field in item ? ` ${keyword} ${formatScalar(item[field])}` : ''
+  if (table !== undefined)
+    return `lookup ${table}${option('suppress_prefixlength', 'suppress_prefixlen')}${option('suppress_ifgroup')}`
+  if ('l3mdev' in item) return 'lookup [l3mdev-table]'
+  const to = formatScalar(item.goto)
+  return to === undefined ? (getString(item, 'action') ?? 'nop') : `goto ${to}`
+}
+
+const formatScalar = (value: unknown) =>
+  typeof value === 'string' || typeof value === 'number' ? String(value) : undefined

@@ -1,0 +1,48 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { refreshCertificatePins } from '../../../../src/agent/push/certificate-pin-refresh.ts'
+import { PinnedServerCertificates } from '../../../../src/http/pinned-certificates.ts'
+import type { RedisDialer } from '../../../../src/store/ingest/dial.ts'
+
+const [A, B, C] = ['10.0.0.5', '10.0.0.6', '10.0.0.7']
+const fingerprint = (pair: string) => Array.from({ length: 32 }, () => pair).join(':')
+const [OLD, NEW, OTHER] = [fingerprint('0A'), fingerprint('0B'), fingerprint('0C')]
+
+let directory: string
+let certificates: PinnedServerCertificates
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'vo-'))
+  const silent = () => {}
+  const log = { debug: silent, info: silent, warning: silent, error: silent }
+  certificates = new PinnedServerCertificates(join(directory, 'known'), log)
+  for (const server of [A, B]) certificates.verifyOrPin(server, OTHER)
+})
+afterEach(() => rmSync(directory, { recursive: true, force: true }))
+
+/** Fakes each server's response: how recent its data is, and the certificate it lists for C. */
+function createDialer(
+  responses: Readonly<Record<string, readonly [appliedSeq: number, certificate: string]>>,
+): RedisDialer {
+  return async ({ host }) => {
+    const [appliedSeq, certificate] = responses[host] ?? []
+    if (appliedSeq === undefined) throw new Error('no response')
+    const response = ['OK', String(appliedSeq), `${A} ${B} ${C}`, 'id', 'push', `${C} ${certificate}`]
+    return { redis: { call: async () => response, disconnect() {} } as never, secure: true }
+  }
+}
+const refresh = (dial: RedisDialer) =>
+  refreshCertificatePins([A, B, C], { certificates, requireOwnCluster: () => {} }, dial, 6379)
+
+test("pins a reinstalled server's certificate only if the most recent replica confirms it", async () => {
+  certificates.verifyOrPin(C, OLD)
+  expect(() => certificates.verifyOrPin(C, NEW)).toThrow('certificate mismatch')
+  expect(await refresh(createDialer({ [A]: [7, OLD] }))).toBe(false)
+  expect(await refresh(createDialer({ [A]: [7, OLD], [B]: [9, NEW] }))).toBe(true)
+  certificates.verifyOrPin(C, NEW)
+  // A partitioned replica still lists the old certificate, which may have been stolen.
+  expect(() => certificates.verifyOrPin(C, OLD)).toThrow('certificate mismatch')
+  expect(await refresh(createDialer({ [A]: [7, OLD], [B]: [9, NEW] }))).toBe(false)
+  expect(() => certificates.verifyOrPin(C, OLD)).toThrow('certificate mismatch')
+})

@@ -1,0 +1,166 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { buildCommands, buildEmbeddedCommands } from '../../../src/cli/commands/index.ts'
+import { runEmbeddedAdminAction, runEmbeddedCli } from '../../../src/cli/console-cli.ts'
+import { type CliCommand, getCommandGrammar } from '../../../src/cli/core/command.ts'
+import type { AdminActionStep } from '../../../src/model/protocol/console-api.ts'
+import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../../src/model/protocol/local-api.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
+import { tables } from '../../../src/tables/index.ts'
+import { FakeDaemon } from '../../support/cli/daemon.ts'
+
+let root: string
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'embedded-'))
+})
+afterEach(() => rmSync(root, { recursive: true, force: true }))
+
+async function typed(...words: string[]): Promise<{ said: string; exit: number }> {
+  let output = ''
+  const collect = async (text: string | Uint8Array) => {
+    output += Buffer.from(text).toString()
+  }
+  const exit = await runEmbeddedCli(
+    words,
+    { root, session: 's' },
+    { out: collect, err: collect, confirm: async () => undefined },
+  )
+  return { said: output, exit }
+}
+
+it.each([
+  ['ls'],
+  ['config', 'restart', 'agent'],
+  ['config', 'add', 'server', '10.0.0.5'],
+  ['resolve'],
+  ['completion', 'bash'],
+  ['config', 'ts', 'add', 'blueprint', '/etc/passwd'],
+  ['show', 'agents', '--watch'],
+  ['--on', 'ts01', 'show', 'agents'],
+])('the console rejects commands that act on the local machine: %s', async (...words) => {
+  const { said: output, exit } = await typed(...words)
+  expect(output).toMatch(/^netq: /)
+  expect(exit).toBe(3)
+})
+
+it('the help lists only the commands available in the console', async () => {
+  const { said: output, exit } = await typed('help', 'list')
+  expect(exit).toBe(0)
+  expect(output).toContain('netq config ts step-down')
+  expect(output).not.toContain('netq config add server')
+})
+
+it('no console command reads a file on the server', () => {
+  const file = join(root, 'secret')
+  writeFileSync(file, 'server-only secret')
+  const reads = (command: CliCommand) => {
+    if (!('request' in command)) return false
+    const args = Object.fromEntries(getCommandGrammar(command).values.map((name) => [name, file]))
+    try {
+      return JSON.stringify(command.request(args)).includes('server-only secret')
+    } catch {
+      // This command does not accept a path as a value.
+      return false
+    }
+  }
+  expect(buildEmbeddedCommands(tables).filter(reads)).toEqual([])
+  expect(
+    buildCommands(tables)
+      .filter(reads)
+      .map(({ usage }) => usage),
+  ).toEqual(['config ts add blueprint <file> [json]'])
+})
+
+describe('an action', () => {
+  const toStep = (code: string, facts = {}) => ({ code, facts, sentence: `The ${code} step ✓` })
+
+  /** Starts a cts-auth that streams these steps, split within a line, and then this exit status. */
+  async function startCtsAuth(steps: readonly object[], exit: number | undefined): Promise<FakeDaemon> {
+    const daemon = await FakeDaemon.listen(resolvePaths(root).ctsAuthSocket, (_recorded, response) => {
+      const bytes = Buffer.from(steps.map((step) => `${JSON.stringify(step)}\n`).join(''))
+      response.write(bytes.subarray(0, -4))
+      setTimeout(() => {
+        response.write(bytes.subarray(-4))
+        if (exit === undefined) response.socket.end()
+        else response.end(`{"exit":${exit}}\n${EXIT_LINE_PREFIX}${exit}\n`)
+      }, 10)
+    })
+    onTestFinished(() => daemon.close())
+    return daemon
+  }
+
+  async function runAction(line: string, preview: boolean) {
+    const steps: AdminActionStep[] = []
+    const request = { words: line.split(' '), preview }
+    const result = await runEmbeddedAdminAction(request, { root, session: 's' }, async (step) => {
+      steps.push(step)
+    })
+    return { ...result, steps }
+  }
+
+  it.each([
+    [0, 'succeeded'],
+    [1, 'failed'],
+    [2, 'unknown'],
+  ])('passes on the steps of cts-auth, and maps exit status %i to %s', async (exit, outcome) => {
+    const steps = [toStep('waiting', { server: '10.0.0.6', seconds: 2 }), toStep('last')]
+    await startCtsAuth(steps, exit)
+    expect(await runAction('config ts step-down', false)).toEqual({ outcome, steps })
+  })
+
+  it('is previewed with a dry run if the command has one', async () => {
+    const daemon = await startCtsAuth([toStep('plan'), toStep('dry-run')], 0)
+    expect(await runAction('config ts add server a b c', true)).toEqual({
+      outcome: 'previewed',
+      steps: [toStep('plan')],
+    })
+    expect(daemon.requests[0].body).toEqual({ addresses: ['a', 'b', 'c'], dryRun: true, json: true })
+  })
+
+  it.each(['decommission leaf01', 'decommission leaf01 yes', 'decommission leaf01 purge'])(
+    'is not confirmed by the preview of `%s`',
+    async (line) => {
+      const daemon = await startCtsAuth([toStep('plan')], EXIT_NEEDS_CONFIRMATION)
+      expect(await runAction(line, true)).toEqual({ outcome: 'previewed', steps: [toStep('plan')] })
+      expect(daemon.requests.map(({ body }) => body)).toEqual([{ hostname: 'leaf01', json: true }])
+    },
+  )
+
+  it('is confirmed when it is applied', async () => {
+    const daemon = await startCtsAuth([toStep('done')], 0)
+    expect(await runAction('decommission leaf01', false)).toMatchObject({ outcome: 'succeeded' })
+    expect(daemon.requests[0].body).toEqual({ hostname: 'leaf01', yes: true, json: true })
+  })
+
+  it.each([
+    ['config ts step-down', true],
+    ['config ts show server', false],
+    ['show agents', false],
+    ['config ts step-down --help', false],
+    ['config ts add blueprint /etc/hostname', false],
+  ])('`%s` with preview %s is rejected without a request', async (line, preview) => {
+    const daemon = await startCtsAuth([toStep('done')], 0)
+    expect(await runAction(line, preview)).toMatchObject({
+      outcome: 'failed',
+      steps: [{ code: 'not-understood' }],
+    })
+    expect(daemon.requests).toEqual([])
+  })
+
+  it('fails if cts-auth is not running', async () => {
+    expect(await runAction('config ts step-down', false)).toMatchObject({
+      outcome: 'failed',
+      steps: [{ code: 'unanswered' }],
+    })
+  })
+
+  it('has an unknown outcome if the response is interrupted', async () => {
+    await startCtsAuth([toStep('first')], undefined)
+    expect(await runAction('config ts step-down', false)).toMatchObject({
+      outcome: 'unknown',
+      steps: [toStep('first'), { code: 'said' }],
+    })
+  })
+})

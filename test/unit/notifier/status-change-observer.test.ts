@@ -1,0 +1,253 @@
+import { describe, expect, test } from 'vitest'
+import { decodeServerStatus } from '../../../src/model/messages/server-status.ts'
+import type { ClusterView } from '../../../src/model/protocol/local-api.ts'
+import {
+  type ObservedClusterState,
+  StatusChangeObserver,
+} from '../../../src/notifier/status-change-observer.ts'
+import { getWriteOutageReason, WriteOutageAlarm } from '../../../src/notifier/write-outage-alarm.ts'
+import { evaluateLiveness } from '../../../src/query/core/agent-liveness.ts'
+import { listUnreadableTables } from '../../../src/query/core/collection-warnings.ts'
+import { agent, healthy, NOW, SECOND } from '../../support/query/fake-reader.ts'
+
+const room = { memoryUsed: 10, memoryMax: 100, diskFree: 50, diskTotal: 100 }
+const server = (ip: string, role: string, status = 'ok', overrides = {}) => ({
+  server: ip,
+  role,
+  status: decodeServerStatus({ status }),
+  room: { ...room, ...overrides },
+})
+const view = (...servers: ClusterView['servers']): ClusterView => ({
+  self: '10.0.0.5',
+  formed: true,
+  servers,
+})
+const good = view(server('10.0.0.5', 'master'), server('10.0.0.6', 'replica'), server('10.0.0.7', 'replica'))
+const snapshot = (changed: Partial<ObservedClusterState> = {}): ObservedClusterState => ({
+  agents: [],
+  asking: [],
+  health: healthy,
+  view: good,
+  now: NOW,
+  ...changed,
+})
+
+/** Returns a function that runs one poll against an in-memory store and lists the changed rows. */
+function createPoller() {
+  const observer = new StatusChangeObserver(evaluateLiveness, listUnreadableTables)
+  const observed: Record<string, string> = {}
+  return (changed: Partial<ObservedClusterState> = {}) => {
+    const rows = observer.findChanges(snapshot(changed), observed)
+    for (const { table, host, key, row } of rows) {
+      if (row) observed[`${table}\t${host}\t${key}`] = JSON.stringify(row)
+      else delete observed[`${table}\t${host}\t${key}`]
+    }
+    return rows.map(({ key, row }) => `${key} ${row ? JSON.stringify(row) : 'gone'}`)
+  }
+}
+
+describe('StatusChangeObserver', () => {
+  test('records an agent that goes Rotten and one that is removed', () => {
+    const poll = createPoller()
+    const of = (rows: string[]) => rows.filter((row) => row.startsWith('leaf'))
+    poll({ agents: [agent('leaf01'), agent('leaf02')] })
+    expect(of(poll({ agents: [agent('leaf01', { seen: NOW - 91 * SECOND })] }))).toEqual([
+      'leaf02 gone',
+      expect.stringContaining('leaf01 {"status":"Rotten"'),
+    ])
+    expect(of(poll({ agents: [agent('leaf01', { seen: NOW - 92 * SECOND })] }))).toEqual([])
+  })
+
+  test('records pending agents in one row per kind', () => {
+    const poll = createPoller()
+    const agents = [agent('leaf01')]
+    const pending = (...hosts: string[]) => hosts.map((hostname) => ({ hostname, since: NOW, asked: NOW }))
+    const of = (rows: string[]) => rows.filter((row) => /^(names|enrolment)/.test(row))
+    expect(of(poll({ agents }))).toEqual([
+      'names {"state":"quiet","detail":""}',
+      'enrolment {"state":"quiet","detail":""}',
+    ])
+    expect(of(poll({ agents, asking: pending('leaf01') }))).toEqual([
+      'names {"state":"asked","detail":"leaf01"}',
+    ])
+    const many = Array.from({ length: 1000 }, (_, i) => `x${i}`)
+    expect(of(poll({ agents, asking: pending('leaf01', ...many) }))).toEqual([
+      'enrolment {"state":"asked","detail":"x0, x1, x2, x3, x4, 995 more"}',
+    ])
+    expect(of(poll({ agents, asking: pending('leaf01', 'other') }))).toEqual([])
+    const later = { now: NOW + 61 * SECOND, agents: [agent('leaf01', { seen: NOW + 60 * SECOND })] }
+    expect(of(poll({ ...later, asking: pending('leaf01', 'other') }))).toEqual([
+      'names {"state":"quiet","detail":""}',
+      'enrolment {"state":"quiet","detail":""}',
+    ])
+  })
+
+  test('records a host at its limit, and clears it a minute after the last rejection', () => {
+    const poll = createPoller()
+    const of = (ago: number, limit = 9) => {
+      const limitation = { code: 'rows', facts: { limit } } as const
+      const limited = { limitation, since: NOW - 300 * SECOND, last: NOW - ago * SECOND }
+      return poll({ agents: [agent('leaf01', { limited })] }).filter((row) => row.startsWith('limit'))
+    }
+    expect(of(61)).toEqual([])
+    expect(of(5)).toEqual([
+      'limit reached {"state":"limited","why":"it has reached the per-host limit of 9 rows"}',
+    ])
+    expect(of(3, 10)).toEqual([])
+    expect(of(61)).toEqual(['limit reached {"state":"free"}'])
+  })
+
+  test('records an unreadable table and its recovery only after the hold time', () => {
+    const poll = createPoller()
+    const hung = (seconds: number, why = 'vtysh hangs', skew = 0, table = 'bgp') =>
+      agent('leaf01', { skew }, { unreadable: { [table]: { since: NOW - skew - seconds * SECOND, why } } })
+    const of = (...agents: ReturnType<typeof hung>[]) =>
+      poll({ agents }).filter((row) => row.startsWith('unreadable'))
+    const later = (seconds: number, agentRecord: ReturnType<typeof hung>) => {
+      const now = NOW + seconds * SECOND
+      const rows = poll({
+        agents: [{ ...agentRecord, seen: agentRecord.seen + seconds * SECOND }],
+        now,
+        health: { ...healthy, markerTime: now },
+      })
+      return rows.filter((row) => row.startsWith('unreadable'))
+    }
+    const fine = agent('leaf01', {}, { unreadable: {} })
+    expect(of(hung(44))).toEqual([])
+    expect(of(fine)).toEqual([])
+    expect(of(hung(46, 'vtysh hangs', -600 * SECOND))).toEqual([
+      'unreadable bgp {"state":"unreadable","why":"vtysh hangs"}',
+    ])
+    expect(of(hung(60, 'vtysh was killed'))).toEqual([])
+    expect(of(hung(1))).toEqual([])
+    expect(of(fine)).toEqual([])
+    expect(later(44, fine)).toEqual([])
+    // A failed poll restarts the hold time.
+    expect(later(44, hung(0))).toEqual([])
+    expect(later(46, fine)).toEqual([])
+    expect(later(90, fine)).toEqual([])
+    // An unresponsive host gives no evidence either way.
+    expect(later(91, { ...fine, seen: NOW - 95 * SECOND })).toEqual([])
+    expect(later(92, fine)).toEqual([])
+    expect(later(136, fine)).toEqual([])
+    expect(later(137, fine)).toEqual(['unreadable bgp {"state":"readable"}'])
+    expect(later(138, fine)).toEqual([])
+    expect(of(hung(60))).toHaveLength(1)
+    // An agent downgraded to a version without collection health, then a removed agent.
+    expect(of(agent('leaf01'))).toEqual(['unreadable bgp gone'])
+    expect(of(hung(60))).toHaveLength(1)
+    expect(of()).toEqual(['unreadable bgp gone'])
+    expect(of(hung(60, 'no', 0, 'made-up'))).toEqual([])
+    expect(of({ ...hung(60), seen: NOW - 95 * SECOND })).toEqual([])
+  })
+
+  test('ignores a server status that lasts only one poll', () => {
+    const poll = createPoller()
+    poll()
+    poll()
+    const lost = view(
+      server('10.0.0.5', 'master'),
+      server('10.0.0.6', 'replica', 'link down'),
+      server('10.0.0.7', 'replica'),
+    )
+    expect(poll({ view: lost })).toEqual([])
+    expect(poll()).toEqual([])
+    expect(poll({ view: lost })).toEqual([])
+    expect(poll({ view: lost })).toEqual([
+      'server 10.0.0.6 {"status":"link down","code":"link-down","role":"replica"}',
+    ])
+    expect(poll({ view: lost })).toEqual([])
+  })
+
+  test('omits the volatile parts of a status', () => {
+    const poll = createPoller()
+    const of = (status: string) => view(server('10.0.0.6', 'replica', status))
+    poll({ view: of('not heard by 10.0.0.5 for 4s') })
+    expect(poll({ view: of('not heard by 10.0.0.5 for 1m:4s') })).toContainEqual(
+      expect.stringContaining('{"status":"not heard by 10.0.0.5","code":"not-heard"'),
+    )
+    const same = of('unreachable: no answer within 1.2 s')
+    poll({ view: same })
+    expect(poll({ view: same })).toContain(
+      'server 10.0.0.6 {"status":"unreachable","code":"unreachable","role":"replica"}',
+    )
+  })
+
+  test('applies hysteresis to low disk space', () => {
+    const poll = createPoller()
+    const of = (diskFree: number) => view(server('10.0.0.5', 'master', 'ok', { diskFree }))
+    const disk = (diskFree: number) => poll({ view: of(diskFree) }).filter((row) => row.startsWith('disk'))
+    expect(disk(50)).toEqual(['disk 10.0.0.5 {"state":"ok","detail":"50 % free"}'])
+    expect(disk(49)).toEqual([])
+    expect(disk(9)).toEqual(['disk 10.0.0.5 {"state":"low","detail":"9 % free"}'])
+    expect(disk(12)).toEqual([])
+    expect(disk(20)).toEqual(['disk 10.0.0.5 {"state":"ok","detail":"20 % free"}'])
+  })
+
+  test('records throttled addresses once, and keeps the row if the state is unknown', () => {
+    const poll = createPoller()
+    const held = (overrides: { held?: string[] }) =>
+      poll({ view: view({ ...server('10.0.0.5', 'master'), ...overrides }) }).filter((row) =>
+        row.startsWith('held'),
+      )
+    expect(held({ held: [] })).toEqual([])
+    expect(held({ held: ['10.9.9.9'] })).toEqual(['held 10.0.0.5 {"state":"held","detail":"10.9.9.9"}'])
+    expect(held({ held: ['10.9.9.8', '10.9.9.9'] })).toEqual([])
+    expect(held({})).toEqual([])
+    expect(held({ held: [] })).toEqual(['held 10.0.0.5 {"state":"quiet","detail":""}'])
+  })
+
+  test('records a master change once, even if its write gap changes later', () => {
+    const poll = createPoller()
+    const change = { time: NOW - 5000, to: '10.0.0.6', why: 'failover: the master was lost', gap: 1800 }
+    const master = (gap: number) =>
+      poll({ view: { ...good, lastChange: { ...change, gap } } }).filter((row) => row.startsWith('master'))
+    expect(master(1800)).toHaveLength(1)
+    expect(master(2500)).toEqual([])
+  })
+})
+
+describe('write outage alarm', () => {
+  const outageReason = getWriteOutageReason(view(server('10.0.0.5', 'master', 'no writes: no replica')))
+
+  test('gives the outage reason, also for a single server, and none while writes succeed', () => {
+    expect(outageReason).toBe('10.0.0.5: no writes: no replica')
+    expect(getWriteOutageReason(view(server('10.0.0.6', 'replica')))).toBe(
+      'the cluster has no master, or the master is not responding',
+    )
+    expect(getWriteOutageReason(good)).toBeUndefined()
+    const alone = (status: string) => ({ ...view(server('10.0.0.5', 'master', status)), formed: false })
+    expect(getWriteOutageReason(alone('ok'))).toBeUndefined()
+    expect(getWriteOutageReason(alone('waiting'))).toBeUndefined()
+    expect(getWriteOutageReason(alone('no writes: disk full or failing'))).toBe(
+      '10.0.0.5: no writes: disk full or failing',
+    )
+    expect(getWriteOutageReason(alone('Redis does not answer'))).toContain('the master is not responding')
+  })
+
+  test('ignores a failover, and reports a lasting outage and its recovery once', () => {
+    const alarm = new WriteOutageAlarm()
+    expect(alarm.evaluate(outageReason, NOW, NOW)).toBeUndefined()
+    expect(alarm.evaluate(undefined, NOW, NOW + 3000)).toBeUndefined()
+    alarm.evaluate(outageReason, NOW, NOW + 10_000)
+    const event = alarm.evaluate(outageReason, NOW, NOW + 19_000)
+    expect(event).toMatchObject({ id: `writes-${NOW}`, severity: 'CRITICAL', recovers: false })
+    expect(event?.message).toContain('writes have stopped: 10.0.0.5: no writes: no replica')
+    expect(alarm.evaluate(outageReason, NOW, NOW + 60_000)).toBeUndefined()
+    const end = alarm.evaluate(undefined, NOW + 61_000, NOW + 62_000)
+    expect(end).toMatchObject({ id: `writes-${NOW}-end`, recovers: true, subject: event!.subject })
+    expect(end?.message).toContain('1m:2s')
+  })
+
+  test('keeps the event ID if a new heartbeat arrives just as the alarm fires', () => {
+    const alarm = new WriteOutageAlarm()
+    alarm.evaluate(outageReason, NOW, NOW + 2000)
+    expect(alarm.evaluate(outageReason, NOW + 10_000, NOW + 10_100)).toMatchObject({ id: `writes-${NOW}` })
+  })
+
+  test('reports only the recovery after a restart', () => {
+    const alarm = new WriteOutageAlarm({ since: NOW, reason: outageReason! })
+    expect(alarm.evaluate(outageReason, NOW, NOW + 20_000)).toBeUndefined()
+    expect(alarm.evaluate(undefined, NOW, NOW + 30_000)).toMatchObject({ recovers: true })
+  })
+})

@@ -1,0 +1,217 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { buildHealthSnapshot } from '../../../../../src/app/health-snapshot.ts'
+import type { PeerPollResult } from '../../../../../src/model/cluster/server-report.ts'
+import { serverStatuses } from '../../../../../src/model/messages/server-status.ts'
+import { resolvePaths } from '../../../../../src/platform/paths.ts'
+import {
+  formatPendingChanges,
+  listPendingChanges,
+} from '../../../../../src/server/api/core/pending-changes.ts'
+import type { ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
+import { buildServerDetail } from '../../../../../src/server/control/observe/server-detail.ts'
+import {
+  buildServerStatusRows,
+  formatServerTable,
+  toServersJson,
+} from '../../../../../src/server/control/observe/server-status-table.ts'
+import { checkClusterHealth } from '../../../../../src/server/health/cluster-check.ts'
+import { evaluateProbe } from '../../../../../src/server/health/probes.ts'
+import { loadOrCreateTlsIdentity } from '../../../../../src/server/pki/identity.ts'
+import {
+  A,
+  asMaster,
+  B,
+  C,
+  following,
+  freeTextReason,
+  freeTextUnreachable,
+  healthy,
+  member,
+  online,
+  sentinel,
+} from '../../../../support/server/model/reports.ts'
+
+const NOW = 1000
+
+/** The rows that the master A shows for a three-server cluster with these changes. */
+function buildRows(changed: Parameters<typeof healthy>[1] = {}, without: readonly string[] = []) {
+  const withHeartbeats = {
+    [A]: { redis: asMaster({ markerTime: NOW }) },
+    [B]: { redis: following(A, { markerTime: NOW }) },
+    [C]: { redis: following(A, { markerTime: NOW }) },
+  }
+  const [mine, ...others] = healthy(A, { ...withHeartbeats, ...changed })(A)
+  const peers = new Map(
+    others.map((report): [string, PeerPollResult] => [
+      report.ip,
+      without.includes(report.ip)
+        ? { unreachable: freeTextUnreachable('no answer within 1.2 s') }
+        : { report },
+    ]),
+  )
+  return buildServerStatusRows({ mine, peers, roles: new Map(), now: NOW })
+}
+
+const statuses = (of: ReturnType<typeof buildRows>) => of.map(({ status }) => serverStatuses.format(status))
+
+test('reports a lack of quorum only when it lasts', () => {
+  const result = (noQuorumMs: number) =>
+    buildRows({
+      [A]: {
+        redis: asMaster({ markerTime: NOW }),
+        sentinel: sentinel(A, { quorum: false, noQuorumMs }),
+      },
+    }).map(({ status }) => serverStatuses.format(status))[0]
+  expect(result(0)).toBe('ok')
+  expect(result(699)).toBe('ok')
+  expect(result(700)).toBe('no quorum')
+})
+
+test("the server detail shows the certificate's expiry, and tolerates an invalid certificate", () => {
+  const directory = mkdtempSync(join(tmpdir(), 'sv-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const { certificate } = loadOrCreateTlsIdentity(resolvePaths(directory))
+  const certificateCell = (pem: string, now = Date.now()) => {
+    const [row] = buildRows()
+    const report = { ...member(A), certificate: pem }
+    return new Map(buildServerDetail(row!, { report }, now, undefined, undefined)).get('Certificate')
+  }
+  expect(certificateCell(certificate)).toMatch(/^valid until 21\d\d-\d\d-\d\d$/)
+  expect(certificateCell(certificate, 0)).toMatch(/^not valid before /)
+  expect(certificateCell(certificate, Date.UTC(2200, 1))).toMatch(/^expired on 21/)
+  expect(certificateCell('x')).toBe('unreadable')
+})
+
+test('shows a server that has reached its connection limit', () => {
+  const [first, ...others] = buildRows({
+    [A]: { redis: asMaster({ markerTime: NOW }), refuses: 'redis' },
+  }).map(({ status }) => serverStatuses.format(status))
+  expect([first, ...others]).toEqual(['refuses connections', 'ok', 'ok'])
+})
+
+test('a Sentinel that knows more Sentinels than there are servers is stale', () => {
+  const result = (others: number) =>
+    buildRows({ [A]: { redis: asMaster({ markerTime: NOW }), sentinel: sentinel(A, { others }) } }).map(
+      ({ status }) => serverStatuses.format(status),
+    )[0]
+  expect(result(2)).toBe('ok')
+  expect(result(3)).toBe('stale sentinel')
+})
+
+describe('with clock skew between the servers', () => {
+  const HOUR = 3_600_000
+  /** The master B's clock reads `clock`, and C's last heartbeat is `age` ms older. A and B are up to date. */
+  const withSkew = (clock: number, age = 800) => {
+    const markerTime = clock - age
+    return {
+      [A]: { clock: NOW, redis: following(B, { markerTime: clock - 800 }), sentinel: sentinel(B) },
+      [B]: {
+        clock,
+        redis: asMaster({ markerTime: clock - 800, replicas: online(A, C) }),
+        sentinel: sentinel(B),
+      },
+      [C]: { clock: NOW + HOUR, redis: following(B, { markerTime }), sentinel: sentinel(B) },
+    }
+  }
+
+  test("servers are ok, because heartbeat age uses the master's clock", () => {
+    for (const clock of [NOW - HOUR, NOW - 6000, NOW, NOW + HOUR])
+      expect(statuses(buildRows(withSkew(clock)))).toEqual(['ok', 'ok', 'ok'])
+  })
+
+  test("a lagging replica is stale, regardless of its clock and the observer's", () => {
+    for (const clock of [NOW - HOUR, NOW, NOW + HOUR])
+      expect(statuses(buildRows(withSkew(clock, 5001)))).toEqual(['ok', 'ok', 'stale'])
+  })
+
+  test('a master without a recent heartbeat shows no writes, even if its clock is behind', () => {
+    const { [A]: replica, [B]: master, [C]: other } = withSkew(NOW - HOUR)
+    const silent = { ...master, redis: { ...master.redis, markerTime: NOW - HOUR - 5001 } }
+    expect(statuses(buildRows({ [A]: replica, [B]: silent, [C]: other }))[1]).toBe('no writes')
+  })
+
+  test("without the master's report, heartbeat age uses the replica's own clock", () => {
+    const result = buildRows(withSkew(NOW + HOUR), [B])
+    expect(result[2]!.status.code).toBe('ok')
+  })
+
+  test("the server detail also uses the master's clock", () => {
+    const { [A]: mine, [B]: master } = withSkew(NOW - HOUR, 800)
+    const [row] = buildRows(withSkew(NOW - HOUR))
+    const detail = buildServerDetail(row!, { report: member(A, mine) }, NOW, undefined, member(B, master))
+    expect(Object.fromEntries(detail)).toMatchObject({ 'Last heartbeat age': '0s' })
+  })
+
+  test("the age of a pending change uses the proposing server's clock", () => {
+    const proposal = { id: 'x', order: [B, A, C], base: 1, at: NOW - HOUR - 5000 }
+    const pending = listPendingChanges([member(A, { clock: NOW - HOUR, proposal })])
+    expect(formatPendingChanges(pending, NOW)).toContain(`(on ${A}, 5s ago)`)
+  })
+
+  test("health probes and the cluster check use the master's clock", () => {
+    const buildSnapshot = (age: number) => {
+      const [mine, ...others] = healthy(A, withSkew(NOW - HOUR))(A)
+      const redis = { ...mine.redis!, markerTime: NOW - HOUR - age }
+      const peers = new Map(others.map((report) => [report.ip, { report }]))
+      const view = { self: A, mine: { ...mine, redis }, peers } as unknown as ControlDecisionInput
+      const last = { view, ageMs: 100 }
+      const loop = { last, rounds: 1, roundAgeMs: 100, gapMs: undefined }
+      return buildHealthSnapshot(loop, { activity: freeTextReason('its work') }, {})
+    }
+    expect(evaluateProbe('replica', buildSnapshot(800))).toMatchObject({
+      ok: true,
+      reason: { code: 'copy-in-time', facts: { seconds: 0.9 } },
+    })
+    expect(evaluateProbe('replica', buildSnapshot(6000)).ok).toBe(false)
+    expect(checkClusterHealth(buildSnapshot(800))).toMatchObject({
+      state: 'in order',
+      exit: 0,
+      writesTaken: true,
+      master: B,
+    })
+  })
+})
+
+describe('a hung replica', () => {
+  const master = (...lags: [number, number]) => ({
+    [A]: {
+      sentinel: sentinel(A),
+      redis: asMaster({
+        markerTime: NOW,
+        replicas: [B, C].map((ip, i) => ({ ip, lag: lags[i]!, offset: 100 })),
+      }),
+    },
+  })
+
+  test('is listed separately, with the time since its last acknowledgment', () => {
+    const result = buildRows(master(0, 8), [C])
+    expect(result[0]).toMatchObject({
+      status: serverStatuses.create('ok'),
+      replicas: [B],
+      silentReplicas: [{ server: C, silentSeconds: 8 }],
+    })
+    expect(formatServerTable(result, NOW)).toContain(`${B}, ${C} (unresponsive for 8s)`)
+  })
+
+  test('still counts during a short stall', () => {
+    expect(buildRows(master(0, 3))[0]).toMatchObject({
+      status: serverStatuses.create('ok'),
+      replicas: [B, C],
+      silentReplicas: [],
+    })
+  })
+
+  test('is not ok even if it reports its link as up', () => {
+    const result = buildRows(master(0, 8))
+    expect(statuses(result)).toEqual(['ok', 'ok', `not heard by ${A} for 8s`])
+    const { servers } = toServersJson(result) as { servers: object[] }
+    expect(servers[2]).toMatchObject({ state: { code: 'not-heard', facts: { by: A, seconds: 8 } } })
+  })
+
+  test('leaves the master without writes if the other replica hangs too', () => {
+    expect(statuses(buildRows(master(4, 8)))[0]).toBe('no writes: no replica')
+  })
+})
