@@ -76,7 +76,7 @@ export class HostnameWatcher {
     const { createAgent, log } = this.options
     if (!isHostnameSet(name)) {
       log.warning(
-        'this node has no hostname yet; nothing is reported until it gets one or `hostname` is set in netq.yml',
+        'this node has no hostname yet; reporting is paused until one is assigned or `hostname` is set in netq.yml',
       )
       this.current = { name, agent: undefined }
       return

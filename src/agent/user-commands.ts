@@ -75,7 +75,7 @@ export class UserCommandRunner {
     if (result === undefined) this.results.delete(name)
     else if (previous?.status !== status) {
       this.results.set(name, { status, since: Math.floor(Date.now() / 1000) })
-      const reason = result.kind === 'failed' ? result.message : 'a program that it needs is not installed'
+      const reason = result.kind === 'failed' ? result.message : 'a required program is not installed'
       if (status === 'error') this.options.log.warning(`user command ${name} failed: ${reason}`)
     }
     this.writeStatusFile()

@@ -133,7 +133,7 @@ export function readServiceSecrets(paths: InstallPaths): ServiceSecrets | undefi
 /** Like readServiceSecrets, but throws if cts-auth has not created the secrets yet. */
 export function requireServiceSecrets(paths: InstallPaths): ServiceSecrets {
   const secrets = readServiceSecrets(paths)
-  if (!secrets) throw new Error('this server is not set up yet: cts-auth has not run on it')
+  if (!secrets) throw new Error('this server is not initialized: cts-auth has not run yet')
   return secrets
 }
 

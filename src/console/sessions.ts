@@ -50,7 +50,7 @@ export class ConsoleSessionCache {
     const cached = this.cache.get(session)
     if (cached && now < cached.expiresAt) return cached.account
     if (!cached && !(this.addressRate.tryTake(address, now) && this.lookupRate.tryTake('', now)))
-      throw new OverloadedError('Too many requests with unknown sessions. Try again shortly.', 1)
+      throw new OverloadedError('Too many requests with invalid sessions. Try again shortly.', 1)
     const account = await callCtsAuth<SessionLookupResponse>(this.paths, '/v1/log-in/session', { session })
     if (account.user === undefined) {
       this.cache.delete(session)

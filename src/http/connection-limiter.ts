@@ -114,7 +114,9 @@ export function logThrottledClients(
   const logRate = new TokenBucket(1, 1 / 60)
   server.on(THROTTLED_EVENT, (clientId: string) => {
     if (!logRate.tryTake('', Math.round(performance.now()))) return
-    log.warning(`${clientId} exceeded its connection or request limit on ${endpoint}; rejecting the excess`)
+    log.warning(
+      `${clientId} exceeded its connection or request limit on ${endpoint}; rejecting excess requests`,
+    )
     onThrottled?.(clientId)
   })
 }

@@ -113,7 +113,7 @@ export class DamagedFileError extends Error {}
 
 class NotAFileError extends DamagedFileError {
   constructor(path: string) {
-    super(`${path} is not a regular file. It was left unchanged: move it away, or restore the file`)
+    super(`${path} is not a regular file. It was left unchanged: move it elsewhere, or restore the file`)
   }
 }
 

@@ -28,7 +28,7 @@ export function lockDirectory(directory: string, log: Logger, description: LockE
     // A full or read-only disk must not stop the caller, and an existing lock can still be checked.
     throwIfHeld(directory, readFileIfExists(path), description)
     log.warning(
-      `cannot write the lock file in ${directory}, so a second process is not locked out: ${errorMessage(error)}`,
+      `cannot write the lock file in ${directory}; continuing without a lock: ${errorMessage(error)}`,
     )
     return () => {}
   }
@@ -39,7 +39,7 @@ export function lockDirectory(directory: string, log: Logger, description: LockE
       throwIfHeld(directory, holder, description)
       if (attempts > 20)
         throw new Error(
-          `${description.label} ${directory} could not be locked because other processes are competing for it; ${description.advice}`,
+          `${description.label} ${directory} could not be locked because of contention with other processes; ${description.advice}`,
         )
       if (holder !== undefined) removeStale(directory, path, `${tempPath}.old`, description)
     }

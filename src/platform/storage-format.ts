@@ -35,7 +35,7 @@ export class NewerFormatError extends Error {
   constructor(path: string, found: number, supported: number) {
     super(
       `${path} has format version ${found}, and this release of netq reads up to version ${supported}. ` +
-        'Nothing was changed. Upgrade netq to the release that wrote it, or a later one',
+        'Nothing was changed. Upgrade netq to the release that wrote this file, or later',
     )
     this.found = found
     this.supported = supported

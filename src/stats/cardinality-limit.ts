@@ -42,7 +42,7 @@ export class CardinalityLimiter {
     if (allowed.length < lines.length && !tracked.hasWarned) {
       tracked.hasWarned = true
       this.log.warning(
-        `${toPrintable(host)} reported more than ${MAX_INTERFACES_PER_HOST} interfaces; dropping samples from the extra ones`,
+        `${toPrintable(host)} reported more than ${MAX_INTERFACES_PER_HOST} interfaces; dropping samples for interfaces over the limit`,
       )
     }
     return { ...entry, lines: allowed.join('\n') }

@@ -242,7 +242,7 @@ function defineTests() {
     await machine.system('cp', backups[0].file, '/tmp/copy.gz')
     expect(await machine.system('netq', 'config', 'ts', 'restore', '/tmp/copy.gz', 'yes')).toMatchObject({
       status: 1,
-      out: expect.stringContaining('services cannot see'),
+      out: expect.stringContaining('services cannot access'),
     })
     expect(await machine.system('netq', 'config', 'ts', 'restore', backups[0].file, 'yes')).toMatchObject({
       status: 0,

@@ -108,7 +108,7 @@ const invalidRowError = (table: Table, problem: string) =>
 function toValidKey(table: Table, row: Row): string {
   const key = formatRowKey(table, row)
   if (key === '' || Buffer.byteLength(key) > MAX_ROW_KEY_BYTES)
-    throw invalidRowError(table, `a key of ${key.length} characters, which the store would reject`)
+    throw invalidRowError(table, `a key of ${key.length} characters, which is not a valid key length`)
   return key
 }
 

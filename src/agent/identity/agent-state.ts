@@ -109,7 +109,7 @@ export class PersistentAgentState {
     // The agent of a standalone server follows it into whichever cluster it joins.
     const isUnrelated = servers.length > 1 && !servers.some((server) => learned.includes(server))
     if (cluster === '' && learned.length > 0 && isUnrelated)
-      throw new Error(`the server is not in a cluster with ${learned.join(', ')}; ${advice}`)
+      throw new Error(`the server is not in the same cluster as ${learned.join(', ')}; ${advice}`)
   }
 
   private save(): void {

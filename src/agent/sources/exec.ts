@@ -97,7 +97,7 @@ async function collectResult(
   const maxBytes = sink ? MAX_STREAMED_BYTES : MAX_OUTPUT_BYTES
   stdout.on('data', (chunk: Buffer) => {
     bytes += chunk.length
-    if (bytes > maxBytes) kill(`printed more than ${maxBytes / 2 ** 20} MB and was killed`)
+    if (bytes > maxBytes) kill(`exceeded the output limit of ${maxBytes / 2 ** 20} MB and was killed`)
     else if (sink) {
       timer.refresh()
       feedSink(() => sink.write(chunk))

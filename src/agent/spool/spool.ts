@@ -228,7 +228,7 @@ export class Spool {
   restartAfter(seq: number): void {
     if (seq < this.lastSeq)
       throw new Error(
-        `sequence numbers up to ${this.lastSeq} are already used; the spool cannot restart after ${seq}`,
+        `sequence numbers up to ${this.lastSeq} are already used; cannot resume numbering after ${seq}`,
       )
     this.cache.dropThrough(this.lastSeq)
     this.losses.dropThrough(Number.POSITIVE_INFINITY)
@@ -432,10 +432,10 @@ function lockSpoolDirectory(directory: string, log: Logger): () => void {
     mkdirSync(directory, { recursive: true, mode: 0o700 })
   } catch (error) {
     const problem = `cannot create the spool directory ${directory}: ${errorMessage(error)}`
-    throw new Error(`${problem}; the agent needs it to start`, { cause: error })
+    throw new Error(`${problem}; the agent cannot start without it`, { cause: error })
   }
   return lockDirectory(directory, log, {
     label: 'the spool directory',
-    advice: 'stop that agent first, or give this agent its own directory',
+    advice: 'stop that agent first, or configure a separate directory for this agent',
   })
 }

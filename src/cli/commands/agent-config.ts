@@ -121,8 +121,8 @@ export const showAgentStatsSetting = defineShowCommand(
 
 function describeStats(configured: boolean, collecting: boolean): string {
   if (configured && collecting) return 'collected every 15 s'
-  if (configured) return `enabled, but not collected yet. ${RESTART_HINT}`
-  if (collecting) return `disabled, but still collected. ${RESTART_HINT}`
+  if (configured) return `enabled (pending agent restart). ${RESTART_HINT}`
+  if (collecting) return `disabled (pending agent restart). ${RESTART_HINT}`
   return 'disabled. To enable them, run: netq config add stats'
 }
 

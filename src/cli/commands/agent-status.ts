@@ -75,7 +75,7 @@ export function listAgentWarnings(
   if ([...status.servers].sort().join() !== [...servers].sort().join()) {
     const reason =
       status.configured?.join() === servers.join()
-        ? 'the cluster supplied this list, and netq queries use it too'
+        ? 'this list was learned from the cluster and is also used for queries'
         : 'the configuration changed after the agent started. Run: netq config restart agent'
     lines.push(`netq-agent currently uses ${status.servers.join(', ')} (${status.sentence}): ${reason}`)
   }
@@ -115,6 +115,6 @@ function describeSpool({
     return [`Spool: ${pluralize(waitingBatches, 'batch', 'batches')} not acknowledged yet, ${size} in total`]
   const reason = inCluster
     ? 'not yet confirmed by two replicas'
-    : 'retained for 10 minutes because there is only one server'
+    : 'retained for 10 minutes because the server is standalone'
   return [`Spool (acknowledged, ${reason}): ${pluralize(spooledBatches, 'batch', 'batches')}, ${size}`]
 }

@@ -33,7 +33,7 @@ export const settingCommands: AdminCommandSpecs = {
   },
   'config ts add snapshot <name> [<time>]': {
     aliases: { moment: 'snapshot' },
-    summary: 'Save the current or an earlier time as a snapshot. Its name is accepted wherever a time is',
+    summary: 'Save a named snapshot of the current or an earlier time, for use in any time argument',
     values: { name: SNAPSHOT_HELP },
     examples: ['netq config ts add snapshot before-upgrade', 'netq config ts add snapshot outage 2h'],
     path: '/v1/moments/add',
@@ -61,11 +61,11 @@ export const settingCommands: AdminCommandSpecs = {
   },
   'config ts add suppression <name> check <check> [include <tests>] [hostname <hostname>] [about <text>] [for <span>]':
     {
-      summary: 'Suppress known failures of a check, for a set time or until they change',
+      summary: 'Suppress known check failures for a set duration or until they change',
       values: {
         name: NAME_HELP,
         check: CHECK_HELP,
-        text: "pattern or /regex/ for the failing object or reason, or for one column: swp51, 'peerName=swp5*'",
+        text: "pattern or /regex/ matching the failed object, the reason or one column: swp51, 'peerName=swp5*'",
       },
       examples: [
         'netq config ts add suppression maintenance check bgp hostname leaf01 for 2h',
@@ -89,7 +89,7 @@ export const settingCommands: AdminCommandSpecs = {
   },
   'config ts add validation <name> type <check> every <span> [include <tests>|exclude <tests>] [hostnames <hostnames>]':
     {
-      summary: 'Schedule a check, with a notification when it fails',
+      summary: 'Run a check on a schedule and send a notification when it fails',
       values: { name: NAME_HELP, check: CHECK_HELP },
       examples: [
         'netq config ts add validation peering type bgp every 5m',

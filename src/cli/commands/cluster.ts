@@ -31,7 +31,7 @@ export const clusterCommands: AdminCommandSpecs = {
     }),
   },
   'config ts trust server <ip> fingerprint <fingerprint>': {
-    summary: 'Trust the new certificate of a reinstalled server, on all servers',
+    summary: "Trust a reinstalled server's new certificate cluster-wide",
     values: {
       ip: { description: 'address of the reinstalled server', completeFrom: 'servers' },
       fingerprint: 'at least the first 8 bytes of its certificate fingerprint: AB:CD:...',
@@ -41,7 +41,7 @@ export const clusterCommands: AdminCommandSpecs = {
     body: (args): TrustServerRequest => ({ server: String(args.ip), fingerprint: String(args.fingerprint) }),
   },
   'config ts show server [<ip>]': {
-    summary: 'Show the role and status of each server in the cluster, and its time in that state',
+    summary: "Show each server's role, status and time in that state",
     values: { ip: { description: 'show details of this server', completeFrom: 'servers' } },
     path: '/v1/servers/show',
     body: ({ ip }) => ({ address: ip }),
@@ -106,10 +106,10 @@ export const clusterCommands: AdminCommandSpecs = {
     body: ({ name }) => ({ name }),
   },
   'config ts accept agent <host> [fingerprint <agent-fingerprint>] [yes]': {
-    summary: 'Approve a pending agent on a new or reinstalled node, and assign it the hostname',
+    summary: 'Approve the pending agent of a new or reinstalled node to report under this hostname',
     values: {
       host: { description: 'hostname, or a pattern such as leaf*', completeFrom: 'asking' },
-      'agent-fingerprint': 'agent fingerprint, as shown on its node by: netq config show server',
+      'agent-fingerprint': 'agent fingerprint; to display it, run on the node: netq config show server',
     },
     examples: ['netq config ts accept agent leaf07', "netq config ts accept agent 'leaf*' yes"],
     path: '/v1/enrolment/accept',
@@ -128,7 +128,7 @@ export const clusterCommands: AdminCommandSpecs = {
     }),
   },
   [`config ts add retention (all|${TABLE_CHOICES}) <retention>`]: {
-    summary: 'Set history retention by age or size (the limits history-days and history-gigabytes)',
+    summary: 'Set history retention by age or size (the history-days and history-gigabytes limits)',
     examples: ['netq config ts add retention all 90d', 'netq config ts add retention route 20GB'],
     path: '/v1/limits/set',
     body: (args) => ({
@@ -139,7 +139,7 @@ export const clusterCommands: AdminCommandSpecs = {
   },
   'config ts show limits': { summary: 'Show the per-host and cluster-wide limits', path: '/v1/limits/show' },
   'config ts backup': {
-    summary: 'Back up the data store of this server now, in addition to the scheduled backups',
+    summary: "Create an on-demand backup of this server's data store",
     path: '/v1/backup',
   },
   'config ts restore <file> [yes]': {
@@ -162,7 +162,7 @@ export const clusterCommands: AdminCommandSpecs = {
     path: '/v1/reset',
   },
   'decommission <hostname> [yes|purge]': {
-    summary: 'Remove retired hosts from all output, keeping their history. purge prompts only for patterns',
+    summary: 'Remove retired hosts but keep their history. purge skips confirmation, except for patterns',
     examples: ['netq decommission leaf07', 'netq decommission vm* yes'],
     path: '/v1/decommission',
     // As in NetQ, `purge` confirms one host. For a pattern, the operator must first see the matching hosts.

@@ -16,7 +16,7 @@ export const demoCommand: CliCommand = {
   async run() {
     throw new Error(
       hasDemo
-        ? '`demo` must be the first word, and accepts only its own options. Nothing was started. To list them, run: netq demo --help'
+        ? '`demo` must be the first word, and accepts only its own options. Nothing was started. To list the options, run: netq demo --help'
         : 'the Debian packages do not include the demo. Nothing was started. Run it from a checkout (npm run demo) or from the npm package (netq demo).',
     )
   },

@@ -78,28 +78,28 @@ const nodeCommands: readonly CliCommand[] = [
       'config add server <ip> [port <1025-65535>] [vrf <vrf>]',
       'config add server <server>... token <token>',
     ],
-    summary: "Set the telemetry servers that this node's agent reports to",
+    summary: 'Set the telemetry servers that this agent reports to',
     values: {
       server: 'IPv4 address of a standalone server, or all three addresses of a cluster',
       vrf: 'VRF name, up to 15 characters (default: the default VRF)',
-      token: 'enrollment token, if the servers require one from new hosts',
+      token: 'enrollment token, if required for new hosts',
     },
     examples: ['netq config add server 10.0.0.5 10.0.0.6 10.0.0.7'],
     ...runOnNode('addAgentServers'),
   },
   {
     usage: 'config show server [json]',
-    summary: "Show the servers of this node's agent and the status of each connection",
+    summary: "Show this agent's telemetry servers and the status of each connection",
     ...runOnNode('showAgentServers'),
   },
   {
     usage: 'config del server',
-    summary: "Reset this node's agent to the default server (127.0.0.1)",
+    summary: "Reset this agent's telemetry server to the default (127.0.0.1)",
     ...runOnNode('deleteAgentServers'),
   },
   {
     usage: 'config (start|stop|status|restart) agent',
-    summary: "Start, stop or restart this node's agent, or show its status",
+    summary: 'Start, stop or restart the local agent, or show its status',
     ...runOnNode('controlAgentService'),
   },
   {
@@ -110,27 +110,27 @@ const nodeCommands: readonly CliCommand[] = [
   },
   {
     usage: 'config show agent [json]',
-    summary: "Show all settings of this node's agent",
+    summary: "Show this agent's configuration",
     ...runOnNode('showAgentSettings'),
   },
   {
     usage: 'config show agent stats [json]',
-    summary: "Show whether this node's agent collects interface statistics",
+    summary: 'Show whether this agent collects interface statistics',
     ...runOnNode('showAgentStatsSetting'),
   },
   {
     usage: 'config add agent loglevel [debug|info|warning|error]',
-    summary: "Set the log level of this node's agent (default: info)",
+    summary: "Set this agent's log level (default: info)",
     ...runOnNode('setAgentLogLevel'),
   },
   {
     usage: 'config del agent loglevel',
-    summary: "Reset the log level of this node's agent to the default",
+    summary: "Reset this agent's log level to the default",
     ...runOnNode('setAgentLogLevel'),
   },
   {
     usage: 'config show agent loglevel [json]',
-    summary: "Show the log level of this node's agent",
+    summary: "Show this agent's log level",
     ...runOnNode('showAgentLogLevel'),
   },
 ]
@@ -160,7 +160,7 @@ const shellCommands: readonly CliCommand[] = [
 const helpCommands: readonly CliCommand[] = [
   {
     usage: 'help [<keywords>...]',
-    summary: 'Search commands by keyword; if no usage line matches, search the descriptions',
+    summary: 'Search command syntax by keyword, falling back to the descriptions',
     values: { keywords: 'whole or partial words: netq help notifier add' },
     handledBy: 'here',
     run: printHelp,

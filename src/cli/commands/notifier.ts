@@ -63,7 +63,7 @@ export const notifierCommands: AdminCommandSpecs = {
     summary: 'Send notifications to PagerDuty (Events API v2)',
     values: {
       ...INTEGRATION_HELP,
-      'access-key': 'stored but never sent, because API v2 does not use it',
+      'access-key': 'stored but unused (not required by API v2)',
       'integration-key': 'integration key of the PagerDuty service that receives the incidents',
     },
     ...addIntegration('pagerduty', (args) => ({
@@ -151,7 +151,7 @@ export const notifierCommands: AdminCommandSpecs = {
     ...edit((args) => ({ do: 'del', what: findChoice(args, DELETABLE_KINDS)!, name: String(args.name) })),
   },
   'config ts show notifier': {
-    summary: 'Show the integrations, filters and silences, and the delivery status of each receiver',
+    summary: 'Show the integrations and their delivery status, the filters and the silences',
     path: '/v1/notifier/show',
   },
   'config ts notifier test <integration>': {

@@ -55,7 +55,7 @@ function findDefaultTargetsFile(env: NodeJS.ProcessEnv): string | undefined {
 function parseTarget(entry: unknown, file: string): CliTarget {
   const { name, root, address } = (entry ?? {}) as Record<string, unknown>
   if (typeof name !== 'string' || typeof root !== 'string')
-    throw new Error('every entry needs a name and a root')
+    throw new Error('every entry requires a name and a root directory')
   return { name, root: resolve(dirname(file), root), ...(typeof address === 'string' ? { address } : {}) }
 }
 

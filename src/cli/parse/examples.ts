@@ -32,7 +32,7 @@ export const EXAMPLE_TOPICS: Readonly<Record<string, Example>> = {
   'check bgp': {
     title: 'Find out why a BGP session is down',
     steps: {
-      'check bgp': 'list the failed sessions and those that could not be checked',
+      'check bgp': 'list failed sessions and sessions that could not be checked',
       'check bgp explain': 'show when each failure began and what changed just before it',
       'check bgp hostnames leaf01,leaf02 exclude 3': 'check two nodes, skipping test 3',
       'leaf01 show bgp': 'list all sessions of one node',
@@ -41,7 +41,7 @@ export const EXAMPLE_TOPICS: Readonly<Record<string, Example>> = {
     },
   },
   'check upgrade': {
-    title: 'Find out whether a network change broke anything',
+    title: 'Check for regressions after a network change',
     steps: {
       'check all save before-upgrade':
         'before the change, save a snapshot; optional, because a time such as 2h also works',
@@ -59,7 +59,7 @@ export const EXAMPLE_TOPICS: Readonly<Record<string, Example>> = {
     },
   },
   'check mtu': {
-    title: 'Find links whose ends have different MTUs',
+    title: 'Find MTU mismatches',
     steps: {
       'check mtu': 'list all links with an MTU mismatch',
       'leaf01 show interfaces swp51': 'show one end of a link, with its MTU',
@@ -76,17 +76,17 @@ export const EXAMPLE_TOPICS: Readonly<Record<string, Example>> = {
     },
   },
   'find-origin': {
-    title: 'Find out where a route or a MAC address comes from',
+    title: 'Find the origin of a route or MAC address',
     steps: {
       'show ip routes 10.1.13.0/24 origin': 'find the nodes that originate the route',
       'show macs 00:02:00:00:00:11 origin': 'find the node that owns the MAC address',
-      'show ip neighbors 10.1.13.101': 'find the nodes with a neighbor entry for it, and the interface',
+      'show ip neighbors 10.1.13.101': 'find the nodes and interfaces that have a neighbor entry for it',
       'show mac-history 00:02:00:00:00:11': 'show where the MAC address was learned or moved in the last day',
-      'show address-history 10.1.13.101': 'show which hosts and MAC addresses have had this IP address',
+      'show address-history 10.1.13.101': 'show which hosts and MAC addresses have used this IP address',
     },
   },
   resolve: {
-    title: 'Annotate addresses in the output of other commands with their owners',
+    title: 'Annotate addresses in command output with their host and interface',
     steps: {
       resolve: 'use it as a filter: ip route | netq resolve',
       'resolve vrf red': 'resolve the addresses within a VRF',
@@ -96,22 +96,22 @@ export const EXAMPLE_TOPICS: Readonly<Record<string, Example>> = {
   trace: {
     title: 'Trace the path of packets and find where they are dropped',
     steps: {
-      'trace 10.1.13.101 from server01': 'show all paths to the address, and where any of them fails',
+      'trace 10.1.13.101 from server01': 'show all paths to the address and any points of failure',
       'trace 10.1.13.101 from 10.1.11.101 bidir': 'trace the forward and return paths',
       'trace 10.1.13.101 from leaf01 vrf red detail': 'trace within a VRF, with one row per hop',
       'trace 00:02:00:00:00:11 vlan 13 from leaf01':
         'trace to a MAC address through bridges and VXLAN tunnels',
-      'leaf01 show ip routes 10.1.13.101': 'show the route that one hop uses',
+      'leaf01 show ip routes 10.1.13.101': 'show the route used at a specific hop',
     },
   },
   history: {
-    title: 'Look at earlier network state and see what changed',
+    title: 'View historical network state and changes',
     steps: {
       'leaf01 show bgp around 2h':
         'show the state 2 hours ago; around also works with other show and check commands',
-      'show events level error between 1d and now': 'list the errors of the last day',
+      'show events level error between 1d and now': 'list errors from the last 24 hours',
       'leaf01 show changes between 2h and now': 'list all changes on a node, newest first',
-      'show bgp changes': 'list the BGP session changes of the last hour',
+      'show bgp changes': 'list BGP session changes in the last hour',
       'diff 2h now': 'show the net difference between 2 hours ago and now',
       'config ts add snapshot before-upgrade': 'on a server: save the current time as a snapshot',
       'diff before-upgrade now': 'use the snapshot name wherever a time is accepted',
@@ -143,7 +143,7 @@ export const EXAMPLE_TOPICS: Readonly<Record<string, Example>> = {
     title: 'View interface counters and rates',
     steps: {
       'config add agent stats': 'enable statistics on the node, then run: netq config restart agent',
-      'leaf01 show interface-stats swp1': 'show the rates of one interface over the last 5 minutes',
+      'leaf01 show interface-stats swp1': 'show traffic rates for one interface over the last 5 minutes',
       'show interface-stats errors': 'list only interfaces with errors or drops',
     },
   },

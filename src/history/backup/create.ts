@@ -62,7 +62,7 @@ export async function backUpHistory(options: HistoryBackupOptions): Promise<Hist
   if (!existsSync(options.source)) return undefined
   // A half-imported history is not worth a backup, which would take the space that the import needs.
   if (isHistoryImportPending(dirname(options.source))) {
-    log.warning('the history was not backed up: a restore is importing it')
+    log.warning('history backup skipped: a restore is still importing history')
     return undefined
   }
   const startedMs = Date.now()
@@ -175,7 +175,7 @@ async function startChain(
   if ((await options.readSpareBytes()) < bytes) {
     // Otherwise a disk with space for one copy would retain an ever older one.
     verifyDatabase(options.source)
-    options.log.warning('no space for two history backups: deleting the previous one before writing the next')
+    options.log.warning('not enough space for two history backups; deleting the previous backup first')
     for (const chain of localChains) removeChain(chain)
   }
   // Later than any existing chain even if the clock was set back, because chains sort by this time.
@@ -232,7 +232,7 @@ async function requireSpace({ root, readSpareBytes }: HistoryBackupOptions, byte
   if (spareBytes >= bytes) return
   throw new Error(
     `it needs ${formatSiUnits(bytes, 'B')} on the disk of ${root}, which has ${formatSiUnits(Math.max(0, spareBytes), 'B')} ` +
-      'to spare. The previous history backup is unchanged; free space there, or mount a larger disk',
+      'available. The previous history backup is unchanged; free up disk space, or mount a larger disk',
   )
 }
 

@@ -97,7 +97,7 @@ export class HistoryImporter {
     if (waitMs !== BACKFILL_IDLE_MS) return waitMs
     db.metadata.setRestoredUntil(backup.metadata.readCheckpoint()?.until ?? 0)
     this.remove(job)
-    this.log.info('the history backup is imported')
+    this.log.info('finished importing the history backup')
     return 0
   }
 

@@ -29,7 +29,9 @@ export async function migrateHistory(
   const from = probeFormatVersion(path)
   const to = FORMAT_VERSIONS.history
   if (from === undefined || from < 1 || from >= to) return
-  log.info(`migrating ${path} from format version ${from} to ${to}; history queries are refused meanwhile`)
+  log.info(
+    `migrating ${path} from format version ${from} to ${to}; history queries are rejected until it completes`,
+  )
   // Several GB take longer than systemd waits for a start, so the watchdog supervises the migration instead.
   await manager.ready()
   try {
@@ -42,7 +44,7 @@ export async function migrateHistory(
     if (!isUnusableFileError(error))
       throw new Error(
         `${path} could not be migrated from format version ${from} to ${to}: ${errorMessage(error)}. ` +
-          'Nothing was changed. The migration needs as much free disk space as the file takes, and runs ' +
+          'Nothing was changed. The migration needs free disk space equal to the file size, and runs ' +
           'again when netq-history starts',
         { cause: error },
       )
@@ -78,7 +80,7 @@ async function migrateFromVersion1(db: DatabaseSync, log: Logger, onProgress: On
   if (corrupt > 0)
     log.warning(
       `${pluralize(corrupt, 'corrupt chunk')} of the history could not be converted; ` +
-        'the scrub reports each one and fetches it from another server',
+        'the integrity scan will report each one and fetch it from another server',
     )
 }
 

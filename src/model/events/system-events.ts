@@ -93,7 +93,7 @@ export function toAgentEvent(change: KeyedRowChange): EventDraft | undefined {
   if (status.to === 'Fresh') return buildEvent('INFO', transition, true)
   if (status.to === 'Rotten')
     return buildEvent('ERROR', `${transition}; the data shown for this host is stale`)
-  return buildEvent('INFO', `${transition}; no problem with the agent has been detected`)
+  return buildEvent('INFO', `${transition}; no agent fault has been detected`)
 }
 
 function toLimitEvent({ hostname, before, after }: KeyedRowChange): EventDraft | undefined {
@@ -172,7 +172,7 @@ function formatGapSuffix(after: Row | undefined): string {
   // Older rows have no `exact` field, and their gap is an upper bound.
   const text = formatWriteGap({ gap, exact: after?.exact === true, stopped: false })
   return after?.stopped === true
-    ? `; writes had already stopped, for ${text}`
+    ? `; writes were already unavailable; total outage: ${text}`
     : `; writes were unavailable for ${text}`
 }
 
@@ -210,7 +210,7 @@ const CRITICAL_IMPACTS: Partial<Record<ServerStatus['code'], string>> = {
 function describeImpact(role: string, currentRole: string | undefined): string {
   if (role === 'master' && currentRole === 'replica') return 'another server is the master now'
   if (role === 'master')
-    return 'a replica is promoted if two servers remain, and agents spool their changes until then'
+    return 'a replica will be promoted if two servers are still up; agents spool their changes until then'
   return 'redundancy is degraded, and writes continue only while at least one replica is connected'
 }
 
@@ -261,8 +261,8 @@ function toThrottlingEvent(buildEvent: EventBuilder, ip: string, { before, after
 }
 
 const LOW_SPACE_ADVICE = {
-  memory: 'the change log is trimmed first, and writes stop once memory is full',
-  disk: 'writes stop once the disk is full, so free up or add space',
+  memory: 'the change log will be trimmed first, and writes will stop if memory runs out',
+  disk: 'writes will stop if the disk fills up; free up or add disk space',
 }
 
 function toFreeSpaceEvent(

@@ -54,7 +54,7 @@ export const commandResults = defineCatalog({
     (f) => `Table ${f.table} now uses the global limit ${toLimitCliName(f.limit)}.`,
   ),
   'clear-text-refused': fixedMessage(
-    'Clear text is now refused. Servers and agents switch to TLS-only connections within seconds. Agents that use protocol 1 (build f0105f5) can no longer report.',
+    'TLS is now required (clear text is refused). Servers and agents switch to TLS-only connections within seconds. Agents that use protocol 1 (build f0105f5) can no longer report.',
   ),
   'clear-text-allowed': fixedMessage(
     'Clear text is now allowed. Agents that have pinned the server certificates keep using TLS.',
@@ -63,7 +63,7 @@ export const commandResults = defineCatalog({
   'moment-named': defineMessage(
     { name: safeTextSchema, time: numberFactSchema },
     (f) =>
-      `Saved snapshot ${f.name} at ${formatIsoSeconds(f.time)}. Use its name in place of a time, for example: netq diff ${f.name} now`,
+      `Saved snapshot ${f.name} at ${formatIsoSeconds(f.time)}. Use its name as a time argument, for example: netq diff ${f.name} now`,
   ),
   'moment-deleted': defineMessage(
     named,

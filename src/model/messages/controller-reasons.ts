@@ -33,10 +33,10 @@ export const controllerReasons = defineCatalog({
   ),
   'former-let-in': serverMessage(
     (f) =>
-      `${f.server} runs build f0105f5 (protocol 1); enabling the legacy Redis login that it needs for a switchover`,
+      `${f.server} runs build f0105f5 (protocol 1); enabling the legacy Redis login required for a switchover`,
   ),
   'former-shut-out': fixedMessage(
-    'no server runs build f0105f5 (protocol 1) any longer; disabling the legacy Redis login',
+    'build f0105f5 (protocol 1) is no longer running on any server; disabling the legacy Redis login',
   ),
 
   // Standalone server.
@@ -128,7 +128,7 @@ export const controllerReasons = defineCatalog({
     (f) => `no master, and only ${f.present} of ${f.servers} servers reachable; waiting for a majority`,
   ),
   electing: fixedMessage(
-    'no master, and no replica that the Sentinels can promote; electing the server with the newest data',
+    'no master and no replica eligible for promotion; electing the server with the newest data',
   ),
   'waiting-for-sentinels': fixedMessage('waiting for the other Sentinels to stop'),
   'waiting-for-third': fixedMessage(
@@ -141,7 +141,7 @@ export const controllerReasons = defineCatalog({
     (f) => `${f.server} has the newest data; waiting for it to become the master`,
   ),
   'newest-here': fixedMessage(
-    'this server has the newest data among the reachable servers; running for election',
+    'this server has the newest data among the reachable servers; starting an election',
   ),
   'replacing-there': defineMessage(
     { ...server, by: safeNameSchema },
@@ -154,7 +154,9 @@ export const controllerReasons = defineCatalog({
   promoted: serverMessage((f) => `the Sentinels have promoted ${f.server}`),
 
   // Progress and rejection of proposals.
-  'waiting-for-confirmation': fixedMessage('waiting for a replica that can acknowledge the new server list'),
+  'waiting-for-confirmation': fixedMessage(
+    'waiting for a replica to be available to acknowledge the new server list',
+  ),
   committing: defineMessage(
     { order: nameListSchema },
     (f) => `changing the server list to ${f.order.join(' ')}`,
@@ -205,11 +207,9 @@ export const controllerReasons = defineCatalog({
   'sentinel-quorum': serverMessage((f) => `the Sentinel on ${f.server} has no quorum yet`),
 
   // TLS mode.
-  'refusing-clear-text': fixedMessage('clear text is refused; switching Redis to TLS only'),
+  'refusing-clear-text': fixedMessage('TLS is required; switching Redis to TLS only'),
   'allowing-clear-text': fixedMessage('clear text is allowed; enabling unencrypted connections to Redis'),
-  'sentinel-other-way': fixedMessage(
-    'restarting Sentinel to apply the clear-text setting that Redis already uses',
-  ),
+  'sentinel-other-way': fixedMessage('restarting Sentinel to match the clear-text setting of Redis'),
 
   // Restore.
   'looking-at-staged': defineMessage(
@@ -229,7 +229,7 @@ export const controllerReasons = defineCatalog({
     { servers: nameListSchema },
     (f) => `waiting for ${f.servers.join(' and ')} to archive the current data`,
   ),
-  'putting-aside': fixedMessage('archiving the current data before a backup is restored'),
+  'putting-aside': fixedMessage('archiving the current data before restoring a backup'),
   swapping: defineMessage({ name: safeTextSchema }, (f) => `replacing the current data with ${f.name}`),
   'dropping-staged': fixedMessage('discarding an interrupted restore; the current data is unchanged'),
 })

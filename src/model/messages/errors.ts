@@ -72,7 +72,7 @@ const badRequest = {
     { type: safeTextSchema, known: textListSchema },
     (f) => `Unknown event type ${f.type}. Valid types: ${f.known.join(', ')}`,
   ),
-  'silence-past': fixedMessage('The end of the silence must be in the future. Nothing was changed'),
+  'silence-past': fixedMessage('The silence end time must be in the future. Nothing was changed'),
   'silence-long': fixedMessage(
     'A silence can last at most one year. Nothing was changed. To drop events permanently, add a filter with output None',
   ),
@@ -92,7 +92,7 @@ const badRequest = {
   'bad-moment-name': fixedMessage(
     'A snapshot name must be 1 to 64 letters, digits, dots, dashes or underscores, must start with a letter, and cannot be `now`. Nothing was changed.',
   ),
-  'bad-moment': fixedMessage('The time of a snapshot cannot be in the future. Nothing was changed.'),
+  'bad-moment': fixedMessage('The snapshot time cannot be in the future. Nothing was changed.'),
   'no-limit': defineMessage(
     { known: textListSchema },
     (f) => `Unknown limit. Nothing was changed. Valid limits: ${f.known.map(toLimitCliName).join(', ')}`,
@@ -154,7 +154,7 @@ const badRequest = {
   ),
   'bad-query': defineMessage({ problem: safeTextSchema }, (f) => {
     const hint =
-      'List the tables with netq query show tables. To list the columns of one: netq query show fields <table>'
+      'To list the tables, run netq query show tables. To list the columns of a table: netq query show fields <table>'
     const isUnknown = /^no such (table|column): [\w.]+$/.test(f.problem)
     return `Invalid query: ${f.problem}${isUnknown ? `. ${hint}` : ''}`
   }),
@@ -186,7 +186,7 @@ const forbidden = {
   'may-only-look': defineMessage(
     { user: safeTextSchema, command: safeTextSchema },
     (f) =>
-      `${f.user} has read-only access. ${f.command} requires logging in on this server as a member of the netq group, and logging in again after cts-auth restarts. Nothing was changed`,
+      `${f.user} has read-only access. ${f.command} requires a login on this server as a member of the netq group (log in again if cts-auth has restarted). Nothing was changed`,
   ),
 }
 
@@ -257,7 +257,7 @@ const conflicts = {
   'clear-text-needs': defineMessage(
     { servers: textListSchema },
     (f) =>
-      `Cannot refuse clear text until all servers are healthy and support TLS: ${f.servers.join(' and ')} ${f.servers.length === 1 ? 'is' : 'are'} not ready. Check netq config ts show server, and upgrade any older servers. Nothing was changed.`,
+      `Cannot require TLS until all servers are healthy and support TLS: ${f.servers.join(' and ')} ${f.servers.length === 1 ? 'is' : 'are'} not ready. Check netq config ts show server, and upgrade any older servers. Nothing was changed.`,
   ),
   'several-new': defineMessage(
     { added: nameListSchema, order: nameListSchema },
@@ -298,7 +298,7 @@ const conflicts = {
     (f) => `The test notification to ${f.name} failed: ${f.problem}`,
   ),
   'still-leaving': fixedMessage(
-    'This server is still leaving its previous cluster. Nothing was changed. Run the command again when it has left. To see its progress: netq config ts show server config',
+    'This server is still leaving its previous cluster. Nothing was changed. Run the command again when that completes. To see its progress: netq config ts show server config',
   ),
   'change-under-way': fixedMessage('Another change is in progress on this server. Nothing was changed'),
   'restore-under-way': fixedMessage(

@@ -57,10 +57,10 @@ export const progressSteps = defineCatalog({
   'not-made': defineMessage(reason, (f) => `${controllerReasons.format(f.reason)}.`),
   'not-done-yet': unfinished('The operation has not finished yet'),
   'goes-on': fixedMessage(
-    'The operation continues in the background. To follow it: netq config ts show server',
+    'The operation continues in the background. To monitor progress: netq config ts show server',
   ),
   'goes-on-or-back': fixedMessage(
-    'The change continues in the background; follow it with netq config ts show server. To cancel it: netq config ts cancel',
+    'The change continues in the background; monitor it with netq config ts show server. To cancel it: netq config ts cancel',
   ),
   declined: defineMessage({ why: apiErrors.schema }, (f) => ensurePeriod(apiErrors.format(f.why))),
   /** An unexpected error, verbatim. */
@@ -70,7 +70,7 @@ export const progressSteps = defineCatalog({
   ),
 
   // add server: forming a cluster.
-  'cluster-told': fixedMessage('The cluster is expecting this server; joining it.'),
+  'cluster-told': fixedMessage("This server is already in the cluster's server list; joining the cluster."),
   configured: defineMessage(
     { told: numberFactSchema, servers: numberFactSchema },
     (f) => `${f.told} of ${f.servers} servers are configured.`,
@@ -92,7 +92,7 @@ export const progressSteps = defineCatalog({
   'run-on-others': defineMessage(
     { servers: nameListSchema },
     (f) =>
-      `Now run the same command on ${joinAnd(f.servers)}, in any order. There is no need to wait in between.`,
+      `Now run the same command on ${joinAnd(f.servers)}, in any order. You do not need to wait between servers.`,
   ),
   forming: defineMessage(
     { servers: numberFactSchema },
@@ -140,7 +140,7 @@ export const progressSteps = defineCatalog({
     { ...server, order: nameListSchema },
     (f) => `Now run the same command on ${f.server}: ${addServerCommand(f.order)}`,
   ),
-  'made-later': fixedMessage('The change is then applied automatically. There is no need to wait here.'),
+  'made-later': fixedMessage('The change is then applied automatically. You do not need to wait for it.'),
   'change-lost': fixedMessage('This server is no longer a cluster member: another change was applied first.'),
   agreed: defineMessage(
     { master: safeNameSchema, replicas: nameListSchema },
@@ -233,7 +233,7 @@ export const progressSteps = defineCatalog({
   'dry-run': fixedMessage('This was a dry run: nothing was changed.'),
   obstacle: defineMessage(
     { why: changeBlockers.schema },
-    (f) => `The change could not start now: ${changeBlockers.format(f.why)}.`,
+    (f) => `The change cannot start at this time: ${changeBlockers.format(f.why)}.`,
   ),
   'not-askable': serverMessage(
     (f) => `Cannot contact ${f.server}: this server has no address configured yet.`,
@@ -314,10 +314,10 @@ export const progressSteps = defineCatalog({
   ),
   'taken-back': defineMessage({ change: safeTextSchema }, (f) => `Canceled: ${f.change}.`),
   'master-changed': serverMessage(
-    (f) => `${f.server} has already become the master and remains so; the server list is unchanged.`,
+    (f) => `${f.server} has already been promoted and remains the master; the server list is unchanged.`,
   ),
   'taken-back-unconfirmed': fixedMessage(
-    'The change is canceled, but no master has confirmed this yet. It will not be applied, unless it already was.',
+    'The change is canceled, but no master has confirmed this yet. If it has not already been applied, it will be discarded.',
   ),
 
   // Stepping down.
@@ -395,7 +395,7 @@ export const progressSteps = defineCatalog({
   ),
   'no-backup': defineMessage(
     { log: safeTextSchema },
-    (f) => `The backup failed; earlier backups are kept. For the reason, see ${f.log}`,
+    (f) => `The backup failed; earlier backups are kept. For details, see ${f.log}`,
   ),
   'history-backed-up': defineMessage(
     { path: safeTextSchema, bytes: numberFactSchema },
@@ -403,7 +403,7 @@ export const progressSteps = defineCatalog({
   ),
   'history-not-backed-up': defineMessage(
     { log: safeTextSchema },
-    (f) => `The history backup failed. For the reason, see ${f.log}`,
+    (f) => `The history backup failed. For details, see ${f.log}`,
   ),
 
   // Restore.
@@ -432,7 +432,7 @@ export const progressSteps = defineCatalog({
   'history-found': defineMessage(
     { path: safeTextSchema, from: numberFactSchema, until: numberFactSchema },
     (f) =>
-      `History from ${formatIsoSeconds(f.from * 1000)} to ${formatIsoSeconds(f.until * 1000)} is in ${f.path}. It fills the time ranges that this cluster has no history for.`,
+      `History from ${formatIsoSeconds(f.from * 1000)} to ${formatIsoSeconds(f.until * 1000)} is in ${f.path}. It is used to fill gaps in this cluster's history.`,
   ),
   'history-not-found': defineMessage(
     { path: safeTextSchema },
@@ -440,22 +440,22 @@ export const progressSteps = defineCatalog({
       `No matching history backup was found next to the file or in ${f.path}. The restore will not include history.`,
   ),
   'history-present': fixedMessage(
-    'Skipping the history backup: this server still has the database that it was made from.',
+    'Skipping the history backup: its source database is still present on this server.',
   ),
   'history-skipped': defineMessage(
     { problem: safeTextSchema },
     (f) => `Warning: skipping an incomplete history backup: ${ensurePeriod(f.problem)}`,
   ),
   'history-imported': serverMessage(
-    (f) => `  ${f.server} has imported the history; any other servers copy it from there`,
+    (f) => `  ${f.server} has imported the history; any other servers will backfill from it`,
   ),
   'history-importing': serverMessage(
     (f) =>
-      `  netq-history on ${f.server} is importing the history in the background. To follow it: netq show storage`,
+      `  netq-history on ${f.server} is importing the history in the background. To monitor progress: netq show storage`,
   ),
   'history-not-imported': serverMessage(
     (f) =>
-      `The history was not imported on ${f.server}. The log of netq-history has the reason; fix it and restore again.`,
+      `The history was not imported on ${f.server}. See the netq-history log for the cause, fix it and restore again.`,
   ),
   brought: defineMessage(
     { keys: numberFactSchema, server: safeNameSchema },
@@ -470,7 +470,7 @@ export const progressSteps = defineCatalog({
     (f) => `${joinAnd(f.servers)} will receive the restored data after reconnecting to the master.`,
   ),
   'look-at-backups': fixedMessage(
-    'The restore continues in the background. To follow it: netq config ts show backups',
+    'The restore continues in the background. To monitor progress: netq config ts show backups',
   ),
 })
 

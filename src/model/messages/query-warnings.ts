@@ -50,7 +50,7 @@ export const queryWarnings = defineCatalog({
       `NO WRITES: this server is the master but has accepted no writes ${f.seconds === undefined ? 'yet' : `for ${formatSeconds(f.seconds)}`}. Newer changes are spooled on the agents and not shown. For details: netq config ts check`,
   ),
   'no-copy': fixedMessage(
-    'STALE: this server has never synced with the master, so an empty result does not mean that there is no data.',
+    'STALE: this server has never synced with the master, so results may be empty even if data exists.',
   ),
   stale: defineMessage({ seconds: numberFactSchema, ofPast: optionalField(booleanFactSchema) }, (f) =>
     f.ofPast
@@ -60,7 +60,7 @@ export const queryWarnings = defineCatalog({
   'clock-behind': defineMessage(
     { seconds: numberFactSchema },
     (f) =>
-      `CLOCK: this server's clock is ${formatSeconds(f.seconds)} behind the master's, so the ages shown are too low by that amount.`,
+      `CLOCK: this server's clock is ${formatSeconds(f.seconds)} behind the master's, so the ages shown are understated by that amount.`,
   ),
 
   // History.
@@ -109,7 +109,7 @@ export const queryWarnings = defineCatalog({
   'changes-unknown': defineMessage(
     { from: timestamp, until: timestamp, why: safeTextSchema },
     (f) =>
-      `PAST: this server has no history from ${f.from} to ${f.until} (${f.why}). Changes during the gap are dated at its end.`,
+      `PAST: this server has no history from ${f.from} to ${f.until} (${f.why}). Changes during the gap are timestamped at the end of the gap.`,
   ),
   /** A table or host whose history was pruned earlier than the rest. */
   forgotten: defineMessage({ why: safeTextSchema }, (f) => `FORGOTTEN: ${toPrintable(f.why)}.`),
@@ -120,7 +120,7 @@ export const queryWarnings = defineCatalog({
   'changes-cut': defineMessage(
     { time: timestamp },
     (f) =>
-      `INCOMPLETE: too many changes; showing only those since ${f.time}. For earlier changes, query a time range that ends there.`,
+      `INCOMPLETE: too many changes; showing only those since ${f.time}. For earlier changes, query a time range that ends at that time.`,
   ),
 
   'failed-before': defineMessage(
@@ -166,7 +166,7 @@ export const queryWarnings = defineCatalog({
   'clocks-wrong': defineMessage(
     hostSample({ behindSeconds: numberFactSchema }),
     (f) =>
-      `CLOCK: clock skew on ${formatHosts(f, ({ behindSeconds }) => `${formatSeconds(Math.abs(behindSeconds))} ${behindSeconds > 0 ? 'behind' : 'ahead'}`)}. The times shown are corrected for it. Check NTP there.`,
+      `CLOCK: clock skew on ${formatHosts(f, ({ behindSeconds }) => `${formatSeconds(Math.abs(behindSeconds))} ${behindSeconds > 0 ? 'behind' : 'ahead'}`)}. The times shown are adjusted for the skew. Check NTP on the affected hosts.`,
   ),
   /** `read` is true if the table has been collected at least once since the agent started. */
   unreadable: defineMessage(
@@ -183,7 +183,7 @@ export const queryWarnings = defineCatalog({
       // Even if this agent never collected the table, rows from its previous run may remain.
       const rows = f.hosts.some(({ read }) => read)
         ? 'Rows marked ? are stale, and newer rows are missing.'
-        : 'Rows are missing or, if marked ?, stale.'
+        : 'Rows are missing, and any rows marked ? are stale.'
       return `UNREADABLE: cannot collect ${toPrintable(f.table)} on ${formatHosts(f, formatDuration)}: ${f.why}. ${rows}`
     },
   ),
@@ -246,7 +246,7 @@ export const queryWarnings = defineCatalog({
   'hellos-late': defineMessage(
     { hellos: numberFactSchema, seconds: numberFactSchema },
     (f) =>
-      `LIMITED: ${pluralize(f.hellos, 'connection attempt')} by new hosts ${f.hellos === 1 ? 'was' : 'were'} deferred, most recently ${formatSeconds(f.seconds)} ago. See the limits hosts and new-hosts: netq config ts show limits`,
+      `LIMITED: ${pluralize(f.hellos, 'connection attempt')} by new hosts ${f.hellos === 1 ? 'was' : 'were'} deferred, most recently ${formatSeconds(f.seconds)} ago. Check the hosts and new-hosts limits: netq config ts show limits`,
   ),
 
   // Query arguments.

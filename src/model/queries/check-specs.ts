@@ -11,7 +11,7 @@ export const checkSpecs = {
     'Check that EVPN VNIs are consistent, present in the kernel and free of duplicates',
     '[mac-consistency] ',
   ),
-  clag: check('clag', 'Check that MLAG peers see each other and hold no bond down'),
+  clag: check('clag', 'Check that MLAG peers are alive and no bonds are held down'),
   interfaces: check(
     'interfaces',
     'Check that both ends of each link agree on state, speed and autonegotiation',
@@ -24,11 +24,11 @@ export const checkSpecs = {
   sensors: check('sensors', 'Check temperatures, fans and power supplies'),
   topology: check('topology', 'Check the cabling against the blueprint'),
   os: check('os', 'Check that switches with the same OS run the same version'),
-  license: check('license', 'Check that every switch that needs a license has a valid one'),
+  license: check('license', 'Check that all required switch licenses are valid'),
   own: check('own', 'Run the custom checks in /etc/netq/checks.d'),
   coverage: check(
     'coverage',
-    'Check for blind spots: silent agents, unreadable tables and nodes without an agent',
+    'Check for monitoring gaps: silent agents, collection failures and nodes without an agent',
   ),
   cluster: {
     name: 'check-cluster',

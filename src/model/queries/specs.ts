@@ -34,7 +34,7 @@ export const builtinQueries = withNames({
   },
   'address-history': {
     usage: 'show address-history <ip> [between <text-time> and <text-endtime>] [json]',
-    summary: 'Show which hosts had an IP address and which MACs it resolved to (default: last day)',
+    summary: 'Show the host and MAC address history of an IP address (default: last day)',
     queryClass: 'past',
   },
   notifications: {
@@ -61,7 +61,7 @@ export const builtinQueries = withNames({
   },
   past: {
     usage: 'show past [json]',
-    summary: 'Show how far back the history on this server goes, and its size per host',
+    summary: "Show the time range of this server's history and its size per host",
     queryClass: 'past',
   },
   retention: {

@@ -33,5 +33,5 @@ export const apiTokenSetting: NamedSettingDefinition<ApiToken> = {
     { header: 'Made', cell: ({ created }, now) => `${formatAge(now - created)} ago` },
     { header: 'By', cell: ({ by }) => by },
   ],
-  emptyText: 'No API tokens exist. To create one, run: netq config ts add api-token <name>',
+  emptyText: 'No API tokens are configured. To create one, run: netq config ts add api-token <name>',
 }

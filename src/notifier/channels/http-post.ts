@@ -71,7 +71,7 @@ function toDeliveryResult(host: string, { status, retryAfter, text }: ReceiverRe
     return retry(': redirects are not followed; set the final URL in netq.yml')
   const isOk = status < 300
   if (responseClass === 'bad-message') {
-    const detail = isOk ? ', but the response body says that the message is invalid' : ''
+    const detail = isOk ? ', but the response body reports an invalid message' : ''
     return { outcome: 'refused', problem: summary + detail }
   }
   const result =

@@ -43,7 +43,9 @@ export class DeliveryRecordBuffer {
         this.save(this.records.filter((entry) => !batch.includes(entry)))
       }
     } catch (error) {
-      this.log.info(`cannot record notifications from the write outage yet: ${describeError(error)}`)
+      this.log.info(
+        `cannot yet save the delivery records buffered during the write outage: ${describeError(error)}`,
+      )
     }
   }
 
@@ -53,7 +55,9 @@ export class DeliveryRecordBuffer {
     try {
       replaceFile(this.path, JSON.stringify(records))
     } catch (error) {
-      this.log.warning(`cannot save pending records, keeping them in memory: ${describeError(error)}`)
+      this.log.warning(
+        `cannot save pending delivery records; keeping them in memory: ${describeError(error)}`,
+      )
     }
   }
 }

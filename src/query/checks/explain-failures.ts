@@ -101,7 +101,7 @@ async function searchOnsets(
   onsets: Map<CheckFinding, Onset>,
 ): Promise<SearchLimit> {
   if (test.query !== undefined)
-    return { searchedFrom: range.to, why: 'SQL checks cannot be searched back in time' }
+    return { searchedFrom: range.to, why: 'history search is not supported for SQL checks' }
   const hostnames = [...new Set(failed.map(({ hostname }) => hostname))]
   const findFailing = (earlier: CheckSnapshot) => {
     const evaluateHost = test.createEvaluator(earlier)

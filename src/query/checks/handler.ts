@@ -122,7 +122,7 @@ function createFailingForColumn({ onsets, searchedFrom }: FailureExplanation, at
 }
 
 function formatPrecedingChanges({ onsets, changes }: FailureExplanation, at: number): string {
-  if (onsets.size === 0) return 'The start of the failure is unknown, so no preceding changes are shown.\n'
+  if (onsets.size === 0) return 'The failure start time is unknown, so no preceding changes are shown.\n'
   if (changes.length === 0)
     return 'No other changes were recorded on either end in the minute before the failure.\n'
   return `Changes on both ends in the minute before the failure:\n${formatTable(CHANGE_SUMMARY_HEADERS, formatChangeRows(changes, at))}`

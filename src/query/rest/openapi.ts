@@ -145,7 +145,7 @@ function buildResponseSchema({ name, fields, extraFields = {} }: ResultSchema): 
 }
 
 const unreadableComponent: JsonSchema = {
-  description: 'A table that the agent on a host cannot collect. Its rows are stale.',
+  description: 'A table that an agent failed to collect. Its rows are stale.',
   ...unreadableTableSchema,
   properties: { hostname: stringSchema, ...(unreadableTableSchema.properties as object) },
 }

@@ -51,7 +51,7 @@ export class QueryWorker {
    * the scheduler gives it one query at a time.
    */
   async execute(query: TimestampedQuery): Promise<SerializedQueryResult> {
-    if (this.isBusy) throw new UnexpectedError('the query worker was given two queries at once')
+    if (this.isBusy) throw new UnexpectedError('the query worker received a query while busy')
     clearTimeout(this.idleTimer)
     this.thread ??= this.startThread()
     this.thread.postMessage(query)

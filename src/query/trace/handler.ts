@@ -146,7 +146,7 @@ function describeRecords(): ResultSchema {
         description: 'Interface that owns the destination address; null if it was not reached',
       },
       errors: reasons,
-      unknown: { ...reasons, description: 'Why the path could not be traced further' },
+      unknown: { ...reasons, description: 'Reason that the trace stopped' },
       warnings: reasons,
       hops: { type: 'array', items: { type: 'object', properties: hop } },
     },

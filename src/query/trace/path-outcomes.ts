@@ -89,7 +89,7 @@ export const untraceableReasons = defineCatalog({
   ),
   'no-source': defineMessage(
     { ip: safeNameSchema },
-    (f) => `no live agent reports ${f.ip} as a local address or a neighbor; specify the source hostname`,
+    (f) => `no active agent reports ${f.ip} as a local address or a neighbor; specify the source hostname`,
   ),
 })
 
@@ -141,7 +141,7 @@ export const pathWarnings = defineCatalog({
   'source-without-agent': defineMessage(
     { ip: safeNameSchema, ...port },
     (f) =>
-      `${f.ip} has no agent; the path starts at ${f.hostname}, which has it as a neighbor on ${f.interface}`,
+      `${f.ip} has no agent; the path starts at ${f.hostname}, which has a neighbor entry for it on ${f.interface}`,
   ),
 })
 

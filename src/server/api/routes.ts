@@ -110,7 +110,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
     await waitForPendingLeave(deps)
     const change = acceptServerList(deps, body)
     if (change.kind === 'formation' && change.self !== deps.address) {
-      const reason = `this server is switching to the address ${change.self}`
+      const reason = `this server is changing its address to ${change.self}`
       reply.raw.once('close', () => deps.restart(reason))
       throw new ApiError(apiErrors.create('starting-anew', { why: reason }))
     }

@@ -95,7 +95,7 @@ export async function stageHistoryRestore(
   if (spareBytes < neededBytes) {
     throw new Error(
       `Restoring the history needs ${formatSiUnits(neededBytes, 'B')} on the disk of ${directory}, which has ` +
-        `${formatSiUnits(Math.max(0, spareBytes), 'B')} available. Free space on that disk`,
+        `${formatSiUnits(Math.max(0, spareBytes), 'B')} available. Free up space on that disk`,
     )
   }
   for (const [index, backup] of backups.entries()) {
@@ -136,5 +136,5 @@ async function copyVerified(
 const toUnusableError = (problem: string): Error =>
   new Error(
     `The history backup is unusable: ${problem}. Replace its directory with the history backup of another ` +
-      'server, or move it away to restore without history',
+      'server, or move it elsewhere to restore without history',
   )

@@ -60,7 +60,7 @@ export async function freeBackupSpace(
     }
     if (free + freed < needed) {
       throw new Error(
-        `not enough disk space for a backup: it needs up to ${formatSiUnits(needed, 'B')} on the disk of ${directory}, which has ${formatSiUnits(Math.max(0, free), 'B')} available. Nothing was changed. Free space on that disk`,
+        `not enough disk space for a backup: it needs up to ${formatSiUnits(needed, 'B')} on the disk of ${directory}, which has ${formatSiUnits(Math.max(0, free), 'B')} available. Nothing was changed. Free up space on that disk`,
       )
     }
   }

@@ -82,7 +82,7 @@ export class TempRedis {
         if (bytes - checkedAt >= SPACE_CHECK_INTERVAL_BYTES) {
           checkedAt = bytes
           const spareBytes = await readSpareDiskBytes(directory).catch(() => 0)
-          const problem = `not enough disk space to unpack ${path} in ${directory}: free space on that disk`
+          const problem = `not enough disk space to unpack ${path} in ${directory}: free up space on that disk`
           if (spareBytes < SPACE_CHECK_INTERVAL_BYTES) return done(new Error(problem))
         }
         done(null, chunk)
@@ -159,7 +159,8 @@ export class TempRedis {
     this.chownToService(files)
     for (const file of files) {
       const result = await checkAofFile(file, this.runAsPrefix)
-      if (result === 'corrupt') throw new Error(`${path} is corrupt: redis-check-aof cannot read all of it`)
+      if (result === 'corrupt')
+        throw new Error(`${path} is corrupt: redis-check-aof could not read the entire file`)
       if (result === 'unknown') throw new Error(`${path} was not verified: redis-check-aof did not finish`)
     }
   }
@@ -216,11 +217,11 @@ export class TempRedis {
 function explainUnpackError(path: string, error: NodeJS.ErrnoException, isSandboxed: boolean): string {
   const isHidden = isSandboxed && HIDDEN_DIRECTORIES.some((directory) => path.startsWith(directory))
   if (isHidden && (error.code === 'ENOENT' || error.code === 'EACCES'))
-    return `${path} is in a directory that netq's services cannot see. Copy the backup elsewhere, such as /srv`
+    return `${path} is in a directory that the netq services cannot access. Copy the backup elsewhere, such as /srv`
   if (error.code === 'ENOENT') return `${path} does not exist`
-  if (error.code === 'ELOOP') return `${path} is a symbolic link: specify the file that it points to`
+  if (error.code === 'ELOOP') return `${path} is a symbolic link: specify its target instead`
   if (error.code === 'EACCES') return `${path} cannot be read: permission denied`
-  if (error.code === 'ENOSPC') return `not enough disk space to unpack ${path}: free space on this server`
+  if (error.code === 'ENOSPC') return `not enough disk space to unpack ${path}: free up space on this server`
   if (error.code === 'Z_BUF_ERROR') return `${path} is truncated`
   if (error.message === 'incorrect header check') return `${path} is not a backup: it is not a gzip file`
   if (error.code?.startsWith('Z_')) return `${path} is corrupt: it cannot be unpacked (${error.message})`

@@ -14,9 +14,9 @@ import type { HealthSnapshot, StoreStats } from './types.ts'
 /** Help text of every metric. Names get the prefix `netq_`; counters end in `_total`. */
 const HELP = {
   build_info: 'Always 1; the version label holds the version of this server.',
-  health_ok: 'Whether the health endpoint named by the check label returns 200.',
+  health_ok: 'Whether the health endpoint in the check label returns HTTP 200.',
   server_role: 'Role of each server as seen from this server: 1 for its current role, 0 for the others.',
-  server_ok: 'Whether the server has status ok in netq config ts show server, as seen from this server.',
+  server_ok: 'Whether the server status is ok, as shown by netq config ts show server on this server.',
   redis_up: 'Whether the local Redis is running and responding.',
   sentinel_up: 'Whether the local Sentinel is running and responding.',
   replication_lag_seconds:
@@ -34,7 +34,7 @@ const HELP = {
   epoch: 'Cluster epoch; increases with every master change.',
   mark_age_seconds: 'Age of the last master heartbeat in the local store.',
   last_write_gap_seconds:
-    'Write gap at the last master change that this server observed: from the last heartbeat of the old master to the first observed heartbeat of the new one.',
+    'Write outage during the last master change observed by this server: from the last heartbeat of the old master to the first observed heartbeat of the new one.',
   batches_applied_total: 'Total number of agent batches applied to the store.',
   store_readable: 'Whether the log, memory and agent metrics could be read from the local store.',
   log_entries: 'Number of entries in the change log.',
@@ -42,7 +42,7 @@ const HELP = {
   memory_max_bytes: 'Memory limit of Redis; 0 means unlimited.',
   agents: 'Number of agents by status, as shown by netq show agents.',
   agents_unreadable:
-    'Number of agents whose last heartbeat reported that they cannot collect the table; their data for it is stale.',
+    'Number of agents that failed to collect the table, as of their last heartbeat; that data is stale.',
   agents_asking: 'Number of agents pending operator approval, as shown by netq config ts show enrollment.',
   agents_spooled_batches: 'Number of batches spooled on all agents, as of their last heartbeats.',
   agents_spooled_batches_max: 'Largest number of batches spooled on a single agent.',
@@ -50,11 +50,10 @@ const HELP = {
   hellos_refused_total: 'Total number of handshakes from new hosts that were deferred by a limit.',
   store_bytes: 'Memory used by stored data, by kind (master only).',
   store_room_bytes: 'Memory available for stored data (master only).',
-  control_rounds_total: 'Total number of control loop rounds since cts-auth started.',
-  control_round_age_seconds: 'Time since the last control loop round ended.',
+  control_rounds_total: 'Total number of control loop iterations since cts-auth started.',
+  control_round_age_seconds: 'Time since the last control loop iteration completed.',
   past_up: 'Whether netq-history is running on this server and recording history.',
-  past_behind_seconds:
-    'Time by which the history lags behind; grows while netq-history is not consuming the change log.',
+  past_behind_seconds: 'History recording lag; increases while netq-history is not consuming the change log.',
   past_kept_seconds: 'Age of the oldest history that this server can query.',
   past_unknown_seconds: 'Total duration of gaps in the retained history.',
   past_bytes: 'Disk space used by the history.',

@@ -158,7 +158,8 @@ export class PeerClient {
   ): Promise<PeerPollResult> {
     try {
       const report = await this.request(ip, { ...REPORT_REQUEST, ...hooks })
-      if (report.ip !== ip) throw new Error(`${ip} returned the report of another server, ${report.ip}`)
+      if (report.ip !== ip)
+        throw new Error(`${ip} returned a status report for a different server, ${report.ip}`)
       return { report }
     } catch (error) {
       return toUnreachable(error)

@@ -92,7 +92,7 @@ export function ensureHttpsCertificate(
   }
   if (pem === identityPem)
     warn(
-      "netqd and the console use this server's identity key, because nodes of build f0105f5 accept no other. " +
+      "netqd and the console use this server's identity key, because nodes running build f0105f5 require it. " +
         `Once all nodes are upgraded, remove ${paths.httpsCertificate} and restart cts-auth, netqd and netq-gui`,
     )
   return new X509Certificate(pem).fingerprint256

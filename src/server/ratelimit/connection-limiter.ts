@@ -100,7 +100,7 @@ export class ConnectionLimiter {
     const killed = await killTopClientSockets(program, this.local.address, threshold)
     if (!killed) return
     this.log.warning(
-      `${killed.ip} exhausted the connection limit of the local ${REDIS_PROCESS_NAMES[program]}; closed its ${killed.connectionCount} connections through the kernel`,
+      `${killed.ip} exhausted the connection limit of the local ${REDIS_PROCESS_NAMES[program]}; closed its ${killed.connectionCount} connections at the kernel level`,
     )
   }
 
@@ -153,7 +153,7 @@ export class ConnectionLimiter {
     const largestFirst = excess.toSorted((a, b) => b.connectionCount - a.connectionCount)
     const { ip, connectionCount, toKill } = largestFirst[0]!
     this.log.warning(
-      `${ip} holds ${connectionCount} of ${pluralize(connections, 'connection')} to the local ${REDIS_PROCESS_NAMES[program]}; closing ${toKill.length} of them, and any further excess, to leave capacity for other clients`,
+      `${ip} holds ${connectionCount} of ${pluralize(connections, 'connection')} to the local ${REDIS_PROCESS_NAMES[program]}; closing ${toKill.length} of them and any further excess connections, to reserve capacity for other clients`,
     )
   }
 

@@ -73,7 +73,7 @@ export async function connectRedis(options: RedisConnectOptions): Promise<Redis>
 function translateCommandErrors(redis: Redis, endpoint: string, commandMs: number): void {
   const closed = `${endpoint} closed the connection`
   const timedOut = `${endpoint} did not respond within ${commandMs / 1000} s`
-  const notRedis = `${endpoint} sent a reply that is not in the Redis protocol: another program or a proxy is listening there`
+  const notRedis = `${endpoint} sent a non-Redis reply: another program or a proxy is listening on that port`
   const send = redis.sendCommand.bind(redis)
   redis.sendCommand = (command, stream) => {
     const { reject } = command

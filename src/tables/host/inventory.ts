@@ -89,7 +89,7 @@ export const memoryInventoryTable = defineComponent({
   keys: ['name'],
   fields: ['name', 'type', 'size', 'speed', 'vendor', 'serialNo'],
   filterUsage: 'type <memory-type>|vendor <vendor>',
-  summary: 'memory modules, or total memory if the host does not report modules',
+  summary: 'memory modules, or total memory if module details are unavailable',
   columns: ['Name?', 'Type?', 'Size?', 'Speed?', 'Vendor?', 'Serial No?'],
 })
 

@@ -28,7 +28,7 @@ export const macTable: Table = {
     {
       name: 'macs',
       usage: `show macs [<mac>] [vlan <1-4096>] [egress-port <egress-port>] [origin] ${COMMON_QUERY_USAGE}`,
-      summary: 'bridge MAC address tables; origin shows only the addresses that the host owns',
+      summary: "bridge MAC address tables; origin shows only the host's local MAC addresses",
       columns: toColumns(
         'Origin',
         'MAC Address',

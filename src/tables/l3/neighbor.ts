@@ -23,7 +23,7 @@ function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec 
   return {
     name: `${family}-neighbors`,
     usage: `show ${family} neighbors [<remote-interface>] [<ip>] [vrf <vrf>] [<mac>] ${COMMON_QUERY_USAGE}`,
-    summary: `IPv${version} neighbors with a resolved MAC address; Remote marks those learned from another switch`,
+    summary: `IPv${version} neighbors with a resolved MAC address; Remote marks entries learned from another switch`,
     columns: toColumns('IP Address', 'Hostname', 'Interface', 'MAC Address', 'VRF', 'Remote', 'Last Changed'),
     filter: (args) => buildFilter(args, version),
   }

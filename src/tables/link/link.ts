@@ -49,7 +49,7 @@ export const linkTable: Table = {
     {
       name: 'interfaces-type',
       usage: `show interfaces type (${LINK_TYPES.join('|')}|<kind>) [state <state>] ${COMMON_QUERY_USAGE}`,
-      summary: 'interfaces of one type or Linux link kind',
+      summary: 'interfaces filtered by type or Linux link kind',
       columns,
       filter: buildFilter,
     },

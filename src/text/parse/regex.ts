@@ -13,7 +13,7 @@ const compiledPatterns = new Map<string, RE2JS>()
 export function validateRegex(source: string): string | undefined {
   try {
     if (compile(source).programSize() <= MAX_PROGRAM_INSTRUCTIONS) return undefined
-    return 'is too large a regular expression; use smaller repetition counts'
+    return 'exceeds the regular expression size limit; use smaller repetition counts'
   } catch (error) {
     const reason = (error as Error).message.replace(/^error parsing regexp: /, '').replace('(?s)', '')
     return `is not a valid regular expression (${reason}; look-around and back-references are not supported)`

@@ -46,7 +46,7 @@ const listTokenNames = async (on: string) => {
 }
 
 it('a token created on any server works on all, survives a failover, and can be revoked', async () => {
-  const empty = 'No API tokens exist. To create one, run: netq config ts add api-token <name>\n'
+  const empty = 'No API tokens are configured. To create one, run: netq config ts add api-token <name>\n'
   expect(await ts('ts02', 'show', 'api-token')).toMatchObject({ status: 0, out: empty })
   // netqd opens its port once the server has a certificate.
   await until('every server rejects a request without a token', async () => {

@@ -95,7 +95,7 @@ test('a pending change is shown on every server, blocks other changes, and can b
   expect(off.out.startsWith(blocked)).toBe(true)
   expect(off.out).toMatch(/Nothing was changed\.\n$/)
   const dry = await ts('ts02', 'add', 'server', b, a, c, 'dry-run')
-  expect(dry.out).toContain(`\nThe change could not start now: ${blocked}`)
+  expect(dry.out).toContain(`\nThe change cannot start at this time: ${blocked}`)
   expect(dry.status).toBe(1)
 
   const { out, err, status } = await ts('ts03', 'cancel', 'json')

@@ -53,7 +53,7 @@ describe('turning HA off', () => {
     for (const name of ['ts02', 'ts03']) await signal(cluster.getServer(name), 'redis', 'SIGSTOP')
     const waits = new Promise<void>((resolve) => {
       // The second pattern appears if the master notices the lagging replicas before it writes the list.
-      whenLogged(one, /commit: no replica|waiting for a replica that can acknowledge/, resolve)
+      whenLogged(one, /commit: no replica|waiting for a replica to be available to acknowledge/, resolve)
     })
     const result = turnOff('ts01')
     await waits

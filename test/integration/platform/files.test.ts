@@ -133,7 +133,7 @@ describe('replaceFile', () => {
     const path = join(directory, 'file')
     mkdirSync(join(path, 'inside'), { recursive: true })
     for (const call of [() => replaceFile(path, 'text'), () => readFileIfExists(path)])
-      expect(call).toThrow(`${path} is not a regular file. It was left unchanged: move it away`)
+      expect(call).toThrow(`${path} is not a regular file. It was left unchanged: move it elsewhere`)
     expect(readdirSync(directory)).toEqual(['file'])
     expect(readdirSync(path)).toEqual(['inside'])
   })

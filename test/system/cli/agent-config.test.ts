@@ -223,12 +223,12 @@ describe('netq config add|del|show stats', () => {
       'Interface statistics: disabled. To enable them, run: netq config add stats\n',
     )
     await netq('config', 'add', 'stats')
-    expect(await showStats()).toMatch(/enabled, but not collected yet\. Run: netq config restart agent/)
+    expect(await showStats()).toMatch(/enabled \(pending agent restart\)\. Run: netq config restart agent/)
     installFakeAgent({ stats: true })
     await netq('config', 'start', 'agent')
     expect(await showStats()).toBe('Interface statistics: collected every 15 s\n')
     await netq('config', 'del', 'stats')
-    expect(await showStats()).toMatch(/disabled, but still collected\. Run: netq config restart agent/)
+    expect(await showStats()).toMatch(/disabled \(pending agent restart\)\. Run: netq config restart agent/)
   })
 })
 
@@ -300,7 +300,7 @@ describe('netq config show server', () => {
     [{ inCluster: true }, '(acknowledged, not yet confirmed by two replicas): 2 batches, 1 byte'],
     [
       { inCluster: false },
-      '(acknowledged, retained for 10 minutes because there is only one server): 2 batches, 1 byte',
+      '(acknowledged, retained for 10 minutes because the server is standalone): 2 batches, 1 byte',
     ],
   ])('explains why acknowledged batches are still spooled (%j)', async (status, message) => {
     installFakeAgent({ ...status, spooledBatches: 2, spooledBytes: 1 })
@@ -332,7 +332,7 @@ describe('netq config show server', () => {
     installFakeAgent({ servers: ['10.0.0.5'] })
     await netq('config', 'start', 'agent')
     expect((await netq('config', 'show', 'server')).out).toContain(
-      'netq-agent currently uses 10.0.0.5 (connected to 10.0.0.5): the cluster supplied this list, and netq queries use it too\n',
+      'netq-agent currently uses 10.0.0.5 (connected to 10.0.0.5): this list was learned from the cluster and is also used for queries\n',
     )
   })
 

@@ -121,7 +121,7 @@ it('rejects every change from a read-only user, on every route', async () => {
   const { output } = await postCommand(page, ['config', 'ts', 'step-down'])
   expect(output).toEqual([
     {
-      err: 'nobody has read-only access. netq config ts step-down requires logging in on this server as a member of the netq group, and logging in again after cts-auth restarts. Nothing was changed.\n',
+      err: 'nobody has read-only access. netq config ts step-down requires a login on this server as a member of the netq group (log in again if cts-auth has restarted). Nothing was changed.\n',
     },
     { exit: 1 },
   ])

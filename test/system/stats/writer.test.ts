@@ -77,7 +77,9 @@ test('limits the interfaces of one host, logs it once, and leaves other hosts un
   expect(sampled('rogue', 'eth0', 'eth1')).toEqual([])
   expect(sampled('rogue', 'swp1', 'eth0')).toEqual(['swp1'])
   expect(sampled('leaf01', 'eth0')).toEqual(['eth0'])
-  expect(logged).toEqual(['rogue reported more than 2000 interfaces; dropping samples from the extra ones'])
+  expect(logged).toEqual([
+    'rogue reported more than 2000 interfaces; dropping samples for interfaces over the limit',
+  ])
 })
 
 describe('netq-stats-pushd', () => {

@@ -76,7 +76,7 @@ it('runs user-defined commands and shows them as services', async () => {
   expect(existsSync(join(root, 'mark'))).toBe(true)
   expect(shown({ name: 'web', status: true, ok: true })).toEqual(['web:words ok'])
   expect(logged.sort()).toEqual([
-    'user command web:missing failed: a program that it needs is not installed',
+    'user command web:missing failed: a required program is not installed',
     'user command web:ping failed: the script "web:ping" exited with status 7',
   ])
 })

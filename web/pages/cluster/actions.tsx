@@ -86,7 +86,8 @@ const COMMON_GROUPS: readonly ActionGroup[] = [
     actions: [
       {
         title: 'Approve an agent',
-        description: 'Assigns the requested hostname to the pending agent of a new or reinstalled node.',
+        description:
+          'Allows the pending agent of a new or reinstalled node to report under its requested hostname.',
         fields: {
           host: { label: 'Host', completeAfter: [...CONFIG_TS, 'accept', 'agent'] },
           // Required: otherwise another agent could claim the name between the preview and the confirmation.
@@ -120,7 +121,7 @@ const buildClusterGroup = (order: readonly string[]): ActionGroup => ({
   actions: [
     {
       title: 'Replace a server',
-      description: 'Enter the address of the new server in place of the one to remove.',
+      description: 'Replace the address of the old server with the address of the new one.',
       fields: Object.fromEntries(
         ['Master', 'Replica 1', 'Replica 2'].map((label, i) => [i, { label, value: order[i] ?? '' }]),
       ),
@@ -151,7 +152,7 @@ const buildClusterGroup = (order: readonly string[]): ActionGroup => ({
     },
     {
       title: 'Back up now',
-      description: 'Backs up the data store of this server, in addition to the scheduled backups.',
+      description: 'Creates an on-demand backup of the data store on this server.',
       toWords: () => [...CONFIG_TS, 'backup'],
     },
     {

@@ -216,7 +216,7 @@ function ServerCard({ name, server, cluster, now, isStale, actions, onSelect }: 
         {isStale ? `was ${status}` : status}
       </StatusBadge>
       <dl>
-        <Detail name="In this state for">{since === null ? 'unknown' : formatAge(now - since * 1000)}</Detail>
+        <Detail name="Time in state">{since === null ? 'unknown' : formatAge(now - since * 1000)}</Detail>
         <Detail name="High availability">{renderHaState(cluster.formed, isMaster)}</Detail>
         <Detail name="Redis">{renderLiveness(redis)}</Detail>
         <Detail name="Sentinel">{renderLiveness(sentinel)}</Detail>

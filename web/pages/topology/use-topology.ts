@@ -110,7 +110,7 @@ async function fetchLldpChanges(response: ApiResponse): Promise<ApiResponse> {
       notes: allNotes.filter(({ code }) => code !== 'changes'),
     }),
     ({ message }: FetchError) => ({
-      notes: [{ code: 'no-changes', sentence: `Links that failed earlier are not shown. ${message}` }],
+      notes: [{ code: 'no-changes', sentence: `Previously failed links are not shown. ${message}` }],
     }),
   )
 }

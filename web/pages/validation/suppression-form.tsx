@@ -14,7 +14,7 @@ function buildSuppressAction(check: string, hosts: readonly string[]): AdminActi
   return {
     title: 'Suppress failures',
     description:
-      'The check lists matching failures as suppressed and does not count them. Without a duration, they stay suppressed until they change.',
+      'Matching failures are listed as suppressed and not counted. If no duration is set, they stay suppressed until they change.',
     fields: {
       host: {
         label: 'Host',

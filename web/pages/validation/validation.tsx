@@ -158,7 +158,7 @@ function CheckDetail({ query }: { readonly query: ApiQuery }) {
             <StatusBadge level={test.verdict === 'skipped' ? 'unknown' : VERDICT_LEVELS[test.verdict]}>
               <strong>{test.name}</strong>: {test.verdict}
               <br />
-              {test.verdict === 'skipped' ? 'runs only on request' : formatCounts(test)}
+              {test.verdict === 'skipped' ? 'on demand only' : formatCounts(test)}
             </StatusBadge>
           </li>
         ))}

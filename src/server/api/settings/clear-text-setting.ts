@@ -93,7 +93,7 @@ function formatClearTextStatus({ clearText, servers, speakers: addresses }: Clea
   const table = `Clear text is ${clearText}.\n\n${formatTable(['Server', 'Clear Text'], rows)}`
   if (clearText === 'refused') return table
   if (addresses.length === 0)
-    return `${table}No clients are connected to this server in clear text (other servers are not counted).\n`
+    return `${table}No clients are connected to this server in clear text (excluding other servers).\n`
   const { length } = addresses
   const more = length > MAX_LISTED_CLIENTS ? ` and ${length - MAX_LISTED_CLIENTS} more` : ''
   return `${table}Clients connected to this server in clear text: ${addresses.slice(0, MAX_LISTED_CLIENTS).join(', ')}${more}\n`

@@ -229,7 +229,7 @@ function formatEnrollment({ choice, tokens, pending, expected }: EnrollmentStatu
   sections.push(`\n${formatTable(headers, rows)}To approve an agent, run: ${command}\n`)
   if (pending.length >= MAX_PENDING_AGENTS)
     sections.push(
-      `The list is full, so further pending agents are not shown. To approve one, run: ${command} fingerprint <fingerprint>\n`,
+      `The pending list is full; additional agents are not shown. To approve one, run: ${command} fingerprint <fingerprint>\n`,
     )
   return sections.join('')
 }

@@ -60,7 +60,7 @@ describe('retention', () => {
     expect(await need(1050)).toEqual([files[2]])
     writeFileSync(files[2]!.path, 'x')
     await expect(need(1201)).rejects.toThrow(
-      /^not enough disk space for a backup: it needs up to 1.2 kB on the disk of .*, which has 1.0 kB available\. Nothing was changed\. Free space on that disk$/,
+      /^not enough disk space for a backup: it needs up to 1.2 kB on the disk of .*, which has 1.0 kB available\. Nothing was changed\. Free up space on that disk$/,
     )
     expect(readdirSync(directory).sort()).toEqual(['1', '2', '3'])
     rmSync(directory, { recursive: true })
@@ -156,7 +156,7 @@ describe('on a standalone server', () => {
     expect(await cluster.netq('ts01', 'config', 'ts', 'backup')).toMatchObject({
       status: 1,
       out: expect.stringContaining(
-        `The backup failed; earlier backups are kept. For the reason, see ${backupLog}`,
+        `The backup failed; earlier backups are kept. For details, see ${backupLog}`,
       ),
     })
     config('')

@@ -340,7 +340,7 @@ it('restartAfter moves the numbering forward and never back', () => {
   spool.reconcile(0)
   spool.append(1, 'a')
   expect(() => spool.restartAfter(0)).toThrow(
-    'sequence numbers up to 1 are already used; the spool cannot restart after 0',
+    'sequence numbers up to 1 are already used; cannot resume numbering after 0',
   )
   spool.restartAfter(9)
   expect([spool.last, spool.count]).toEqual([9, 0])
@@ -380,6 +380,6 @@ it('explains why its directory cannot be created', () => {
   const file = join(createTempDir(), 'file')
   writeFileSync(file, '')
   expect(() => openSpool(join(file, 'spool'))).toThrow(
-    /^cannot create the spool directory .*: ENOTDIR.*needs it to start$/,
+    /^cannot create the spool directory .*: ENOTDIR.*cannot start without it$/,
   )
 })

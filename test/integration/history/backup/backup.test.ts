@@ -265,7 +265,7 @@ describe('a history backup', () => {
     const server = new Server()
     await server.stage((await createChain()).server)
     expect(await server.backUp()).toBeUndefined()
-    expect(server.logged).toEqual([expect.stringContaining('a restore is importing it')])
+    expect(server.logged).toEqual([expect.stringContaining('a restore is still importing history')])
   })
 
   test('continues after a run that was killed before it wrote its manifest', async () => {

@@ -104,9 +104,9 @@ describe('a peer with a valid certificate responds with', () => {
     ['an invalid server list', respondWith(report({ desired: 'mine' })), invalidReport('desired')],
     ['a null `greets` field', respondWith(report({ greets: null })), invalidReport('greets')],
     [
-      'the report of another server',
+      'a status report for a different server',
       respondWith(report({ ip: c })),
-      new RegExp(`${b} returned the report of another server, ${c}`),
+      new RegExp(`${b} returned a status report for a different server, ${c}`),
     ],
     ['a megabyte', respondWith(report({ doing: 'x'.repeat(1e6) })), /the response from \S+ exceeds 256.0 kB/],
     [

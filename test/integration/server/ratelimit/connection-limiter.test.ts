@@ -142,7 +142,7 @@ describe('with a real Redis', () => {
     expect(await store.admin.ping()).toBe('PONG')
   })
 
-  test('frees connections through the kernel if cts-auth starts while Redis is at its limit', async () => {
+  test('frees connections at the kernel level if cts-auth starts while Redis is at its limit', async () => {
     const few = await idle(92, 10)
     const many = await idle(91, 95)
     local.redis = () => Promise.reject(new Error('max number of clients reached'))

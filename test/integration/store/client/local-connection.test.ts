@@ -126,7 +126,7 @@ test('abandons a connection attempt if the secrets change during it', async () =
 test('rejects while the secrets are missing instead of returning the previous connection', async () => {
   await connection.get()
   rmSync(paths().serviceSecrets)
-  await expect(connection.get()).rejects.toThrow('this server is not set up yet: cts-auth has not run on it')
+  await expect(connection.get()).rejects.toThrow('this server is not initialized: cts-auth has not run yet')
   writeSecrets(paths(), store.secrets.key)
   expect(await (await connection.get()).redis.ping()).toBe('PONG')
 })

@@ -204,7 +204,7 @@ it('31: kills a program that exceeds the output limit and reports that as the re
   )
   expect(result).toEqual({
     kind: 'failed',
-    message: expect.stringMatching(/cat \/dev\/zero.* printed more than 128 MB and was killed$/),
+    message: expect.stringMatching(/cat \/dev\/zero.* exceeded the output limit of 128 MB and was killed$/),
   })
 })
 

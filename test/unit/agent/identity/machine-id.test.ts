@@ -90,7 +90,7 @@ it.each(['', '(none)'])(
     const { calls, log } = startWatcher([unsetName, unsetName, 'leaf07'])
     await expect.poll(() => calls).toEqual(['start leaf07'])
     expect(log.lines).toEqual([
-      'WARNING: this node has no hostname yet; nothing is reported until it gets one or `hostname` is set in netq.yml',
+      'WARNING: this node has no hostname yet; reporting is paused until one is assigned or `hostname` is set in netq.yml',
     ])
   },
 )

@@ -39,7 +39,7 @@ describe('agent status events', () => {
       fresh,
       waiting,
       'INFO AGENT: leaf01: status changed from Fresh to Waiting: no heartbeat for 1m:30s, but writes resumed ' +
-        'only 3s ago; no problem with the agent has been detected',
+        'only 3s ago; no agent fault has been detected',
     ],
     [
       'an agent is decommissioned',
@@ -129,7 +129,7 @@ describe('master change events', () => {
       'a switchover during a write outage',
       first,
       { master: '10.0.0.6', why: 'switchover', gapMs: 65_000, exact: false, stopped: true },
-      'INFO CLUSTER: switchover: the master changed from 10.0.0.5 to 10.0.0.6; writes had already stopped, for at most 1m:5s',
+      'INFO CLUSTER: switchover: the master changed from 10.0.0.5 to 10.0.0.6; writes were already unavailable; total outage: at most 1m:5s',
     ],
     [
       'an election after a full stop',
@@ -161,8 +161,8 @@ describe('server status events', () => {
       'the master fails',
       { ...ok, role: 'master' },
       { ...lost, role: 'master' },
-      'ERROR CLUSTER: master 10.0.0.7: status changed from ok to unreachable: connection refused; a replica is promoted ' +
-        'if two servers remain, and agents spool their changes until then',
+      'ERROR CLUSTER: master 10.0.0.7: status changed from ok to unreachable: connection refused; a replica will be promoted ' +
+        'if two servers are still up; agents spool their changes until then',
     ],
     [
       'the master fails and has been replaced',
@@ -285,13 +285,13 @@ describe('free space events', () => {
       'memory',
       ok,
       low,
-      'WARNING CLUSTER: server 10.0.0.5: memory changed from ok to low (91 % used); the change log is trimmed first, and writes stop once memory is full',
+      'WARNING CLUSTER: server 10.0.0.5: memory changed from ok to low (91 % used); the change log will be trimmed first, and writes will stop if memory runs out',
     ],
     [
       'disk',
       ok,
       low,
-      'ERROR CLUSTER: server 10.0.0.5: disk changed from ok to low (91 % used); writes stop once the disk is full, so free up or add space',
+      'ERROR CLUSTER: server 10.0.0.5: disk changed from ok to low (91 % used); writes will stop if the disk fills up; free up or add disk space',
     ],
     ['disk', low, ok, 'INFO CLUSTER: server 10.0.0.5: disk changed from low to ok (40 % used) (over)'],
     ['disk', low, { ...low, detail: '93 % used' }, undefined],

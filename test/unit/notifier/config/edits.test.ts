@@ -230,7 +230,7 @@ test('a silence accepts a future end time and rejects a past one without changes
   expect(before['notifier-silences']).toMatchObject([{ until: '2026-11-23T15:01:00Z' }])
   for (const until of [NOW, NOW - 1000])
     expect(() => applyNotifierEdit(sections, silence(until), NOW)).toThrow(
-      'The end of the silence must be in the future. Nothing was changed',
+      'The silence end time must be in the future. Nothing was changed',
     )
   expect(sections).toEqual(before)
 })

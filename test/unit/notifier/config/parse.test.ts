@@ -186,7 +186,7 @@ describe('parseNotifierSections', () => {
     [['notifier-filters:', '- {name: a, rule: {hostname: "(a{1000}){9}"}}'], 'line 2: `hostname` is'],
     [
       ['notifier-filters:', '- {name: a, rule: {message: "a{1000}a{1000}a{1000}"}}'],
-      '`message` is too large',
+      '`message` exceeds the regular expression size limit',
     ],
     [['netq-notifier: {syslog_server: "udp://10.0.0.9:70000"}'], 'line 1: `syslog_server` must be'],
     [['netq-notifier: {syslog_server: "udp://fd00::9:514"}'], 'line 1: `syslog_server` must be'],

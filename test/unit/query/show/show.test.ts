@@ -317,7 +317,7 @@ describe('warnings', () => {
     const reader = new FakeReader([agent('leaf01', { skew: 6 * SECOND }), agent('leaf02', { skew: -HOUR })])
     for (const question of ['agents', 'interfaces'])
       expect(await text(reader, { question })).toMatch(
-        /^CLOCK: clock skew on leaf01 \(6s behind\), leaf02 \(1h:0m:0s ahead\)\. The times shown are corrected/,
+        /^CLOCK: clock skew on leaf01 \(6s behind\), leaf02 \(1h:0m:0s ahead\)\. The times shown are adjusted for the skew/,
       )
     expect(await text(new FakeReader([agent('leaf01', { skew: 5 * SECOND })]))).not.toContain('CLOCK')
   })

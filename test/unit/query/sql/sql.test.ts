@@ -206,8 +206,8 @@ it('runs the example queries in operations.md', async () => {
 
 const INVALID_QUERIES = [
   ['selec hostname from bgp', 'Invalid query: near "selec": syntax error'],
-  ['select nope from bgp', 'no such column: nope. List the tables with netq query show tables'],
-  ['select * from bpg', 'no such table: bpg. List the tables with netq query show tables'],
+  ['select nope from bgp', 'no such column: nope. To list the tables, run netq query show tables'],
+  ['select * from bpg', 'no such table: bpg. To list the tables, run netq query show tables'],
   [
     'select hostname from bgp where state = "failed"',
     'no such column: "failed" - should this be a string literal in single-quotes?',

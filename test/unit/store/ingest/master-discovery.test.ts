@@ -53,7 +53,7 @@ test('reports a proxy on the Redis or Sentinel port as another program', async (
   for (const port of [SENTINEL_PORT, REDIS_PORT])
     await startFakeRedis(a, port, 'HTTP/1.1 400 Bad Request\r\n\r\n')
   const reason = (port: number) =>
-    `${a}:${port} sent a reply that is not in the Redis protocol: another program or a proxy is listening there`
+    `${a}:${port} sent a non-Redis reply: another program or a proxy is listening on that port`
   const found = new MasterFinder([a], REDIS_PORT).find()
   await expect(found).rejects.toThrow(reason(REDIS_PORT))
   const { tried } = await new MasterFinder([a], REDIS_PORT).checkOtherSentinels('')

@@ -155,7 +155,7 @@ it('a query over the changes of the last hour passes only if that history is com
   expect((await request(NOW - 2.5 * HOUR)).exit).toBe(2)
   expect((await request(NOW - HOUR)).exit).toBe(0)
   expect((await request(NOW, { against: true, 'text-endtime': '1h' })).body).toMatch(/^new .*leaf01 +swp1/m)
-  expect((await request(NOW, { explain: true })).body).toContain('The start of the failure is unknown')
+  expect((await request(NOW, { explain: true })).body).toContain('The failure start time is unknown')
 
   history.file.metadata.setCheckpoint({ ...history.file.metadata.readCheckpoint()!, until: NOW - HOUR / 4 })
   const query = { question: 'query', args: { sql: 'select count(*) from link_changes' } }

@@ -88,7 +88,7 @@ describe('forming a cluster', () => {
     expect(command).toEqual({
       lines: [
         '2 of 3 servers are configured.',
-        `Now run the same command on ${C}, in any order. There is no need to wait in between.`,
+        `Now run the same command on ${C}, in any order. You do not need to wait between servers.`,
       ],
       exit: EXIT_STATUS.success,
     })
