@@ -23,7 +23,7 @@ interface Series {
 
 /**
  * Collects and prints a benchmark's samples, notes and correctness failures. The summary is the format of
- * docs/benchmarks.md.
+ * docs/performance.md.
  */
 export class BenchReport {
   private readonly series = new Map<string, Series>()

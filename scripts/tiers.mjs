@@ -1,4 +1,4 @@
-/** The test tiers: one directory under test/ and one Vitest project each (docs/tests.md). */
+/** The test tiers: one directory under test/ and one Vitest project each (docs/development/testing.md). */
 
 /** @typedef {'redis' | 'system' | 'machines' | 'clocks' | 'fabric' | 'bundles' | 'packages'} Need */
 

@@ -74,7 +74,7 @@ export class RunSummary {
     ]
     const row = [...cells, this.rolledBack, `${this.gap} ms`, `${this.convergenceMs} ms`, this.violations]
     this.out.write(
-      `\n${this.rounds} rounds, ${this.faults} faults, ${this.violations} rounds with a violation. For docs/reliability.md:\n| ${row.join(' | ')} |\n`,
+      `\n${this.rounds} rounds, ${this.faults} faults, ${this.violations} rounds with a violation. For docs/development/fault-injection.md:\n| ${row.join(' | ')} |\n`,
     )
     for (const round of this.failed)
       this.out.write(

@@ -1,6 +1,6 @@
 /**
  * The newest format version that this release reads, by kind of stored data. Versions start at 1.
- * docs/storage-formats.md describes each one and how to add a version.
+ * docs/development/storage-formats.md describes each one and how to add a version.
  */
 export const FORMAT_VERSIONS = {
   store: 1,

@@ -1,6 +1,6 @@
 /**
  * The on-disk layout of history backups, shared by cts-backup, which writes them, and cts-auth, which finds
- * them for a restore. docs/storage-formats.md describes it.
+ * them for a restore. docs/development/storage-formats.md describes it.
  */
 import { createHash } from 'node:crypto'
 import { closeSync, createReadStream, fstatSync, readFileSync } from 'node:fs'

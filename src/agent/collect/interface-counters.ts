@@ -24,8 +24,8 @@ export function isPhysicalInterface(name: string, hasDevice: (name: string) => b
 }
 
 /**
- * Converts /proc/net/dev to batch lines (docs/architecture.md). Counters are copied as text because 64-bit
- * values do not fit a JavaScript number. Zero counters, the majority, are omitted.
+ * Converts /proc/net/dev to batch lines (docs/concepts/architecture.md). Counters are copied as text because
+ * 64-bit values do not fit a JavaScript number. Zero counters, the majority, are omitted.
  */
 export function toCounterSampleLines(procNetDev: string, shouldSample: (name: string) => boolean): string[] {
   return procNetDev.split('\n').flatMap((line) => {

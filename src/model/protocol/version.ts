@@ -3,8 +3,8 @@
  * it with a member of PROTOCOL_VERSIONS; do not add a feature flag to a message or parse a release version.
  *
  * To change what servers or agents send each other, add a member here, raise PROTOCOL_VERSION and extend the
- * table in docs/stability.md. A higher version supports everything that a lower one does, so an unknown
- * higher version is never an error.
+ * table in docs/reference/stability.md. A higher version supports everything that a lower one does, so an
+ * unknown higher version is never an error.
  */
 export const PROTOCOL_VERSIONS = {
   /**

@@ -29,7 +29,9 @@ export interface RestDeps extends QueryListenerDeps {
   readonly watches?: QueryWatchManager
 }
 
-/** Serves `GET /api/v1/<query>`, which returns the `json` output of the command (see docs/rest.md). */
+/**
+ * Serves `GET /api/v1/<query>`, which returns the `json` output of the command (see docs/guides/rest-api.md).
+ */
 export function createRestListener(deps: RestDeps): RequestListener {
   const handler = new RestHandler(deps)
   return (incoming, response) => {

@@ -72,9 +72,9 @@ interface ActiveWatch extends WatchRequest {
 }
 
 /**
- * Streams changes to query results as server-sent events (see docs/rest.md). Watches are polled one at a
- * time. A slow reader gets several changes merged into one event, so only the latest result is stored per
- * watch.
+ * Streams changes to query results as server-sent events (see docs/guides/rest-api.md). Watches are polled
+ * one at a time. A slow reader gets several changes merged into one event, so only the latest result is
+ * stored per watch.
  */
 export class QueryWatchManager {
   private readonly watches = new Set<ActiveWatch>()

@@ -1,11 +1,10 @@
--- Per-host and global quotas (docs/decisions/26-limits-and-retention.md). The limits in effect are one string
--- in the cluster hash, which every call reads anyway. netq_tend writes it every second; without it nothing is
--- limited.
--- Usage is tracked in this library's memory on the master, so a batch needs no extra command (keeping it in
--- the agent's hash cost 9 of 28 us). Row counts come from the replies to HSET and HDEL. Reading the size of a
--- replaced row would double the cost, so `size` is an upper bound: the last measurement plus everything
--- received since. Some hosts are measured every second, those near a limit first. The result is saved in the
--- agent's hash, for the next master and for readers.
+-- Per-host and global quotas (docs/development/decisions/26-limits-and-retention.md). The limits in effect
+-- are one string in the cluster hash, which every call reads anyway. netq_tend writes it every second;
+-- without it nothing is limited. Usage is tracked in this library's memory on the master, so a batch needs no
+-- extra command (keeping it in the agent's hash cost 9 of 28 us). Row counts come from the replies to HSET
+-- and HDEL. Reading the size of a replaced row would double the cost, so `size` is an upper bound: the last
+-- measurement plus everything received since. Some hosts are measured every second, those near a limit first.
+-- The result is saved in the agent's hash, for the next master and for readers.
 
 -- Both token buckets hold one minute's allowance, because a full sync arrives as a burst.
 local BURST_MS = 60000

@@ -172,13 +172,13 @@ it('every query returns the same result over REST as from the CLI', async () => 
   }
 })
 
-it('the examples in docs/rest.md work', async () => {
+it('the examples in docs/guides/rest-api.md work', async () => {
   const token = await createToken('ts01', 'docs')
   await until('ts01 accepts the token', async () => (await statuses(['ts01'], token))[0] === 200)
   const folder = mkdtempSync(join(tmpdir(), 'curl-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   writeFileSync(join(folder, 'token'), `${token}\n`)
-  const page = readFileSync(join(import.meta.dirname, '../../../docs/rest.md'), 'utf8')
+  const page = readFileSync(join(import.meta.dirname, '../../../docs/guides/rest-api.md'), 'utf8')
   const blocks = [...page.matchAll(/^```\n(.*?)^```$/gms)].map(([, text = '']) => text)
   const script = blocks.filter((text) => /^(openssl|echo) /.test(text)).join('')
   expect(script.match(/^ts01 /gm)?.length).toBeGreaterThan(3)

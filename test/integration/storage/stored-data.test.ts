@@ -260,8 +260,8 @@ test('every declared format version has a fixture, and every fixture a declared 
   expect(new Set(fixtures.map(({ format, version }) => `${format} ${version}`))).toEqual(new Set(declared))
 })
 
-test('docs/storage-formats.md lists every format with its version', () => {
-  const page = readText(join(import.meta.dirname, '../../../docs/storage-formats.md'))
+test('docs/development/storage-formats.md lists every format with its version', () => {
+  const page = readText(join(import.meta.dirname, '../../../docs/development/storage-formats.md'))
   const rows = [...page.matchAll(/^\| `([\w-]+)` \| (\d+) \|/gm)]
   expect(Object.fromEntries(rows.map(([, format, version]) => [format, Number(version)]))).toEqual(
     FORMAT_VERSIONS,

@@ -10,8 +10,8 @@ import { listQueryFacts } from './queries.ts'
 import { listRouteFacts } from './routes.ts'
 
 /*
- * contract.txt lists what programs may rely on (docs/stability.md), one fact per line. A fact is small
- * enough that an addition never alters it, so any removal or change shows up as a missing line.
+ * contract.txt lists what programs may rely on (docs/reference/stability.md), one fact per line. A fact is
+ * small enough that an addition never alters it, so any removal or change shows up as a missing line.
  */
 const CONTRACT_FILE = join(import.meta.dirname, 'contract.txt')
 const recorded = readFileSync(CONTRACT_FILE, 'utf8').split('\n').filter(Boolean)

@@ -82,7 +82,7 @@ async function openStream(query = 'question=interfaces', token = 'one'): Promise
   return new StreamReader(response)
 }
 
-/** Applies a change event as docs/rest.md specifies. */
+/** Applies a change event as docs/guides/rest-api.md specifies. */
 function applyChange(result: JsonResult, change: JsonResult): JsonResult {
   const members = { ...result }
   for (const [name, value] of Object.entries(change)) {
