@@ -61,20 +61,10 @@ export class RunSummary {
   end(folder: string): number {
     const { seed } = this.options
     const minutes = ((Date.now() - this.startedAt) / 60_000).toFixed(0)
-    const date = new Date(this.startedAt).toISOString().slice(0, 10)
-    const cells = [
-      date,
-      seed,
-      minutes,
-      this.rounds,
-      this.faults,
-      this.acknowledged,
-      this.lost,
-      this.duplicated,
-    ]
-    const row = [...cells, this.rolledBack, `${this.gap} ms`, `${this.convergenceMs} ms`, this.violations]
     this.out.write(
-      `\n${this.rounds} rounds, ${this.faults} faults, ${this.violations} rounds with a violation. For docs/development/fault-injection.md:\n| ${row.join(' | ')} |\n`,
+      `\nSeed ${seed}, ${minutes} min: ${this.rounds} rounds, ${this.faults} faults, ${this.violations} rounds with a violation.\n` +
+        `Changes: acknowledged ${this.acknowledged}, lost ${this.lost}, duplicated ${this.duplicated}, rolled back by a restore ${this.rolledBack}.\n` +
+        `Longest write gap ${this.gap} ms, slowest convergence ${this.convergenceMs} ms.\n`,
     )
     for (const round of this.failed)
       this.out.write(

@@ -28,7 +28,7 @@ describe('fault injection run', () => {
     const { out, status } = await faults('--seed', '1', '--rounds', '1')
     expect(out).toMatch(/^S1 R1 +[\d.]+ s {2}CHECK passed: acknowledged \d{3,}, lost 0, duplicated 0, /m)
     expect(out).toMatch(
-      /\n\| \d{4}-\d\d-\d\d \| 1 \| \d+ \| 1 \| \d+ \| \d{3,} \| 0 \| 0 \| \d+ \| \d+ ms \| \d+ ms \| 0 \|\n$/,
+      /\nSeed 1, \d+ min: 1 rounds, \d+ faults, 0 rounds with a violation\.\nChanges: acknowledged \d{3,}, lost 0, duplicated 0, rolled back by a restore \d+\.\nLongest write gap \d+ ms, slowest convergence \d+ ms\.\n$/,
     )
     expect(status).toBe(0)
   })
