@@ -3,14 +3,17 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { type ServerStatus, serverStatuses } from '../../../../src/model/messages/server-status.ts'
 
-const documentation = readFileSync(join(import.meta.dirname, '../../../../docs/operations.md'), 'utf8')
+const documentation = readFileSync(
+  join(import.meta.dirname, '../../../../docs/operations/troubleshooting.md'),
+  'utf8',
+)
 /** The sample facts that the documentation uses. */
 const facts = { percent: 42, server: '127.0.0.6', by: '127.0.0.5', seconds: 7 }
 /** This version never shows these in the Status column. */
 const NOT_SHOWN: readonly string[] = ['unknown', 'said']
 
 it.each(serverStatuses.codes.filter((code) => !NOT_SHOWN.includes(code)))(
-  'operations.md documents the status %s',
+  'troubleshooting.md documents the status %s',
   (code) => {
     const text = serverStatuses.format({ code, facts } as unknown as ServerStatus)
     const spellings = [`\`${text}\``, `\`${text}: ...\``]
