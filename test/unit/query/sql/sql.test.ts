@@ -194,8 +194,8 @@ it('every table can be queried, with all field names unquoted', async () => {
     ])
 })
 
-it('runs the example queries in operations.md', async () => {
-  const page = readFileSync(join(import.meta.dirname, '../../../../docs/operations.md'), 'utf8')
+it('runs the example queries in docs/guides/sql.md', async () => {
+  const page = readFileSync(join(import.meta.dirname, '../../../../docs/guides/sql.md'), 'utf8')
   const inputs = [...page.matchAll(/netq query "([^"]+)"/g)].map(([, sql = '']) => rows(sql))
   const [failed, flaps, before] = await Promise.all(inputs)
   expect(failed).toEqual([{ hostname: 'leaf02', peerName: 'swp52', link: 'down', reason: 'Interface down' }])
