@@ -70,6 +70,7 @@ const targets = {
   faults: { needs: ['system', 'clocks', 'bundles'], run: runs('dist/faults.js') },
   check: { needs: [], run: () => check(root) },
   build: { needs: ['bundles'], run: async () => 0 },
+  docs: { needs: [], run: runs('scripts/docs/main.ts') },
   deb: { needs: ['bundles'], run: runs('scripts/deb.ts') },
 }
 

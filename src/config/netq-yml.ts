@@ -63,7 +63,7 @@ const MIN_BACKUP_INTERVAL_MS = 5 * 60_000
  */
 export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
   const { z } = await import('zod')
-  const schema = createSchema(z)
+  const schema = netqFileSchema(z)
   const issues: ConfigIssue[] = []
   const agent: Section<'netq-agent'> = {}
   const stats: Section<'netq-stats'> = {}
@@ -127,10 +127,11 @@ const DAY_MS = 86_400_000
 /** Returns 0 for an invalid duration. */
 const parseDays = (text: string) => (parseDuration(text) ?? 0) / DAY_MS
 
-type ConfigFile = z.infer<ReturnType<typeof createSchema>>
+type ConfigFile = z.infer<ReturnType<typeof netqFileSchema>>
 type Section<Name extends keyof ConfigFile> = NonNullable<ConfigFile[Name]>
 
-function createSchema(zod: typeof z) {
+/** The schema of one config file. It accepts the notifier's sections unchecked. */
+export function netqFileSchema(zod: typeof z) {
   const { string, array, number, literal, boolean } = zod
   const section = <Shape extends z.core.$ZodLooseShape>(name: string, shape: Shape) =>
     strictMappingSchema(zod, shape, `\`${name}\` must be a mapping of keys to values`).partial().nullish()

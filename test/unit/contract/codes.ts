@@ -1,5 +1,3 @@
-import { readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { expect } from 'vitest'
 import type { z } from 'zod'
 import { changeBlockers, waitReasons } from '../../../src/model/messages/change-blockers.ts'
@@ -13,8 +11,10 @@ import { progressSteps } from '../../../src/model/messages/progress.ts'
 import { queryWarnings } from '../../../src/model/messages/query-warnings.ts'
 import { quotaReasons } from '../../../src/model/messages/quota-reasons.ts'
 import { serverStatuses } from '../../../src/model/messages/server-status.ts'
-import { unreachableReasons } from '../../../src/model/messages/unreachable-reasons.ts'
-import { dropReasons, pathWarnings, untraceableReasons } from '../../../src/query/trace/path-outcomes.ts'
+import { unreachableReasons } from '../../../src/model/messages/unreachable.ts'
+import { queryWarnings } from '../../../src/model/messages/warnings.ts'
+import { dropReasons, pathWarnings, unknownReasons } from '../../../src/query/trace/dispositions.ts'
+import { listCodeSchemas, listListenerCodes, readProductSource } from '../../support/catalogs.ts'
 
 /** The keys are the names in contract.txt. */
 const CATALOGS = {
@@ -36,12 +36,10 @@ const CATALOGS = {
 
 /** Lists every code with the types of its `facts`, and the HTTP and exit statuses of the error codes. */
 export function listCodeFacts(): string[] {
-  const source = readSource()
+  const source = readProductSource()
   expect(source.match(/= defineCatalog\(/g), 'Add the new catalog of codes to CATALOGS').toHaveLength(
     Object.keys(CATALOGS).length,
   )
-  // The HTTP listeners have codes outside the catalogs, always written as `404, 'no-page', <message>`.
-  const listenerCodes = [...source.matchAll(/\b([45]\d\d),\s+'([a-z-]+)',/g)]
   return [
     ...Object.entries(CATALOGS).flatMap(([name, { schema }]) => describeCatalog(name, schema)),
     ...apiErrors.codes.flatMap((code) => {
@@ -51,20 +49,12 @@ export function listCodeFacts(): string[] {
         ...(exit === undefined ? [] : [`exit ${code}: ${exit}`]),
       ]
     }),
-    ...listenerCodes.map(([, status, code]) => `http-status ${code}: ${status}`),
+    ...listListenerCodes(source).map(({ status, code }) => `http-status ${code}: ${status}`),
   ]
 }
 
-function readSource(): string {
-  const directory = join(import.meta.dirname, '../../../src')
-  const files = readdirSync(directory, { recursive: true, encoding: 'utf8' })
-  return files
-    .flatMap((file) => (file.endsWith('.ts') ? readFileSync(join(directory, file), 'utf8') : []))
-    .join('\n')
-}
-
 function describeCatalog(name: string, schema: z.ZodType): string[] {
-  return (schema as z.ZodDiscriminatedUnion<z.ZodObject[]>).options.flatMap(({ shape }) => {
+  return listCodeSchemas({ schema }).flatMap(({ shape }) => {
     const subject = `code ${name} ${shape.code.value}`
     const facts = Object.entries((shape.facts as z.ZodObject).shape)
     return [subject, ...facts.flatMap(([key, fact]) => describeSchema(`${subject} .${key}`, fact))]

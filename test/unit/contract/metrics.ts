@@ -1,36 +1,22 @@
 import { createHealthServer } from '../../../src/server/health/http.ts'
-import { healthSnapshot, master, NOW, replica } from '../../support/server/health/snapshots.ts'
+import {
+  COMPLETE_SNAPSHOTS,
+  HISTORY_STATS,
+  STORE_STATS,
+} from '../../support/server/health/complete-sample.ts'
+import { NOW } from '../../support/server/health/snapshots.ts'
 import { describeJson } from './describe.ts'
-
-const FIGURES = {
-  ...{ memoryUsedBytes: 1, memoryMaxBytes: 2, logEntries: 1, reporting: 1, pendingApproval: 1 },
-  ...{ spooledSum: 1, spooledMax: 1, hellosRefused: 1 },
-  agents: { fresh: 1, waiting: 1, rotten: 1 },
-  unreadable: { bgp: 1 },
-  limited: { rows: 1 },
-}
-const CONNECTIONS = {
-  connections: 1,
-  connectionsMax: 2,
-  bytes: 1,
-  bytesMax: 2,
-  refused: 1,
-  evicted: 1,
-  ended: 1,
-}
-const ROLES = [{ ...master, filled: { taken: 3, most: 4, log: 1, stats: 1 } }, replica]
 
 /** Lists the metrics with their types and labels, and the JSON of the health endpoints. */
 export async function listMetricFacts(): Promise<string[]> {
   const facts: string[] = []
-  for (const redis of ROLES) {
-    const top = { gapMs: 300, connections: { redis: CONNECTIONS }, policed: { held: [] } }
+  for (const snapshot of COMPLETE_SNAPSHOTS) {
     const server = createHealthServer({
       version: '1',
       log: { error: () => {} },
-      snapshot: () => healthSnapshot(redis, { top }),
-      store: { readStats: async () => FIGURES, readRoleSince: async () => NOW },
-      readHistoryStats: async () => ({ begin: NOW, until: NOW, unknownMs: 0, bytes: 1, most: 2 }),
+      snapshot: () => snapshot,
+      store: { readStats: async () => STORE_STATS, readRoleSince: async () => NOW },
+      readHistoryStats: async () => HISTORY_STATS,
     })
     const { body } = await server.inject('/metrics')
     for (const [, name, type] of body.matchAll(/^# TYPE (\w+) (\w+)$/gm))

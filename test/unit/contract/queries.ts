@@ -1,5 +1,6 @@
-import { EPOCH_SECONDS_DESCRIPTION } from '../../../src/model/protocol/console-api.ts'
-import type { QueryRequest } from '../../../src/model/protocol/local-api.ts'
+import type { OpenApiDocument, OpenApiOperation, OpenApiSchema } from '../../../scripts/docs/rest-api.ts'
+import { EPOCH_SECONDS_DESCRIPTION } from '../../../src/model/protocol/console.ts'
+import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import { ALL_CHECKS } from '../../../src/query/checks/index.ts'
 import { buildOpenApiDocument } from '../../../src/query/rest/openapi.ts'
 import { sqlViews } from '../../../src/query/sql/views.ts'
@@ -8,28 +9,9 @@ import { agent, FakeReader, HOUR, NOW, stored } from '../../support/query/fake-r
 import { HistoryFixture } from '../../support/query/history-fixture.ts'
 import { describeColumns, describeJson, SAMPLE_DURATION_MS } from './describe.ts'
 
-interface Schema {
-  readonly $ref?: string
-  readonly type?: string | readonly string[]
-  readonly description?: string
-  readonly enum?: readonly string[]
-  readonly items?: Schema
-  readonly properties?: Readonly<Record<string, Schema>>
-}
-
-interface Operation {
-  readonly parameters: readonly { name: string; required: boolean; schema: Schema }[]
-  readonly responses: { 200: { content: Record<string, { schema: Schema }> } }
-}
-
-interface OpenApi {
-  readonly paths: Readonly<Record<string, { get: Operation }>>
-  readonly components: { schemas: Record<string, Schema> }
-}
-
 /** Lists the REST parameters, JSON keys and column headers of the queries, and the SQL tables. */
 export async function listQueryFacts(): Promise<string[]> {
-  const { paths, components } = buildOpenApiDocument() as OpenApi
+  const { paths, components } = buildOpenApiDocument() as OpenApiDocument
   return [
     ...Object.entries(paths).flatMap(([path, { get }]) => describeOperation(path, get)),
     ...Object.entries(components.schemas).flatMap(([name, schema]) =>
@@ -43,7 +25,7 @@ export async function listQueryFacts(): Promise<string[]> {
   ]
 }
 
-function describeOperation(path: string, { parameters, responses }: Operation): string[] {
+function describeOperation(path: string, { parameters, responses }: OpenApiOperation): string[] {
   const query = path.slice(path.lastIndexOf('/') + 1)
   return [
     `route rest GET ${path}`,
@@ -56,7 +38,7 @@ function describeOperation(path: string, { parameters, responses }: Operation): 
   ]
 }
 
-function describeSchema(path: string, schema: Schema): string[] {
+function describeSchema(path: string, schema: OpenApiSchema): string[] {
   const types = [schema.$ref?.split('/').at(-1) ?? schema.type].flat()
   const unit = schema.description?.includes(EPOCH_SECONDS_DESCRIPTION) ? ', epoch seconds' : ''
   // A field of a table has every type in OpenAPI. Its `sql` fact has the exact one.

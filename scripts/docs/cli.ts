@@ -1,0 +1,263 @@
+import { demoCommand } from '../../src/cli/commands/demo.ts'
+import { buildCommands } from '../../src/cli/commands/index.ts'
+import { type CliCommand, formatUsageLines, getGrammar, getValueHelp } from '../../src/cli/core/command.ts'
+import { parseRangeName } from '../../src/grammar/values.ts'
+import { EXIT } from '../../src/model/messages/exit.ts'
+import { COMMON_USAGE } from '../../src/tables/core/filters.ts'
+import { tables } from '../../src/tables/index.ts'
+import {
+  assignToSections,
+  bullets,
+  code,
+  codeBlock,
+  codeList,
+  escapeText,
+  linkToHeading,
+  page,
+  prose,
+  table,
+  toSentence,
+  wrap,
+} from './markdown.ts'
+
+interface Section {
+  readonly title: string
+  /** Matches the usage lines of the section, without the hostname. */
+  readonly pattern: RegExp
+  readonly intro: string
+  /** The end of most usage lines. The commands that have it are listed in one table, without it. */
+  readonly sharedOptions?: string
+}
+
+const CHECK_OPTIONS =
+  '[explain|against <text-endtime>] [include <tests>|exclude <tests>] [hostnames <hostnames>] [around <text-time>] [json|numbered [json]]'
+
+/** The sections of the queries. The REST API reference has the same ones. */
+export const QUERY_SECTIONS: readonly Section[] = [
+  {
+    title: 'Network state',
+    pattern: /^(show (?!changes|events|\S+-history|storage|retention|notifications|validation)|resolve )/,
+    intro: `These commands show what the agents have reported. \`around\` shows the state at an earlier time,
+      \`changes\` lists the changes in a time range, and \`count\` prints only the number of records. See the
+      [show guide](../guides/show.md).`,
+    sharedOptions: COMMON_USAGE,
+  },
+  {
+    title: 'History and events',
+    pattern: /^(show (?!validation)|diff )/,
+    intro: 'These commands show what happened earlier. See the [history guide](../guides/history.md).',
+  },
+  {
+    title: 'Checks',
+    pattern: /^(check |show validation)/,
+    intro: `A check exits with 0 if it passes, 1 if it fails and 2 if the result is unknown. \`explain\` shows
+      when each failure began and what changed before it, and \`against\` compares the result with an earlier
+      time. See the [checks guide](../guides/checks.md).`,
+    sharedOptions: CHECK_OPTIONS,
+  },
+  {
+    title: 'Trace and SQL',
+    pattern: /^(trace|query) /,
+    intro:
+      'See the [trace guide](../guides/trace.md), the [SQL guide](../guides/sql.md) and the [tables](tables.md).',
+  },
+]
+
+const SECTIONS: readonly Section[] = [
+  ...QUERY_SECTIONS,
+  {
+    title: 'Agent configuration',
+    pattern: /^config (?!ts )/,
+    intro: `Run these commands on the node whose agent they configure. The settings are stored in
+      [netq.yml](configuration.md). Except for the log level, they take effect after
+      \`netq config restart agent\`.`,
+  },
+  {
+    title: 'Notifier',
+    pattern: /^config ts (\S+ )?notifier/,
+    intro: `Run these commands on any telemetry server. The settings apply to all servers. See the
+      [notifications guide](../guides/notifications.md).`,
+  },
+  {
+    title: 'Cluster',
+    pattern: /^config ts (\w+ (server|history)|check|cancel|step-down|reset-cluster) /,
+    intro: `Run these commands on a telemetry server. Changes require root or membership in the \`netq\` group.
+      Commands that accept \`yes\` ask for confirmation without it. See
+      [cluster setup](../operations/cluster-setup.md).`,
+  },
+  {
+    title: 'Backups, limits and retention',
+    pattern: /^config ts (\w+ )?(backups?|restore|limits?|retention) /,
+    intro: `See [backup and restore](../operations/backup-restore.md), [limits](../operations/limits.md) and
+      [retention](../operations/retention.md).`,
+  },
+  {
+    title: 'Access and enrollment',
+    pattern: /^(config ts \w+ (clear-text|enrollment|enrollment-token|api-token|agent)|decommission) /,
+    intro: `These commands control which agents and API clients the servers accept. See
+      [agents](../operations/agents.md) and [TLS](../operations/tls.md).`,
+  },
+  {
+    title: 'Snapshots and check settings',
+    pattern: /^config ts \w+ (snapshot|suppression|validation|blueprint|checks) /,
+    intro: 'Run these commands on any telemetry server. The settings apply to all servers.',
+  },
+  {
+    title: 'Help and tools',
+    pattern: /^(help|example|completion|demo)\b/,
+    intro: 'These commands need no server. The Debian packages do not include `netq demo`.',
+  },
+]
+
+const GLOBAL_OPTIONS = [
+  ['`-h`, `--help`', 'Show the commands that start with the preceding words, and what can follow.'],
+  ['`--version`', 'Print the version.'],
+  [
+    '`--watch [<seconds>]`',
+    'Repeat a read-only command. The interval is 1 to 3600 seconds, and 2 by default.',
+  ],
+  ['`--on <name>`', 'In the demo, run the command on this server or node.'],
+]
+
+const ENVIRONMENT = [
+  ['`PAGER`', 'The pager for long output (default: `less`). Set it to `cat` to turn paging off.'],
+  ['`NO_COLOR`', 'Turns colors off.'],
+  ['`NETQ_ROOT`', 'The directory that netq treats as `/` when it looks for its files and sockets.'],
+]
+
+const EXIT_MEANINGS: Readonly<Record<keyof typeof EXIT, string>> = {
+  success: 'Success.',
+  negative: 'The request was rejected, its subject was not found, or a check failed. Nothing was changed.',
+  indeterminate:
+    'The result is unknown, or the cluster is not accepting writes. A change may or may not have been applied.',
+  failed: 'The command is invalid, no server responded, or the server could not complete the request.',
+}
+
+export const listDocumentedCommands = () => [...buildCommands(tables), demoCommand]
+
+const HOSTNAME_PREFIX = '[<hostname>] '
+
+export const getBareUsage = ({ usage }: Pick<CliCommand, 'usage'>) => usage.replace(HOSTNAME_PREFIX, '')
+
+/** Returns the keywords that a usage line starts with, such as `show ip routes`. */
+export const getCommandName = (command: Pick<CliCommand, 'usage'>) =>
+  getBareUsage(command)
+    .replace(/^(config(?: ts)?) \(([\w|]+)\) (?:\[(\w+)\] )?/, (_, start, verbs, optional) =>
+      [start, verbs.replaceAll('|', '/'), optional, ''].filter((word) => word !== undefined).join(' '),
+    )
+    .replace(/ ([[(<]|\S*\|).*/, '')
+
+export function renderCliPage(): string {
+  const commands = listDocumentedCommands()
+  const sections = assignToSections(SECTIONS, commands, getBareUsage)
+  return page(
+    'Command-line reference',
+    prose(`This page lists every \`netq\` command. Queries work on every server and node. On the command line,
+      \`netq help <keywords>\` searches the same text, and \`netq example\` shows common tasks step by step.`),
+    bullets(sections.map(({ title }) => linkToHeading(title))),
+    '## Syntax',
+    bullets([
+      '`[ ]` is optional, `(a|b)` is a choice, `<name>` is a value and `<name>...` is one or more values.',
+      'Adjacent optional parts can come in any order.',
+      'A keyword can be abbreviated to any unique prefix. Spell keywords out in scripts.',
+      "A leading hostname or pattern limits a query to those hosts: `netq 'leaf*' show bgp`.",
+      'Patterns use the shell wildcards `*`, `?` and `[1-4]`, and must be quoted.',
+      '`json` prints JSON, for errors too. Scripts should use it: see [stability](stability.md).',
+      `The values that many commands share are described under ${linkToHeading('Values')}.`,
+    ]),
+    '## Global options',
+    'These options can appear anywhere on the command line.',
+    table(['Option', 'Description'], GLOBAL_OPTIONS),
+    table(['Environment variable', 'Description'], ENVIRONMENT),
+    '## Exit statuses',
+    table(
+      ['Status', 'Meaning'],
+      Object.entries(EXIT_MEANINGS).map(([name, meaning]) => [`${EXIT[name as keyof typeof EXIT]}`, meaning]),
+    ),
+    prose(`\`netq config ts check\` and \`netq diff\` report their result in the exit status, as described with
+      each. [Error codes](error-codes.md) has the exit status of every error.`),
+    sections.flatMap(renderSection),
+    '## Values',
+    'A value has this meaning unless its command describes it. `<1-4096>` is a number in that range.',
+    renderSharedValues(commands),
+    '## Earlier spellings',
+    'These keywords were renamed. The earlier spellings keep working.',
+    renderAliases(commands),
+  )
+}
+
+function renderSection({ title, intro, sharedOptions, items }: Section & { items: readonly CliCommand[] }) {
+  const suffix = ` ${sharedOptions}`
+  const tabulated = sharedOptions ? items.filter(({ usage }) => usage.endsWith(suffix)) : []
+  const others = items.filter((command) => !tabulated.includes(command))
+  const rows = tabulated.map((command) => [
+    code(getBareUsage(command).slice(0, -suffix.length)),
+    toSentence(command.summary),
+  ])
+  const overview = [
+    'The commands in this table have the form:',
+    codeBlock('text', wrapUsage(`netq ${HOSTNAME_PREFIX}<command>${suffix}`)),
+    table(['Command', 'Description'], rows),
+  ]
+  return [
+    `## ${title}`,
+    prose(intro),
+    ...(rows.length > 0 ? overview : []),
+    ...[...Map.groupBy(others, getCommandName)].flatMap(([name, variants]) => [
+      `### netq ${name}`,
+      ...variants.flatMap(renderCommand),
+    ]),
+  ]
+}
+
+function renderCommand(command: CliCommand): string[] {
+  const { summary, values = {}, examples = [] } = command
+  const ownValues = getGrammar(command).values.filter((name) => name in values)
+  return [
+    prose(toSentence(summary)),
+    codeBlock('text', formatUsageLines(command).map(wrapUsage).join('\n')),
+    bullets(ownValues.map((name) => `${code(`<${name}>`)}: ${describeValue(command, name)}`)),
+    ...(examples.length > 0
+      ? [examples.length === 1 ? 'Example:' : 'Examples:', codeBlock('sh', examples.join('\n'))]
+      : []),
+  ]
+}
+
+/** Breaks a usage line between its optional parts, and within a long list of choices. */
+function wrapUsage(usage: string): string {
+  const words = usage.split(/ (?=\[)/).flatMap((part) => part.match(/.{1,90}(\||$)|.+/g) ?? [])
+  return wrap(words, '', '    ', 100).replaceAll('| ', '|')
+}
+
+const describeValue = (command: CliCommand, name: string) =>
+  escapeText(getValueHelp(command, name)?.description ?? '')
+
+function renderSharedValues(commands: readonly CliCommand[]): string {
+  const descriptions = new Map(
+    commands.flatMap((command) =>
+      getGrammar(command)
+        .values.filter((name) => !command.values?.[name] && !parseRangeName(name))
+        .map((name) => [name, describeValue(command, name)] as const),
+    ),
+  )
+  const byDescription = Map.groupBy([...descriptions.keys()].sort(), (name) => descriptions.get(name)!)
+  return table(
+    ['Value', 'Meaning'],
+    [...byDescription].map(([description, names]) => [
+      codeList(names.map((name) => `<${name}>`)),
+      description,
+    ]),
+  )
+}
+
+function renderAliases(commands: readonly CliCommand[]): string {
+  const uses = commands.flatMap((command) =>
+    Object.entries(command.aliases ?? {}).map(([alias, keyword]) => ({ alias, keyword, command })),
+  )
+  const rows = [...Map.groupBy(uses, ({ alias, keyword }) => `${alias} ${keyword}`).values()].map((same) => [
+    code(same[0]!.alias),
+    code(same[0]!.keyword),
+    codeList(same.map(({ command }) => getCommandName(command))),
+  ])
+  return table(['Earlier', 'Current', 'Commands'], rows)
+}

@@ -1,0 +1,117 @@
+import { HEALTH_PORT } from '../../src/model/protocol/local-api.ts'
+import type { MetricFamily } from '../../src/server/health/exposition.ts'
+import { collectMetrics } from '../../src/server/health/metrics.ts'
+import {
+  COMPLETE_SNAPSHOTS,
+  HISTORY_STATS,
+  STORE_STATS,
+} from '../../test/support/server/health/complete-sample.ts'
+import {
+  assignToSections,
+  code,
+  codeBlock,
+  codeList,
+  escapeText,
+  page,
+  prose,
+  requireDescriptions,
+  table,
+} from './markdown.ts'
+
+const SECTIONS = [
+  {
+    title: 'Server health',
+    pattern: /^netq_(build|health|server|redis|control)_/,
+    intro: 'Each server reports its own health, and the role and status of every server as it sees them.',
+  },
+  {
+    title: 'Replication and failover',
+    pattern: /^netq_(replica|quorum|sentinel|epoch|mark|last_write)/,
+    intro: `The master writes a heartbeat into the store every second. Its age on a replica bounds the
+      replication lag. See [high availability](../concepts/high-availability.md).`,
+  },
+  {
+    title: 'Agents',
+    pattern: /^netq_(agents|hellos|batches)/,
+    intro: 'Every server reports on all agents, so aggregate these metrics with `max`, not `sum`.',
+  },
+  {
+    title: 'Store',
+    pattern: /^netq_(store|log|memory)_/,
+    intro: 'The store is the Redis that holds the current state. See [limits](../operations/limits.md).',
+  },
+  {
+    title: 'History',
+    pattern: /^netq_past_/,
+    intro: 'Each server records its own history. See [retention](../operations/retention.md).',
+  },
+  {
+    title: 'Connections',
+    pattern: /^netq_(connections|policing|addresses)/,
+    intro: 'These metrics cover the clients of the local Redis and Sentinel, and rate limiting.',
+  },
+]
+
+/** The meaning of each label. If it is a function, the sample has all values of the label. */
+const LABELS: Readonly<Record<string, string | ((values: string) => string)>> = {
+  check: (values) => `The health endpoint: ${values}.`,
+  limit: 'The [limit](error-codes.md#limits) that the agents have reached.',
+  program: '`redis` or `sentinel`. Only Redis reports the memory of its connections.',
+  replica: 'The address of a replica.',
+  role: (values) => `The role of the server: ${values}.`,
+  server: 'The address of a telemetry server.',
+  status: (values) => `The heartbeat status: ${values}.`,
+  table: 'The name of a table, or `other` for one that this server does not know.',
+  version: 'The version of netq.',
+  what: (values) => `The kind of data: ${values}.`,
+}
+
+export function renderMetricsPage(): string {
+  const metrics = listMetrics()
+  const labels = metrics.flatMap(({ samples }) => samples.flatMap((sample) => Object.entries(sample.labels)))
+  requireDescriptions(
+    'metric label',
+    labels.map(([name]) => name),
+    Object.keys(LABELS),
+  )
+  const listValues = (label: string) =>
+    codeList([...new Set(labels.flatMap(([name, value]) => (name === label ? [value] : [])))])
+  return page(
+    'Metrics reference',
+    prose(`Every telemetry server serves these ${metrics.length} metrics in the Prometheus text format, on port
+      ${HEALTH_PORT} and without authentication. Scrape all servers: each reports its own view.
+      [Monitoring](../operations/monitoring.md) explains what to alert on.`),
+    codeBlock('sh', `curl http://10.0.0.5:${HEALTH_PORT}/metrics`),
+    prose(`A metric whose value is unknown is omitted, not reported as 0. A metric that starts with "Whether" is
+      1 for yes and 0 for no.`),
+    assignToSections(SECTIONS, metrics, ({ name }) => name).flatMap(({ title, intro, items }) => [
+      `## ${title}`,
+      prose(intro),
+      table(['Metric', 'Type', 'Labels', 'Description'], items.map(toRow)),
+    ]),
+    '## Labels',
+    table(
+      ['Label', 'Value'],
+      Object.entries(LABELS).map(([name, meaning]) => [
+        code(name),
+        typeof meaning === 'string' ? meaning : meaning(listValues(name)),
+      ]),
+    ),
+  )
+}
+
+/** Lists each metric with the samples of a master and of a replica. Only the samples reveal its labels. */
+function listMetrics(): MetricFamily[] {
+  const families = COMPLETE_SNAPSHOTS.flatMap((snapshot) =>
+    collectMetrics(snapshot, STORE_STATS, '', HISTORY_STATS),
+  )
+  return [...Map.groupBy(families, ({ name }) => name)].map(([name, same]) => {
+    const samples = same.flatMap((family) => family.samples)
+    if (samples.length === 0) throw new Error(`Add sample data for the metric ${name} to complete-sample.ts.`)
+    return { ...same[0]!, samples }
+  })
+}
+
+function toRow({ name, type, help, samples }: MetricFamily): string[] {
+  return [code(name), type, codeList(Object.keys(samples[0]!.labels)), escapeText(help)]
+}

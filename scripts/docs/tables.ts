@@ -1,0 +1,146 @@
+import type { SqlColumnType } from '../../src/model/queries/sql-column.ts'
+import { AFTER_SUFFIX, BEFORE_SUFFIX, type SqlView, sqlViews } from '../../src/query/sql/views.ts'
+import { getCommandName } from './cli.ts'
+import {
+  bullets,
+  codeBlock,
+  codeList,
+  linkToHeading,
+  page,
+  prose,
+  requireDescriptions,
+  table,
+} from './markdown.ts'
+
+/** The description of each table, by section. */
+const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  Interfaces: {
+    link: `Interfaces of all kinds. \`state\` is the operational state and \`adminState\` the configured one.
+      \`kind\` is the kernel's link kind, or null for hardware. \`lacp\` applies to bond members, and \`active\`
+      lists the members of a bond that carry traffic. \`vtep\` is the local address of a VXLAN interface;
+      \`local\` and \`remote\` are the endpoints of other tunnels.`,
+    port: 'Physical ports. `module` is the transceiver type, `empty`, `RJ45`, or null if it is not reported.',
+    lldp: 'LLDP neighbors, as reported by lldpd.',
+    interface_stats: `Interface counters over the last 5 minutes, from the nodes that collect
+      [statistics](../guides/statistics.md). This table has no change table, and custom checks cannot use it.`,
+  },
+  'Layer 2': {
+    mac: `Bridge MAC addresses. \`origin\` marks the host's own addresses, and \`remote\` those behind another
+      VTEP (\`vtep\`). Multicast groups, flood lists and NIC filters are excluded.`,
+    vlan: `Bridges and other interfaces that carry VLANs. \`svis\` lists the VLANs that have a VLAN interface on
+      the bridge. \`ports\` lists each bridge port with its VLANs, such as \`swp1 1 20-30\`.`,
+    vxlan: 'The VNIs of VXLAN interfaces, with their flood lists. `protocol` is the source of the list.',
+    stp: `Bridges that run a spanning tree. \`blocked\` includes ports that are not forwarding yet. Only mstpd
+      counts \`topologyChanges\`.`,
+    clag: `MLAG pairs. \`dual\` lists the bonds and VNIs that are up on both switches, \`single\` those that are
+      up only on this one, and \`down\` those that clagd holds down.`,
+  },
+  'Layer 3': {
+    address: 'IPv4 and IPv6 interface addresses, except 127.0.0.0/8 and ::1.',
+    neighbor: 'IPv4 and IPv6 neighbors that have a resolved MAC address.',
+    route: `IPv4 and IPv6 routes of all VRFs. \`origin\` marks local addresses and connected networks.
+      Multicast, broadcast, anycast, 127.0.0.0/8, ::1 and fe80::/10 are excluded.`,
+    rule: 'IPv4 and IPv6 policy routing rules.',
+  },
+  'Routing protocols': {
+    bgp: `BGP sessions. \`state\` is \`established\`, \`shut down\` or \`failed\`, which covers Idle, Connect and
+      Active. \`reason\` is FRR's reason for the failure.`,
+    bgp_prefixes: 'The number of prefixes received in each BGP session. Join it to `bgp` on the key.',
+    bgp_details: `The parameters and counters of each BGP session. Join it to \`bgp\` on the key. Timers are in
+      seconds, and \`holdTime\` and \`keepalive\` are the negotiated values. \`lastReset\` is in seconds since
+      the epoch.`,
+    ospf: `OSPF interfaces and their neighbors. \`daemon\` is \`ospfd\`, an instance such as \`ospfd-1\`, or
+      \`ospf6d\` for OSPFv3. \`state\` is the state of the neighbors, or the reason that there are none.
+      Intervals are in seconds.`,
+    bfd: `BFD sessions. \`state\` is \`up\`, \`down\`, \`init\` or \`shutdown\`. \`diagnostic\` and
+      \`peerDiagnostic\` are the local and remote reasons for going down. Intervals and \`detectionTime\` are in
+      milliseconds.`,
+    evpn: `EVPN layer 2 and layer 3 VNIs. \`inKernel\` is true if the kernel has an interface for the VNI.
+      \`vtepIp\` is the local VTEP. \`duplicates\` lists the MAC and IP addresses flagged by duplicate address
+      detection.`,
+  },
+  Hosts: {
+    agents: 'Agents and their [heartbeat status](../concepts/data-freshness.md). It has no change table.',
+    services: `systemd services, FRR daemons and [user commands](configuration.md#user-commands). \`status\` is
+      \`ok\`, \`warning\` (starting or stopping), \`error\` (should be running, or the command fails) or \`fail\`
+      (crashed). \`monitored\` means that a supervisor restarts the service. \`since\` is the start time in
+      seconds since the epoch.`,
+    sensors: `Temperature sensors, fans and power supplies. \`state\` is \`ok\`, \`high\`, \`crit\`, \`absent\`
+      or \`bad\`. Readings are not stored.`,
+    ntp: 'Clock synchronization. A host without a time daemon has no row.',
+  },
+  Containers: {
+    docker_summary: 'The Docker version and the container counts of each host.',
+    docker_container: "Docker containers, including stopped ones. `ip` lists the container's addresses.",
+    docker_network: 'Docker networks.',
+    docker_service: 'Docker Swarm services, as reported by managers.',
+    containerd: 'containerd containers. Kubernetes uses the namespace `k8s.io`.',
+  },
+  Inventory: {
+    inventory: 'A summary of each host: switch model, operating system, CPU and ASIC.',
+    asic: 'Broadcom and Mellanox switch ASICs.',
+    board: 'The vendor, model and serial number of the board.',
+    cpu: 'The CPU architecture, model, frequency and core count.',
+    disk: 'Disks.',
+    license: 'The license status of the switches that require a license.',
+    memory: 'Memory modules, or the total memory if the host does not report modules.',
+    os: 'The name and version of the operating system.',
+  },
+}
+
+const TYPES = {
+  text: ['A string', 'A string'],
+  integer: ['An integer', 'A number'],
+  boolean: ['1 or 0', '`true` or `false`'],
+  list: ['A JSON array as text; expand it with `json_each`', 'An array of strings'],
+  time: ['ISO 8601 text in UTC, such as `2026-11-23T15:00:00.000Z`', 'The same text'],
+} satisfies Partial<Record<SqlColumnType, readonly [string, string]>>
+
+export function renderTablesPage(): string {
+  const views = new Map(sqlViews.flatMap((view) => (view.isChangeLog ? [] : [[view.name, view] as const])))
+  requireDescriptions('table', [...views.keys()], Object.values(SECTIONS).flatMap(Object.keys))
+  return page(
+    'Tables reference',
+    prose(`netq stores the state of the network in tables. This page lists their fields as
+      [SQL queries](../guides/sql.md) and [custom checks](../guides/custom-checks.md) see them. The key is the
+      set of fields that identifies a row. \`lastChanged\` is the time of the row's last change. A field that
+      does not apply to a row is null.`),
+    codeBlock('sh', 'netq query show tables\nnetq query show fields bgp'),
+    bullets(
+      Object.entries(SECTIONS).map(
+        ([title, descriptions]) => `${title}: ${Object.keys(descriptions).map(linkToHeading).join(', ')}`,
+      ),
+    ),
+    '## Types',
+    table(
+      ['Type', 'In SQL', 'In the `json` output of `netq query`'],
+      Object.entries(TYPES).map(([type, forms]) => [type, ...forms]),
+    ),
+    '## Change tables',
+    prose(`A table such as \`link\` has a change table, \`link_changes\`, with one row per change. It has the key
+      fields of its table, \`dbState\` (\`Add\`, \`Update\` or \`Del\`) and \`lastChanged\`, the time of the change.
+      Every other field appears twice: \`mtu\` becomes \`mtu${BEFORE_SUFFIX}\` and \`mtu${AFTER_SUFFIX}\`.`),
+    codeBlock(
+      'sh',
+      'netq query "select hostname, interface, mtuBefore, mtuAfter from link_changes" between 1d and now',
+    ),
+    Object.entries(SECTIONS).flatMap(([title, descriptions]) => [
+      `## ${title}`,
+      ...Object.entries(descriptions).flatMap(([name, text]) => renderView(views.get(name)!, text)),
+    ]),
+  )
+}
+
+function renderView({ name, fields, keys, table: source }: SqlView, description: string): string[] {
+  const commands = [...new Set(source?.shows.map((show) => `netq ${getCommandName(show)}`))]
+  const byType = Map.groupBy(Object.keys(fields), (field) => fields[field]!)
+  return [
+    `### ${name}`,
+    prose(description),
+    bullets([`Key: ${codeList(keys)}`, ...(commands.length > 0 ? [`Shown by: ${codeList(commands)}`] : [])]),
+    table(
+      ['Type', 'Fields'],
+      [...byType].map(([type, names]) => [type, codeList(names)]),
+    ),
+  ]
+}
