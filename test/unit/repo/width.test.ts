@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
+import { stripCodeBlocks } from '../../support/markdown.ts'
 
 const root = join(import.meta.dirname, '../../..')
 const COLUMNS = 110
@@ -32,7 +33,7 @@ it('comments and prose are within 110 columns', () => {
 
 it('a heading does not continue on the next line', () => {
   const joined = (file: string) =>
-    [...read(file).matchAll(/^#{1,4} .*\n[a-z].*/gm)].map(([lines]) => `${file}: ${lines}`)
+    [...stripCodeBlocks(read(file)).matchAll(/^#{1,4} .*\n[a-z].*/gm)].map(([lines]) => `${file}: ${lines}`)
   expect(files.filter((file) => file.endsWith('.md')).flatMap(joined)).toEqual([])
 })
 
