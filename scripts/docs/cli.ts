@@ -1,9 +1,9 @@
 import { demoCommand } from '../../src/cli/commands/demo.ts'
 import { buildCommands } from '../../src/cli/commands/index.ts'
-import { type CliCommand, formatUsageLines, getGrammar, getValueHelp } from '../../src/cli/core/command.ts'
-import { parseRangeName } from '../../src/grammar/values.ts'
-import { EXIT } from '../../src/model/messages/exit.ts'
-import { COMMON_USAGE } from '../../src/tables/core/filters.ts'
+import { type CliCommand, formatUsageLines, getCommandGrammar, getValueHelp } from '../../src/cli/core/command.ts'
+import { parseRangePlaceholder } from '../../src/grammar/placeholder-types.ts'
+import { EXIT_STATUS } from '../../src/model/messages/exit-status.ts'
+import { COMMON_QUERY_USAGE } from '../../src/tables/core/filters.ts'
 import { tables } from '../../src/tables/index.ts'
 import {
   assignToSections,
@@ -40,7 +40,7 @@ export const QUERY_SECTIONS: readonly Section[] = [
     intro: `These commands show what the agents have reported. \`around\` shows the state at an earlier time,
       \`changes\` lists the changes in a time range, and \`count\` prints only the number of records. See the
       [show guide](../guides/show.md).`,
-    sharedOptions: COMMON_USAGE,
+    sharedOptions: COMMON_QUERY_USAGE,
   },
   {
     title: 'History and events',
@@ -125,7 +125,7 @@ const ENVIRONMENT = [
   ['`NETQ_ROOT`', 'The directory that netq treats as `/` when it looks for its files and sockets.'],
 ]
 
-const EXIT_MEANINGS: Readonly<Record<keyof typeof EXIT, string>> = {
+const EXIT_MEANINGS: Readonly<Record<keyof typeof EXIT_STATUS, string>> = {
   success: 'Success.',
   negative: 'The request was rejected, its subject was not found, or a check failed. Nothing was changed.',
   indeterminate:
@@ -172,7 +172,7 @@ export function renderCliPage(): string {
     '## Exit statuses',
     table(
       ['Status', 'Meaning'],
-      Object.entries(EXIT_MEANINGS).map(([name, meaning]) => [`${EXIT[name as keyof typeof EXIT]}`, meaning]),
+      Object.entries(EXIT_MEANINGS).map(([name, meaning]) => [`${EXIT_STATUS[name as keyof typeof EXIT_STATUS]}`, meaning]),
     ),
     prose(`\`netq config ts check\` and \`netq diff\` report their result in the exit status, as described with
       each. [Error codes](error-codes.md) has the exit status of every error.`),
@@ -212,7 +212,7 @@ function renderSection({ title, intro, sharedOptions, items }: Section & { items
 
 function renderCommand(command: CliCommand): string[] {
   const { summary, values = {}, examples = [] } = command
-  const ownValues = getGrammar(command).values.filter((name) => name in values)
+  const ownValues = getCommandGrammar(command).values.filter((name) => name in values)
   return [
     prose(toSentence(summary)),
     codeBlock('text', formatUsageLines(command).map(wrapUsage).join('\n')),
@@ -235,8 +235,8 @@ const describeValue = (command: CliCommand, name: string) =>
 function renderSharedValues(commands: readonly CliCommand[]): string {
   const descriptions = new Map(
     commands.flatMap((command) =>
-      getGrammar(command)
-        .values.filter((name) => !command.values?.[name] && !parseRangeName(name))
+      getCommandGrammar(command)
+        .values.filter((name) => !command.values?.[name] && !parseRangePlaceholder(name))
         .map((name) => [name, describeValue(command, name)] as const),
     ),
   )

@@ -1,11 +1,11 @@
 import { problemToExitStatus } from '../../src/model/messages/error-http.ts'
 import { apiErrors, errorCodeToHttpStatus } from '../../src/model/messages/errors.ts'
-import { EXIT } from '../../src/model/messages/exit.ts'
+import { EXIT_STATUS } from '../../src/model/messages/exit-status.ts'
 import { healthReasons } from '../../src/model/messages/health-reasons.ts'
 import { createProblem } from '../../src/model/messages/problem.ts'
 import { quotaReasons } from '../../src/model/messages/quota-reasons.ts'
-import { queryWarnings } from '../../src/model/messages/warnings.ts'
-import { dropReasons, pathWarnings, unknownReasons } from '../../src/query/trace/dispositions.ts'
+import { queryWarnings } from '../../src/model/messages/query-warnings.ts'
+import { dropReasons, pathWarnings, untraceableReasons } from '../../src/query/trace/path-outcomes.ts'
 import {
   type AnyCatalog,
   createSample,
@@ -73,15 +73,15 @@ const LISTENER_CODES: Readonly<Record<string, readonly [listener: string, meanin
 }
 
 const CLI_CODES = [
-  ['`not-understood`', `${EXIT.failed}`, 'The command line is invalid.'],
+  ['`not-understood`', `${EXIT_STATUS.failed}`, 'The command line is invalid.'],
   [
     '`unanswered`',
-    `${EXIT.failed} or ${EXIT.indeterminate}`,
-    `No server responded. The status is ${EXIT.indeterminate} if a change may have been applied.`,
+    `${EXIT_STATUS.failed} or ${EXIT_STATUS.indeterminate}`,
+    `No server responded. The status is ${EXIT_STATUS.indeterminate} if a change may have been applied.`,
   ],
-  ['`not-confirmed`', `${EXIT.negative}`, 'The command needs confirmation. Run it again with `yes`.'],
-  ['`bad-configuration`', `${EXIT.negative}`, "The agent's [configuration](configuration.md) is invalid."],
-  ['`said`', `${EXIT.negative} or ${EXIT.failed}`, 'An error without a code of its own. See `sentence`.'],
+  ['`not-confirmed`', `${EXIT_STATUS.negative}`, 'The command needs confirmation. Run it again with `yes`.'],
+  ['`bad-configuration`', `${EXIT_STATUS.negative}`, "The agent's [configuration](configuration.md) is invalid."],
+  ['`said`', `${EXIT_STATUS.negative} or ${EXIT_STATUS.failed}`, 'An error without a code of its own. See `sentence`.'],
 ]
 
 export function renderErrorCodesPage(): string {
@@ -122,7 +122,7 @@ export function renderErrorCodesPage(): string {
     'A path of a [trace](../guides/trace.md) ends in a drop for one of these reasons:',
     renderCatalog(dropReasons),
     'A path cannot be traced further for one of these reasons:',
-    renderCatalog(unknownReasons),
+    renderCatalog(untraceableReasons),
     'These conditions are reported but do not end a path:',
     renderCatalog(pathWarnings),
   )
@@ -130,7 +130,7 @@ export function renderErrorCodesPage(): string {
 
 function formatCliExample(): string {
   const error = apiErrors.create('no-table', { table: 'bpg' })
-  return JSON.stringify({ ...apiErrors.toMessage(error), exit: EXIT.negative })
+  return JSON.stringify({ ...apiErrors.toMessage(error), exit: EXIT_STATUS.negative })
 }
 
 function renderApiErrors(): string[] {
@@ -140,7 +140,7 @@ function renderApiErrors(): string[] {
   return [...byStatus].flatMap(([status, codes]) => {
     const rows = codes.map((name) => {
       const exit =
-        problemToExitStatus(createProblem(status, name, '')) ?? (status < 500 ? EXIT.negative : EXIT.failed)
+        problemToExitStatus(createProblem(status, name, '')) ?? (status < 500 ? EXIT_STATUS.negative : EXIT_STATUS.failed)
       const meaning = PASSED_THROUGH[name] ? ` (${PASSED_THROUGH[name]})` : ''
       return [code(name), `${status}`, `${exit}`, messages.get(name) + meaning]
     })

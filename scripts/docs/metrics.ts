@@ -1,5 +1,5 @@
 import { HEALTH_PORT } from '../../src/model/protocol/local-api.ts'
-import type { MetricFamily } from '../../src/server/health/exposition.ts'
+import type { MetricFamily } from '../../src/server/health/prometheus-format.ts'
 import { collectMetrics } from '../../src/server/health/metrics.ts'
 import {
   COMPLETE_SNAPSHOTS,

@@ -1,6 +1,6 @@
 import type { CliCommand } from '../../src/cli/core/command.ts'
-import { SHOW_PORT } from '../../src/model/protocol/local-api.ts'
-import { buildOpenApiDocument, STREAM_ROUTE } from '../../src/query/rest/openapi.ts'
+import { QUERY_HTTPS_PORT } from '../../src/model/protocol/local-api.ts'
+import { buildOpenApiDocument, WATCH_STREAM_ROUTE } from '../../src/query/rest/openapi.ts'
 import { REST_PATH_PREFIX } from '../../src/query/rest/routes.ts'
 import { getBareUsage, getCommandName, listDocumentedCommands, QUERY_SECTIONS } from './cli.ts'
 import {
@@ -76,11 +76,11 @@ export function renderRestApiPage(): string {
   if (queries.length + 1 !== Object.keys(paths).length)
     throw new Error('An endpoint has no command. Describe it in scripts/docs/rest-api.ts.')
   const sections = assignToSections(QUERY_SECTIONS, queries, ({ command }) => getBareUsage(command))
-  const stream = paths[REST_PATH_PREFIX + STREAM_ROUTE]!.get
+  const stream = paths[REST_PATH_PREFIX + WATCH_STREAM_ROUTE]!.get
   const members = getResultMembers(queries[0]!.operation)
   return page(
     'REST API reference',
-    prose(`Every telemetry server serves a read-only API over HTTPS on port ${SHOW_PORT}. Each endpoint matches
+    prose(`Every telemetry server serves a read-only API over HTTPS on port ${QUERY_HTTPS_PORT}. Each endpoint matches
       a [command](cli.md) and returns its \`json\` output. This page lists the endpoints; the
       [REST API guide](../guides/rest-api.md) shows how to create a token and trust the certificate.`),
     codeBlock('http', `GET ${REST_PATH_PREFIX}bgp?hostname=leaf01&vrf=red\nAuthorization: Bearer <token>`),
@@ -117,10 +117,10 @@ export function renderRestApiPage(): string {
     ),
     sections.flatMap(({ title, items }) => [`## ${title}`, ...items.flatMap(renderEndpoint)]),
     '## Streaming',
-    `### GET ${REST_PATH_PREFIX}${STREAM_ROUTE}`,
+    `### GET ${REST_PATH_PREFIX}${WATCH_STREAM_ROUTE}`,
     prose(`${toSentence(stream.summary)} ${stream.description} The required parameter \`question\` is the last
       part of that query's path. Only the current state can be watched.`),
-    codeBlock('http', `GET ${REST_PATH_PREFIX}${STREAM_ROUTE}?question=interfaces&state=down`),
+    codeBlock('http', `GET ${REST_PATH_PREFIX}${WATCH_STREAM_ROUTE}?question=interfaces&state=down`),
   )
 }
 

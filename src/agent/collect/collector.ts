@@ -27,8 +27,8 @@ export interface TableCollectorOptions {
 
 /**
  * The collect stage. Polls all sources every 15 s (expensive ones less often), and the affected sources
- * immediately when netlink or a watched daemon reports a change. Rows go from a PollGroup through
- * TableOrdering, or through an IncrementalTable for large tables, to the sink. If a source fails, hangs or
+ * immediately when netlink or a watched daemon reports a change. Rows go from a TablePollGroup through
+ * CausalOrdering, or through a KernelObjectCache for large tables, to the sink. If a source fails, hangs or
  * disappears, its tables keep their rows and become unreadable. A source that was never installed has no
  * rows.
  */

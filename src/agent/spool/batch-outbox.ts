@@ -7,7 +7,7 @@ import { Spool } from './spool.ts'
 /**
  * The handoff between the diff and push stages: the spool, its timestamps, and the signals for the pusher.
  */
-export class Outbox {
+export class BatchOutbox {
   readonly spool: Spool
   readonly clock: BatchTimestamper
   /** The spool has lost batches. Cleared by the writer when it starts a full sync. */

@@ -113,7 +113,7 @@ export const notifierCommands: AdminCommandSpecs = {
       anchor: { description: 'existing filter (default: before the default filter)', completeFrom: 'filter' },
       integration: { description: 'comma-separated integrations, ALL or None', completeFrom: 'integrations' },
     },
-    examples: [`netq ${ADD} filter lab rule hostname lab-.* output None`],
+    examples: [`netq ${ADD} filter lab rule hostname 'lab-.*' output None`],
     ...edit(({ name, before, after, anchor, key, value, integration }) => ({
       do: 'add-filter',
       name: String(name),

@@ -1,7 +1,7 @@
 /**
  * The exit statuses of all commands, as documented in docs/reference/cli.md, the man page and `netq help`.
  */
-export const EXIT = {
+export const EXIT_STATUS = {
   success: 0,
   /** The request was rejected, its subject was not found, or a check failed. Nothing was changed. */
   negative: 1,

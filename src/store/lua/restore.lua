@@ -54,8 +54,8 @@ local function swap(id, name)
   call('HINCRBY', CONTROL .. 'cluster', 'marker-n', 1)
 end
 
--- netq_restore begin|stage|ready|fence|drop|swap id [name] Runs one step of a restore
--- (docs/development/decisions/13-backup-and-restore.md). Fails with STALE if another restore is staged.
+-- netq_restore begin|stage|ready|fence|drop|swap id [name]
+-- Runs one step of a restore (decision 13). Fails with STALE if another restore is staged.
 -- - begin: discards any staged keys, and starts staging `id`
 -- - stage: records that staging is still in progress
 -- - ready: marks staging as complete; a replica that has this mark has all staged keys

@@ -11,9 +11,8 @@ import { progressSteps } from '../../../src/model/messages/progress.ts'
 import { queryWarnings } from '../../../src/model/messages/query-warnings.ts'
 import { quotaReasons } from '../../../src/model/messages/quota-reasons.ts'
 import { serverStatuses } from '../../../src/model/messages/server-status.ts'
-import { unreachableReasons } from '../../../src/model/messages/unreachable.ts'
-import { queryWarnings } from '../../../src/model/messages/warnings.ts'
-import { dropReasons, pathWarnings, unknownReasons } from '../../../src/query/trace/dispositions.ts'
+import { unreachableReasons } from '../../../src/model/messages/unreachable-reasons.ts'
+import { dropReasons, pathWarnings, untraceableReasons } from '../../../src/query/trace/path-outcomes.ts'
 import { listCodeSchemas, listListenerCodes, readProductSource } from '../../support/catalogs.ts'
 
 /** The keys are the names in contract.txt. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { isDemoCommand } from '../../../src/cli/commands/demo.ts'
 import { buildCommands } from '../../../src/cli/commands/index.ts'
-import { findCommand, findContinuations } from '../../../src/cli/parse/match.ts'
+import { findCommand, findCommandContinuations } from '../../../src/cli/parse/match.ts'
 import { parseGlobalOptions } from '../../../src/cli/parse/parse.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { listCodeBlocks, listRepoFiles, readRepoFile } from '../../support/markdown.ts'
@@ -45,7 +45,7 @@ function findProblem(typed: readonly string[]): string | undefined {
   const { rest, help, version } = parseGlobalOptions(complete.map(unquote))
   if (version || isDemoCommand(rest)) return undefined
   const isPrefix = help || placeholderIndex >= 0
-  if (isPrefix && (rest.length === 0 || findContinuations(commands, rest).matching.length > 0))
+  if (isPrefix && (rest.length === 0 || findCommandContinuations(commands, rest).matching.length > 0))
     return undefined
   const found = findCommand(commands, rest)
   return 'problem' in found ? found.problem : undefined
