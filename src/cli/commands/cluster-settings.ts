@@ -65,7 +65,7 @@ export const settingCommands: AdminCommandSpecs = {
       values: {
         name: NAME_HELP,
         check: CHECK_HELP,
-        text: "pattern or /regex/ matching the failed object, the reason or one column: swp51, 'peerName=swp5*'",
+        text: "glob or /regex/ for a failure's interface, peer or reason, or column=pattern: swp51, 'peerName=swp5*'",
       },
       examples: [
         'netq config ts add suppression maintenance check bgp hostname leaf01 for 2h',

@@ -161,7 +161,7 @@ function findAmbiguity(commands: Commands, words: Words, best: readonly Hit[]): 
     }
   }
   if (best.length === 1) return undefined
-  return { problem: `${quoteWordsForError(words)} matches more than one usage.`, usage }
+  return { problem: `${quoteWordsForError(words)} is ambiguous.`, usage }
 }
 
 function diagnoseUnknown(commands: Commands, words: Words): UsageProblem {

@@ -231,7 +231,7 @@ async function requireSpace({ root, readSpareBytes }: HistoryBackupOptions, byte
   const spareBytes = await readSpareBytes()
   if (spareBytes >= bytes) return
   throw new Error(
-    `it needs ${formatSiUnits(bytes, 'B')} on the disk of ${root}, which has ${formatSiUnits(Math.max(0, spareBytes), 'B')} ` +
+    `${formatSiUnits(bytes, 'B')} is required in ${root}, which has ${formatSiUnits(Math.max(0, spareBytes), 'B')} ` +
       'available. The previous history backup is unchanged; free up disk space, or mount a larger disk',
   )
 }

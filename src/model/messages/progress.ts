@@ -203,7 +203,7 @@ export const progressSteps = defineCatalog({
   'asker-changed': defineMessage(
     hosts,
     (f) =>
-      `The pending agent for ${formatHosts(f)} has changed or is gone. Nothing was changed for ${inflect(f, 'this host', 'these hosts')}. To list pending agents: netq config ts show enrollment`,
+      `The enrollment request for ${formatHosts(f)} has changed or no longer exists. Nothing was changed for ${inflect(f, 'this host', 'these hosts')}. To list pending agents: netq config ts show enrollment`,
   ),
   'none-to-accept-at': noMasterMessage('approve agents'),
 
@@ -421,7 +421,7 @@ export const progressSteps = defineCatalog({
   replaces: defineMessage(
     { batches: numberFactSchema, servers: nameListSchema },
     (f) =>
-      `It replaces the current data (${pluralize(f.batches, 'batch', 'batches')}), which will be archived in var/lib/cts/archive on ${f.servers.join(', ')}.`,
+      `The restore replaces the current data (${pluralize(f.batches, 'batch', 'batches')}), which will be archived in var/lib/cts/archive on ${f.servers.join(', ')}.`,
   ),
   'agents-wait': fixedMessage(
     'Agents pause during the restore, then resend their spooled changes and their full state. Changes that are no longer spooled are recorded as a gap.',

@@ -189,7 +189,8 @@ export const queryWarnings = defineCatalog({
   ),
   'more-unreadable': defineMessage(
     { tables: numberFactSchema },
-    (f) => `UNREADABLE: and ${pluralize(f.tables, 'more table')}; add json to list them all.`,
+    (f) =>
+      `UNREADABLE: ${pluralize(f.tables, 'more table')} could not be collected; add json to list them all.`,
   ),
   'no-rows': defineMessage(hostSample({ rows: numberFactSchema }), (f) => {
     const entries = f.hosts.map(

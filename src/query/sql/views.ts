@@ -36,7 +36,8 @@ function createStateView(table: Table): SqlView {
     name: table.name.replaceAll('-', '_'),
     fields: { hostname: 'text', ...toTypedFields(table, table.fields), lastChanged: 'time' },
     keys: listKeyFields(table),
-    description: table.shows[0]?.summary ?? `Details for ${getTableTitle(table.name)}`,
+    // The first query of a dual-stack table shows IPv4 only, but the view has both families.
+    description: table.shows[0]?.summary.replace('IPv4', 'IP') ?? `Details for ${getTableTitle(table.name)}`,
     table,
   }
 }
