@@ -59,7 +59,11 @@ export class InfluxReadProxy {
       return sendError(response, 403, 'only SELECT and SHOW statements are allowed')
     const { authorization } = request.headers
     if (authorization === undefined && param('u') === null)
-      return sendError(response, 401, 'authentication required: see docs/guides/statistics.md for the credentials')
+      return sendError(
+        response,
+        401,
+        'authentication required: see docs/guides/statistics.md for the credentials',
+      )
     const forwarded = new URLSearchParams({ q: query })
     for (const name of FORWARDED_PARAMS) {
       const value = param(name)
