@@ -1,6 +1,11 @@
 import { demoCommand } from '../../src/cli/commands/demo.ts'
 import { buildCommands } from '../../src/cli/commands/index.ts'
-import { type CliCommand, formatUsageLines, getCommandGrammar, getValueHelp } from '../../src/cli/core/command.ts'
+import {
+  type CliCommand,
+  formatUsageLines,
+  getCommandGrammar,
+  getValueHelp,
+} from '../../src/cli/core/command.ts'
 import { parseRangePlaceholder } from '../../src/grammar/placeholder-types.ts'
 import { EXIT_STATUS } from '../../src/model/messages/exit-status.ts'
 import { COMMON_QUERY_USAGE } from '../../src/tables/core/filters.ts'
@@ -172,7 +177,10 @@ export function renderCliPage(): string {
     '## Exit statuses',
     table(
       ['Status', 'Meaning'],
-      Object.entries(EXIT_MEANINGS).map(([name, meaning]) => [`${EXIT_STATUS[name as keyof typeof EXIT_STATUS]}`, meaning]),
+      Object.entries(EXIT_MEANINGS).map(([name, meaning]) => [
+        `${EXIT_STATUS[name as keyof typeof EXIT_STATUS]}`,
+        meaning,
+      ]),
     ),
     prose(`\`netq config ts check\` and \`netq diff\` report their result in the exit status, as described with
       each. [Error codes](error-codes.md) has the exit status of every error.`),

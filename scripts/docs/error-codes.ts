@@ -3,8 +3,8 @@ import { apiErrors, errorCodeToHttpStatus } from '../../src/model/messages/error
 import { EXIT_STATUS } from '../../src/model/messages/exit-status.ts'
 import { healthReasons } from '../../src/model/messages/health-reasons.ts'
 import { createProblem } from '../../src/model/messages/problem.ts'
-import { quotaReasons } from '../../src/model/messages/quota-reasons.ts'
 import { queryWarnings } from '../../src/model/messages/query-warnings.ts'
+import { quotaReasons } from '../../src/model/messages/quota-reasons.ts'
 import { dropReasons, pathWarnings, untraceableReasons } from '../../src/query/trace/path-outcomes.ts'
 import {
   type AnyCatalog,
@@ -80,8 +80,16 @@ const CLI_CODES = [
     `No server responded. The status is ${EXIT_STATUS.indeterminate} if a change may have been applied.`,
   ],
   ['`not-confirmed`', `${EXIT_STATUS.negative}`, 'The command needs confirmation. Run it again with `yes`.'],
-  ['`bad-configuration`', `${EXIT_STATUS.negative}`, "The agent's [configuration](configuration.md) is invalid."],
-  ['`said`', `${EXIT_STATUS.negative} or ${EXIT_STATUS.failed}`, 'An error without a code of its own. See `sentence`.'],
+  [
+    '`bad-configuration`',
+    `${EXIT_STATUS.negative}`,
+    "The agent's [configuration](configuration.md) is invalid.",
+  ],
+  [
+    '`said`',
+    `${EXIT_STATUS.negative} or ${EXIT_STATUS.failed}`,
+    'An error without a code of its own. See `sentence`.',
+  ],
 ]
 
 export function renderErrorCodesPage(): string {
@@ -140,7 +148,8 @@ function renderApiErrors(): string[] {
   return [...byStatus].flatMap(([status, codes]) => {
     const rows = codes.map((name) => {
       const exit =
-        problemToExitStatus(createProblem(status, name, '')) ?? (status < 500 ? EXIT_STATUS.negative : EXIT_STATUS.failed)
+        problemToExitStatus(createProblem(status, name, '')) ??
+        (status < 500 ? EXIT_STATUS.negative : EXIT_STATUS.failed)
       const meaning = PASSED_THROUGH[name] ? ` (${PASSED_THROUGH[name]})` : ''
       return [code(name), `${status}`, `${exit}`, messages.get(name) + meaning]
     })

@@ -1,6 +1,6 @@
 import { HEALTH_PORT } from '../../src/model/protocol/local-api.ts'
-import type { MetricFamily } from '../../src/server/health/prometheus-format.ts'
 import { collectMetrics } from '../../src/server/health/metrics.ts'
+import type { MetricFamily } from '../../src/server/health/prometheus-format.ts'
 import {
   COMPLETE_SNAPSHOTS,
   HISTORY_STATS,

@@ -20,6 +20,7 @@ import {
   stringSchema,
   timestampSchema,
 } from '../core/json-schema.ts'
+import { applicableSchema, isApplicable, NOT_APPLICABLE } from './applicability.ts'
 import { type CheckComparison, checkComparisonSchema, compareWithEarlier } from './compare-with-earlier.ts'
 import type { CheckFinding, SuppressedFailure } from './engine/evaluate.ts'
 import { runChecks } from './engine/run.ts'
@@ -93,7 +94,10 @@ function formatReport({ check, result, explanation, snapshot: { at } }: CheckRep
   if (suppressed.length > 0)
     sections.push(`Suppressed:\n${formatFindings(check, suppressed, SUPPRESSED_BY_COLUMN)}`)
   if (unknown.length > 0) sections.push(`Not checked:\n${formatFindings(check, unknown, lastChanged)}`)
-  const cells = tests.map((test) => Object.values(test).map(String))
+  const unknownLabel = isApplicable(check, result) ? 'unknown' : NOT_APPLICABLE
+  const cells = tests.map((test) =>
+    Object.values(test.verdict === 'unknown' ? { ...test, verdict: unknownLabel } : test).map(String),
+  )
   sections.push(formatTable(['Test', 'Name', 'Verdict', 'Judged', 'Failed', 'Unknown'], cells))
   return sections.join('\n')
 }
@@ -153,6 +157,7 @@ function toReportJson({ check, result, explanation, comparison }: CheckReport): 
   const suppressedNodes = result.suppressed.map((f) => ({ ...toRecord(f), suppressedBy: f.suppressedBy }))
   return {
     verdict: result.verdict,
+    applicable: isApplicable(check, result),
     judged: result.counts.checkedItems,
     failedNodes: result.failed.map(toFailedRecord),
     ...(explanation && { changes: explanation.changes.map(toChangeSummaryJson) }),
@@ -192,6 +197,7 @@ function describeRecords(check: CheckDefinition): ResultSchema {
       ),
       against: checkComparisonSchema,
       verdict: verdictSchema,
+      applicable: applicableSchema,
       judged: { ...numberSchema, description: 'Number of items checked, such as sessions' },
       suppressedNodes: createListSchema(
         { ...fields, suppressedBy: stringSchema },

@@ -197,7 +197,8 @@ it('escapes network data in tables, CSV and SQL results, and shows check results
 
   await page.getByRole('link', { name: 'Validation', exact: true }).click()
   await page.getByRole('link', { name: /^agents .* passed/ }).waitFor()
-  await page.getByRole('link', { name: /^bgp .* unknown nothing to check/ }).waitFor()
+  await page.getByRole('link', { name: /^bgp .* not applicable nothing to check/ }).waitFor()
+  expect(await page.locator('.checks .verdict-word').last().textContent()).toBe('not applicable')
   expect(await findA11yViolations(page)).toEqual([])
   await page.getByRole('link', { name: /^agents / }).click()
   await page.getByRole('heading', { name: 'check agents' }).waitFor()

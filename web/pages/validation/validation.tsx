@@ -24,12 +24,20 @@ interface CheckCounts {
   readonly unknown: number
 }
 
-const VERDICT_LEVELS: Readonly<Record<Verdict, StatusLevel>> = {
+type DisplayVerdict = Verdict | 'not applicable'
+
+const VERDICT_LEVELS: Readonly<Record<DisplayVerdict, StatusLevel>> = {
   passed: 'good',
   failed: 'bad',
   unknown: 'unknown',
+  'not applicable': 'unused',
 }
-const WORST_FIRST: readonly Verdict[] = ['failed', 'unknown', 'passed']
+const WORST_FIRST: readonly DisplayVerdict[] = ['failed', 'unknown', 'passed', 'not applicable']
+
+/** The API reports a check of an unused feature as `unknown` and not applicable. */
+const toDisplayVerdict = (verdict: Verdict, applicable: boolean): DisplayVerdict =>
+  applicable ? verdict : 'not applicable'
+
 /** Fields of a change that do not fit in a table row. */
 const HIDDEN_FIELDS = ['before', 'after', 'dbState']
 
@@ -56,7 +64,7 @@ export function ValidationPage() {
 
 interface OverviewResponse extends ApiResponse {
   readonly verdict: Verdict
-  readonly checks: readonly (CheckCounts & { readonly check: string })[]
+  readonly checks: readonly (CheckCounts & { readonly check: string; readonly applicable: boolean })[]
 }
 
 function CheckOverview({ queries }: { readonly queries: readonly ApiQuery[] }) {
@@ -65,9 +73,9 @@ function CheckOverview({ queries }: { readonly queries: readonly ApiQuery[] }) {
   const { strips, warnings: historyWarnings } = useCheckHistory(around)
   if (error) return <WarningBanner messages={[error.message]} level="bad" />
   if (!data) return <LoadingIndicator />
-  const checks = [...data.checks].sort(
-    (a, b) => WORST_FIRST.indexOf(a.verdict) - WORST_FIRST.indexOf(b.verdict),
-  )
+  const checks = data.checks
+    .map((item) => ({ ...item, verdict: toDisplayVerdict(item.verdict, item.applicable) }))
+    .sort((a, b) => WORST_FIRST.indexOf(a.verdict) - WORST_FIRST.indexOf(b.verdict))
   const getSummary = (check: string) => queries.find(({ name }) => name === `check-${check}`)?.summary
   return (
     <>
@@ -107,6 +115,7 @@ interface TestInfo {
 
 interface CheckResponse extends ApiResponse {
   readonly verdict: Verdict
+  readonly applicable: boolean
   readonly tests: readonly (Omit<CheckCounts, 'verdict'> & TestInfo)[]
 }
 
@@ -133,11 +142,16 @@ function CheckDetail({ query }: { readonly query: ApiQuery }) {
     setTimeout(() => setRefreshKey(refreshKey + 2), 2000)
   }
   const params = Object.fromEntries(search)
+  const verdict = data && toDisplayVerdict(data.verdict, data.applicable)
+  const tests = data?.tests.map((test) => ({
+    ...test,
+    verdict: test.verdict === 'skipped' ? test.verdict : toDisplayVerdict(test.verdict, data.applicable),
+  }))
   return (
     <>
       <div class="title">
         <h1>{query.title}</h1>
-        {data && <StatusBadge level={VERDICT_LEVELS[data.verdict]}>{data.verdict}</StatusBadge>}
+        {verdict && <StatusBadge level={VERDICT_LEVELS[verdict]}>{verdict}</StatusBadge>}
         {strip && (
           <PageLink to={buildUrl('/network/validation-history', { name })} title="Result history">
             <CheckHistoryStrip strip={strip} />
@@ -153,7 +167,7 @@ function CheckDetail({ query }: { readonly query: ApiQuery }) {
         <WarningBanner messages={[...getResponseWarnings(data, around), ...(strip ? historyWarnings : [])]} />
       )}
       <ul class="tests" aria-label="Tests">
-        {data?.tests.map((test) => (
+        {tests?.map((test) => (
           <li key={test.number}>
             <StatusBadge level={test.verdict === 'skipped' ? 'unknown' : VERDICT_LEVELS[test.verdict]}>
               <strong>{test.name}</strong>: {test.verdict}

@@ -25,6 +25,7 @@ export const interfacesCheck: CheckDefinition = {
   line: checkSpecs.interfaces,
   reads: [lldpTable, linkTable, physicalPortTable],
   columns: LINK_FAILURE_COLUMNS,
+  appliesToEveryPort: true,
   summary: [
     ['Checked Nodes', 'checkedNodeCount', 'checkedNodes'],
     ['Failed Nodes', 'failedNodeCount', 'failedNodes'],

@@ -23,6 +23,7 @@ export const mtuCheck: CheckDefinition = {
   line: checkSpecs.mtu,
   reads: [lldpTable, linkTable],
   columns: LINK_FAILURE_COLUMNS,
+  appliesToEveryPort: true,
   summary: LINK_SUMMARY_COUNTERS,
   tests: [
     createLinkPairTest({

@@ -15,6 +15,7 @@ export const cablingTopologyCheck: CheckDefinition = {
   line: checkSpecs.topology,
   reads: [lldpTable, linkTable],
   columns: LINK_FAILURE_COLUMNS,
+  appliesToEveryPort: true,
   summary: LINK_SUMMARY_COUNTERS,
   tests: [],
   async prepare({ blueprint }) {

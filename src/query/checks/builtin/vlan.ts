@@ -18,6 +18,7 @@ export const vlanCheck: CheckDefinition = {
   line: checkSpecs.vlan,
   reads: [lldpTable, linkTable, addressTable],
   columns: LINK_FAILURE_COLUMNS,
+  appliesToEveryPort: true,
   summary: LINK_SUMMARY_COUNTERS,
   tests: [
     createLinkPairTest({

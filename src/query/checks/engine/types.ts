@@ -74,6 +74,8 @@ export interface CheckDefinition {
   readonly tests: readonly CheckTest[]
   /** Set if each test covers different items, such as one sensor type, so that their counts add up. */
   readonly hasDisjointTests?: true
+  /** Set if the check applies to any network with ports, even if LLDP finds no link to evaluate. */
+  readonly appliesToEveryPort?: true
   /** Loads operator-supplied input, such as the blueprint, and returns the check with its tests. */
   prepare?(sources: QueryDataSources): Promise<CheckDefinition>
   /** Set if that input is not configured. */

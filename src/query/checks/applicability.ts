@@ -1,0 +1,22 @@
+import { booleanSchema, type JsonSchema } from '../core/json-schema.ts'
+import type { CheckResult } from './engine/evaluate.ts'
+import type { CheckDefinition } from './engine/types.ts'
+
+/** Replaces `unknown` in text output. The JSON verdict stays `unknown`. */
+export const NOT_APPLICABLE = 'not applicable'
+
+export const applicableSchema: JsonSchema = {
+  ...booleanSchema,
+  description: 'False if every selected node was evaluated and none uses the feature',
+}
+
+/**
+ * Returns false if the selected nodes do not use the check's feature, as when none runs OSPF. A check that
+ * could not evaluate something, for lack of nodes, data or tests, remains applicable.
+ * @param mayHavePorts false only if the nodes are known to have no ports
+ */
+export function isApplicable(check: CheckDefinition, result: CheckResult, mayHavePorts = true): boolean {
+  if (check.target === 'servers' || check.tests.length === 0 || result.hostnames.length === 0) return true
+  if (check.appliesToEveryPort && mayHavePorts) return true
+  return result.tests.some(({ judged, failed, unknown }) => judged + failed + unknown > 0)
+}

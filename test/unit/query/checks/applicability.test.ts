@@ -1,0 +1,58 @@
+import { expect, it } from 'vitest'
+import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
+
+const port = {
+  interface: 'swp1',
+  type: 'swp',
+  state: 'up',
+  adminState: 'up',
+  mtu: 1500,
+  vlans: [],
+  members: [],
+}
+const hostnames = ['leaf01', 'leaf02']
+const link = hostnames.map((hostname) => stored(hostname, port))
+const ntp = hostnames.map((hostname) => stored(hostname, { ntpSync: 'yes' }))
+const lldp = hostnames.map((hostname, i) =>
+  stored(hostname, { interface: 'swp1', peerHostname: hostnames[1 - i]!, peerInterface: 'swp1' }),
+)
+const agents = hostnames.map((hostname) => agent(hostname))
+/** Two cabled switches that run no routing protocol. */
+const network = new FakeReader(agents, { link, lldp, ntp })
+
+/** The host pattern leaves out the check of the servers. */
+const check = (name: string, reader: FakeReader, args = {}) =>
+  show({ question: `check-${name}`, hostname: '*', args }, reader, NOW)
+
+it('check all lists unused features last, as not applicable, and passes', async () => {
+  const { body, exit } = await check('all', network)
+  const rows = [...body.matchAll(/^(\w+) +(passed|failed|unknown|not applicable) /gm)]
+  expect(rows.map(([, , verdict]) => verdict).join()).toMatch(/^(passed,)+(not applicable,?)+$/)
+  expect(body).toMatch(/^ospf +not applicable +0 +0 +0$/m)
+  expect(exit).toBe(0)
+})
+
+it('JSON keeps the order and the verdict unknown', async () => {
+  const { checks } = JSON.parse((await check('all', network, { json: true })).body)
+  expect(checks.slice(0, 2)).toMatchObject([
+    { check: 'agents', verdict: 'passed', applicable: true },
+    { check: 'bgp', verdict: 'unknown', applicable: false },
+  ])
+  const single = JSON.parse((await check('bgp', network, { json: true })).body)
+  expect(single).toMatchObject({ verdict: 'unknown', applicable: false })
+})
+
+it('a single check is not applicable in text, and still does not pass', async () => {
+  const { body, exit } = await check('bfd', network)
+  expect(body).toMatch(/^0 +Session State +not applicable /m)
+  expect(exit).toBe(2)
+})
+
+it.each([
+  ['a node is silent', 'bfd', new FakeReader([agent('leaf01'), agent('leaf02', { seen: NOW - HOUR })])],
+  ['there are no nodes', 'bfd', new FakeReader([])],
+  ['ports have no LLDP neighbors', 'mtu', new FakeReader(agents, { link, ntp })],
+])('a check stays unknown if %s', async (_, name, reader) => {
+  expect((await check('all', reader)).body).toMatch(new RegExp(`^${name} +unknown `, 'm'))
+  expect((await check(name, reader)).body).not.toContain('not applicable')
+})
