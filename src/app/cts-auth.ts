@@ -178,6 +178,8 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const store = new StoreStatsReader({ paths, secrets: () => controller.secrets }, evaluateLiveness)
   shutdownHooks.add('Redis health connection', () => store.close())
   const api = createAdminApi({
+    // The monitor's own loop logs errors.
+    refreshBackupStatus: () => backups.poll().catch(() => {}),
     self,
     log,
     address,

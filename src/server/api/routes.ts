@@ -73,6 +73,8 @@ export interface AdminApiDeps extends ServerStatusDeps {
   renewSentinel(master: string, epoch: number): Promise<void>
   /** Evaluates the overall health of the cluster. */
   check(): ClusterHealth
+  /** Rereads the backup directories, so that `netq check cluster` sees a new backup at once. */
+  refreshBackupStatus(): Promise<unknown>
 }
 
 /** Runs a command that reports its steps, and resolves to its exit status. */
@@ -137,7 +139,10 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   )
   postCommand('/v1/cancel', () => (emit) => cancelPendingChanges(deps, emit))
   postCommand('/v1/step-down', () => (emit) => stepDownAsMaster(deps, emit))
-  postCommand('/v1/backup', () => (emit) => createBackupNow(deps.paths, emit))
+  postCommand(
+    '/v1/backup',
+    () => (emit) => createBackupNow(deps.paths, emit).finally(() => deps.refreshBackupStatus()),
+  )
   postCommand<RestoreRequest>('/v1/restore', ({ file, yes }, { request }) => {
     if (typeof file !== 'string' || file === '') throw new ApiError(apiErrors.create('file-missing'))
     // This process is root, so console users may only restore listed backups, not arbitrary paths.

@@ -5,6 +5,7 @@ import {
   createReadStream,
   createWriteStream,
   mkdirSync,
+  openSync,
   readdirSync,
   readFileSync,
 } from 'node:fs'
@@ -28,6 +29,9 @@ const SPACE_CHECK_INTERVAL_BYTES = 16 << 20
 const LOAD_POLL_INTERVAL_MS = 50
 /** While loading, Redis responds only between chunks of data. */
 const COMMAND_TIMEOUT_MS = 30_000
+const SOCKET_NAME = 's'
+/** The size of `sun_path`, less the terminating NUL. */
+const MAX_SOCKET_PATH_BYTES = 107
 /** PrivateTmp and ProtectHome in cts-auth.service hide these. */
 const HIDDEN_DIRECTORIES = ['/tmp/', '/var/tmp/', '/home/', '/root/']
 
@@ -45,6 +49,7 @@ export class TempRedis {
   private readonly runAsPrefix: readonly string[]
   private child: ChildProcess | undefined
   private redis: Redis | undefined
+  private directoryFd: number | undefined
   private ended = false
   private encoding: AofEncoding | undefined
 
@@ -107,10 +112,11 @@ export class TempRedis {
 
   /** Starts Redis on the unpacked data. Rejects if Redis cannot load all of it. */
   async load(path: string): Promise<Redis> {
-    const socket = join(this.directory, 's')
+    const socket = this.resolveSocketPath()
     const settings = {
       port: '0',
-      unixsocket: socket,
+      // Relative to `dir`.
+      unixsocket: SOCKET_NAME,
       unixsocketperm: '700',
       dir: this.directory,
       logfile: this.logPath,
@@ -167,12 +173,22 @@ export class TempRedis {
 
   async close(): Promise<void> {
     this.redis?.disconnect()
+    if (this.directoryFd !== undefined) closeSync(this.directoryFd)
+    this.directoryFd = undefined
     if (this.child && !this.ended) {
       const gone = new Promise((resolve) => this.child!.once('exit', resolve))
       this.child.kill('SIGKILL')
       await gone
     }
     removeAsServiceUser(this.paths, this.directory)
+  }
+
+  /** Goes through a file descriptor if the path is too long for a socket, as in a demo in a deep checkout. */
+  private resolveSocketPath(): string {
+    const path = join(this.directory, SOCKET_NAME)
+    if (Buffer.byteLength(path) <= MAX_SOCKET_PATH_BYTES) return path
+    this.directoryFd ??= openSync(this.directory, 'r')
+    return `/proc/self/fd/${this.directoryFd}/${SOCKET_NAME}`
   }
 
   /** Gives the files to the service user, because untrusted data is about to be parsed under that account. */

@@ -44,3 +44,17 @@ it('root loads a backup as the service user, in a directory that only root could
   expect(readdirSync(paths.restoreTempDir)).toEqual([])
   expect(existsSync(paths.backupTempDir)).toBe(false)
 })
+
+it('loads a backup under a root whose path is too long for a socket', async () => {
+  const root = mkdtempSync(join(tmpdir(), 'sc-'.padEnd(100, 'x')))
+  onTestFinished(() => rmSync(root, { recursive: true, force: true }))
+  const file = join(root, 'appendonly.aof.gz')
+  writeFileSync(file, gzipSync('*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n'))
+  const tempRedis = TempRedis.create(resolvePaths(root))
+  try {
+    await tempRedis.unpack(file)
+    expect(await (await tempRedis.load(file)).get('a')).toBe('1')
+  } finally {
+    await tempRedis.close()
+  }
+})
