@@ -1,18 +1,29 @@
-import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { quoteForShell } from '../../src/platform/install-location.ts'
 import type { InstallPaths } from '../../src/platform/paths.ts'
 
 export const PASSWORD = 'geheim "ß" $x'
 
-/** Configures a fake PAM service under this root that accepts `password` for every user. */
-export function installFakePam(password: string, paths: InstallPaths): void {
+/**
+ * Configures a fake PAM service under this root. Only the owner can read the script that holds the password.
+ * @param user the only user who may log in; by default the password is valid for every user
+ */
+export function installFakePam(password: string, paths: InstallPaths, user?: string): void {
   const check = join(paths.root, 'check')
+  const lines = [
+    '#!/bin/sh',
+    ...(user === undefined ? [] : [`[ "$PAM_USER" = ${quoteForShell(user)} ] || exit`]),
+    'read -r password',
+    `[ "$password" = ${quoteForShell(password)} ]`,
+  ]
   mkdirSync(paths.root, { recursive: true })
-  writeFileSync(check, `#!/bin/sh\nread -r password\n[ "$password" = '${password}' ]\n`)
-  chmodSync(check, 0o755)
+  // The mode applies only to a new file.
+  rmSync(check, { force: true })
+  writeFileSync(check, `${lines.join('\n')}\n`, { mode: 0o700 })
   writePamConfig(
     paths,
-    `auth sufficient pam_exec.so expose_authtok quiet ${check}`,
+    `auth sufficient pam_exec.so expose_authtok quiet [${check}]`,
     'auth required pam_deny.so',
     'account required pam_permit.so',
   )

@@ -1,7 +1,8 @@
-import { existsSync, mkdirSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import {
+  BUNDLE_DIR,
   createChildProcessSupervisor,
   listStartedServices,
   type ServiceName,
@@ -14,6 +15,7 @@ import { filterServices, listServicesInStopOrder } from '../../src/platform/serv
 import { renderInfluxConfig } from '../../src/stats/influx/config.ts'
 import { killProcessesUnder } from '../util/cleanup.ts'
 import { until } from '../util/until.ts'
+import { type RunningCommand, spawnCommand } from './run-cli.ts'
 import { transcript } from './transcript.ts'
 
 /** One of several telemetry servers on this machine, with its own address and root directory. */
@@ -29,6 +31,7 @@ export class LabServer {
    * sixth of their cost.
    */
   startsNetqdOnDemand = false
+  private readonly inside: readonly string[]
   private netqdStarting: Promise<void> | undefined
 
   /**
@@ -44,6 +47,7 @@ export class LabServer {
   ) {
     this.name = name
     this.address = address
+    this.inside = inside
     this.paths = resolvePaths(root)
     this.services = createChildProcessSupervisor(
       this.paths,
@@ -59,16 +63,13 @@ export class LabServer {
     if (!this.startsNetqdOnDemand) await this.services.start('netqd')
     if (this.extras.includes('netq-influxdb'))
       replaceFile(this.paths.influxConfig, renderInfluxConfig(this.paths, this.address))
-    if (this.extras.includes('netq-gui')) this.configurePam()
     for (const name of this.extras) await this.services.start(name)
   }
 
-  /** Uses the host's accounts and PAM rules, as the package does. An existing configuration is kept. */
-  private configurePam(): void {
-    const file = join(this.paths.pam, 'netq')
-    if (existsSync(file)) return
-    const lines = ['auth', 'account'].map((type) => `${type} include /etc/pam.d/common-${type}\n`)
-    replaceFile(file, lines.join(''))
+  /** Runs cts-backup as its systemd timer does: it creates a backup only if one is due. */
+  runBackupIfDue(): RunningCommand {
+    const argv = [...this.inside, process.execPath, join(BUNDLE_DIR, 'cts-backup.js'), '--due']
+    return spawnCommand(argv, { ...process.env, NETQ_ROOT: this.paths.root })
   }
 
   /**

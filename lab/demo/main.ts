@@ -24,7 +24,10 @@ import { findFabricBlocker } from '../fabric/network.ts'
 import { runCleanups } from '../util/cleanup.ts'
 import { until } from '../util/until.ts'
 import { waitForStopSignal } from '../util/wait-signal.ts'
+import { createFirstBackups, startBackupTimer } from './backups.ts'
+import { createConsoleLogin } from './console.ts'
 import { chooseCheckDirectory, createPrivateDirectory } from './directory.ts'
+import { formatHints } from './hints.ts'
 import { Progress } from './progress.ts'
 import { runSmokeTest } from './smoke-test.ts'
 
@@ -90,11 +93,6 @@ async function main(words: readonly string[]): Promise<number> {
   if (checking || words.includes('--fresh')) removeState(cluster)
   mkdirSync(folder, { recursive: true })
   writeFileSync(pidFile, String(process.pid))
-  if (!checking) {
-    const statistics = await chooseStatsServices(shared)
-    for (const server of cluster.servers)
-      server.extras = ['netq-notifier', 'netq-history', ...statistics, 'netq-gui']
-  }
   const interrupted = waitForStopSignal()
   try {
     fabric?.create()
@@ -121,11 +119,26 @@ async function runInteractive(
   interrupted: Promise<void>,
   fabric: FabricDemo | undefined,
 ): Promise<number> {
-  await progress.step(`three telemetry servers start on ${cluster.addresses.join(', ')}`, () =>
-    cluster.start(),
-  )
+  const statistics = await chooseStatsServices(fabric ? [] : ADDRESSES)
+  const [consoleBlocker] = await findPortsInUse(ADDRESSES, [CONSOLE_PORT])
+  const hasConsole = consoleBlocker === undefined
+  const consoleHints = hasConsole
+    ? createConsoleLogin(cluster, ADDRESSES)
+    : `The web console is disabled: ${consoleBlocker}.\n`
+  const extras: ServiceName[] = ['netq-notifier', 'netq-history', ...statistics]
+  for (const server of cluster.servers) server.extras = hasConsole ? [...extras, 'netq-gui'] : extras
+  await progress.step(`three telemetry servers start on ${cluster.addresses.join(', ')}`, async () => {
+    await cluster.start()
+    if (hasConsole) await fabric?.publishConsoles(ADDRESSES)
+  })
   await formCluster(cluster, progress)
-  const hints = fabric ? await fabric.start(progress) : await startOnHost(cluster, progress)
+  const hints = fabric
+    ? formatFabricHints(await fabric.start(progress))
+    : await startOnHost(cluster, progress)
+  // The demo is usable without a backup, for example on a nearly full disk.
+  await progress
+    .step('netq config ts backup, on each server', () => createFirstBackups(cluster))
+    .catch((error: unknown) => process.stdout.write(`${errorMessage(error)}\n`))
   for (const words of [
     ['config', 'ts', 'show', 'server'],
     ['show', 'agents'],
@@ -133,25 +146,44 @@ async function runInteractive(
     process.stdout.write(`\nts01$ netq ${words.join(' ')}\n${(await cluster.netq('ts01', ...words)).out}`)
   }
   const master = (await cluster.findMaster()) ?? cluster.servers[0]!
+  const replica = cluster.servers.find((server) => server !== master)!
+  const failoverHints = formatHints(`Kill the master (${master.name}) and watch the failover:`, [
+    [`${netq} --on ${replica.name} config ts show server --watch 1`, 'in a third terminal'],
+    [`kill -9 $(cut -d' ' -f1 ${formatPath(master.paths.pids)}/*)`, `kill every process of ${master.name}`],
+    [demoCommand(`--start ${master.name}`), 'restart it'],
+  ])
   process.stdout.write(`
-The demo is running. From a second terminal${inCheckout ? ', in this directory' : ''}:
-  ${netq} show interfaces                     state collected by the agents
-  ${netq} show ip routes
-  ${netq} show interface-stats                interface counters from InfluxDB (sampled every 15 s)
-  ${netq} show notifications                  notification log; see also ${netq} config ts show notifier
-  ${netq} --on ts02 config ts show server     run a command on ts02
-  ${netq} help                                all commands
+The demo is running. Use a second terminal${inCheckout ? ', in this directory' : ''}${fabric ? ', as root' : ''}.
 
-To see a failover, watch the cluster in a third terminal and kill the master (${master.name}):
-  ${netq} --on ${cluster.servers.find((one) => one !== master)!.name} config ts show server --watch 1
-  kill -9 $(cut -d' ' -f1 ${formatPath(master.paths.pids)}/*)
-  ${demoCommand(`--start ${master.name}`).padEnd(netq.length + 36)} restarts it
 ${hints}
+${failoverHints}
+${consoleHints}
 Ctrl-C stops everything; the data stays in ${formatPath(folder)} (${demoCommand('--fresh')} starts over).
 `)
+  const stopBackups = startBackupTimer(cluster.servers)
   await interrupted
+  stopBackups()
   process.stdout.write('\nStopping.\n')
   return 0
+}
+
+function formatFabricHints(commands: { on: string; fault: string }): string {
+  const [on, fault] = [formatPath(commands.on), formatPath(commands.fault)]
+  return [
+    formatHints('Look around:', [
+      [`${netq} check all`, 'validate the network and the servers'],
+      [`${netq} show bgp`, 'state collected by the agents'],
+      [`${on} leaf01 netq show lldp`, 'run a command on a switch; without one, open a shell'],
+      [`${netq} help`, 'all commands'],
+    ]),
+    formatHints('Break something and find it:', [
+      [`${fault} begin mtu leaf01 swp51`, 'lower the MTU on one end of a link'],
+      [`${netq} check all`, 'what fails'],
+      [`${netq} check mtu explain`, 'where, since when, and what changed'],
+      [`${netq} trace 10.0.0.5 from leaf01`, 'which paths are affected'],
+      [`${fault} heal mtu leaf01 swp51`, 'undo it; without arguments, list all faults'],
+    ]),
+  ].join('\n')
 }
 
 /** Starts an agent for this host. @returns further hints for the user */
@@ -171,12 +203,15 @@ async function startOnHost(cluster: LabCluster, progress: Progress): Promise<str
       )
     })
   })
-  const accounts = process.getuid?.() === 0 ? 'any account of this machine' : 'your account on this machine'
-  return `
-  ${netq} --on node show agents               run on the node, whose netqd queries the servers over HTTPS
-
-Web console (log in with ${accounts}):
-${ADDRESSES.map((address) => `  https://${address}:${CONSOLE_PORT}\n`).join('')}`
+  const hints = formatHints('Look around:', [
+    [`${netq} show interfaces`, 'state collected by the agent'],
+    [`${netq} show interface-stats`, 'interface counters, sampled every 15 s'],
+    [`${netq} check cluster`, 'validate the servers'],
+    [`${netq} check all`, 'validate this host too; it needs NTP and LLDP neighbors to pass'],
+    [`${netq} --on node show agents`, 'run a command on the node, or on ts01, ts02 or ts03'],
+    [`${netq} help`, 'all commands'],
+  ])
+  return `${hints}\nFor a network that you can break and troubleshoot, run as root: ${demoCommand('--fabric')}\n`
 }
 
 /** Restarts a killed server of the running demo. */

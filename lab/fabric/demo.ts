@@ -1,9 +1,11 @@
 import { join } from 'node:path'
+import { CONSOLE_PORT } from '../../src/model/protocol/console-api.ts'
 import type { LabCluster } from '../cluster/cluster.ts'
-import { createNamespacedCluster, type LabNetwork } from '../cluster/netns.ts'
+import { AGENTS_ADDRESS, createNamespacedCluster, type LabNetwork } from '../cluster/netns.ts'
 import type { Progress } from '../demo/progress.ts'
 import { until } from '../util/until.ts'
 import { FabricNetwork } from './network.ts'
+import { forwardPorts } from './port-forward.ts'
 import { scenarios } from './scenarios.ts'
 import { installShellCommands } from './shell-commands.ts'
 import { DEFAULT_SIZES } from './topology.ts'
@@ -42,8 +44,8 @@ export class FabricDemo {
     this.network.create()
   }
 
-  /** Creates the nodes and waits until their agents are Fresh. @returns hints for the user */
-  async start(progress: Progress): Promise<string> {
+  /** Creates the nodes and waits until their agents are Fresh. @returns the paths of the shell commands */
+  async start(progress: Progress): Promise<{ on: string; fault: string }> {
     const { cluster, fabric } = this
     const count = fabric.nodes.length
     await progress.step(`${count} nodes start, with FRR, lldpd and an agent each`, () => fabric.create())
@@ -54,7 +56,20 @@ export class FabricDemo {
         return out.match(/ Fresh /g)?.length === count
       })
     })
+    await progress.step('netqd starts on every node', () => fabric.startQueryRelays())
     return installShellCommands(this.folder, this.checkout, fabric, { cluster, network: this.network })
+  }
+
+  /** Makes each server's console reachable from this machine, on the loopback address at the same index. */
+  publishConsoles(loopbackAddresses: readonly string[]): Promise<void> {
+    const program = join(this.checkout, 'dist/fabric.js')
+    return forwardPorts(
+      [...this.network.inside(AGENTS_ADDRESS), process.execPath, program, 'forward'],
+      this.cluster.addresses.map((host, i) => ({
+        listen: { host: loopbackAddresses[i]!, port: CONSOLE_PORT },
+        target: { host, port: CONSOLE_PORT },
+      })),
+    )
   }
 
   async remove(): Promise<void> {

@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path'
 import { errorMessage } from '../../src/platform/log.ts'
 import { formCluster } from '../cluster/form.ts'
 import { createNamespacedCluster } from '../cluster/netns.ts'
+import { formatHints } from '../demo/hints.ts'
 import { Progress } from '../demo/progress.ts'
 import { Random } from '../faults/random.ts'
 import { removeFolder, runCleanups } from '../util/cleanup.ts'
@@ -11,6 +12,7 @@ import { waitForStopSignal } from '../util/wait-signal.ts'
 import { expectMatchingState } from './compare.ts'
 import { FabricNetwork, findFabricBlocker } from './network.ts'
 import { type FabricOptions, parseOptions, usage } from './options.ts'
+import { runForwarder } from './port-forward.ts'
 import { injectRandomFaults, withoutKernelNexthops } from './random-faults.ts'
 import { installShellCommands, runFaultCommand } from './shell-commands.ts'
 
@@ -19,6 +21,7 @@ const checkout = dirname(import.meta.dirname)
 
 async function main(words: readonly string[]): Promise<number> {
   if (words[0] === 'fault') return runFaultCommand(words.slice(1))
+  if (words[0] === 'forward') return runForwarder().then(() => 0)
   const options = parseOptions(words)
   if (!options) {
     process.stdout.write(usage)
@@ -75,8 +78,20 @@ async function run(
     if (!bare) network.create()
     await Promise.all([startNodes(), ...(bare ? [] : [startServers()])])
     if (faults !== undefined) return injectFaults(faults)
-    const hints = installShellCommands(folder, checkout, fabric, bare ? undefined : { cluster, network })
-    process.stdout.write(`${hints}Ctrl-C stops and removes everything.\n`)
+    if (!bare) await progress.step('netqd starts on every node', () => fabric.startQueryRelays())
+    const { on, fault } = installShellCommands(
+      folder,
+      checkout,
+      fabric,
+      bare ? undefined : { cluster, network },
+    )
+    const hints = formatHints('From a second terminal, as root:', [
+      [`${on} leaf01`, 'open a shell on leaf01'],
+      [`${on} leaf01 vtysh -c 'show bgp summary'`, 'run one command there'],
+      ...(bare ? [] : [[`${on} leaf01 netq show bgp`, 'query the telemetry servers'] as const]),
+      [fault, 'list, inject and heal faults'],
+    ])
+    process.stdout.write(`\n${hints}Ctrl-C stops and removes everything.\n`)
     return interrupted
   }
   try {

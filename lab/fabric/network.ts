@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { resolvePaths } from '../../src/platform/paths.ts'
 import { findNetworkBlocker, type LabNetwork } from '../cluster/netns.ts'
 import { until } from '../util/until.ts'
 import { buildTimeClientScript, buildTimeServerCommand, unpackChrony } from './chrony.ts'
@@ -50,6 +51,11 @@ lldpd >/dev/null 2>&1
 # Wait for NTP, or the agent reports an unsynchronized clock.
 wait
 [ ! -e /etc/lab/agent ] || exec sh /etc/lab/agent`
+
+/** Starts the program $@ as netqd, with the pid file by which `netq config add server` restarts it. */
+const NETQD_SCRIPT = `
+mkdir -p /run/netq/pids
+setsid sh -c 'cat /proc/$$/stat >/run/netq/pids/netqd && exec "$@"' netqd "$@" </dev/null >>/var/log/netqd.log 2>&1 &`
 
 /** Returns why a fabric cannot run here, or undefined if it can. */
 export function findFabricBlocker(): string | undefined {
@@ -140,6 +146,17 @@ export class FabricNetwork {
           ),
         ),
       ),
+    )
+  }
+
+  /** Starts netqd on every node, as the agent package does, so that `netq show` works there. */
+  async startQueryRelays(): Promise<void> {
+    const program = join(this.management!.checkout, 'dist/netqd.js')
+    await Promise.all(
+      this.nodes.map(async (node) => {
+        await node.run('sh', '-c', NETQD_SCRIPT, 'sh', process.execPath, program)
+        await until(`netqd listens on ${node.name}`, () => existsSync(resolvePaths(node.root).netqdSocket))
+      }),
     )
   }
 

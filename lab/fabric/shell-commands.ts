@@ -20,14 +20,14 @@ exec $enter "$@"
 
 /**
  * Creates the `on` and `fault` commands in the network's directory, for interactive use.
- * @returns usage hints
+ * @returns their paths
  */
 export function installShellCommands(
   folder: string,
   checkout: string,
   fabric: FabricNetwork,
   servers?: { readonly cluster: LabCluster; readonly network: LabNetwork },
-): string {
+): { on: string; fault: string } {
   const [on, fault] = [join(folder, 'on'), join(folder, 'fault')]
   const path = `PATH=${checkout}/bin:${process.env.PATH}`
   mkdirSync(join(folder, 'enter'), { recursive: true })
@@ -39,12 +39,7 @@ export function installShellCommands(
   writeFileSync(on, ENTER_SCRIPT, { mode: 0o755 })
   const program = `${process.execPath} ${join(checkout, 'dist/fabric.js')}`
   writeFileSync(fault, `#!/bin/sh\nexec ${program} fault "\${0%/*}/on" "$@"\n`, { mode: 0o755 })
-  return `
-From a second terminal, as root:
-  ${on} leaf01                             open a shell on leaf01
-  ${on} leaf01 vtysh -c 'show bgp summary'
-${servers ? `  ${on} ts01 netq show bgp\n` : ''}  ${fault}                                   list, inject and heal faults
-`
+  return { on, fault }
 }
 
 /** Injects or heals a fault. Arguments: path of `on`, `begin` or `heal`, fault, node, and optional target. */

@@ -1,18 +1,21 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdtempSync, symlinkSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, statSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { findNetworkBlocker } from '../../../lab/cluster/netns.ts'
-import { spawnCommand } from '../../../lab/cluster/run-cli.ts'
+import { type CommandOutput, spawnCommand } from '../../../lab/cluster/run-cli.ts'
+import { findFabricBlocker } from '../../../lab/fabric/network.ts'
 import { findProcessesUnder, killProcessesUnder, removeFolder } from '../../../lab/util/cleanup.ts'
 import { skip } from '../../setup/skip.ts'
 import { until } from '../../support/until.ts'
 
+const checkout = join(import.meta.dirname, '../../..')
+
 /** Copies the files that the demo needs. */
 function clone(): string {
-  const [from, to] = [join(import.meta.dirname, '../../..'), mkdtempSync(join(tmpdir(), 'd-'))]
+  const [from, to] = [checkout, mkdtempSync(join(tmpdir(), 'd-'))]
   const filter = (path: string) => !['deb', '.compile-cache'].includes(basename(path))
   for (const name of ['dist', 'bin', 'package.json'])
     cpSync(join(from, name), join(to, name), { recursive: true, filter })
@@ -20,12 +23,23 @@ function clone(): string {
   return to
 }
 
-test("the demo's printed commands kill and restart the master", async () => {
-  const blocker = findNetworkBlocker()
-  if (blocker) skip(blocker)
+interface RunningDemo {
+  readonly cwd: string
+  readonly output: string
+  /** Runs a shell command as in a second terminal. */
+  type(command: string): Promise<CommandOutput>
+  /** Presses Ctrl-C, and expects that no process is left. */
+  stop(): Promise<void>
+}
+
+/** `npm run demo` would rebuild first. */
+const skipBuild = (command: string): string =>
+  command.replace(/^npm run demo( --)?/, `${process.execPath} dist/demo.js`)
+
+/** Starts a demo in its own network namespace, because its addresses are fixed and another may be running. */
+async function startDemo(command: string): Promise<RunningDemo> {
   const cwd = clone()
-  // A namespace, because the demo's addresses are fixed and another demo may be running.
-  const line = `ip link set lo up && exec ${process.execPath} dist/demo.js 2>&1`
+  const line = `ip link set lo up && exec ${skipBuild(command)} 2>&1`
   const demo = spawn('unshare', ['--net', 'sh', '-c', line], { cwd, stdio: ['ignore', 'pipe', 'ignore'] })
   const ended = once(demo, 'close')
   onTestFinished(async () => {
@@ -37,36 +51,132 @@ test("the demo's printed commands kill and restart the master", async () => {
   demo.stdout.on('data', (text) => {
     output += text
   })
-  await until('it runs', () => /Ctrl-C stops everything/.test(output) || demo.exitCode !== null, 180_000)
+  await until('it runs', () => /Ctrl-C stops everything/.test(output) || demo.exitCode !== null, 300_000)
   expect(output).toContain('The demo is running.')
-  const typed = (words: string) => {
-    // `npm run demo` would rebuild first.
-    const command = words.replace('npm run demo --', `${process.execPath} dist/demo.js`)
-    return spawnCommand(
-      ['nsenter', `--target=${demo.pid}`, '--net', '--wd', 'sh', '-c', command],
-      process.env,
-    ).done
+  const enter = ['nsenter', `--target=${demo.pid}`, '--net', '--wd', 'sh', '-c']
+  return {
+    cwd,
+    output,
+    type: (typed) => spawnCommand([...enter, skipBuild(typed)], process.env).done,
+    async stop() {
+      demo.kill('SIGINT')
+      await ended
+      expect(findProcessesUnder(cwd)).toEqual([])
+    },
   }
-  const reported = (pattern: RegExp) => pattern.exec(output)![0]
+}
+
+/** Expects that the printed login, and no other, administers each of the printed consoles. */
+async function expectConsoleLogin(demo: RunningDemo): Promise<void> {
+  const urls = demo.output.match(/https:\/\/\S+/g) ?? []
+  expect(urls).toEqual([5, 6, 7].map((last) => `https://127.0.0.${last}:9443`))
+  const [, user = '', password = ''] = /User: (\S+) +Password: (\w{20}) /.exec(demo.output) ?? []
+  const logIn = async (url: string, credentials: object): Promise<unknown> => {
+    const script = `fetch("${url}/console/session", {
+      method: "POST",
+      headers: { origin: "${url}", "content-type": "application/json" },
+      body: JSON.stringify(${JSON.stringify(credentials)}),
+    }).then(async (response) => console.log(JSON.stringify([response.status, await response.json()])))`
+    const { out } = await demo.type(`NODE_TLS_REJECT_UNAUTHORIZED=0 ${process.execPath} -e '${script}'`)
+    return JSON.parse(out)
+  }
+  for (const url of urls)
+    expect(await logIn(url, { user, password })).toMatchObject([200, { user, administers: true }])
+  expect(await logIn(urls[0]!, { user, password: 'wrong' })).toMatchObject([403, {}])
+  expect(await logIn(urls[1]!, { user: 'nobody', password })).toMatchObject([403, {}])
+}
+
+interface DocumentedCommand {
+  readonly command: string
+  /** 0, unless the command's comment says `exits with <status>`. */
+  readonly status: number
+  readonly lines: readonly string[]
+}
+
+/** Masks ages, and the column widths that depend on them. */
+const normalizeLines = (text: string): string[] =>
+  text
+    .replace(/\b(\d+[hm]:)*[\d.]+m?s\b/g, '<age>')
+    .split('\n')
+    .map((line) => line.replace(/\s+/g, ' ').trim())
+    .filter((line) => !/^[-. ]*$/.test(line))
+
+/** Returns the commands of a page's `console` blocks, each with the output shown for it. */
+function readDocumentedCommands(page: string): DocumentedCommand[] {
+  const blocks = readFileSync(join(checkout, page), 'utf8').matchAll(/^```console\n(.*?)^```/gms)
+  return [...blocks]
+    .flatMap(([, block = '']) => block.split(/^\$ /m).slice(1))
+    .map((entry) => {
+      const [line = '', ...output] = entry.split('\n')
+      const [command = '', comment = ''] = line.split(/ +# /)
+      const status = Number(/exits with (\d)/.exec(comment)?.[1] ?? 0)
+      return { command, status, lines: normalizeLines(output.join('\n')) }
+    })
+}
+
+test("the demo's servers are healthy, and its printed login and commands work", async () => {
+  const blocker = findNetworkBlocker()
+  if (blocker) skip(blocker)
+  const demo = await startDemo('npm run demo')
+  const reported = (pattern: RegExp) => pattern.exec(demo.output)![0]
   const look = reported(/bin\/netq --on \S+ config ts show server(?= --watch)/)
   const shows = (what: string, pattern: RegExp) =>
     until(what, async () => {
-      expect((await typed(look)).out).toMatch(pattern)
+      expect((await demo.type(look)).out).toMatch(pattern)
       return true
     })
 
+  expect((await demo.type(reported(/bin\/netq check cluster/))).out).toMatch(/ Backups +passed +3 /)
+  await expectConsoleLogin(demo)
+  expect(statSync(join(demo.cwd, '.demo/ts01/check')).mode & 0o077).toBe(0)
+
   const start = reported(/npm run demo -- --start ts01/)
-  expect(await typed(start)).toMatchObject({ status: 0, out: 'ts01 is already running.\n' })
-  expect(await typed(reported(/kill -9 .*/))).toMatchObject({ status: 0 })
+  expect(await demo.type(start)).toMatchObject({ status: 0, out: 'ts01 is already running.\n' })
+  expect(await demo.type(reported(/kill -9 .*/))).toMatchObject({ status: 0 })
   await shows('another is the master', /^127\.0\.0\.[67] +master /m)
-  expect(await typed(start)).toMatchObject({ status: 0, out: expect.stringMatching(/^ts01 started\./) })
+  expect(await demo.type(start)).toMatchObject({ status: 0, out: expect.stringMatching(/^ts01 started\./) })
   await shows('it is a replica', /^127\.0\.0\.5 +replica .* ok /m)
-  expect(await typed('npm run demo -- --start ts09')).toMatchObject({
+  expect(await demo.type('npm run demo -- --start ts09')).toMatchObject({
     status: 2,
     err: 'demo: --start takes the name of one server: ts01, ts02, ts03. Nothing was started.\n',
   })
-
-  demo.kill('SIGINT')
-  await ended
-  expect(findProcessesUnder(cwd)).toEqual([])
+  await demo.stop()
 })
+
+test('the commands of the quickstart print what it shows, on the fabric demo', async () => {
+  const blocker = findFabricBlocker()
+  if (blocker) skip(blocker)
+  const [start, ...steps] = readDocumentedCommands('docs/quickstart.md')
+  const demo = await startDemo(start!.command)
+  await expectConsoleLogin(demo)
+  expect((await demo.type('ss -Hltn')).out.match(/\S+:9443/g)?.sort()).toEqual(
+    [5, 6, 7].map((last) => `127.0.0.${last}:9443`),
+  )
+
+  // The README's transcript and the demo's suggested fault are excerpts of the quickstart.
+  const transcript = readDocumentedCommands('README.md')
+  expect(transcript).not.toEqual([])
+  for (const { command, lines } of transcript)
+    expect(steps).toContainEqual(
+      expect.objectContaining({ command, lines: expect.arrayContaining([...lines]) }),
+    )
+  const suggested = /^Break something.*\n((?: .*\n)+)/m
+    .exec(demo.output)![1]!
+    .match(/(?<=^ {2})\S.*?(?= +# )/gm)!
+  expect(suggested).toHaveLength(5)
+  expect(steps.map(({ command }) => command)).toEqual(expect.arrayContaining(suggested))
+
+  for (const { command, status, lines } of steps) {
+    // A reader is slower than this loop, so a command may run before the previous one has taken effect.
+    await until(command, async () => {
+      const result = await demo.type(command)
+      const printed = normalizeLines(result.out + result.err)
+      const missing = lines.filter((line) => !printed.includes(line))
+      if (result.status === status && missing.length === 0) return true
+      throw new Error(
+        `status ${result.status}, missing ${JSON.stringify(missing)}:\n${result.out}${result.err}`,
+      )
+    })
+  }
+  await demo.stop()
+}, 480_000)

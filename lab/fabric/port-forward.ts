@@ -1,0 +1,60 @@
+/**
+ * Publishes a port of the lab network without changing the host's network. A socket stays in the namespace
+ * where it was created, so a child inside the lab can accept on a host socket and connect from inside.
+ */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { connect, createServer, type Server, type Socket } from 'node:net'
+
+interface Endpoint {
+  readonly host: string
+  readonly port: number
+}
+
+export interface PortForward {
+  /** In this process's network namespace. */
+  readonly listen: Endpoint
+  /** In the forwarder's network namespace. */
+  readonly target: Endpoint
+}
+
+/**
+ * Forwards TCP connections until this process or the forwarder's namespace ends.
+ * @param forwarder a command that calls `runForwarder` inside the lab network
+ */
+export async function forwardPorts(
+  forwarder: readonly string[],
+  forwards: readonly PortForward[],
+): Promise<void> {
+  const [command = '', ...args] = forwarder
+  const child = spawn(command, args, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
+  const exited = once(child, 'exit').then(() => undefined)
+  for (const { listen, target } of forwards) {
+    const server = createServer((early) => early.destroy()).listen(listen)
+    await once(server, 'listening')
+    child.send(target, server)
+    const isAccepted = await Promise.race([once(child, 'message'), exited])
+    server.close()
+    if (!isAccepted) throw new Error(`cannot forward ${listen.host}:${listen.port}: the forwarder exited`)
+  }
+}
+
+/** Serves the sockets that `forwardPorts` sends. Resolves when the parent process is gone. */
+export async function runForwarder(): Promise<void> {
+  process.on('message', (target, server) => {
+    ;(server as Server).on('connection', (client) => relay(client, target as Endpoint))
+    process.send?.('listening')
+  })
+  await once(process, 'disconnect')
+}
+
+function relay(client: Socket, target: Endpoint): void {
+  const upstream = connect(target)
+  for (const [from, to] of [
+    [client, upstream],
+    [upstream, client],
+  ] as const) {
+    from.setNoDelay().pipe(to)
+    from.on('error', () => to.destroy())
+  }
+}
