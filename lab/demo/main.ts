@@ -135,10 +135,10 @@ async function runInteractive(
   const hints = fabric
     ? formatFabricHints(await fabric.start(progress))
     : await startOnHost(cluster, progress)
-  // The demo is usable without a backup, for example on a nearly full disk.
-  await progress
-    .step('netq config ts backup, on each server', () => createFirstBackups(cluster))
-    .catch((error: unknown) => process.stdout.write(`${errorMessage(error)}\n`))
+  // The demo is usable even if these steps fail, for example on a nearly full disk.
+  const warn = (error: unknown) => process.stdout.write(`${errorMessage(error)}\n`)
+  await progress.step('netq config ts backup, on each server', () => createFirstBackups(cluster)).catch(warn)
+  if (fabric) await progress.step('netq check all passes', () => waitForChecks(cluster)).catch(warn)
   for (const words of [
     ['config', 'ts', 'show', 'server'],
     ['show', 'agents'],
@@ -165,6 +165,15 @@ Ctrl-C stops everything; the data stays in ${formatPath(folder)} (${demoCommand(
   stopBackups()
   process.stdout.write('\nStopping.\n')
   return 0
+}
+
+/** The agents report the converged network some seconds after the routers have it. */
+function waitForChecks(cluster: LabCluster): Promise<void> {
+  return until('all checks pass', async () => {
+    const { out, err, status } = await cluster.netq('ts01', 'check', 'all')
+    if (status !== 0) throw new Error(`\n${out}${err}`)
+    return true
+  })
 }
 
 function formatFabricHints(commands: { on: string; fault: string }): string {

@@ -167,6 +167,7 @@ test('a second terminal finds the demo with the commands that it prints', async 
   })
   await until('the demo runs', () => /Ctrl-C stops/.test(output) || demo.exitCode !== null, 180_000)
   expect(output).toContain('The demo is running.')
+  expect(output).not.toContain('FAILED')
 
   const typeHint = (pattern: RegExp) => {
     const shell = asNewUser(variables, 'sh', '-c', pattern.exec(output)[0])

@@ -93,10 +93,12 @@ interface DocumentedCommand {
   readonly lines: readonly string[]
 }
 
-/** Masks ages, and the column widths that depend on them. */
+/** Masks what varies between runs: ages, prefix counts, the order of paths, and column widths. */
 const normalizeLines = (text: string): string[] =>
   text
     .replace(/\b(\d+[hm]:)*[\d.]+m?s\b/g, '<age>')
+    .replace(/ \d+\/\d+\/\d+ /g, ' <prefixes> ')
+    .replace(/^\d+ (?=.* -- )/gm, '')
     .split('\n')
     .map((line) => line.replace(/\s+/g, ' ').trim())
     .filter((line) => !/^[-. ]*$/.test(line))
@@ -148,6 +150,8 @@ test('the commands of the quickstart print what it shows, on the fabric demo', a
   if (blocker) skip(blocker)
   const [start, ...steps] = readDocumentedCommands('docs/quickstart.md')
   const demo = await startDemo(start!.command)
+  expect(demo.output).not.toContain('FAILED')
+  expect(await demo.type('bin/netq check all')).toMatchObject({ status: 0 })
   await expectConsoleLogin(demo)
   expect((await demo.type('ss -Hltn')).out.match(/\S+:9443/g)?.sort()).toEqual(
     [5, 6, 7].map((last) => `127.0.0.${last}:9443`),
