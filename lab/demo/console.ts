@@ -8,8 +8,8 @@ const USER = 'root'
 const PASSWORD_BYTES = 10
 
 /**
- * Gives the servers a new random password, which replaces that of an earlier demo. The accounts of this machine
- * cannot log in.
+ * Gives the servers a new random password, which replaces that of an earlier demo. The accounts of this
+ * machine cannot log in.
  * @param addresses where the consoles are reachable from this machine
  * @returns the URLs and the login, for the user
  */
