@@ -15,7 +15,11 @@ import {
   quoteForShell,
 } from '../../src/platform/install-location.ts'
 import { errorMessage } from '../../src/platform/log.ts'
-import { INFLUX_BACKUP_PORT, INFLUX_HTTP_PORT, INFLUX_PROXY_PORT } from '../../src/stats/influx/constants.ts'
+import {
+  INFLUX_BACKUP_PORT,
+  INFLUX_HTTP_PORT,
+  INFLUX_PROXY_PORT,
+} from '../../src/stats/influx/names-and-ports.ts'
 import { LabCluster } from '../cluster/cluster.ts'
 import { expectSuccess, formCluster } from '../cluster/form.ts'
 import { findPortsInUse } from '../cluster/preflight.ts'

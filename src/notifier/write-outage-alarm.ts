@@ -1,5 +1,5 @@
 import { draftToEvent } from '../model/events/events.ts'
-import { toClusterEvent } from '../model/events/system-events.ts'
+import { clusterChangeToEvent } from '../model/events/system-events.ts'
 import { isRedisUnresponsive, isWriteOutage, serverStatuses } from '../model/messages/server-status.ts'
 import type { ClusterView } from '../model/protocol/local-api.ts'
 import type { Event } from './channels/types.ts'
@@ -77,5 +77,5 @@ type WriteState = { readonly taken: boolean; readonly reason: string | null; rea
 function toWriteStateEvent(before: WriteState, after: WriteState, since: number, now: number): Event {
   const change = { hostname: CLUSTER_PSEUDO_HOST, key: 'writes', before, after }
   const id = `writes-${since}${after.taken ? '-end' : ''}`
-  return { id, ...draftToEvent(CLUSTER_PSEUDO_HOST, now, toClusterEvent(change)!) }
+  return { id, ...draftToEvent(CLUSTER_PSEUDO_HOST, now, clusterChangeToEvent(change)!) }
 }

@@ -20,7 +20,7 @@ export interface InterfaceFilter {
 }
 
 /** The counter increases of an interface between its first and last samples in a range. */
-export interface InterfaceUsage {
+export interface InterfaceCounterDeltas {
   readonly hostname: string
   readonly interface: string
   readonly from: number
@@ -51,5 +51,5 @@ export interface StatsStore {
   countByMinute(range: SampleTimeRange): Promise<[minute: number, count: number][]>
   readPoints(range: SampleTimeRange): Promise<string[]>
   /** Throws ApiError if the range has too many samples. */
-  readUsage(range: SampleTimeRange, filter: InterfaceFilter): Promise<InterfaceUsage[]>
+  readUsage(range: SampleTimeRange, filter: InterfaceFilter): Promise<InterfaceCounterDeltas[]>
 }

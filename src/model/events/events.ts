@@ -1,7 +1,7 @@
 import type { EventDraft, Row } from '../../tables/core/table.ts'
 import { findTable } from '../../tables/index.ts'
 import type { Event } from './notifications.ts'
-import { type KeyedRowChange, toAgentEvent, toClusterEvent } from './system-events.ts'
+import { clusterChangeToEvent, type KeyedRowChange, toAgentEvent } from './system-events.ts'
 
 /** A row change from the log. The rows are unvalidated JSON text from the network. */
 interface LoggedChange {
@@ -33,7 +33,7 @@ export function changeToEvent(
 
 function toEventDraft(table: string, change: KeyedRowChange): EventDraft | undefined {
   if (table === 'agent') return toAgentEvent(change)
-  if (table === 'cluster') return toClusterEvent(change)
+  if (table === 'cluster') return clusterChangeToEvent(change)
   return findTable(table)?.toEvent?.(change)
 }
 

@@ -134,7 +134,7 @@ function toCollectionEvent({ hostname, key, before, after }: KeyedRowChange): Ev
  * | `held <ip>` | {state: 'held' or 'quiet', detail: the throttled addresses} |
  * | `validation <name>` | ValidationResult (scheduled-validation.ts) |
  */
-export function toClusterEvent(change: KeyedRowChange): EventDraft | undefined {
+export function clusterChangeToEvent(change: KeyedRowChange): EventDraft | undefined {
   if (change.key.startsWith(VALIDATION_KEY_PREFIX)) return toValidationEvent(change.key, change)
   const key = truncatePrintable(change.key)
   const [kind = '', ip = ''] = key.split(' ')

@@ -8,7 +8,7 @@ export const HEALTHY_PROBE_INTERVAL_MS = 60_000
 
 /**
  * Returns the silence after which an agent counts as down: three heartbeats, but at least 90 s. After the
- * same time the store may give its hostname to another agent (store/lua/agents.lua).
+ * same time the store may give its hostname to another agent (store/lua/agent-sessions.lua).
  * @param heartbeatMs the agent's heartbeat interval
  */
 export function computeHeartbeatTimeoutMs(heartbeatMs: number): number {

@@ -22,8 +22,9 @@ const addressList = z
   .pipe(serverListSchema)
 
 /**
- * The reply of the functions in store/lua/agents.lua and batch.lua: the status, the last applied sequence
- * number, the servers and the cluster ID. Further fields depend on the function; build f0105f5 sends none.
+ * The reply of the functions in store/lua/agent-sessions.lua and batch.lua: the status, the last applied
+ * sequence number, the servers and the cluster ID. Further fields depend on the function; build f0105f5 sends
+ * none.
  */
 export const luaFunctionReplySchema = z.tuple(
   [z.string().max(20), sequenceNumber, addressList, z.string().regex(/^[!-~]{0,100}$/)],

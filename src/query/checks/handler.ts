@@ -26,7 +26,7 @@ import type { CheckFinding, SuppressedFailure } from './engine/evaluate.ts'
 import { runChecks } from './engine/run.ts'
 import type { CheckDefinition, CheckVerdict } from './engine/types.ts'
 import { explainFailures, type FailureExplanation } from './explain-failures.ts'
-import { formatPerTestReport, type PerTestReport, toPerTestJson } from './per-test-report.ts'
+import { formatPerTestReport, type PerTestReportInput, toPerTestJson } from './per-test-report.ts'
 
 export const EXIT_STATUS_BY_VERDICT: Readonly<Record<CheckVerdict, number>> = {
   passed: EXIT_STATUS.success,
@@ -65,7 +65,7 @@ export function createCheckHandler(declared: CheckDefinition): QueryHandler {
   }
 }
 
-interface CheckReport extends PerTestReport {
+interface CheckReport extends PerTestReportInput {
   /** Set if `explain` was given and something failed. */
   readonly explanation: FailureExplanation | undefined
   /** Set if `against` was given. */

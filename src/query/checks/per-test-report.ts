@@ -9,18 +9,18 @@ import { type CheckFinding, type CheckResult, listFindingHosts } from './engine/
 import type { CheckSnapshot } from './engine/snapshot.ts'
 import type { CheckDefinition } from './engine/types.ts'
 
-export interface PerTestReport {
+export interface PerTestReportInput {
   readonly check: CheckDefinition
   readonly result: CheckResult
   readonly snapshot: CheckSnapshot
 }
 
-function summarizeNodes({ result: { hostnames, failed, counts }, snapshot }: PerTestReport) {
+function summarizeNodes({ result: { hostnames, failed, counts }, snapshot }: PerTestReportInput) {
   const rotten = hostnames.filter((name) => (snapshot.getLiveness(name)?.status ?? 'Fresh') !== 'Fresh')
   return { checked: counts.checkedNodes, total: hostnames.length, rotten, failed: listFindingHosts(failed) }
 }
 
-const listItemCounts = ({ check, result }: PerTestReport) =>
+const listItemCounts = ({ check, result }: PerTestReportInput) =>
   check.summary.flatMap(([label, , counter]) =>
     counter.endsWith('Items') ? [[label, result.counts[counter]] as const] : [],
   )
@@ -28,7 +28,7 @@ const filterByTest = (name: string, findings: readonly CheckFinding[]) =>
   findings.filter((f) => f.test === name)
 
 export function formatPerTestReport(
-  report: PerTestReport,
+  report: PerTestReportInput,
   formatFindings: (findings: CheckFinding[]) => string,
 ) {
   const { check, result } = report
@@ -66,7 +66,7 @@ function alignColons(lines: readonly (readonly [string, string | number])[]): st
   return lines.map(([name, value]) => `${name.padEnd(width)} : ${value}\n`).join('')
 }
 
-export function toPerTestJson(report: PerTestReport): object {
+export function toPerTestJson(report: PerTestReportInput): object {
   const { check, result } = report
   const { checked, total, rotten, failed } = summarizeNodes(report)
   const tests = result.tests.map(({ name, verdict }) => [

@@ -2,7 +2,7 @@ import { isUnexpectedError } from '../../http/unexpected-error.ts'
 import { ApiError } from '../../model/messages/errors.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import { errorMessage } from '../../platform/log.ts'
-import type { InterfaceUsage, StatsStore } from '../../stats/store.ts'
+import type { InterfaceCounterDeltas, StatsStore } from '../../stats/store.ts'
 import type { QueryParams } from './handler.ts'
 import { parseTimeRange } from './time-range.ts'
 
@@ -21,7 +21,7 @@ export async function readInterfaceUsage(
   database: StatsStore,
   range: { from: number; to: number },
   filter: { hostname?: string; interface?: string } = {},
-): Promise<{ usages: readonly InterfaceUsage[]; storedUntil: number }> {
+): Promise<{ usages: readonly InterfaceCounterDeltas[]; storedUntil: number }> {
   try {
     // Query the checkpoint first: a multi-statement query reports a missing database only as "not executed".
     const checkpoint = await database.readCheckpoint()

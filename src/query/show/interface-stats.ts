@@ -2,7 +2,7 @@ import { type QueryWarning, queryWarnings, warningsToJson } from '../../model/me
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
 import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../stats/counter-increases.ts'
-import type { InterfaceUsage } from '../../stats/store.ts'
+import type { InterfaceCounterDeltas } from '../../stats/store.ts'
 import { buildReplicaWarnings, isReplicaStale } from '../../store/read/replica-staleness.ts'
 import { createNameFilter } from '../../tables/core/filters.ts'
 import { linkTable } from '../../tables/link/link.ts'
@@ -25,10 +25,11 @@ import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
 /** Warn when InfluxDB lags behind the statistics stream by this much. */
 const LAG_WARNING_THRESHOLD_MS = 30_000
 
-type UsageColumn = readonly [header: string, cell: (usage: InterfaceUsage) => string]
+type UsageColumn = readonly [header: string, cell: (usage: InterfaceCounterDeltas) => string]
 
-const totalCell = (counter: InterfaceCounter) => (usage: InterfaceUsage) => String(usage.totals[counter])
-const rateCell = (counter: InterfaceCounter) => (usage: InterfaceUsage) => {
+const totalCell = (counter: InterfaceCounter) => (usage: InterfaceCounterDeltas) =>
+  String(usage.totals[counter])
+const rateCell = (counter: InterfaceCounter) => (usage: InterfaceCounterDeltas) => {
   const bits = toPerSecond(usage, usage.totals[counter] * 8)
   return bits === null ? '-' : formatSiUnits(bits, 'bit/s')
 }
@@ -131,12 +132,12 @@ function buildStatsAgentWarnings(
   return [queryWarnings.create('statistics-off', pattern === undefined ? {} : { hostname: pattern })]
 }
 
-function toPerSecond({ from, to }: InterfaceUsage, value: number): number | null {
+function toPerSecond({ from, to }: InterfaceCounterDeltas, value: number): number | null {
   return to > from ? (value * 1000) / (to - from) : null
 }
 
 function toStatsJson(
-  usages: readonly InterfaceUsage[],
+  usages: readonly InterfaceCounterDeltas[],
   range: { from: number; to: number },
   warnings: readonly QueryWarning[],
 ): object {

@@ -45,7 +45,7 @@ import { applyServerList, type ServerListChange, waitForPendingLeave } from './c
 import { createBackupNow } from './cluster/backup.ts'
 import { cancelPendingChanges } from './cluster/cancel-changes.ts'
 import { disableHa } from './cluster/disable-ha.ts'
-import { resetClusterSentinels } from './cluster/reset-sentinels.ts'
+import { resetClusterSentinels } from './cluster/reset-cluster.ts'
 import { restoreBackup } from './cluster/restore.ts'
 import { stepDownAsMaster } from './cluster/step-down.ts'
 import { parseTrustRequest, trustServer } from './cluster/trust-server.ts'

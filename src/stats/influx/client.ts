@@ -1,7 +1,7 @@
 import { readBodyText } from '../../platform/net/body.ts'
 import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
-import { INFLUX_ADMIN_USER } from './constants.ts'
 import { type InfluxEndpoint, readInfluxPassword } from './credentials.ts'
+import { INFLUX_ADMIN_USER } from './names-and-ports.ts'
 
 /** Generous, because a write waits for fsync, which can be slow. */
 const REQUEST_TIMEOUT_MS = 20_000

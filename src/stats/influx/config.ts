@@ -1,5 +1,5 @@
 import type { InstallPaths } from '../../platform/paths.ts'
-import { INFLUX_BACKUP_PORT, INFLUX_HTTP_PORT, resolveInfluxHost } from './constants.ts'
+import { INFLUX_BACKUP_PORT, INFLUX_HTTP_PORT, resolveInfluxHost } from './names-and-ports.ts'
 
 /**
  * Renders influxdb.conf for InfluxDB 1.x. netq connects over the unix socket with credentials; other clients

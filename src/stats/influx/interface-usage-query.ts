@@ -5,9 +5,9 @@ import {
   mapCounters,
   sumCounterIncreases,
 } from '../counter-increases.ts'
-import type { InterfaceFilter, InterfaceUsage, SampleTimeRange } from '../store.ts'
+import type { InterfaceCounterDeltas, InterfaceFilter, SampleTimeRange } from '../store.ts'
 import type { InfluxClient, InfluxSeries } from './client.ts'
-import { INFLUX_DATABASE, QUALIFIED_SAMPLES_MEASUREMENT, SAMPLES_MEASUREMENT } from './constants.ts'
+import { INFLUX_DATABASE, QUALIFIED_SAMPLES_MEASUREMENT, SAMPLES_MEASUREMENT } from './names-and-ports.ts'
 
 /** The agents' sampling interval, used to estimate the number of samples in a range. */
 const SAMPLE_INTERVAL_MS = 15_000
@@ -26,7 +26,7 @@ export async function queryInterfaceUsage(
   range: SampleTimeRange,
   filter: InterfaceFilter,
   exact = MAX_EXACT_SAMPLES,
-): Promise<InterfaceUsage[]> {
+): Promise<InterfaceCounterDeltas[]> {
   const tags = Object.entries(filter).map(([tag, value]) => `"${tag}" = ${quoteString(value)}`)
   // SHOW SERIES CARDINALITY, exact or not, is no use here: InfluxDB 1.x counts a series once per shard, which
   // is thirty times by default.
@@ -41,13 +41,17 @@ export async function queryInterfaceUsage(
   return readDownsampled(client, where, Math.ceil((range.to - range.from) / steps))
 }
 
-async function readExact(client: InfluxClient, where: string): Promise<InterfaceUsage[]> {
+async function readExact(client: InfluxClient, where: string): Promise<InterfaceCounterDeltas[]> {
   const [found = []] = await client.query(`SELECT ${INTERFACE_COUNTERS.join(', ')} ${where} ${BY_INTERFACE}`)
   return found.map((series) => toUsage(series, toSamples(series), series.values.length))
 }
 
 /** @param step the bucket width in milliseconds */
-async function readDownsampled(client: InfluxClient, where: string, step: number): Promise<InterfaceUsage[]> {
+async function readDownsampled(
+  client: InfluxClient,
+  where: string,
+  step: number,
+): Promise<InterfaceCounterDeltas[]> {
   // With a selector on rx_bytes, InfluxDB takes the other counters from the same sample.
   const [, ...others] = INTERFACE_COUNTERS
   const select = (selector: string) =>
@@ -75,7 +79,11 @@ async function readDownsampled(client: InfluxClient, where: string, step: number
 
 const BY_INTERFACE = 'GROUP BY hostname, interface'
 
-function toUsage(series: InfluxSeries, examined: readonly CounterSample[], samples: number): InterfaceUsage {
+function toUsage(
+  series: InfluxSeries,
+  examined: readonly CounterSample[],
+  samples: number,
+): InterfaceCounterDeltas {
   const { hostname = '', interface: name = '' } = series.tags ?? {}
   const [from, to] = [examined[0]!.time, examined.at(-1)!.time]
   return { hostname, interface: name, from, to, samples, totals: sumCounterIncreases(examined) }

@@ -1,5 +1,5 @@
 import { INTERFACE_COUNTERS } from '../counter-increases.ts'
-import { SAMPLES_MEASUREMENT } from './constants.ts'
+import { SAMPLES_MEASUREMENT } from './names-and-ports.ts'
 
 /** An entry of the statistics stream (store/lua/batch.lua): one host's samples at one time. */
 export interface StatsStreamEntry {

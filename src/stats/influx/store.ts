@@ -1,13 +1,16 @@
 import { NewerFormatError, requireSupportedVersion } from '../../platform/storage-format.ts'
 import { INTERFACE_COUNTERS } from '../counter-increases.ts'
 import type {
+  InterfaceCounterDeltas,
   InterfaceFilter,
-  InterfaceUsage,
   SampleTimeRange,
   StatsCheckpoint,
   StatsStore,
 } from '../store.ts'
 import { InfluxBadRequestError, InfluxClient } from './client.ts'
+import type { InfluxEndpoint } from './credentials.ts'
+import { formatTimeCondition, queryInterfaceUsage } from './interface-usage-query.ts'
+import { csvToLineProtocol } from './line-protocol.ts'
 import {
   INFLUX_ADMIN_USER,
   INFLUX_DATABASE,
@@ -15,10 +18,7 @@ import {
   QUALIFIED_SAMPLES_MEASUREMENT,
   SAMPLES_RETENTION_POLICY,
   STATE_RETENTION_POLICY,
-} from './constants.ts'
-import type { InfluxEndpoint } from './credentials.ts'
-import { formatTimeCondition, queryInterfaceUsage } from './interface-usage-query.ts'
-import { csvToLineProtocol } from './line-protocol.ts'
+} from './names-and-ports.ts'
 
 /** InfluxDB rejects requests over 25 MB, and a point with long names and numbers takes 700 bytes. */
 const MAX_POINTS_PER_WRITE = 5000
@@ -122,7 +122,7 @@ export class InfluxStore implements StatsStore {
     return csvToLineProtocol(await this.influx.queryCsv(statement))
   }
 
-  readUsage(range: SampleTimeRange, filter: InterfaceFilter): Promise<InterfaceUsage[]> {
+  readUsage(range: SampleTimeRange, filter: InterfaceFilter): Promise<InterfaceCounterDeltas[]> {
     return queryInterfaceUsage(this.influx, range, filter)
   }
 }

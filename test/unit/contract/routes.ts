@@ -16,7 +16,7 @@ import { createQueryRpcListener } from '../../../src/query/service/rpc-handler.t
 import { QueryScheduler } from '../../../src/query/service/scheduler.ts'
 import { createHealthServer } from '../../../src/server/health/http.ts'
 import { createPeerServer } from '../../../src/server/peers/server.ts'
-import { INFLUX_PROXY_PORT } from '../../../src/stats/influx/constants.ts'
+import { INFLUX_PROXY_PORT } from '../../../src/stats/influx/names-and-ports.ts'
 import { InfluxReadProxy } from '../../../src/stats/influx/read-proxy.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../src/store/client/constants.ts'
 import { createSampleApi } from './sample-server.ts'

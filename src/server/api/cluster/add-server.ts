@@ -17,7 +17,7 @@ import {
   listAbsentServers,
 } from '../core/convergence.ts'
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
-import { awaitChangeOutcome, finishCommand, ProgressReporter } from '../core/progress.ts'
+import { awaitChangeOutcome, emitFinalSteps, ProgressReporter } from '../core/progress.ts'
 import { dryRunServerList, type ProposalRequest, proposeChange } from './propose-change.ts'
 
 /** Leaving includes stopping the local Redis and Sentinel. */
@@ -85,7 +85,7 @@ export async function applyServerList(
   }
   const proposed = await proposeChange(deps, change.request, isClientConnected)
   if ('blocker' in proposed)
-    return finishCommand(
+    return emitFinalSteps(
       emit,
       EXIT_STATUS.negative,
       progressSteps.create('refused', { why: proposed.blocker }),
@@ -140,7 +140,7 @@ async function trackChange(
     const { reports } = poll
     const now = performance.now()
     if (!state.desired?.formed)
-      return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('change-lost'))
+      return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('change-lost'))
     if (isApplied) {
       const absent = listAbsentServers(order, reports)
       // Absence is timed per server, so a single late report never marks a server as absent.
@@ -223,7 +223,7 @@ function reportFormation(
   }
   const first = reports.find((r) => r.ip === order[0])?.doing
   if (first?.code === 'data-elsewhere')
-    return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('unformable', { reason: first }))
+    return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('unformable', { reason: first }))
   if (!replacing) emit(progressSteps.create('forming', { servers: order.length }))
   for (const { ip, redis, desired } of reports) {
     if (desired?.formed && redis?.linkUp && redis.follows !== undefined)

@@ -4,7 +4,7 @@ import type { InstallPaths } from '../../../platform/paths.ts'
 import { findNewestHistoryBackup, sumFileSizes } from '../../../store/history-backup-layout.ts'
 import { listBackups } from '../../backup/files.ts'
 import { triggerBackup } from '../../backup/trigger-and-monitor.ts'
-import { finishCommand, ProgressReporter } from '../core/progress.ts'
+import { emitFinalSteps, ProgressReporter } from '../core/progress.ts'
 
 /** How often to check whether a progress reminder is due. */
 const PROGRESS_INTERVAL_MS = 1000
@@ -20,7 +20,7 @@ export async function createBackupNow(paths: InstallPaths, emit: EmitProgress): 
   const succeeded = await triggerBackup(paths).finally(() => clearInterval(timer))
   const [newest] = listBackups(paths)
   if (!newest || newest.name === previousName)
-    return finishCommand(
+    return emitFinalSteps(
       emit,
       EXIT_STATUS.negative,
       progressSteps.create('no-backup', { log: paths.backupLog }),

@@ -7,7 +7,7 @@ import { isRestoreDurable } from '../../control/decide/restore.ts'
 import { pollCluster, pollClusterFor } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import { formatProposalCommand, listPendingChanges, type PendingChange } from '../core/pending-changes.ts'
-import { finishCommand, ProgressReporter } from '../core/progress.ts'
+import { emitFinalSteps, ProgressReporter } from '../core/progress.ts'
 
 /** How long to wait for the master to confirm. The cancellation continues in the background. */
 const CONFIRM_TIMEOUT_MS = 20_000
@@ -52,7 +52,7 @@ async function cancelChange(
   } catch (error) {
     const problem = errorMessage(error)
     if (origin === self)
-      return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('not-taken-back', { problem }))
+      return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('not-taken-back', { problem }))
     // A lost or late response does not mean that the cancellation failed.
     emit(progressSteps.create('taking-back-unconfirmed', { server: origin, problem }))
     return EXIT_STATUS.indeterminate
@@ -66,7 +66,7 @@ async function cancelChange(
         : currentList === proposal.order.join() ||
           (proposal.order.length === 1 && !originReport.desired?.formed)
       if (isApplied)
-        return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('made-already', { change }))
+        return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('made-already', { change }))
       emit(progressSteps.create('taken-back', { change }))
       const master = findMasterReport(reports)
       if (master && hasSwitchedOver(master, proposal))

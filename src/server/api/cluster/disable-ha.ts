@@ -5,7 +5,7 @@ import { findMasterReport } from '../../control/decide/cluster-facts.ts'
 import { pollCluster } from '../core/cluster-poll.ts'
 import { listAbsentServers } from '../core/convergence.ts'
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
-import { awaitChangeOutcome, finishCommand, ProgressReporter } from '../core/progress.ts'
+import { awaitChangeOutcome, emitFinalSteps, ProgressReporter } from '../core/progress.ts'
 import { proposeChange } from './propose-change.ts'
 
 /**
@@ -31,7 +31,7 @@ export async function disableHa(
   const { reports } = await pollCluster(deps)
   const master = findMasterReport(reports)?.ip
   if (master === undefined)
-    return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('none-to-go-on'))
+    return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('none-to-go-on'))
   const plan = [
     progressSteps.create('goes-on-alone', { server: master }),
     progressSteps.create('become-single', { servers: desired.order.filter((ip) => ip !== master) }),
@@ -39,10 +39,10 @@ export async function disableHa(
       progressSteps.create('learns-later', { server }),
     ),
   ]
-  if (!confirmed) return finishCommand(emit, EXIT_NEEDS_CONFIRMATION, ...plan)
+  if (!confirmed) return emitFinalSteps(emit, EXIT_NEEDS_CONFIRMATION, ...plan)
   const proposed = await proposeChange(deps, { order: [master], base: desired.generation }, isClientConnected)
   if ('blocker' in proposed)
-    return finishCommand(
+    return emitFinalSteps(
       emit,
       EXIT_STATUS.negative,
       progressSteps.create('refused', { why: proposed.blocker }),
@@ -50,7 +50,7 @@ export async function disableHa(
   for (const step of plan) emit(step)
   const exitStatus = await awaitChangeOutcome(controller, proposed.proposal.id, progress, (poll) => {
     if (!state.desired?.formed)
-      return finishCommand(emit, EXIT_STATUS.success, progressSteps.create('ha-off'))
+      return emitFinalSteps(emit, EXIT_STATUS.success, progressSteps.create('ha-off'))
     progress.reportMasterActivity(poll.reports)
     return undefined
   })

@@ -6,7 +6,7 @@ import { MAX_SWITCHOVER_LAG_SECONDS } from '../../control/decide/reconfigure.ts'
 import { pollCluster, pollClusterWhile } from '../core/cluster-poll.ts'
 import { findNonConvergenceReason, listAbsentServers } from '../core/convergence.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
-import { finishCommand } from '../core/progress.ts'
+import { emitFinalSteps } from '../core/progress.ts'
 
 /**
  * The Sentinels need 1.5-3 s of this, and systemd waits 20 s for the server to stop. 8 s proved too short on
@@ -25,18 +25,19 @@ const AVOID_AS_MASTER_MS = 30_000
 export async function stepDownAsMaster(deps: AdminCommandDeps, emit: EmitProgress): Promise<number> {
   const { self, controller, state, peers } = deps
   if (!state.desired?.formed)
-    return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('nobody-to-hand-over-to'))
+    return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('nobody-to-hand-over-to'))
   const { order } = state.desired
   controller.stepsDown = { until: performance.now() + AVOID_AS_MASTER_MS }
   const { mine: localReport, reports } = await pollCluster(deps)
   if (localReport.redis?.role !== 'master')
-    return finishCommand(emit, EXIT_STATUS.success, progressSteps.create('not-the-master', { server: self }))
+    return emitFinalSteps(emit, EXIT_STATUS.success, progressSteps.create('not-the-master', { server: self }))
   const candidates = order.filter((ip) => ip !== self && isInSync(ip, localReport, reports))
   // If several servers are stopping at once, prefer one that is not, but accept any.
   const to = candidates.find((ip) => !reports.some((r) => r.ip === ip && r.stepsDown)) ?? candidates[0]
-  if (to === undefined) return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('none-in-step'))
+  if (to === undefined)
+    return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('none-in-step'))
   if (!localReport.sentinel || lacksQuorum(localReport.sentinel))
-    return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('no-quorum'))
+    return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('no-quorum'))
   emit(progressSteps.create('hands-over', { server: self, to }))
   const deadlineMs = performance.now() + SWITCHOVER_TIMEOUT_MS
   controller.stepsDown = { to, until: deadlineMs }
@@ -64,7 +65,7 @@ async function trackSwitchover(
     isDemoted = isPromoted && poll.mine.redis?.role !== 'master'
     const absent = listAbsentServers(order, reports)
     if (isDemoted && !findNonConvergenceReason(reports, order, absent))
-      return finishCommand(
+      return emitFinalSteps(
         emit,
         EXIT_STATUS.success,
         progressSteps.create('handed-over', { server: self, to }),
@@ -73,7 +74,7 @@ async function trackSwitchover(
   }
   const timeout = { to, seconds: SWITCHOVER_TIMEOUT_MS / 1000 }
   if (isDemoted)
-    return finishCommand(emit, EXIT_STATUS.success, progressSteps.create('not-all-agree', timeout))
+    return emitFinalSteps(emit, EXIT_STATUS.success, progressSteps.create('not-all-agree', timeout))
   emit(progressSteps.create('not-taken-over', { ...timeout, reason: controller.activity }))
   return EXIT_STATUS.indeterminate
 }

@@ -9,7 +9,7 @@ import { type ClusterPollResult, pollClusterWhile } from './cluster-poll.ts'
 const IDLE_TIMEOUT_MS = 60_000
 
 /** Emits a command's last steps, and returns its exit status. */
-export function finishCommand(emit: EmitProgress, exitStatus: number, ...steps: ProgressStep[]): number {
+export function emitFinalSteps(emit: EmitProgress, exitStatus: number, ...steps: ProgressStep[]): number {
   for (const step of steps) emit(step)
   return exitStatus
 }

@@ -16,7 +16,7 @@ import { isGlobPattern } from '../../../text/parse/glob.ts'
 import { findWritableServer, pollCluster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import { fetchClusterSize, type LocalStoreDeps, openLocalStore } from '../core/forward-to-master.ts'
-import { finishCommand } from '../core/progress.ts'
+import { emitFinalSteps } from '../core/progress.ts'
 
 const MAX_LISTED_HOSTS = 20
 
@@ -37,10 +37,10 @@ export async function decommissionHosts(
 ): Promise<number> {
   const { ip: master, redis } = findWritableServer(await pollCluster(deps)) ?? {}
   if (master === undefined)
-    return finishCommand(emit, EXIT_STATUS.indeterminate, progressSteps.create('none-to-remove-at'))
+    return emitFinalSteps(emit, EXIT_STATUS.indeterminate, progressSteps.create('none-to-remove-at'))
   const known = await findKnownHosts(deps, hostname)
   if (known.length === 0)
-    return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('no-such-host', { hostname }))
+    return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('no-such-host', { hostname }))
   const now = Date.now()
   const isAlive = ({ seen, info }: KnownHost) => now - seen < computeHeartbeatTimeoutMs(info.heartbeatMs)
   const force = redis?.memoryFull === true && !isGlobPattern(hostname) && known.some(isAlive)

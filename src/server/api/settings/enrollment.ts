@@ -36,7 +36,7 @@ import {
   writeSetting,
   writeSettingOnMaster,
 } from '../core/forward-to-master.ts'
-import { finishCommand } from '../core/progress.ts'
+import { emitFinalSteps } from '../core/progress.ts'
 import { truncateHostList } from './decommission.ts'
 import {
   buildNamedRecord,
@@ -73,7 +73,7 @@ export async function acceptAgents(
 ): Promise<number> {
   const master = findWritableServer(await pollCluster(deps))?.ip
   if (master === undefined)
-    return finishCommand(emit, EXIT_STATUS.indeterminate, progressSteps.create('none-to-accept-at'))
+    return emitFinalSteps(emit, EXIT_STATUS.indeterminate, progressSteps.create('none-to-accept-at'))
   const { pending } = await readEnrollmentStatus(deps, Date.now())
   const matches = createHostMatcher(hostname)
   const matching = pending.filter(
@@ -85,7 +85,7 @@ export async function acceptAgents(
   const unlistedDigest = digest !== undefined && agents.length === 0 ? digest : undefined
   if (unlistedDigest !== undefined) agents.push({ host: hostname, digest: unlistedDigest })
   if (agents.length === 0)
-    return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('nobody-asks', { hostname }))
+    return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('nobody-asks', { hostname }))
   if (!yes) {
     for (const agent of matching.filter(({ known }) => known).slice(0, MAX_PLAN_LINES))
       emit(

@@ -10,7 +10,7 @@ import {
   isMacAddress,
   type LinuxLink,
   parseInterfaces,
-} from '../link/ip-link.ts'
+} from '../link/interface-source.ts'
 import { createVlanByVniLookup, type VlanByVniLookup, vlanTunnelSource } from './vni-map.ts'
 
 const source: TableSource = {

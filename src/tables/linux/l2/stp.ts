@@ -5,7 +5,7 @@ import { stpTable } from '../../l2/stp.ts'
 import { parseJsonObjects } from '../core/json.ts'
 import { getNumber, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
-import { interfaceSource, type LinuxLink, parseInterfaces } from '../link/ip-link.ts'
+import { interfaceSource, type LinuxLink, parseInterfaces } from '../link/interface-source.ts'
 
 /**
  * Queries mstpd, which runs RSTP and MSTP in user space; the kernel then knows only the port states. Only

@@ -3,7 +3,12 @@ import { vlanTable } from '../../l2/vlan.ts'
 import { getNumber } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { bridgeVlanSource, mergeVlanRanges, type PortVlans, parsePortVlans } from '../link/bridge-vlans.ts'
-import { createVlanAwareLookup, interfaceSource, type LinuxLink, parseInterfaces } from '../link/ip-link.ts'
+import {
+  createVlanAwareLookup,
+  interfaceSource,
+  type LinuxLink,
+  parseInterfaces,
+} from '../link/interface-source.ts'
 
 export const linuxVlanTable = defineLinuxTable(vlanTable, {
   sources: [interfaceSource, bridgeVlanSource],

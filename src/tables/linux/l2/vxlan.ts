@@ -6,7 +6,12 @@ import { parseJsonObjects, unexpectedOutputError } from '../core/json.ts'
 import { getNumber, getObjectList, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { bridgeVlanSource, parsePortVlans } from '../link/bridge-vlans.ts'
-import { createVlanAwareLookup, interfaceSource, type LinuxLink, parseInterfaces } from '../link/ip-link.ts'
+import {
+  createVlanAwareLookup,
+  interfaceSource,
+  type LinuxLink,
+  parseInterfaces,
+} from '../link/interface-source.ts'
 import { parseVlanVniRanges, vlanTunnelSource } from './vni-map.ts'
 
 /**

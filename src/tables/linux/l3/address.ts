@@ -2,7 +2,7 @@ import type { Row } from '../../core/table.ts'
 import { addressTable } from '../../l3/address.ts'
 import { getNumber, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
-import { createInterfaceVrfLookup, interfaceSource, parseInterfaces } from '../link/ip-link.ts'
+import { createInterfaceVrfLookup, interfaceSource, parseInterfaces } from '../link/interface-source.ts'
 
 export const linuxAddressTable = defineLinuxTable(addressTable, {
   sources: [interfaceSource],

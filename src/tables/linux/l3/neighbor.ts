@@ -3,7 +3,12 @@ import type { Row } from '../../core/table.ts'
 import { neighborTable } from '../../l3/neighbor.ts'
 import { getString, getStringList } from '../core/json-getters.ts'
 import { defineIncrementalTable, type IncrementalTableSpec } from '../core/linux-table.ts'
-import { createInterfaceVrfLookup, interfaceSource, isMacAddress, parseInterfaces } from '../link/ip-link.ts'
+import {
+  createInterfaceVrfLookup,
+  interfaceSource,
+  isMacAddress,
+  parseInterfaces,
+} from '../link/interface-source.ts'
 
 // `nud all` includes NOARP entries, which is the state of neighbors learned through EVPN.
 const source: TableSource = {

@@ -4,7 +4,7 @@ import type { Row } from '../../core/table.ts'
 import { DISCARD_ROUTE_LABELS, isLoopbackOrLinkLocal, routeTable } from '../../l3/route.ts'
 import { getNumber, getObject, getObjectList, getString, getStringList } from '../core/json-getters.ts'
 import { defineIncrementalTable, type IncrementalTableSpec } from '../core/linux-table.ts'
-import { createRouteTableVrfLookup, interfaceSource, parseInterfaces } from '../link/ip-link.ts'
+import { createRouteTableVrfLookup, interfaceSource, parseInterfaces } from '../link/interface-source.ts'
 import { expandNexthopGroup, indexNexthops, type NexthopObjects, nexthopSource } from './nexthops.ts'
 
 // Dump each family separately, because `table all` otherwise includes MPLS and other non-IP routes. The

@@ -11,7 +11,7 @@ import {
   interfaceSource,
   type LinuxLink,
   parseInterfaces,
-} from './ip-link.ts'
+} from './interface-source.ts'
 
 /** Link kinds that are never treated as ports, whatever the interface is named. */
 const NON_PORT_KINDS = new Set(['bond', 'bridge', 'macvlan', 'vlan', 'vrf', 'vxlan'])

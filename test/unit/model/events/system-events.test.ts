@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { toAgentEvent, toClusterEvent } from '../../../../src/model/events/system-events.ts'
+import { clusterChangeToEvent, toAgentEvent } from '../../../../src/model/events/system-events.ts'
 import type { EventDraft, Row } from '../../../../src/tables/core/table.ts'
 
 const formatEvent = (draft: EventDraft | undefined) =>
@@ -141,7 +141,7 @@ describe('master change events', () => {
     ['only the write gap changes', failover, { ...failover, gapMs: 2200 }, undefined],
     ['the master is unknown', first, {}, undefined],
   ])('%s', (_, before, after, expected) => {
-    expect(formatEvent(toClusterEvent(createChange('master', before, after)))).toBe(expected)
+    expect(formatEvent(clusterChangeToEvent(createChange('master', before, after)))).toBe(expected)
   })
 })
 
@@ -215,7 +215,7 @@ describe('server status events', () => {
     ['the status is unknown', ok, { status: 'unknown', role: 'unknown' }, undefined],
     ['only the role changes', ok, { ...ok, role: 'master' }, undefined],
   ])('%s', (_, before, after, expected) => {
-    expect(formatEvent(toClusterEvent(createChange('server 10.0.0.7', before, after)))).toBe(expected)
+    expect(formatEvent(clusterChangeToEvent(createChange('server 10.0.0.7', before, after)))).toBe(expected)
   })
 })
 
@@ -246,7 +246,7 @@ describe('write availability events', () => {
     ['the row is new', undefined, stopped, undefined],
     ['the row has mistyped fields', { taken: 'yes' }, { taken: 'no' }, undefined],
   ])('%s', (_, before, after, expected) => {
-    expect(formatEvent(toClusterEvent(createChange('writes', before, after)))).toBe(expected)
+    expect(formatEvent(clusterChangeToEvent(createChange('writes', before, after)))).toBe(expected)
   })
 })
 
@@ -272,7 +272,7 @@ describe('pending agent events', () => {
     ['enrolment', asked, quiet, 'INFO CLUSTER: no new host waits any more (over)'],
     ['enrolment', undefined, quiet, undefined],
   ])('%s', (key, before, after, expected) => {
-    expect(formatEvent(toClusterEvent(createChange(key, before as Row, after as Row)))).toBe(expected)
+    expect(formatEvent(clusterChangeToEvent(createChange(key, before as Row, after as Row)))).toBe(expected)
   })
 })
 
@@ -296,7 +296,7 @@ describe('free space events', () => {
     ['disk', low, ok, 'INFO CLUSTER: server 10.0.0.5: disk changed from low to ok (40 % used) (over)'],
     ['disk', low, { ...low, detail: '93 % used' }, undefined],
   ])('%s %j %j', (kind, before, after, expected) => {
-    expect(formatEvent(toClusterEvent(createChange(`${kind} 10.0.0.5`, before, after)))).toBe(expected)
+    expect(formatEvent(clusterChangeToEvent(createChange(`${kind} 10.0.0.5`, before, after)))).toBe(expected)
   })
 })
 
@@ -322,7 +322,7 @@ it('produces a single printable line or no event for any row contents', () => {
   const row = fc.option(fc.dictionary(field, value) as fc.Arbitrary<Row>, { nil: undefined })
   fc.assert(
     fc.property(key, row, row, (name, before, after) => {
-      for (const draft of [toAgentEvent, toClusterEvent]) {
+      for (const draft of [toAgentEvent, clusterChangeToEvent]) {
         const event = draft(createChange(name, before, after))
         if (!event) continue
         expect(event.message).not.toMatch(/[\x00-\x1f\x7f-\x9f]/)
@@ -340,7 +340,7 @@ it('classifies a status by its code, or by its text in a row from an older versi
     ...(code === undefined ? {} : { code }),
   })
   const describeChange = (before: Row, after: Row) =>
-    formatEvent(toClusterEvent(createChange('server 10.0.0.7', before, after)))
+    formatEvent(clusterChangeToEvent(createChange('server 10.0.0.7', before, after)))
   expect(describeChange(row('ok'), row('ok', 'ok'))).toBe(undefined)
   expect(describeChange(row('ok', 'ok'), row('loads its data', 'loading'))).toBe(
     'WARNING CLUSTER: replica 10.0.0.7: status changed from ok to loads its data',

@@ -11,7 +11,7 @@ import { type EmitProgress, progressSteps } from '../../../../../src/model/messa
 import { unreachableReasons } from '../../../../../src/model/messages/unreachable-reasons.ts'
 import { EXIT_LINE_PREFIX } from '../../../../../src/model/protocol/local-api.ts'
 import { cancelPendingChanges } from '../../../../../src/server/api/cluster/cancel-changes.ts'
-import { resetClusterSentinels } from '../../../../../src/server/api/cluster/reset-sentinels.ts'
+import { resetClusterSentinels } from '../../../../../src/server/api/cluster/reset-cluster.ts'
 import { stepDownAsMaster } from '../../../../../src/server/api/cluster/step-down.ts'
 import { ProgressReporter } from '../../../../../src/server/api/core/progress.ts'
 import { type AdminApiDeps, createAdminApi } from '../../../../../src/server/api/routes.ts'

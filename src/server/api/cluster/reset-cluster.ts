@@ -10,7 +10,7 @@ import {
 } from '../../control/decide/cluster-facts.ts'
 import { pollCluster, pollClusterFor } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
-import { finishCommand } from '../core/progress.ts'
+import { emitFinalSteps } from '../core/progress.ts'
 
 interface ResetDeps extends AdminCommandDeps {
   renewSentinel(master: string, epoch: number): Promise<void>
@@ -31,7 +31,7 @@ export async function resetClusterSentinels(
   emit: EmitProgress,
 ): Promise<number> {
   const { desired } = deps.state
-  if (!desired?.formed) return finishCommand(emit, EXIT_STATUS.negative, progressSteps.create('no-cluster'))
+  if (!desired?.formed) return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('no-cluster'))
   const members = collectMemberReports(await pollCluster(deps))
   const masters = listMasters(members)
   const sentinelMaster = findSentinelMaster(members)?.ip
