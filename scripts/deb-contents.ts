@@ -156,8 +156,8 @@ function stageServer(staging: string, { root, version }: Build): void {
   put(staging, `${LIB}/step-down`, stepDown, 0o755)
   for (const file of readdirSync(join(root, 'dist/web')))
     put(staging, `${LIB}/web/${file}`, readFileSync(join(root, 'dist/web', file)))
-  const licence = readFileSync(join(root, 'node_modules/preact/LICENSE'))
-  put(staging, 'usr/share/doc/netq-ts/preact-license.gz', gzip(licence))
+  const license = readFileSync(join(root, 'node_modules/preact/LICENSE'))
+  put(staging, 'usr/share/doc/netq-ts/preact-license.gz', gzip(license))
   put(staging, 'etc/pam.d/netq', readFileSync(join(root, 'packaging/netq-ts/pam')))
   put(staging, 'usr/sbin/cts-backup', readFileSync(join(root, 'packaging/netq-ts/cts-backup')), 0o755)
 }

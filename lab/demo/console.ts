@@ -3,7 +3,7 @@ import { CONSOLE_PORT } from '../../src/model/protocol/console-api.ts'
 import type { LabCluster } from '../cluster/cluster.ts'
 import { installFakePam } from '../cluster/fake-pam.ts'
 
-/** The one account that exists on every machine and may administer, whoever runs the demo. */
+/** The one account that exists on every machine and may administer, even in an unprivileged demo. */
 const USER = 'root'
 const PASSWORD_BYTES = 10
 
