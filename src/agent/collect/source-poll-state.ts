@@ -78,7 +78,7 @@ export class SourcePollState {
       this.status = this.wasInstalled ? 'missing' : 'absent'
       this.output = undefined
       if (this.wasInstalled) {
-        this.problem = `${program} is no longer installed (if this is intended, run: netq config restart agent)`
+        this.problem = `${program} was removed; if intended, run: netq config restart agent`
         log.warn(`${this.problem}; keeping the previous data`)
       } else log.warn(`${program} is not installed; its data is not collected`)
       return

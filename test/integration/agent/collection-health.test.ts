@@ -217,7 +217,7 @@ test('a program that disappears makes its table unreadable until the agent is re
   const agent = start()
   await expect.poll(() => text(), FAST_POLL).toMatch(/^Matching bgp records:\n/)
   rmSync(vtysh)
-  await expect.poll(() => text(), FAST_POLL).toContain('is no longer installed')
+  await expect.poll(() => text(), FAST_POLL).toContain('was removed; if intended')
   expect(await text()).toContain('Matching bgp records:')
   await agent.stop()
   start()

@@ -130,7 +130,7 @@ it('keeps the rows of a program that disappears, and marks the table unreadable 
   rmSync(argv[0]!)
   await expect
     .poll(() => collector.unreadable.port?.why, FAST_POLL)
-    .toBe(`${argv[0]} is no longer installed (if this is intended, run: netq config restart agent)`)
+    .toBe(`${argv[0]} was removed; if intended, run: netq config restart agent`)
   expect(last('port')).toEqual([{ name: 'swp1', size: 1 }])
   const before = snapshots.length
   programs.write('ports', 'echo swp1 1')
@@ -154,7 +154,7 @@ it("distinguishes a script's subject that was never installed from one that disa
   rmSync(programs.path('lldpcli'))
   await expect
     .poll(() => collector.unreadable.lldp?.why, FAST_POLL)
-    .toMatch(/^lldpcli is no longer installed/)
+    .toMatch(/^lldpcli was removed; if intended/)
   expect(last('lldp')).toHaveLength(1)
 })
 
