@@ -14,6 +14,8 @@ export interface ConfiguredNode {
 export interface FabricFault {
   readonly name: string
   readonly summary: string
+  /** A node and target on which the fault works in a fabric of the default size. */
+  readonly example: string
   /**
    * Lists where the fault can be injected on a node: ports or addresses, `node` for the node itself, or
    * nothing.
@@ -85,6 +87,7 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'link-down',
     summary: 'a port is shut down',
+    example: 'leaf01 swp51',
     targets: fabricPorts,
     begin: (port) => `ip link set ${port} down`,
     heal: (port) => `ip link set ${port} up`,
@@ -92,6 +95,7 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'link-flap',
     summary: 'a port flaps five times',
+    example: 'leaf01 swp51',
     targets: fabricPorts,
     begin: (port) =>
       `for i in 1 2 3 4 5; do ip link set ${port} down; sleep 0.2; ip link set ${port} up; sleep 0.2; done`,
@@ -100,6 +104,7 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'mtu',
     summary: 'MTU mismatch on a link',
+    example: 'leaf01 swp51',
     targets: fabricPorts,
     begin: (port) => `ip link set ${port} mtu 1400`,
     heal: (port) => `ip link set ${port} mtu 1500`,
@@ -107,6 +112,7 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'vlan',
     summary: 'a server port is in the wrong VLAN',
+    example: 'leaf01 swp1',
     targets: ({ configuration }) => extractMatches(configuration.ip, /^link set (swp\d+) master br[12]0$/),
     begin: (port) =>
       `sed -n 's/^link set ${port} master br10$/link set ${port} master br20/p; t; s/^link set ${port} master br20$/link set ${port} master br10/p' /etc/lab/ip | ip -batch -`,
@@ -115,6 +121,7 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'bgp-shutdown',
     summary: 'a BGP session is shut down on one side',
+    example: 'leaf03 swp52',
     targets: (self) => bgpNeighbors(self, /^ neighbor (swp\d+|[\d.]+) (?:interface|remote-as) /),
     begin: (peer) => inBgp(`neighbor ${peer} shutdown`),
     heal: (peer) => inBgp(`no neighbor ${peer} shutdown`),
@@ -122,6 +129,7 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'bgp-asn',
     summary: 'a BGP neighbor is configured with the wrong ASN',
+    example: 'exit01 10.1.1.3',
     targets: (self) => bgpNeighbors(self, /^ neighbor ([\d.]+) remote-as /),
     begin: (peer) => inBgp(`neighbor ${peer} remote-as 64999`),
     heal: (peer) => inBgp(`$(grep 'neighbor ${peer} remote-as' /etc/lab/frr.conf)`),
@@ -129,6 +137,7 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'ospf-hello',
     summary: 'OSPF hello interval mismatch',
+    example: 'leaf03 swp49',
     targets: ospfPorts,
     begin: (port) => configure(`interface ${port}`, 'ip ospf hello-interval 5'),
     heal: (port) => configure(`interface ${port}`, 'no ip ospf hello-interval'),
@@ -136,13 +145,15 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'ospf-type',
     summary: 'OSPF network type mismatch (broadcast and point-to-point)',
+    example: 'leaf03 swp49',
     targets: ospfPorts,
     begin: (port) => configure(`interface ${port}`, 'ip ospf network broadcast'),
     heal: (port) => configure(`interface ${port}`, 'ip ospf network point-to-point'),
   },
   {
     name: 'ospf-area',
-    summary: 'OSPF area mismatch',
+    summary: 'OSPF area mismatch (ospf scenario only)',
+    example: 'leaf01 swp49',
     // ospfd rejects per-interface areas when areas are assigned with `network`.
     targets: (self) => (self.configuration.frr?.text.includes(' ip ospf area ') ? ospfPorts(self) : []),
     begin: (port) => configure(`interface ${port}`, 'no ip ospf area', 'ip ospf area 1'),
@@ -151,6 +162,7 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'ospf-router-id',
     summary: 'duplicate OSPF router ID',
+    example: 'leaf03 10.0.0.6',
     targets: otherRouters,
     begin: (id) => inOspf(`ospf router-id ${id}`),
     heal: () => inOspf(`$(grep '^ ospf router-id' /etc/lab/frr.conf)`),
@@ -158,6 +170,7 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'address',
     summary: 'duplicate IP address on two servers',
+    example: 'server02 172.16.20.104',
     targets: listSubnetPeers,
     begin: (address) => `ip addr add ${address}/24 dev eth1`,
     heal: (address) => `ip addr del ${address}/24 dev eth1 2>/dev/null || :`,
@@ -165,6 +178,7 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'mac-misplaced',
     summary: 'remote MAC entries point to a nonexistent VTEP',
+    example: 'leaf02 vni20',
     targets: ({ configuration }) => extractMatches(configuration.ip, /^link add (vni[12]0) /),
     begin: (port) =>
       `bridge fdb show dev ${port} |
@@ -177,6 +191,7 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'vni-map',
     summary: 'the VLAN-to-VNI mapping is swapped on one leaf',
+    example: 'leaf01',
     targets: ({ configuration }) => (configuration.ip.includes('link set vni10 master br10') ? ['node'] : []),
     begin: () => bridgeVnis('s/br10$/br20/; t; s/br20$/br10/'),
     heal: () => bridgeVnis(''),
@@ -184,6 +199,7 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'flooding-off',
     summary: 'BUM flooding is disabled on one leaf',
+    example: 'leaf02',
     targets: (self) => (self.node.role === 'leaf' ? speaksBgp(self) : []),
     begin: () => inBgp('address-family l2vpn evpn', 'flooding disable'),
     heal: () => inBgp('address-family l2vpn evpn', 'flooding head-end-replication'),
@@ -191,6 +207,7 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'route-missing',
     summary: 'a router stops advertising its loopback',
+    example: 'leaf02',
     targets: speaksBgp,
     begin: () => inIpv4('no redistribute connected'),
     heal: () => inIpv4(`$(grep -m 1 'redistribute connected' /etc/lab/frr.conf)`),
@@ -198,6 +215,7 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'blackhole',
     summary: 'blackhole route for the loopback of another router',
+    example: 'spine01 10.0.0.5',
     targets: (self) =>
       isRouter(self)
         ? self.others.flatMap(({ ip }) => extractMatches(ip, /^addr add (10\.0\.0\.\d+)\/32 dev lo$/))
@@ -208,6 +226,7 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'ntp-stopped',
     summary: 'the NTP daemon is stopped',
+    example: 'server01',
     targets: ({ hasNtp }) => (hasNtp ? ['node'] : []),
     begin: () => `kill $(cat ${CHRONYD}) && while [ -e ${CHRONYD} ]; do sleep 0.1; done`,
     heal: () => `[ -e ${CHRONYD} ] || sh /etc/lab/ntp`,
@@ -215,6 +234,7 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'agent-killed',
     summary: 'netq-agent is killed and not restarted',
+    example: 'spine02',
     targets: anyNode,
     begin: () => `kill -KILL ${AGENT}`,
     heal: () => 'sh /etc/lab/agent',
@@ -222,6 +242,7 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'bgpd-stopped',
     summary: 'bgpd hangs',
+    example: 'leaf01',
     targets: speaksBgp,
     begin: () => `kill -STOP ${BGPD}`,
     heal: () => `kill -CONT ${BGPD}`,
@@ -229,6 +250,7 @@ export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'bgpd-killed',
     summary: 'bgpd is killed; watchfrr restarts it, with backoff',
+    example: 'leaf01',
     targets: speaksBgp,
     begin: () => `kill -KILL ${BGPD}`,
     // Pause watchfrr and let a restart in progress finish: two concurrent restarts would kill each other's

@@ -52,9 +52,11 @@ export async function runFaultCommand([
 ]: readonly string[]): Promise<number> {
   const fault = fabricFaults.find((one) => one.name === name)
   if (!fault || node === undefined || (action !== 'begin' && action !== 'heal')) {
-    const lines = fabricFaults.map(({ name, summary }) => `  ${name.padEnd(13)} ${summary}\n`)
+    const lines = fabricFaults.map(
+      ({ name, example, summary }) => `  ${`${name} ${example}`.padEnd(31)} ${summary}\n`,
+    )
     process.stdout.write(
-      `Usage: fault begin|heal <fault> <node> [<port, address or neighbor>]\n${lines.join('')}`,
+      `Usage: fault begin|heal <fault> <node> [<port, address or neighbor>]\nFaults, each with an example target:\n${lines.join('')}`,
     )
     return 2
   }

@@ -130,7 +130,7 @@ export const progressSteps = defineCatalog({
   ),
   'takes-place': defineMessage({ ...server, of: safeNameSchema }, (f) => `${f.server} replaces ${f.of}.`),
   'keeps-data': serverMessage(
-    (f) => `${f.server} has its own data, which will be archived in var/lib/cts/archive.`,
+    (f) => `${f.server} has its own data, which will be archived in /var/lib/cts/archive.`,
   ),
   'order-only': defineMessage(
     { master: safeNameSchema },
@@ -277,7 +277,7 @@ export const progressSteps = defineCatalog({
   'become-single': defineMessage(
     { servers: nameListSchema },
     (f) =>
-      `${joinAnd(f.servers)} become empty standalone servers; their data is archived in var/lib/cts/archive.`,
+      `${joinAnd(f.servers)} become empty standalone servers; their data is archived in /var/lib/cts/archive.`,
   ),
   'learns-later': serverMessage(
     (f) => `${f.server} is unreachable and will apply the change when it returns.`,
@@ -421,7 +421,7 @@ export const progressSteps = defineCatalog({
   replaces: defineMessage(
     { batches: numberFactSchema, servers: nameListSchema },
     (f) =>
-      `The restore replaces the current data (${pluralize(f.batches, 'batch', 'batches')}), which will be archived in var/lib/cts/archive on ${f.servers.join(', ')}.`,
+      `The restore replaces the current data (${pluralize(f.batches, 'batch', 'batches')}), which will be archived in /var/lib/cts/archive on ${f.servers.join(', ')}.`,
   ),
   'agents-wait': fixedMessage(
     'Agents pause during the restore, then resend their spooled changes and their full state. Changes that are no longer spooled are recorded as a gap.',

@@ -27,6 +27,18 @@ describe('lab fabric', () => {
     expect(idle.map(({ name }) => name)).toEqual([])
   })
 
+  it.each(fabricFaults)(
+    'lists a valid example target for the fault $name',
+    ({ example, summary, targets }) => {
+      const scenario = scenarios.find(({ name }) => summary.includes(`${name} scenario only`)) ?? scenarios[0]
+      const [name, target = 'node'] = example.split(' ')
+      const self = new FabricNetwork(scenario, DEFAULT_SIZES, '/nowhere').configured.find(
+        ({ node }) => node.name === name,
+      )
+      expect(targets({ ...self!, hasNtp: true })).toContain(target)
+    },
+  )
+
   it('parses the scenario and the node counts', () => {
     expect(parseOptions([])).toMatchObject({ sizes: DEFAULT_SIZES, bare: false, faults: undefined })
     expect(parseOptions(['ospf', '--leaves', '2', '--bare'])).toMatchObject({
