@@ -208,7 +208,7 @@ describe('on a standalone server', () => {
       join(earlier, 'redis-server'),
       [
         '#!/bin/sh',
-        'for word; do shift; case $word in */s) word=$word.elsewhere ;; esac; set -- "$@" "$word"; done',
+        'for word; do shift; case $word in s) word=$word.elsewhere ;; esac; set -- "$@" "$word"; done',
         `PATH=${process.env.PATH} exec redis-server "$@"`,
       ].join('\n'),
       { mode: 0o755 },
