@@ -46,18 +46,19 @@ async function expectEqual(): Promise<void> {
   const generated = [...hosts.made].sort()
   for (const server of rig.cluster.servers) {
     const { name, paths } = server
-    let points: string[] = []
+    // Values are polled as well as the count: InfluxDB does not isolate a query from a write in progress.
     await until(`${name} holds all samples`, async () => {
-      points = await readSamples(server)
+      const points = await readSamples(server)
       if (points.length !== generated.length) {
         const logs = [paths.logs['netq-stats-pushd'], paths.logs['netq-influxdb']].map((log) =>
           readFileSync(log, 'utf8').slice(-1500),
         )
         throw new Error(`${points.length} of ${generated.length}; logs: ${logs.join('\n')}`)
       }
+      const differences = points.flatMap((point, i) => (point === generated[i] ? [] : [[point, generated[i]]]))
+      expect(differences.slice(0, 5), `${name} differs in ${differences.length} samples`).toEqual([])
       return true
     })
-    expect(points.join('\n') === generated.join('\n'), `${name} holds what was sampled`).toBe(true)
   }
   hosts.resume()
 }
