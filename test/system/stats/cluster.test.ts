@@ -55,7 +55,9 @@ async function expectEqual(): Promise<void> {
         )
         throw new Error(`${points.length} of ${generated.length}; logs: ${logs.join('\n')}`)
       }
-      const differences = points.flatMap((point, i) => (point === generated[i] ? [] : [[point, generated[i]]]))
+      const differences = points.flatMap((point, i) =>
+        point === generated[i] ? [] : [[point, generated[i]]],
+      )
       expect(differences.slice(0, 5), `${name} differs in ${differences.length} samples`).toEqual([])
       return true
     })
