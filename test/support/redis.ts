@@ -34,7 +34,7 @@ export async function startStore() {
   const config = join(root, 'redis.conf')
   writeFileSync(
     config,
-    formatRedisConfig(paths, secrets, 'none', { address, follow: 'nobody', member: false, onlyTls: false }),
+    formatRedisConfig(paths, secrets, 'none', { address, follow: 'none', member: false, onlyTls: false }),
   )
   const run = () => spawn('redis-server', [config], { stdio: 'ignore' })
   let child = run()

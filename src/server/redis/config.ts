@@ -87,7 +87,7 @@ export interface RedisConfigParams {
   /** Undefined for a standalone server without an address, which listens on all interfaces. */
   readonly address: string | undefined
   /** Redis always starts as a replica; a master is promoted once it is up. */
-  readonly follow: 'nobody' | { readonly ip: string }
+  readonly follow: 'none' | { readonly ip: string }
   readonly member: boolean
   /** Refuse clear-text connections. */
   readonly onlyTls: boolean
@@ -158,7 +158,7 @@ function formatRedisSettings(
     `masterauth ${secrets.replica}`,
     ...buildRedisAcl(secrets, admin).map((user) => `user ${user}`),
   ]
-  if (follow === 'nobody') lines.push(`replicaof ${FENCED_MASTER_ADDRESS.ip} ${FENCED_MASTER_ADDRESS.port}`)
+  if (follow === 'none') lines.push(`replicaof ${FENCED_MASTER_ADDRESS.ip} ${FENCED_MASTER_ADDRESS.port}`)
   else lines.push(`replicaof ${follow.ip} ${REDIS_PORT}`)
   return `${lines.join('\n')}\n`
 }
@@ -169,7 +169,7 @@ const REDIS_CONFIG_HASH = formatConfigHash(
     resolvePaths('/'),
     deriveSecrets(''),
     '',
-    { address: undefined, follow: 'nobody', member: false, onlyTls: false },
+    { address: undefined, follow: 'none', member: false, onlyTls: false },
     0,
   ),
   'netq-redis.service',

@@ -33,7 +33,7 @@ export class RedisLauncher {
     }
     this.failedLoads++
     this.startedAt = now
-    const follow: RedisConfigParams['follow'] = as === 'fenced' ? 'nobody' : { ip: as.replicaOf }
+    const follow: RedisConfigParams['follow'] = as === 'fenced' ? 'none' : { ip: as.replicaOf }
     const options = { address, follow, member: state.desired?.formed === true, onlyTls }
     ensureServiceLogFile(paths, paths.logs.redis)
     const limit = await this.deps.services.memoryLimit?.('redis')

@@ -141,13 +141,13 @@ test("passes each member request to its handler, with the caller's address", asy
 })
 
 test('rejects a client with no certificate, a different certificate, or an unlisted address', async () => {
-  const nobody = new PinnedHttpsClient({ localAddress: b, connectMs: 5000, maxKeepAliveSockets: 0 })
-  expect(await send('/v1/join', {}, nobody)).toMatchObject({
+  const anonymous = new PinnedHttpsClient({ localAddress: b, connectMs: 5000, maxKeepAliveSockets: 0 })
+  expect(await send('/v1/join', {}, anonymous)).toMatchObject({
     status: 403,
     code: 'no-certificate',
     text: `${b} presented no certificate`,
   })
-  nobody.close()
+  anonymous.close()
   state.setPin(b, serverIdentity.fingerprint)
   expect(await send('/v1/join', {})).toMatchObject({
     status: 403,

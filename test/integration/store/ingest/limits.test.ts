@@ -45,8 +45,8 @@ async function createAgent(host: string) {
     return `${(reply as string[])[0]} ${lastSeq}`
   }
 }
-const put = (key: string, row = '{}', table = 'made-up') => batchLineEncoders.put(table, key, row)
-const del = (key: string) => batchLineEncoders.delete('made-up', key)
+const put = (key: string, row = '{}', table = 'example') => batchLineEncoders.put(table, key, row)
+const del = (key: string) => batchLineEncoders.delete('example', key)
 const readUsage = () => store.admin.hmget(keys.agent('leaf01'), 'rows', 'size')
 
 test('the row limit blocks new rows, allows updates, and is relieved by deletions', async () => {
@@ -162,7 +162,7 @@ test("decommissioning resets a host's usage", async () => {
   expect(await push([put('a')])).toBe('OK 1')
   expect(await push([put('b')])).toMatch(/^LIMITED rows/)
   await store.admin.hset(keys.agent('leaf01'), 'seen', Date.now() - 120_000)
-  await store.admin.call('FCALL', 'netq_decommission', 0, 'leaf01', 'made-up')
+  await store.admin.call('FCALL', 'netq_decommission', 0, 'leaf01', 'example')
   const again = await createAgent('leaf01')
   expect(await again([put('b')])).toBe('OK 1')
 })
@@ -175,7 +175,7 @@ test('large full syncs end one at a time, without blocking other batches', async
     await createAgent('leaf03'),
   ]
   const rows = (nth: number) => Array.from({ length: 1000 }, (_, i) => put(`${nth}.${i}`))
-  const del = [batchLineEncoders.beginSync('made-up'), batchLineEncoders.endSync('made-up')]
+  const del = [batchLineEncoders.beginSync('example'), batchLineEncoders.endSync('example')]
   for (let nth = 0; nth < 150; nth++) await large(rows(nth))
   await larger(rows(0))
   await larger([put('a')])
@@ -194,17 +194,17 @@ test('large full syncs end one at a time, without blocking other batches', async
 test('rows added and deleted during a full sync do not accumulate in the sync set', async () => {
   const push = await createAgent('leaf01')
   await push([put('old')])
-  await push([batchLineEncoders.beginSync('made-up')])
-  for (let i = 0; i < 5; i++) await push([batchLineEncoders.syncRow('made-up', `k${i}`, '{}'), del(`k${i}`)])
-  expect(await store.admin.scard(`${store.secrets.prefix}d:sync:made-up:leaf01`)).toBeLessThan(2)
+  await push([batchLineEncoders.beginSync('example')])
+  for (let i = 0; i < 5; i++) await push([batchLineEncoders.syncRow('example', `k${i}`, '{}'), del(`k${i}`)])
+  expect(await store.admin.scard(`${store.secrets.prefix}d:sync:example:leaf01`)).toBeLessThan(2)
   // A row that is deleted and synced again is kept.
   await push([
-    batchLineEncoders.syncRow('made-up', 'a', '{}'),
+    batchLineEncoders.syncRow('example', 'a', '{}'),
     del('a'),
-    batchLineEncoders.syncRow('made-up', 'a', '{}'),
-    batchLineEncoders.endSync('made-up'),
+    batchLineEncoders.syncRow('example', 'a', '{}'),
+    batchLineEncoders.endSync('example'),
   ])
-  expect(await store.admin.hkeys(keys.state('made-up', 'leaf01'))).toEqual(['a'])
+  expect(await store.admin.hkeys(keys.state('example', 'leaf01'))).toEqual(['a'])
 })
 
 test('a throttled agent gets a readable reason and a retry delay', async () => {

@@ -32,7 +32,7 @@ const model = fc.record({
   hosts: fc.array(
     fc.record({
       at: fc.constantFrom(...nodes),
-      believed: fc.array(fc.option(fc.constantFrom(...nodes)), { minLength: NODES, maxLength: NODES }),
+      learnedAt: fc.array(fc.option(fc.constantFrom(...nodes)), { minLength: NODES, maxLength: NODES }),
     }),
     { maxLength: 3 },
   ),
@@ -83,8 +83,8 @@ function buildNetwork(random: Model): FakeNetwork {
 
 const toMac = (host: number) => `02:00:00:00:01:0${host}`
 /** A node is always right about its local hosts, but may be wrong about remote ones. */
-const getFdbLocation = ({ at, believed }: Model['hosts'][number], node: number) =>
-  at === node ? node : believed[node] === node ? undefined : (believed[node] ?? undefined)
+const getFdbLocation = ({ at, learnedAt }: Model['hosts'][number], node: number) =>
+  at === node ? node : learnedAt[node] === node ? undefined : (learnedAt[node] ?? undefined)
 
 /** The oracle: true if the first node should fail because of the second. */
 type Oracle = (random: Model, local: number, remote: number) => boolean
