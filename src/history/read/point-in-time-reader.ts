@@ -1,12 +1,16 @@
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../model/events/system-events.ts'
 import type {
   AgentRecord,
   MissingRowsCallback,
+  RowPage,
+  ScanOptions,
   StoreHealth,
   StoreReader,
 } from '../../model/queries/store-reader.ts'
 import type { ValidationStatus } from '../../model/settings/scheduled-validation.ts'
 import { BoundedRowBuffer } from '../../store/read/row-buffer.ts'
+import { toRowPages } from '../../store/read/row-pages.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle, queryableTableTitles } from '../../tables/index.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
@@ -68,6 +72,18 @@ export class PointInTimeReader implements StoreReader {
           if (isWanted(key)) buffer.add(host, table, stored)
     })
     return buffer.collect(hostnames)
+  }
+
+  async *scan(
+    tables: readonly string[],
+    hostnames: readonly string[],
+    options: ScanOptions = {},
+  ): AsyncGenerator<RowPage> {
+    for (const host of hostnames) {
+      for (const table of tables)
+        yield* toRowPages(host, table, readStateAt(this.db, host, table, this.at), options)
+      await yieldToEventLoop()
+    }
   }
 
   async health(): Promise<StoreHealth> {

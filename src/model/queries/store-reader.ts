@@ -85,6 +85,22 @@ export interface HistoryGap {
 /** Reports omitted data: `no-row` for each invalid row, `no-room` for a host that exceeds the size limit. */
 export type MissingRowsCallback = (hostname: string, reason: 'no-row' | 'no-room') => void
 
+/** Some rows of one table of one host, in no particular order. Never empty. */
+export interface RowPage {
+  readonly hostname: string
+  readonly table: string
+  readonly rows: readonly StoredRow[]
+}
+
+export interface ScanOptions {
+  /** Selects rows by key. Other rows are not parsed, and usually not even fetched. */
+  readonly isWanted?: ((key: string, table: string) => boolean) | undefined
+  /** Selects rows by their JSON text. Other rows are not parsed. */
+  readonly isWantedText?: ((json: string, table: string) => boolean) | undefined
+  /** Called with `no-row` for each selected row that is invalid. */
+  readonly onMissing?: MissingRowsCallback | undefined
+}
+
 /** Read access to the network state, for queries. Methods reject if the store is unavailable. */
 export interface StoreReader {
   /** Returns the agents whose hostnames match, or all agents. */
@@ -101,6 +117,11 @@ export interface StoreReader {
     onMissing?: MissingRowsCallback,
     isWanted?: (key: string) => boolean,
   ): Promise<StoredRow[][]>
+  /**
+   * Yields all rows in pages, with no size limit and in bounded memory: host by host and, within a host,
+   * table by table, both in the given order. A row that exists throughout the scan appears exactly once.
+   */
+  scan(tables: readonly string[], hostnames: readonly string[], options?: ScanOptions): AsyncIterable<RowPage>
   health(): Promise<StoreHealth>
   /** Returns up to 1,000 delivery records, newest first. */
   notifications(): Promise<DeliveryRecord[]>

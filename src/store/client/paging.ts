@@ -33,10 +33,10 @@ export class AdaptivePageSize {
 }
 
 /**
- * Redis blocks all other clients, including Sentinels and replicas, while it serves a page. 5,000 rows of 200
- * bytes take about 3 ms; any host on the network can push 250,000.
+ * Redis blocks all other clients, including Sentinels and replicas, while it serves a page. 1,000 rows of 200
+ * bytes take about 1 ms; any host on the network can push 250,000.
  */
-const MAX_SCAN_COUNT = 5000
+const MAX_SCAN_COUNT = 1000
 /** Start small, because each row may be a megabyte. */
 const INITIAL_SCAN_COUNT = 4
 
@@ -44,7 +44,14 @@ const INITIAL_SCAN_COUNT = 4
  * Iterates over a hash in pages, so that Redis can serve other clients in between. A field that exists
  * throughout the scan is yielded exactly once.
  */
-export async function* scanHash(redis: Redis, key: string): AsyncGenerator<readonly [string, string]> {
+export async function* scanHash(redis: Redis, key: string): AsyncGenerator<HashEntry> {
+  for await (const page of scanHashPages(redis, key)) yield* page
+}
+
+type HashEntry = readonly [field: string, value: string]
+
+/** Like `scanHash`, but yields whole pages. */
+export async function* scanHashPages(redis: Redis, key: string): AsyncGenerator<readonly HashEntry[]> {
   const pageSize = new AdaptivePageSize(MAX_SCAN_COUNT, INITIAL_SCAN_COUNT)
   // HSCAN may return a field twice if the hash is resized during the scan.
   const seen = new Set<string>()
@@ -56,10 +63,6 @@ export async function* scanHash(redis: Redis, key: string): AsyncGenerator<reado
   }
   do {
     const { entries } = await pageSize.read(read, ([, value]) => value.length)
-    for (const entry of entries) {
-      if (seen.has(entry[0])) continue
-      seen.add(entry[0])
-      yield entry
-    }
+    yield entries.filter(([field]) => seen.size < seen.add(field).size)
   } while (cursor !== '0')
 }

@@ -1,7 +1,5 @@
-import type { ChainableCommander } from 'ioredis'
 import type { DeliveryRecord } from '../../model/events/notifications.ts'
 import { parseQuotaReason } from '../../model/messages/quota-reasons.ts'
-import { parseStoredRowText } from '../../model/protocol/batch.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import { resolveProtocolVersion } from '../../model/protocol/version.ts'
 import type {
@@ -9,6 +7,8 @@ import type {
   AgentReportedInfo,
   CollectionFailure,
   MissingRowsCallback,
+  RowPage,
+  ScanOptions,
   StoreHealth,
   StoreReader,
 } from '../../model/queries/store-reader.ts'
@@ -18,17 +18,12 @@ import type { StoredRow } from '../../tables/core/table.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { requireSupportedStoreFormat } from '../client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../client/local-connection.ts'
-import { scanHash } from '../client/paging.ts'
 import { readValidationResults } from '../settings/read.ts'
 import { BoundedRowBuffer } from './row-buffer.ts'
+import { toRowPages } from './row-pages.ts'
 import { parseUntrustedObject } from './stored-row.ts'
+import { measureTables, readTables, runPipelined, scanTables, type TableLocation } from './table-scan.ts'
 
-/** Bounds memory use without adding significant round trips. */
-const MAX_PIPELINE_COMMANDS = 100
-/** The table bytes read in one pipeline: about 5,000 typical rows, which block Redis for about 3 ms. */
-const MAX_PIPELINE_BYTES = 1_500_000
-/** Rows that MEMORY USAGE samples per table. Most tables have fewer, and are measured exactly. */
-const MEMORY_USAGE_SAMPLES = 500
 /** Assumed for agents that do not report their heartbeat interval. */
 const DEFAULT_HEARTBEAT_MS = 30_000
 const MAX_NOTIFICATIONS = 1000
@@ -48,7 +43,7 @@ export class LocalStoreReader implements StoreReader {
   async agents(matches: (hostname: string) => boolean = () => true): Promise<AgentRecord[]> {
     const { redis, keys } = await this.getHandle()
     const hosts = (await redis.smembers(keys.hosts)).filter(matches).sort()
-    const records = await this.runPipelined<string, Record<string, string>>(hosts, (pipeline, host) =>
+    const records = await runPipelined<string, Record<string, string>>(redis, hosts, (pipeline, host) =>
       pipeline.hgetall(keys.agent(host)),
     )
     return hosts.map((host, i) => parseAgentRecord(host, records[i]!))
@@ -65,33 +60,34 @@ export class LocalStoreReader implements StoreReader {
     onMissing?: MissingRowsCallback,
     isWanted?: (key: string) => boolean,
   ): Promise<StoredRow[][]> {
-    const { redis, keys } = await this.getHandle()
-    const locations = hostnames.flatMap((host) =>
-      tables.map((name, table) => ({ host, table, key: keys.state(name, host) })),
-    )
-    const sizes = await this.runPipelined<TableLocation, number | null>(locations, (pipeline, { key }) =>
-      pipeline.memory('USAGE', key, 'SAMPLES', MEMORY_USAGE_SAMPLES),
-    )
+    const handle = await this.getHandle()
+    const sized = await measureTables(handle, listLocations(tables, hostnames))
+    const totals = new Map<string, number>()
+    for (const { hostname, bytes } of sized) totals.set(hostname, (totals.get(hostname) ?? 0) + bytes)
+    // Small hosts come first, so that the largest hosts are the ones dropped when the buffer fills.
+    const pending = sized
+      .filter(({ bytes }) => bytes > 0)
+      .sort((a, b) => totals.get(a.hostname)! - totals.get(b.hostname)!)
     const buffer = new BoundedRowBuffer(tables.length, onMissing)
-    const sized = locations.map((location, i) => ({ ...location, bytes: sizes[i] ?? 0 }))
-    for (const batch of groupIntoBatches(sized)) {
-      const [first] = batch as [SizedTable]
-      // Hosts are sorted by size, so these are larger than the one that was already dropped.
-      if (buffer.isFull) for (const { host } of batch) buffer.skipHost(host)
-      else if (first.bytes > MAX_PIPELINE_BYTES)
-        for await (const [key, text] of scanHash(redis, first.key)) {
-          if (isWanted?.(key) !== false) buffer.add(first.host, first.table, parseStoredRowText(text))
-          if (buffer.isFull) break
-        }
-      else {
-        const texts = isWanted
-          ? this.readMatchingRows(batch, isWanted)
-          : this.runPipelined<TableLocation, string[]>(batch, (pipeline, { key }) => pipeline.hvals(key))
-        for (const [i, values] of (await texts).entries())
-          for (const text of values) buffer.add(batch[i]!.host, batch[i]!.table, parseStoredRowText(text))
-      }
+    for await (const { hostname, table, entries } of readTables(handle, pending, isWanted)) {
+      for (const [, stored] of entries) buffer.add(hostname, tables.indexOf(table), stored)
+      if (!buffer.isFull) continue
+      const position = pending.findIndex((other) => other.hostname === hostname && other.table === table)
+      for (const unread of pending.slice(position)) buffer.skipHost(unread.hostname)
+      break
     }
     return buffer.collect(hostnames)
+  }
+
+  async *scan(
+    tables: readonly string[],
+    hostnames: readonly string[],
+    options: ScanOptions = {},
+  ): AsyncGenerator<RowPage> {
+    const { isWanted, ...others } = options
+    const pages = scanTables(await this.getHandle(), listLocations(tables, hostnames), isWanted)
+    for await (const { hostname, table, entries } of pages)
+      yield* toRowPages(hostname, table, entries, others)
   }
 
   async health(): Promise<StoreHealth> {
@@ -131,79 +127,10 @@ export class LocalStoreReader implements StoreReader {
     this.handle ??= this.connection.get()
     return this.handle
   }
-
-  /** Reads only the rows whose keys match. Redis returns all keys, but no other rows. */
-  private async readMatchingRows(
-    locations: readonly TableLocation[],
-    isWanted: (key: string) => boolean,
-  ): Promise<string[][]> {
-    const keyLists = await this.runPipelined<TableLocation, string[]>(locations, (pipeline, { key }) =>
-      pipeline.hkeys(key),
-    )
-    const matching = locations.flatMap(({ key }, i) => {
-      const fields = keyLists[i]!.filter(isWanted)
-      return fields.length > 0 ? [{ key, fields, i }] : []
-    })
-    const values = await this.runPipelined<(typeof matching)[number], (string | null)[]>(
-      matching,
-      (pipeline, { key, fields }) => pipeline.hmget(key, ...fields),
-    )
-    const texts = locations.map((): string[] => [])
-    // A row may have been deleted between the two reads.
-    for (const [n, { i }] of matching.entries()) texts[i] = values[n]!.filter((text) => text !== null)
-    return texts
-  }
-
-  /** Runs one command per item, and returns the replies in order. */
-  private async runPipelined<Item, T>(
-    items: readonly Item[],
-    command: (pipeline: ChainableCommander, item: Item) => void,
-  ): Promise<T[]> {
-    const { redis } = await this.getHandle()
-    const replies: T[] = []
-    for (let i = 0; i < items.length; i += MAX_PIPELINE_COMMANDS) {
-      const pipeline = redis.pipeline()
-      for (const item of items.slice(i, i + MAX_PIPELINE_COMMANDS)) command(pipeline, item)
-      for (const [error, value] of (await pipeline.exec()) ?? []) {
-        if (error) throw error
-        replies.push(value as T)
-      }
-    }
-    return replies
-  }
 }
 
-/** The Redis key of one host's table. `table` is the index into the requested tables. */
-interface TableLocation {
-  readonly host: string
-  readonly table: number
-  readonly key: string
-}
-
-interface SizedTable extends TableLocation {
-  readonly bytes: number
-}
-
-/**
- * Groups tables into batches of at most MAX_PIPELINE_BYTES; a larger table gets its own batch. Small hosts
- * come first, so that the largest hosts are the ones dropped when the buffer fills.
- */
-function groupIntoBatches(locations: readonly SizedTable[]): SizedTable[][] {
-  const totals = new Map<string, number>()
-  for (const { host, bytes } of locations) totals.set(host, (totals.get(host) ?? 0) + bytes)
-  const nonEmpty = locations.filter(({ bytes }) => bytes > 0)
-  const batches: SizedTable[][] = []
-  let remainingBytes = 0
-  for (const location of nonEmpty.sort((a, b) => totals.get(a.host)! - totals.get(b.host)!)) {
-    if (batches.length === 0 || location.bytes > remainingBytes) {
-      batches.push([])
-      remainingBytes = MAX_PIPELINE_BYTES
-    }
-    batches.at(-1)!.push(location)
-    remainingBytes -= location.bytes
-  }
-  return batches
-}
+const listLocations = (tables: readonly string[], hostnames: readonly string[]): TableLocation[] =>
+  hostnames.flatMap((hostname) => tables.map((table) => ({ hostname, table })))
 
 /** Parses the hash of agents pending approval, as written by lua/admission.lua. */
 export function parsePendingAgents(hash: Readonly<Record<string, string>>): PendingAgent[] {

@@ -4,6 +4,8 @@ import type {
   AgentRecord,
   AgentReportedInfo,
   MissingRowsCallback,
+  RowPage,
+  ScanOptions,
   StoreHealth,
   StoreReader,
 } from '../../../src/model/queries/store-reader.ts'
@@ -112,6 +114,27 @@ export class FakeReader implements StoreReader {
         ({ hostname, row }) => wanted.has(hostname) && (!table || isWanted(formatRowKey(table, row))),
       )
     })
+  }
+
+  async *scan(
+    tables: readonly string[],
+    hostnames: readonly string[],
+    { isWanted, isWantedText, onMissing }: ScanOptions = {},
+  ): AsyncGenerator<RowPage> {
+    this.requestedHosts.push(...hostnames)
+    for (const hostname of this.malformedRowHosts)
+      if (hostnames.includes(hostname)) onMissing?.(hostname, 'no-row')
+    const byHost = tables.map((name) => Map.groupBy(this.rowsByTable[name] ?? [], ({ hostname }) => hostname))
+    for (const hostname of hostnames)
+      for (const [i, name] of tables.entries()) {
+        const table = findTable(name)
+        const rows = (byHost[i]!.get(hostname) ?? []).filter(
+          ({ row }) =>
+            (!table || isWanted?.(formatRowKey(table, row), name) !== false) &&
+            isWantedText?.(JSON.stringify(row), name) !== false,
+        )
+        if (rows.length > 0) yield { hostname, table: name, rows }
+      }
   }
 
   async health() {

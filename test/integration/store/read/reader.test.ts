@@ -25,7 +25,7 @@ async function countCalls(command: string): Promise<number> {
 }
 
 test('reads a large table in pages, and returns every row exactly once', async () => {
-  const amounts = { few: 3, huge: 60_000, half: 4000, other: 2000, none: 0, last: 1 }
+  const amounts = { few: 3, huge: 60_000, half: 2500, other: 2000, none: 0, last: 1 }
   for (const [host, amount] of Object.entries(amounts)) await storeRoutes(host, amount)
   const reader = await store.reader()
   const hosts = Object.keys(amounts)
@@ -37,7 +37,7 @@ test('reads a large table in pages, and returns every row exactly once', async (
   }
   // The large table is scanned in pages, and the others are read whole.
   expect(await countCalls('hscan')).toBeGreaterThanOrEqual(12)
-  expect(await countCalls('hvals')).toBe(4)
+  expect(await countCalls('hgetall')).toBe(4)
 })
 
 test('with a key filter, fetches only the matching rows', async () => {
@@ -52,7 +52,31 @@ test('with a key filter, fetches only the matching rows', async () => {
     'huge p2999',
     'huge p7',
   ])
-  expect([await countCalls('hvals'), await countCalls('hkeys'), await countCalls('hmget')]).toEqual([0, 2, 1])
+  expect([await countCalls('hgetall'), await countCalls('hkeys'), await countCalls('hmget')]).toEqual([
+    0, 2, 1,
+  ])
+})
+
+test('scans hosts and tables in the given order, in pages, and parses only the wanted rows', async () => {
+  for (const [host, amount] of Object.entries({ few: 3, huge: 9000 })) await storeRoutes(host, amount)
+  const { state } = buildStoreKeys(store.secrets.prefix)
+  await store.admin.hset(state('link', 'huge'), 'swp1', '1 2 {}', 'bad', '1 2 {', 'unwanted', '1 2 {')
+  const missing: string[] = []
+  const pages = await Array.fromAsync(
+    (await store.reader()).scan(['route', 'link'], ['huge', 'none', 'few'], {
+      isWanted: (key) => key !== 'unwanted',
+      isWantedText: (json) => !json.includes('"p1"'),
+      onMissing: (host, reason) => missing.push(`${host} ${reason}`),
+    }),
+  )
+  const groups = Map.groupBy(pages, ({ hostname, table }) => `${hostname} ${table}`)
+  expect([...groups].map(([name, group]) => `${name} ${group.flatMap(({ rows }) => rows).length}`)).toEqual([
+    'huge route 8999',
+    'huge link 1',
+    'few route 2',
+  ])
+  expect(Math.max(...pages.map(({ rows }) => rows.length))).toBeLessThanOrEqual(2000)
+  expect(missing).toEqual(['huge no-row'])
 })
 
 test("reads megabyte rows in small pages, to stay within Redis' output limit", async () => {

@@ -1,0 +1,27 @@
+import type { StoredRowText } from '../../model/protocol/batch.ts'
+import type { RowPage, ScanOptions } from '../../model/queries/store-reader.ts'
+import type { StoredRow } from '../../tables/core/table.ts'
+import { parseStoredRow } from './stored-row.ts'
+
+/** Parsing a page takes a few milliseconds. */
+const MAX_PAGE_ROWS = 2000
+
+/** Filters and parses stored rows of one table of one host, for `StoreReader.scan`. Yields no empty page. */
+export function* toRowPages(
+  hostname: string,
+  table: string,
+  entries: Iterable<readonly [key: string, stored: StoredRowText]>,
+  { isWanted, isWantedText, onMissing }: ScanOptions,
+): Generator<RowPage> {
+  let rows: StoredRow[] = []
+  for (const [key, stored] of entries) {
+    if (isWanted?.(key, table) === false || isWantedText?.(stored.row, table) === false) continue
+    const row = parseStoredRow(hostname, stored)
+    if (!row) onMissing?.(hostname, 'no-row')
+    else if (rows.push(row) === MAX_PAGE_ROWS) {
+      yield { hostname, table, rows }
+      rows = []
+    }
+  }
+  if (rows.length > 0) yield { hostname, table, rows }
+}

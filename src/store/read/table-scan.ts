@@ -1,0 +1,166 @@
+import type { ChainableCommander, Redis } from 'ioredis'
+import { parseStoredRowText, type StoredRowText } from '../../model/protocol/batch.ts'
+import type { ScanOptions } from '../../model/queries/store-reader.ts'
+import type { StoreHandle } from '../client/local-connection.ts'
+import { scanHashPages } from '../client/paging.ts'
+
+/** Bounds memory use without adding significant round trips. */
+const MAX_PIPELINE_COMMANDS = 100
+/** The table bytes read in one pipeline: about 1,500 typical rows, which block Redis for about 1 ms. */
+const MAX_PIPELINE_BYTES = 400_000
+/** The largest table whose keys are listed in one command: about 15,000 typical rows, in about 2 ms. */
+const MAX_LISTED_TABLE_BYTES = 4_000_000
+/** Rows fetched by key in one pipeline. */
+const MAX_FETCHED_ROWS = 1500
+/** Rows that MEMORY USAGE samples per table. Most tables have fewer, and are measured exactly. */
+const MEMORY_USAGE_SAMPLES = 500
+/** Tables measured in one pipeline, which then visits at most 10,000 rows. */
+const MAX_MEASURED_TABLES = 20
+
+/** One table of one host. */
+export interface TableLocation {
+  readonly hostname: string
+  readonly table: string
+}
+
+export interface SizedTable extends TableLocation {
+  /** The Redis memory of the table, which is 0 if it is empty. */
+  readonly bytes: number
+}
+
+/** Unparsed rows of one table of one host, with their keys. */
+export interface StoredPage extends TableLocation {
+  readonly entries: readonly (readonly [key: string, stored: StoredRowText])[]
+}
+
+/** Runs one command per item, and returns the replies in order. */
+export async function runPipelined<Item, T>(
+  redis: Redis,
+  items: readonly Item[],
+  command: (pipeline: ChainableCommander, item: Item) => void,
+  maxCommands = MAX_PIPELINE_COMMANDS,
+): Promise<T[]> {
+  const replies: T[] = []
+  for (let i = 0; i < items.length; i += maxCommands) {
+    const pipeline = redis.pipeline()
+    for (const item of items.slice(i, i + maxCommands)) command(pipeline, item)
+    for (const [error, value] of (await pipeline.exec()) ?? []) {
+      if (error) throw error
+      replies.push(value as T)
+    }
+  }
+  return replies
+}
+
+export async function measureTables(
+  { redis, keys }: StoreHandle,
+  locations: readonly TableLocation[],
+): Promise<SizedTable[]> {
+  const sizes = await runPipelined<TableLocation, number | null>(
+    redis,
+    locations,
+    (pipeline, { table, hostname }) =>
+      pipeline.memory('USAGE', keys.state(table, hostname), 'SAMPLES', MEMORY_USAGE_SAMPLES),
+    MAX_MEASURED_TABLES,
+  )
+  return locations.map((location, i) => ({ ...location, bytes: sizes[i] ?? 0 }))
+}
+
+/** Reads tables in the given order. Each is measured shortly before it is read, however slow the caller is. */
+export async function* scanTables(
+  handle: StoreHandle,
+  locations: readonly TableLocation[],
+  isWanted?: ScanOptions['isWanted'],
+): AsyncGenerator<StoredPage> {
+  for (let i = 0; i < locations.length; i += MAX_MEASURED_TABLES)
+    yield* readTables(
+      handle,
+      await measureTables(handle, locations.slice(i, i + MAX_MEASURED_TABLES)),
+      isWanted,
+    )
+}
+
+/** Reads small tables whole, several at a time, and large ones in pages. */
+export async function* readTables(
+  handle: StoreHandle,
+  tables: readonly SizedTable[],
+  isWanted?: ScanOptions['isWanted'],
+): AsyncGenerator<StoredPage> {
+  const { redis, keys } = handle
+  const toKey = ({ table, hostname }: TableLocation) => keys.state(table, hostname)
+  for (const batch of groupByWeight(tables, ({ bytes }) => bytes, MAX_PIPELINE_BYTES)) {
+    const [first] = batch as [SizedTable]
+    if (isWanted && first.bytes <= MAX_LISTED_TABLE_BYTES) {
+      const keyLists = await runPipelined<TableLocation, string[]>(redis, batch, (pipeline, location) =>
+        pipeline.hkeys(toKey(location)),
+      )
+      const selections = batch.map((location, i) => ({
+        ...location,
+        rowKeys: keyLists[i]!.filter((key) => isWanted(key, location.table)),
+      }))
+      yield* fetchRows(handle, selections)
+      continue
+    }
+    if (first.bytes > MAX_PIPELINE_BYTES) {
+      for await (const page of scanHashPages(redis, toKey(first))) {
+        const wanted = isWanted ? page.filter(([key]) => isWanted(key, first.table)) : page
+        yield { ...first, entries: wanted.map(([key, text]) => [key, parseStoredRowText(text)]) }
+      }
+      continue
+    }
+    // In uppercase, ioredis returns the flat reply rather than an object.
+    const replies = await runPipelined<TableLocation, string[]>(redis, batch, (pipeline, location) =>
+      pipeline.call('HGETALL', toKey(location)),
+    )
+    for (const [i, flat] of replies.entries()) {
+      const toEntry = (_: unknown, n: number) => [flat[2 * n]!, parseStoredRowText(flat[2 * n + 1]!)] as const
+      yield { ...batch[i]!, entries: Array.from({ length: flat.length / 2 }, toEntry) }
+    }
+  }
+}
+
+/** The keys of some rows of one table. */
+export interface RowSelection extends TableLocation {
+  readonly rowKeys: readonly string[]
+}
+
+/** Reads rows by key, in the given order. Rows that no longer exist are skipped. */
+export async function* fetchRows(
+  { redis, keys }: StoreHandle,
+  selections: readonly RowSelection[],
+): AsyncGenerator<StoredPage> {
+  const parts = selections.flatMap((selection) =>
+    Array.from({ length: Math.ceil(selection.rowKeys.length / MAX_FETCHED_ROWS) }, (_, i) => ({
+      ...selection,
+      rowKeys: selection.rowKeys.slice(i * MAX_FETCHED_ROWS, (i + 1) * MAX_FETCHED_ROWS),
+    })),
+  )
+  for (const batch of groupByWeight(parts, ({ rowKeys }) => rowKeys.length, MAX_FETCHED_ROWS)) {
+    const replies = await runPipelined<RowSelection, (string | null)[]>(
+      redis,
+      batch,
+      (pipeline, { table, hostname, rowKeys }) => pipeline.hmget(keys.state(table, hostname), ...rowKeys),
+    )
+    for (const [i, { hostname, table, rowKeys }] of batch.entries()) {
+      const entries = replies[i]!.flatMap((text, n) =>
+        text === null ? [] : [[rowKeys[n]!, parseStoredRowText(text)] as const],
+      )
+      yield { hostname, table, entries }
+    }
+  }
+}
+
+/** Groups consecutive items up to a total weight. A heavier item gets its own group; weightless ones none. */
+function groupByWeight<T>(items: readonly T[], weigh: (item: T) => number, maxWeight: number): T[][] {
+  const groups: T[][] = []
+  let remaining = 0
+  for (const item of items.filter((candidate) => weigh(candidate) > 0)) {
+    if (weigh(item) > remaining) {
+      groups.push([])
+      remaining = maxWeight
+    }
+    groups.at(-1)!.push(item)
+    remaining -= weigh(item)
+  }
+  return groups
+}
