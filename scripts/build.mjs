@@ -203,6 +203,7 @@ const LAB_PROGRAMS = {
   'lab/faults/main.ts': 'faults',
   'lab/faults/run.ts': 'fault-run',
   'lab/faults/testbed/agent-main.ts': 'fault-agent',
+  'lab/faults/testbed/sync-recorder-main.ts': 'fault-sync-recorder',
   'bench/bench.ts': 'bench',
 }
 

@@ -77,6 +77,7 @@ import { NftablesRateLimiter } from '../server/ratelimit/nftables-rate-limiter.t
 import { ThrottledClients } from '../server/ratelimit/throttled-clients.ts'
 import { AdminConnections } from '../server/redis/admin-connections.ts'
 import { findOutdatedServices } from '../server/redis/config.ts'
+import { DiskFlusher } from '../server/redis/disk-flusher.ts'
 import { toInfluxEndpoint } from '../stats/influx/credentials.ts'
 import { InfluxStore } from '../stats/influx/store.ts'
 import { handleStatsPeerRequest } from '../stats/peer-client.ts'
@@ -175,6 +176,13 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     ),
   })
 
+  const flusher = new DiskFlusher({
+    local,
+    prefix: () => controller.secrets.prefix,
+    listPeers: () => (state.desired?.formed ? state.desired.order.filter((ip) => ip !== self) : []),
+    findReport: (ip) => observer.last && collectReports(observer.last.view).get(ip),
+    flushPeer: (ip, position) => peers!.flush(ip, position),
+  })
   const store = new StoreStatsReader({ paths, secrets: () => controller.secrets }, evaluateLiveness)
   shutdownHooks.add('Redis health connection', () => store.close())
   const api = createAdminApi({
@@ -191,6 +199,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     },
     controller,
     local,
+    flusher,
     state,
     peers,
     renewSentinel: (master, epoch) => executor.restartSentinel(master, epoch),
@@ -202,7 +211,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   shutdownHooks.add('Redis notifier connections', () => notifierStore.close())
   const view = () => fetchClusterView({ self, controller, local })
   const settingsSync = new NotifierSettingsSync(paths, log)
-  const localStore = async () => createLocalMasterStore(await notifierStore.store())
+  const localStore = async () => createLocalMasterStore(await notifierStore.store(), () => flusher.commit())
   const master = async (clusterView: ClusterView) => {
     const ip = requireMasterAddress(clusterView)
     return ip === self || !peers
@@ -213,7 +222,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   registerLoginRoutes(api, paths, sessions)
   const callers = new CallerResolver({ paths, sessions, log, peerOf: await loadPeerCredentialsReader() })
   const resolveUser = callers.resolveUser.bind(callers)
-  const settingsDeps = { self, controller, local, peers, view, resolveUser }
+  const settingsDeps = { self, controller, local, flusher, peers, view, resolveUser }
   registerNamedSettingRoutes(api, settingsDeps)
   const checkLoader = new CustomCheckLoader(paths.checks)
   const customChecks = new CustomCheckPublisher(settingsDeps, () => checkLoader.load(), log)
@@ -245,6 +254,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
       controller.wakeUp()
     },
     candidates,
+    flush: (position) => flusher.flushLocal(position),
     stage: async (request) => {
       state.requireMember()
       await handleRestoreStagingRequest(request, local, controller.secrets.prefix)
@@ -255,11 +265,11 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     },
     decommission: async (removal) => {
       state.requireMember()
-      return removeHostsLocally({ local, controller }, removal)
+      return removeHostsLocally({ local, controller, flusher }, removal)
     },
     writeSetting: async (kind, edit) => {
       state.requireMember()
-      return writeSettingLocally({ local, controller }, kind, edit)
+      return writeSettingLocally({ local, controller, flusher }, kind, edit)
     },
     stats: (request) => handleStatsPeerRequest(statsStore, request),
     readHistory: (request) =>
@@ -277,6 +287,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     return SETTINGS_SYNC_INTERVAL_MS
   })
   startLoop(deps, 'connection limiter', () => connectionLimiter.poll())
+  startLoop(deps, 'disk flush', (signal) => flusher.step(self, signal))
   startLoop(deps, 'backup monitor', () => backups.poll())
   startLoop(deps, 'custom check sync', () => customChecks.poll())
   const policingLoop = new BackgroundLoop('policing', log, () => policer.poll())

@@ -2,7 +2,7 @@ import { clusterViewSchema } from '../model/cluster/cluster-view-schema.ts'
 import type { ClusterView } from '../model/protocol/local-api.ts'
 import { BackgroundLoop } from '../platform/daemon/background-loop.ts'
 import { readFileIfExists, replaceFile } from '../platform/files.ts'
-import type { Logger, LogLevel } from '../platform/log.ts'
+import { errorMessage, type Logger, type LogLevel } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { CheckScheduler } from './check-scheduler.ts'
@@ -25,6 +25,8 @@ import {
 
 /** The interval for polling the servers, the agents and the settings. */
 const POLL_INTERVAL_MS = 2000
+/** The longest that a slow disk may delay a notification. */
+const FLUSH_TIMEOUT_MS = 1000
 
 export interface NotifierDeps {
   readonly paths: InstallPaths
@@ -58,9 +60,10 @@ export class Notifier {
     this.local = new NotifierRedisConnections(deps.paths)
     this.observer = new StatusChangeObserver(deps.getAgentStatus, deps.listUnreadableTables)
     this.pendingRecords = new DeliveryRecordBuffer(deps.paths.notifierUnrecorded, deps.log)
-    this.dispatcher = new NotificationDispatcher(this.local, deps.log, deps.paths.notifierLog, (records) =>
-      this.pendingRecords.add(records),
-    )
+    this.dispatcher = new NotificationDispatcher(this.local, deps.log, deps.paths.notifierLog, {
+      record: (records) => this.pendingRecords.add(records),
+      flushStore: () => this.flushStore(),
+    })
   }
 
   start(): void {
@@ -109,6 +112,13 @@ export class Notifier {
     const [agents, pendingAgents] = await Promise.all([reader.agents(), reader.asking()])
     const snapshot = { agents, asking: pendingAgents, health, view, now: Date.now() }
     await store.writeObservations(this.observer.findChanges(snapshot, observed))
+  }
+
+  private async flushStore(): Promise<void> {
+    const { paths, log } = this.deps
+    await callDaemon(paths.ctsAuthSocket, '/v1/notifier/flush', {}, FLUSH_TIMEOUT_MS).catch(
+      (error: unknown) => log.debug(`sending events that may not be on disk: ${errorMessage(error)}`),
+    )
   }
 
   private async readLocalState() {

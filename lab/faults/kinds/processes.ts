@@ -1,7 +1,8 @@
-import { existsSync, readdirSync, statSync, truncateSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, statSync, truncateSync } from 'node:fs'
+import { setTimeout as delay } from 'node:timers/promises'
 import type { ServiceName } from '../../../src/platform/daemon/supervisor.ts'
 import { type CancelWatch, onLogLine } from '../../util/on-log-line.ts'
+import { findNewestAofFile } from '../testbed/unsynced-tails.ts'
 import { activeFault, type Fault } from './fault.ts'
 
 type Service = Extract<ServiceName, 'redis' | 'sentinel' | 'cts-auth' | 'netqd'>
@@ -10,6 +11,7 @@ const PROMOTION_TIMEOUT_MS = 15_000
 
 /** About one second of this load. */
 const MAX_LOST_AOF_BYTES = 64 * 1024
+const MAX_SYNC_STALL_MS = 5000
 
 /**
  * Kills one process of a server. cts-auth restarts Redis and Sentinel; healing restarts the others, as
@@ -61,20 +63,29 @@ const powerLoss: Fault = {
   weight: 2,
   hold: [0, 5000],
   async begin(testbed, random) {
-    await Promise.all(testbed.memberServers.map((server) => server.kill()))
-    const order = random
-      .shuffle(testbed.memberServers)
-      .map((server) => ({ server, after: random.between(0, 2500) }))
-    return activeFault(`back in the order ${order.map(({ server }) => server.name).join(', ')}`, async () => {
+    const servers = testbed.memberServers
+    const order = random.shuffle(servers).map((server) => ({ server, after: random.between(0, 2500) }))
+    // Stalled syncs lengthen the tails, and expose an agent that trusts the age of a batch.
+    if (random.next() < 0.5) {
+      for (const { services } of servers) {
+        const running = await services.running('cts-auth')
+        if (running) process.kill(running.pid, 'SIGSTOP')
+      }
+      await delay(random.between(0, MAX_SYNC_STALL_MS))
+    }
+    const powerOn = await testbed.powerOff(servers)
+    const lost = servers.map((server) => testbed.tails.cut(server, random.next() < 0.3 ? 1 : random.next()))
+    const names = order.map(({ server }) => server.name).join(', ')
+    return activeFault(`AOFs truncated by ${lost.join(', ')} bytes, back in the order ${names}`, async () => {
       for (const { server, after } of order) {
-        await new Promise((resolve) => setTimeout(resolve, after))
-        await server.start()
+        await delay(after)
+        await powerOn(server)
       }
     })
   },
 }
 
-/** A power loss also discards unsynced data: up to one second at the end of the AOF. */
+/** The server goes silent, and loses the end of its AOF whether or not it was synced. */
 const powerLossOfOne: Fault = {
   kind: 'power loss of a server',
   weight: 2,
@@ -82,21 +93,13 @@ const powerLossOfOne: Fault = {
   exclusive: 'only the other two servers have the writes that this one loses',
   async begin(testbed, random) {
     const { server, label } = await testbed.pickVictim(random)
-    await server.kill()
-    const folder = join(server.paths.redisData, 'appendonlydir')
-    const newest = readdirSync(folder)
-      .filter((name) => name.endsWith('.incr.aof'))
-      .sort(byNumber)
-      .at(-1)
-    const path = join(folder, newest!)
+    const powerOn = await testbed.powerOff([server])
+    const path = findNewestAofFile(server)
     const lost = Math.min(statSync(path).size, random.between(1, MAX_LOST_AOF_BYTES))
     truncateSync(path, statSync(path).size - lost)
-    return activeFault(`${label}, AOF truncated by ${lost} bytes`, () => server.start())
+    return activeFault(`${label}, silent, AOF truncated by ${lost} bytes`, () => powerOn(server))
   },
 }
-
-/** `appendonly.aof.10.incr.aof` is newer than `appendonly.aof.9.incr.aof`. */
-const byNumber = (a: string, b: string) => Number(/\d+/.exec(a)) - Number(/\d+/.exec(b))
 
 const pauseProcess: Fault = {
   kind: 'pause of a process',

@@ -21,6 +21,7 @@ import { AgentProcess } from './agent-handle.ts'
 import type { AgentSettings } from './agent-settings.ts'
 import { FakeClocks } from './clocks.ts'
 import { MemoryDisks } from './disks.ts'
+import { UnsyncedTails } from './unsynced-tails.ts'
 
 /** An upper bound; healing stops the attack earlier. */
 const MAX_ATTACK_MS = 60_000
@@ -47,6 +48,7 @@ export class Testbed {
   readonly cluster: LabCluster
   readonly network: LabNetwork
   readonly disks = new MemoryDisks()
+  readonly tails: UnsyncedTails
   readonly clocks: FakeClocks | undefined
   readonly agents: readonly AgentProcess[]
   /** Member addresses in configured order, as of the last convergence. */
@@ -59,7 +61,11 @@ export class Testbed {
     this.options = options
     const clocks = FakeClocks.create(folder)
     this.clocks = clocks
-    const environment = (address: string) => clocks?.environment(address) ?? {}
+    this.tails = new UnsyncedTails(folder, programs)
+    const environment = (address: string) => ({
+      ...clocks?.environment(address),
+      ...this.tails.environment(address),
+    })
     const { cluster, network } = createNamespacedCluster(
       prefix,
       folder,
@@ -173,6 +179,31 @@ export class Testbed {
     for (const name of ['cts-auth', 'netqd', 'netq-history', 'sentinel', 'redis'] as const) {
       const running = await server.services.running(name)
       if (running) process.kill(running.pid, signal)
+    }
+  }
+
+  /**
+   * Kills servers without a packet escaping, so that their peers and agents get no reset.
+   * @returns a function that reconnects one of them and starts it
+   */
+  async powerOff(servers: readonly LabServer[]): Promise<(server: LabServer) => Promise<void>> {
+    const listLinks = ({ address }: LabServer) =>
+      this.network.addresses
+        .filter((ip) => ip !== address)
+        .flatMap(
+          (ip) =>
+            [
+              [address, ip],
+              [ip, address],
+            ] as const,
+        )
+    // Freeze first: cutting the links takes long enough for a running server to react to it.
+    await Promise.all(servers.map((server) => this.signal(server, 'SIGSTOP')))
+    for (const [from, to] of servers.flatMap(listLinks)) this.network.cut(from, to)
+    await Promise.all(servers.map((server) => server.kill()))
+    return (server) => {
+      for (const [from, to] of listLinks(server)) this.network.restore(from, to)
+      return server.start()
     }
   }
 

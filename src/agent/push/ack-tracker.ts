@@ -1,41 +1,87 @@
-import type { IngestSession } from '../../store/ingest/session.ts'
+import type { ClusterInfo, FlushProgress } from '../../store/ingest/cluster-info.ts'
 import type { Spool } from '../spool/spool.ts'
 
-/** A batch that only one replica has confirmed stays in the spool this long. */
-const SINGLE_REPLICA_RETENTION_MS = 10 * 60 * 1000
+/** A batch that is not on the disks of all three servers stays in the spool at least this long. */
+const MIN_RETENTION_MS = 10 * 60 * 1000
+/** Acknowledgments within this time and with the same marker share a checkpoint. */
+const CHECKPOINT_INTERVAL_MS = 1000
+/** Beyond this number the newest checkpoint is extended, which only delays trimming. */
+const MAX_CHECKPOINTS = 2000
 
-/** Tracks which batches the store has acknowledged, and removes them from the spool once that is safe. */
+/** The store had applied all batches up to `seq` at `time`, before it advanced its marker past `marker`. */
+interface Checkpoint {
+  readonly seq: number
+  readonly time: number
+  /** Undefined until the current master has reported one. */
+  marker: number | undefined
+}
+
+type StoreReply = Pick<ClusterInfo, 'lastAppliedSeq' | 'flush'>
+
+/**
+ * Tracks which batches the store has acknowledged, and removes them from the spool once they are on disk.
+ * Everything it needs arrives with the replies to pushes and heartbeats, so it sends no requests.
+ */
 export class AckTracker {
-  private readonly spool: Spool
+  private readonly spool: Pick<Spool, 'count' | 'trim'>
   /** The last batch that the master has applied and, in a cluster, that a replica has confirmed. */
   acknowledgedSeq = 0
-  private trimmedSeq = 0
-  /** Recent values of `acknowledgedSeq`, for trimming by age. */
-  private checkpoints: { readonly time: number; readonly acknowledgedSeq: number }[] = []
+  private checkpoints: Checkpoint[] = []
+  /** Undefined if the master is of a release that does not report it. */
+  private flush: FlushProgress | undefined
 
-  constructor(spool: Spool) {
+  constructor(spool: Pick<Spool, 'count' | 'trim'>) {
     this.spool = spool
   }
 
-  /** Adopts the store's position. A restore may have moved it back, so later checkpoints are dropped. */
-  resetTo(seq: number): void {
-    this.checkpoints = this.checkpoints.filter((checkpoint) => checkpoint.acknowledgedSeq <= seq)
-    this.acknowledgedSeq = seq
+  /**
+   * Adopts the position in the reply to a hello. A failover, a power loss or a restore may have moved it
+   * back, and the markers of another master say nothing about this one's data.
+   */
+  resetTo(reply: StoreReply): void {
+    this.checkpoints = this.checkpoints.filter(({ seq }) => seq <= reply.lastAppliedSeq)
+    for (const checkpoint of this.checkpoints) checkpoint.marker = undefined
+    this.flush = undefined
+    this.acknowledgedSeq = reply.lastAppliedSeq
+    this.record(reply)
   }
 
-  /** Removes batches that both replicas have, or that one has had long enough. Returns true if any. */
-  async trim(session: IngestSession): Promise<boolean> {
-    const { spool } = this
-    const countBefore = spool.count
-    if (this.acknowledgedSeq > this.trimmedSeq && (await session.isOnTwoReplicas())) {
-      this.trimmedSeq = this.acknowledgedSeq
-      spool.trim(this.trimmedSeq)
-    }
-    const now = performance.now()
-    if (now - (this.checkpoints.at(-1)?.time ?? Number.NEGATIVE_INFINITY) > SINGLE_REPLICA_RETENTION_MS / 10)
-      this.checkpoints.push({ time: now, acknowledgedSeq: this.acknowledgedSeq })
-    while (now - (this.checkpoints[0]?.time ?? now) > SINGLE_REPLICA_RETENTION_MS)
-      spool.trim(this.checkpoints.shift()!.acknowledgedSeq)
-    return spool.count !== countBefore
+  /**
+   * Records the reply to a push or a heartbeat. Throws if the store has gone back, which needs a new hello.
+   */
+  record({ lastAppliedSeq: seq, flush }: StoreReply): void {
+    if (seq < this.acknowledgedSeq)
+      throw new Error(`the store went back from batch ${this.acknowledgedSeq} to batch ${seq}`)
+    const { checkpoints } = this
+    const [time, marker] = [performance.now(), flush?.marker]
+    if (!this.flush) for (const checkpoint of checkpoints) checkpoint.marker = marker
+    this.flush = flush
+    this.acknowledgedSeq = seq
+    const last = checkpoints.at(-1)
+    if (last?.seq === seq) return
+    const isSameInterval = last && toInterval(last.time) === toInterval(time) && last.marker === marker
+    if (isSameInterval || checkpoints.length >= MAX_CHECKPOINTS) checkpoints.pop()
+    checkpoints.push({ seq, time, marker })
+  }
+
+  /** Removes the batches that the agent will not have to resend. Returns true if any. */
+  trim(now = performance.now()): boolean {
+    const index = this.checkpoints.findLastIndex((checkpoint) => this.isSafe(checkpoint, now))
+    if (index < 0) return false
+    const countBefore = this.spool.count
+    this.spool.trim(this.checkpoints.splice(0, index + 1).at(-1)!.seq)
+    return this.spool.count !== countBefore
+  }
+
+  /**
+   * A majority is enough for a power loss, but Sentinel can promote the third server, and a single server can
+   * be restored from a backup. The minimum retention covers both.
+   */
+  private isSafe({ time, marker = Number.POSITIVE_INFINITY }: Checkpoint, now: number): boolean {
+    const isOld = now - time > MIN_RETENTION_MS
+    if (!this.flush) return isOld
+    return marker < this.flush.onAll || (isOld && marker < this.flush.onMajority)
   }
 }
+
+const toInterval = (time: number) => Math.floor(time / CHECKPOINT_INTERVAL_MS)

@@ -66,8 +66,8 @@ interface PusherDeps {
  * It is `searching` until a master accepts the hostname, then `connected` until anything fails. It is
  * `refused` while another agent owns the hostname or the store throttles this one. On each connection, the
  * spool is reconciled with the store's last applied batch, and everything after that is sent again. A batch
- * is acknowledged once the master has applied it and a replica confirms it. It leaves the spool when both
- * replicas have it, or after ten minutes.
+ * is acknowledged once the master has applied it and a replica confirms it. It leaves the spool once it is
+ * on the servers' disks (ack-tracker.ts).
  *
  * Deadlines use performance.now(), so that stepping the wall clock back cannot suspend heartbeats.
  */
@@ -206,7 +206,7 @@ export class Pusher {
     state.update(info)
     const { ready, needsFullSync, message } = outbox.spool.reconcile(info.lastAppliedSeq)
     if (!ready) throw new Error(message)
-    this.acks.resetTo(info.lastAppliedSeq)
+    this.acks.resetTo(info)
     if (needsFullSync) listener.requestFullSync()
     this.status.reportConnected(master, master.tried)
     listener.onAcknowledged(info.lastAppliedSeq, session.ip)
@@ -237,7 +237,9 @@ export class Pusher {
         nextHeartbeat = now + heartbeatMs
         lastHeartbeat = now
         // An idle agent learns about server changes only from this response.
-        state.update(await session.sendHeartbeat(Date.now(), heartbeat.getAgentInfo()))
+        const info = await session.sendHeartbeat(Date.now(), heartbeat.getAgentInfo())
+        state.update(info)
+        this.acks.record(info)
         if (this.throttledUntil !== undefined) this.status.recordResponse()
         else this.status.reportConnected(master, this.status.current?.tried ?? master.tried)
       }
@@ -253,7 +255,7 @@ export class Pusher {
       }
       if (now >= nextTrim) {
         nextTrim = now + TRIM_INTERVAL_MS
-        if (await this.acks.trim(session)) this.status.publish(this.status.current!)
+        if (this.acks.trim()) this.status.publish(this.status.current!)
       }
       if (this.throttledUntil !== undefined && now < this.throttledUntil) {
         await outbox.waitUntil(Math.min(this.throttledUntil, nextHeartbeat, nextTrim, nextProbe))
@@ -283,7 +285,7 @@ export class Pusher {
       // The store may have deferred some batches. Those do not count as sent, unless they were sent before.
       this.highestSentSeq = Math.max(resentUpTo, info.lastAppliedSeq)
       this.status.recordResponse()
-      this.acks.acknowledgedSeq = info.lastAppliedSeq
+      this.acks.record(info)
       listener.onAcknowledged(info.lastAppliedSeq, session.ip)
       state.update(info)
       if (this.throttledUntil === undefined) return

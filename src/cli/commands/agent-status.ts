@@ -114,7 +114,7 @@ function describeSpool({
   if (waitingBatches > 0)
     return [`Spool: ${pluralize(waitingBatches, 'batch', 'batches')} not acknowledged yet, ${size} in total`]
   const reason = inCluster
-    ? 'not yet confirmed by two replicas'
+    ? 'not yet confirmed on the disks of all servers'
     : 'retained for 10 minutes because the server is standalone'
   return [`Spool (acknowledged, ${reason}): ${pluralize(spooledBatches, 'batch', 'batches')}, ${size}`]
 }

@@ -133,6 +133,8 @@ export const peerRequestSchemas = {
   cancel: z.object({ id: idSchema }),
   trust: z.object({ server: ipv4Schema, fingerprint: z.string().regex(FINGERPRINT_PATTERN) }),
   takeOver: z.object({ offset: z.int().min(0) }),
+  /** A point in Redis' replication stream. */
+  flush: z.object({ replid: z.string().regex(/^[0-9a-f]{40}$/), offset: z.int().min(0) }),
   renewSentinel: z.object({ master: ipv4Schema, epoch: counterSchema }),
   /** Staged binary data is encoded as latin1, one character per byte. */
   stage: z.union([
@@ -169,6 +171,7 @@ export const peerRequestSchemas = {
 export type DecommissionPeerRequest = z.infer<typeof peerRequestSchemas.decommission>
 /** An unknown host appears in neither list. */
 export type DecommissionPeerResponse = z.infer<typeof peerResponseSchemas.decommission>
+export type ReplicationPosition = z.infer<typeof peerRequestSchemas.flush>
 export type NotifierPeerRequest = z.infer<typeof peerRequestSchemas.notifier>
 export type NotifierPeerResponse = z.infer<typeof peerResponseSchemas.notifier>
 export type HistoryPeerRequest = z.infer<typeof peerRequestSchemas.past>

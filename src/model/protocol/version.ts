@@ -19,10 +19,12 @@ export const PROTOCOL_VERSIONS = {
   localAdministration: 2,
   /** Release 0.2.0. Server reports, store replies and agent heartbeats carry the protocol version. */
   explicitVersion: 3,
+  /** Servers confirm what they have on disk (`/v1/flush`), and store replies tell the agents. */
+  diskFlush: 4,
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.explicitVersion
+export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.diskFlush
 
 /**
  * Returns the protocol version of a server, a store or an agent.

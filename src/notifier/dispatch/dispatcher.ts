@@ -11,6 +11,8 @@ import { routeEvent } from './routing.ts'
 /** The delay before an idle queue reads the log again. */
 const IDLE_POLL_MS = 200
 
+type QueueHooks = Pick<ReceiverQueueDeps, 'record' | 'flushStore'>
+
 interface RunningQueue {
   readonly queue: ReceiverQueue
   /** The receiver's settings at creation, to detect changes. */
@@ -25,15 +27,10 @@ export class NotificationDispatcher {
   private readonly logFile: string
   private readonly running = new Map<string, RunningQueue>()
   private settings: NotifierSettings | undefined
-  private readonly record: ReceiverQueueDeps['record']
+  private readonly hooks: QueueHooks
 
-  constructor(
-    local: NotifierRedisConnections,
-    log: Logger,
-    logFile: string,
-    record: ReceiverQueueDeps['record'],
-  ) {
-    this.record = record
+  constructor(local: NotifierRedisConnections, log: Logger, logFile: string, hooks: QueueHooks) {
+    this.hooks = hooks
     this.local = local
     this.log = log
     this.logFile = logFile
@@ -74,7 +71,7 @@ export class NotificationDispatcher {
       channel,
       route: (event) => routeEvent(event, this.settings!).get(receiver.name),
       log,
-      record: this.record,
+      ...this.hooks,
     })
     const loop = new BackgroundLoop(receiver.name, log, async (signal) => {
       await queue.flushDirect(signal)

@@ -44,13 +44,18 @@ export interface ReceiverQueueDeps {
   readonly log: Logger
   /** Receives the records of direct events, which the queue cannot store itself. */
   record(records: readonly DeliveryRecord[]): void
+  /**
+   * Tries to get the store onto the servers' disks. Never rejects: an alert matters more than a duplicate.
+   */
+  flushStore(): Promise<void>
 }
 
 /**
  * Delivers events from the change log to one receiver, with its own cursor.
  * Before sending, a replica must acknowledge a write made after the events were read. An isolated master
- * therefore sends nothing, and every event sent survives a failover. The cursor advances after delivery, so a
- * crash in between resends the batch with the same event IDs.
+ * therefore sends nothing, and every event sent survives a failover. The store is also flushed, or a power
+ * loss would bring the events back under new IDs. The cursor advances after delivery, so a crash in between
+ * resends the batch with the same event IDs.
  */
 export class ReceiverQueue {
   readonly integration: string
@@ -195,6 +200,7 @@ export class ReceiverQueue {
     await store.saveCursor(this.integration, formatCursor(this.cursor!), [])
     const routed = batch.map(({ event }) => ({ event, ...this.deps.route(event)! }))
     const outgoing = routed.filter(({ silenced }) => !silenced)
+    if (outgoing.length > 0) await this.deps.flushStore()
     const sent: SendResult = outgoing.length === 0 ? { accepted: 0 } : await this.deliver(outgoing, signal)
     const tries = this.failures + 1
     this.deps.log.debug(`${this.integration}: ${sent.accepted} of ${outgoing.length} notifications accepted`)

@@ -7,11 +7,21 @@ import {
 } from './notifier-store.ts'
 import { parseReceiverNames } from './settings-sync.ts'
 
-/** Adapts the local store, for use on the master itself. */
-export function createLocalMasterStore(store: NotifierStore): MasterStoreOperations {
+/**
+ * Adapts the local store, for use on the master itself.
+ * @param commit makes the preceding writes survive a power loss
+ */
+export function createLocalMasterStore(
+  store: NotifierStore,
+  commit: () => Promise<void>,
+): MasterStoreOperations {
   return {
     settings: () => store.settings(),
-    publish: async (version, text) => store.publish(version, text, await parseReceiverNames(text)),
+    async publish(version, text) {
+      const published = await store.publish(version, text, await parseReceiverNames(text))
+      await commit()
+      return published
+    },
     record: (records) => store.record(records),
   }
 }

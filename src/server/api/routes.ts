@@ -189,6 +189,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   })
   server.post('/v1/console', async () => fetchConsoleOverview(deps))
   server.post('/v1/view', async () => serializeClusterView(await fetchClusterView(deps)))
+  server.post('/v1/notifier/flush', () => deps.flusher.flushMajority().then(() => ({})))
   server.post('/v1/others', async () => ({ servers: listPeers(deps) }))
   server.post<{ Body: RelayRequest }>('/v1/stats/ask', async (request) => {
     const query = validateRequest(peerRequestSchemas.stats, request.body, 'invalid statistics query')

@@ -32,13 +32,13 @@ const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
 }
 
 /**
- * Routes for netq's own services, not for users: the notifier records deliveries, the console authenticates
- * users, netq-history and netq-stats-pushd backfill from peers (up to 100 MB through cts-auth), and listeners
- * report throttled clients.
+ * Routes for netq's own services, not for users: the notifier flushes the store and records deliveries, the
+ * console authenticates users, netq-history and netq-stats-pushd backfill from peers (up to 100 MB through
+ * cts-auth), and listeners report throttled clients.
  */
 export const INTERNAL_SERVICE_ROUTES: readonly string[] = [
   ...['/v1/notifier/record', '/v1/log-in', '/v1/log-in/session', '/v1/log-in/end'],
-  ...['/v1/past/ask', '/v1/stats/ask', '/v1/crowded'],
+  ...['/v1/past/ask', '/v1/stats/ask', '/v1/crowded', '/v1/notifier/flush'],
 ]
 
 /** Names under which privileged routes appear in the audit log. */
@@ -59,6 +59,7 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   '/v1/log-in/end': 'console logout',
   '/v1/log-in/session': 'console session lookup',
   '/v1/notifier/edit': 'netq config ts add|del notifier',
+  '/v1/notifier/flush': 'notifier flush request',
   '/v1/notifier/service': 'netq config ts start|stop|restart notifier',
   '/v1/notifier/test': 'netq config ts notifier test',
   '/v1/past/ask': 'peer history request',

@@ -18,6 +18,7 @@ import {
   type NotifierPeerResponse,
   PEER_PORT,
   peerResponseSchemas,
+  type ReplicationPosition,
   type RestoreStagingPeerRequest,
 } from '../../model/protocol/peer.ts'
 import { membershipListSchema } from '../../model/protocol/peer-report.ts'
@@ -53,14 +54,16 @@ const SILENT_PEER_WAIT_MS = 200
 /** Timeout for operator commands. A busy peer can exceed PEER_TIMEOUT_MS. */
 const OPERATOR_TIMEOUT_MS = 10_000
 const SENTINEL_RESTART_TIMEOUT_MS = 10_000
-/** Time for the master to write a setting and have a replica acknowledge it. */
-const SETTING_TIMEOUT_MS = 3000
+/** Time for a peer to get the store onto a busy disk. */
+const FLUSH_TIMEOUT_MS = 4000
+/** Time for the master to write a setting, have a replica acknowledge it, and flush it. */
+const SETTING_TIMEOUT_MS = 3000 + FLUSH_TIMEOUT_MS
 /** Decommissioning scans all keys. */
 const DECOMMISSION_TIMEOUT_MS = 15_000
 const STATS_TIMEOUT_MS = 25_000
 const HISTORY_TIMEOUT_MS = 12_000
 /** Longer than the master's own store timeout. */
-const NOTIFIER_TIMEOUT_MS = 4000
+const NOTIFIER_TIMEOUT_MS = 4000 + FLUSH_TIMEOUT_MS
 
 /** The peer does not accept this server as a member (HTTP 403). */
 class NotAMemberError extends PeerUnreachableError {}
@@ -221,6 +224,11 @@ export class PeerClient {
 
   async restartSentinel(ip: string, master: string, epoch: number): Promise<void> {
     await this.post(ip, '/v1/renew-sentinel', { master, epoch }, SENTINEL_RESTART_TIMEOUT_MS)
+  }
+
+  /** Resolves once `ip` has the store on disk up to the position. */
+  async flush(ip: string, position: ReplicationPosition): Promise<void> {
+    await this.post(ip, '/v1/flush', position, FLUSH_TIMEOUT_MS)
   }
 
   /** Stages part of a backup on the master `ip`. */

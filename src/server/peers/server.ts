@@ -18,6 +18,7 @@ import {
   type NotifierPeerRequest,
   type NotifierPeerResponse,
   peerRequestSchemas,
+  type ReplicationPosition,
   type RestoreStagingPeerRequest,
 } from '../../model/protocol/peer.ts'
 import { encodeServerReport } from '../../model/protocol/peer-report.ts'
@@ -66,6 +67,8 @@ export interface PeerHandlers {
   restartSentinel(master: string, epoch: number): Promise<void>
   /** Pins another member's certificate, as requested by an operator on `ip`. */
   trust(server: string, fingerprint: string, ip: string): void
+  /** Resolves once the store is on this server's disk up to the position. */
+  flush(position: ReplicationPosition): Promise<void>
   /** Master only: stages part of a backup in the store. */
   stage(request: RestoreStagingPeerRequest): Promise<void>
   /** Master only: reads or writes the notifiers' shared state. */
@@ -160,6 +163,7 @@ export function createPeerServer(
     requireMember(member)
     handlers.trust(member, fingerprint, ip)
   })
+  post('/v1/flush', schemas.flush, (position) => handlers.flush(position))
   post('/v1/stage', schemas.stage, (body) => handlers.stage(body), MAX_RESTORE_STAGING_BODY_BYTES)
   post('/v1/notifier', schemas.notifier, (body) => handlers.notifier(body), MAX_NOTIFIER_BODY_BYTES)
   post('/v1/decommission', schemas.decommission, (body) => handlers.decommission(body))

@@ -7,6 +7,8 @@ export const INFO_FIELDS = [
   ...['master_link_status', 'master_last_io_seconds_ago', 'master_link_down_since_seconds'],
   ...['master_sync_in_progress', 'master_sync_total_bytes', 'master_sync_read_bytes'],
   ...['loading', 'aof_current_size', 'aof_buffer_length', 'aof_last_write_status', 'rdb_last_bgsave_status'],
+  ...['master_replid2', 'second_repl_offset', 'aof_enabled'],
+  ...['aof_rewrite_in_progress', 'aof_rewrite_scheduled'],
   ...['used_memory', 'maxmemory', 'mem_not_counted_for_evict', 'mem_clients_normal', 'mem_aof_buffer'],
   ...['mem_total_replication_buffers', 'connected_clients', 'maxclients', 'rejected_connections'],
   ...['evicted_clients', 'sentinel_tilt'],

@@ -4,12 +4,25 @@ import { validateWithSchema } from '../../model/schemas.ts'
 import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
 import type { DialedConnection } from './dial.ts'
 
+/**
+ * How far the servers' disks have got. A write made at marker n is on disk once a value above n is reported.
+ */
+export interface FlushProgress {
+  /** The master's heartbeat count at the time of the reply. */
+  readonly marker: number
+  readonly onMajority: number
+  /** Does not advance while HA is off. */
+  readonly onAll: number
+}
+
 /** The store's reply to an agent: its last applied batch, and the cluster's membership. */
 export interface ClusterInfo {
   readonly lastAppliedSeq: number
   /** The cluster's servers, in order. Empty while HA is off. */
   readonly servers: readonly string[]
   readonly clusterId: string
+  /** Absent before protocol 4. */
+  readonly flush?: FlushProgress
   /**
    * Certificate fingerprints by server address. Only present over TLS with a pinned server; older releases do
    * not send them.
@@ -22,11 +35,13 @@ export interface ClusterInfo {
 export const validateLuaFunctionReply = (reply: unknown): LuaFunctionReply =>
   validateWithSchema(luaFunctionReplySchema, reply, 'unexpected reply: not a netq telemetry server')
 
-export const parseClusterInfo = ([, lastAppliedSeq, servers, clusterId]: LuaFunctionReply): ClusterInfo => ({
-  lastAppliedSeq,
-  servers,
-  clusterId,
-})
+export function parseClusterInfo(reply: LuaFunctionReply): ClusterInfo {
+  const [, lastAppliedSeq, servers, clusterId] = reply
+  const markers = /^(\d{1,15}) (\d{1,15}) (\d{1,15})$/.exec(reply[8] ?? '')
+  if (!markers) return { lastAppliedSeq, servers, clusterId }
+  const flush = { marker: Number(markers[1]), onMajority: Number(markers[2]), onAll: Number(markers[3]) }
+  return { lastAppliedSeq, servers, clusterId, flush }
+}
 
 /** Parses a hello or heartbeat reply. Certificate pins are only trusted if `secure` (received over TLS). */
 export function parseClusterInfoWithPins(reply: LuaFunctionReply, secure: boolean): ClusterInfo {

@@ -143,14 +143,6 @@ export class IngestSession {
     return cluster
   }
 
-  /**
-   * Checks whether everything sent so far is known to be on two replicas. This neither blocks nor polls the
-   * replicas: they report their offset every second, and whenever any client runs WAIT.
-   */
-  async isOnTwoReplicas(): Promise<boolean> {
-    return this.highAvailability && Number(await this.redis.call('WAIT', 0, 1)) >= 2
-  }
-
   close(): void {
     this.redis.disconnect()
   }

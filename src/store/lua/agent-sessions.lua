@@ -22,7 +22,7 @@ end
 -- Reads the cluster fields that agent calls need. Callers index the result by position.
 local function read_cluster()
   return call('HMGET', CONTROL .. 'cluster', 'servers', 'id', 'fence', 'certificates', 'limits', 'former',
-    'marker-n')
+    'marker-n', 'flushed')
 end
 
 -- Returns an error reply while a restore has fenced the store. A write during that time would be in neither
@@ -32,14 +32,16 @@ local function check_fence(cluster)
     and redis.error_reply('RESTORING a backup is being restored; changes are spooled and sent afterward')
 end
 
--- The last element tells protocol 2 agents that this master has netq_push.
+-- The fifth element tells protocol 2 agents that this master has netq_push. The next three depend on the
+-- function. The last is the current marker, followed by those that are on disk (netq_flushed).
 local function build_reply(status, last_seq, cluster)
-  return { status, int(last_seq), cluster[1] or '', cluster[2] or '', 'push' }
+  return { status, int(last_seq), cluster[1] or '', cluster[2] or '', 'push', '', '', '',
+    (cluster[7] or '0') .. ' ' .. (cluster[8] or '0 0') }
 end
 
--- Builds the reply to a hello or heartbeat. It appends the certificate pins set by netq_vouch (which an agent
--- trusts only over TLS from a pinned server), the IDs of the clusters that this store belonged to before, and
--- the protocol version (model/protocol/version.ts).
+-- Builds the reply to a hello or heartbeat. It includes the certificate pins set by netq_vouch (which an
+-- agent trusts only over TLS from a pinned server), the IDs of the clusters that this store belonged to
+-- before, and the protocol version (model/protocol/version.ts).
 local function build_full_reply(last_seq, cluster)
   local reply = build_reply('OK', last_seq, cluster)
   reply[6] = cluster[4] or ''

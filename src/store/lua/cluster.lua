@@ -61,6 +61,24 @@ local function master_heartbeat(_, args)
   return call('HINCRBY', cluster, 'marker-n', 1)
 end
 
+-- netq_advance
+-- Advances the marker between heartbeats, so that an election prefers a server that has the preceding writes.
+local function advance_marker()
+  return call('HINCRBY', CONTROL .. 'cluster', 'marker-n', 1)
+end
+
+-- netq_flushed epoch marker majority|all
+-- Records that every write before this marker is on the disks of a majority of the servers, or of all three.
+-- The field is "<marker on a majority> <marker on all>". A result from an earlier epoch is ignored, because
+-- the same marker may now stand for other writes.
+local function record_flush(_, args)
+  local fields = call('HMGET', CONTROL .. 'cluster', 'marker-epoch', 'marker-n', 'flushed')
+  if fields[1] ~= args[1] or tonumber(args[2]) > tonumber(fields[2]) then return 'STALE' end
+  local on_all = args[3] == 'all' and args[2] or match(fields[3] or '0 0', '%d+$')
+  call('HSET', CONTROL .. 'cluster', 'flushed', args[2] .. ' ' .. on_all)
+  return 'OK'
+end
+
 -- netq_cluster id generation servers [alone]
 -- Records this store's cluster ID and its ordered, space-separated server list ('' while HA is off). Servers
 -- and agents read both from here. `alone` names the server that continues standalone when HA is being
@@ -105,4 +123,6 @@ end
 register_for_servers('netq_clear_text', set_clear_text, 'allow-oom')
 register_for_servers('netq_vouch', publish_pins, 'allow-oom')
 register_for_servers('netq_marker', master_heartbeat, 'allow-oom')
+register_for_servers('netq_advance', advance_marker, 'allow-oom')
+register_for_servers('netq_flushed', record_flush, 'allow-oom')
 register_for_servers('netq_cluster', set_cluster, 'allow-oom')

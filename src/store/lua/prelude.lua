@@ -14,28 +14,38 @@
 --        DATA agent:<host>      HASH    id session seen skew shift connected initialized info heartbeat
 --                                       mark: the last applied sequence number
 --                                       heard: the master's heartbeat count when the agent was last seen
---                                       rows size tables limited ("<code> <limit> <since> <last>"): see limits.lua
+--                                       rows size tables limited ("<code> <limit> <since> <last>"): see
+-- limits.lua
 --        DATA owners            HASH    host -> SHA-1 of its agent's secret, or a prefix given by an operator
---        DATA asking            HASH    host -> "<since> <last attempt> <id> <SHA-1 or -> <address or ->" of a pending agent
+--        DATA asking            HASH    host -> "<since> <last attempt> <id> <SHA-1 or -> <address or ->" of
+-- a pending agent
 --        DATA asking-n          HASH    n: the number of pending agents; swept: the time of the last sweep
---        DATA s:<table>:<host>  HASH    key -> "<received> <changed> <row>": both times by the master's clock, and
+--        DATA s:<table>:<host>  HASH    key -> "<received> <changed> <row>": both times by the master's
+-- clock, and
 --                                       the row as the agent sent it, unparsed
 --        DATA reading:<host>    SET     tables with a full sync in progress
 --        DATA sync:<table>:<host>  SET  keys seen so far in that full sync
---        DATA log               STREAM  h host, p prev, q seq, t agent time, c corrected time, d lines, r 1 if resent,
+--        DATA log               STREAM  h host, p prev, q seq, t agent time, c corrected time, d lines, r 1
+-- if resent,
 --                                       o the previous row for each line of d (EVENT_TABLES only)
---        DATA stats             STREAM  one entry per batch with samples: h host, t time by the master's clock,
+--        DATA stats             STREAM  one entry per batch with samples: h host, t time by the master's
+-- clock,
 --                                       d one line per interface with its counters
---        DATA totals            HASH    hosts; refused: new hosts rejected by a limit; late: the latest code and time
+--        DATA totals            HASH    hosts; refused: new hosts rejected by a limit; late: the latest code
+-- and time
 --        DATA applied           STRING  the total number of batches applied
 --        CONTROL cluster        HASH    id servers alone generation format writable-since log-lost limits
 --                                       marker-epoch marker-n marker-time: the master's heartbeat
+--                                       flushed: the markers that are on disk (netq_flushed)
 --                                       changed: when the master or the server list last changed
---                                       former (previous IDs) certificates (netq_vouch) clear-text (netq_clear_text)
+--                                       former (previous IDs) certificates (netq_vouch) clear-text
+-- (netq_clear_text)
 --                                       staged staged-at ready fence restored: see netq_restore
---        CONTROL events         STREAM  one entry per change of master: from, to, epoch, why, last (previous heartbeat)
+--        CONTROL events         STREAM  one entry per change of master: from, to, epoch, why, last (previous
+-- heartbeat)
 --        CONTROL roles          HASH    <ip> -> "<role> <since>"
---        CONTROL observed       HASH    "<table> <host> <key>" -> the servers' latest observation, as a JSON row
+--        CONTROL observed       HASH    "<table> <host> <key>" -> the servers' latest observation, as a JSON
+-- row
 --        CONTROL cursors        HASH    <integration> -> the last log line delivered, "<entry>.<line>"
 --        CONTROL notifications  STREAM  n a delivery record, as JSON (model/events/notifications.ts)
 --        CONTROL settings       HASH    version, text: the notifier's sections of netq.yml
@@ -44,8 +54,10 @@
 --        CONTROL moments        HASH    <name> -> a named snapshot, as JSON
 --        CONTROL suppressions   HASH    <name> -> a suppression of check failures, as JSON
 --        CONTROL validations    HASH    <name> -> a scheduled check, as JSON
---        CONTROL checks         HASH    blueprint, own <ip>: the expected cabling and each server's custom checks
---        CONTROL enrolment      HASH    choice: how new hosts are admitted (open, token, approve; default open)
+--        CONTROL checks         HASH    blueprint, own <ip>: the expected cabling and each server's custom
+-- checks
+--        CONTROL enrolment      HASH    choice: how new hosts are admitted (open, token, approve; default
+-- open)
 --        CONTROL enrolment-tokens  HASH  <SHA-1 of an enrollment token> -> its metadata, as JSON
 local DATA = '@PREFIX@d:'
 local CONTROL = '@PREFIX@c:'

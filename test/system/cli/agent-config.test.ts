@@ -297,7 +297,7 @@ describe('netq config show server', () => {
   })
 
   it.each([
-    [{ inCluster: true }, '(acknowledged, not yet confirmed by two replicas): 2 batches, 1 byte'],
+    [{ inCluster: true }, '(acknowledged, not yet confirmed on the disks of all servers): 2 batches, 1 byte'],
     [
       { inCluster: false },
       '(acknowledged, retained for 10 minutes because the server is standalone): 2 batches, 1 byte',

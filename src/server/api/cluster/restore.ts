@@ -10,6 +10,7 @@ import { type EmitProgress, type ProgressStep, progressSteps } from '../../../mo
 import { EXIT_NEEDS_CONFIRMATION, type RestoreRequest } from '../../../model/protocol/local-api.ts'
 import type { RestoreStagingTarget } from '../../../model/protocol/restore-staging.ts'
 import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+import { errorMessage } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { RedisInfo } from '../../../store/client/redis-info.ts'
 import { formatSiUnits } from '../../../text/format/units.ts'
@@ -74,7 +75,7 @@ export async function restoreBackup(
     await stageAndPropose(deps, { backup, contents, master, id, name }, emit, isClientConnected)
   } catch (error) {
     history.discard()
-    const problem = error instanceof Error ? error.message : String(error)
+    const problem = errorMessage(error)
     throw new ApiError(apiErrors.create('not-restored', { problem }), { cause: error })
   } finally {
     await tempRedis.close()
@@ -225,6 +226,10 @@ async function awaitReplication(
     missing = order.filter((ip) => reports.find((r) => r.ip === ip)?.redis?.restored?.id !== id)
     if (missing.length === 0) break
   }
+  if (!missing.includes(deps.self))
+    await deps.flusher.flushMajority().catch((error: unknown) => {
+      throw new Error(`The backup is restored, but a power loss could undo that: ${errorMessage(error)}`)
+    })
   const restored = order.filter((ip) => !missing.includes(ip))
   if (restored.length > 0) emit(progressSteps.create('restored', { name, servers: restored }))
   if (missing.length > 0) emit(progressSteps.create('restored-later', { servers: missing }))

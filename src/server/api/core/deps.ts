@@ -2,6 +2,7 @@ import type { ClusterController } from '../../control/controller.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
 import type { AdminConnections } from '../../redis/admin-connections.ts'
+import type { DiskFlusher } from '../../redis/disk-flusher.ts'
 
 /**
  * Returns true while the client that issued a command is connected. Ctrl-C or a lost session before a cluster
@@ -16,6 +17,7 @@ export interface AdminCommandDeps {
   readonly controller: ClusterController
   /** Connections to the local Redis and Sentinel. */
   readonly local: AdminConnections
+  readonly flusher: Pick<DiskFlusher, 'commit' | 'flushMajority'>
   readonly state: ClusterState
   /** The client for the other servers. Undefined until this server has an address. */
   readonly peers: PeerClient | undefined

@@ -12,10 +12,13 @@ import type { AdminCommandDeps } from './deps.ts'
 
 // Cluster-wide settings live in the store. Writes are forwarded to the master; reads use the local replica.
 
-/** The dependencies for reading or writing the local store. */
+/** The dependencies for reading the local store. */
 export type LocalStoreDeps = Pick<AdminCommandDeps, 'controller' | 'local'>
 
-export interface MasterForwardDeps extends LocalStoreDeps, Pick<AdminCommandDeps, 'self' | 'peers'> {
+/** The dependencies for writing to the store on the master. */
+export type MasterWriteDeps = LocalStoreDeps & Pick<AdminCommandDeps, 'flusher'>
+
+export interface MasterForwardDeps extends MasterWriteDeps, Pick<AdminCommandDeps, 'self' | 'peers'> {
   view(): Promise<ClusterView>
 }
 
@@ -44,12 +47,13 @@ export function writeSettingOnMaster<K extends SettingKind>(
 
 /** Changes a setting on this server, which must be the master. */
 export async function writeSettingLocally<K extends SettingKind>(
-  deps: LocalStoreDeps,
+  deps: MasterWriteDeps,
   kind: K,
   edit: SettingEdit<K>,
 ): Promise<SettingWriteResult<K>> {
   const redis = await deps.local.redisWithLongTimeout()
   const result = await applySettingEdit(redis, await fetchClusterSize(deps), kind, edit)
+  await deps.flusher.commit()
   // The control loop applies this mode to Redis and Sentinel.
   if (kind === 'clearText') deps.controller.wakeUp()
   return result

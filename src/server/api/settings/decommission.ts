@@ -15,7 +15,12 @@ import { createHostMatcher } from '../../../text/net/hostname.ts'
 import { isGlobPattern } from '../../../text/parse/glob.ts'
 import { findWritableServer, pollCluster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
-import { fetchClusterSize, type LocalStoreDeps, openLocalStore } from '../core/forward-to-master.ts'
+import {
+  fetchClusterSize,
+  type LocalStoreDeps,
+  type MasterWriteDeps,
+  openLocalStore,
+} from '../core/forward-to-master.ts'
 import { emitFinalSteps } from '../core/progress.ts'
 
 const MAX_LISTED_HOSTS = 20
@@ -70,12 +75,14 @@ export async function decommissionHosts(
 
 /** Removes hosts on this server, which must be the master. */
 export async function removeHostsLocally(
-  { local, controller }: LocalStoreDeps,
+  { local, controller, flusher }: MasterWriteDeps,
   { hosts, thoughHeard: force = false }: DecommissionPeerRequest,
 ): Promise<DecommissionPeerResponse> {
   const clusterSize = await fetchClusterSize({ controller })
   const redis = await local.redisWithLongTimeout()
-  return removeHosts(redis, controller.secrets.prefix, clusterSize, hosts, { force })
+  const result = await removeHosts(redis, controller.secrets.prefix, clusterSize, hosts, { force })
+  if (result.gone.length > 0) await flusher.commit()
+  return result
 }
 
 /** Finds matching hosts in the local replica, including approved ones that never connected. */

@@ -8,7 +8,7 @@ import type { AdminCommandDeps } from '../core/deps.ts'
 
 /** Builds the cluster status that the other daemons on this server consume. */
 export async function fetchClusterView(
-  deps: Omit<AdminCommandDeps, 'state' | 'peers'>,
+  deps: Pick<AdminCommandDeps, 'self' | 'controller' | 'local'>,
 ): Promise<ClusterView> {
   const { controller, local, self } = deps
   const { mine: localReport, peers, reports } = await pollCluster({ controller })

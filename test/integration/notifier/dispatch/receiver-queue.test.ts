@@ -58,13 +58,19 @@ class FakeChannel implements Channel {
 const neverAborted = new AbortController().signal
 const toAll: EventRouter = () => ({ filter: 'default' })
 
-function createQueue(receiver: FakeChannel, integration: string, route: EventRouter = toAll): ReceiverQueue {
+function createQueue(
+  receiver: FakeChannel,
+  integration: string,
+  route: EventRouter = toAll,
+  flushStore = async () => {},
+): ReceiverQueue {
   return new ReceiverQueue({
     integration,
     channel: receiver,
     route,
     log: createLog('test', 'error'),
     record: (newRecords) => pendingRecords.add(newRecords),
+    flushStore,
   })
 }
 
@@ -432,6 +438,21 @@ test('notifications sent during a write outage are recorded once, even after a r
   expect(await shown()).toEqual([...wanted, `taking sent ${event.id}-end`].sort())
 })
 
+test('flushes the store before it sends, so that a power loss cannot give an event a second ID', async () => {
+  const channel = new FakeChannel()
+  const sentAtFlush: number[] = []
+  const queue = createQueue(
+    channel,
+    'flushing',
+    toAll,
+    async () => void sentAtFlush.push(channel.accepted.length),
+  )
+  await queue.step(store, neverAborted)
+  await rotten('a')
+  await stepUntil(queue, 'the event is accepted', () => channel.accepted.length === 1)
+  expect(sentAtFlush).toEqual([0])
+})
+
 test('a bug in a channel is logged once with its stack, shown as an internal error and retried', async () => {
   const errors: string[] = []
   const channel = new FakeChannel()
@@ -441,6 +462,7 @@ test('a bug in a channel is logged once with its stack, shown as an internal err
     route: toAll,
     log: { ...createLog('test', 'error'), error: (line) => void errors.push(line) },
     record: () => {},
+    flushStore: async () => {},
   })
   await queue.step(store, neverAborted)
   channel.respond = () => {

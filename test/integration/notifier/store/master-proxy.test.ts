@@ -50,7 +50,11 @@ beforeAll(async () => {
   const entry = member('master')
   const handlers = {
     candidates: () => [],
-    notifier: (request) => handleNotifierRequest(request, createLocalMasterStore(masterStore)),
+    notifier: (request) =>
+      handleNotifierRequest(
+        request,
+        createLocalMasterStore(masterStore, async () => {}),
+      ),
   } satisfies Partial<PeerHandlers>
   server = createPeerServer(entry.identity, entry.state, handlers as unknown as PeerHandlers)
   await server.listen({ host: master, port: PEER_PORT })

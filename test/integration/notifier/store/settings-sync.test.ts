@@ -30,7 +30,7 @@ let store: NotifierStore
 let directory: string
 let servers: { paths: InstallPaths; keeper: NotifierSettingsSync }[]
 
-const open = async () => createLocalMasterStore(store)
+const open = async () => createLocalMasterStore(store, async () => {})
 
 beforeAll(async () => {
   redis = await startStore()

@@ -51,7 +51,7 @@ async function createAgent() {
   const push = async (batches: readonly Batch[], resent = '') => {
     const args = batches.flatMap(({ prev, seq, time, payload }) => [prev, seq, time, resent, payload])
     const reply = (await network.call('FCALL', 'netq_push', 0, host, 'bb', ...args)) as string[]
-    return [reply[0]!, Number(reply[1]), ...reply.slice(5)]
+    return [reply[0]!, Number(reply[1]), ...reply.slice(5, 7).filter(Boolean)]
   }
   return { host, log, state, push }
 }
@@ -262,7 +262,7 @@ describe('IngestSession', () => {
   test('falls back to one call per batch if the master has no netq_push', async () => {
     const legacySource = buildLuaLibrary(store.secrets.prefix)
       .replace("register('netq_push', push)", '')
-      .replace(", 'push' }", ' }')
+      .replace(/, 'push',[^}]*}/, ' }')
     expect(legacySource).not.toContain("'push'")
     await store.admin.call('FUNCTION', 'LOAD', 'REPLACE', legacySource)
     try {

@@ -82,6 +82,7 @@ test('waits longer for a host with a slow heartbeat, and a returning host starts
     '',
     '',
     String(PROTOCOL_VERSION),
+    '0 0 0',
   ])
 })
 

@@ -1,0 +1,107 @@
+import { closeSync, existsSync, fdatasync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { promisify } from 'node:util'
+import type { Redis } from 'ioredis'
+import type { ReplicationPosition } from '../../model/protocol/peer.ts'
+import { openUntrustedFile } from '../../platform/files.ts'
+import { RedisInfo } from '../client/redis-info.ts'
+import { AOF_DIRECTORY, parseAofManifest, readAofManifest } from './format.ts'
+
+/**
+ * After a full sync, a replica appends to this file, which it does not load until it has rewritten its base.
+ */
+const UNLISTED_INCREMENT = 'temp-appendonly.aof.incr'
+const FIRST_POLL_MS = 2
+const MAX_POLL_MS = 100
+
+const syncFile = promisify(fdatasync)
+
+const readInfo = async (redis: Redis) => new RedisInfo(await redis.info('replication', 'persistence'))
+
+/** Returns a position that includes every write that this Redis has applied. */
+export async function readReplicationPosition(redis: Redis): Promise<ReplicationPosition> {
+  const info = await readInfo(redis)
+  return { replid: info.text('master_replid') ?? '', offset: info.requireNumber('master_repl_offset') }
+}
+
+/**
+ * Resolves once this Redis would load everything up to `position` after a power loss. Redis 7.0 does not
+ * report what it has synced, so this waits until Redis has written the data, and then syncs the files itself.
+ * @param dataDirectory Redis' `dir` setting
+ * @param timeoutMs rejects if Redis has not written the data by then; the sync itself has no deadline
+ */
+export async function flushAof(
+  redis: Redis,
+  dataDirectory: string,
+  position: ReplicationPosition,
+  timeoutMs: number,
+): Promise<void> {
+  const directory = join(dataDirectory, AOF_DIRECTORY)
+  const deadline = performance.now() + timeoutMs
+  let pollMs = FIRST_POLL_MS
+  const waitOrThrow = async (problem: string) => {
+    if (performance.now() > deadline) throw new Error(problem)
+    await delay(pollMs)
+    pollMs = Math.min(MAX_POLL_MS, 2 * pollMs)
+  }
+  for (;;) {
+    const manifest = readAofManifest(directory)
+    const first = await readInfo(redis)
+    const problem = findObstacle(first, position, directory)
+    if (problem !== undefined) {
+      await waitOrThrow(problem)
+      continue
+    }
+    // Redis postpones writes for up to 2 s while a sync is running. A busy Redis rarely has an empty buffer,
+    // so wait for the bytes that were buffered at this point.
+    const neededBytes = first.requireNumber('aof_current_size') + first.requireNumber('aof_buffer_length')
+    for (;;) {
+      const info = await readInfo(redis)
+      // A rewrite has started or ended, so the sizes are not comparable. Redis has replied since the
+      // directory was examined, so it cannot be halfway through replacing the files.
+      if (readAofManifest(directory) !== manifest) break
+      if (info.requireNumber('aof_current_size') >= neededBytes) {
+        if (await syncFiles(directory, manifest)) return
+        break
+      }
+      await waitOrThrow('Redis has not written its buffer to the append-only file')
+    }
+    await waitOrThrow('Redis is replacing its append-only file')
+  }
+}
+
+/** Returns the reason why the files in the manifest cannot hold `position` yet, if there is one. */
+function findObstacle(info: RedisInfo, position: ReplicationPosition, directory: string): string | undefined {
+  if (info.number('loading') === 1 || !hasApplied(info, position)) return 'Redis has not received the data'
+  if (info.requireNumber('aof_enabled') === 0 || info.text('aof_last_write_status') === 'err')
+    return 'Redis cannot write its append-only file'
+  const isRewritingAfterSync =
+    info.requireNumber('aof_rewrite_scheduled') === 1 ||
+    (info.requireNumber('aof_rewrite_in_progress') === 1 && existsSync(join(directory, UNLISTED_INCREMENT)))
+  return isRewritingAfterSync ? 'Redis is rewriting its append-only file after a full sync' : undefined
+}
+
+/** A promotion starts a new replication ID, which shares the previous one's writes up to an offset. */
+function hasApplied(info: RedisInfo, { replid, offset }: ReplicationPosition): boolean {
+  if (info.text('master_replid') === replid) return info.requireNumber('master_repl_offset') >= offset
+  return info.text('master_replid2') === replid && info.requireNumber('second_repl_offset') > offset
+}
+
+/**
+ * Syncs the increments. Redis syncs a base and the manifest before it uses them.
+ * @returns false if a rewrite has deleted one of them
+ */
+async function syncFiles(directory: string, manifest: string): Promise<boolean> {
+  for (const name of parseAofManifest(manifest).filter((file) => file.endsWith('.incr.aof'))) {
+    let file: number
+    try {
+      file = openUntrustedFile(join(directory, name), true)
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false
+      throw error
+    }
+    await syncFile(file).finally(() => closeSync(file))
+  }
+  return true
+}
