@@ -24,6 +24,8 @@ export interface SyntheticAgentOptions {
   readonly from?: number
   /** Also removes and re-adds interfaces. */
   readonly flapping?: boolean
+  /** Use `SHORT_SEGMENTS` to verify what the agent retains. */
+  readonly spoolSegmentBytes?: number | undefined
   /** The agent logs to standard error. */
   readonly logLevel?: LogLevel
 }
@@ -39,10 +41,12 @@ export interface SyntheticAgent {
 
 const INTERFACES = 40
 export const FINE_GRAINED = { intervalMs: 20 }
+/** A trimmed batch can be resent until its segment is deleted, which would hide trimming too early. */
+export const SHORT_SEGMENTS = { spoolSegmentBytes: 4096 }
 
 /** Creates the real agent, including its spool, in this process and with a fake row source. */
 export function createLabAgent(
-  node: Pick<SyntheticAgentOptions, 'host' | 'root' | 'servers' | 'logLevel'> &
+  node: Pick<SyntheticAgentOptions, 'host' | 'root' | 'servers' | 'logLevel' | 'spoolSegmentBytes'> &
     Required<Pick<AgentOptions, 'heartbeatMs' | 'createSource' | 'observer'>>,
 ): Agent {
   const { host, root, servers, logLevel = 'error', heartbeatMs, createSource, observer } = node
@@ -54,6 +58,7 @@ export function createLabAgent(
     servers,
     port: REDIS_PORT,
     heartbeatMs,
+    spoolSegmentBytes: node.spoolSegmentBytes,
     log,
     createSource,
     observer,
@@ -78,6 +83,7 @@ export function createSyntheticAgent({
     root,
     servers,
     heartbeatMs: 1000,
+    spoolSegmentBytes: node.spoolSegmentBytes,
     ...(logLevel === undefined ? {} : { logLevel }),
     createSource: ({ onRows }) => {
       interfaces = new FakeInterfaces(node, onRows)

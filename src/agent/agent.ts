@@ -24,6 +24,7 @@ export interface AgentOptions {
   /** Overrides the ID from identity/machine-id.ts. */
   readonly machineId?: string
   readonly spoolCapBytes?: number
+  readonly spoolSegmentBytes?: number | undefined
   createSource(sink: RowSink): RowSource
   /** Enables interface statistics. `lines` returns one sample as batch lines; its errors are only logged. */
   readonly sample?: { lines(): string[]; everyMs?: number }
@@ -53,7 +54,12 @@ export class Agent implements HeartbeatSource {
     const { options } = this
     const { paths, log, sample } = options
     // The spool lock also protects the state file, so the spool is opened first.
-    const outbox = new BatchOutbox(paths.spool, options.spoolCapBytes ?? SPOOL_CAP_BYTES, log)
+    const outbox = new BatchOutbox(
+      paths.spool,
+      options.spoolCapBytes ?? SPOOL_CAP_BYTES,
+      log,
+      options.spoolSegmentBytes,
+    )
     this.outbox = outbox
     const state = new PersistentAgentState(options)
     const writer = new BatchWriter(outbox, log, options.observer)

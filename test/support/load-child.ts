@@ -5,7 +5,7 @@
  */
 import { join } from 'node:path'
 import { LabServer } from '../../lab/cluster/server.ts'
-import { createSyntheticAgent } from '../../lab/cluster/synthetic-agent.ts'
+import { createSyntheticAgent, SHORT_SEGMENTS } from '../../lab/cluster/synthetic-agent.ts'
 import { NaiveWriter } from '../../lab/faults/testbed/naive-writer.ts'
 import { WriteRecorder } from '../../lab/verify/recorder.ts'
 import { errorMessage } from '../../src/platform/log.ts'
@@ -19,7 +19,14 @@ const agents =
   made.kind === 'agent'
     ? hosts.map((host) => {
         const root = join(made.folder, host)
-        return createSyntheticAgent({ host, root, servers: made.servers, changesPerSecond: 40, history })
+        return createSyntheticAgent({
+          ...SHORT_SEGMENTS,
+          host,
+          root,
+          servers: made.servers,
+          changesPerSecond: 40,
+          history,
+        })
       })
     : []
 const writers =

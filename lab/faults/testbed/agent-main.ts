@@ -7,7 +7,7 @@ import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs'
 import { RowDiffer } from '../../../src/agent/diff/differ.ts'
 import { parseBatchPayload } from '../../../src/model/protocol/batch.ts'
 import { findTable } from '../../../src/tables/index.ts'
-import { createSyntheticAgent, FINE_GRAINED } from '../../cluster/synthetic-agent.ts'
+import { createSyntheticAgent, FINE_GRAINED, SHORT_SEGMENTS } from '../../cluster/synthetic-agent.ts'
 import type { AgentSettings } from './agent-settings.ts'
 import { JournalWriter } from './journal.ts'
 import { NaiveWriter } from './naive-writer.ts'
@@ -28,6 +28,7 @@ const watch = {
 if (kind === 'agent') {
   const { agent, pause, resume, rows } = createSyntheticAgent({
     ...FINE_GRAINED,
+    ...SHORT_SEGMENTS,
     host,
     root,
     servers,

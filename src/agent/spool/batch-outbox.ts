@@ -20,7 +20,7 @@ export class BatchOutbox {
   wake: () => void = () => {}
 
   /** Throws if the spool cannot be opened. */
-  constructor(directory: string, capBytes: number, log: Logger) {
+  constructor(directory: string, capBytes: number, log: Logger, segmentBytes?: number) {
     this.clock = new BatchTimestamper((stepMs) => {
       const step = `${formatAge(Math.abs(stepMs))} ${stepMs > 0 ? 'forward' : 'back'}`
       log.warning(`the system clock was stepped ${step}; adjusting the timestamps of spooled batches`)
@@ -30,7 +30,7 @@ export class BatchOutbox {
     const onLoss = () => {
       this.hasLostBatches = true
     }
-    this.spool = Spool.open(directory, { capBytes, onLoss }, log)
+    this.spool = Spool.open(directory, { capBytes, segmentBytes, onLoss }, log)
   }
 
   /** @param ageMs time since the change was observed */

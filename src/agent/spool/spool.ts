@@ -12,7 +12,7 @@ export interface SpoolOptions {
   /** Disk space limit. Beyond it, the oldest batches become a gap. */
   readonly capBytes: number
   /** Segment rollover size, which is also the amount dropped at a time when the limit is reached. */
-  readonly segmentBytes?: number
+  readonly segmentBytes?: number | undefined
   /**
    * Reports lost batches (size limit, full disk, unreadable disk). Must not call back into the spool.
    * Schedule the full sync for after the store has accepted the gap: while nothing can be sent, it would only
@@ -75,7 +75,7 @@ const MEMORY_ONLY = 'changes are kept in memory only, up to 4 MB'
 export class Spool {
   private readonly segments: SegmentSet
   private readonly losses = new LostBatchRanges()
-  private readonly options: Required<SpoolOptions>
+  private readonly options: Required<SpoolOptions> & { readonly segmentBytes: number }
   private readonly log: Logger
   private readonly unlock: () => void
   private readonly cache = new RecentBatchCache()
