@@ -3,8 +3,11 @@ import {
   applyChange,
   createEmptyChunk,
   type HistoryChunk,
+  isTableCleared,
   type RowChange,
+  type RowKeyFilter,
   replayChunk,
+  selectChanges,
   type TableRowsByKey,
 } from '../storage/chunk.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
@@ -35,6 +38,11 @@ export interface HistoryRange {
   readonly to: number
 }
 
+/** A range, and the rows whose changes are wanted. The default is all rows. */
+export interface ChangeSelection extends HistoryRange {
+  readonly isKeyWanted?: RowKeyFilter | undefined
+}
+
 type Series = Pick<RowTransition, 'hostname' | 'table'>
 type Emit = (transition: RowTransition) => void
 
@@ -43,15 +51,16 @@ export function forEachTransition(
   db: HistoryDb,
   hostname: string,
   tables: readonly string[],
-  range: HistoryRange,
+  range: ChangeSelection,
   emit: Emit,
 ): void {
   db.sql.readTransaction(() => {
     const retentionStart = db.metadata.readRetentionStart(hostname)
     for (const [table, tail] of readTails(db, hostname, tables, range.to)) {
-      const retained = { from: Math.max(range.from, retentionStart(table)), to: range.to }
-      if (retained.from > retained.to) continue
-      const changes = selectTail(db, { hostname, table }, range.to, tail)
+      const { to, isKeyWanted } = range
+      const retained = { from: Math.max(range.from, retentionStart(table)), to, isKeyWanted }
+      if (retained.from > to) continue
+      const changes = selectChanges(selectTail(db, { hostname, table }, to, tail), isKeyWanted)
       emitChanges(db, { hostname, table }, retained, changes, emit)
     }
   })
@@ -74,17 +83,22 @@ export function forEachDifference(
     for (const [table, tail] of readTails(db, hostname, tables, to)) {
       const isCorrupt = corrupt.some((range) => range.host === hostname && range.table === table)
       if (retentionStart(table) > from || isCorrupt) continue
-      const changes = selectTail(db, { hostname, table }, to, tail)
-      const first = db.readChunkAt(hostname, table, from)
-      const isSingleChunk = !db.hasChunkAfter(hostname, table, from, to)
-      const later = [...(first?.changes ?? []), ...changes].filter(({ at }) => at > from && at <= to)
-      if (isSingleChunk && later.length === 0) continue
-      const before = replayChunk(first, selectTail(db, { hostname, table }, from, changes), from)
-      const after = isSingleChunk
-        ? new Map(before)
-        : replayChunk(db.readChunkAt(hostname, table, to), changes, to)
-      if (isSingleChunk) for (const change of later) applyChange(after, change)
-      emitDifferences({ hostname, table }, before, after, to, emit)
+      const series = { hostname, table }
+      const changes = selectTail(db, series, to, tail)
+      if (db.hasChunkAfter(hostname, table, from, to)) {
+        const before = replayChunk(db.readChunkAt(hostname, table, from), [], from)
+        emitDifferences(
+          series,
+          before,
+          replayChunk(db.readChunkAt(hostname, table, to), changes, to),
+          to,
+          emit,
+        )
+        continue
+      }
+      const chunk = readChangedRows(db, series, { from, to }, changes)
+      if (!chunk) continue
+      emitDifferences(series, replayChunk(chunk, changes, from), replayChunk(chunk, changes, to), to, emit)
     }
   })
 }
@@ -105,23 +119,45 @@ function selectTail(db: HistoryDb, { hostname, table }: Series, at: number, tail
   return tail.length === 0 || db.hasChunkAfter(hostname, table, at) ? [] : tail
 }
 
+/**
+ * Reads the chunk that covers a whole range, with only those base rows that change within the range. Returns
+ * undefined if none does.
+ */
+function readChangedRows(
+  db: HistoryDb,
+  { hostname, table }: Series,
+  { from, to, isKeyWanted }: ChangeSelection,
+  uncompacted: readonly RowChange[],
+): HistoryChunk | undefined {
+  const decoder = db.openChunkAt(hostname, table, from)
+  const changes = selectChanges(decoder?.decodeChanges() ?? [], isKeyWanted)
+  const within = [...changes, ...uncompacted].filter(({ at }) => at > from && at <= to)
+  if (within.length === 0) return undefined
+  const keys = new Set(within.map(({ key }) => key))
+  const isNeeded = within.some(isTableCleared) ? isKeyWanted : (key: string) => keys.has(key)
+  return { base: decoder?.decodeBase(isNeeded) ?? new Map(), changes }
+}
+
 /** Avoids generators and object spread, because a query may scan millions of changes. */
 function emitChanges(
   db: HistoryDb,
   { hostname, table }: Series,
-  { from, to }: HistoryRange,
+  selection: ChangeSelection,
   uncompacted: readonly RowChange[],
   emit: Emit,
 ): void {
-  const later = db.readChunksBetween(hostname, table, from, to)
-  let chunk: HistoryChunk = db.readChunkAt(hostname, table, from) ?? createEmptyChunk()
+  const { from, to, isKeyWanted } = selection
+  let chunk = db.hasChunkAfter(hostname, table, from, to)
+    ? (db.openChunkAt(hostname, table, from)?.decode(isKeyWanted) ?? createEmptyChunk())
+    : readChangedRows(db, { hostname, table }, selection, uncompacted)
+  if (!chunk) return
+  const later = db.readChunksBetween(hostname, table, from, to, isKeyWanted)
   let state: TableRowsByKey | undefined
   for (let ms = from + 1; ; ) {
     const next = later.next()
-    const changes = next.done ? [...chunk.changes, ...uncompacted] : chunk.changes
+    const changes: readonly RowChange[] = next.done ? [...chunk.changes, ...uncompacted] : chunk.changes
     const within = changes.filter(({ at }) => at >= ms && at <= to)
-    if (!state && next.done && within.length === 0) return
-    const start = new Map(chunk.base)
+    const start: TableRowsByKey = chunk.base
     for (const change of changes) if (change.at < ms) applyChange(start, change)
     // Consecutive chunks differ only across a gap. The time of such a change is unknown.
     if (state) emitDifferences({ hostname, table }, state, start, ms, emit)
@@ -129,7 +165,7 @@ function emitChanges(
     for (const change of within) {
       const { at, changed, key, row: after } = change
       const before = state.get(key)?.row
-      if (key === '' && after === undefined)
+      if (isTableCleared(change))
         for (const [removedKey, { row }] of state)
           emit({ hostname, table, key: removedKey, at, changed, before: row, isDecommission: true })
       else if (before !== after) emit({ hostname, table, key, at, changed, before, after })
@@ -191,17 +227,24 @@ const FIRST_WINDOW_MS = 15 * 60_000
  */
 export async function findNewestChanges<T>(
   db: HistoryDb,
-  request: HistoryRange & { readonly hosts: readonly string[]; readonly tables: readonly string[] },
+  request: ChangeSelection & { readonly hosts: readonly string[]; readonly tables: readonly string[] },
   { limit, timeoutMs, countAll }: { limit: number; timeoutMs: number; countAll: boolean },
   select: (change: RowTransition) => T | undefined,
 ): Promise<NewestChanges<T>> {
   const deadline = performance.now() + timeoutMs
   const buffer = new NewestChangesBuffer<T>(limit)
   let [since, count] = [request.to, 0]
-  for (let windowMs = FIRST_WINDOW_MS; since > request.from && (countAll || !buffer.isFull); windowMs *= 4) {
-    const range = { from: Math.max(request.from, since - windowMs), to: since }
+  // Each window decodes the chunks again, so a count scans the range in one piece.
+  let windowMs = countAll ? Number.POSITIVE_INFINITY : FIRST_WINDOW_MS
+  for (; since > request.from && (countAll || !buffer.isFull); windowMs *= 4) {
+    const range = {
+      from: Math.max(request.from, since - windowMs),
+      to: since,
+      isKeyWanted: request.isKeyWanted,
+    }
     const isComplete = await forEachHost(request.hosts, deadline, (host) =>
       forEachTransition(db, host, request.tables, range, (change) => {
+        if (!countAll && buffer.wouldEvict(change.at)) return
         const value = select(change)
         if (value !== undefined) buffer.add(change, value)
       }),

@@ -22,6 +22,8 @@ export class NewestChangesBuffer<T> {
   /** Includes evicted entries. */
   count = 0
   private isTruncated = false
+  /** The time of the oldest entry that survived an eviction. */
+  private oldestRetained = Number.NEGATIVE_INFINITY
 
   constructor(capacity: number) {
     this.capacity = capacity
@@ -29,6 +31,11 @@ export class NewestChangesBuffer<T> {
 
   get isFull(): boolean {
     return this.isTruncated || this.entries.length >= this.capacity
+  }
+
+  /** True if a change at this time is too old to be retained, so that the caller need not parse it. */
+  wouldEvict(at: number): boolean {
+    return at < this.oldestRetained
   }
 
   add({ at, before = '', after = '' }: TimedChange, value: T): void {
@@ -53,7 +60,10 @@ export class NewestChangesBuffer<T> {
       if (!isOver) chars += entry.chars
       return isOver
     })
-    if (end > 0) this.entries.length = end
+    if (end > 0) {
+      this.entries.length = end
+      this.oldestRetained = this.entries[end - 1]!.at
+    }
     this.chars = chars
     this.isTruncated ||= end > 0
   }

@@ -19,7 +19,14 @@ import {
   type RecordedAgentStatus,
   type RecordedClusterStatus,
 } from '../ingest/agent-status-recorder.ts'
-import { CorruptChunkError, replayChunk, type TableRowsByKey } from '../storage/chunk.ts'
+import {
+  applyChanges,
+  CorruptChunkError,
+  createEmptyChunk,
+  type RowKeyFilter,
+  selectChanges,
+  type TableRowsByKey,
+} from '../storage/chunk.ts'
 import type { CorruptRange } from '../storage/coverage-metadata.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
 import { parseTableChanges } from '../storage/row-changes.ts'
@@ -63,13 +70,13 @@ export class PointInTimeReader implements StoreReader {
     tables: readonly string[],
     hostnames: readonly string[],
     onMissing?: MissingRowsCallback,
-    isWanted: (key: string) => boolean = () => true,
+    isWanted?: RowKeyFilter,
   ): Promise<StoredRow[][]> {
     const buffer = new BoundedRowBuffer(tables.length, onMissing)
     await forEachHost(hostnames, Number.POSITIVE_INFINITY, (host) => {
       for (const [table, name] of tables.entries())
-        for (const [key, stored] of readStateAt(this.db, host, name, this.at))
-          if (isWanted(key)) buffer.add(host, table, stored)
+        for (const stored of readStateAt(this.db, host, name, this.at, isWanted).values())
+          buffer.add(host, table, stored)
     })
     return buffer.collect(hostnames)
   }
@@ -79,9 +86,12 @@ export class PointInTimeReader implements StoreReader {
     hostnames: readonly string[],
     options: ScanOptions = {},
   ): AsyncGenerator<RowPage> {
+    const { isWanted, ...others } = options
     for (const host of hostnames) {
-      for (const table of tables)
-        yield* toRowPages(host, table, readStateAt(this.db, host, table, this.at), options)
+      for (const table of tables) {
+        const state = readStateAt(this.db, host, table, this.at, isWanted && ((key) => isWanted(key, table)))
+        yield* toRowPages(host, table, state, others)
+      }
       await yieldToEventLoop()
     }
   }
@@ -156,10 +166,18 @@ function toUnreadableEntry({ table, from }: CorruptRange, skew: number) {
 }
 
 /** Returns the rows of one table of one host at a point in time. */
-export function readStateAt(db: HistoryDb, host: string, table: string, at: number): TableRowsByKey {
-  const [chunk, entries] = db.sql.readTransaction(() => [
-    db.readChunkAt(host, table, at),
+export function readStateAt(
+  db: HistoryDb,
+  host: string,
+  table: string,
+  at: number,
+  isWanted?: RowKeyFilter,
+): TableRowsByKey {
+  const [decoder, entries] = db.sql.readTransaction(() => [
+    db.openChunkAt(host, table, at),
     db.hasChunkAfter(host, table, at) ? [] : db.readTableEntries(host, table, at),
   ])
-  return replayChunk(chunk, parseTableChanges(entries, table), at)
+  const { base, changes } = decoder?.decode(isWanted) ?? createEmptyChunk()
+  const tail = selectChanges(parseTableChanges(entries, table), isWanted)
+  return applyChanges(applyChanges(base, changes, at), tail, at)
 }

@@ -72,22 +72,16 @@ function formatLines(records: readonly RowChange[], maxBytes: number): string[] 
 }
 
 /**
- * A query over all hosts decodes millions of changes. So numbers are parsed straight from the bytes, and
- * lines with the same key share one string, which speeds up Map lookups.
  * @param id the chunk's row ID, for the error
  * @throws CorruptChunkError
  */
 export function decodeChunk(bytes: Uint8Array, id?: number): HistoryChunk {
-  try {
-    return parseChunk(new ChunkTextReader(zstdDecompressSync(bytes, DECOMPRESS_OPTIONS)))
-  } catch (error) {
-    throw isCorruptDataError(error) ? new CorruptChunkError(id, error) : error
-  }
+  return new ChunkDecoder(bytes, id).decode()
 }
 
 export function isChunkIntact(bytes: Uint8Array): boolean {
   try {
-    return decodeChunk(bytes) !== undefined
+    return new ChunkDecoder(bytes) !== undefined
   } catch (error) {
     if (error instanceof CorruptChunkError) return false
     throw error
@@ -100,32 +94,88 @@ export const isCorruptDataError = (error: unknown) =>
     (error as { code?: string }).code ?? '',
   ) && !(error instanceof RangeError && !('code' in error))
 
-function parseChunk(reader: ChunkTextReader): HistoryChunk {
-  const [rowCount = 0, changeCount = 0] = reader.readNumbers(2)
-  const times = reader.readNumbers(2 * (rowCount + changeCount))
-  const lineIndexes = reader.readNumbers(rowCount + changeCount)
-  let key = ''
-  const distinct = reader.readLines().map((line) => {
-    const end = line.indexOf('\t')
-    const lineKey = end < 0 ? line : line.slice(0, end)
-    if (lineKey !== key) key = lineKey
-    return { key, row: end < 0 ? undefined : line.slice(end + 1) }
-  })
-  const base: TableRowsByKey = new Map()
-  const changes: RowChange[] = []
-  for (let i = 0, at = 0; i < lineIndexes.length; i++) {
-    at += times[2 * i]!
-    const changed = at - times[2 * i + 1]!
-    const { key, row } = distinct[lineIndexes[i]!]!
-    // Object spread would double the decoding time.
-    const change = row === undefined ? { at, changed, key } : { at, changed, key, row }
-    if (i < rowCount) applyChange(base, change)
-    else changes.push(change)
+/** Selects rows by their key. */
+export type RowKeyFilter = (key: string) => boolean
+
+/**
+ * Verifies a chunk, and decodes only the parts that are asked for. Most queries need a few changes or keys,
+ * while the base of a routing table has 10,000 rows.
+ */
+export class ChunkDecoder {
+  private readonly rowCount: number
+  /** Per record: when the master applied it, and how long before that the agent saw it. */
+  private readonly times: Float64Array
+  private readonly lineIndexes: Float64Array
+  private readonly lines: readonly string[]
+
+  /**
+   * @param id the chunk's row ID, for the error
+   * @throws CorruptChunkError
+   */
+  constructor(bytes: Uint8Array, id?: number) {
+    try {
+      const reader = new ChunkTextReader(zstdDecompressSync(bytes, DECOMPRESS_OPTIONS))
+      const [rowCount = 0, changeCount = 0] = reader.readNumbers(2)
+      this.rowCount = rowCount
+      this.times = reader.readNumbers(2 * (rowCount + changeCount))
+      this.lineIndexes = reader.readNumbers(rowCount + changeCount)
+      this.lines = reader.readLines()
+      for (let i = 0; i < this.lineIndexes.length; i++) {
+        if (this.lines[this.lineIndexes[i]!] === undefined) throw new Error('a record has no line')
+        if (i > 0) this.times[2 * i]! += this.times[2 * i - 2]!
+      }
+    } catch (error) {
+      throw isCorruptDataError(error) ? new CorruptChunkError(id, error) : error
+    }
   }
-  return { base, changes }
+
+  decode(isWanted?: RowKeyFilter): HistoryChunk {
+    return { base: this.decodeBase(isWanted), changes: selectChanges(this.decodeChanges(), isWanted) }
+  }
+
+  decodeBase(isWanted?: RowKeyFilter): TableRowsByKey {
+    const base: TableRowsByKey = new Map()
+    for (let i = 0; i < this.rowCount; i++) {
+      const line = this.lines[this.lineIndexes[i]!]!
+      const end = line.indexOf('\t')
+      const key = line.slice(0, end)
+      if (end < 0 || isWanted?.(key) === false) continue
+      const taken = this.times[2 * i]!
+      base.set(key, { taken, changed: taken - this.times[2 * i + 1]!, row: line.slice(end + 1) })
+    }
+    return base
+  }
+
+  /** A query over all hosts decodes millions of changes. Equal lines share strings, for fast Map lookups. */
+  decodeChanges(): RowChange[] {
+    const parsed = new Array<{ key: string; row: string | undefined }>(this.lines.length)
+    const changes: RowChange[] = []
+    for (let i = this.rowCount; i < this.lineIndexes.length; i++) {
+      const index = this.lineIndexes[i]!
+      parsed[index] ??= splitLine(this.lines[index]!)
+      const { key, row } = parsed[index]
+      const at = this.times[2 * i]!
+      const changed = at - this.times[2 * i + 1]!
+      // Object spread would double the decoding time.
+      changes.push(row === undefined ? { at, changed, key } : { at, changed, key, row })
+    }
+    return changes
+  }
 }
 
-const [SPACE, ZERO, NINE] = [0x20, 0x30, 0x39]
+function splitLine(line: string) {
+  const end = line.indexOf('\t')
+  return end < 0 ? { key: line, row: undefined } : { key: line.slice(0, end), row: line.slice(end + 1) }
+}
+
+/** True if the change deletes all rows of its table. */
+export const isTableCleared = ({ key, row }: RowChange) => key === '' && row === undefined
+
+/** Returns the changes that affect the wanted rows. */
+export const selectChanges = (changes: readonly RowChange[], isWanted?: RowKeyFilter) =>
+  isWanted ? changes.filter((change) => isTableCleared(change) || isWanted(change.key)) : changes
+
+const [SPACE, MINUS, ZERO, NINE] = [0x20, 0x2d, 0x30, 0x39]
 
 /** Reads a decompressed chunk sequentially. */
 class ChunkTextReader {
@@ -136,19 +186,23 @@ class ChunkTextReader {
     this.bytes = bytes
   }
 
-  /** Each number is followed by a space or a newline. */
-  readNumbers(count: number): number[] {
+  /** Each number is followed by a space or a newline. They are parsed straight from the bytes, for speed. */
+  readNumbers(count: number): Float64Array {
     const { bytes } = this
     const { length } = bytes
-    const numbers: number[] = []
+    if (!(count >= 0 && count <= length)) throw new Error('the chunk is truncated')
+    const numbers = new Float64Array(count)
     let { offset } = this
-    while (numbers.length < count) {
+    for (let i = 0; i < count; i++) {
       if (offset >= length) throw new Error('the chunk is truncated')
       const begin = offset
+      const sign = bytes[offset] === MINUS ? -1 : 1
+      if (sign < 0) offset++
       let value = 0
       for (let byte = bytes[offset]!; byte > SPACE; byte = ++offset < length ? bytes[offset]! : 0)
         value = byte >= ZERO && byte <= NINE ? 10 * value + (byte - ZERO) : Number.NaN
-      numbers.push(value <= Number.MAX_SAFE_INTEGER ? value : Number(bytes.toString('latin1', begin, offset)))
+      numbers[i] =
+        value <= Number.MAX_SAFE_INTEGER ? sign * value : Number(bytes.toString('latin1', begin, offset))
       offset++
     }
     this.offset = offset
@@ -185,9 +239,16 @@ export function replayChunk(
   tail: readonly RowChange[],
   at: number,
 ): TableRowsByKey {
-  const state: TableRowsByKey = new Map(chunk?.base)
-  for (const changes of [chunk?.changes ?? [], tail])
-    for (const change of changes) if (change.at <= at) applyChange(state, change)
+  return applyChanges(applyChanges(new Map(chunk?.base), chunk?.changes ?? [], at), tail, at)
+}
+
+/** Applies the changes up to `at` in place, and returns the state. */
+export function applyChanges(
+  state: TableRowsByKey,
+  changes: readonly RowChange[],
+  at: number,
+): TableRowsByKey {
+  for (const change of changes) if (change.at <= at) applyChange(state, change)
   return state
 }
 

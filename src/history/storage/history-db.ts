@@ -1,7 +1,7 @@
 import type { ChangeLogEntry } from '../../model/protocol/batch.ts'
 import { AgentStatusHistory } from './agent-status-history.ts'
 import { installChangeJournal } from './backup-change-journal.ts'
-import { decodeChunk, type HistoryChunk } from './chunk.ts'
+import { ChunkDecoder, type HistoryChunk, type RowKeyFilter } from './chunk.ts'
 import { type GapRange, HistoryMetadata, type HostTableSeries } from './coverage-metadata.ts'
 import { SqliteDatabase } from './sqlite.ts'
 
@@ -116,17 +116,22 @@ export class HistoryDb {
 
   /** Returns the chunk that covers `at`; undefined if the table had no rows yet. */
   readChunkAt(host: string, table: string, at: number): HistoryChunk | undefined {
+    return this.openChunkAt(host, table, at)?.decode()
+  }
+
+  /** Like `readChunkAt`, for callers that need only part of the chunk. */
+  openChunkAt(host: string, table: string, at: number): ChunkDecoder | undefined {
     const [row] = this.sql.all(
       'select id, bytes from piece where host = ? and tbl = ? and ms <= ? order by ms desc, id desc limit 1',
       ...[host, table, at],
     )
-    return row ? decodeChunk(row.bytes as Uint8Array, Number(row.id)) : undefined
+    return row ? new ChunkDecoder(row.bytes as Uint8Array, Number(row.id)) : undefined
   }
 
   /** Yields the chunks that start in (from, to] one at a time, because they may not all fit in memory. */
-  *readChunksBetween(host: string, table: string, from: number, to: number) {
+  *readChunksBetween(host: string, table: string, from: number, to: number, isWanted?: RowKeyFilter) {
     for (const { id, ms, bytes } of this.readStoredChunksBetween(host, table, from, to))
-      yield { ms, chunk: decodeChunk(bytes, id) }
+      yield { ms, chunk: new ChunkDecoder(bytes, id).decode(isWanted) }
   }
 
   /** Like `readChunksBetween`, without decoding. */

@@ -1,5 +1,6 @@
 import { forEachHost, type RowTransition } from '../../history/read/change-scan.ts'
 import { readStateAt } from '../../history/read/point-in-time-reader.ts'
+import type { RowKeyFilter } from '../../history/storage/chunk.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { formatFieldForEvent } from '../../tables/core/event-builder.ts'
@@ -73,15 +74,21 @@ function createAddressHistoryHandler(
   return defineQuery(spec, { name: spec.name, fields: TIMELINE_FIELDS }, async (params, sources, now) => {
     const keyPrefixes = getKeyPrefixes(params.args)
     const vlan = parseVlanArgument(params.args)
+    const isKeyWanted = (key: string) => keyPrefixes.some((prefix) => key.startsWith(prefix))
     const select = (transition: RowTransition) => {
-      if (!keyPrefixes.some((prefix) => transition.key.startsWith(prefix))) return undefined
       const change = parseTransition(transition)
       return change && (vlan === undefined || getVlan(change) === vlan) ? change : undefined
     }
-    const scan = await scanHistory(tables, defaultToLastDay(params), sources, now, select)
+    const scan = await scanHistory(tables, defaultToLastDay(params), sources, now, select, { isKeyWanted })
     const { items, isTruncated, range, warnings } = scan
     // Include the hosts that had the address throughout the range.
-    const initial = await readInitialRows(range, tables, createHostFilter(params.hostname), select)
+    const initial = await readInitialRows(
+      range,
+      tables,
+      createHostFilter(params.hostname),
+      isKeyWanted,
+      select,
+    )
     const timeline = buildAddressTimeline([
       ...initial.map((change) => ({ ...toSighting(change), time: range.from, isInitial: true as const })),
       ...items.toReversed().map(toSighting),
@@ -108,13 +115,14 @@ async function readInitialRows(
   { file, from, hosts }: AvailableHistoryRange,
   tables: readonly Table[],
   matchesHost: (hostname: string) => boolean,
+  isKeyWanted: RowKeyFilter,
   select: (transition: RowTransition) => ParsedChange | undefined,
 ): Promise<ParsedChange[]> {
   const changes: ParsedChange[] = []
   const deadline = performance.now() + CHANGE_SCAN_TIMEOUT_MS
   const isComplete = await forEachHost(hosts.filter(matchesHost), deadline, (hostname) => {
     for (const { name: table } of tables)
-      for (const [key, { row, changed }] of readStateAt(file, hostname, table, from)) {
+      for (const [key, { row, changed }] of readStateAt(file, hostname, table, from, isKeyWanted)) {
         const change = select({ hostname, table, key, at: from, changed, after: row })
         if (change) changes.push(change)
       }

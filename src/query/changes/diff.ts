@@ -30,6 +30,7 @@ import {
 import { parseTimeRange } from '../core/time-range.ts'
 import {
   buildRetentionWarnings,
+  FULL_SCAN_TIMEOUT_MS,
   MAX_CHANGES_PER_RESULT,
   type ParsedChange,
   parseTransition,
@@ -38,12 +39,6 @@ import {
 } from './history-range-scan.ts'
 import { changeSummaryFields, groupSimilarChanges, toChangeSummaryJson } from './show-changes.ts'
 import { toDbStateLabel } from './table-changes.ts'
-
-/**
- * A partial diff is useless, so it gets more time than other scans. All tables of 1,000 hosts with 333
- * changes a day take about 2 s, and longer on a busy server.
- */
-const DIFF_TIMEOUT_MS = 15_000
 
 interface TableDiffCounts {
   readonly table: string
@@ -86,14 +81,14 @@ async function executeDiff(params: QueryParams, { history }: QueryDataSources, n
   const missing = new MissingRowTracker()
   const buffer = new NewestChangesBuffer<ParsedChange>(MAX_CHANGES_PER_RESULT)
   const names = tables.map(({ name }) => name)
-  const isComplete = await forEachHost(hosts, performance.now() + DIFF_TIMEOUT_MS, (host) =>
+  const isComplete = await forEachHost(hosts, performance.now() + FULL_SCAN_TIMEOUT_MS, (host) =>
     forEachDifference(available.file, host, names, range, (transition) => {
       const change = parseTransition(transition)
       if (!change) missing.record(host, 'no-row')
       if (!change) return
       countChange(counts, change)
       // The buffer retains the newest entries, so descending fake times make it keep the first ones.
-      buffer.add({ ...transition, at: -buffer.count }, change)
+      buffer.add({ before: transition.before, after: transition.after, at: -buffer.count }, change)
     }),
   )
   if (!isComplete) throw new ApiError(apiErrors.create('many-changes'))

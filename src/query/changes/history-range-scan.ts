@@ -1,5 +1,11 @@
-import { findNewestChanges, type HistoryRange, type RowTransition } from '../../history/read/change-scan.ts'
+import {
+  type ChangeSelection,
+  findNewestChanges,
+  type HistoryRange,
+  type RowTransition,
+} from '../../history/read/change-scan.ts'
 import { readPrunedHistory } from '../../history/read/point-in-time-reader.ts'
+import type { RowKeyFilter } from '../../history/storage/chunk.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import { buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
@@ -27,7 +33,9 @@ import { parseTimeRange } from '../core/time-range.ts'
 const DEFAULT_RANGE_MS = 3_600_000
 /** These limits bound netqd's memory, and keep the response within the CLI's timeout. */
 export const MAX_CHANGES_PER_RESULT = 2000
-export const CHANGE_SCAN_TIMEOUT_MS = 3000
+export const CHANGE_SCAN_TIMEOUT_MS = 10_000
+/** For counts and diffs, which are useless if partial. It leaves time to fail before the worker is killed. */
+export const FULL_SCAN_TIMEOUT_MS = 25_000
 
 /** A row change from the history, with its rows parsed. */
 export interface ParsedChange {
@@ -68,9 +76,14 @@ export async function readChanges(
   return { ...scan, warnings: [...scan.warnings, ...missing.warnings] }
 }
 
+interface ScanOptions {
+  /** Additional tables that servers write, rather than agents. */
+  readonly serverTables?: readonly string[]
+  readonly isKeyWanted?: RowKeyFilter
+}
+
 /**
  * Scans the changes in the query's time range and collects the items that `select` returns.
- * @param serverTables additional tables that servers write, rather than agents
  */
 export async function scanHistory<T>(
   tables: readonly Table[],
@@ -78,7 +91,7 @@ export async function scanHistory<T>(
   { history }: QueryDataSources,
   now: number,
   select: (transition: RowTransition) => T | undefined,
-  serverTables: readonly string[] = [],
+  { serverTables = [], isKeyWanted }: ScanOptions = {},
 ): Promise<HistoryScanResult<T>> {
   const { range, warnings: rangeWarnings } = resolveChangeRange(params, tables, history, now)
   const matchesHost = createHostFilter(params.hostname)
@@ -86,7 +99,7 @@ export async function scanHistory<T>(
   // Deduplicate, because a host can have the same name as a server.
   const hosts = [...new Set([...range.hosts, ...servers])].filter(matchesHost).sort(naturalCompare)
   const names = [...tables.map(({ name }) => name), ...serverTables]
-  const scan = await scanHistoryRange(range, hosts, names, params, select)
+  const scan = await scanHistoryRange({ ...range, isKeyWanted }, hosts, names, params, select)
   if (scan.since === range.to && range.from < range.to) throw new ApiError(apiErrors.create('many-changes'))
   const warnings = [
     ...rangeWarnings,
@@ -99,16 +112,21 @@ export async function scanHistory<T>(
 
 /** Collects the newest selected items within the scan limits, and warns if those cut the range short. */
 export async function scanHistoryRange<T>(
-  { file, from, to }: AvailableHistoryRange,
+  { file, from, to, isKeyWanted }: AvailableHistoryRange & ChangeSelection,
   hosts: readonly string[],
   tables: readonly string[],
   { args }: QueryParams,
   select: (transition: RowTransition) => T | undefined,
 ) {
-  const limits = { limit: MAX_CHANGES_PER_RESULT, timeoutMs: CHANGE_SCAN_TIMEOUT_MS }
-  const options = { ...limits, countAll: args.count === true }
-  const { found, count, since } = await findNewestChanges(file, { hosts, tables, from, to }, options, select)
+  const countAll = args.count === true
+  const timeoutMs = countAll ? FULL_SCAN_TIMEOUT_MS : CHANGE_SCAN_TIMEOUT_MS
+  const [request, limits] = [
+    { hosts, tables, from, to, isKeyWanted },
+    { limit: MAX_CHANGES_PER_RESULT, timeoutMs, countAll },
+  ]
+  const { found, count, since } = await findNewestChanges(file, request, limits, select)
   const isTruncated = since > from
+  if (isTruncated && countAll) throw new ApiError(apiErrors.create('many-changes'))
   const warnings = isTruncated
     ? [queryWarnings.create('changes-cut', { time: new Date(since).toISOString() })]
     : []

@@ -31,7 +31,9 @@ export const showEventsHandler = defineQuery(
   EVENTS_SCHEMA,
   async (params, sources, now) => {
     const select = createEventSelector(params)
-    const scan = await scanHistory(EVENT_SOURCE_TABLES, params, sources, now, select, SERVER_WRITTEN_TABLES)
+    const scan = await scanHistory(EVENT_SOURCE_TABLES, params, sources, now, select, {
+      serverTables: SERVER_WRITTEN_TABLES,
+    })
     const { items, count, isTruncated, warnings } = scan
     const resultTable = {
       name: 'events',
