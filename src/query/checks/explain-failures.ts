@@ -140,6 +140,10 @@ async function searchOnsets(
         if (!stillFailing.has(toFindingKey(failure))) onsets.set(failure, { at, changed })
       pending = pending.filter((failure) => !onsets.has(failure))
       if (pending.length === 0) break
+      // One evaluation can take seconds if the test reads the large tables of all hosts.
+      if (performance.now() < deadline) continue
+      searchedFrom = at
+      break
     }
   }
   return {

@@ -1,4 +1,3 @@
-import { macTable } from '../../tables/l2/mac.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
@@ -87,7 +86,7 @@ export class L2Forwarder {
     if (frame.flooded?.has(visitKey)) return
     frame.flooded?.add(visitKey)
     const next = markVisited(path, visitKey)
-    const blocker = this.network.findBlocker(hostname, linkTable, macTable)
+    const blocker = this.network.findBridgingBlocker(frame.mac, hostname)
     if (!next) yield markDropped(path, 'bridging-loop', { hostname, bridge: bridge.name })
     else if (blocker) yield markUntraceable(next, blocker)
     else {

@@ -1,4 +1,4 @@
-import type { FieldValue, Row, Table } from '../../tables/core/table.ts'
+import type { FieldValue, Row, StoredRow, Table } from '../../tables/core/table.ts'
 import { clagTable } from '../../tables/l2/clag.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { stpTable } from '../../tables/l2/stp.ts'
@@ -18,14 +18,12 @@ import {
   untraceableReasons,
 } from './path-outcomes.ts'
 
-/** Tables loaded in full for each node on a path. Routes are loaded only for the traced addresses. */
+/** Tables loaded in full for each node on a path. Of the large ones, a trace reads single rows. */
 export const PER_NODE_TABLES: readonly Table[] = [
   addressTable,
   clagTable,
   linkTable,
   lldpTable,
-  macTable,
-  neighborTable,
   ipRuleTable,
   stpTable,
   vxlanTable,
@@ -68,8 +66,12 @@ const numberOrNull = (value: FieldValue | undefined) => (typeof value === 'numbe
 export interface SnapshotLoadState {
   /** True if all of `PER_NODE_TABLES` are loaded for the node. */
   hasNode(hostname: string): boolean
-  /** True if the node's routes that cover the address are loaded. */
+  /** True if the node's routes that cover the address are loaded, and the neighbors that they lead to. */
   hasRoutes(hostname: string, ip: string): boolean
+  /** True if the node's FDB entries for the MAC address are loaded. */
+  hasFdbEntries(hostname: string, mac: string): boolean
+  /** Returns the rows of all nodes in which a field has a value; undefined if they are not loaded. */
+  searchRows(table: Table, field: string, value: string): readonly StoredRow[] | undefined
   /** True if the tables are loaded for all nodes. */
   hasTables(...tables: readonly Table[]): boolean
 }
@@ -78,10 +80,11 @@ export interface SnapshotLoadState {
 export class NetworkSnapshot {
   private readonly snapshot: CheckSnapshot
   private readonly loadState: SnapshotLoadState
+  /** Keyed by table and node. Many paths cross the same nodes. */
+  private readonly rowCache = new Map<string, readonly Row[]>()
   private readonly linkCache = new Map<string, ReadonlyMap<string, TraceInterface>>()
   private lldpIndex: ReadonlyMap<string, readonly PortRef[]> | undefined
   private macOwnerIndex: ReadonlyMap<string, readonly PortRef[]> | undefined
-  private learnedMacIndex: ReadonlyMap<string, readonly PortRef[]> | undefined
 
   constructor(snapshot: CheckSnapshot, loadState: SnapshotLoadState) {
     this.snapshot = snapshot
@@ -104,13 +107,23 @@ export class NetworkSnapshot {
     return blocker ?? (isLoaded ? undefined : untraceableReasons.create('not-read', { hostname }))
   }
 
+  /** Like `findBlocker`, for the tables needed to switch to a MAC address. */
+  findBridgingBlocker(mac: string, hostname: string): UntraceableReason | undefined {
+    const isLoaded = !this.snapshot.getLiveness(hostname) || this.loadState.hasFdbEntries(hostname, mac)
+    const blocker = this.findBlocker(hostname, linkTable, macTable)
+    return blocker ?? (isLoaded ? undefined : untraceableReasons.create('not-read', { hostname }))
+  }
+
   resolveHost(name: string): string | undefined {
     return this.snapshot.resolveHost(name)
   }
 
   /** Requires that `findBlocker` found nothing for this table. */
   rows(table: Table, hostname: string): readonly Row[] {
-    return this.snapshot.rows(table, hostname)!.map(({ row }) => row)
+    const key = `${table.name} ${hostname}`
+    const rows = this.rowCache.get(key) ?? this.snapshot.rows(table, hostname)!.map(({ row }) => row)
+    this.rowCache.set(key, rows)
+    return rows
   }
 
   links(hostname: string): ReadonlyMap<string, TraceInterface> {
@@ -213,13 +226,14 @@ export class NetworkSnapshot {
    * else the only node that owns the destination MAC address.
    */
   inferPeers(localPort: PortRef, destinationMac: string | undefined): readonly PortRef[] {
-    if (!this.loadState.hasTables(lldpTable) || !this.loadState.hasTables(linkTable, macTable)) return []
-    const isOther = ({ hostname }: PortRef) => hostname !== localPort.hostname
+    if (!this.loadState.hasTables(lldpTable)) return []
     const { macAddress } = this.links(localPort.hostname).get(localPort.interface)!
-    this.learnedMacIndex ??= this.indexPorts(macTable, (row) =>
-      row.origin || row.remote || row.vtep ? undefined : [String(row.macAddress), String(row.egressPort)],
-    )
-    const learned = this.learnedMacIndex.get(String(macAddress)) ?? []
+    const entries = macAddress === null ? [] : this.loadState.searchRows(macTable, 'macAddress', macAddress)
+    if (!this.loadState.hasTables(linkTable) || !entries) return []
+    const isOther = ({ hostname }: PortRef) => hostname !== localPort.hostname
+    const learned = entries
+      .filter(({ row }) => !row.origin && !row.remote && !row.vtep)
+      .map(({ hostname, row }) => ({ hostname, interface: String(row.egressPort) }))
     const learnedOn = learned.flatMap(({ hostname, interface: name }) => {
       const port = this.snapshot.rows(linkTable, hostname) && this.links(hostname).get(name)
       const members = port?.active.length ? port.active : [name]
@@ -251,8 +265,9 @@ export class NetworkSnapshot {
   /** Returns the ports with a locally learned neighbor entry for the address. */
   findPortsByNeighbor(ip: string): readonly PortRef[] {
     // This is the fallback when no node owns the address, so the address table must be loaded first.
-    if (!this.loadState.hasTables(addressTable) || !this.loadState.hasTables(neighborTable)) return []
-    return this.findPorts(neighborTable, (row) => row.ipAddress === ip && row.remote !== true)
+    if (!this.loadState.hasTables(addressTable)) return []
+    const neighbors = this.loadState.searchRows(neighborTable, 'ipAddress', ip) ?? []
+    return neighbors.filter(({ row }) => row.remote !== true).map(toPortRef)
   }
 
   /**
@@ -261,25 +276,20 @@ export class NetworkSnapshot {
    */
   findByMac(macAddress: string): { readonly hostnames: readonly string[]; readonly ips: readonly string[] } {
     if (!this.loadState.hasTables(linkTable, addressTable)) return { hostnames: [], ips: [] }
-    const hasMac = (row: Row) => row.macAddress === macAddress
-    const owners = this.findPorts(linkTable, hasMac)
-    const useNeighbors = owners.length === 0 && this.loadState.hasTables(neighborTable)
-    const neighborPorts = useNeighbors ? this.findPorts(neighborTable, hasMac) : []
-    const rows = [
-      ...owners.flatMap((port) =>
-        this.snapshot.findRows(addressTable, port.hostname, 'interface', port.interface),
-      ),
-      ...listHosts(neighborPorts).flatMap((hostname) =>
-        this.snapshot.findRows(neighborTable, hostname, 'macAddress', macAddress),
-      ),
-    ]
+    const owners = this.findPorts(linkTable, (row) => row.macAddress === macAddress)
+    const rows =
+      owners.length === 0
+        ? (this.loadState.searchRows(neighborTable, 'macAddress', macAddress) ?? [])
+        : owners.flatMap((port) =>
+            this.snapshot.findRows(addressTable, port.hostname, 'interface', port.interface),
+          )
     const ips = rows.map(({ row }) => String(row.address ?? row.ipAddress).split('/')[0]!)
     return { hostnames: listHosts(owners), ips: [...new Set(ips)] }
   }
 
   private findPorts(table: Table, matches: (row: Row) => boolean): readonly PortRef[] {
     const rows = this.snapshot.allRows(table).filter(({ row }) => matches(row))
-    return rows.map(({ hostname, row }) => ({ hostname, interface: String(row.interface) }))
+    return rows.map(toPortRef)
   }
 
   /** Indexes the ports of all nodes by a key derived from a table's rows. */
@@ -297,6 +307,7 @@ export class NetworkSnapshot {
   }
 }
 
+const toPortRef = ({ hostname, row }: StoredRow): PortRef => ({ hostname, interface: String(row.interface) })
 const listHosts = (ports: readonly PortRef[]) => [...new Set(ports.map(({ hostname }) => hostname))]
 
 function toInterface(row: Row): TraceInterface {

@@ -143,7 +143,7 @@ export function findVlanEgresses(network: NetworkSnapshot, hostname: string, vla
     links.some((port) => (port.name === name || port.master === name) && isInRanges(port.vlans, vlan)),
   )
   if (vlanAware.length > 0) return vlanAware.map((out) => ({ out, tag: vlan }))
-  const fdbEntries = network.findBlocker(hostname, macTable)
+  const fdbEntries = network.findBridgingBlocker(mac, hostname)
     ? []
     : network.rows(macTable, hostname).filter((row) => row.macAddress === mac && row.vlan === null)
   const traditional = bridges.filter(({ name }) => fdbEntries.some(({ bridge }) => bridge === name))

@@ -5,6 +5,7 @@ import { linkTable } from '../../../tables/link/link.ts'
 import { BGP_STATE_SHUT_DOWN, bgpDetailsTable, bgpTable as table } from '../../../tables/routing/bgp.ts'
 import { containsSubnet, parsePrefix } from '../../../text/net/ip.ts'
 import { subtractList } from '../../../text/parse/subtract-list.ts'
+import { createRowIndex } from '../engine/row-index.ts'
 import {
   createRowTest,
   createUniquenessTest,
@@ -24,8 +25,8 @@ const toSubject = (row: Row) => ({
 
 const DETAILS = { table: bgpDetailsTable, toSubject }
 
-/** Bounds a quadratic search: a host can report 10,000 sessions and as many addresses. */
-const MAX_ROWS_PER_SESSION = 500
+const findSessions = createRowIndex(({ vrf, peerName }) => `${vrf} ${peerName}`)
+const findAddresses = createRowIndex(({ vrf, address }) => `${vrf} ${String(address).split('/')[0]}`)
 const LOCAL_FIELDS = ['routerId', 'localAddress']
 const REMOTE_FIELDS = ['peerRouterId', 'peerAddress']
 
@@ -43,10 +44,7 @@ function indexRemoteEnds(snapshot: CheckSnapshot): (row: Row) => StoredRow | und
 
 /** Explains why the remote end is unknown although the peer has an agent. */
 function findUnknownPeer({ hostname, row }: StoredRow, needs: readonly Table[], snapshot: CheckSnapshot) {
-  const session = snapshot
-    .findRows(table, hostname, 'peerName', row.peerName)
-    .slice(0, MAX_ROWS_PER_SESSION)
-    .find((candidate) => candidate.row.vrf === row.vrf)
+  const [session] = findSessions(snapshot.rows(table, hostname), `${row.vrf} ${row.peerName}`)
   const peer = snapshot.resolveHost(String(session?.row.peerHostname ?? ''))
   const unknown = peer && snapshot.explainUnknownPeer(needs, peer)
   return unknown ? { unknown } : undefined
@@ -93,8 +91,7 @@ function createPeerComparisonTest(
 function findSessionMtu({ hostname, row }: StoredRow, snapshot: CheckSnapshot): FieldValue | undefined {
   const peer = parsePrefix(String(row.peerName))
   if (!peer) return snapshot.findLink(hostname, row.peerName)?.mtu
-  const addresses = snapshot.findRows(addressTable, hostname, 'vrf', row.vrf).slice(0, MAX_ROWS_PER_SESSION)
-  const local = addresses.find((stored) => `${stored.row.address}`.startsWith(`${row.localAddress}/`))?.row
+  const local = findAddresses(snapshot.rows(addressTable, hostname), `${row.vrf} ${row.localAddress}`)[0]?.row
   const subnet = parsePrefix(String(local?.address))
   if (!subnet || !containsSubnet(subnet, peer)) return undefined
   return snapshot.findLink(hostname, local?.interface)?.mtu

@@ -3,6 +3,7 @@ import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { CustomTableCheck } from '../../../model/settings/custom-check.ts'
 import { formatRowKey, type Row, type StoredRow, type Table } from '../../../tables/core/table.ts'
 import { findTable } from '../../../tables/index.ts'
+import { pluralize } from '../../../text/format/plurals-and-periods.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
 import { compileFilterCondition, formatConditionValue } from '../../../text/parse/filter-condition.ts'
 import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
@@ -13,6 +14,9 @@ import {
   type TestFinding,
 } from '../engine/types.ts'
 import { createSqlTest } from './sql-check.ts'
+
+/** Per check. A wrong rule about routes can fail on millions of rows. */
+const MAX_LISTED_ROWS = 100_000
 
 /** Runs the operator-defined checks, each as one test. */
 export const allCustomChecks: CheckDefinition = {
@@ -53,17 +57,33 @@ function createTableTest({ name, hosts, where, must, atLeast, message }: CustomT
     name,
     // Hosts outside the check's scope need no data.
     needs: [],
-    createEvaluator: (snapshot) => (hostname) => {
-      if (!isHost(hostname)) return { checked: 0, findings: [] }
-      const unknownReason = snapshot.explainUnknown([table], hostname)
-      if (unknownReason) return toUnknownOutcome(unknownReason)
-      const rows = snapshot.rows(table, hostname)!.filter(({ row }) => evaluateWhere(row).verdict === true)
-      const findings = rows.flatMap(checkRow)
-      if (rows.length >= atLeast) return { checked: rows.length, findings }
-      findings.push(toFinding(`${message} (${rows.length} of ${atLeast})`))
-      return { checked: rows.length + 1, findings }
+    createEvaluator(snapshot) {
+      let listedRows = 0
+      return (hostname) => {
+        if (!isHost(hostname)) return { checked: 0, findings: [] }
+        const unknownReason = snapshot.explainUnknown([table], hostname)
+        if (unknownReason) return toUnknownOutcome(unknownReason)
+        const rows = snapshot.rows(table, hostname)!.filter(({ row }) => evaluateWhere(row).verdict === true)
+        const rowFindings = rows.flatMap(checkRow)
+        const isListed = listedRows + rowFindings.length <= MAX_LISTED_ROWS
+        if (isListed) listedRows += rowFindings.length
+        const findings = isListed ? rowFindings : summarizeFindings(rowFindings, message)
+        if (rows.length >= atLeast) return { checked: rows.length, findings }
+        findings.push(toFinding(`${message} (${rows.length} of ${atLeast})`))
+        return { checked: rows.length + 1, findings }
+      }
     },
   } satisfies CheckTest
+}
+
+/** Replaces a host's findings with one per verdict, which counts them. */
+function summarizeFindings(findings: readonly TestFinding[], message: string): TestFinding[] {
+  return [...Map.groupBy(findings, ({ verdict }) => verdict)].map(([verdict, { length }]) => {
+    const count = `${pluralize(length, 'row')}, too many to list`
+    return toFinding(
+      verdict === 'failed' ? `${message} (${count})` : { unknown: `a column has no value (${count})` },
+    )
+  })
 }
 
 /** `verdict` is undefined if a condition cannot be evaluated. */
@@ -73,18 +93,21 @@ interface ConditionResult {
   readonly field?: string
 }
 
+const ALL_CONDITIONS_MET: ConditionResult = { verdict: true }
+
 /** Every column must match at least one of its conditions. */
 function compileConditions(conditions: CustomTableCheck['where']): (row: Row) => ConditionResult {
   const columns = Object.entries(conditions).map(
     ([field, texts]) => [field, texts.map(compileFilterCondition)] as const,
   )
   return (row) => {
-    const results = columns.map(([field, predicates]): ConditionResult => {
+    let result = ALL_CONDITIONS_MET
+    for (const [field, predicates] of columns) {
       const outcomes = predicates.map((predicate) => predicate(row[field]))
-      if (outcomes.includes(true)) return { field, verdict: true }
-      return { field, verdict: outcomes.includes(undefined) ? undefined : false }
-    })
-    const violated = results.find(({ verdict }) => verdict === false)
-    return violated ?? results.find(({ verdict }) => verdict === undefined) ?? { verdict: true }
+      if (outcomes.includes(true)) continue
+      if (!outcomes.includes(undefined)) return { field, verdict: false }
+      if (result.verdict) result = { field, verdict: undefined }
+    }
+    return result
   }
 }

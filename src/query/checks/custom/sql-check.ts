@@ -71,7 +71,7 @@ async function runTestQuery(
   let summary!: SqlLoadSummary
   const load: Parameters<typeof runSqlInSandbox>[1] = async (reads, put) => {
     tables = sqlViews.flatMap(({ name, table }) => (table && Object.hasOwn(reads, name) ? table : []))
-    summary = await new SqlViewLoader({ args: {} }, sources, snapshot.at).load(reads, put)
+    summary = await new SqlViewLoader({ args: {} }, sources, snapshot.at).load(sql, reads, put)
   }
   const result = await runSqlInSandbox({ sql, views: customCheckFieldsByView }, load, { ...LIMITS, seconds })
   if (result.isTruncated || summary.isTruncated) return { unknownReason: 'query exceeded the row limit' }

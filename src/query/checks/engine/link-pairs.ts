@@ -52,6 +52,9 @@ export function compareLinkEndField(field: string, label: string, type?: 'string
     isSet(local) && isSet(remote) && local !== remote ? `${label} (${local}, ${remote})` : undefined
 }
 
+/** An interface has one row per table, or one per routing daemon. This bounds the search if a host reports more. */
+const MAX_ROWS_PER_INTERFACE = 100
+
 type LinkEnd = Pick<StoredRow, 'row' | 'agentTime'>
 const NO_ROW: LinkEnd = { row: {}, agentTime: 0 }
 
@@ -116,5 +119,5 @@ function findLinkEnd(
   const master = snapshot.findLink(hostname, port.master)
   const end = useBond && master?.type === 'bond' ? master : port
   const rows = snapshot.findRows(table, hostname, 'interface', end.interface)
-  return rows.find(({ row }) => matches(row)) ?? NO_ROW
+  return rows.slice(0, MAX_ROWS_PER_INTERFACE).find(({ row }) => matches(row)) ?? NO_ROW
 }

@@ -2,8 +2,10 @@ import { type QueryWarning, queryWarnings } from '../../../model/messages/query-
 import { toCheckName } from '../../../model/queries/check-specs.ts'
 import { buildReplicaWarnings } from '../../../store/read/replica-staleness.ts'
 import { createNameFilter, getStringArgument } from '../../../tables/core/filters.ts'
+import type { StoredRow } from '../../../tables/core/table.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
+import { MissingRowTracker } from '../../core/collection-warnings.ts'
 import {
   buildUnknownHostWarnings,
   createHostFilter,
@@ -57,11 +59,14 @@ export async function runChecks(
   ]
   const inVrf = createNameFilter(params.args, 'vrf')
   const vrfs = new Set<string>()
-  const tableData = await CheckSnapshot.load(tables, store, agents, health, at, ({ row }) => {
+  const matchesVrf = ({ row }: StoredRow) => {
     if (typeof row.vrf === 'string') vrfs.add(row.vrf)
     // Rows without a VRF, such as LLDP neighbors, apply to every VRF.
     return row.vrf === undefined || inVrf(row.vrf)
-  })
+  }
+  const missing = new MissingRowTracker()
+  const selection = { onMissing: missing.record, ...(vrf !== undefined && { matches: matchesVrf }) }
+  const tableData = await CheckSnapshot.load(tables, store, agents, health, at, selection)
   if (vrf !== undefined && vrfs.size > 0 && ![...vrfs].some(inVrf))
     extraWarnings.push(buildUnknownValueWarning('VRF', vrf, vrfs))
   const loaded = new Map<TestDataLoader<unknown>, unknown>()
@@ -82,6 +87,7 @@ export async function runChecks(
     ...buildReplicaWarnings(health, at),
     ...buildUnknownHostWarnings(matchingAgents, params.hostname, health),
     ...buildScopeWarnings(hostnames.length, agents.length),
+    ...missing.warnings,
   ]
   const warnings = [
     // Server checks do not read the local replica, so its staleness is irrelevant to them.

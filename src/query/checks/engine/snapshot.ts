@@ -1,10 +1,5 @@
 import type { ClusterView } from '../../../model/protocol/local-api.ts'
-import type {
-  AgentRecord,
-  MissingRowsCallback,
-  StoreHealth,
-  StoreReader,
-} from '../../../model/queries/store-reader.ts'
+import type { AgentRecord, StoreHealth, StoreReader } from '../../../model/queries/store-reader.ts'
 import {
   type FieldValue,
   formatRowKey,
@@ -13,38 +8,28 @@ import {
   type Table,
 } from '../../../tables/core/table.ts'
 import { getTableTitle } from '../../../tables/index.ts'
-import { macTable } from '../../../tables/l2/mac.ts'
-import { neighborTable } from '../../../tables/l3/neighbor.ts'
-import { routeTable } from '../../../tables/l3/route.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
 import type { ParsedChange } from '../../changes/history-range-scan.ts'
 import { type AgentLiveness, evaluateLiveness } from '../../core/agent-liveness.ts'
 import { isTableCurrent, listUnreadableTables, type UnreadableTable } from '../../core/collection-warnings.ts'
+import { type HostTables, holdPage, loadHostTables, type RowSelection, toStoredRows } from './host-tables.ts'
+import { type HeldRows, RowPacker } from './packed-rows.ts'
 
 interface SnapshotData {
   readonly agents: ReadonlyMap<string, AgentRecord>
-  /** Keyed by table, then host. */
-  readonly rows: ReadonlyMap<string, ReadonlyMap<string, readonly StoredRow[]>>
-  /** Hosts whose rows exceeded the read buffer. */
-  readonly oversizedHosts: ReadonlySet<string>
+  readonly tables: HostTables
   readonly health: StoreHealth
   readonly at: number
-  readonly matches: (stored: StoredRow) => boolean
+  /** The filter that the rows were loaded with. */
+  readonly matches: RowSelection['matches']
   /** Called for every table and host that is read. */
   readonly onRead?: (table: Table, hostname: string) => void
   readonly servers?: ClusterView
   /** The result of each test loader, keyed by the loader. */
   readonly loaded?: ReadonlyMap<unknown, unknown>
 }
-
-/**
- * Per table. Many tests compare rows with each other, and a host can push 250,000. Routes, neighbors and MACs
- * are exempt, because they are only looked up.
- */
-const MAX_ROWS_PER_HOST = 10_000
-const UNLIMITED_TABLES: ReadonlySet<string> = new Set([routeTable.name, neighborTable.name, macTable.name])
 
 /**
  * The network state that checks and traces evaluate. It exposes only tables that a live agent can currently
@@ -54,67 +39,62 @@ export class CheckSnapshot {
   private readonly data: SnapshotData
   /** Lazy indexes: "<table> <host> <field>" -> value -> rows. */
   private readonly indexes = new Map<string, ReadonlyMap<FieldValue | undefined, readonly StoredRow[]>>()
-  /** Caches `rows`, which each test calls about ten times per link. */
+  /** Caches `rows` for small tables: each test calls it about ten times per link. */
   private readonly rowCache = new Map<Table, Map<string, readonly StoredRow[] | undefined>>()
 
   private constructor(data: SnapshotData) {
     this.data = data
   }
 
-  /**
-   * Loads tables for all hosts, since any of them may be the peer of a selected host.
-   * @param matches selects rows, such as those of one VRF
-   */
+  /** Loads tables for all hosts, since any of them may be the peer of a selected host. */
   static async load(
     tables: readonly Table[],
     store: StoreReader,
     agents: readonly AgentRecord[],
     health: StoreHealth,
     at: number,
-    matches: (stored: StoredRow) => boolean = () => true,
+    selection: RowSelection = {},
   ): Promise<CheckSnapshot> {
     const agentsByName = new Map(agents.map((agent) => [agent.hostname, agent]))
-    const noRows = { rows: new Map(), oversizedHosts: new Set<string>() }
-    const empty = new CheckSnapshot({ agents: agentsByName, health, at, matches, ...noRows })
-    return empty.loadMore(tables, empty.hostnames, store)
+    const loaded = await loadHostTables(store, tables, [...agentsByName.keys()], selection)
+    return new CheckSnapshot({ agents: agentsByName, tables: loaded, health, at, matches: selection.matches })
   }
 
-  /**
-   * Returns a copy with additional tables loaded for the given hosts.
-   * @param isWanted selects rows by key
-   */
+  /** Returns a copy in which these tables of these hosts have the selected rows. */
   async loadMore(
     tables: readonly Table[],
     hostnames: readonly string[],
     store: StoreReader,
-    isWanted?: (key: string) => boolean,
+    selection: RowSelection = {},
   ): Promise<CheckSnapshot> {
-    const { matches } = this.data
-    const names = [...new Set(tables.map(({ name }) => name))]
-    const oversizedHosts = new Set(this.data.oversizedHosts)
-    const onMissing: MissingRowsCallback = (hostname, cause) => {
-      if (cause === 'no-room') oversizedHosts.add(hostname)
+    const merged = new Map(this.data.tables)
+    for (const [name, byHost] of await loadHostTables(store, tables, hostnames, selection)) {
+      const others = new Map(merged.get(name))
+      for (const hostname of hostnames) others.delete(hostname)
+      merged.set(name, new Map([...others, ...byHost]))
     }
-    const loaded = await store.rows(names, hostnames, onMissing, isWanted)
-    const rows = new Map(this.data.rows)
-    for (const [i, name] of names.entries()) {
-      const byHost = Map.groupBy(loaded[i]!.filter(matches), ({ hostname }) => hostname)
-      rows.set(name, new Map([...(rows.get(name) ?? []), ...byHost]))
-    }
-    return new CheckSnapshot({ ...this.data, rows, oversizedHosts })
+    return new CheckSnapshot({ ...this.data, tables: merged })
   }
 
   /** Returns a copy with the changes undone. They must be ordered newest first. */
   revert(changes: readonly ParsedChange[]): CheckSnapshot {
-    const rows = new Map(this.data.rows)
-    for (const { hostname, table, before, after } of changes) {
-      const hosts = new Map(rows.get(table.name))
-      const key = formatRowKey(table, (before ?? after)!.row)
-      const others = (hosts.get(hostname) ?? []).filter(({ row }) => formatRowKey(table, row) !== key)
-      hosts.set(hostname, before && this.data.matches(before) ? [...others, before] : others)
-      rows.set(table.name, hosts)
+    const tables = new Map(this.data.tables)
+    for (const [table, tableChanges] of Map.groupBy(changes, (change) => change.table)) {
+      const byHost = new Map(tables.get(table.name))
+      tables.set(table.name, byHost)
+      for (const [hostname, hostChanges] of Map.groupBy(tableChanges, (change) => change.hostname)) {
+        const pages = byHost.get(hostname) ?? []
+        if (pages === 'oversized') continue
+        const toKey = ({ row }: StoredRow) => formatRowKey(table, row)
+        const earlier = new Map(hostChanges.map(({ before, after }) => [toKey((before ?? after)!), before]))
+        const rows = [
+          ...toStoredRows(pages).filter((stored) => !earlier.has(toKey(stored))),
+          ...[...earlier.values()].flatMap((row) => (row && this.data.matches?.(row) !== false ? row : [])),
+        ]
+        byHost.set(hostname, [holdPage(new RowPacker(), table, hostname, rows)])
+      }
     }
-    return new CheckSnapshot({ ...this.data, rows })
+    return new CheckSnapshot({ ...this.data, tables })
   }
 
   /** Returns a copy with data that does not come from tables, or with a read listener. */
@@ -146,9 +126,13 @@ export class CheckSnapshot {
     return [...this.data.agents.keys()]
   }
 
-  /** Returns undefined if the host's current rows are unknown; `explainUnknown` gives the reason. */
+  /**
+   * Returns undefined if the host's current rows are unknown; `explainUnknown` gives the reason. The rows of a
+   * large table are unpacked on each call, and those of all hosts would not fit in memory.
+   */
   rows(table: Table, hostname: string): readonly StoredRow[] | undefined {
     this.data.onRead?.(table, hostname)
+    if (table.isLarge) return this.findCurrentRows(table, hostname)
     const byHost = this.rowCache.get(table) ?? new Map()
     this.rowCache.set(table, byHost)
     if (!byHost.has(hostname)) byHost.set(hostname, this.findCurrentRows(table, hostname))
@@ -161,14 +145,26 @@ export class CheckSnapshot {
   }
 
   private findCurrentRows(table: Table, hostname: string): readonly StoredRow[] | undefined {
-    const { agents, rows, health, at } = this.data
+    const pages = this.findCurrentPages(table, hostname)
+    return pages && toStoredRows(pages)
+  }
+
+  private findCurrentPages(table: Table, hostname: string): readonly HeldRows[] | undefined {
+    const { agents, tables, health, at } = this.data
     const agent = agents.get(hostname)
     if (!agent || !isTableCurrent(agent, getTableTitle(table.name), health, at)) return undefined
     if (health.past?.gap || this.getOmittedRows(hostname)[getTableTitle(table.name)]) return undefined
-    return this.isOversized(table, hostname) ? undefined : (rows.get(table.name)?.get(hostname) ?? [])
+    const pages = tables.get(table.name)?.get(hostname) ?? []
+    return pages === 'oversized' ? undefined : pages
   }
 
-  /** Returns the rows in which a field has a value. Indexed, to avoid quadratic scans. */
+  private isKnown(table: Table, hostname: string): boolean {
+    if (!table.isLarge) return this.rows(table, hostname) !== undefined
+    this.data.onRead?.(table, hostname)
+    return this.findCurrentPages(table, hostname) !== undefined
+  }
+
+  /** Returns the rows in which a field has a value. Indexed, and so meant for small tables. */
   findRows(table: Table, hostname: string, field: string, value?: FieldValue): readonly StoredRow[] {
     const rows = this.rows(table, hostname) ?? []
     const key = `${table.name} ${hostname} ${field}`
@@ -179,11 +175,6 @@ export class CheckSnapshot {
 
   findLink(hostname: string, name?: FieldValue): Row | undefined {
     return this.findRows(linkTable, hostname, 'interface', name)[0]?.row
-  }
-
-  private isOversized({ name }: Table, hostname: string): boolean {
-    const rows = this.data.rows.get(name)?.get(hostname)?.length ?? 0
-    return this.data.oversizedHosts.has(hostname) || (rows > MAX_ROWS_PER_HOST && !UNLIMITED_TABLES.has(name))
   }
 
   /** Returns undefined if the host has no agent. */
@@ -211,13 +202,14 @@ export class CheckSnapshot {
 
   /** Explains why the first unknown table of a host is unknown; undefined if all are current. */
   explainUnknown(tables: readonly Table[], hostname: string): string | undefined {
-    const table = tables.find((candidate) => !this.rows(candidate, hostname))
+    const table = tables.find((candidate) => !this.isKnown(candidate, hostname))
     if (!table) return undefined
     const liveness = this.getLiveness(hostname)
     if (!liveness) return `${hostname} has no agent`
     if (liveness.status !== 'Fresh') return `agent is ${liveness.status}: ${liveness.reason}`
     const name = getTableTitle(table.name)
-    if (this.isOversized(table, hostname)) return `table ${name} has too many rows to check`
+    if (this.data.tables.get(table.name)?.get(hostname) === 'oversized')
+      return `table ${name} has too many rows to check`
     const unreadable = this.listUnreadableTables(hostname).find((candidate) => candidate.table === name)
     const omitted = this.getOmittedRows(hostname)[name]
     if (omitted && !unreadable) return `agent omitted ${pluralize(omitted, 'row')} of table ${name}`

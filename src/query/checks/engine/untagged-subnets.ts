@@ -1,20 +1,13 @@
-import type { FieldValue, Row, StoredRow } from '../../../tables/core/table.ts'
+import type { FieldValue, Row } from '../../../tables/core/table.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { containsSubnet, parsePrefix } from '../../../text/net/ip.ts'
+import { createRowIndex } from './row-index.ts'
 import type { CheckSnapshot } from './snapshot.ts'
 
 const getFirstVlan = ({ vlans }: Row) => (Array.isArray(vlans) ? vlans[0] : undefined)
 
-const vlanIndexCache = new WeakMap<readonly StoredRow[], ReadonlyMap<unknown, readonly StoredRow[]>>()
-
-/** Cached, because a host can report 10,000 VLAN interfaces and as many ports. */
-function indexByVlan(links: readonly StoredRow[]): ReadonlyMap<unknown, readonly StoredRow[]> {
-  const index =
-    vlanIndexCache.get(links) ?? Map.groupBy(links, ({ row }) => row.type === 'vlan' && getFirstVlan(row))
-  vlanIndexCache.set(links, index)
-  return index
-}
+const findByVlan = createRowIndex((row) => row.type === 'vlan' && getFirstVlan(row))
 
 /** Interfaces with more addresses are skipped, because the comparison is quadratic. */
 const MAX_ADDRESSES = 16
@@ -30,7 +23,7 @@ export function listUntaggedSubnets(snapshot: CheckSnapshot, hostname: string, p
   else {
     if ((master.pvid ?? null) === (port.pvid ?? null)) l3Interfaces.add(master.interface)
     const children = snapshot.findRows(linkTable, hostname, 'parent', master.interface)
-    const svis = indexByVlan(children).get(String(port.pvid)) ?? []
+    const svis = findByVlan(children, String(port.pvid))
     for (const { row } of svis.slice(0, MAX_ADDRESSES)) l3Interfaces.add(row.interface)
   }
   const addresses = [...l3Interfaces].flatMap((name) =>

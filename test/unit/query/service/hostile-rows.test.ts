@@ -65,32 +65,21 @@ it.each(queryNames)('%s stays fast with 1 MB rows, and still shows the other hos
   if (['interfaces', 'bgp', 'lldp', 'services'].includes(question)) expect(results[0]).toMatch(/^leaf19 /m)
 })
 
-it('checks stay fast when one host has the maximum number of rows', async () => {
+it('checks stay fast and complete when one host has over 10,000 rows in every table', async () => {
   const row = (i: number): Row => ({
     ...{ interface: `swp${i}`, type: 'bridge', master: 'swp1', parent: 'swp1', macAddress: 'a', mtu: i },
     ...{ peerHostname: 'rogue', peerInterface: `swp${i}`, address: '10.0.0.1/24', vrf: 'default' },
     ...{ vni: 10, vtepIp: `10.1.${i >> 8}.${i & 255}`, replicationList: [], vlans: ['10'], pvid: 10 },
     ...{ routerId: 'a', state: 'up' },
   })
-  const rows = Array.from({ length: 10_000 }, (_, i) => row(i))
-  const results: string[] = []
-  for (const pushed of [rows, [...rows, row(0)]])
-    expect(
-      await measureCpuMs(async () => {
-        const { body } = await show(
-          { question: 'check-all', args: {} },
-          reader(() => pushed),
-          NOW,
-        )
-        results.push(body)
-      }),
-    ).toBeLessThan(2 * MAX_CPU_MS)
-  const { body } = await show(
-    { question: 'check-mtu', args: {} },
-    reader(() => [...rows, row(0)]),
-    NOW,
-  )
-  expect(body).toMatch(/^rogue +.*table lldp has too many rows to check/m)
+  const rows = Array.from({ length: 15_000 }, (_, i) => row(i))
+  const hostileReader = reader(() => rows)
+  const runAll = () => show({ question: 'check-all', args: {} }, hostileReader, NOW)
+  expect(await measureCpuMs(runAll)).toBeLessThan(2 * MAX_CPU_MS)
+  const { body } = await show({ question: 'check-mtu', args: { json: true } }, hostileReader, NOW)
+  const { judged, unknownNodes } = JSON.parse(body)
+  expect(judged).toBeGreaterThanOrEqual(rows.length)
+  expect(unknownNodes).not.toContainEqual(expect.objectContaining({ hostname: 'rogue' }))
 })
 
 it('changes and diff stay fast when a huge list is replaced', async () => {

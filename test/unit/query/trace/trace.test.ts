@@ -382,18 +382,25 @@ describe('a server with a bond to two switches', () => {
 it('loads only the nodes on the path, and only their matching routes', async () => {
   const network = leafSpine().node('leaf99', '10.0.0.99')
   const reader = network.reader()
-  const read = vi.spyOn(reader, 'rows')
+  const scan = vi.spyOn(reader, 'scan')
   const args = { ip: FAR, source: 'server01' }
   expect((await show({ question: 'trace', args }, reader, NOW)).exit).toBe(0)
-  const routeReads = read.mock.calls.flatMap(([tables, hosts], i) =>
-    tables.includes('route') ? [{ hosts, rows: read.mock.results[i]!.value as Promise<StoredRow[][]> }] : [],
-  )
-  const hosts = routeReads.flatMap((item) => item.hosts).sort()
+  const routeScans = scan.mock.calls.filter(([tables]) => tables.includes('route'))
+  const hosts = routeScans.flatMap(([, hostnames]) => hostnames).sort()
   expect(hosts).toEqual(['leaf01', 'leaf02', 'server01', 'server02', 'spine01', 'spine02'])
-  const rows = (await Promise.all(routeReads.map((item) => item.rows))).flat(2)
-  expect(new Set(rows.map(({ row }) => row.prefix))).toEqual(
+  const pages = (await Promise.all(routeScans.map((call) => Array.fromAsync(reader.scan(...call))))).flat()
+  expect(new Set(pages.flatMap(({ rows }) => rows.map(({ row }) => row.prefix)))).toEqual(
     new Set(['0.0.0.0/0', '10.1.2.0/24', `${FAR}/32`]),
   )
+})
+
+it('reads neighbors and MAC addresses only by key, also to find a source without an agent', async () => {
+  const reader = leafSpine().reader()
+  const scan = vi.spyOn(reader, 'scan')
+  for (const source of ['server01', '192.0.2.99'])
+    await show({ question: 'trace', args: { ip: FAR, source } }, reader, NOW)
+  const scans = scan.mock.calls.filter(([tables]) => tables.includes('neighbor') || tables.includes('mac'))
+  expect(new Set(scans.map(([, , options]) => typeof options?.isWanted))).toEqual(new Set(['function']))
 })
 
 it('traces at a point in the history', async () => {

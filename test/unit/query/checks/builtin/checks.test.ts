@@ -56,8 +56,8 @@ describe('netq check bgp', () => {
   })
 
   it('reports a host with too many rows as unknown', async () => {
-    const reader = new FakeReader([agent('leaf01')], { bgp: [session('leaf01', 'swp51')] })
-    reader.oversizedHosts = ['leaf01']
+    const name = 'x'.repeat(2 ** 20)
+    const reader = new FakeReader([agent('leaf01')], { bgp: Array(65).fill(session('leaf01', name)) })
     const { lines, exit } = await check(reader, 'bgp')
     expect(lines).toContainEqual(expect.stringMatching(/^leaf01 +table bgp has too many rows to check/))
     expect(exit).toBe(2)
