@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import type { SqlEngineMessage, SqlRequest, SqlRowBatch } from './engine.ts'
@@ -9,7 +10,11 @@ import type { SqlValue } from './types.ts'
 
 /** Time limit and memory limit in MiB per query, including the loading of its rows. */
 const DEFAULT_LIMITS = { seconds: 25, memory: 512 }
-const ROWS_PER_BATCH = 500
+const ROWS_PER_BATCH = 2000
+/** A longer batch is split, because SQLite limits the length of a value. */
+const MAX_BATCH_CHARS = 4 * 2 ** 20
+/** The engine inserts this backlog while the caller reads the next rows. */
+const MAX_UNSENT_BYTES = 4 * 2 ** 20
 
 export interface SqlResult {
   readonly columns: readonly string[]
@@ -74,17 +79,24 @@ export async function runSqlInSandbox(
     )
   }
   const send = async (text: string) => {
-    if (!child.stdin.write(text)) await Promise.race([once(child.stdin, 'drain'), closed])
-    if (child.exitCode !== null || child.signalCode !== null) throw await explainExit()
+    child.stdin.write(text)
+    if (child.stdin.writableLength <= MAX_UNSENT_BYTES) await yieldToEventLoop()
+    else await Promise.race([once(child.stdin, 'drain').catch(() => closed), closed])
+  }
+  const sendBatch: ViewRowSender = async (view, rows) => {
+    // The engine's last message, or its exit status, says why it stopped early.
+    while (child.exitCode !== null || child.signalCode !== null) await receive()
+    const text = `${JSON.stringify([view, rows] satisfies SqlRowBatch)}\n`
+    if (text.length <= MAX_BATCH_CHARS || rows.length === 1) return send(text)
+    await sendBatch(view, rows.slice(0, rows.length >> 1))
+    await sendBatch(view, rows.slice(rows.length >> 1))
   }
   try {
     await send(`${JSON.stringify(query)}\n`)
     const { reads = {}, compares = false } = await receive()
     await load(reads, async (view, rows) => {
       for (let offset = 0; offset < rows.length; offset += ROWS_PER_BATCH)
-        await send(
-          `${JSON.stringify([view, rows.slice(offset, offset + ROWS_PER_BATCH)] satisfies SqlRowBatch)}\n`,
-        )
+        await sendBatch(view, rows.slice(offset, offset + ROWS_PER_BATCH))
     })
     await send('\n')
     const { columns = [], declared = [] } = await receive()

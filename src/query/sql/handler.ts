@@ -26,7 +26,7 @@ export const sqlHandler = defineQuery(builtinQueries.query, SQL_SCHEMA, async (p
   let loadSummary: SqlLoadSummary | undefined
   const runSql = (sql: string) =>
     runSqlInSandbox({ sql, views: sqlFieldsByView }, async (reads, sendRows) => {
-      loadSummary = await new SqlViewLoader(params, sources, at).load(reads, sendRows)
+      loadSummary = await new SqlViewLoader(params, sources, at).load(sql, reads, sendRows)
     })
   const input = getStringArgument(params.args, 'sql') ?? ''
   const warnings: QueryWarning[] = []

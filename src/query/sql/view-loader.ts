@@ -3,7 +3,7 @@ import type { QueryWarning } from '../../model/messages/query-warnings.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
-import type { StoredRow } from '../../tables/core/table.ts'
+import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { formatIsoMillis } from '../../text/parse/time.ts'
 import { parseTransition, resolveChangeRange } from '../changes/history-range-scan.ts'
@@ -23,6 +23,7 @@ import {
 } from '../core/handler.ts'
 import { parseStatsRange, readInterfaceUsage } from '../core/interface-usage.ts'
 import type { ViewRowSender } from './engine-client.ts'
+import { findPushableConditions } from './pushdown.ts'
 import {
   AFTER_SUFFIX,
   AGENTS_VIEW,
@@ -32,18 +33,24 @@ import {
   sqlViews,
 } from './views.ts'
 
+/**
+ * The selected values of one table of one host; all fields of 100,000 routes have 10 million characters. A host
+ * can push a quarter of a gigabyte, which would make the query fail for all hosts.
+ */
+const MAX_HOST_CHARS = 64 * 2 ** 20
+
 /** Describes the data that was loaded for a SQL query. */
 export interface SqlLoadSummary {
   readonly warnings: readonly QueryWarning[]
   readonly health: StoreHealth
   readonly unreadable: readonly UnreadableTable[]
-  /** True if rows were omitted because of the size limit. */
+  /** True if a host was omitted because of the size limit. */
   readonly isTruncated: boolean
   /** The hosts whose rows or changes were read. */
   readonly hosts: readonly string[]
 }
 
-/** Loads only the views and fields that a SQL query reads. */
+/** Loads only the views, fields and rows that a SQL query reads. */
 export class SqlViewLoader {
   private readonly params: QueryParams
   private readonly sources: QueryDataSources
@@ -59,8 +66,9 @@ export class SqlViewLoader {
     this.at = at
   }
 
-  /** @param reads the required fields, by view */
+  /** @param reads the fields that the statement reads, by view */
   async load(
+    sql: string,
     reads: Readonly<Record<string, readonly string[]>>,
     sendRows: ViewRowSender,
   ): Promise<SqlLoadSummary> {
@@ -69,12 +77,11 @@ export class SqlViewLoader {
     const needed = sqlViews.filter(({ name }) => Object.hasOwn(reads, name))
     const stateViews = needed.filter(({ table, isChangeLog }) => table && !isChangeLog)
     const hostnames = agents.map(({ hostname }) => hostname)
-    const names = stateViews.map(({ table }) => table!.name)
-    const rows = names.length > 0 ? await store.rows(names, hostnames, this.missing.record) : []
-    for (const [i, { name }] of stateViews.entries())
-      await sendRows(name, rows[i]!.map(createRowProjector(reads[name]!)))
+    const selectRows = (view: SqlView) => createRowSelector(sql, view)
+    for (const view of stateViews)
+      await this.loadState(view, reads[view.name]!, hostnames, selectRows(view), sendRows)
     const changeViews = needed.filter((view) => view.isChangeLog)
-    if (changeViews.length > 0) await this.loadChanges(changeViews, reads, sendRows)
+    if (changeViews.length > 0) await this.loadChanges(changeViews, reads, selectRows, sendRows)
     const sendRecords = ({ name }: SqlView, records: readonly Record<string, unknown>[]) =>
       sendRows(name, projectRecords(records, reads[name]!))
     const toRow = (agent: AgentRecord) => toAgentRow(agent, health, this.at)
@@ -89,10 +96,43 @@ export class SqlViewLoader {
     return { warnings, health, unreadable, isTruncated: this.missing.isTruncated, hosts }
   }
 
+  /** Streams rows one host at a time, so that an oversized host is omitted whole. */
+  private async loadState(
+    { name, table }: SqlView,
+    fields: readonly string[],
+    hostnames: readonly string[],
+    { isHostWanted, isKeyWanted, isRowWanted }: RowSelector,
+    sendRows: ViewRowSender,
+  ): Promise<void> {
+    const project = createRowProjector(fields)
+    const options = { isWanted: isKeyWanted, onMissing: this.missing.record }
+    let host = { hostname: '', rows: [] as unknown[][], chars: 0 }
+    const flush = async () =>
+      host.chars > MAX_HOST_CHARS ? this.missing.record(host.hostname, 'no-room') : sendRows(name, host.rows)
+    for await (const page of this.sources.store.scan(
+      [table!.name],
+      hostnames.filter(isHostWanted),
+      options,
+    )) {
+      if (page.hostname !== host.hostname) {
+        await flush()
+        host = { hostname: page.hostname, rows: [], chars: 0 }
+      }
+      for (const stored of page.rows) {
+        if (host.chars > MAX_HOST_CHARS || !isRowWanted(stored.row)) continue
+        const values = project(stored)
+        host.chars += countChars(values)
+        host.rows.push(values)
+      }
+    }
+    await flush()
+  }
+
   /** Streams changes one host and table at a time, because there can be very many. */
   private async loadChanges(
     views: readonly SqlView[],
     reads: Readonly<Record<string, readonly string[]>>,
+    selectRows: (view: SqlView) => RowSelector,
     sendRows: ViewRowSender,
   ): Promise<void> {
     const tables = views.map(({ table }) => table!)
@@ -102,12 +142,14 @@ export class SqlViewLoader {
     this.rangeWarnings.push(...warnings)
     if (this.params.args.around !== true) this.rangeWarnings.push(...buildStalenessWarnings(health, range.to))
     this.changeHosts = range.hosts.filter(createHostFilter(this.params.hostname))
-    for (const { name, table } of views) {
+    for (const view of views) {
+      const { name, table } = view
+      const { isHostWanted, isKeyWanted } = selectRows(view)
       const values = createChangeProjector(reads[name]!)
-      for (const host of this.changeHosts) {
+      for (const host of this.changeHosts.filter(isHostWanted)) {
         const rows: unknown[][] = []
         const parseRow = createCachedRowParser()
-        forEachTransition(range.file, host, [table!.name], range, (transition) => {
+        forEachTransition(range.file, host, [table!.name], { ...range, isKeyWanted }, (transition) => {
           const change = parseTransition(transition, parseRow)
           if (change) rows.push(values(change))
           else this.missing.record(host, 'no-row')
@@ -130,6 +172,36 @@ export class SqlViewLoader {
         lastSample: toSqlTime(to),
       }))
   }
+}
+
+/** Skips rows that cannot affect the result of a query. */
+interface RowSelector {
+  isHostWanted(hostname: string): boolean
+  /** Undefined if the query has no condition on a key field. */
+  readonly isKeyWanted: ((key: string) => boolean) | undefined
+  isRowWanted(row: Row): boolean
+}
+
+function createRowSelector(sql: string, { name, fields, table }: SqlView): RowSelector {
+  const conditions = findPushableConditions(sql, name, fields)
+  const onHost = conditions.filter(({ field }) => field === 'hostname')
+  const onRow = conditions.filter(({ field }) => field !== 'hostname')
+  const keyParts = onRow.flatMap(({ field, substrings }) =>
+    substrings && table!.keys.includes(field) ? [substrings] : [],
+  )
+  const isKeyWanted = (key: string) => keyParts.every((parts) => parts.some((part) => key.includes(part)))
+  return {
+    isHostWanted: (hostname) => onHost.every(({ mayMatch }) => mayMatch(hostname)),
+    isKeyWanted: keyParts.length > 0 ? isKeyWanted : undefined,
+    isRowWanted: (row) => onRow.every(({ field, mayMatch }) => mayMatch(row[field] ?? null)),
+  }
+}
+
+function countChars(value: unknown): number {
+  if (typeof value === 'string') return value.length + 1
+  let chars = 1
+  if (Array.isArray(value)) for (const item of value) chars += countChars(item)
+  return chars
 }
 
 /** Formats a timestamp for SQLite's date functions. Returns null if it is unset or out of range. */
