@@ -10,6 +10,7 @@ import { formation } from './formation.ts'
 import { fullTable } from './full-table.ts'
 import { history } from './history.ts'
 import { ingest } from './ingest.ts'
+import { largeAnalysis } from './large-analysis.ts'
 import { latency } from './latency.ts'
 import { type Bench, type BenchOptions, BenchReport } from './report.ts'
 import { scale } from './scale.ts'
@@ -30,6 +31,7 @@ const benches: Record<string, Bench> = {
   history,
   backup,
   checks,
+  'large-analysis': largeAnalysis,
   console: consoles,
 }
 

@@ -69,12 +69,12 @@ interface TracePath {
   readonly hops: readonly unknown[]
 }
 
-function sendQuery({ paths }: LabServer, request: QueryRequest): Promise<Record<string, unknown>> {
+export function sendQuery({ paths }: LabServer, request: QueryRequest): Promise<Record<string, unknown>> {
   return callDaemon(paths.netqdSocket, '/v1/show', request, 60_000, LIMITS)
 }
 
 /** The network is healthy, so a failing check means that the wrong code path was measured. */
-function expectHealthy(lines: readonly CheckRow[], report: BenchReport): void {
+export function expectHealthy(lines: readonly CheckRow[], report: BenchReport): void {
   const judged = lines.filter(({ check }) => check !== 'cluster' && !NOT_APPLICABLE.includes(check))
   for (const { check, verdict } of judged)
     if (verdict !== 'passed') report.fail(`check ${check} is ${verdict} on a healthy network`)

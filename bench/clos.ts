@@ -6,12 +6,28 @@ import { tables } from '../src/tables/index.ts'
  * Every VLAN of a pod is on all its leaves. Each leaf also has its own subnet, which the others reach through
  * an L3 VNI.
  */
-const SIZE = { pods: 24, leaves: 36, spines: 4, supers: 10 } as const
-const VLANS = 20
+const SIZE = { spines: 4, supers: 10 } as const
 const L3VNI = 4001
 const ACCESS_PORTS = 16
-/** MAC addresses and neighbors that a leaf has learned per VLAN. */
-const LEARNED_PER_VLAN = 10
+
+export interface ClosShape {
+  readonly leaves: number
+  readonly leavesPerPod: number
+  readonly vlans: number
+  /** MAC addresses and neighbors that a leaf has learned per VLAN. */
+  readonly learnedPerVlan: number
+  /** Prefixes that the leaves import into the tenant VRF, in equal shares, as EVPN type-5 routes. */
+  readonly externalPrefixes: number
+}
+
+/** 1,000 nodes with the spines. */
+const SMALL_LEAVES: ClosShape = {
+  leaves: 864,
+  leavesPerPod: 36,
+  vlans: 20,
+  learnedPerVlan: 10,
+  externalPrefixes: 0,
+}
 
 export type NodeTables = readonly (readonly [table: string, rows: readonly Row[]])[]
 
@@ -31,23 +47,29 @@ const linkLocal = ({ id }: Node, port: string) => `fe80::${id.toString(16)}:${po
 /** The first three octets of a leaf's own subnet. */
 const leafSubnet = ({ id }: Node) => `172.${16 + (id >> 8)}.${id & 255}`
 
-/** Generates the tables that the agents of 1,000 nodes would report. */
+/** Returns the first three octets of an external prefix. */
+export const getExternalSubnet = (index: number) => `100.${64 + (index >> 8)}.${index & 255}`
+
+/** Generates the tables that the agents would report. */
 export class Clos {
   readonly leaves: readonly Node[]
   private readonly nodes: Node[] = []
+  private readonly shape: ClosShape
 
-  /** @param pods each pod has 40 nodes; 40 superspines are added */
-  constructor(pods: number = SIZE.pods) {
-    const { leaves, spines, supers } = SIZE
+  /** Each pod also has 4 spines, and 40 superspines are added. */
+  constructor(shape: Partial<ClosShape> = {}) {
+    this.shape = { ...SMALL_LEAVES, ...shape }
+    const { spines, supers } = SIZE
+    const { leaves, leavesPerPod } = this.shape
     const top = Array.from({ length: spines * supers }, (_, i) => this.node(`super${i + 1}`, 65000))
-    this.leaves = Array.from({ length: pods }, (_, pod) => {
+    this.leaves = Array.from({ length: Math.ceil(leaves / leavesPerPod) }, (_, pod) => {
       const above = Array.from({ length: spines }, (_, i) =>
         this.node(`spine${pod + 1}-${i + 1}`, 65100 + pod),
       )
       for (const [plane, spine] of above.entries())
         for (let i = 0; i < supers; i++)
           addLink(spine, `swp${51 + i}`, top[plane * supers + i]!, `swp${pod + 1}`)
-      return Array.from({ length: leaves }, (_, i) => {
+      return Array.from({ length: Math.min(leavesPerPod, leaves - pod * leavesPerPod) }, (_, i) => {
         const leaf = this.node(`leaf${pod + 1}-${i + 1}`, 4_200_000_000 + this.nodes.length)
         for (const [plane, spine] of above.entries()) addLink(leaf, `swp${51 + plane}`, spine, `swp${i + 1}`)
         return leaf
@@ -169,9 +191,10 @@ export class Clos {
 
   /** A leaf's additional rows: the bridge with its VLANs and VNIs, the L3 VNI, and learned entries. */
   private leaf(node: Node): NodeTables {
-    const pod = Math.floor(this.leaves.indexOf(node) / SIZE.leaves)
-    const inPod = this.leaves.slice(pod * SIZE.leaves, (pod + 1) * SIZE.leaves)
-    const vlans = Array.from({ length: VLANS }, (_, i) => 100 + i)
+    const { leavesPerPod, learnedPerVlan, externalPrefixes } = this.shape
+    const pod = Math.floor(this.leaves.indexOf(node) / leavesPerPod)
+    const inPod = this.leaves.slice(pod * leavesPerPod, (pod + 1) * leavesPerPod)
+    const vlans = Array.from({ length: this.shape.vlans }, (_, i) => 100 + i)
     const all = [...vlans, 500].map(String)
     const [vrf, vtep] = ['red', loopback(node)]
     const others = inPod.filter((one) => one !== node).map(loopback)
@@ -189,7 +212,7 @@ export class Clos {
         macAddress: buildMac(5, node.id, vlan),
       })
     const learned = vlans.flatMap((vlan) =>
-      Array.from({ length: LEARNED_PER_VLAN }, (_, i) => ({ vlan, i, at: inPod[i * 3]! })),
+      Array.from({ length: learnedPerVlan }, (_, i) => ({ vlan, i, at: inPod[(i * 3) % inPod.length]! })),
     )
     const routers = this.leaves.filter((one) => one !== node)
     return [
@@ -264,6 +287,12 @@ export class Clos {
           ...routers.map((one) =>
             routeRow(vrf, `${leafSubnet(one)}.0/24`, [`${loopback(one)}: vlan${L3VNI}`]),
           ),
+          ...Array.from({ length: externalPrefixes }, (_, i) => {
+            const owner = this.leaves[i % this.leaves.length]!
+            const nexthop =
+              owner === node ? `${leafSubnet(node)}.2: vlan500` : `${loopback(owner)}: vlan${L3VNI}`
+            return routeRow(vrf, `${getExternalSubnet(i)}.0/24`, [nexthop])
+          }),
         ],
       ],
       [

@@ -113,7 +113,10 @@ async function measureTopology(
   const isDrawn = ([table]: NodeTables[number]) => ['link', 'lldp', 'bgp'].includes(table)
   await seedStore(
     server,
-    Array.from(new Clos(6).generateTables(), ([host, nodeTables]) => [host, nodeTables.filter(isDrawn)]),
+    Array.from(new Clos({ leaves: 216 }).generateTables(), ([host, nodeTables]) => [
+      host,
+      nodeTables.filter(isDrawn),
+    ]),
   )
   const page = await openConsole(browser, server)
   await page.addInitScript(buildPaintTimer('[aria-label=Nodes] a'))

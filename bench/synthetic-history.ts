@@ -3,10 +3,12 @@ import { dirname } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import type { RecordedAgentStatus } from '../src/history/ingest/agent-status-recorder.ts'
 import { compactHostLog, RECORDED_TABLE_LIST } from '../src/history/ingest/compactor.ts'
+import { encodeChunk } from '../src/history/storage/chunk.ts'
 import { HistoryDb } from '../src/history/storage/history-db.ts'
 import { batchLineEncoders, parseBatchLine } from '../src/model/protocol/batch.ts'
-import { formatRowKey } from '../src/tables/core/table.ts'
+import { formatRowKey, type Row } from '../src/tables/core/table.ts'
 import { findTable } from '../src/tables/index.ts'
+import type { NodeTables } from './clos.ts'
 import { OBJECTS, type ObjectTable, objectRow } from './synthetic-node.ts'
 
 const DAY_MS = 86_400_000
@@ -55,15 +57,55 @@ export function writeMonth(path: string, hosts: number, changes: number, now: nu
         ...[host, `leaf${((n - 1) % DISTINCT_HOSTS) + 1}`],
       )
   }
+  closeHistory(file, now)
+  return bytes
+}
+
+/** Writes a history that starts with the given tables, as a baseline of netq-history does. */
+export class HistorySeeder {
+  private readonly file: HistoryDb
+  private readonly begin: number
+
+  constructor(path: string, begin: number) {
+    mkdirSync(dirname(path), { recursive: true })
+    this.file = new HistoryDb(path)
+    this.begin = begin
+    this.file.metadata.setStartTime(begin)
+  }
+
+  /** @param deletion additional rows that exist at the start and are deleted later */
+  addHost(
+    host: string,
+    tables: NodeTables,
+    deletion: { table: string; rows: readonly Row[]; at: number },
+  ): void {
+    const { file, begin } = this
+    file.agents.add(host, begin, JSON.stringify(agent(begin)))
+    for (const [table, rows] of tables) {
+      const deleted = table === deletion.table ? deletion.rows : []
+      const toKey = formatRowKey.bind(undefined, findTable(table)!)
+      const toStored = (row: Row) =>
+        [toKey(row), { taken: begin, changed: begin, row: JSON.stringify(row) }] as const
+      const base = new Map([...rows, ...deleted].map(toStored))
+      const changes = deleted.map((row) => ({ at: deletion.at, changed: deletion.at, key: toKey(row) }))
+      file.addChunk({ host, table, ms: begin, bytes: encodeChunk({ base, changes }) })
+    }
+  }
+
+  finish(until: number): void {
+    closeHistory(this.file, until)
+  }
+}
+
+function closeHistory(file: HistoryDb, until: number): void {
   file.metadata.setCheckpoint({
-    cursor: `${now}-0`,
+    cursor: `${until}-0`,
     replid: '',
     restored: '',
     tables: RECORDED_TABLE_LIST,
-    until: now,
+    until,
   })
   file.close()
-  return bytes
 }
 
 function writeHost(file: HistoryDb, host: string, changes: number, begin: number): void {
