@@ -32,7 +32,7 @@ const JOIN_WORDS = [
 ]
 
 /**
- * Finds the conditions that can be applied while a view is loaded: `=`, `in`, `glob` and `like` with literals,
+ * Finds the conditions to apply while a view is loaded: `=`, `in`, `glob` and `like` with literals,
  * joined by `and` in the `where` clause of the only `select` that reads the view. All of them reject null, so
  * they are also valid for either side of an outer join.
  * @param sql a valid statement

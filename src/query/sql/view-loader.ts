@@ -34,8 +34,8 @@ import {
 } from './views.ts'
 
 /**
- * The selected values of one table of one host; all fields of 100,000 routes have 10 million characters. A host
- * can push a quarter of a gigabyte, which would make the query fail for all hosts.
+ * The selected values of one table of one host; all fields of 100,000 routes have 10 million characters. A
+ * host can push a quarter of a gigabyte, which would make the query fail for all hosts.
  */
 const MAX_HOST_CHARS = 64 * 2 ** 20
 

@@ -123,7 +123,7 @@ export class SnapshotLoader {
   private async load({ nodes, tables, routers, ips, bridges, macs, searches }: Missing): Promise<void> {
     this.ips = new Set([...this.ips, ...ips])
     this.macs = new Set([...this.macs, ...macs])
-    // A frame keeps its destination across a tunnel, so a new node gets those FDB entries without another pass.
+    // A frame keeps its destination across a tunnel, so a new node gets its FDB entries in the same pass.
     const fdbHosts = this.macs.size > 0 ? [...new Set([...bridges, ...nodes])] : []
     await this.loadMore(PER_NODE_TABLES, [...nodes])
     await this.loadMore([routeTable], [...routers], createRouteFilter(this.ips))

@@ -3,16 +3,16 @@ import type { StoredRow, Table } from '../../../tables/core/table.ts'
 import { type HeldRows, RowPacker } from './packed-rows.ts'
 
 /** Limits on the estimated memory of the rows. 250 leaves of 18,000 objects need about 150 MiB. */
-export const SNAPSHOT_LIMITS = { totalBytes: 320 * 2 ** 20, hostTableBytes: 64 * 2 ** 20 }
+const SNAPSHOT_LIMITS = { totalBytes: 320 * 2 ** 20, hostTableBytes: 64 * 2 ** 20 }
 
 /** One table of one host. It is `oversized` if its rows were dropped to stay within the limits. */
-export type HostTable = readonly HeldRows[] | 'oversized'
+type HostTable = readonly HeldRows[] | 'oversized'
 
 /** Keyed by table name, then host. An empty table has no entry. */
 export type HostTables = ReadonlyMap<string, ReadonlyMap<string, HostTable>>
 
 /** Selects the rows to load. */
-export interface RowSelection extends ScanOptions {
+export interface RowLoadOptions extends ScanOptions {
   readonly matches?: (stored: StoredRow) => boolean
 }
 
@@ -24,7 +24,7 @@ export async function loadHostTables(
   store: StoreReader,
   tables: readonly Table[],
   hostnames: readonly string[],
-  { matches, ...options }: RowSelection,
+  { matches, ...options }: RowLoadOptions,
   { totalBytes, hostTableBytes } = SNAPSHOT_LIMITS,
 ): Promise<HostTables> {
   const tablesByName = new Map(tables.map((table) => [table.name, table]))

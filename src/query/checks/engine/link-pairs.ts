@@ -52,7 +52,7 @@ export function compareLinkEndField(field: string, label: string, type?: 'string
     isSet(local) && isSet(remote) && local !== remote ? `${label} (${local}, ${remote})` : undefined
 }
 
-/** An interface has one row per table, or one per routing daemon. This bounds the search if a host reports more. */
+/** An interface has one row, or one per routing daemon. This bounds the search if a host reports more. */
 const MAX_ROWS_PER_INTERFACE = 100
 
 type LinkEnd = Pick<StoredRow, 'row' | 'agentTime'>

@@ -19,8 +19,8 @@ export interface HeldRows {
 }
 
 /**
- * Holds rows in little memory. The nodes of a fabric know the same prefixes, MAC addresses and VTEPs, so equal
- * values are stored once.
+ * Holds rows in little memory. The nodes of a fabric know the same prefixes, MAC addresses and VTEPs, so
+ * equal values are stored once.
  */
 export class RowPacker {
   private readonly strings = new Map<string, string>()

@@ -1,8 +1,8 @@
 import type { Row, StoredRow } from '../../../tables/core/table.ts'
 
 /**
- * Returns a lookup by a computed key, which indexes each array of rows on first use. A host can report 100,000
- * rows per table, so a search per row would be too slow.
+ * Returns a lookup by a computed key, which indexes each array of rows on first use. A host can report
+ * 100,000 rows per table, so a search per row would be too slow.
  */
 export function createRowIndex<K>(toKey: (row: Row) => K) {
   const indexes = new WeakMap<readonly StoredRow[], ReadonlyMap<K, readonly StoredRow[]>>()

@@ -97,7 +97,7 @@ export function aggregateRows<K, V>(
 }
 
 /** Returns the most frequent value of a field, ignoring rows without one. */
-export function findMostCommonValue(rows: readonly StoredRow[], field: string): unknown {
+function findMostCommonValue(rows: readonly StoredRow[], field: string): unknown {
   const values = rows.map(({ row }) => row[field] ?? null).filter((value) => value !== null)
   return [...Map.groupBy(values, (value) => value)].sort(([, a], [, b]) => b.length - a.length)[0]?.[0]
 }

@@ -14,7 +14,13 @@ import { normalizeHostname } from '../../../text/net/hostname.ts'
 import type { ParsedChange } from '../../changes/history-range-scan.ts'
 import { type AgentLiveness, evaluateLiveness } from '../../core/agent-liveness.ts'
 import { isTableCurrent, listUnreadableTables, type UnreadableTable } from '../../core/collection-warnings.ts'
-import { type HostTables, holdPage, loadHostTables, type RowSelection, toStoredRows } from './host-tables.ts'
+import {
+  type HostTables,
+  holdPage,
+  loadHostTables,
+  type RowLoadOptions,
+  toStoredRows,
+} from './host-tables.ts'
 import { type HeldRows, RowPacker } from './packed-rows.ts'
 
 interface SnapshotData {
@@ -23,7 +29,7 @@ interface SnapshotData {
   readonly health: StoreHealth
   readonly at: number
   /** The filter that the rows were loaded with. */
-  readonly matches: RowSelection['matches']
+  readonly matches: RowLoadOptions['matches']
   /** Called for every table and host that is read. */
   readonly onRead?: (table: Table, hostname: string) => void
   readonly servers?: ClusterView
@@ -53,7 +59,7 @@ export class CheckSnapshot {
     agents: readonly AgentRecord[],
     health: StoreHealth,
     at: number,
-    selection: RowSelection = {},
+    selection: RowLoadOptions = {},
   ): Promise<CheckSnapshot> {
     const agentsByName = new Map(agents.map((agent) => [agent.hostname, agent]))
     const loaded = await loadHostTables(store, tables, [...agentsByName.keys()], selection)
@@ -65,7 +71,7 @@ export class CheckSnapshot {
     tables: readonly Table[],
     hostnames: readonly string[],
     store: StoreReader,
-    selection: RowSelection = {},
+    selection: RowLoadOptions = {},
   ): Promise<CheckSnapshot> {
     const merged = new Map(this.data.tables)
     for (const [name, byHost] of await loadHostTables(store, tables, hostnames, selection)) {
@@ -127,8 +133,8 @@ export class CheckSnapshot {
   }
 
   /**
-   * Returns undefined if the host's current rows are unknown; `explainUnknown` gives the reason. The rows of a
-   * large table are unpacked on each call, and those of all hosts would not fit in memory.
+   * Returns undefined if the host's current rows are unknown; `explainUnknown` gives the reason. The rows of
+   * a large table are unpacked on each call, and those of all hosts would not fit in memory.
    */
   rows(table: Table, hostname: string): readonly StoredRow[] | undefined {
     this.data.onRead?.(table, hostname)
