@@ -5,6 +5,7 @@ import { getClientId, limitConnectionsPerUser, logThrottledClients } from '../ht
 import { PinnedServerCertificates } from '../http/pinned-certificates.ts'
 import { type HttpReply, toProblemReply } from '../http/reply.ts'
 import { ResponseMemoryBudget } from '../http/response-memory-budget.ts'
+import { isUnexpectedError } from '../http/unexpected-error.ts'
 import { createProblem } from '../model/messages/problem.ts'
 import type { QueryRequest } from '../model/protocol/local-api.ts'
 import { Daemon, type DaemonDeps, startLoop } from '../platform/daemon/daemon.ts'
@@ -23,6 +24,7 @@ import type { QueryQueueClass } from '../tables/core/table.ts'
 import { VERSION } from '../version.ts'
 
 const SELF_CHECK_INTERVAL_MS = 2000
+const INDEX_RETRY_MS = 5000
 
 /** Per local user. A script may start hundreds of `netq` processes. */
 const MAX_USER_REQUESTS_PER_SECOND = 500
@@ -79,6 +81,14 @@ export class QueryDaemon extends Daemon {
       await callDaemon(paths.netqdSocket, '/v1/alive')
       systemd.alive()
       return SELF_CHECK_INTERVAL_MS
+    })
+    startLoop(this.deps, 'key index', async () => {
+      if (!existsSync(paths.serviceSecrets)) return INDEX_RETRY_MS
+      return this.dispatcher.maintainIndex().catch((error: unknown) => {
+        // Queries report an unavailable store.
+        if (isUnexpectedError(error)) throw error
+        return INDEX_RETRY_MS
+      })
     })
     await systemd.ready()
     log.info(`started, version ${VERSION}`)

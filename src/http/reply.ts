@@ -16,6 +16,8 @@ export interface HttpReply {
   readonly status: number
   readonly type: string
   readonly body: string | Readable
+  /** The memory that a streamed body holds until it is sent. */
+  readonly heldChars?: number
   /** Set for errors; `body` is then this problem document. */
   readonly problem?: ProblemDetails
   /** Warnings about the result, one per line, with no trailing newline. */

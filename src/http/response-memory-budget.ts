@@ -2,7 +2,7 @@ import type { ServerResponse } from 'node:http'
 import { getClientId } from './connection-limiter.ts'
 import { type HttpReply, sendReply } from './reply.ts'
 
-/** Total size of responses in flight. A single large response has 100 million characters. */
+/** Total size of responses in flight. */
 const MAX_BUFFERED_CHARS = 256 * 2 ** 20
 
 interface BufferedResponse {
@@ -24,7 +24,7 @@ export class ResponseMemoryBudget {
 
   /** Rejects if the response cannot be sent completely. */
   async send(response: ServerResponse, reply: HttpReply): Promise<void> {
-    const chars = typeof reply.body === 'string' ? reply.body.length : 0
+    const chars = typeof reply.body === 'string' ? reply.body.length : (reply.heldChars ?? 0)
     const entry = { clientId: response.socket ? getClientId(response.socket) : '', chars }
     while (this.inFlight.size > 0 && sumChars([entry, ...this.inFlight.values()]) > this.maxChars)
       this.evictFor(entry)

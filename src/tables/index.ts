@@ -1,4 +1,4 @@
-import type { QueryArguments, Table, TableQuerySpec } from './core/table.ts'
+import type { IndexedTable, QueryArguments, Table, TableQuerySpec } from './core/table.ts'
 import { containerdTable } from './host/containerd.ts'
 import { dockerTables } from './host/docker.ts'
 import { inventoryTables } from './host/inventory.ts'
@@ -70,3 +70,5 @@ export function selectTables(args: QueryArguments): readonly Table[] {
   const title = queryableTableTitles.find((name) => args[name] === true)
   return queryableTables.filter(({ name }) => title === undefined || getTableTitle(name) === title)
 }
+
+export const indexedTables = tables.filter((table): table is IndexedTable => table.index !== undefined)

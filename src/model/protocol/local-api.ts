@@ -26,7 +26,11 @@ export interface QueryRequest {
   readonly args: Readonly<Record<string, string | true>>
   /** Requests compact JSON on one line, for clients that are programs. */
   readonly inOneLine?: true
+  /** Requests one page of a table's rows. Older servers ignore it, and return all rows. */
+  readonly page?: { readonly limit: number; readonly cursor?: string }
 }
+
+export const MAX_PAGE_ROWS = 10_000
 
 /**
  * Response of POST /v1/names and /v1/notifier/names on cts-auth: names for completion, grouped by type. The

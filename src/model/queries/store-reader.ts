@@ -1,4 +1,4 @@
-import type { StoredRow } from '../../tables/core/table.ts'
+import type { Row, StoredRow } from '../../tables/core/table.ts'
 import type { DeliveryRecord } from '../events/notifications.ts'
 import type { DeferredNewHostStats, QuotaViolation } from '../messages/quota-reasons.ts'
 import type { PendingAgent } from '../settings/enrollment.ts'
@@ -90,6 +90,15 @@ export interface RowPage {
   readonly hostname: string
   readonly table: string
   readonly rows: readonly StoredRow[]
+  /** The stored key of each row. */
+  readonly keys: readonly string[]
+}
+
+/** Rows of one host whose keys differ only in the indexed field, and whose values there are of one kind. */
+export interface RowGroup {
+  /** The key fields of a row that is or was in the group. */
+  readonly sample: Row
+  readonly count: number
 }
 
 export interface ScanOptions {
@@ -97,6 +106,13 @@ export interface ScanOptions {
   readonly isWanted?: ((key: string, table: string) => boolean) | undefined
   /** Selects rows by their JSON text. Other rows are not parsed. */
   readonly isWantedText?: ((json: string, table: string) => boolean) | undefined
+  /**
+   * In a scan of one indexed table: the canonical values of interest. A reader with an index omits the valid
+   * rows that have other canonical values. The caller must still filter.
+   */
+  readonly lookup?: readonly string[] | undefined
+  /** In a scan of one indexed table: lets a reader with an index report rows in groups and not yield them. */
+  readonly onGroup?: (hostname: string, group: RowGroup) => void
   /** Called with `no-row` for each selected row that is invalid. */
   readonly onMissing?: MissingRowsCallback | undefined
 }

@@ -1,6 +1,5 @@
 import { lastChangedColumn } from '../../tables/core/columns.ts'
 import type { Column, StoredRow, Table, TableQuerySpec } from '../../tables/core/table.ts'
-import { linkTable } from '../../tables/link/link.ts'
 import {
   type QueryDataSources,
   type QueryParams,
@@ -34,12 +33,10 @@ export async function queryTableChanges(
 ): Promise<QueryResult> {
   const scan = await readChanges([table], params, sources, now, filter)
   const { store, hosts } = scan.range
-  const readRows = async ({ name }: Table) => (await store.rows([name], hosts)).flat()
-  const readLinks = () => readRows(linkTable)
   const notFound =
     scan.count > 0 || hosts.length === 0
       ? []
-      : await buildNotFoundWarnings({ table, spec }, params.args, await readRows(table), readLinks)
+      : await buildNotFoundWarnings({ table, spec }, params.args, store, hosts)
   return renderResultTable(buildChangesTable(table, spec, scan, now), params, [...scan.warnings, ...notFound])
 }
 

@@ -20,7 +20,7 @@ import type { ResultTable } from './result-table.ts'
 export interface QueryHandler {
   readonly name: string
   /** The CLI syntax and JSON schema. Undefined for internal queries that have no command. */
-  readonly command?: { readonly line: QuerySpec; readonly records: ResultSchema }
+  readonly command?: { readonly line: QuerySpec; readonly records: ResultSchema; readonly isPaged?: true }
   /** True if exit status 1 means a negative result, so that errors must use a different status. */
   readonly hasVerdict?: true
   /**
@@ -91,12 +91,24 @@ interface ResultMetadata {
 }
 
 /** A handler's result, which service/registry.ts serializes to a SerializedQueryResult. */
-export type QueryResult = QueryContent & ResultMetadata
+export type QueryResult = (QueryContent | StreamedContent) & ResultMetadata
+
+/** Serialized output that is too large to hold. It is read from the store while it is being sent. */
+interface StreamedContent {
+  readonly type: 'text' | 'json'
+  readonly chunks: AsyncIterable<string>
+}
+
+/** Indents only for people who typed `json`: indentation would be half of a large response. */
+export const getJsonIndent = ({ args, inOneLine }: QueryParams): number | undefined =>
+  args.json === true && inOneLine !== true ? 4 : undefined
 
 export interface SerializedQueryResult extends ResultMetadata {
   readonly type: 'text' | 'json'
-  /** Ends with a newline. */
+  /** Ends with a newline. Empty if the result is streamed. */
   readonly body: string
+  /** The text of a streamed result. It throws if the result cannot be completed. */
+  readonly chunks?: AsyncIterable<string>
 }
 
 export const createHostFilter = (pattern: string | undefined) =>
@@ -124,7 +136,7 @@ export function defineQuery(
 }
 
 /** The state of the store that a result was read from. */
-interface Freshness {
+export interface Freshness {
   readonly health: StoreHealth
   readonly at: number
   readonly unreadable?: readonly UnreadableTable[]
@@ -147,15 +159,30 @@ export function renderResultTable(
   warnings: readonly QueryWarning[],
   freshness?: Freshness,
 ): QueryResult {
-  const { name, count, isTruncated = false } = table
+  const { name, count } = table
   if (args.json === true) {
     const content = args.count === true ? { count } : { [name]: table.records() }
-    const json = { ...warningsToJson(warnings), ...content, truncatedResult: isTruncated }
-    return { json: freshness ? { ...json, ...toFreshnessJson(freshness) } : json, warnings }
+    return { json: buildResultJson(content, table, warnings, freshness), warnings }
   }
   if (args.count === true) return { text: `Count of matching ${name} records: ${count}\n`, warnings }
   if (count === 0) return { text: `No matching ${name} records found\n`, warnings }
   return { text: `Matching ${name} records:\n${formatTable(table.headers, table.cells())}`, warnings }
+}
+
+/** Surrounds the content with the keys that every JSON result has. */
+export function buildResultJson(
+  content: object,
+  { isTruncated = false, nextCursor }: Pick<ResultTable, 'isTruncated' | 'nextCursor'>,
+  warnings: readonly QueryWarning[],
+  freshness?: Freshness,
+): object {
+  return {
+    ...warningsToJson(warnings),
+    ...content,
+    truncatedResult: isTruncated || nextCursor !== undefined,
+    ...(nextCursor === undefined ? {} : { nextCursor }),
+    ...(freshness && toFreshnessJson(freshness)),
+  }
 }
 
 /** Each key appears only when it applies. `staleSeconds` is null if the replica has never synced. */

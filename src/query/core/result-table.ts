@@ -1,14 +1,7 @@
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { hostnameColumn, lastChangedColumn } from '../../tables/core/columns.ts'
-import {
-  type Column,
-  formatRowKey,
-  type StoredRow,
-  type Table,
-  type TableQuerySpec,
-} from '../../tables/core/table.ts'
+import type { Column, StoredRow, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
-import { compareStrings, toNaturalSortKey } from '../../text/format/natural-sort.ts'
 import { isTableCurrent } from './collection-warnings.ts'
 import {
   booleanSchema,
@@ -24,55 +17,45 @@ export interface ResultTable {
   readonly name: string
   readonly count: number
   readonly isTruncated?: boolean
+  /** In a page of a result: the cursor of the next page, if there is one. */
+  readonly nextCursor?: string
   readonly headers: readonly string[]
   cells(): string[][]
   records(): Record<string, unknown>[]
 }
 
-/**
- * Builds the result for one table, with hosts in the order of `agents` and each host's rows in natural order.
- * A row that may be stale ends with `?` in text output and has `current: false` in JSON.
- */
-export function buildResultTable(
+/** Renders the rows of one table, as text cells or as JSON records. */
+export interface RowRenderer extends Pick<ResultTable, 'name' | 'headers'> {
+  readonly toCells: (stored: StoredRow) => string[]
+  readonly toRecord: (stored: StoredRow) => Record<string, unknown>
+}
+
+/** A row that may be stale ends with `?` in text output and has `current: false` in JSON. */
+export function createRowRenderer(
   table: Table,
   spec: TableQuerySpec,
   agents: readonly AgentRecord[],
-  rows: readonly StoredRow[],
   health: StoreHealth,
   now: number,
-): ResultTable {
+): RowRenderer {
   const staleHosts = new Set(
     agents
       .filter((agent) => !isTableCurrent(agent, getTableTitle(table.name), health, now))
       .map(({ hostname }) => hostname),
   )
-  const sortRows = () => {
-    const byHost = Map.groupBy(rows, (stored) => stored.hostname)
-    return agents.flatMap((agent) => sortByKey(table, byHost.get(agent.hostname) ?? []))
-  }
   const extra = listDerivedColumns(table, spec)
   return {
     name: table.title ?? table.name,
-    count: rows.length,
     headers: spec.columns.map(({ header }) => header),
-    cells: () =>
-      sortRows().map((stored) => {
-        const cells = spec.columns.map((column) => renderCell(column, stored, now))
-        return staleHosts.has(stored.hostname) ? [...cells.slice(0, -1), `${cells.at(-1)} ?`] : cells
-      }),
-    records: () =>
-      sortRows().map((stored) => {
-        const record = toRowJson(stored, extra, now)
-        return staleHosts.has(stored.hostname) ? { ...record, current: false } : record
-      }),
+    toCells: (stored) => {
+      const cells = spec.columns.map((column) => renderCell(column, stored, now))
+      return staleHosts.has(stored.hostname) ? [...cells.slice(0, -1), `${cells.at(-1)} ?`] : cells
+    },
+    toRecord: (stored) => {
+      const record = toRowJson(stored, extra, now)
+      return staleHosts.has(stored.hostname) ? { ...record, current: false } : record
+    },
   }
-}
-
-function sortByKey(table: Table, rows: readonly StoredRow[]): StoredRow[] {
-  return rows
-    .map((stored) => ({ stored, key: toNaturalSortKey(formatRowKey(table, stored.row)) }))
-    .sort((a, b) => compareStrings(a.key, b.key))
-    .map(({ stored }) => stored)
 }
 
 function toRowJson(

@@ -1,6 +1,7 @@
 import { parseRangePlaceholder } from '../../grammar/placeholder-types.ts'
 import type { RestParameter } from '../../grammar/rest-parameters.ts'
 import { PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
+import { MAX_PAGE_ROWS } from '../../model/protocol/local-api.ts'
 import { VERSION } from '../../version.ts'
 import { unreadableTableSchema } from '../core/collection-warnings.ts'
 import {
@@ -12,7 +13,7 @@ import {
   type ResultSchema,
   stringSchema,
 } from '../core/json-schema.ts'
-import { getRestRoutes, REST_PATH_PREFIX, type RestRoute } from './routes.ts'
+import { DEFAULT_PAGE_ROWS, getRestRoutes, REST_PATH_PREFIX, type RestRoute } from './routes.ts'
 
 /** Error responses that all endpoints share, by status. */
 const PROBLEM_DESCRIPTIONS = {
@@ -90,16 +91,34 @@ function buildStreamOperation(names: readonly string[]): object {
   }
 }
 
-function buildOperation({ line, records, parameters }: RestRoute): object {
+const PAGE_PARAMETERS = [
+  {
+    name: 'limit',
+    description: 'return one page of at most this many records; not with `count` or `changes`',
+    schema: { type: 'integer', minimum: 1, maximum: MAX_PAGE_ROWS },
+  },
+  {
+    name: 'cursor',
+    description: `the \`nextCursor\` of the previous page; \`limit\` then defaults to ${DEFAULT_PAGE_ROWS}`,
+    schema: { ...stringSchema, minLength: 1 },
+  },
+].map((parameter) => ({ ...parameter, in: 'query', required: false }))
+
+const nextCursorSchema = {
+  ...stringSchema,
+  description: 'the `cursor` of the next page; omitted on the last',
+}
+
+function buildOperation({ line, records, parameters, isPaged }: RestRoute): object {
   return {
     operationId: line.name,
     summary: line.summary,
     description: `\`netq [<hostname>] ${line.usage}\``,
-    parameters: parameters.list.map(buildParameter),
+    parameters: [...parameters.list.map(buildParameter), ...(isPaged ? PAGE_PARAMETERS : [])],
     responses: {
       200: {
         description: 'The query result.',
-        content: { 'application/json': { schema: buildResponseSchema(records) } },
+        content: { 'application/json': { schema: buildResponseSchema(records, isPaged) } },
       },
       ...problemResponseRefs,
     },
@@ -120,7 +139,7 @@ function buildParameterSchema({ values, choices }: RestParameter): JsonSchema {
     : { ...stringSchema, minLength: 1 }
 }
 
-function buildResponseSchema({ name, fields, extraFields = {} }: ResultSchema): JsonSchema {
+function buildResponseSchema({ name, fields, extraFields = {} }: ResultSchema, isPaged = false): JsonSchema {
   return {
     type: 'object',
     properties: {
@@ -133,6 +152,7 @@ function buildResponseSchema({ name, fields, extraFields = {} }: ResultSchema): 
       count: { ...numberSchema, description: `number of matching records; replaces ${name} when count=true` },
       ...extraFields,
       truncatedResult: booleanSchema,
+      ...(isPaged ? { nextCursor: nextCursorSchema } : {}),
       staleSeconds: {
         ...nullableNumberSchema,
         description:

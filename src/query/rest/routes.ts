@@ -3,17 +3,22 @@ import {
   InvalidParametersError,
   type RestParameterMapping,
 } from '../../grammar/rest-parameters.ts'
+import { MAX_PAGE_ROWS } from '../../model/protocol/local-api.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
 import type { QueryParams } from '../core/handler.ts'
 import type { ResultSchema } from '../core/json-schema.ts'
 import { queryHandlers } from '../service/registry.ts'
 
 export const REST_PATH_PREFIX = '/api/v1/'
+/** The size of a page that has a cursor but no limit. */
+export const DEFAULT_PAGE_ROWS = 1000
 
 /** A query as the REST API exposes it. */
 export interface RestRoute {
   readonly line: QuerySpec
   readonly records: ResultSchema
+  /** True if it accepts `limit` and `cursor`. */
+  readonly isPaged?: true
   readonly parameters: RestParameterMapping
 }
 
@@ -30,13 +35,31 @@ export function getRestRoutes(): ReadonlyMap<string, RestRoute> {
 }
 
 /** Converts URL parameters to query parameters. Throws if one is invalid or repeated. */
-export function parseRestParams({ parameters }: RestRoute, query: URLSearchParams): QueryParams {
+export function parseRestParams({ parameters, isPaged }: RestRoute, query: URLSearchParams): QueryParams {
   const values = new Map<string, string>()
   for (const [name, text] of query) {
     if (values.has(name))
       throw new InvalidParametersError(`The parameter ${JSON.stringify(name)} was given more than once.`)
     values.set(name, text)
   }
+  const page = isPaged && takePage(values)
   const { hostname, ...args } = parameters.toArguments(values)
-  return { args, inOneLine: true, ...(typeof hostname === 'string' ? { hostname } : {}) }
+  return {
+    args,
+    inOneLine: true,
+    ...(page && { page }),
+    ...(typeof hostname === 'string' ? { hostname } : {}),
+  }
+}
+
+/** Removes the paging parameters, which are not part of the command line. */
+function takePage(values: Map<string, string>): QueryParams['page'] {
+  const [limitText, cursor] = [values.get('limit'), values.get('cursor')]
+  if (limitText === undefined && cursor === undefined) return undefined
+  values.delete('limit')
+  values.delete('cursor')
+  const limit = Number(limitText ?? DEFAULT_PAGE_ROWS)
+  if (!/^\d+$/.test(limitText ?? '1') || limit < 1 || limit > MAX_PAGE_ROWS)
+    throw new InvalidParametersError(`Parameter limit must be a number from 1 to ${MAX_PAGE_ROWS}.`)
+  return { limit, ...(cursor === undefined ? {} : { cursor }) }
 }

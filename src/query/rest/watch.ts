@@ -81,10 +81,9 @@ export class QueryWatchManager {
   private isPolling = false
 
   /** Starts a watch with its initial result. Throws if that is too large or there are too many watches. */
-  start(request: WatchRequest, { body }: HttpReply): void {
+  start(request: WatchRequest, reply: HttpReply): void {
     const { clientId, response } = request
-    if (typeof body !== 'string' || body.length > MAX_RESULT_CHARS)
-      throw new ApiError(apiErrors.create('long-to-follow'))
+    const body = requireWatchable(reply)
     const clientWatchCount = [...this.watches].filter((watch) => watch.clientId === clientId).length
     const createLimitError = (owner: string, limit: number) =>
       new OverloadedError(
@@ -133,10 +132,20 @@ async function pollWatch(watch: ActiveWatch): Promise<void> {
   } else if (performance.now() - watch.lastSentAt > KEEPALIVE_INTERVAL_MS) sendEvent(watch)
 }
 
+/** Returns the body, or throws if it is too large to keep. */
+function requireWatchable({ body }: HttpReply): string {
+  if (typeof body === 'string' && body.length <= MAX_RESULT_CHARS) return body
+  if (typeof body !== 'string') body.destroy()
+  throw new ApiError(apiErrors.create('long-to-follow'))
+}
+
 /** Returns undefined if the client is no longer authorized. */
 async function rerunQuery(watch: ActiveWatch): Promise<HttpReply | undefined> {
   try {
-    return (await watch.isAllowed()) ? await watch.runQuery() : undefined
+    if (!(await watch.isAllowed())) return undefined
+    const reply = await watch.runQuery()
+    requireWatchable(reply)
+    return reply
   } catch (error) {
     // Log a failure when it starts, not on every poll.
     return toErrorReply(error, watch.problem === undefined ? watch.log : { warning() {}, error() {} })

@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream'
 import { type HttpReply, toProblemReply } from '../../http/reply.ts'
 import { errorToProblem } from '../../model/messages/error-http.ts'
 import { ApiError } from '../../model/messages/errors.ts'
@@ -7,12 +8,17 @@ import type { QueryRequest } from '../../model/protocol/local-api.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
+import { KeyIndex } from '../../store/read/key-index.ts'
 import type { QueryQueueClass } from '../../tables/core/table.ts'
 import type { SerializedQueryResult } from '../core/handler.ts'
+import { decodeCursor } from '../core/page-cursor.ts'
 import { parseAroundTime } from '../core/time-range.ts'
 import { QueryExecutor, type TimestampedQuery } from './executor.ts'
 import { queryHandlers } from './registry.ts'
 import { QueryWorker } from './worker-client.ts'
+
+/** The rows that a streamed result typically holds, for the budget of responses in flight. */
+const STREAM_CHARS = 16 * 2 ** 20
 
 interface QueryRunner {
   execute(query: TimestampedQuery): Promise<SerializedQueryResult>
@@ -26,7 +32,7 @@ export class QueryDispatcher {
 
   constructor(paths: InstallPaths, address: string | undefined, log: Logger) {
     const location = { paths, address }
-    this.executor = new QueryExecutor(location)
+    this.executor = new QueryExecutor(location, new KeyIndex())
     this.runners = {
       now: this.executor,
       past: new QueryWorker(location, log),
@@ -40,14 +46,16 @@ export class QueryDispatcher {
     const now = Date.now()
     try {
       const request = await this.executor.resolveSnapshotNames(params)
-      const at = parseAroundTime(request, now) ?? now
+      const at = decodeCursor(request)?.at ?? parseAroundTime(request, now) ?? now
       const query = { request, at, now, isHistorical: at !== now || queryClass === 'past' }
-      const { type, body, warnings, exit = 0 } = await this.runners[queryClass].execute(query)
+      const { type, body, chunks, warnings, exit = 0 } = await this.runners[queryClass].execute(query)
       const exitStatus = exit === 0 && warnings.some(isNotFoundWarning) ? EXIT_STATUS.negative : exit
       return {
         status: 200,
         type: type === 'json' ? 'application/json' : 'text/plain',
-        body,
+        ...(chunks
+          ? { body: Readable.from(chunks, { highWaterMark: 1 }), heldChars: STREAM_CHARS }
+          : { body }),
         ...(type === 'text' && warnings.length > 0 ? { warningText: formatWarnings(warnings) } : {}),
         ...(exitStatus === 0 ? {} : { exitStatus }),
       }
@@ -56,6 +64,11 @@ export class QueryDispatcher {
       const hasVerdict = queryHandlers.get(params.question)?.hasVerdict === true
       return toProblemReply(errorToProblem(error), hasVerdict ? { exitStatus: EXIT_STATUS.failed } : {})
     }
+  }
+
+  /** Does a slice of the index's background work. Returns the pause in ms, or rejects without the store. */
+  maintainIndex(): Promise<number> {
+    return this.executor.maintainIndex()
   }
 
   /** Looks up a REST API token in the local replica. Rejects while the store is unavailable. */

@@ -17,6 +17,7 @@ import {
   type LocalRedisConnection,
   type StoreHandle,
 } from '../../store/client/local-connection.ts'
+import type { KeyIndex } from '../../store/read/key-index.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import {
   readBlueprint,
@@ -53,8 +54,10 @@ export class QueryExecutor {
   private readonly statistics: InfluxStore
   private readonly servers: QueryDataSources['servers']
   private readonly historySocket: string
+  private readonly keyIndex: KeyIndex | undefined
 
-  constructor({ paths, address }: ServerPathsAndAddress) {
+  constructor({ paths, address }: ServerPathsAndAddress, keyIndex?: KeyIndex) {
+    this.keyIndex = keyIndex
     this.redis = createReaderConnection({
       paths,
       secrets: () => requireServiceSecrets(paths),
@@ -74,7 +77,11 @@ export class QueryExecutor {
         const signature = this.history.getCorruptionSignature()
         const response = await explainRedisOutage(retryOnDisconnect(() => this.executeOnce(query)))
         // Retry if a corrupt chunk was dropped meanwhile: the result would lack its data without a warning.
-        if (this.history.getCorruptionSignature() === signature) return response
+        if (this.history.getCorruptionSignature() !== signature) continue
+        const { chunks } = response
+        return chunks && query.isHistorical
+          ? { ...response, chunks: this.guardHistory(chunks, query, signature) }
+          : response
       } catch (error) {
         // Have netq-history drop the corrupt chunk, so that it does not hide the history of other hosts.
         if (!(error instanceof CorruptChunkError) || error.id === undefined || reportedChunkIds.has(error.id))
@@ -87,8 +94,21 @@ export class QueryExecutor {
     }
   }
 
+  /** Fails a stream whose history was dropped or pruned meanwhile: it would lack rows without a warning. */
+  private async *guardHistory(
+    chunks: AsyncIterable<string>,
+    { at, now }: TimestampedQuery,
+    signature: ReturnType<LocalHistory['getCorruptionSignature']>,
+  ): AsyncGenerator<string> {
+    yield* chunks
+    this.history.openAt(at, now)
+    if (this.history.getCorruptionSignature() !== signature) throw new CorruptChunkError()
+  }
+
   private executeOnce({ request, at, now, isHistorical }: TimestampedQuery): Promise<SerializedQueryResult> {
-    const store = isHistorical ? this.history.openAt(at, now) : new LocalStoreReader(this.redis)
+    const store = isHistorical
+      ? this.history.openAt(at, now)
+      : new LocalStoreReader(this.redis, this.keyIndex)
     const { history, statistics, servers } = this
     const sources = {
       store,
@@ -115,6 +135,11 @@ export class QueryExecutor {
       if (snapshot) times[name] = new Date(snapshot.time).toISOString()
     }
     return { ...rest, args: { ...args, ...times } }
+  }
+
+  /** Does a slice of the index's background work, and returns the pause before the next one in ms. */
+  maintainIndex(): Promise<number> {
+    return this.read((handle) => this.keyIndex!.maintain(handle))
   }
 
   /** Looks up a REST API token in the local replica. */

@@ -11,7 +11,12 @@ import { showEventsHandler } from '../changes/show-events.ts'
 import { checkAllHandler } from '../checks/check-all-handler.ts'
 import { createCheckHandler } from '../checks/handler.ts'
 import { ALL_CHECKS } from '../checks/index.ts'
-import type { QueryDataSources, QueryHandler, SerializedQueryResult } from '../core/handler.ts'
+import {
+  getJsonIndent,
+  type QueryDataSources,
+  type QueryHandler,
+  type SerializedQueryResult,
+} from '../core/handler.ts'
 import { agentsHandler } from '../show/agents.ts'
 import { completionHandler } from '../show/completion.ts'
 import { interfaceStatsHandler } from '../show/interface-stats.ts'
@@ -66,12 +71,11 @@ export async function executeQuery(
   if (!handler)
     throw new ApiError(apiErrors.create('unknown-question', { question: toPrintable(request.question) }))
   const result = await handler.execute(request, sources, at)
+  if ('chunks' in result) return { body: '', ...result }
   if ('text' in result) {
     const { text, ...metadata } = result
     return { type: 'text', body: text, ...metadata }
   }
   const { json, ...metadata } = result
-  // Indent only for people who typed `json`: indentation would be half of a large response.
-  const isIndented = request.args.json === true && request.inOneLine !== true
-  return { type: 'json', body: `${toSafeJson(json, isIndented ? 4 : undefined)}\n`, ...metadata }
+  return { type: 'json', body: `${toSafeJson(json, getJsonIndent(request))}\n`, ...metadata }
 }

@@ -1,4 +1,5 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import { z } from 'zod'
 import { getClientId } from '../../http/connection-limiter.ts'
 import {
   abortResponse,
@@ -10,7 +11,7 @@ import {
 import type { ResponseMemoryBudget } from '../../http/response-memory-budget.ts'
 import { createProblem } from '../../model/messages/problem.ts'
 import { fromLegacyRequest } from '../../model/protocol/legacy-queries.ts'
-import { MAX_ARGUMENT_CHARS, type QueryRequest } from '../../model/protocol/local-api.ts'
+import { MAX_ARGUMENT_CHARS, MAX_PAGE_ROWS, type QueryRequest } from '../../model/protocol/local-api.ts'
 import { classifyQuery } from '../../model/queries/specs.ts'
 import type { Logger } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
@@ -20,6 +21,7 @@ import type { QueryQueues, QueryScheduler } from './scheduler.ts'
 /** On the unix socket, each local user counts as one client. */
 const MAX_PENDING_PER_CLIENT = 8
 const MAX_REQUEST_BYTES = 64 * 1024
+const pageSchema = z.object({ limit: z.int().min(1).max(MAX_PAGE_ROWS), cursor: z.string().optional() })
 
 /** The dependencies of a query listener. All listeners of a process share one scheduler and one budget. */
 export interface QueryListenerDeps {
@@ -81,7 +83,7 @@ async function readQueryRequest(incoming: IncomingMessage): Promise<QueryRequest
 /** Parses and validates an untrusted request body. Returns undefined if it is malformed. */
 function parseQueryRequest(text: string): QueryRequest | undefined {
   try {
-    const { question, table, show, hostname, args } = JSON.parse(text) as Record<string, unknown>
+    const { question, table, show, hostname, args, page } = JSON.parse(text) as Record<string, unknown>
     // SQL text is exempt from the length limit for arguments.
     const { sql = '', ...otherArgs } = (args ?? {}) as Record<string, unknown>
     const values = typeof args === 'object' && args !== null ? Object.values(otherArgs) : [undefined]
@@ -93,10 +95,11 @@ function parseQueryRequest(text: string): QueryRequest | undefined {
       typeof sql === 'string' &&
       values.every((value) => value === true || isValidArgument(value))
     if (!isValid) return undefined
-    const request = { ...(hostname === undefined ? {} : { hostname }), args } as Omit<
-      QueryRequest,
-      'question'
-    >
+    const request = {
+      ...(hostname === undefined ? {} : { hostname }),
+      args,
+      ...(page === undefined ? {} : { page: pageSchema.parse(page) }),
+    } as Omit<QueryRequest, 'question'>
     if (typeof question === 'string') return { question, ...request }
     if (typeof table !== 'string' || !Number.isSafeInteger(show)) return undefined
     return fromLegacyRequest({ table, show: show as number }, request)

@@ -1,5 +1,7 @@
 import { once } from 'node:events'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import type { ReadableStream } from 'node:stream/web'
 import { Worker } from 'node:worker_threads'
 import { UnexpectedError } from '../../http/unexpected-error.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
@@ -19,6 +21,8 @@ const HEAP_POLL_INTERVAL_MS = 250
 const HEAP_HEADROOM_MIB = 2048
 /** An idle thread is replaced, to free the memory of a large query. A new thread uses 60 MB. */
 const IDLE_RESTART_MS = 60_000
+/** A streamed result that nobody reads to its end is released after this time. */
+const MAX_STREAM_MS = 600_000
 
 /**
  * Runs queries in a worker thread, with time and heap limits, so that slow history and check queries do not
@@ -30,6 +34,8 @@ export class QueryWorker {
   private readonly limits: typeof DEFAULT_LIMITS
   private readonly scriptPath: string
   private thread: Worker | undefined
+  /** The results that the thread is still streaming. */
+  private readonly streams = new Set<Readable>()
   private isBusy = false
   private idleTimer: NodeJS.Timeout | undefined
   private closed = false
@@ -56,8 +62,12 @@ export class QueryWorker {
     this.thread ??= this.startThread()
     this.thread.postMessage(query)
     const reply = await this.waitForReply(this.thread)
-    this.idleTimer = setTimeout(() => this.restartThread(), IDLE_RESTART_MS).unref()
-    if ('response' in reply) return reply.response
+    this.idleTimer = setTimeout(() => {
+      if (this.streams.size > 0) this.idleTimer?.refresh()
+      else this.restartThread()
+    }, IDLE_RESTART_MS).unref()
+    if ('response' in reply)
+      return { ...reply.response, ...(reply.stream && { chunks: this.adopt(reply.stream) }) }
     if ('apiError' in reply) throw new ApiError(reply.apiError)
     throw 'bug' in reply ? new UnexpectedError(`in the query worker: ${reply.bug}`) : new Error(reply.outage)
   }
@@ -67,6 +77,26 @@ export class QueryWorker {
     this.stopThread()
   }
 
+  /** Tracks a stream, which would wait forever if its thread ended. */
+  private adopt(source: ReadableStream<string>): Readable {
+    const stream = Readable.fromWeb(source, { objectMode: true, highWaterMark: 1 })
+    const timer = setTimeout(
+      () => stream.destroy(new Error('the result was not read')),
+      MAX_STREAM_MS,
+    ).unref()
+    this.streams.add(stream)
+    // The reader, if there is one, gets the error from its iterator.
+    stream.on('error', () => {})
+    return stream.once('close', () => {
+      clearTimeout(timer)
+      this.streams.delete(stream)
+    })
+  }
+
+  private failStreams(): void {
+    for (const stream of this.streams) stream.destroy(new Error('the query worker stopped'))
+  }
+
   private restartThread(): void {
     this.stopThread()
     if (!this.closed) this.thread = this.startThread()
@@ -74,6 +104,7 @@ export class QueryWorker {
 
   private stopThread(): void {
     clearTimeout(this.idleTimer)
+    this.failStreams()
     void this.thread?.terminate()
     this.thread = undefined
   }
@@ -88,7 +119,9 @@ export class QueryWorker {
       if (!this.isBusy) this.log.error(`an idle query worker crashed: ${describeUnexpectedError(error)}`)
     })
     thread.once('exit', () => {
-      if (this.thread === thread) this.thread = undefined
+      if (this.thread !== thread) return
+      this.thread = undefined
+      this.failStreams()
     })
     return thread
   }

@@ -1,3 +1,4 @@
+import { ReadableStream } from 'node:stream/web'
 import type { MessagePort } from 'node:worker_threads'
 import { isUnexpectedError } from '../../http/unexpected-error.ts'
 import { ApiError, type ErrorValue } from '../../model/messages/errors.ts'
@@ -7,7 +8,7 @@ import { QueryExecutor, type ServerPathsAndAddress, type TimestampedQuery } from
 
 /** The worker's reply: a result, an API error, the message of an outage, or a bug with its stack. */
 export type WorkerReply =
-  | { readonly response: SerializedQueryResult }
+  | { readonly response: SerializedQueryResult; readonly stream?: ReadableStream<string> }
   | { readonly apiError: ErrorValue }
   | { readonly outage: string }
   | { readonly bug: string }
@@ -17,7 +18,8 @@ export function serveWorkerQueries(port: MessagePort, location: ServerPathsAndAd
   const executor = new QueryExecutor(location)
   const handleQuery = async (query: TimestampedQuery): Promise<WorkerReply> => {
     try {
-      return { response: await executor.execute(query) }
+      const { chunks, ...response } = await executor.execute(query)
+      return { response, ...(chunks && { stream: ReadableStream.from(chunks) }) }
     } catch (error) {
       if (error instanceof ApiError) return { apiError: error.reason }
       return isUnexpectedError(error)
@@ -25,5 +27,9 @@ export function serveWorkerQueries(port: MessagePort, location: ServerPathsAndAd
         : { outage: errorMessage(error) }
     }
   }
-  port.on('message', async (query: TimestampedQuery) => port.postMessage(await handleQuery(query)))
+  port.on('message', async (query: TimestampedQuery) => {
+    const reply = await handleQuery(query)
+    // A transferred stream keeps its backpressure.
+    port.postMessage(reply, 'stream' in reply ? [reply.stream!] : [])
+  })
 }

@@ -100,9 +100,9 @@ async function showInterfaceStats({ hostname, args }: QueryParams, sources: Quer
     .filter((usage) => hostnames.has(usage.hostname) && matchesInterface(usage.interface))
     .sort((a, b) => naturalCompare(a.hostname, b.hostname) || naturalCompare(a.interface, b.interface))
   // An interface without samples still exists if the link table has it.
-  const readLinks = async () => (await store.rows([linkTable.name], [...hostnames])).flat()
+
   const links = { table: linkTable, spec: linkTable.shows[0]! }
-  const notFound = usages.length > 0 ? [] : await buildNotFoundWarnings(links, args, [], readLinks)
+  const notFound = usages.length > 0 ? [] : await buildNotFoundWarnings(links, args, store, [...hostnames])
   const warnings = [
     ...buildReplicaWarnings(health, now),
     ...(isReplicaStale(health, now) ? [] : buildLagWarnings(streamEnd, storedUntil)),

@@ -15,10 +15,13 @@ import type {
 import type { PendingAgent } from '../../model/settings/enrollment.ts'
 import type { ValidationStatus } from '../../model/settings/scheduled-validation.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
+import { indexedTables } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { requireSupportedStoreFormat } from '../client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../client/local-connection.ts'
 import { readValidationResults } from '../settings/read.ts'
+import { scanWithIndex } from './indexed-scan.ts'
+import type { KeyIndex } from './key-index.ts'
 import { BoundedRowBuffer } from './row-buffer.ts'
 import { toRowPages } from './row-pages.ts'
 import { parseUntrustedObject } from './stored-row.ts'
@@ -34,10 +37,13 @@ const MAX_NOTIFICATIONS = 1000
  */
 export class LocalStoreReader implements StoreReader {
   private readonly connection: Pick<LocalRedisConnection, 'get'>
+  private readonly keyIndex: KeyIndex | undefined
   private handle: Promise<StoreHandle> | undefined
 
-  constructor(connection: Pick<LocalRedisConnection, 'get'>) {
+  /** Without an index, lookups and counts scan. */
+  constructor(connection: Pick<LocalRedisConnection, 'get'>, keyIndex?: KeyIndex) {
     this.connection = connection
+    this.keyIndex = keyIndex
   }
 
   async agents(matches: (hostname: string) => boolean = () => true): Promise<AgentRecord[]> {
@@ -85,7 +91,13 @@ export class LocalStoreReader implements StoreReader {
     options: ScanOptions = {},
   ): AsyncGenerator<RowPage> {
     const { isWanted, ...others } = options
-    const pages = scanTables(await this.getHandle(), listLocations(tables, hostnames), isWanted)
+    const handle = await this.getHandle()
+    const isIndexable = tables.length === 1 && (options.lookup || options.onGroup)
+    const indexed = isIndexable && indexedTables.find(({ name }) => name === tables[0])
+    const pages =
+      indexed && this.keyIndex
+        ? scanWithIndex(handle, this.keyIndex, indexed, hostnames, options)
+        : scanTables(handle, listLocations(tables, hostnames), isWanted)
     for await (const { hostname, table, entries } of pages)
       yield* toRowPages(hostname, table, entries, others)
   }

@@ -14,14 +14,19 @@ export function* toRowPages(
   { isWanted, isWantedText, onMissing }: ScanOptions,
 ): Generator<RowPage> {
   let rows: StoredRow[] = []
+  let keys: string[] = []
   for (const [key, stored] of entries) {
     if (isWanted?.(key, table) === false || isWantedText?.(stored.row, table) === false) continue
     const row = parseStoredRow(hostname, stored)
-    if (!row) onMissing?.(hostname, 'no-row')
-    else if (rows.push(row) === MAX_PAGE_ROWS) {
-      yield { hostname, table, rows }
-      rows = []
+    if (!row) {
+      onMissing?.(hostname, 'no-row')
+      continue
     }
+    keys.push(key)
+    if (rows.push(row) < MAX_PAGE_ROWS) continue
+    yield { hostname, table, rows, keys }
+    rows = []
+    keys = []
   }
-  if (rows.length > 0) yield { hostname, table, rows }
+  if (rows.length > 0) yield { hostname, table, rows, keys }
 }

@@ -9,9 +9,15 @@ export function parseStoredRow(
   hostname: string,
   { taken, changed, row: json }: StoredRowText,
 ): StoredRow | undefined {
+  const row = parseRow(json)
+  return row && { hostname, serverTime: taken, agentTime: changed, row }
+}
+
+/** Returns undefined if the row is malformed. */
+export function parseRow(json: string): Row | undefined {
   const row = parseUntrustedObject(json)
-  if (!row || !Object.values(row).every(isValue)) return undefined
-  return { hostname, serverTime: taken, agentTime: changed, row: row as Row }
+  for (const field in row) if (!isValue(row[field])) return undefined
+  return row as Row | undefined
 }
 
 /** Returns undefined unless the text is a JSON object or array. */
@@ -26,5 +32,5 @@ export function parseUntrustedObject(json: string): Record<string, unknown> | un
 
 function isValue(value: unknown): value is FieldValue {
   if (Array.isArray(value)) return value.every((item) => typeof item === 'string')
-  return value === null || ['string', 'number', 'boolean'].includes(typeof value)
+  return value === null || typeof value !== 'object'
 }

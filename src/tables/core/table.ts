@@ -53,6 +53,16 @@ export interface TableQuerySpec extends QuerySpec {
   readonly changeColumns?: readonly Column[]
   /** Parses the arguments and returns the row predicate. Throws on an invalid argument. */
   filter?(args: QueryArguments): (stored: StoredRow) => boolean
+  /**
+   * Returns the canonical values of the table's indexed field that a matching row can have, or undefined if
+   * the arguments do not narrow them. `filter` still decides.
+   */
+  lookup?(args: QueryArguments): readonly string[] | undefined
+  /**
+   * The arguments that filter only on key fields other than the indexed one. Given no others, `filter` must
+   * treat all values of one kind alike, so that the index can count rows without reading them.
+   */
+  readonly groupArguments?: readonly string[]
   /** Reduces each row to the requested part, such as the ports of one VLAN. */
   project?(args: QueryArguments): (stored: StoredRow) => StoredRow
   /**
@@ -131,6 +141,8 @@ export interface Table {
   readonly keys: readonly string[]
   /** Set if the table can have many rows. The agent sends its changes in slices, between other tables. */
   readonly isLarge?: true
+  /** Lets queries find and count rows without a scan. */
+  readonly index?: TableIndexSpec
   /** The largest difference, per field, that is not a change. For timestamps computed from rounded ages. */
   readonly tolerances?: Readonly<Record<string, number>>
   readonly shows: readonly TableQuerySpec[]
@@ -139,6 +151,15 @@ export interface Table {
   /** Derives the event for a row change, if any. Must be pure and tolerate missing or mistyped fields. */
   toEvent?(change: TableChange): EventDraft | undefined
 }
+
+export interface TableIndexSpec {
+  /** A text field among the table's keys. */
+  readonly field: string
+  /** Returns the kind of a value, such as its IP version, or undefined unless the text is canonical. */
+  classify(value: string): string | undefined
+}
+
+export type IndexedTable = Table & { readonly index: TableIndexSpec }
 
 export function getFieldType({ types = {} }: Table, field: string): FieldType {
   return (['integer', 'boolean', 'list'] as const).find((type) => types[type]?.includes(field)) ?? 'text'

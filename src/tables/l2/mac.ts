@@ -24,6 +24,8 @@ export const macTable: Table = {
   // A bridge has one entry per address and VLAN. Without the port, a MAC move is a single change.
   keys: ['macAddress', 'vlan', 'bridge'],
   isLarge: true,
+  // MAC addresses are compared as text, so any text is canonical.
+  index: { field: 'macAddress', classify: () => 'mac' },
   shows: [
     {
       name: 'macs',
@@ -48,6 +50,11 @@ export const macTable: Table = {
           port(row.egressPort) &&
           (args.origin !== true || row.origin === true)
       },
+      lookup: (args) => {
+        const address = parseMacArgument(args)
+        return address === undefined ? undefined : [address]
+      },
+      groupArguments: ['1-4096'],
     },
   ],
 }

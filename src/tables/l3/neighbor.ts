@@ -1,4 +1,4 @@
-import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
+import { containsSubnet, formatIp, parsePrefix } from '../../text/net/ip.ts'
 import { toColumns } from '../core/columns.ts'
 import {
   COMMON_QUERY_USAGE,
@@ -7,6 +7,7 @@ import {
   parseMacArgument,
   parsePrefixArgument,
 } from '../core/filters.ts'
+import { createIpIndex } from '../core/ip-index.ts'
 import type { QueryArguments, StoredRow, Table, TableQuerySpec } from '../core/table.ts'
 
 /** Neighbors with a resolved MAC address. The NUD state changes every few seconds and is not stored. */
@@ -16,6 +17,7 @@ export const neighborTable: Table = {
   types: { boolean: ['remote'] },
   keys: ['ipAddress', 'interface'],
   isLarge: true,
+  index: createIpIndex('ipAddress', 'addresses'),
   shows: [createQuerySpec('ip', 4), createQuerySpec('ipv6', 6)],
 }
 
@@ -26,6 +28,11 @@ function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec 
     summary: `IPv${version} neighbors with a resolved MAC address; Remote marks entries learned from another switch`,
     columns: toColumns('IP Address', 'Hostname', 'Interface', 'MAC Address', 'VRF', 'Remote', 'Last Changed'),
     filter: (args) => buildFilter(args, version),
+    lookup: (args) => {
+      const ip = parsePrefixArgument(args, version)
+      return ip?.length === (version === 4 ? 32 : 128) ? [formatIp(ip)] : undefined
+    },
+    groupArguments: ['remote-interface'],
   }
 }
 

@@ -7,6 +7,7 @@ import {
   getStringArgument,
   parsePrefixArgument,
 } from '../core/filters.ts'
+import { createIpIndex, formatNetwork } from '../core/ip-index.ts'
 import type { Column, QueryArguments, StoredRow, Table, TableQuerySpec } from '../core/table.ts'
 
 /** The Nexthops column text for routes that do not forward. */
@@ -45,6 +46,7 @@ export const routeTable: Table = {
   types: { integer: ['metric'], boolean: ['origin'], list: ['nexthops'] },
   keys: ['vrf', 'prefix', 'type', 'metric'],
   isLarge: true,
+  index: createIpIndex('prefix', 'networks'),
   shows: [createQuerySpec('ip', 4), createQuerySpec('ipv6', 6)],
   displayName: (row) => `${row.prefix}${formatVrfSuffix(String(row.vrf))}`,
 }
@@ -95,7 +97,17 @@ function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec 
     summary: `IPv${version} routes that cover an address or match a prefix exactly; origin shows only local and connected routes`,
     columns: toColumns('Origin', 'VRF', 'Prefix', 'Hostname', nexthops, 'Last Changed'),
     filter: (args) => buildFilter(args, version),
+    lookup: (args) => listMatchingNetworks(args, version),
+    groupArguments: ['vrf'],
   }
+}
+
+/** A prefix matches only its own network, and an address every network that covers it. */
+function listMatchingNetworks(args: QueryArguments, version: 4 | 6): string[] | undefined {
+  const prefix = parsePrefixArgument(args, version)
+  if (!prefix) return undefined
+  if (getStringArgument(args, 'ip') === undefined) return [formatNetwork(prefix)]
+  return Array.from({ length: prefix.length + 1 }, (_, length) => formatNetwork({ ...prefix, length }))
 }
 
 function buildFilter(args: QueryArguments, version: 4 | 6): (stored: StoredRow) => boolean {

@@ -30,23 +30,63 @@ const MAX_TABLE_CHARS = 32 * 2 ** 20
  * newline and no trailing space. Cells that exceed the size budget are truncated with `...`.
  */
 export function formatTable(headers: readonly string[], rows: readonly (readonly string[])[]): string {
-  const cellCount = headers.length * (rows.length + 1)
-  const maxLength = Math.max(DEFAULT_MAX_LENGTH, Math.floor(MAX_TABLE_CHARS / cellCount))
-  const rawLines = [headers, ...rows]
-  // Fast path for ASCII tables: checking each cell separately took a third of the time for a large table.
-  const isAscii = rawLines.every((cells) => /^[ -~]*$/.test(cells.join('')))
-  const [formatCell, measure] = isAscii
-    ? [truncate, ({ length }: string) => length]
-    : [truncatePrintable, countCharacters]
-  const lines = rawLines.map((cells) => cells.map((cell) => formatCell(cell, maxLength)))
-  const widths = headers.map((header, column) =>
-    lines.reduce((max, cells) => Math.max(max, measure(cells[column]!)), measure(header) + 2),
-  )
-  const dashes = widths.map((width) => '-'.repeat(width))
-  lines.splice(1, 0, dashes)
-  const padCell = (cell: string, column: number) => cell + ' '.repeat(widths[column]! - measure(cell))
-  return lines.map((cells) => `${cells.map(padCell).join('  ').trimEnd()}\n`).join('')
+  const layout = new TableLayout(headers)
+  layout.measure(rows)
+  return layout.formatHead() + layout.formatRows(rows)
 }
+
+type TableRows = readonly (readonly string[])[]
+
+/** Lays out a table as `formatTable` does, a few rows at a time. Measure all rows before formatting any. */
+export class TableLayout {
+  private readonly headers: readonly string[]
+  private readonly cellWidths: number[]
+  private rowCount = 0
+
+  constructor(headers: readonly string[]) {
+    this.headers = headers
+    this.cellWidths = headers.map(() => 0)
+  }
+
+  measure(rows: TableRows): void {
+    const measure = isAscii(rows) ? countUnits : (cell: string) => countCharacters(toPrintable(cell))
+    this.rowCount += rows.length
+    for (const [column, width] of this.cellWidths.entries())
+      this.cellWidths[column] = rows.reduce((max, cells) => Math.max(max, measure(cells[column]!)), width)
+  }
+
+  formatHead(): string {
+    return this.formatRows([this.headers, this.widths.map((width) => '-'.repeat(width))])
+  }
+
+  /** A cell that is wider than any measured one shifts the rest of its line. */
+  formatRows(rows: TableRows): string {
+    const { maxLength, widths } = this
+    const [formatCell, measure] = isAscii(rows)
+      ? [truncate, countUnits]
+      : [truncatePrintable, countCharacters]
+    const padCell = (raw: string, column: number) => {
+      const cell = formatCell(raw, maxLength)
+      return cell + ' '.repeat(Math.max(0, widths[column]! - measure(cell)))
+    }
+    return rows.map((cells) => `${cells.map(padCell).join('  ').trimEnd()}\n`).join('')
+  }
+
+  private get maxLength(): number {
+    const cellCount = this.headers.length * (this.rowCount + 1)
+    return Math.max(DEFAULT_MAX_LENGTH, Math.floor(MAX_TABLE_CHARS / cellCount))
+  }
+
+  private get widths(): number[] {
+    return this.headers.map((header, column) =>
+      Math.min(this.maxLength, Math.max(countCharacters(header) + 2, this.cellWidths[column]!)),
+    )
+  }
+}
+
+/** Fast path for ASCII tables: checking each cell separately took a third of the time for a large table. */
+const isAscii = (rows: TableRows) => rows.every((cells) => /^[ -~]*$/.test(cells.join('')))
+const countUnits = ({ length }: string) => length
 
 /** Counts code points rather than UTF-16 units, with a fast path for ASCII. */
 export function countCharacters(cell: string): number {

@@ -32,6 +32,17 @@ export function normalizeIp(address: string): string {
   return /^::ffff:([\d.]+)$/.exec(canonical)?.[1] ?? canonical
 }
 
+/** Formats an address without its length, and IPv6 in the canonical form of RFC 5952, section 4. */
+export function formatIp({ version, bits }: IpPrefix): string {
+  if (version === 4) return [24, 16, 8, 0].map((shift) => (Number(bits) >>> shift) & 255).join('.')
+  const groups = Array.from({ length: 8 }, (_, i) => ((bits >> BigInt(112 - 16 * i)) & 0xffffn).toString(16))
+  const text = groups.join(':')
+  const zeroRuns = [...text.matchAll(/\b0(?::0)+\b/g)]
+  const [longest] = zeroRuns.sort((a, b) => b[0].length - a[0].length)
+  if (!longest) return text
+  return `${text.slice(0, Math.max(0, longest.index - 1))}::${text.slice(longest.index + longest[0].length + 1)}`
+}
+
 /** Unspecified, loopback, link-local, multicast and reserved ranges. */
 const UNROUTABLE_PREFIXES = [
   ...['0.0.0.0/8', '127.0.0.0/8', '224.0.0.0/3'],

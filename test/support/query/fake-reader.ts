@@ -133,7 +133,8 @@ export class FakeReader implements StoreReader {
             (!table || isWanted?.(formatRowKey(table, row), name) !== false) &&
             isWantedText?.(JSON.stringify(row), name) !== false,
         )
-        if (rows.length > 0) yield { hostname, table: name, rows }
+        const keys = rows.map(({ row }) => (table ? formatRowKey(table, row) : ''))
+        if (rows.length > 0) yield { hostname, table: name, rows, keys }
       }
   }
 

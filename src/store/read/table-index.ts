@@ -1,0 +1,136 @@
+import type { RowGroup } from '../../model/queries/store-reader.ts'
+import { getFieldType, type IndexedTable, type Row } from '../../tables/core/table.ts'
+import { parseRow } from './stored-row.ts'
+import { hashValue, type ValueHash, ValueSet } from './value-set.ts'
+
+/** Beyond these limits the index gives up, and the table is scanned. They bound the index and each lookup. */
+const MAX_TABLE_GROUPS = 8192
+const MAX_IRREGULAR_ROWS = 1000
+const MAX_ROW_CHARS = 8192
+
+interface KeyGroup extends RowGroup {
+  /** The key text before and after the indexed value. */
+  readonly before: string
+  readonly after: string
+  count: number
+}
+
+/**
+ * Indexes one table of one host by its declared key field. Rows whose keys differ only in that field, and
+ * whose values are of one kind, form a group: for routes, one per VRF, type, metric and address family. The
+ * index holds a hash of each value with its group, from which a lookup rebuilds the keys.
+ *
+ * A row is irregular if it is malformed, disagrees with its key, or has a value that is not canonical. Only
+ * reading it tells whether it matches, so every lookup includes it.
+ */
+export class TableIndex {
+  private readonly table: IndexedTable
+  private readonly position: number
+  private readonly values: ValueSet
+  private readonly groups: KeyGroup[] = []
+  private readonly groupNumbers = new Map<string, number>()
+  private readonly irregular = new Set<string>()
+  /** Increases whenever a key is added or removed. */
+  version = 0
+  /** False once the table has exceeded a limit. */
+  isUsable = true
+
+  constructor(table: IndexedTable, expectedRows: number) {
+    this.table = table
+    this.position = table.keys.indexOf(table.index.field)
+    this.values = new ValueSet(expectedRows)
+  }
+
+  /** The number of rows. It is too low if two values have the same hash. */
+  get size(): number {
+    return this.values.size + this.irregular.size
+  }
+
+  put(key: string, json: string): void {
+    // A key that is not valid UTF-8 cannot be sent back to Redis.
+    if (json.length > MAX_ROW_CHARS || key.includes('\ufffd')) this.isUsable = false
+    if (!this.isUsable) return
+    const parts = key.split(' ')
+    const row = parseRow(json)
+    const group = row && this.findGroup(parts, row)
+    if (group === undefined) {
+      this.delete(key)
+      this.irregular.add(copyText(key))
+      this.version++
+      if (this.irregular.size > MAX_IRREGULAR_ROWS) this.isUsable = false
+      return
+    }
+    if (this.irregular.size > 0) this.irregular.delete(key)
+    if (!this.values.add(hashValue(parts[this.position]!), group)) return
+    this.groups[group]!.count++
+    this.version++
+  }
+
+  delete(key: string): void {
+    this.version++
+    if (this.irregular.delete(key)) return
+    const value = key.split(' ')[this.position] ?? ''
+    const hash = hashValue(value)
+    for (const group of this.values.listGroups(hash))
+      if (this.toKey(group, value) === key && this.values.delete(hash, group)) this.groups[group]!.count--
+  }
+
+  /** Returns the keys of the rows that have one of the values, and of all irregular rows. */
+  listKeys(values: ReadonlyMap<string, ValueHash>): string[] {
+    const keys = new Set(this.irregular)
+    for (const [value, hash] of values)
+      for (const group of this.values.listGroups(hash)) keys.add(this.toKey(group, value))
+    return [...keys]
+  }
+
+  /** Returns the current counts of the regular rows. */
+  listGroups(): RowGroup[] {
+    return this.groups.filter(({ count }) => count > 0).map(({ sample, count }) => ({ sample, count }))
+  }
+
+  private toKey(group: number, value: string): string {
+    const { before, after } = this.groups[group]!
+    return before + value + after
+  }
+
+  /** Returns undefined for an irregular row. */
+  private findGroup(parts: readonly string[], row: Row): number | undefined {
+    const { keys, index } = this.table
+    if (parts.length !== keys.length) return undefined
+    let name = ''
+    for (let i = 0; i < keys.length; i++) {
+      const [field, part] = [keys[i]!, parts[i]!]
+      const value = row[field]
+      const isText = typeof value === 'string'
+      // Each key text must stand for one value only: 10 but not "10", null but not "".
+      if (
+        part === ''
+          ? value !== null
+          : isText
+            ? value !== part
+            : typeof value !== 'number' || `${value}` !== part
+      )
+        return undefined
+      if (value !== null && isText !== (getFieldType(this.table, field) === 'text')) return undefined
+      const label = i !== this.position ? part : isText ? index.classify(value) : undefined
+      if (label === undefined) return undefined
+      name += `${label} `
+    }
+    return this.groupNumbers.get(name) ?? this.addGroup(copyText(name), parts, row)
+  }
+
+  private addGroup(name: string, parts: readonly string[], row: Row): number | undefined {
+    if (this.groups.length === MAX_TABLE_GROUPS) return undefined
+    this.groupNumbers.set(name, this.groups.length)
+    this.groups.push({
+      before: copyText([...parts.slice(0, this.position), ''].join(' ')),
+      after: copyText(['', ...parts.slice(this.position + 1)].join(' ')),
+      sample: Object.fromEntries(this.table.keys.map((field) => [field, row[field]!])),
+      count: 0,
+    })
+    return this.groups.length - 1
+  }
+}
+
+/** A substring keeps its whole source alive, which here can be a log entry of a megabyte. */
+const copyText = (text: string): string => Buffer.from(text).toString()
