@@ -11,6 +11,7 @@ import { fullTable } from './full-table.ts'
 import { history } from './history.ts'
 import { ingest } from './ingest.ts'
 import { largeAnalysis } from './large-analysis.ts'
+import { largeQueries } from './large-queries.ts'
 import { latency } from './latency.ts'
 import { type Bench, type BenchOptions, BenchReport } from './report.ts'
 import { scale } from './scale.ts'
@@ -24,6 +25,7 @@ const benches: Record<string, Bench> = {
   ingest,
   latency,
   scale,
+  'large-queries': largeQueries,
   agent,
   'full-table': fullTable,
   cli,

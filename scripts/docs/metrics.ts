@@ -4,6 +4,7 @@ import type { MetricFamily } from '../../src/server/health/prometheus-format.ts'
 import {
   COMPLETE_SNAPSHOTS,
   HISTORY_STATS,
+  QUERY_LATENCIES,
   STORE_STATS,
 } from '../../test/support/server/health/complete-sample.ts'
 import {
@@ -46,6 +47,12 @@ const SECTIONS = [
     intro: 'Each server records its own history. See [retention](../operations/retention.md).',
   },
   {
+    title: 'Queries',
+    pattern: /^netq_query_/,
+    intro: `Each server times the queries that it answers, from the CLI, nodes, the console and the REST API. A
+      query appears after its first use.`,
+  },
+  {
     title: 'Connections',
     pattern: /^netq_(connections|policing|addresses)/,
     intro: 'These metrics cover the clients of the local Redis and Sentinel, and rate limiting.',
@@ -55,8 +62,12 @@ const SECTIONS = [
 /** The meaning of each label. If it is a function, the sample has all values of the label. */
 const LABELS: Readonly<Record<string, string | ((values: string) => string)>> = {
   check: (values) => `The health endpoint: ${values}.`,
+  class:
+    'The queue of a query: `now` (current state), `past` (history), `compared` (checks and traces) or `queried` (SQL).',
+  le: 'The upper bound of a histogram bucket, in seconds.',
   limit: 'The [limit](error-codes.md#limits) that the agents have reached.',
   program: '`redis` or `sentinel`. Only Redis reports the memory of its connections.',
+  query: 'The name of a query, as in its REST path, or `unknown`.',
   replica: 'The address of a replica.',
   role: (values) => `The role of the server: ${values}.`,
   server: 'The address of a telemetry server.',
@@ -103,7 +114,7 @@ export function renderMetricsPage(): string {
 /** Lists each metric with the samples of a master and of a replica. Only the samples reveal its labels. */
 function listMetrics(): MetricFamily[] {
   const families = COMPLETE_SNAPSHOTS.flatMap((snapshot) =>
-    collectMetrics(snapshot, STORE_STATS, '', HISTORY_STATS),
+    collectMetrics(snapshot, STORE_STATS, '', HISTORY_STATS, QUERY_LATENCIES),
   )
   return [...Map.groupBy(families, ({ name }) => name)].map(([name, same]) => {
     const samples = same.flatMap((family) => family.samples)

@@ -14,6 +14,7 @@ import { controllerReasons } from '../model/messages/controller-reasons.ts'
 import { HISTORY_STATS_PATH, historyStatsSchema } from '../model/protocol/history-stats.ts'
 import { type ClusterView, HEALTH_PORT } from '../model/protocol/local-api.ts'
 import { MAX_HISTORY_BODY_BYTES, PEER_PORT } from '../model/protocol/peer.ts'
+import { QUERY_LATENCY_PATH, queryLatenciesSchema } from '../model/protocol/query-latency.ts'
 import { registerNotifierRoutes } from '../notifier/api.ts'
 import { requireMasterAddress } from '../notifier/notifier.ts'
 import { readNotifierSilenceSeconds } from '../notifier/status-file.ts'
@@ -91,6 +92,7 @@ import { buildHealthSnapshot } from './health-snapshot.ts'
 const SETTINGS_SYNC_INTERVAL_MS = 1000
 /** Longest time that a metrics request waits for netq-history. */
 const HISTORY_STATS_TIMEOUT_MS = 900
+const QUERY_LATENCY_TIMEOUT_MS = 1000
 
 /** Per local user. Low, because some requests poll every server. */
 const MAX_USER_REQUESTS_PER_SECOND = 50
@@ -384,7 +386,18 @@ async function serveHealth(
     callDaemon(paths.historySocket, HISTORY_STATS_PATH, {}, HISTORY_STATS_TIMEOUT_MS, {
       schema: historyStatsSchema,
     })
-  const server = createHealthServer({ version: VERSION, log, store, snapshot, readHistoryStats })
+  const readQueryLatencies = () =>
+    callDaemon(paths.netqdSocket, QUERY_LATENCY_PATH, {}, QUERY_LATENCY_TIMEOUT_MS, {
+      schema: queryLatenciesSchema,
+    })
+  const server = createHealthServer({
+    version: VERSION,
+    log,
+    store,
+    snapshot,
+    readHistoryStats,
+    readQueryLatencies,
+  })
   logThrottledClients(server.server, `port ${HEALTH_PORT}`, log, throttled.add)
   shutdownHooks.add('health server', () => server.close())
   try {

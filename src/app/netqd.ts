@@ -18,6 +18,7 @@ import { createRestListener } from '../query/rest/handler.ts'
 import { QueryWatchManager } from '../query/rest/watch.ts'
 import { QueryDispatcher } from '../query/service/dispatcher.ts'
 import { createQueryHttpsServer, routeByPath } from '../query/service/https-server.ts'
+import { QueryLatencyRecorder } from '../query/service/latency-recorder.ts'
 import { createQueryRpcListener } from '../query/service/rpc-handler.ts'
 import { QueryScheduler } from '../query/service/scheduler.ts'
 import type { QueryQueueClass } from '../tables/core/table.ts'
@@ -45,6 +46,7 @@ export class QueryDaemon extends Daemon {
     const shared = {
       show: (request: QueryRequest, queryClass: QueryQueueClass) => this.show(request, queryClass),
       log,
+      latency: new QueryLatencyRecorder(),
       scheduler: new QueryScheduler(),
       responseBudget: new ResponseMemoryBudget(),
     }
@@ -59,7 +61,7 @@ export class QueryDaemon extends Daemon {
         name: peerOf(socket)?.uid === serviceUid ? name : getClientId(socket),
       }),
     })
-    const server = createServer(routeByPath(listener, localRest))
+    const server = createServer(shared.latency.serve(routeByPath(listener, localRest)))
     limitConnectionsPerUser(server, peerOf, serviceUid, MAX_USER_REQUESTS_PER_SECOND)
     logThrottledClients(server, 'Unix socket', log)
     await listenOnPublicSocket(server, paths.netqdSocket)

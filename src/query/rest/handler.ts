@@ -105,12 +105,14 @@ class RestHandler {
     const queryClass = classifyQuery(request)
     if (watches && queryClass !== 'now' && queryClass !== 'compared')
       throw new ApiError(apiErrors.create('only-now'))
+    const recordLatency = this.deps.latency?.start(request.question, queryClass)
     const execute = async () => {
       // Skip the query if the client disconnected while it was queued.
       if (incoming.socket.destroyed) return toJsonReply({})
       return withNoStore(await this.deps.show(request, queryClass))
     }
     const deliver = async (reply: HttpReply) => {
+      recordLatency?.()
       if (!watches || reply.status !== 200) return this.deps.responseBudget.send(response, reply)
       const runQuery = () =>
         this.watchQueues[queryClass].run(name, { execute, deliver: async (next) => next })
@@ -119,7 +121,7 @@ class RestHandler {
       if (!incoming.socket.destroyed)
         watches.start({ clientId: name, response, runQuery, isAllowed, log: this.deps.log }, reply)
     }
-    return this.queues[queryClass].run(name, { execute, deliver })
+    return this.queues[queryClass].run(name, { execute, deliver }).finally(recordLatency)
   }
 
   private async authenticate(incoming: IncomingMessage): Promise<{ name: string; token: string }> {

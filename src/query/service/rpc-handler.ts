@@ -16,6 +16,7 @@ import { classifyQuery } from '../../model/queries/specs.ts'
 import type { Logger } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import type { QueryQueueClass } from '../../tables/core/table.ts'
+import type { QueryLatencyRecorder } from './latency-recorder.ts'
 import type { QueryQueues, QueryScheduler } from './scheduler.ts'
 
 /** On the unix socket, each local user counts as one client. */
@@ -28,6 +29,8 @@ export interface QueryListenerDeps {
   /** Runs a query whose turn has come. A rejection is converted by `toErrorReply`. */
   show(request: QueryRequest, queryClass: QueryQueueClass): Promise<HttpReply>
   readonly log: Logger
+  /** Times each query from its arrival to the start of its response. */
+  readonly latency?: QueryLatencyRecorder
   readonly scheduler: QueryScheduler
   readonly responseBudget: ResponseMemoryBudget
 }
@@ -53,16 +56,21 @@ async function respond(
     deps.responseBudget.send(response, negotiateErrorFormat(incoming, reply))
   const request = await readQueryRequest(incoming)
   if ('status' in request) return deliver(request)
+  const queryClass = classifyQuery(request)
+  const recordLatency = deps.latency?.start(request.question, queryClass)
   try {
-    const queryClass = classifyQuery(request)
     await queues[queryClass].run(getClientId(incoming.socket), {
       // Clients allow only 5 s for the first byte, so `102 Processing` must precede any wait in the queue.
       // It is sent only once, because older CLIs take a second one for the response.
       onAccepted: () => response.writeProcessing(),
       execute: async () => (incoming.socket.destroyed ? undefined : deps.show(request, queryClass)),
-      deliver: async (reply) => reply && deliver(reply),
+      deliver: async (reply) => {
+        recordLatency?.()
+        if (reply) await deliver(reply)
+      },
     })
   } catch (error) {
+    recordLatency?.()
     if (response.headersSent) throw error
     await deliver(toErrorReply(error, deps.log))
   }

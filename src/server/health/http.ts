@@ -3,6 +3,7 @@ import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../../http/con
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
 import { isUnexpectedError } from '../../http/unexpected-error.ts'
 import type { HistoryStats } from '../../model/protocol/history-stats.ts'
+import type { QueryLatencies } from '../../model/protocol/query-latency.ts'
 import { describeUnexpectedError, errorMessage, type Logger } from '../../platform/log.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../../store/client/replication.ts'
 import { toSafeJson } from '../../text/format/json.ts'
@@ -43,6 +44,8 @@ export interface HealthServerDeps {
   }
   /** Rejects while netq-history is unresponsive or has no data yet. */
   readHistoryStats(): Promise<HistoryStats>
+  /** Rejects while netqd is unresponsive. */
+  readQueryLatencies(): Promise<QueryLatencies>
 }
 
 /**
@@ -92,11 +95,12 @@ export function createHealthServer(deps: HealthServerDeps): FastifyInstance {
   route('/metrics', async (request, reply) => {
     if (request.method === 'OPTIONS') return allowMethods(reply).send()
     const snapshot = deps.snapshot()
-    const [stats, history] = await Promise.all([
+    const [stats, history, latencies] = await Promise.all([
       isRedisUp(snapshot) ? deps.store.readStats().catch(omitMetrics) : undefined,
       deps.readHistoryStats().catch(omitMetrics),
+      deps.readQueryLatencies().catch(omitMetrics),
     ])
-    const metrics = collectMetrics(snapshot, stats, deps.version, history)
+    const metrics = collectMetrics(snapshot, stats, deps.version, history, latencies)
     return reply.type(PROMETHEUS_CONTENT_TYPE).send(formatPrometheusMetrics(metrics))
   })
   return server

@@ -1,6 +1,7 @@
 import type { ConnectionStats } from '../../model/cluster/connection-stats.ts'
 import type { MemoryBreakdown } from '../../model/cluster/server-report.ts'
 import type { HistoryStats } from '../../model/protocol/history-stats.ts'
+import type { QueryLatencies } from '../../model/protocol/query-latency.ts'
 import {
   evaluateProbe,
   getFreshObservation,
@@ -11,7 +12,10 @@ import {
 import type { MetricFamily, MetricSample } from './prometheus-format.ts'
 import type { HealthSnapshot, StoreStats } from './types.ts'
 
-/** Help text of every metric. Names get the prefix `netq_`; counters end in `_total`. */
+/**
+ * Help text of every metric. Names get the prefix `netq_`; counters end in `_total`, and histograms in
+ * `_duration_seconds`.
+ */
 const HELP = {
   build_info: 'Always 1; the version label holds the version of this server.',
   health_ok: 'Whether the health endpoint in the check label returns HTTP 200.',
@@ -58,6 +62,8 @@ const HELP = {
   past_unknown_seconds: 'Total duration of gaps in the retained history.',
   past_bytes: 'Disk space used by the history.',
   past_max_bytes: 'History size above which the oldest data is pruned.',
+  query_duration_seconds:
+    'Time from the arrival of a query at netqd to the start of its response, including queuing.',
   connections: 'Number of open client connections.',
   connections_max: 'Maximum number of client connections.',
   connections_memory_bytes: 'Memory used by client connections.',
@@ -79,12 +85,14 @@ const ROLES = ['master', 'replica', 'unknown']
  * detect their absence. Control loop and probe metrics are always present.
  * @param storeStats undefined if the store could not be read
  * @param history undefined if netq-history does not respond
+ * @param latencies undefined if netqd does not respond
  */
 export function collectMetrics(
   snapshot: HealthSnapshot,
   storeStats: StoreStats | undefined,
   version: string,
   history?: HistoryStats,
+  latencies?: QueryLatencies,
 ): MetricFamily[] {
   const { now, connections = {}, policed } = snapshot
   const observation = getFreshObservation(snapshot)
@@ -140,6 +148,7 @@ export function collectMetrics(
     past_unknown_seconds: toSeconds(history?.unknownMs),
     past_bytes: history?.bytes,
     past_max_bytes: history?.most,
+    query_duration_seconds: latencies && toHistogramSamples(latencies),
     connections: perProgram('connections'),
     connections_max: perProgram('connectionsMax'),
     connections_memory_bytes: perProgram('bytes'),
@@ -154,10 +163,24 @@ export function collectMetrics(
   }
   return Object.entries(values).map(([name, value = []]) => ({
     name: `netq_${name}`,
-    type: name.endsWith('_total') ? 'counter' : 'gauge',
+    type: name.endsWith('_total') ? 'counter' : name.endsWith('_duration_seconds') ? 'histogram' : 'gauge',
     help: HELP[name as keyof typeof HELP],
     samples: typeof value === 'object' ? value : [sample({}, value)],
   }))
+}
+
+function toHistogramSamples({ boundsSeconds, queries }: QueryLatencies): MetricSample[] {
+  return queries.flatMap(({ query, queryClass, buckets, count, sumSeconds }): MetricSample[] => {
+    const labels = { query, class: queryClass }
+    const toBucket = (le: string, value: number) =>
+      ({ suffix: '_bucket', labels: { ...labels, le }, value }) as const
+    return [
+      ...buckets.map((value, i) => toBucket(String(boundsSeconds[i]), value)),
+      toBucket('+Inf', count),
+      { suffix: '_sum', labels, value: sumSeconds },
+      { suffix: '_count', labels, value: count },
+    ]
+  })
 }
 
 function splitMemory({ log, stats, taken }: MemoryBreakdown): Record<string, number> {

@@ -5,12 +5,14 @@ export const PROMETHEUS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8
 /** One metric with its samples. Names end in a plural unit, and counter names in `_total`. */
 export interface MetricFamily {
   readonly name: string
-  readonly type: 'gauge' | 'counter'
+  readonly type: 'gauge' | 'counter' | 'histogram'
   readonly help: string
   readonly samples: readonly MetricSample[]
 }
 
 export interface MetricSample {
+  /** Appended to the name, in a histogram. */
+  readonly suffix?: '_bucket' | '_sum' | '_count'
   readonly labels: Readonly<Record<string, string>>
   readonly value: number
 }
@@ -21,7 +23,7 @@ export function formatPrometheusMetrics(families: readonly MetricFamily[]): stri
     .filter(({ samples }) => samples.length > 0)
     .map(({ name, type, help, samples }) => {
       const lines = samples.map(
-        ({ labels, value }) => `${name}${formatLabels(labels)} ${formatValue(value)}\n`,
+        ({ suffix = '', labels, value }) => `${name}${suffix}${formatLabels(labels)} ${formatValue(value)}\n`,
       )
       return `# HELP ${name} ${escapeText(help)}\n# TYPE ${name} ${type}\n${lines.join('')}`
     })

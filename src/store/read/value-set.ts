@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
 
 /** Group numbers are below this. */
-export const MAX_GROUPS = 0xffff
+const MAX_GROUPS = 0xffff
 const [MAX_LOAD, GROWTH] = [0.8, 1.25]
 /** Random, so that an agent cannot choose values that collide. */
 const [HOME_SEED, TAG_SEED] = [randomInt(2 ** 32), randomInt(2 ** 32)]

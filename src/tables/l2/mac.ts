@@ -24,8 +24,7 @@ export const macTable: Table = {
   // A bridge has one entry per address and VLAN. Without the port, a MAC move is a single change.
   keys: ['macAddress', 'vlan', 'bridge'],
   isLarge: true,
-  // MAC addresses are compared as text, so any text is canonical.
-  index: { field: 'macAddress', classify: () => 'mac' },
+  index: { field: 'macAddress', classify: (value) => (value === value.toLowerCase() ? 'mac' : undefined) },
   shows: [
     {
       name: 'macs',

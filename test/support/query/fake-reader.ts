@@ -122,8 +122,7 @@ export class FakeReader implements StoreReader {
     { isWanted, isWantedText, onMissing }: ScanOptions = {},
   ): AsyncGenerator<RowPage> {
     this.requestedHosts.push(...hostnames)
-    for (const hostname of this.malformedRowHosts)
-      if (hostnames.includes(hostname)) onMissing?.(hostname, 'no-row')
+    for (const hostname of this.malformedRowHosts) onMissing?.(hostname, 'no-row')
     const byHost = tables.map((name) => Map.groupBy(this.rowsByTable[name] ?? [], ({ hostname }) => hostname))
     for (const hostname of hostnames)
       for (const [i, name] of tables.entries()) {
@@ -155,8 +154,8 @@ export class FakeReader implements StoreReader {
   }
 }
 
-/** Runs a query that does not need InfluxDB. */
-export function show(
+/** Runs a query that does not need InfluxDB. A streamed result is collected in `body`. */
+export async function show(
   request: QueryRequest,
   store: StoreReader,
   at: number,
@@ -165,7 +164,7 @@ export function show(
   servers: QueryDataSources['servers'] = async () => healthyCluster,
   overrides: Partial<Pick<QueryDataSources, 'blueprint' | 'customChecks' | 'statistics'>> = {},
 ): Promise<SerializedQueryResult> {
-  return executeQuery(
+  const result = await executeQuery(
     request,
     {
       store,
@@ -180,4 +179,5 @@ export function show(
     },
     at,
   )
+  return result.chunks ? { ...result, body: (await Array.fromAsync(result.chunks)).join('') } : result
 }

@@ -2,6 +2,7 @@ import { createHealthServer } from '../../../src/server/health/http.ts'
 import {
   COMPLETE_SNAPSHOTS,
   HISTORY_STATS,
+  QUERY_LATENCIES,
   STORE_STATS,
 } from '../../support/server/health/complete-sample.ts'
 import { NOW } from '../../support/server/health/snapshots.ts'
@@ -17,6 +18,7 @@ export async function listMetricFacts(): Promise<string[]> {
       snapshot: () => snapshot,
       store: { readStats: async () => STORE_STATS, readRoleSince: async () => NOW },
       readHistoryStats: async () => HISTORY_STATS,
+      readQueryLatencies: async () => QUERY_LATENCIES,
     })
     const { body } = await server.inject('/metrics')
     for (const [, name, type] of body.matchAll(/^# TYPE (\w+) (\w+)$/gm))

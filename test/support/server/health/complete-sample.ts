@@ -1,5 +1,6 @@
 /** Inputs that give every metric a sample. The contract test and scripts/docs read the labels from them. */
 
+import type { QueryLatencies } from '../../../../src/model/protocol/query-latency.ts'
 import { healthSnapshot, master, NOW, replica } from './snapshots.ts'
 
 export const STORE_STATS = {
@@ -27,3 +28,8 @@ const ROLES = [{ ...master, filled: { taken: 3, most: 4, log: 1, stats: 1 } }, r
 export const COMPLETE_SNAPSHOTS = ROLES.map((redis) =>
   healthSnapshot(redis, { top: { gapMs: 300, connections: { redis: CONNECTIONS }, policed: { held: [] } } }),
 )
+
+export const QUERY_LATENCIES: QueryLatencies = {
+  boundsSeconds: [0.1, 1],
+  queries: [{ query: 'ip-routes', queryClass: 'now', buckets: [2, 3], count: 4, sumSeconds: 2.5 }],
+}

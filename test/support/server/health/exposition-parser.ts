@@ -1,7 +1,10 @@
 export interface ParsedMetric {
   readonly type: string
   readonly help: string
-  /** Values keyed by their unescaped labels as `name="value",...`, or by '' without labels. */
+  /**
+   * Values keyed by their unescaped labels as `name="value",...`, or by '' without labels. In a histogram,
+   * the key starts with the suffix of the sample's name.
+   */
   readonly samples: Map<string, number>
 }
 
@@ -43,9 +46,11 @@ export function parseExposition(text: string): Map<string, ParsedMetric> {
     if (help) fail('HELP without TYPE')
     const [, name = '', labels, value = ''] =
       /^([^\s{]+)(?:\{(.*)\})? (\S+)$/s.exec(line) ?? fail('neither a comment nor a sample')
-    if (name !== current) fail('a sample outside of its metric')
-    const { samples } = metrics.get(name)!
-    const key = labels === undefined ? '' : parseLabels(labels, fail)
+    const metric = metrics.get(current ?? '')
+    const suffixes = metric?.type === 'histogram' ? ['_bucket', '_sum', '_count'] : ['']
+    const suffix = suffixes.find((item) => name === current + item) ?? fail('a sample outside of its metric')
+    const { samples } = metric!
+    const key = suffix + (labels === undefined ? '' : parseLabels(labels, fail))
     if (samples.has(key)) fail('the same sample twice')
     samples.set(key, parseValue(value, fail))
   }

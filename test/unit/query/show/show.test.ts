@@ -102,15 +102,12 @@ describe('the show command', () => {
     expect(await text(reader)).toMatch(/^UNREADABLE: .* from leaf4, and others from 4 more hosts\./)
   })
 
-  it('warns about a host whose rows exceed the size limit, and shows the others', async () => {
+  it('shows and counts a host whose rows would not fit in memory at once', async () => {
     const reader = fabric()
+    const before = [await text(reader), await text(reader, { args: { count: true } })]
     reader.oversizedHosts = ['leaf2']
-    const output = await text(reader)
-    expect(output).toMatch(
-      /^INCOMPLETE: the result is too large; rows were omitted for leaf2\. Query one host at a time\.\n/,
-    )
-    expect(output).toMatch(/^leaf10 /m)
-    expect(await json(reader)).toMatchObject({ truncatedResult: true, notes: [{ code: 'no-room' }] })
+    expect([await text(reader), await text(reader, { args: { count: true } })]).toEqual(before)
+    expect(await json(reader)).toMatchObject({ truncatedResult: false })
   })
 
   it('reads all hosts once to resolve neighbors, and warns if some rows are missing', async () => {
@@ -129,6 +126,10 @@ describe('the show command', () => {
     expect(await text(reader, ospfQuery)).toMatch(
       /^INCOMPLETE: .* omitted for spine01\. .*\n(.*\n)*leaf01 .* Full +10\.0\.0\.2 +- /,
     )
+    expect(await json(reader, ospfQuery)).toMatchObject({
+      truncatedResult: true,
+      notes: [{ code: 'no-room' }],
+    })
   })
 
   it('reads only the rows of the selected hosts', async () => {

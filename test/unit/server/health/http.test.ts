@@ -36,6 +36,7 @@ function createServer(
     log: { error: (line) => logged.push(line) },
     snapshot: () => snapshot,
     readHistoryStats: readHistoryStats,
+    readQueryLatencies: () => Promise.reject(new Error('netqd is not running')),
     store: {
       readStats: async () => {
         storeCalls.figures++

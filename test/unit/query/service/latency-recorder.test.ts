@@ -1,0 +1,56 @@
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { ResponseMemoryBudget } from '../../../../src/http/response-memory-budget.ts'
+import { QUERY_LATENCY_PATH, queryLatenciesSchema } from '../../../../src/model/protocol/query-latency.ts'
+import { createLog } from '../../../../src/platform/log.ts'
+import { callDaemon } from '../../../../src/platform/net/rpc-client.ts'
+import { QueryLatencyRecorder } from '../../../../src/query/service/latency-recorder.ts'
+import { createQueryRpcListener } from '../../../../src/query/service/rpc-handler.ts'
+import { QueryScheduler } from '../../../../src/query/service/scheduler.ts'
+import { collectMetrics } from '../../../../src/server/health/metrics.ts'
+import { formatPrometheusMetrics } from '../../../../src/server/health/prometheus-format.ts'
+import { COMPLETE_SNAPSHOTS } from '../../../support/server/health/complete-sample.ts'
+import { parseExposition } from '../../../support/server/health/exposition-parser.ts'
+
+test('exports a histogram per known query, and one for all unknown names', async () => {
+  const latency = new QueryLatencyRecorder()
+  const listener = createQueryRpcListener({
+    show: async () => ({ status: 200, type: 'application/json', body: '{}' }),
+    ...{
+      log: createLog('netqd'),
+      scheduler: new QueryScheduler(),
+      responseBudget: new ResponseMemoryBudget(),
+    },
+    latency,
+  })
+  const folder = mkdtempSync(join(tmpdir(), 'lat-'))
+  const socket = join(folder, 's')
+  const server = createServer(latency.serve(listener)).listen(socket)
+  onTestFinished(() => {
+    server.close()
+    rmSync(folder, { recursive: true })
+  })
+  await once(server, 'listening')
+  for (const question of ['macs', 'macs', 'a', 'b', 'c'])
+    await callDaemon(socket, '/v1/show', { question, args: {} })
+  const latencies = await callDaemon(socket, QUERY_LATENCY_PATH, {}, undefined, {
+    schema: queryLatenciesSchema,
+  })
+  const metrics = collectMetrics(COMPLETE_SNAPSHOTS[0]!, undefined, '1', undefined, latencies)
+  const { type, samples } = parseExposition(formatPrometheusMetrics(metrics)).get(
+    'netq_query_duration_seconds',
+  )!
+  expect(type).toBe('histogram')
+  expect([...samples].filter(([key]) => /^_count|le="(30|\+Inf)"/.test(key))).toEqual([
+    ['_bucketquery="macs",class="now",le="30"', 2],
+    ['_bucketquery="macs",class="now",le="+Inf"', 2],
+    ['_countquery="macs",class="now"', 2],
+    ['_bucketquery="unknown",class="now",le="30"', 3],
+    ['_bucketquery="unknown",class="now",le="+Inf"', 3],
+    ['_countquery="unknown",class="now"', 3],
+  ])
+})
