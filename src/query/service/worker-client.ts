@@ -67,7 +67,7 @@ export class QueryWorker {
       else this.restartThread()
     }, IDLE_RESTART_MS).unref()
     if ('response' in reply)
-      return { ...reply.response, ...(reply.stream && { chunks: this.adopt(reply.stream) }) }
+      return reply.stream ? { ...reply.response, chunks: this.adopt(reply.stream) } : reply.response
     if ('apiError' in reply) throw new ApiError(reply.apiError)
     throw 'bug' in reply ? new UnexpectedError(`in the query worker: ${reply.bug}`) : new Error(reply.outage)
   }

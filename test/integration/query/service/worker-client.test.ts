@@ -47,6 +47,21 @@ test('a worker returns the same result as the main thread, and passes on API err
   )
 })
 
+test('a worker streams a large result between other queries, and fails it if the thread stops', async () => {
+  const { hosts, state } = buildStoreKeys(store.secrets.prefix)
+  const row = `1 1 ${JSON.stringify({ prefix: '10.0.0.0/8', protocol: 'x'.repeat(100_000) })}`
+  await store.admin.hset(state('route', 'leaf1'), ...Array.from({ length: 100 }, (_, i) => [i, row]).flat())
+  await store.admin.sadd(hosts, 'leaf1')
+  onTestFinished(async () => void (await store.admin.del(hosts)))
+  const worker = new QueryWorker(location, log)
+  onTestFinished(() => worker.close())
+  const query = buildQuery('ip-routes', { json: true })
+  const [first, second] = [await worker.execute(query), await worker.execute(query)]
+  expect(JSON.parse((await Array.fromAsync(first.chunks!)).join('')).route).toHaveLength(100)
+  worker.close()
+  await expect(Array.fromAsync(second.chunks!)).rejects.toThrow('the query worker stopped')
+})
+
 test('a delayed live query is evaluated as of when it runs', async () => {
   const worker = new QueryWorker(location, log)
   onTestFinished(() => worker.close())
