@@ -66,7 +66,7 @@ export async function measureTables(
   return locations.map((location, i) => ({ ...location, bytes: sizes[i] ?? 0 }))
 }
 
-/** Reads tables in the given order. Each is measured shortly before it is read, however slow the caller is. */
+/** Reads tables in the given order. Each is measured shortly before it is read. */
 export async function* scanTables(
   handle: StoreHandle,
   locations: readonly TableLocation[],
@@ -120,14 +120,14 @@ export async function* readTables(
 }
 
 /** The keys of some rows of one table. */
-export interface RowSelection extends TableLocation {
+export interface KeySelection extends TableLocation {
   readonly rowKeys: readonly string[]
 }
 
 /** Reads rows by key, in the given order. Rows that no longer exist are skipped. */
 export async function* fetchRows(
   { redis, keys }: StoreHandle,
-  selections: readonly RowSelection[],
+  selections: readonly KeySelection[],
 ): AsyncGenerator<StoredPage> {
   const parts = selections.flatMap((selection) =>
     Array.from({ length: Math.ceil(selection.rowKeys.length / MAX_FETCHED_ROWS) }, (_, i) => ({
@@ -136,7 +136,7 @@ export async function* fetchRows(
     })),
   )
   for (const batch of groupByWeight(parts, ({ rowKeys }) => rowKeys.length, MAX_FETCHED_ROWS)) {
-    const replies = await runPipelined<RowSelection, (string | null)[]>(
+    const replies = await runPipelined<KeySelection, (string | null)[]>(
       redis,
       batch,
       (pipeline, { table, hostname, rowKeys }) => pipeline.hmget(keys.state(table, hostname), ...rowKeys),
