@@ -56,7 +56,7 @@ export function forEachTransition(
 ): void {
   db.sql.readTransaction(() => {
     const retentionStart = db.metadata.readRetentionStart(hostname)
-    for (const [table, tail] of readTails(db, hostname, tables, range.to)) {
+    for (const [table, tail] of readTails(db, hostname, tables, range)) {
       const { to, isKeyWanted } = range
       const retained = { from: Math.max(range.from, retentionStart(table)), to, isKeyWanted }
       if (retained.from > to) continue
@@ -80,7 +80,7 @@ export function forEachDifference(
   db.sql.readTransaction(() => {
     const retentionStart = db.metadata.readRetentionStart(hostname)
     const corrupt = [from, to].flatMap((at) => db.metadata.readCorruptRangesAt(at))
-    for (const [table, tail] of readTails(db, hostname, tables, to)) {
+    for (const [table, tail] of readTails(db, hostname, tables, { from, to })) {
       const isCorrupt = corrupt.some((range) => range.host === hostname && range.table === table)
       if (retentionStart(table) > from || isCorrupt) continue
       const series = { hostname, table }
@@ -107,9 +107,13 @@ export function forEachDifference(
  * Returns each table that has any rows, with its uncompacted changes. A host uses few of the known tables,
  * and looking up the others would dominate the cost.
  */
-function readTails(db: HistoryDb, hostname: string, tables: readonly string[], until: number) {
-  const getTail = indexChangesByTable(db.readHostEntries(hostname, until))
+function readTails(db: HistoryDb, hostname: string, tables: readonly string[], { from, to }: HistoryRange) {
   const compacted = new Set(db.listTables(hostname))
+  // Earlier entries matter only for the state before a change in the range, and may hold a whole first sync.
+  const isNeeded =
+    db.hasEntryBetween(hostname, from, to) ||
+    tables.some((table) => compacted.has(table) && db.hasChunkAfter(hostname, table, from, to))
+  const getTail = indexChangesByTable(isNeeded ? db.readHostEntries(hostname, to) : [])
   const tails = tables.map((table) => [table, getTail(table)] as const)
   return tails.filter(([table, tail]) => compacted.has(table) || tail.length > 0)
 }

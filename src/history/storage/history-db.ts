@@ -93,6 +93,13 @@ export class HistoryDb {
     return rows.map(toEntry)
   }
 
+  /** True if a host has an uncompacted entry in (from, to]. */
+  hasEntryBetween(host: string, from: number, to: number): boolean {
+    // The plus signs keep SQLite from using the index on time, which covers all hosts.
+    const query = 'select 1 from entry where host = ? and +ms > ? and +ms <= ? limit 1'
+    return this.sql.all(query, host, from, to).length > 0
+  }
+
   /** Returns a host's oldest entries up to `until`, stopping once they reach `bytes`. */
   readHostEntries(host: string, until: number, bytes = Number.POSITIVE_INFINITY): StoredLogEntry[] {
     const rows = this.sql.iterate('select * from entry where host = ? and ms <= ? order by id', host, until)

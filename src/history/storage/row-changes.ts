@@ -10,14 +10,21 @@ export interface TableRowChange extends RowChange {
 }
 
 /** Returns the changes in log order. */
-export function parseRowChanges({ id, seq, changed, text }: StoredLogEntry): TableRowChange[] {
-  const at = parseEntryTime(id)
-  return parseBatchPayload(text).flatMap((change): TableRowChange[] => {
-    if ('table' in change && !canWriteTable(change.table, seq)) return []
-    if (change.op === 'P') return [{ table: change.table, at, changed, key: change.key, row: change.row }]
-    if (change.op === 'D') return [{ table: change.table, at, changed, key: change.key }]
-    return change.op === 'X' ? [{ table: undefined, at, changed, key: '' }] : []
-  })
+export const parseRowChanges = (entry: StoredLogEntry) => parseEntries([entry])
+
+/** Avoids `flatMap`, which would double the time for the millions of lines of a fabric's first sync. */
+function parseEntries(entries: readonly StoredLogEntry[]): TableRowChange[] {
+  const changes: TableRowChange[] = []
+  for (const { id, seq, changed, text } of entries) {
+    const at = parseEntryTime(id)
+    for (const line of parseBatchPayload(text)) {
+      if ('table' in line && !canWriteTable(line.table, seq)) continue
+      if (line.op === 'P') changes.push({ table: line.table, at, changed, key: line.key, row: line.row })
+      else if (line.op === 'D') changes.push({ table: line.table, at, changed, key: line.key })
+      else if (line.op === 'X') changes.push({ table: undefined, at, changed, key: '' })
+    }
+  }
+  return changes
 }
 
 /** A decommission deletes the rows that the host sent, but not the servers' observations of it. */
@@ -25,12 +32,12 @@ export const affectsTable = ({ table }: TableRowChange, name: string) =>
   table === name || (table === undefined && !SERVER_WRITTEN_TABLES.includes(name))
 
 export function parseTableChanges(entries: readonly StoredLogEntry[], table: string): RowChange[] {
-  return entries.flatMap(parseRowChanges).filter((change) => affectsTable(change, table))
+  return parseEntries(entries).filter((change) => affectsTable(change, table))
 }
 
 /** Parses the entries once and returns a lookup by table. */
 export function indexChangesByTable(entries: readonly StoredLogEntry[]) {
-  const changes = entries.flatMap(parseRowChanges)
+  const changes = parseEntries(entries)
   const byTable = Map.groupBy(changes, ({ table }) => table)
   if (!byTable.has(undefined)) return (name: string) => byTable.get(name) ?? []
   return (name: string) => changes.filter((change) => affectsTable(change, name))

@@ -30,7 +30,7 @@ import {
 import { parseTimeRange } from '../core/time-range.ts'
 import {
   buildRetentionWarnings,
-  FULL_SCAN_TIMEOUT_MS,
+  CHANGE_SCAN_TIMEOUT_MS,
   MAX_CHANGES_PER_RESULT,
   type ParsedChange,
   parseTransition,
@@ -81,7 +81,7 @@ async function executeDiff(params: QueryParams, { history }: QueryDataSources, n
   const missing = new MissingRowTracker()
   const buffer = new NewestChangesBuffer<ParsedChange>(MAX_CHANGES_PER_RESULT)
   const names = tables.map(({ name }) => name)
-  const isComplete = await forEachHost(hosts, performance.now() + FULL_SCAN_TIMEOUT_MS, (host) =>
+  const isComplete = await forEachHost(hosts, performance.now() + CHANGE_SCAN_TIMEOUT_MS, (host) =>
     forEachDifference(available.file, host, names, range, (transition) => {
       const change = parseTransition(transition)
       if (!change) missing.record(host, 'no-row')

@@ -31,11 +31,10 @@ import {
 import { parseTimeRange } from '../core/time-range.ts'
 
 const DEFAULT_RANGE_MS = 3_600_000
-/** These limits bound netqd's memory, and keep the response within the CLI's timeout. */
+/** Bounds netqd's memory. */
 export const MAX_CHANGES_PER_RESULT = 2000
-export const CHANGE_SCAN_TIMEOUT_MS = 10_000
-/** For counts and diffs, which are useless if partial. It leaves time to fail before the worker is killed. */
-export const FULL_SCAN_TIMEOUT_MS = 25_000
+/** Leaves time to respond before the query worker is stopped. */
+export const CHANGE_SCAN_TIMEOUT_MS = 20_000
 
 /** A row change from the history, with its rows parsed. */
 export interface ParsedChange {
@@ -119,13 +118,11 @@ export async function scanHistoryRange<T>(
   select: (transition: RowTransition) => T | undefined,
 ) {
   const countAll = args.count === true
-  const timeoutMs = countAll ? FULL_SCAN_TIMEOUT_MS : CHANGE_SCAN_TIMEOUT_MS
-  const [request, limits] = [
-    { hosts, tables, from, to, isKeyWanted },
-    { limit: MAX_CHANGES_PER_RESULT, timeoutMs, countAll },
-  ]
+  const request = { hosts, tables, from, to, isKeyWanted }
+  const limits = { limit: MAX_CHANGES_PER_RESULT, timeoutMs: CHANGE_SCAN_TIMEOUT_MS, countAll }
   const { found, count, since } = await findNewestChanges(file, request, limits, select)
   const isTruncated = since > from
+  // Part of a count would be mistaken for the whole.
   if (isTruncated && countAll) throw new ApiError(apiErrors.create('many-changes'))
   const warnings = isTruncated
     ? [queryWarnings.create('changes-cut', { time: new Date(since).toISOString() })]
