@@ -6,11 +6,14 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Redis } from 'ioredis'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
+import { batchLineEncoders } from '../src/model/protocol/batch.ts'
 import type { QueryRequest } from '../src/model/protocol/local-api.ts'
 import { readBodyText } from '../src/platform/net/body.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { requestUnixSocket } from '../src/platform/net/unix-http-client.ts'
 import { RedisInfo } from '../src/store/client/redis-info.ts'
+import { formatRowKey } from '../src/tables/core/table.ts'
+import { routeTable } from '../src/tables/l3/route.ts'
 import { connectToStore, PROGRAM, withCluster } from './clusters.ts'
 import { generateLargeLeaves, LARGE_LEAF_OBJECTS, LARGE_LEAF_VRFS } from './large-leaves.ts'
 import { readPid, readUsage } from './process-usage.ts'
@@ -19,8 +22,11 @@ import { seedStore } from './seed-store.ts'
 
 const QUERY_TIMEOUT_MS = 120_000
 const TARGET_MS = 300
+const INDEXING_QUIET_MS = 6000
 const WRITE_INTERVAL_MS = 5
-const WRITER = 'writer'
+/** An IPv6 route flaps on this leaf throughout, which leaves the results of the IPv4 queries unchanged. */
+const WRITER = 'leaf1'
+const FLAPPING_ROUTE = { vrf: 'default', prefix: '2001:db8::/32', type: 'unicast', metric: 20 }
 
 interface TimedQuery {
   readonly command: string
@@ -58,13 +64,13 @@ const INDEXED_QUERIES = [
 
 export const largeQueries: Bench = {
   usage:
-    '  large-queries [lookups|scans|streams] [trials] [--agents N]   show queries on 250 leaves of 18,000 objects',
+    '  large-queries [background|lookups|scans|streams] [trials] [--agents N]   show queries on 250 leaves of 18,000 objects',
   async run({ parts, trials = 10, agents: leaves = 250 }, report) {
     const isSelected = (part: string) => parts.length === 0 || parts.includes(part)
     await withCluster(async ({ servers: [server, node] }) => {
       await server!.start()
       const objects = await seedStore(server!, generateLargeLeaves(leaves))
-      const { redis } = await connectToStore(server!)
+      const { redis, keys } = await connectToStore(server!)
       try {
         const usedBytes = Number(new RedisInfo(await redis.info('memory')).text('used_memory'))
         report.note(
@@ -74,9 +80,10 @@ export const largeQueries: Bench = {
         await redis.config('SET', 'auto-aof-rewrite-percentage', '0')
         const isRewritten = async () => /aof_rewrite_in_progress:0/.test(await redis.info('persistence'))
         await until('the append-only file is rewritten', isRewritten, QUERY_TIMEOUT_MS)
-        const writer = await WriteProbe.connect(redis)
+        const writer = await WriteProbe.connect(redis, keys.agent(WRITER))
         const run: Run = { server: server!, leaves, report, writer }
         await writer.measure('no queries', report, () => delay(3000))
+        if (isSelected('background')) await measureBackgroundIndexing(run, redis)
         if (isSelected('lookups')) await measureLookups(run, trials)
         if (isSelected('scans')) await measureScans(run)
         if (isSelected('streams')) await measureStreams(run, node!)
@@ -95,11 +102,25 @@ interface Run {
   readonly writer: WriteProbe
 }
 
+/** Without any query, a new netqd indexes all tables. It is done when Redis gets no more scans. */
+async function measureBackgroundIndexing(run: Run, redis: Redis): Promise<void> {
+  await restartNetqd(run.server)
+  const countScans = async () => /cmdstat_hscan:calls=(\d+)/.exec(await redis.info('commandstats'))?.[1]
+  const startedAt = performance.now()
+  let [scans, lastScanAt] = [await countScans(), startedAt]
+  while (performance.now() - lastScanAt < INDEXING_QUIET_MS) {
+    await delay(200)
+    const current = await countScans()
+    if (current !== scans) [scans, lastScanAt] = [current, performance.now()]
+  }
+  run.report.add('background indexing after a restart', 's', (lastScanAt - startedAt) / 1000)
+  await timeQuery(run, INDEXED_QUERIES[0]!, ', first after background indexing')
+}
+
 async function measureLookups(run: Run, trials: number): Promise<void> {
   const { server, report, writer } = run
   // A new netqd has no index yet, so the first query of each table builds it.
-  await server.services.stop('netqd', 8000)
-  await startNetqd(server)
+  await restartNetqd(server)
   await writer.measure('indexing', report, async () => {
     for (const [, [first]] of Map.groupBy(INDEXED_QUERIES, ({ request }) => request.question))
       await timeQuery(run, first!, ', first after a restart')
@@ -135,7 +156,7 @@ async function measureStreams(run: Run, node: LabServer): Promise<void> {
   })
   mkdirSync(dirname(node.paths.netqConfig), { recursive: true })
   writeFileSync(node.paths.netqConfig, `netq-agent:\n  servers: [${server.address}]\n`)
-  await startNetqd(node)
+  await restartNetqd(node)
   await timeCommand(run, node, 'show ip routes json', '"prefix"', leaves * ROUTES)
   report.note(`peak RSS of the node's relay: ${formatPeakMemory(node)}`)
   await measurePages(run)
@@ -162,7 +183,8 @@ async function measurePages({ server, leaves, report }: Run): Promise<void> {
   if (seen.size !== Math.min(3, leaves) * ROUTES) report.fail(`the pages have ${seen.size} distinct routes`)
 }
 
-async function startNetqd(server: LabServer): Promise<void> {
+async function restartNetqd(server: LabServer): Promise<void> {
+  await server.services.stop('netqd', 8000)
   await server.services.start('netqd')
   await until('netqd responds', () => callDaemon(server.paths.netqdSocket, '/v1/alive').then(() => true))
 }
@@ -215,16 +237,17 @@ const formatPeakMemory = (server: LabServer) =>
 /** Applies one small batch after another, as an agent does, to show what queries cost the writers. */
 class WriteProbe {
   private readonly redis: Redis
-  private seq = 0
+  private seq: number
 
-  private constructor(redis: Redis) {
+  private constructor(redis: Redis, seq: number) {
+    this.seq = seq
     this.redis = redis
   }
 
-  static async connect(redis: Redis): Promise<WriteProbe> {
+  static async connect(redis: Redis, agentKey: string): Promise<WriteProbe> {
     await redis.call('FCALL', 'netq_hello', 0, WRITER, 'aa', 'bb', Date.now())
     await redis.config('SET', 'slowlog-log-slower-than', '1000', 'slowlog-max-len', '100000')
-    return new WriteProbe(redis)
+    return new WriteProbe(redis, Number(await redis.hget(agentKey, 'mark')))
   }
 
   /** Reports the write latency during `work`, and the Redis commands that took longest. */
@@ -235,7 +258,11 @@ class WriteProbe {
     const write = async () => {
       while (!isDone) {
         const startedAt = performance.now()
-        const line = `P\tlink\tswp1\t{"interface":"swp1","mtu":${this.seq}}`
+        const key = formatRowKey(routeTable, FLAPPING_ROUTE)
+        const line =
+          this.seq % 2
+            ? batchLineEncoders.put('route', key, JSON.stringify(FLAPPING_ROUTE))
+            : batchLineEncoders.delete('route', key)
         await this.redis.call('FCALL', 'netq_apply', 0, WRITER, 'bb', this.seq, ++this.seq, Date.now(), line)
         latencies.push(performance.now() - startedAt)
         await delay(WRITE_INTERVAL_MS)
