@@ -12,7 +12,7 @@ import type { ValidationStatus } from '../../model/settings/scheduled-validation
 import { BoundedRowBuffer } from '../../store/read/row-buffer.ts'
 import { toRowPages } from '../../store/read/row-pages.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
-import { getTableTitle, queryableTableTitles } from '../../tables/index.ts'
+import { findTable, getTableTitle, queryableTableTitles } from '../../tables/index.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import {
   CLUSTER_STATUS_PSEUDO_HOST,
@@ -86,10 +86,12 @@ export class PointInTimeReader implements StoreReader {
     hostnames: readonly string[],
     options: ScanOptions = {},
   ): AsyncGenerator<RowPage> {
-    const { isWanted, ...others } = options
+    const { isWanted, lookup, ...others } = options
+    const mayHaveValue = lookup && tables.length === 1 ? createLookupFilter(tables[0]!, lookup) : undefined
     for (const host of hostnames) {
       for (const table of tables) {
-        const state = readStateAt(this.db, host, table, this.at, isWanted && ((key) => isWanted(key, table)))
+        const isKeyWanted = (key: string) => mayHaveValue?.(key) !== false && isWanted?.(key, table) !== false
+        const state = readStateAt(this.db, host, table, this.at, (mayHaveValue ?? isWanted) && isKeyWanted)
         yield* toRowPages(host, table, state, others)
       }
       await yieldToEventLoop()
@@ -124,6 +126,28 @@ export class PointInTimeReader implements StoreReader {
 
   async statsEnd(): Promise<undefined> {
     return undefined
+  }
+}
+
+/** Hosts share most values, so a lookup classifies each once. This bounds its cache. */
+const MAX_CLASSIFIED_VALUES = 100_000
+
+/** Selects the keys with one of the values, and those whose value is not canonical and so may be equal. */
+function createLookupFilter(name: string, lookup: readonly string[]): RowKeyFilter | undefined {
+  const table = findTable(name)
+  if (!table?.index) return undefined
+  const { keys, index } = table
+  const position = keys.indexOf(index.field)
+  const wanted = new Set(lookup)
+  const rejected = new Set<string>()
+  return (key) => {
+    const parts = key.split(' ')
+    const value = parts[position]!
+    if (parts.length !== keys.length || wanted.has(value)) return true
+    if (rejected.has(value)) return false
+    if (index.classify(value) === undefined) return true
+    if (rejected.size < MAX_CLASSIFIED_VALUES) rejected.add(value)
+    return false
   }
 }
 

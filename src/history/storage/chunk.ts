@@ -106,7 +106,9 @@ export class ChunkDecoder {
   /** Per record: when the master applied it, and how long before that the agent saw it. */
   private readonly times: Float64Array
   private readonly lineIndexes: Float64Array
-  private readonly lines: readonly string[]
+  private readonly text: Buffer
+  /** The offset of each line in the text, and of the line that would follow the last. */
+  private readonly lineStarts: readonly number[]
 
   /**
    * @param id the chunk's row ID, for the error
@@ -114,14 +116,16 @@ export class ChunkDecoder {
    */
   constructor(bytes: Uint8Array, id?: number) {
     try {
-      const reader = new ChunkTextReader(zstdDecompressSync(bytes, DECOMPRESS_OPTIONS))
+      this.text = zstdDecompressSync(bytes, DECOMPRESS_OPTIONS)
+      const reader = new ChunkTextReader(this.text)
       const [rowCount = 0, changeCount = 0] = reader.readNumbers(2)
       this.rowCount = rowCount
       this.times = reader.readNumbers(2 * (rowCount + changeCount))
       this.lineIndexes = reader.readNumbers(rowCount + changeCount)
-      this.lines = reader.readLines()
+      this.lineStarts = reader.readLineStarts()
       for (let i = 0; i < this.lineIndexes.length; i++) {
-        if (this.lines[this.lineIndexes[i]!] === undefined) throw new Error('a record has no line')
+        if (!(this.lineStarts[this.lineIndexes[i]! + 1]! > this.lineStarts[this.lineIndexes[i]!]!))
+          throw new Error('a record has no line')
         if (i > 0) this.times[2 * i]! += this.times[2 * i - 2]!
       }
     } catch (error) {
@@ -136,7 +140,7 @@ export class ChunkDecoder {
   decodeBase(isWanted?: RowKeyFilter): TableRowsByKey {
     const base: TableRowsByKey = new Map()
     for (let i = 0; i < this.rowCount; i++) {
-      const line = this.lines[this.lineIndexes[i]!]!
+      const line = this.readLine(this.lineIndexes[i]!)
       const end = line.indexOf('\t')
       const key = line.slice(0, end)
       if (end < 0 || isWanted?.(key) === false) continue
@@ -148,11 +152,11 @@ export class ChunkDecoder {
 
   /** A query over all hosts decodes millions of changes. Equal lines share strings, for fast Map lookups. */
   decodeChanges(): RowChange[] {
-    const parsed = new Array<{ key: string; row: string | undefined }>(this.lines.length)
+    const parsed = new Array<{ key: string; row: string | undefined }>(this.lineStarts.length)
     const changes: RowChange[] = []
     for (let i = this.rowCount; i < this.lineIndexes.length; i++) {
       const index = this.lineIndexes[i]!
-      parsed[index] ??= splitLine(this.lines[index]!)
+      parsed[index] ??= splitLine(this.readLine(index))
       const { key, row } = parsed[index]
       const at = this.times[2 * i]!
       const changed = at - this.times[2 * i + 1]!
@@ -160,6 +164,11 @@ export class ChunkDecoder {
       changes.push(row === undefined ? { at, changed, key } : { at, changed, key, row })
     }
     return changes
+  }
+
+  /** Each line is a separate string. A slice of one string would keep the whole text in memory. */
+  private readLine(index: number): string {
+    return this.text.toString(undefined, this.lineStarts[index]!, this.lineStarts[index + 1]! - 1)
   }
 }
 
@@ -175,7 +184,7 @@ export const isTableCleared = ({ key, row }: RowChange) => key === '' && row ===
 export const selectChanges = (changes: readonly RowChange[], isWanted?: RowKeyFilter) =>
   isWanted ? changes.filter((change) => isTableCleared(change) || isWanted(change.key)) : changes
 
-const [SPACE, MINUS, ZERO, NINE] = [0x20, 0x2d, 0x30, 0x39]
+const [NEWLINE, SPACE, MINUS, ZERO, NINE] = [0x0a, 0x20, 0x2d, 0x30, 0x39]
 
 /** Reads a decompressed chunk sequentially. */
 class ChunkTextReader {
@@ -209,9 +218,14 @@ class ChunkTextReader {
     return numbers
   }
 
-  /** Reads the rest of the text. */
-  readLines(): string[] {
-    return this.bytes.toString('utf8', this.offset).split('\n')
+  /** Locates the remaining lines. The last has no newline. */
+  readLineStarts(): number[] {
+    const { bytes } = this
+    const starts = [this.offset]
+    for (let end = bytes.indexOf(NEWLINE, this.offset); end >= 0; end = bytes.indexOf(NEWLINE, end + 1))
+      starts.push(end + 1)
+    starts.push(bytes.length + 1)
+    return starts
   }
 }
 
