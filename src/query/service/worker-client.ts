@@ -19,6 +19,8 @@ const DEFAULT_LIMITS = { seconds: 30, memory: 1024 }
  */
 const HEAP_POLL_INTERVAL_MS = 250
 const HEAP_HEADROOM_MIB = 2048
+/** With V8's default, any long scan grows each thread by over 100 MB of garbage. */
+const YOUNG_HEAP_MIB = 48
 /** An idle thread is replaced, to free the memory of a large query. A new thread uses 60 MB. */
 const IDLE_RESTART_MS = 60_000
 /** A streamed result that nobody reads to its end is released after this time. */
@@ -112,7 +114,10 @@ export class QueryWorker {
   private startThread(): Worker {
     const thread = new Worker(this.scriptPath, {
       workerData: this.location,
-      resourceLimits: { maxOldGenerationSizeMb: this.limits.memory + HEAP_HEADROOM_MIB },
+      resourceLimits: {
+        maxOldGenerationSizeMb: this.limits.memory + HEAP_HEADROOM_MIB,
+        maxYoungGenerationSizeMb: YOUNG_HEAP_MIB,
+      },
     })
     // A crash during a query fails that query. After one between queries, the next query starts a new thread.
     thread.on('error', (error) => {

@@ -1,4 +1,6 @@
 import { ReadableStream } from 'node:stream/web'
+import { getHeapStatistics, setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import type { MessagePort } from 'node:worker_threads'
 import { isUnexpectedError } from '../../http/unexpected-error.ts'
 import { ApiError, type ErrorValue } from '../../model/messages/errors.ts'
@@ -31,5 +33,17 @@ export function serveWorkerQueries(port: MessagePort, location: ServerPathsAndAd
     const reply = await handleQuery(query)
     // A transferred stream keeps its backpressure.
     port.postMessage(reply, 'stream' in reply ? [reply.stream!] : [])
+    releaseGarbage()
   })
+}
+
+/** A thread that holds more after a query returns it at once. */
+const MAX_IDLE_HEAP_BYTES = 96 * 2 ** 20
+
+/** V8 collects only while it allocates, so the peaks of the idle threads would add up. */
+function releaseGarbage(): void {
+  const { total_heap_size: heapBytes, external_memory: externalBytes } = getHeapStatistics()
+  if (heapBytes + externalBytes < MAX_IDLE_HEAP_BYTES) return
+  setFlagsFromString('--expose-gc')
+  runInNewContext('gc')({ type: 'major', execution: 'sync', flavor: 'last-resort' })
 }

@@ -61,8 +61,12 @@ export async function* scanHashPages(redis: Redis, key: string): AsyncGenerator<
     cursor = next
     return Array.from({ length: flat.length / 2 }, (_, i) => [flat[2 * i]!, flat[2 * i + 1]!] as const)
   }
-  do {
-    const { entries } = await pageSize.read(read, ([, value]) => value.length)
+  const readPage = () => pageSize.read(read, ([, value]) => value.length)
+  for (let pending: ReturnType<typeof readPage> | undefined = readPage(); pending; ) {
+    const { entries }: Awaited<ReturnType<typeof readPage>> = await pending
+    // Redis serves the next page while the caller works on this one. The caller may never ask for it.
+    pending = cursor === '0' ? undefined : readPage()
+    pending?.catch(() => {})
     yield entries.filter(([field]) => seen.size < seen.add(field).size)
-  } while (cursor !== '0')
+  }
 }
