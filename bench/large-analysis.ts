@@ -55,8 +55,8 @@ export const largeAnalysis: Bench = {
           for (let n = 0; n < trials; n++) {
             const [startedAt, before] = [performance.now(), readUsage(netqd).cpuSeconds]
             const response = await sendQuery(server, { question, args: { ...args, json: true } })
-            const { cpuSeconds, peakResidentBytes } = readUsage(netqd)
-            const usage = `(${(cpuSeconds - before).toFixed(1)} s CPU, peak ${peakResidentBytes >> 20} MiB)`
+            const { cpuSeconds, residentBytes, peakResidentBytes } = readUsage(netqd)
+            const usage = `(${(cpuSeconds - before).toFixed(1)} s CPU, ${residentBytes >> 20} MiB, peak ${peakResidentBytes >> 20} MiB)`
             report.add(label, 'ms', performance.now() - startedAt, usage)
             if (response.truncatedResult !== false && question !== 'diff')
               report.fail(`${label} is incomplete: ${JSON.stringify(response.notes)}`)

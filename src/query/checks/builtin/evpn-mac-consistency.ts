@@ -61,16 +61,17 @@ function buildViews(snapshot: CheckSnapshot, hostname: string, isConverged: (sto
   const views = new Map<string, VtepView>()
   const vnis = snapshot.findRows(evpnTable, hostname, 'type', 'L2')
   if (vnis.length === 0) return views
-  const byBridge = Map.groupBy(snapshot.rows(macTable, hostname) ?? [], ({ row }) =>
-    toBridgeDomain(row.bridge, row.vlan),
-  )
+  const byVlan = Map.groupBy(snapshot.rows(macTable, hostname) ?? [], ({ row }) => row.vlan ?? null)
   const bySvi = Map.groupBy(snapshot.rows(neighborTable, hostname) ?? [], ({ row }) => row.interface)
   for (const { row } of vnis) {
     const tunnel = snapshot.findRows(vxlanTable, hostname, 'vni', row.vni)[0]?.row
     const port = snapshot.findLink(hostname, tunnel?.interface)
     const vtep = tunnel?.vtepIp ?? row.vtepIp
     if (!tunnel || !port || typeof vtep !== 'string') continue
-    const entries = byBridge.get(toBridgeDomain(port.master, tunnel.vlan)) ?? []
+    // A MAC address is unique per bridge and VLAN, or per traditional bridge.
+    const entries = (byVlan.get(tunnel.vlan ?? null) ?? []).filter(
+      (entry) => entry.row.bridge === port.master,
+    )
     const macs = new Map(entries.map((entry) => [String(entry.row.macAddress), entry]))
     const localMacs = entries
       .filter((entry) => entry.row.remote === false && entry.row.origin === false && isConverged(entry))
@@ -83,9 +84,6 @@ function buildViews(snapshot: CheckSnapshot, hostname: string, isConverged: (sto
   }
   return views
 }
-
-/** A MAC address is unique per bridge and VLAN, or per traditional bridge. */
-const toBridgeDomain = (bridge?: FieldValue, vlan?: FieldValue) => `${bridge} ${vlan ?? '-'}`
 
 /** What the VTEPs of one VNI report together. It grows with the VNI's hosts, not with hosts times VTEPs. */
 class VniConsensus {

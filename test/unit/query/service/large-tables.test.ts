@@ -135,6 +135,20 @@ it('omits an oversized host from SQL with a warning, and only if its large value
   expect((await run('query', { sql: 'select count(*) as n from bgp' }, reader)).query).toEqual([{ n: 67 }])
 })
 
+it('looks up a prefix in the history without parsing the other routes', async () => {
+  const odd = { vrf: 'red', prefix: '10.0.4.1/24' }
+  history.add(NOW - 3 * HOUR, 'leaf03', { route: [...routes.slice(0, 100), odd] })
+  compactHostLog(history.file, 'leaf03', NOW)
+  history.add(NOW - 2 * HOUR, 'leaf03', { route: routes.slice(100, 200) })
+  const reader = history.history.openAt(NOW - HOUR, NOW)
+  const lookup = ['10.0.4.0/24', '10.0.150.0/24']
+  const pages = await Array.fromAsync(reader.scan(['route'], HOSTS, { lookup }))
+  // A value that is not canonical may be equal to a wanted one.
+  expect(pages.flatMap(({ rows }) => rows.map(({ row }) => row.prefix)).sort()).toEqual(
+    [...lookup, odd.prefix].sort(),
+  )
+})
+
 it('fails a count of changes that runs out of time, rather than return part of it', async () => {
   let clock = 0
   using _ = vi.spyOn(performance, 'now').mockImplementation(() => (clock += 30_000))
