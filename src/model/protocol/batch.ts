@@ -83,7 +83,7 @@ export function parseBatchLine(text: string): BatchLine | undefined {
   }
 }
 
-/** Returns the first four fields. Twice as fast as `split`, and a history query can read millions of lines. */
+/** Returns the first four fields. Faster than `split`, and a history query can read millions of lines. */
 function splitFields(text: string): string[] {
   const fields: string[] = []
   for (let start = 0; fields.length < 4; ) {
