@@ -72,12 +72,14 @@ export async function* scanTables(
   locations: readonly TableLocation[],
   isWanted?: ScanOptions['isWanted'],
 ): AsyncGenerator<StoredPage> {
-  for (let i = 0; i < locations.length; i += MAX_MEASURED_TABLES)
-    yield* readTables(
-      handle,
-      await measureTables(handle, locations.slice(i, i + MAX_MEASURED_TABLES)),
-      isWanted,
-    )
+  const measure = (i: number) => measureTables(handle, locations.slice(i, i + MAX_MEASURED_TABLES))
+  for (let i = 0, pending = measure(0); i < locations.length; i += MAX_MEASURED_TABLES) {
+    const sized = await pending
+    // This shares a round trip with the read. The caller may stop before it needs the reply.
+    pending = measure(i + MAX_MEASURED_TABLES)
+    pending.catch(() => {})
+    yield* readTables(handle, sized, isWanted)
+  }
 }
 
 /** Reads small tables whole, several at a time, and large ones in pages. */

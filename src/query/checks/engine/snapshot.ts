@@ -37,16 +37,20 @@ interface SnapshotData {
   readonly loaded?: ReadonlyMap<unknown, unknown>
 }
 
+/** One table of one host, with lazy indexes by field and then value. */
+interface CachedTable {
+  readonly rows: readonly StoredRow[] | undefined
+  readonly indexes: Map<string, ReadonlyMap<FieldValue | undefined, readonly StoredRow[]>>
+}
+
 /**
  * The network state that checks and traces evaluate. It exposes only tables that a live agent can currently
  * read: stale rows are treated as unknown, however healthy they look.
  */
 export class CheckSnapshot {
   private readonly data: SnapshotData
-  /** Lazy indexes: "<table> <host> <field>" -> value -> rows. */
-  private readonly indexes = new Map<string, ReadonlyMap<FieldValue | undefined, readonly StoredRow[]>>()
-  /** Caches `rows` for small tables: each test calls it about ten times per link. */
-  private readonly rowCache = new Map<Table, Map<string, readonly StoredRow[] | undefined>>()
+  /** Tests look up rows about ten times per link. Keyed by table, then host. */
+  private readonly cache = new Map<Table, Map<string, CachedTable>>()
 
   private constructor(data: SnapshotData) {
     this.data = data
@@ -137,22 +141,22 @@ export class CheckSnapshot {
    * a large table are unpacked on each call, and those of all hosts would not fit in memory.
    */
   rows(table: Table, hostname: string): readonly StoredRow[] | undefined {
+    return this.readTable(table, hostname).rows
+  }
+
+  private readTable(table: Table, hostname: string): CachedTable {
     this.data.onRead?.(table, hostname)
-    if (table.isLarge) return this.findCurrentRows(table, hostname)
-    const byHost = this.rowCache.get(table) ?? new Map()
-    this.rowCache.set(table, byHost)
-    if (!byHost.has(hostname)) byHost.set(hostname, this.findCurrentRows(table, hostname))
-    return byHost.get(hostname)
+    let cached = this.cache.get(table)?.get(hostname)
+    if (cached) return cached
+    const pages = this.findCurrentPages(table, hostname)
+    cached = { rows: pages && toStoredRows(pages), indexes: new Map() }
+    if (!table.isLarge) this.cache.set(table, (this.cache.get(table) ?? new Map()).set(hostname, cached))
+    return cached
   }
 
   /** Returns the rows of all hosts for which they are known. */
   allRows(table: Table): StoredRow[] {
     return this.hostnames.flatMap((hostname) => this.rows(table, hostname) ?? [])
-  }
-
-  private findCurrentRows(table: Table, hostname: string): readonly StoredRow[] | undefined {
-    const pages = this.findCurrentPages(table, hostname)
-    return pages && toStoredRows(pages)
   }
 
   private findCurrentPages(table: Table, hostname: string): readonly HeldRows[] | undefined {
@@ -172,10 +176,12 @@ export class CheckSnapshot {
 
   /** Returns the rows in which a field has a value. Indexed, and so meant for small tables. */
   findRows(table: Table, hostname: string, field: string, value?: FieldValue): readonly StoredRow[] {
-    const rows = this.rows(table, hostname) ?? []
-    const key = `${table.name} ${hostname} ${field}`
-    const index = this.indexes.get(key) ?? Map.groupBy(rows, ({ row }) => row[field])
-    this.indexes.set(key, index)
+    const { rows = [], indexes } = this.readTable(table, hostname)
+    let index = indexes.get(field)
+    if (!index) {
+      index = Map.groupBy(rows, ({ row }) => row[field])
+      indexes.set(field, index)
+    }
     return index.get(value) ?? []
   }
 
