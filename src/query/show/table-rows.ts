@@ -25,6 +25,8 @@ import { type RowPosition, type RowSelection, RowSelector, type SelectedBatch } 
 
 /** A larger result is streamed, and a page ends here even before its limit. About 20,000 routes. */
 const MAX_BUFFERED_CHARS = 8 * 2 ** 20
+/** Streaming text would decode the history twice, and its queries run one at a time in their own thread. */
+const MAX_BUFFERED_HISTORY_CHARS = 48 * 2 ** 20
 
 /** Answers a `show` query with a count, a page, a whole result or, if that is large, a stream. */
 export async function queryTableRows(
@@ -70,7 +72,9 @@ export async function queryTableRows(
     return missing.isTruncated ? { ...result, exit: EXIT_STATUS.indeterminate } : result
   }
   const batches = selector.readSorted(missing.record, after)
-  const { rows, last, all } = await readFirstRows(batches, page?.limit)
+  const isHistoryText = health.past && !page && args.json !== true
+  const maxChars = isHistoryText ? MAX_BUFFERED_HISTORY_CHARS : MAX_BUFFERED_CHARS
+  const { rows, last, all } = await readFirstRows(batches, maxChars, page?.limit)
   if (!all) return render(rows.length, rows)
   if (page) return render(rows.length, rows, last)
 
@@ -97,6 +101,7 @@ interface FirstRows {
 /** Reads rows up to the limit or the size of the buffer. The rows that a join makes of one stay together. */
 async function readFirstRows(
   batches: AsyncGenerator<SelectedBatch>,
+  maxChars: number,
   limit = Number.POSITIVE_INFINITY,
 ): Promise<FirstRows> {
   const [rows, read]: [StoredRow[], SelectedBatch[]] = [[], []]
@@ -107,7 +112,7 @@ async function readFirstRows(
     read.push(next.value)
     for (const item of next.value.selected) {
       chars += estimateSelectedChars(item)
-      const isFull = rows.length + item.rows.length > limit || chars > MAX_BUFFERED_CHARS
+      const isFull = rows.length + item.rows.length > limit || chars > maxChars
       if (last && isFull) return { rows, last, all: resumeBatches(read, batches) }
       for (const stored of item.rows) rows.push(stored)
       last = { hostname: next.value.hostname, key: item.key }
