@@ -103,9 +103,9 @@ export type RowKeyFilter = (key: string) => boolean
  */
 export class ChunkDecoder {
   private readonly rowCount: number
-  /** Per record: when the master applied it, and how long before that the agent saw it. */
-  private readonly times: Float64Array
-  private readonly lineIndexes: Float64Array
+  /** Per record: the time since the previous one, and how long before it the agent saw the change. */
+  private readonly times: number[]
+  private readonly lineIndexes: number[]
   private readonly text: Buffer
   /** The offset of each line in the text, and of the line that would follow the last. */
   private readonly lineStarts: readonly number[]
@@ -126,7 +126,6 @@ export class ChunkDecoder {
       for (let i = 0; i < this.lineIndexes.length; i++) {
         if (!(this.lineStarts[this.lineIndexes[i]! + 1]! > this.lineStarts[this.lineIndexes[i]!]!))
           throw new Error('a record has no line')
-        if (i > 0) this.times[2 * i]! += this.times[2 * i - 2]!
       }
     } catch (error) {
       throw isCorruptDataError(error) ? new CorruptChunkError(id, error) : error
@@ -139,12 +138,12 @@ export class ChunkDecoder {
 
   decodeBase(isWanted?: RowKeyFilter): TableRowsByKey {
     const base: TableRowsByKey = new Map()
-    for (let i = 0; i < this.rowCount; i++) {
+    for (let i = 0, taken = 0; i < this.rowCount; i++) {
+      taken += this.times[2 * i]!
       const line = this.readLine(this.lineIndexes[i]!)
       const end = line.indexOf('\t')
       const key = line.slice(0, end)
       if (end < 0 || isWanted?.(key) === false) continue
-      const taken = this.times[2 * i]!
       base.set(key, { taken, changed: taken - this.times[2 * i + 1]!, row: line.slice(end + 1) })
     }
     return base
@@ -154,11 +153,12 @@ export class ChunkDecoder {
   decodeChanges(): RowChange[] {
     const parsed = new Array<{ key: string; row: string | undefined }>(this.lineStarts.length)
     const changes: RowChange[] = []
-    for (let i = this.rowCount; i < this.lineIndexes.length; i++) {
+    for (let i = 0, at = 0; i < this.lineIndexes.length; i++) {
+      at += this.times[2 * i]!
+      if (i < this.rowCount) continue
       const index = this.lineIndexes[i]!
       parsed[index] ??= splitLine(this.readLine(index))
       const { key, row } = parsed[index]
-      const at = this.times[2 * i]!
       const changed = at - this.times[2 * i + 1]!
       // Object spread would double the decoding time.
       changes.push(row === undefined ? { at, changed, key } : { at, changed, key, row })
@@ -196,11 +196,10 @@ class ChunkTextReader {
   }
 
   /** Each number is followed by a space or a newline. They are parsed straight from the bytes, for speed. */
-  readNumbers(count: number): Float64Array {
+  readNumbers(count: number): number[] {
     const { bytes } = this
     const { length } = bytes
-    if (!(count >= 0 && count <= length)) throw new Error('the chunk is truncated')
-    const numbers = new Float64Array(count)
+    const numbers: number[] = []
     let { offset } = this
     for (let i = 0; i < count; i++) {
       if (offset >= length) throw new Error('the chunk is truncated')
@@ -210,8 +209,9 @@ class ChunkTextReader {
       let value = 0
       for (let byte = bytes[offset]!; byte > SPACE; byte = ++offset < length ? bytes[offset]! : 0)
         value = byte >= ZERO && byte <= NINE ? 10 * value + (byte - ZERO) : Number.NaN
-      numbers[i] =
-        value <= Number.MAX_SAFE_INTEGER ? sign * value : Number(bytes.toString('latin1', begin, offset))
+      numbers.push(
+        value <= Number.MAX_SAFE_INTEGER ? sign * value : Number(bytes.toString('latin1', begin, offset)),
+      )
       offset++
     }
     this.offset = offset

@@ -80,6 +80,8 @@ export async function runSqlInSandbox(
   }
   const send = async (text: string) => {
     child.stdin.write(text)
+    // A backlog is written only while the event loop runs.
+    if (child.stdin.writableLength === 0) return
     if (child.stdin.writableLength <= MAX_UNSENT_BYTES) await yieldToEventLoop()
     else await Promise.race([once(child.stdin, 'drain').catch(() => closed), closed])
   }
