@@ -2,7 +2,6 @@ import { join } from 'node:path'
 import { createLabAgent } from '../lab/cluster/synthetic-agent.ts'
 import { waitForStopSignal } from '../lab/util/wait-signal.ts'
 import type { Agent } from '../src/agent/agent.ts'
-import { isRowChange, parseBatchPayload } from '../src/model/protocol/batch.ts'
 import { createSyntheticSource, type NodeProfile } from './synthetic-node.ts'
 
 export interface AgentGroupSpec {
@@ -53,6 +52,16 @@ export async function runSyntheticNodes(json: string): Promise<number> {
   return 0
 }
 
+/** Reads only each line's first letter, so that counting takes little of the CPU time being measured. */
+function countRowChanges(payload: string): number {
+  let [count, start] = [0, 0]
+  do {
+    if ('PDS'.includes(payload[start]!)) count++
+    start = payload.indexOf('\n', start) + 1
+  } while (start > 0)
+  return count
+}
+
 /** An agent with counters of generated and acknowledged changes. */
 class CountingAgent {
   readonly agent: Agent
@@ -76,7 +85,7 @@ class CountingAgent {
       },
       observer: {
         spooled: ({ seq, payload }) => {
-          const changes = parseBatchPayload(payload).filter(isRowChange).length
+          const changes = countRowChanges(payload)
           this.made += changes
           this.inFlight.push({ seq, changes, bytes: payload.length })
         },

@@ -45,7 +45,8 @@ export class RowDiffer {
     return {
       add: (rows) => {
         for (const row of rows) {
-          const [key, text] = [toValidKey(table, row), serializeRow(table, row)]
+          const key = toValidKey(table, row)
+          const text = serializeRow(table, row)
           // Reuse the stored string, so that the new one is garbage collected early.
           const previousText = previous?.get(key)
           current.set(key, previousText === text ? previousText : text)
@@ -107,25 +108,30 @@ const invalidRowError = (table: Table, problem: string) =>
 
 function toValidKey(table: Table, row: Row): string {
   const key = formatRowKey(table, row)
-  if (key === '' || Buffer.byteLength(key) > MAX_ROW_KEY_BYTES)
+  // A character takes at most three bytes.
+  if (key === '' || (3 * key.length > MAX_ROW_KEY_BYTES && Buffer.byteLength(key) > MAX_ROW_KEY_BYTES))
     throw invalidRowError(table, `a key of ${key.length} characters, which is not a valid key length`)
   return key
 }
 
+/** The result is safe in a batch line, because JSON escapes tabs and newlines. */
 function serializeRow(table: Table, row: Row): string {
   const { fields } = table
-  for (const field of fields) {
-    const value = row[field]
-    if (value === undefined || (typeof value === 'number' && !Number.isFinite(value)))
-      throw invalidRowError(table, `a missing or invalid ${field}: ${JSON.stringify(row)}`)
-  }
-  let index = 0
-  let isInFieldOrder = true
-  for (const field in row) {
-    if (field === fields[index++]) continue
-    isInFieldOrder = false
-    if (!fields.includes(field)) throw invalidRowError(table, `the undeclared field ${field}`)
-  }
-  // The result is safe in a batch line, because JSON escapes tabs and newlines.
-  return JSON.stringify(isInFieldOrder ? row : Object.fromEntries(fields.map((field) => [field, row[field]])))
+  if (hasFieldsInOrder(row, fields)) return JSON.stringify(row)
+  const invalid = fields.find((field) => !isSerializable(row[field]))
+  if (invalid !== undefined)
+    throw invalidRowError(table, `a missing or invalid ${invalid}: ${JSON.stringify(row)}`)
+  const undeclared = Object.keys(row).find((field) => !fields.includes(field))
+  if (undeclared !== undefined) throw invalidRowError(table, `the undeclared field ${undeclared}`)
+  return JSON.stringify(Object.fromEntries(fields.map((field) => [field, row[field]])))
 }
+
+/** The common case. V8 reads the current property of a `for...in` much faster than one named by a list. */
+function hasFieldsInOrder(row: Row, fields: readonly string[]): boolean {
+  let index = 0
+  for (const field in row) if (field !== fields[index++] || !isSerializable(row[field])) return false
+  return index === fields.length
+}
+
+const isSerializable = (value: unknown) =>
+  value !== undefined && (typeof value !== 'number' || Number.isFinite(value))

@@ -204,9 +204,8 @@ export class Segment {
   }
 
   /** If the write fails, throws and keeps the end position, so the next record overwrites the torn one. */
-  append(record: SpoolRecord): void {
+  append(record: SpoolRecord, frame = encodeBatchRecord(record)): void {
     if (this.fd === undefined) throw new Error(`${this.path} is not open for writing`)
-    const frame = encodeBatchRecord(record)
     try {
       writeFully(this.fd, frame, this.end)
     } catch (error) {

@@ -309,7 +309,8 @@ export class Spool {
 
   private write(batch: Batch): void {
     const record = { kind: 'batch', seq: batch.seq, time: batch.time, text: batch.payload } as const
-    const bytes = encodeBatchRecord(record).length
+    const frame = encodeBatchRecord(record)
+    const bytes = frame.length
     if (bytes + SEGMENT_HEADER_BYTES > this.options.capBytes) {
       this.reportLoss(batch.seq, batch.seq, 'the batch exceeds the spool size limit')
       return
@@ -319,7 +320,7 @@ export class Spool {
     const isFull =
       segment && segment.last >= segment.first && segment.bytes + bytes > this.options.segmentBytes
     if (!segment || isFull || segment.last + 1 !== batch.seq) segment = this.roll(batch.seq)
-    segment.append(record)
+    segment.append(record, frame)
     this.saveLosses()
   }
 
@@ -355,7 +356,7 @@ export class Spool {
 
   private saveLosses(): void {
     const segment = this.segments.active
-    if (!segment) return
+    if (!segment || this.unsavedLosses.all.length === 0) return
     try {
       for (const { reason, ...range } of this.unsavedLosses.all)
         segment.append({ kind: 'lost', ...range, text: reason })

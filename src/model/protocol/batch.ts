@@ -116,14 +116,9 @@ export function isRowChange(change: BatchLine): change is Extract<BatchLine, { k
 export class BatchPayloadBuilder {
   private readonly payloads: string[] = []
   private lines: string[] = []
-  private bytes = 0
 
   add(text: string): void {
-    const bytes = Buffer.byteLength(text) + 1
-    if (this.lines.length >= MAX_LINES || (this.lines.length > 0 && this.bytes + bytes > MAX_BYTES))
-      this.flush()
-    this.lines.push(text)
-    this.bytes += bytes
+    if (this.lines.push(text) === MAX_LINES) this.flush()
   }
 
   /** Returns the payloads in order, or none if no lines were added. */
@@ -133,9 +128,27 @@ export class BatchPayloadBuilder {
   }
 
   private flush(): void {
-    if (this.lines.length > 0) this.payloads.push(this.lines.join('\n'))
+    if (this.lines.length > 0) this.addPayloads(this.lines)
     this.lines = []
-    this.bytes = 0
+  }
+
+  /** Measures whole payloads, because measuring a line would copy it, and few payloads are too large. */
+  private addPayloads(lines: readonly string[]): void {
+    const payload = lines.join('\n')
+    if (lines.length === 1 || Buffer.byteLength(payload) < MAX_BYTES) {
+      this.payloads.push(payload)
+      return
+    }
+    let [start, bytes] = [0, 0]
+    for (const [i, line] of lines.entries()) {
+      const lineBytes = Buffer.byteLength(line) + 1
+      if (i > start && bytes + lineBytes > MAX_BYTES) {
+        this.payloads.push(lines.slice(start, i).join('\n'))
+        ;[start, bytes] = [i, 0]
+      }
+      bytes += lineBytes
+    }
+    this.payloads.push(lines.slice(start).join('\n'))
   }
 }
 

@@ -31,16 +31,19 @@ local function parse_other_line(payload, at, stop)
   return nil, 'is not a valid change'
 end
 
--- Parses a payload without writing anything. Returns a flat list of op, table, key and row for each line
--- (false where absent) and the line count, or nil and the problem. The list also has flags: `verbatim` if the
--- payload can be logged unchanged, and `has_sync_rows` if it contains rows of a full sync.
--- Rows are not validated: parsing their JSON took as long as everything else (6.5 of 13 us per change,
--- measured), and readers must tolerate malformed rows anyway. The parser scans for tabs and newlines and
--- creates as few strings as possible, because Redis' Lua hashes every byte of each string.
+-- Parses a payload without writing anything. Returns the batch, or nil and the problem. `changes` is a flat
+-- list of op, table, key and row for each of its `lines` (false where absent). `verbatim` is set if the
+-- payload can be logged unchanged, and `has_sync_rows` if it contains rows of a full sync. Rows are not
+-- validated: parsing their JSON took as long as everything else (6.5 of 13 us per change, measured), and
+-- readers must tolerate malformed rows anyway. The parser scans for tabs and newlines and creates as few
+-- strings as possible, because Redis' Lua hashes every byte of each string.
 local function parse_batch(payload)
-  local changes = { puts = 0, tables = {}, large = {}, verbatim = byte(payload, -1) ~= 10 }
-  local n, sync_ends, at, length = 0, 0, 1, #payload
-  local tbl, name
+  -- The initial sizes spare a batch of one line any resizing.
+  local changes, tables = { false, false, false, false }, {}
+  local batch = { changes = changes, tables = tables, lines = 0, puts = 0, verbatim = byte(payload, -1) ~= 10 }
+  local n, puts, sync_ends, at, length = 0, 0, 0, 1, #payload
+  -- The start of the last row line, such as "P\troute\t". Most lines repeat it.
+  local row_prefix, prefix_length, row_op, row_table
   -- Empty lines count too, because a million of them fit in a batch.
   local lines = 0
   while at <= length do
@@ -48,41 +51,43 @@ local function parse_batch(payload)
     if lines > MAX_LINES then return nil, 'the batch has more than 1000 lines' end
     local stop = (find(payload, '\n', at, true) or length + 1) - 1
     if stop < at then
-      changes.verbatim = false
+      batch.verbatim = false
     else
-      local op, second = byte(payload, at, at + 1)
-      local key, row
-      if second == 9 and (op == 80 or op == 83) then
-        local first_tab = find(payload, '\t', at + 2, true)
-        local second_tab = first_tab and find(payload, '\t', first_tab + 1, true)
-        if not second_tab or second_tab + 1 >= stop or second_tab == first_tab + 1
-          or second_tab - first_tab - 1 > MAX_KEY_BYTES
-          or byte(payload, second_tab + 1) ~= 123 or byte(payload, stop) ~= 125 then
-          return nil, 'line ' .. n + 1 .. ' has an invalid key or row'
-        end
-        name = sub(payload, at + 2, first_tab - 1)
-        if name ~= tbl then
-          if #name > MAX_TABLE_NAME_BYTES or not match(name, '^[a-z][a-z0-9%-]*$') then
+      local op, name, key, row
+      local is_row = row_prefix and sub(payload, at, at + prefix_length - 1) == row_prefix
+      if not is_row then
+        local _, prefix_end, letter, tbl = find(payload, '^([PS])\t([^\t\n]*)\t?', at)
+        if letter then
+          if #tbl > MAX_TABLE_NAME_BYTES or not find(tbl, '^[a-z][a-z0-9%-]*$') then
             return nil, 'line ' .. n + 1 .. ' has an invalid table name'
           end
-          changes.tables[name] = true
+          if at + #tbl + 2 ~= prefix_end then return nil, 'line ' .. n + 1 .. ' has an invalid key or row' end
+          is_row, row_op, row_table, tables[tbl] = true, letter, tbl, true
+          row_prefix, prefix_length = sub(payload, at, prefix_end), prefix_end - at + 1
+          if letter == 'S' then batch.verbatim, batch.has_sync_rows = false, true end
         end
-        if stop - second_tab > LARGE_ROW_BYTES then changes.large[#changes.large + 1] = name end
-        changes.puts = changes.puts + 1
-        tbl, key, row = name, sub(payload, first_tab + 1, second_tab - 1), sub(payload, second_tab + 1, stop)
-        if op == 80 then
-          op = 'P'
-        else
-          op, changes.verbatim, changes.has_sync_rows = 'S', false, true
+      end
+      if is_row then
+        local key_start = at + prefix_length
+        local tab = find(payload, '\t', key_start, true)
+        if not tab or tab + 1 >= stop or tab == key_start or tab - key_start > MAX_KEY_BYTES
+          or byte(payload, tab + 1) ~= 123 or byte(payload, stop) ~= 125 then
+          return nil, 'line ' .. n + 1 .. ' has an invalid key or row'
         end
+        if stop - tab > LARGE_ROW_BYTES then
+          batch.large_row_tables = batch.large_row_tables or {}
+          batch.large_row_tables[row_table] = true
+        end
+        puts = puts + 1
+        op, name, key, row = row_op, row_table, sub(payload, key_start, tab - 1), sub(payload, tab + 1, stop)
       else
         op, name, key, row = parse_other_line(payload, at, stop)
         if not op then return nil, 'line ' .. n + 1 .. ' ' .. name end
         -- Ending a full sync scans the whole table, so allow only one per batch.
-        if op == 'E' then sync_ends, changes.ends_sync = sync_ends + 1, true end
-        if op == 'B' then changes.tables[name], changes.begins_sync = true, true end
+        if op == 'E' then sync_ends, batch.ends_sync = sync_ends + 1, true end
+        if op == 'B' then tables[name], batch.begins_sync = true, true end
         if sync_ends > 1 then return nil, 'the batch ends more than one full sync' end
-        if op ~= 'D' and op ~= 'G' then changes.verbatim = false end
+        if op ~= 'D' and op ~= 'G' then batch.verbatim = false end
       end
       local i = 4 * n
       changes[i + 1], changes[i + 2], changes[i + 3], changes[i + 4] = op, name, key or false, row or false
@@ -91,12 +96,14 @@ local function parse_batch(payload)
     at = stop + 2
   end
   if n == 0 then return nil, 'the batch is empty' end
-  return changes, n
+  batch.lines, batch.puts = n, puts
+  return batch
 end
 
 -- Checks that `seq` directly follows `prev`, or that the batch is a single gap line covering the difference.
-local function is_next_batch(prev, seq, changes, lines)
+local function is_next_batch(prev, seq, batch)
   if seq == prev + 1 then return true end
-  local from, to = match(lines == 1 and changes[1] == 'G' and changes[4] or '', '^G\t(%d+)\t(%d+)\t')
+  local changes = batch.changes
+  local from, to = match(batch.lines == 1 and changes[1] == 'G' and changes[4] or '', '^G\t(%d+)\t(%d+)\t')
   return from and tonumber(from) == prev + 1 and tonumber(to) == seq and seq - prev <= MAX_GAP_BATCHES
 end

@@ -5,94 +5,131 @@
 local MAX_PAYLOAD_BYTES = 1024 * 1024
 local MAX_WORK = 2000
 
--- Applies parsed changes to the state. Returns the text to log; the previous row for each logged line ('' if
--- there is none, or the table produces no events); the samples, which are not state; the number of rows
--- scanned at the end of a full sync; and the net number of rows added.
-local function apply_changes(host, payload, changes, stamp)
-  local log_lines, previous_rows, samples, scanned, previous_bytes = {}, {}, {}, 0, 0
-  local syncs_key = DATA .. 'reading:' .. host
-  local tables = {}
-  local t, current_name
-  -- Records a line's previous row, and the line itself unless the payload is logged verbatim.
-  local function log_line(old, op, tbl, key, row)
-    local n = #previous_rows + 1
+-- Collects the log entry of a batch: `parts` are the pieces of its text, and `previous` has the previous row
+-- by line number, for tables that produce events. Pieces are joined once, because Lua hashes every new
+-- string.
+local function log_line(entry, prefix, key, row, old)
+  entry.lines = entry.lines + 1
+  if old then
     local previous_row = strip_timestamps(old)
-    previous_bytes = previous_bytes + #previous_row
+    entry.previous_bytes = entry.previous_bytes + #previous_row
     -- Cap the previous rows: a ten-byte line can delete a 1 MB row, so one entry could otherwise reach 1 GB.
-    previous_rows[n] = previous_bytes <= MAX_PAYLOAD_BYTES and previous_row or ''
-    if not changes.verbatim then log_lines[n] = concat({ op, tbl, key, row }, '\t') end
-  end
-  -- Records a deletion for every row missing from a full sync. That can be all of a host's rows and blocks
-  -- the master, so it works in bulk: one at a time cost 6 us per row.
-  local function log_missing(tbl, missing)
-    local n, prefix = #previous_rows, 'D\t' .. tbl .. '\t'
-    -- Read previous rows in small groups, because each may be a megabyte.
-    local step = t.has_events and 100 or MAX_UNPACK_ARGS
-    for from = 1, #missing, step do
-      local to = min(from + step - 1, #missing)
-      local stored = t.has_events and previous_bytes <= MAX_PAYLOAD_BYTES
-        and call('HMGET', t.state, unpack(missing, from, to))
-      for i = from, to do
-        local previous_row = stored and strip_timestamps(stored[i - from + 1]) or ''
-        previous_bytes = previous_bytes + #previous_row
-        previous_rows[n + i], log_lines[n + i] = previous_bytes <= MAX_PAYLOAD_BYTES and previous_row or '',
-          prefix .. missing[i]
-      end
+    if entry.previous_bytes <= MAX_PAYLOAD_BYTES then
+      entry.previous = entry.previous or {}
+      entry.previous[entry.lines] = previous_row
     end
   end
-  for i = 1, #changes, 4 do
+  local parts, n = entry.parts, entry.part_count
+  if not parts then return end
+  -- A prefix starts with the newline that ends the line before.
+  parts[n + 1], parts[n + 2] = n == 0 and sub(prefix, 2) or prefix, key
+  if row then parts[n + 3], parts[n + 4] = '\t', row end
+  entry.part_count = n + (row and 4 or 2)
+end
+
+-- Logs a deletion for every row missing from a full sync.
+local function log_missing(entry, t, missing)
+  -- Read previous rows in small groups, because each may be a megabyte.
+  local step = t.has_events and 100 or MAX_UNPACK_ARGS
+  local prefix = '\nD\t' .. t.name .. '\t'
+  for from = 1, #missing, step do
+    local to = min(from + step - 1, #missing)
+    if t.has_events and entry.previous_bytes <= MAX_PAYLOAD_BYTES then
+      for i, old in ipairs(call('HMGET', t.state, unpack(missing, from, to))) do
+        log_line(entry, prefix, missing[from + i - 1], nil, old)
+      end
+    else
+      -- In bulk, because this can be all of a host's rows and blocks the master.
+      log_line(entry, prefix, concat(missing, prefix, from, to))
+      entry.lines = entry.lines + to - from
+    end
+  end
+end
+
+-- Returns one line for each line of the entry, with its previous row or empty; nil if there are no such rows.
+local function format_previous_rows(entry)
+  local previous = entry.previous
+  if not previous then return nil end
+  local lines = {}
+  for i = 1, entry.lines do lines[i] = previous[i] or '' end
+  return concat(lines, '\n')
+end
+
+local function begin_sync(writer, t)
+  local syncs_key = DATA .. 'reading:' .. writer.host
+  flush_table(t)
+  call('DEL', t.sync)
+  call('HSET', writer.key, 'initialized', writer.now_text)
+  -- A sync into an empty table can leave nothing to delete, so it need not be tracked. That is every table of
+  -- a new host.
+  t.is_syncing = not can_count(t.state) or call('HLEN', t.state) > 0 or nil
+  call(t.is_syncing and 'SADD' or 'SREM', syncs_key, t.name)
+  writer.active_syncs[t.name] = t.is_syncing
+end
+
+-- Deletes the rows that a full sync did not list, and returns the number of rows that it had to consider.
+local function end_sync(writer, t, entry)
+  -- Only a complete full sync may delete rows.
+  if call('SREM', DATA .. 'reading:' .. writer.host, t.name) == 0 then return 0 end
+  flush_table(t)
+  local missing, stored = find_missing_keys(t)
+  log_missing(entry, t, missing)
+  t.deletes = missing
+  if t.rows then for _, key in ipairs(missing) do t.rows[key] = false end end
+  call('DEL', t.sync)
+  t.is_syncing, writer.active_syncs[t.name] = false, nil
+  return stored
+end
+
+-- A gap may have lost rows of a full sync in progress, whose end must then not delete them.
+local function abort_syncs(writer, tables)
+  for name in pairs(writer.active_syncs) do call('DEL', DATA .. 'sync:' .. name .. ':' .. writer.host) end
+  writer.active_syncs = {}
+  call('DEL', DATA .. 'reading:' .. writer.host)
+  for _, t in pairs(tables) do t.is_syncing, t.synced_keys = false, {} end
+end
+
+-- Applies a parsed batch to the state. Returns the text to log; the previous rows, if any; the samples, if
+-- any, which are not state; the number of rows scanned at the end of a full sync; and the net number of rows
+-- added.
+local function apply_changes(writer, payload, batch, stamp)
+  local changes, tables, scanned = batch.changes, {}, 0
+  local entry = { lines = 0, previous_bytes = 0, part_count = 0, parts = not batch.verbatim and {} }
+  local t, name, rows, has_events, put_prefix, samples
+  for i = 1, 4 * batch.lines, 4 do
     local op, tbl, key, row = changes[i], changes[i + 1], changes[i + 2], changes[i + 3]
     if op == 'A' then
+      samples = samples or {}
       samples[#samples + 1] = key .. '\t' .. row
     elseif op == 'G' then
-      -- The gap may have lost rows of a full sync in progress, so abort it: its end must not delete them.
-      for name in pairs(changes.active_syncs) do
-        call('DEL', DATA .. 'sync:' .. name .. ':' .. host)
-        changes.active_syncs[name] = nil
-      end
-      call('DEL', syncs_key)
-      for _, other in pairs(tables) do other.is_syncing, other.synced_keys = false, {} end
-      previous_rows[#previous_rows + 1] = ''
-      log_lines[#previous_rows] = row
+      abort_syncs(writer, tables)
+      log_line(entry, '\n', row)
     else
-      if tbl ~= current_name then
-        t = tables[tbl]
-        if not t then
-          t = open_table(host, tbl, changes)
-          tables[tbl] = t
-        end
-        current_name = tbl
+      if tbl ~= name then
+        t = tables[tbl] or open_table(writer, tbl, batch)
+        tables[tbl], name, rows, has_events = t, tbl, t.rows, t.has_events
+        put_prefix = entry.parts and '\nP\t' .. tbl .. '\t'
       end
-      if op == 'P' then
-        log_line(t.has_events and t.rows[key], op, tbl, key, row)
-        put(t, key, stamp .. row)
-        -- A row put during a full sync exists, even if the sync did not list it.
+      if op == 'P' or op == 'S' then
+        local old = rows and rows[key]
+        if op == 'P' or not old or strip_timestamps(old) ~= row then
+          if put_prefix or has_events then log_line(entry, put_prefix, key, row, has_events and old)
+          else entry.lines = entry.lines + 1 end
+          if t.deletes[1] then flush_table(t) end
+          local stored, puts, n = stamp .. row, t.puts, t.put_count
+          puts[n + 1], puts[n + 2], t.put_count = key, stored, n + 2
+          if rows then rows[key] = stored end
+        end
+        -- A row put during a full sync exists, even if the sync did not list it. This must follow the flush
+        -- of pending deletions, which would remove the key from the set.
         if t.is_syncing then t.synced_keys[#t.synced_keys + 1] = key end
       elseif op == 'D' then
-        log_line(t.has_events and t.rows[key], op, tbl, key)
+        log_line(entry, entry.parts and '\nD\t' .. tbl .. '\t', key, nil, has_events and rows[key])
         delete(t, key)
       elseif op == 'B' then
-        call('DEL', t.sync)
-        call('SADD', syncs_key, tbl)
-        call('HSET', agent_key(host), 'initialized', match(stamp, '^%d+'))
-        t.is_syncing, t.synced_keys, changes.active_syncs[tbl] = true, {}, true
-      elseif op == 'S' then
-        if strip_timestamps(t.rows[key]) ~= row then
-          log_line(t.has_events and t.rows[key], 'P', tbl, key, row)
-          put(t, key, stamp .. row)
-        end
-        -- Must follow the put, which flushes pending deletions and would remove this key from the set.
-        if t.is_syncing then t.synced_keys[#t.synced_keys + 1] = key end
-      elseif call('SREM', syncs_key, tbl) == 1 then
-        -- Only a complete full sync may delete rows.
-        flush_table(t)
-        local missing, stored = find_missing_keys(t)
-        scanned = scanned + stored
-        log_missing(tbl, missing)
-        t.deletes = missing
-        if t.rows then for _, missing_key in ipairs(missing) do t.rows[missing_key] = false end end
-        call('DEL', t.sync)
-        t.is_syncing, changes.active_syncs[tbl] = false, nil
+        begin_sync(writer, t)
+      else
+        scanned = scanned + end_sync(writer, t, entry)
       end
     end
   end
@@ -101,13 +138,13 @@ local function apply_changes(host, payload, changes, stamp)
     flush_table(other)
     added = added + other.added
   end
-  return changes.verbatim and payload or concat(log_lines, '\n'), previous_rows, samples, scanned, added
+  return entry.parts and concat(entry.parts) or payload, format_previous_rows(entry), samples, scanned, added
 end
 
 -- Appends a batch's samples to the statistics stream, and returns the bytes written. A time in the future
 -- means that the agent's clock changed since its last heartbeat, so the time of receipt is used instead.
 local function append_samples(host, samples, time, now)
-  if #samples == 0 then return 0 end
+  if not samples then return 0 end
   if time < 0 or time > now + SKEW_LIMIT_MS + SKEW_JITTER_MS then time = now end
   local text = concat(samples, '\n')
   call('XADD', DATA .. 'stats', '*', 'h', host, 't', int(time), 'd', text)
@@ -118,7 +155,8 @@ end
 local function open_writer(name, session)
   local host = canonical_host(name)
   if not host then return nil, refused_error('invalid hostname') end
-  local fields = call('HMGET', agent_key(host), 'session', 'mark', 'shift')
+  local key = agent_key(host)
+  local fields = call('HMGET', key, 'session', 'mark', 'shift')
   if fields[1] ~= session then return nil, foreign_error(host) end
   local cluster = read_cluster()
   local fence_error = check_fence(cluster)
@@ -128,8 +166,9 @@ local function open_writer(name, session)
   local active_syncs = {}
   for _, tbl in ipairs(call('SMEMBERS', DATA .. 'reading:' .. host)) do active_syncs[tbl] = true end
   local now = now_ms()
-  return { host = host, last_seq = last_seq, shift = shift, cluster = cluster, now = now, work = 0, applied = 0,
-    usage = load_usage(host, now), active_syncs = active_syncs }
+  return { host = host, key = key, last_seq = last_seq, shift = shift, cluster = cluster, now = now,
+    now_text = int(now), work = 0, applied = 0, quotas = parse_limits(cluster), usage = load_usage(host, now),
+    active_syncs = active_syncs, tables = {} }
 end
 
 -- Applies a batch atomically if it follows the last applied one. Returns OK; KNOWN (already applied); GAP
@@ -143,24 +182,23 @@ local function apply_batch(writer, prev_text, seq_text, time_text, payload, rese
   writer.work = writer.work + 1
   if seq <= writer.last_seq then return 'KNOWN' end
   if prev ~= writer.last_seq then return 'GAP' end
-  local changes, lines = parse_batch(payload)
-  if not changes then return nil, lines end
-  if not is_next_batch(prev, seq, changes, lines) then
+  local batch, problem = parse_batch(payload)
+  if not batch then return nil, problem end
+  if not is_next_batch(prev, seq, batch) then
     return nil, 'the batch skips sequence numbers without a valid gap record'
   end
-  local code, limit, wait = find_exceeded_limit(writer, changes, #payload)
+  local code, limit, wait = find_exceeded_limit(writer, batch, #payload)
   if code then return 'LIMITED', code, limit, wait end
-  changes.active_syncs = writer.active_syncs
   local now, time = writer.now, agent_time + writer.shift
   -- Clamp the change time: it cannot precede the epoch or follow the time of receipt.
-  local changed = int(max(0, min(time, now)))
-  local stamp = int(now) .. ' ' .. changed .. ' '
-  local text, previous_rows, samples, scanned, added = apply_changes(writer.host, payload, changes, stamp)
+  local changed = time >= now and writer.now_text or int(max(0, time))
+  local stamp = writer.now_text .. ' ' .. changed .. ' '
+  local text, previous_rows, samples, scanned, added = apply_changes(writer, payload, batch, stamp)
   charge_full_sync(writer.now, scanned, added)
   local logged = log_changes(writer.host, prev_text, seq_text, time_text, text, previous_rows, resent, changed)
   local sampled = append_samples(writer.host, samples, time, now)
-  local work = lines + scanned + #payload / 1024
-  charge_batch(writer, changes, #payload, work, added, logged, sampled)
+  local work = batch.lines + scanned + #payload / 1024
+  charge_batch(writer, batch, #payload, work, added, logged, sampled)
   writer.last_seq, writer.applied, writer.work = seq, writer.applied + 1, writer.work + work
   return 'OK'
 end
@@ -168,10 +206,12 @@ end
 -- Saves the last applied sequence number.
 local function save_last_seq(writer)
   if writer.applied == 0 then return end
-  call('HSET', agent_key(writer.host), 'mark', int(writer.last_seq), 'seen', int(writer.now), 'heard',
-    writer.cluster[7] or '')
-  -- Not INCRBY: the `default` user may not call it, and a Redis started by build f0105f5 keeps its old ACL.
-  for _ = 1, writer.applied do call('INCR', DATA .. 'applied') end
+  call('HSET', writer.key, 'mark', int(writer.last_seq), 'seen', writer.now_text, 'heard', writer.cluster[7] or '')
+  if writer.applied > 1 and can_count(writer.key) then
+    call('INCRBY', DATA .. 'applied', int(writer.applied))
+  else
+    for _ = 1, writer.applied do call('INCR', DATA .. 'applied') end
+  end
 end
 
 -- netq_apply host session prev seq agent-time payload ["resent"]

@@ -23,7 +23,7 @@ local function remove_host(args, force)
   call('HDEL', OWNERS, host)
   remove_pending(host)
   reset_usage(host)
-  log_changes(host, fields[3] or '0', '0', int(now), 'X\tdecommissioned', {})
+  log_changes(host, fields[3] or '0', '0', int(now), 'X\tdecommissioned')
   return 'OK'
 end
 

@@ -111,28 +111,28 @@ local function find_new_tables(known, names)
 end
 
 -- Returns the code and value of the limit that a batch would exceed, and the retry delay in ms; nil if none.
-local function find_exceeded_limit(writer, changes, bytes)
-  local quotas, usage, now = parse_limits(writer.cluster), writer.usage, writer.now
+local function find_exceeded_limit(writer, batch, bytes)
+  local quotas, usage, now = writer.quotas, writer.usage, writer.now
   if quotas.changes and usage.changes_full_at - now > BURST_MS then
     return 'changes', quotas.changes, usage.changes_full_at - now - BURST_MS
   end
   if quotas.pace and usage.pace_full_at - now > BURST_MS then
     return 'pace', quotas.pace, usage.pace_full_at - now - BURST_MS
   end
-  if quotas.rows and changes.ends_sync and usage.rows > LARGE_HOST_ROWS and sync_rest_until - now > SYNC_BUDGET_MS then
+  if quotas.rows and batch.ends_sync and usage.rows > LARGE_HOST_ROWS and sync_rest_until - now > SYNC_BUDGET_MS then
     return 'readings', LARGE_HOST_ROWS, sync_rest_until - now - SYNC_BUDGET_MS
   end
-  if changes.puts == 0 and not changes.begins_sync then return end
-  local new, n = find_new_tables(usage.tables, changes.tables)
+  if batch.puts == 0 and not batch.begins_sync then return end
+  local new, n = find_new_tables(usage.tables, batch.tables)
   if n > 0 then
     if quotas.tables and n + select(2, string.gsub(usage.tables, ' ', '')) > quotas.tables then
       return 'tables', quotas.tables, RETRY_MS
     end
     usage.tables = usage.tables .. new
-    call('HSET', agent_key(writer.host), 'tables', usage.tables)
+    call('HSET', writer.key, 'tables', usage.tables)
   end
-  if quotas.rows and usage.rows + changes.puts > quotas.rows
-    and usage.rows + count_new_rows(writer.host, changes) > quotas.rows then
+  if quotas.rows and usage.rows + batch.puts > quotas.rows
+    and usage.rows + count_new_rows(writer.host, batch.changes) > quotas.rows then
     return 'rows', quotas.rows, RETRY_MS
   end
   if quotas.bytes and 2 * (usage.size + bytes) > quotas.bytes then
@@ -143,8 +143,8 @@ end
 
 -- Charges an applied batch to its host. `work` is in the units of MAX_WORK (batch.lua), and `added` is the
 -- net number of rows added.
-local function charge_batch(writer, changes, bytes, work, added, logged, sampled)
-  local quotas, usage = parse_limits(writer.cluster), writer.usage
+local function charge_batch(writer, batch, bytes, work, added, logged, sampled)
+  local quotas, usage = writer.quotas, writer.usage
   if quotas.changes then usage.changes_full_at = spend(usage.changes_full_at, writer.now, work, quotas.changes) end
   -- Charge even while memory is plentiful, so that the heaviest writers are throttled first when it runs low.
   if quotas.fair then
@@ -152,8 +152,10 @@ local function charge_batch(writer, changes, bytes, work, added, logged, sampled
       writer.now + BURST_MS + MAX_DEBT_MS)
   end
   usage.rows = max(0, usage.rows + added)
-  if changes.puts > 0 then usage.size = usage.size + bytes end
-  for _, name in ipairs(changes.large) do usage.large_row_tables[name] = true end
+  if batch.puts > 0 then usage.size = usage.size + bytes end
+  if batch.large_row_tables then
+    for name in pairs(batch.large_row_tables) do usage.large_row_tables[name] = true end
+  end
   counters.logged, counters.sampled = counters.logged + logged, counters.sampled + sampled
 end
 

@@ -10,7 +10,7 @@ local function rename_host(from, to, keys_by_host)
     local loser = seen(to) > seen(from) and from or to
     local last_seq = call('HGET', agent_key(loser), 'mark') or '0'
     for _, key in ipairs(keys_by_host[loser] or {}) do call('UNLINK', key) end
-    log_changes(loser, last_seq, '0', int(now_ms()), 'X\tdecommissioned', {})
+    log_changes(loser, last_seq, '0', int(now_ms()), 'X\tdecommissioned')
     if loser == from then return end
   end
   for _, key in ipairs(keys_by_host[from] or {}) do call('RENAME', key, sub(key, 1, #key - #from) .. to) end

@@ -20,7 +20,7 @@ local function observe(_, args)
         call('HSET', CONTROL .. 'observed', field, row)
         line = 'P\t' .. line .. '\t' .. row
       end
-      log_changes(host, '0', '0', now, line, { old })
+      log_changes(host, '0', '0', now, line, old ~= '' and old)
     end
   end
   return changed_count

@@ -109,7 +109,7 @@ end
 -- Parses a safe unsigned integer, or returns nil. The length is limited because the text is logged verbatim
 -- and counts against no quota, so a megabyte of leading zeros must not pass.
 local function parse_uint(text)
-  local n = text and #text <= 16 and match(text, '^%d+$') and tonumber(text)
+  local n = text and #text <= 16 and find(text, '^%d+$') and tonumber(text)
   return n and n < 9007199254740992 and n or nil
 end
 
@@ -126,8 +126,8 @@ local function agent_key(host)
 end
 
 -- Appends changes to the log, if there are any, and returns the bytes written. `changed` is the agent's time
--- corrected to the master's clock, and is logged only if it differs.
-local function log_changes(host, prev, seq, time, text, previous_rows, resent, changed)
+-- corrected to the master's clock, and is logged only if it differs. `previous_text` is optional.
+local function log_changes(host, prev, seq, time, text, previous_text, resent, changed)
   if text == '' then return 0 end
   local entry = { 'h', host, 'p', prev, 'q', seq, 't', time, 'd', text }
   if changed and changed ~= time then
@@ -138,13 +138,12 @@ local function log_changes(host, prev, seq, time, text, previous_rows, resent, c
     entry[#entry + 1] = 'r'
     entry[#entry + 1] = '1'
   end
-  local previous_text = concat(previous_rows, '\n')
-  if find(previous_text, '{', 1, true) then
+  if previous_text then
     entry[#entry + 1] = 'o'
     entry[#entry + 1] = previous_text
   end
   call('XADD', DATA .. 'log', '*', unpack(entry))
-  return #host + #text + #previous_text + ENTRY_OVERHEAD_BYTES
+  return #host + #text + (previous_text and #previous_text or 0) + ENTRY_OVERHEAD_BYTES
 end
 
 -- Registers a function. Globals are cached on the first call, because they are unavailable while the library

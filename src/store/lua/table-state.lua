@@ -19,57 +19,73 @@ local function call_chunked(command, key, values)
   return sum
 end
 
--- Opens a table for the duration of a batch. Consecutive puts or deletions are buffered and written in one
--- command, so at most one of `puts` and `deletes` is non-empty. `rows` caches the stored values of the keys
--- in the batch (false if absent). It is nil unless needed, for comparing in a full sync or for logging
--- previous rows for events. `synced_keys` buffers the keys to add to the full sync's set.
-local function open_table(host, tbl, changes)
-  local t = {
-    state = DATA .. 's:' .. tbl .. ':' .. host,
-    sync = DATA .. 'sync:' .. tbl .. ':' .. host,
-    has_events = EVENT_TABLES[tbl],
-    puts = {},
-    deletes = {},
-    synced_keys = {},
-    added = 0,
-    is_syncing = changes.active_syncs[tbl],
-  }
-  if not t.has_events and not changes.has_sync_rows then return t end
-  t.rows = {}
-  local keys = {}
-  for i = 1, #changes, 4 do
-    local key = changes[i + 2]
-    if changes[i + 1] == tbl and key and t.rows[key] == nil then
-      t.rows[key] = false
-      keys[#keys + 1] = key
+-- Checks whether the caller may run HLEN, SCARD and INCRBY. A Redis that an earlier release started keeps an
+-- ACL without them until it is restarted.
+local function can_count(key)
+  return redis.acl_check_cmd('HLEN', key)
+end
+
+-- Returns the stored value of each key that the batch names in a table, or false if there is none.
+local function read_rows(state, tbl, batch)
+  local changes, rows, keys, n = batch.changes, {}, {}, 0
+  for i = 1, 4 * batch.lines, 4 do
+    if changes[i + 1] == tbl and changes[i + 2] then
+      local key = changes[i + 2]
+      if rows[key] == nil then
+        n = n + 1
+        rows[key], keys[n] = false, key
+      end
     end
   end
-  if #keys > 0 then
-    for i, stored in ipairs(call('HMGET', t.state, unpack(keys))) do t.rows[keys[i]] = stored end
+  if n == 0 then return rows end
+  local stored = call('HMGET', state, unpack(keys))
+  for i = 1, n do
+    if stored[i] then rows[keys[i]] = stored[i] end
   end
+  return rows
+end
+
+-- Opens a table for the duration of a batch. Consecutive puts or deletions are buffered and written in one
+-- command, so at most one of `puts` and `deletes` is non-empty. `rows` caches the stored values of the keys
+-- in the batch. It is nil unless needed, for comparing in a full sync or for logging previous rows for
+-- events. `synced_keys` buffers the keys to add to the full sync's set. Between batches the buffers are
+-- empty, so the writer reuses the table.
+local function open_table(writer, tbl, batch)
+  local t = writer.tables[tbl] or {
+    name = tbl,
+    state = DATA .. 's:' .. tbl .. ':' .. writer.host,
+    sync = DATA .. 'sync:' .. tbl .. ':' .. writer.host,
+    has_events = EVENT_TABLES[tbl],
+    puts = {},
+    put_count = 0,
+    deletes = {},
+    synced_keys = {},
+  }
+  writer.tables[tbl] = t
+  t.added, t.is_syncing = 0, writer.active_syncs[tbl]
+  t.rows = (t.has_events or batch.has_sync_rows) and read_rows(t.state, tbl, batch)
   return t
 end
 
+-- A batch has at most MAX_LINES puts, which fit in one command.
 local function flush_puts(t)
-  if #t.puts == 0 then return end
-  t.added = t.added + call_chunked('HSET', t.state, t.puts)
-  t.puts = {}
+  if t.put_count == 0 then return end
+  t.added = t.added + call('HSET', t.state, unpack(t.puts, 1, t.put_count))
+  t.put_count = 0
 end
 
 local function flush_table(t)
   flush_puts(t)
-  t.added = t.added - call_chunked('HDEL', t.state, t.deletes)
-  -- Remove deleted keys from the sync set, or rows that come and go during a sync would grow it forever.
-  if t.is_syncing then call_chunked('SREM', t.sync, t.deletes) end
-  call_chunked('SADD', t.sync, t.synced_keys)
-  t.deletes, t.synced_keys = {}, {}
-end
-
-local function put(t, key, stored)
-  if #t.deletes > 0 then flush_table(t) end
-  local n = #t.puts
-  t.puts[n + 1], t.puts[n + 2] = key, stored
-  if t.rows then t.rows[key] = stored end
+  if t.deletes[1] then
+    t.added = t.added - call_chunked('HDEL', t.state, t.deletes)
+    -- Remove deleted keys from the sync set, or rows that come and go during a sync would grow it forever.
+    if t.is_syncing then call_chunked('SREM', t.sync, t.deletes) end
+    t.deletes = {}
+  end
+  if t.synced_keys[1] then
+    call_chunked('SADD', t.sync, t.synced_keys)
+    t.synced_keys = {}
+  end
 end
 
 local function delete(t, key)
@@ -78,8 +94,11 @@ local function delete(t, key)
   if t.rows then t.rows[key] = false end
 end
 
--- Returns the stored keys that a completed full sync did not list, and the number of keys scanned.
+-- Returns the stored keys that a completed full sync did not list, and the number of stored keys.
 local function find_missing_keys(t)
+  -- Every key in the set is stored, so equal sizes mean that none is missing.
+  local count = can_count(t.state) and call('HLEN', t.state)
+  if count and count == call('SCARD', t.sync) then return {}, count end
   local present, missing = {}, {}
   for _, key in ipairs(call('SMEMBERS', t.sync)) do present[key] = true end
   local stored = call('HKEYS', t.state)

@@ -167,6 +167,8 @@ export function getFieldType({ types = {} }: Table, field: string): FieldType {
 
 /** Joins a row's key fields with spaces. Control characters are replaced, including tabs and newlines. */
 export function formatRowKey(table: Table, row: Row): string {
-  const key = table.keys.map((field) => String(row[field] ?? '')).join(' ')
-  return key.replace(/[\x00-\x1f]/g, '?')
+  const { keys } = table
+  let key = String(row[keys[0]!] ?? '')
+  for (let i = 1; i < keys.length; i++) key += ` ${row[keys[i]!] ?? ''}`
+  return /[\x00-\x1f]/.test(key) ? key.replace(/[\x00-\x1f]/g, '?') : key
 }
