@@ -69,7 +69,13 @@ export const ingest: Bench = {
             `${size} per batch: ${bytes.toFixed(0)} bytes per change, one XADD each in the raw run; ${replayed} batches resent`,
           )
           const ratio = report.quantile(`${name} / raw XADD/s beside ${size} per batch`, 0.5)
-          report.target(`ingest / raw, ${size} per batch, median`, ratio, size === 1 ? 0.15 : 0.7, 'x', 'more')
+          report.target(
+            `ingest / raw, ${size} per batch, median`,
+            ratio,
+            size === 1 ? 0.15 : 0.7,
+            'x',
+            'more',
+          )
         }
       } finally {
         redis.disconnect()

@@ -144,7 +144,9 @@ describe('netq_push', () => {
 
   test('keeps no sync set for a full sync into an empty table', async () => {
     const { host, push, state } = await createAgent()
-    const sync = [batchLineEncoders.beginSync('route'), batchLineEncoders.syncRow('route', 'a', '{}')].join('\n')
+    const sync = [batchLineEncoders.beginSync('route'), batchLineEncoders.syncRow('route', 'a', '{}')].join(
+      '\n',
+    )
     const syncKey = `${store.secrets.prefix}d:sync:route:${host}`
     await push(buildBatches([sync]))
     expect([await store.admin.scard(syncKey), await state('route')]).toEqual([0, { a: '{}' }])
