@@ -113,6 +113,8 @@ export interface ScanOptions {
   readonly lookup?: readonly string[] | undefined
   /** In a scan of one indexed table: lets a reader with an index report rows in groups and not yield them. */
   readonly onGroup?: (hostname: string, group: RowGroup) => void
+  /** Lets the reader leave `RowPage.keys` blank, which takes a third off the time of a full scan. */
+  readonly ignoresKeys?: true
   /** Called with `no-row` for each selected row that is invalid. */
   readonly onMissing?: MissingRowsCallback | undefined
 }

@@ -105,7 +105,7 @@ export class SqlViewLoader {
     sendRows: ViewRowSender,
   ): Promise<void> {
     const project = createRowProjector(fields)
-    const options = { isWanted: isKeyWanted, onMissing: this.missing.record }
+    const options = { isWanted: isKeyWanted, onMissing: this.missing.record, ignoresKeys: true } as const
     let host = { hostname: '', rows: [] as unknown[][], chars: 0 }
     const flush = async () =>
       host.chars > MAX_HOST_CHARS ? this.missing.record(host.hostname, 'no-room') : sendRows(name, host.rows)

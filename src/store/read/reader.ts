@@ -97,7 +97,7 @@ export class LocalStoreReader implements StoreReader {
     const pages =
       indexed && this.keyIndex
         ? scanWithIndex(handle, this.keyIndex, indexed, hostnames, options)
-        : scanTables(handle, listLocations(tables, hostnames), isWanted)
+        : scanTables(handle, listLocations(tables, hostnames), isWanted, options.ignoresKeys)
     for await (const { hostname, table, entries } of pages)
       yield* toRowPages(hostname, table, entries, others)
   }

@@ -71,6 +71,7 @@ export async function* scanTables(
   handle: StoreHandle,
   locations: readonly TableLocation[],
   isWanted?: ScanOptions['isWanted'],
+  ignoresKeys = false,
 ): AsyncGenerator<StoredPage> {
   const measure = (i: number) => measureTables(handle, locations.slice(i, i + MAX_MEASURED_TABLES))
   for (let i = 0, pending = measure(0); i < locations.length; i += MAX_MEASURED_TABLES) {
@@ -78,7 +79,7 @@ export async function* scanTables(
     // This shares a round trip with the read. The caller may stop before it needs the reply.
     pending = measure(i + MAX_MEASURED_TABLES)
     pending.catch(() => {})
-    yield* readTables(handle, sized, isWanted)
+    yield* readTables(handle, sized, isWanted, ignoresKeys)
   }
 }
 
@@ -87,6 +88,7 @@ export async function* readTables(
   handle: StoreHandle,
   tables: readonly SizedTable[],
   isWanted?: ScanOptions['isWanted'],
+  ignoresKeys = false,
 ): AsyncGenerator<StoredPage> {
   const { redis, keys } = handle
   const toKey = ({ table, hostname }: TableLocation) => keys.state(table, hostname)
@@ -101,6 +103,15 @@ export async function* readTables(
         rowKeys: keyLists[i]!.filter((key) => isWanted(key, location.table)),
       }))
       yield* fetchRows(handle, selections)
+      continue
+    }
+    // This blocks Redis for up to 7 ms at a time, but for less than half as long in total as paging does.
+    if (ignoresKeys && first.bytes <= MAX_LISTED_TABLE_BYTES) {
+      const valueLists = await runPipelined<TableLocation, string[]>(redis, batch, (pipeline, location) =>
+        pipeline.hvals(toKey(location)),
+      )
+      for (const [i, texts] of valueLists.entries())
+        yield { ...batch[i]!, entries: texts.map((text) => ['', parseStoredRowText(text)]) }
       continue
     }
     if (first.bytes > MAX_PIPELINE_BYTES) {

@@ -38,7 +38,8 @@ export async function loadHostTables(
     sizes.delete(pages)
     bytes -= size.bytes
   }
-  for await (const { hostname, table: name, rows } of store.scan([...loaded.keys()], hostnames, options)) {
+  const scan = store.scan([...loaded.keys()], hostnames, { ...options, ignoresKeys: true })
+  for await (const { hostname, table: name, rows } of scan) {
     const [table, byHost] = [tablesByName.get(name)!, loaded.get(name)!]
     const pages = (byHost.get(hostname) ?? []) as HeldRows[] | 'oversized'
     if (pages === 'oversized') continue

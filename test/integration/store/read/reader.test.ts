@@ -40,6 +40,17 @@ test('reads a large table in pages, and returns every row exactly once', async (
   expect(await countCalls('hgetall')).toBe(4)
 })
 
+test('without keys, reads the table of a leaf in one command, and still pages a larger one', async () => {
+  const amounts = { few: 3, leaf: 10_000, huge: 60_000 }
+  for (const [host, amount] of Object.entries(amounts)) await storeRoutes(host, amount)
+  await store.admin.config('RESETSTAT')
+  const counts: Record<string, number> = {}
+  const pages = (await store.reader()).scan(['route'], Object.keys(amounts), { ignoresKeys: true })
+  for await (const { hostname, rows } of pages) counts[hostname] = (counts[hostname] ?? 0) + rows.length
+  expect(counts).toEqual(amounts)
+  expect(await countCalls('hvals')).toBe(2)
+})
+
 test('with a key filter, fetches only the matching rows', async () => {
   for (const [host, amount] of Object.entries({ few: 3000, huge: 60_000, none: 3 }))
     await storeRoutes(host, amount)
