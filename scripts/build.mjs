@@ -59,6 +59,9 @@ export async function build(root) {
                   format: 'cjs',
                   // Few commands need npm packages, and every command parses the whole bundle.
                   packages: 'external',
+                  minifyWhitespace: true,
+                  // The loader reads a single line fastest.
+                  supported: { 'template-literal': false },
                   outExtension: { '.js': '.cjs' },
                   define: { 'import.meta.dirname': '__dirname' },
                 }
@@ -80,7 +83,11 @@ export async function build(root) {
       ])
       mkdirSync(join(root, 'dist/web'), { recursive: true })
       for (const { path, contents, text } of outputs.flatMap(({ outputFiles }) => outputFiles)) {
-        writeFileSync(`${path}.new`, /\.c?js$/.test(path) ? escapeNonAscii(text) : contents)
+        const code = /\.c?js$/.test(path) ? escapeNonAscii(text) : undefined
+        writeFileSync(
+          `${path}.new`,
+          code && path.endsWith('.cjs') ? addLoader(root, code) : (code ?? contents),
+        )
         renameSync(`${path}.new`, path)
       }
       const packages = outputs.flatMap(({ metafile }) => (metafile ? listPackages(metafile) : []))
@@ -101,6 +108,22 @@ export async function build(root) {
   })
   removeStaleBundles(root, entries)
   writeFileSync(stampPath(root), digest)
+}
+
+const CLI_LOADER = 'scripts/cli-loader.cjs'
+
+/**
+ * Appends the CLI's code to its loader, so that the program remains a single file.
+ * @param {string} root
+ * @param {string} code
+ */
+function addLoader(root, code) {
+  // A cached vm.Script cannot use `import()`, so the loader lends its own.
+  const body = code.replace(/\bimport\("/g, '__import("')
+  const source = `(function (require, __dirname, __import) {${body}\n})`
+  const loader = readFileSync(join(root, CLI_LOADER), 'utf8')
+  const digest = createHash('sha256').update(source).digest('hex')
+  return `${loader.replace('@DIGEST@', digest)}//=\n//${source.replaceAll('\n', '\n//')}`
 }
 
 /**
@@ -233,13 +256,14 @@ function removeStaleBundles(root, entries) {
 }
 
 /**
- * Hashes all inputs of the build: the sources, the lock file and this script.
+ * Hashes all inputs of the build: the sources, the lock file, this script and the CLI's loader.
  * @param {string} root
  */
 function hashSources(root) {
   const hash = createHash('sha256')
   const sources = ['src', 'lab', 'bench', 'web'].flatMap((top) => listFiles(join(root, top))).sort()
-  for (const path of [...sources, join(root, 'package-lock.json'), join(root, 'scripts/build.mjs')]) {
+  const scripts = ['package-lock.json', 'scripts/build.mjs', CLI_LOADER].map((file) => join(root, file))
+  for (const path of [...sources, ...scripts]) {
     hash.update(`${path}\0`).update(readFileSync(path)).update('\0')
   }
   return hash.digest('hex')

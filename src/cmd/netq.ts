@@ -6,6 +6,5 @@ import { EXIT_STATUS } from '../model/messages/exit-status.ts'
 runCommandLine(process.argv.slice(2), process.env, createProcessIo())
   // Standard error is not writable, so the failure cannot be reported.
   .catch(() => EXIT_STATUS.failed)
-  .then((status) => {
-    process.exitCode = status
-  })
+  // All output has been written by now, and exiting skips Node's teardown.
+  .then((status) => process.exit(status))

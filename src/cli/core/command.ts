@@ -116,10 +116,17 @@ export function mayMatchCommand(command: CliCommand, words: readonly string[]): 
 }
 
 function matchesLeadingKeywords({ usage }: CliCommand, words: readonly string[]): boolean {
-  const tokens = (usage.startsWith(HOSTNAME_PREFIX) ? usage.slice(HOSTNAME_PREFIX.length) : usage).split(' ')
-  const firstSpecial = tokens.findIndex((token) => /[[(<|]/.test(token))
-  const keywords = firstSpecial < 0 ? tokens : tokens.slice(0, firstSpecial)
-  return keywords.every((word, index) => (words[index] ?? word) === word)
+  let start = usage.startsWith(HOSTNAME_PREFIX) ? HOSTNAME_PREFIX.length : 0
+  // Most commands differ in the first or second word, so the line is not split.
+  for (const word of words) {
+    const end = usage.indexOf(' ', start)
+    const token = usage.slice(start, end < 0 ? undefined : end)
+    if (/[[(<|]/.test(token)) return true
+    if (token !== word) return false
+    if (end < 0) return true
+    start = end + 1
+  }
+  return true
 }
 
 /** Tests whether the words are leading keywords of some command, so that the last cannot be a value. */

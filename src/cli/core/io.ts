@@ -59,9 +59,14 @@ export function createProcessIo(): CommandIo {
     const write = (text: string | Uint8Array) => writeToStream(stream, text)
     return stream.isTTY ? createTerminalWriter(stream, write) : write
   }
+  // Opening a stream takes a millisecond, and most commands never write to this one.
+  let writeError: CommandIo['out'] | undefined
   return {
     out: createWriter(process.stdout),
-    err: createWriter(process.stderr),
+    err: (text) => {
+      writeError ??= createWriter(process.stderr)
+      return writeError(text)
+    },
     confirm: async (prompt) => {
       if (!process.stdin.isTTY) return undefined
       await writeToStream(process.stdout, `${prompt} [y/N] `)

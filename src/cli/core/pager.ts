@@ -11,13 +11,13 @@ export async function runWithPager(
   io: CommandIo,
   env: NodeJS.ProcessEnv,
 ): Promise<number> {
-  const { stdout, stderr } = process
+  const { stdout } = process
   const command = choosePager(env)
   if (!stdout.isTTY || command === undefined) return run(io)
   const pager = new Pager(command, stdout.rows, env)
   const out = createTerminalWriter(stdout, (text) => pager.write(text))
   try {
-    return await run({ ...io, out, ...(stderr.isTTY ? { err: out } : {}) })
+    return await run({ ...io, out, ...(process.stderr.isTTY ? { err: out } : {}) })
   } finally {
     await pager.end()
   }

@@ -190,6 +190,8 @@ type Send = (socket: string) => Promise<DaemonResponse>
 /** Retries transparently while the daemon restarts to apply a change. */
 async function postWithRetry(sockets: readonly string[], send: Send): Promise<DaemonResponse> {
   let response = await postToFirstAccessible(sockets, send)
+  // The first use of `performance` loads a dozen modules.
+  if (response.status !== HTTP_RETRY_STATUS) return response
   const deadline = performance.now() + RESTART_WAIT_MS
   while (response.status === HTTP_RETRY_STATUS && performance.now() < deadline) {
     for await (const _ of response.body);

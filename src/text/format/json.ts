@@ -1,4 +1,4 @@
-import { UNPRINTABLE_PATTERN } from './table.ts'
+import { replaceUnprintable } from './table.ts'
 
 /**
  * Recursively converts internal millisecond values to the seconds used in all public JSON. A duration such as
@@ -30,7 +30,7 @@ export function toSafeJson(value: unknown, indent?: number): string {
 export function escapeUnprintable(text: string): string {
   return /^[\n -~]*$/.test(text)
     ? text
-    : text.replace(UNPRINTABLE_PATTERN, (char) => (char === '\n' ? char : toUnicodeEscape(char)))
+    : replaceUnprintable(text, (char) => (char === '\n' ? char : toUnicodeEscape(char)))
 }
 
 function toUnicodeEscape(char: string): string {

@@ -1,10 +1,15 @@
-// Control characters could drive the operator's terminal, and bidirectional marks could reorder the text.
-// Both can arrive from the network, for example in an LLDP neighbor's name.
-export const UNPRINTABLE_PATTERN = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu
+/**
+ * Replaces control characters, which could drive the operator's terminal, and bidirectional marks, which
+ * could reorder the text. Both can arrive from the network, for example in an LLDP neighbor's name.
+ */
+export function replaceUnprintable(text: string, replace: (char: string) => string): string {
+  // Inside a function, so that the CLI loads the Unicode tables only if it needs them.
+  return text.replace(/[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu, replace)
+}
 
 /** Makes text safe for a terminal by replacing unprintable characters, including newlines, with `?`. */
 export function toPrintable(text: string): string {
-  return /^[ -~]*$/.test(text) ? text : text.replace(UNPRINTABLE_PATTERN, '?')
+  return /^[ -~]*$/.test(text) ? text : replaceUnprintable(text, () => '?')
 }
 
 /** Longer than any legitimate name, state or reason, yet short enough to keep a message readable. */

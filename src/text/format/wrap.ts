@@ -1,5 +1,5 @@
 import { escapeUnprintable } from './json.ts'
-import { countCharacters, UNPRINTABLE_PATTERN } from './table.ts'
+import { countCharacters, replaceUnprintable } from './table.ts'
 
 /** Narrower terminals are left to wrap the text themselves. */
 const MIN_WRAP_WIDTH = 40
@@ -87,7 +87,7 @@ export class TextWrapper {
 function sanitize(text: string): string {
   return /^[\n\t -~]*$/.test(text)
     ? text
-    : text.replace(UNPRINTABLE_PATTERN, (char) => (char === '\n' || char === '\t' ? char : '?'))
+    : replaceUnprintable(text, (char) => (char === '\n' || char === '\t' ? char : '?'))
 }
 
 /** Wraps a complete text. See TextWrapper. */

@@ -44,13 +44,13 @@ export function formatIp({ version, bits }: IpPrefix): string {
 }
 
 /** Unspecified, loopback, link-local, multicast and reserved ranges. */
-const UNROUTABLE_PREFIXES = [
-  ...['0.0.0.0/8', '127.0.0.0/8', '224.0.0.0/3'],
-  ...['::/127', 'fe80::/10', 'ff00::/8'],
-].map((text) => parsePrefix(text)!)
+const UNROUTABLE_RANGES = ['0.0.0.0/8', '127.0.0.0/8', '224.0.0.0/3', '::/127', 'fe80::/10', 'ff00::/8']
+/** Parsed on first use: compiling Node's IPv6 pattern takes a fifth of the run time of a CLI command. */
+let unroutablePrefixes: readonly IpPrefix[] | undefined
 
 export function isRoutable(address: IpPrefix): boolean {
-  return !UNROUTABLE_PREFIXES.some((prefix) => containsSubnet(prefix, address))
+  unroutablePrefixes ??= UNROUTABLE_RANGES.map((text) => parsePrefix(text)!)
+  return !unroutablePrefixes.some((prefix) => containsSubnet(prefix, address))
 }
 
 /** Returns true if every address of `inner` is in `outer`. */
