@@ -11,6 +11,7 @@ export const ENGINE_PACKAGES = { redis8: 'redis-server>=8', valkey: 'valkey-serv
 /** The tests that are repeated on each engine: its files and INFO, backup, restore and failover. */
 export const ENGINE_PATHS = [
   'test/integration/server/redis/',
+  'test/integration/store/aof/flush.test.ts',
   'test/cluster/server/backup/backup.test.ts',
   'test/cluster/server/backup/disaster.test.ts',
   'test/cluster/server/failover.test.ts',

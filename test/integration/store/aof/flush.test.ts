@@ -1,11 +1,16 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { flushAof, readReplicationPosition } from '../../../../src/store/aof/flush.ts'
+import { AOF_DIRECTORY, parseAofManifest, readAofManifest } from '../../../../src/store/aof/format.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { RedisInfo } from '../../../../src/store/client/redis-info.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
 
 type Store = Awaited<ReturnType<typeof startStore>>
+/** Too short to be compressed, and absent from the function library. */
+const MARK = 'x7-during'
 let master: Store
 let replica: Store
 beforeAll(async () => {
@@ -17,6 +22,14 @@ const readInfo = async ({ admin }: Store) => new RedisInfo(await admin.info('rep
 
 async function flush({ admin, paths }: Store, timeoutMs: number): Promise<void> {
   await flushAof(admin, paths.redisData, await readReplicationPosition(master.admin), timeoutMs)
+}
+
+/** Checks whether the files that Redis would load contain the text. */
+function holdsOnDisk({ paths }: Store, text: string): boolean {
+  const directory = join(paths.redisData, AOF_DIRECTORY)
+  return parseAofManifest(readAofManifest(directory)).some((name) =>
+    readFileSync(join(directory, name)).includes(text),
+  )
 }
 
 /** Keeps the next rewrite running until `endRewrite`. */
@@ -31,7 +44,7 @@ test('confirms during an ordinary rewrite, whose increment is already in the man
   await master.admin.set('key', 'before')
   await slowRewrites(master)
   await master.admin.bgrewriteaof()
-  await master.admin.set('key', 'during')
+  await master.admin.set('key', MARK)
   await flush(master, 5000)
   expect((await readInfo(master)).number('aof_rewrite_in_progress')).toBe(1)
   await endRewrite(master)
@@ -45,12 +58,12 @@ test('confirms on a replica only once its files would load the data', async () =
     'the replica has synced',
     async () => (await readInfo(replica)).text('master_link_status') === 'up',
   )
-  await until('the replica refuses to confirm data that it has', async () => {
-    await expect(flush(replica, 20)).rejects.toThrow('rewriting its append-only file after a full sync')
-    return true
-  })
+  // Valkey 9.1 adopts the received file as its base and needs no rewrite. Redis has the data in memory only.
+  if (holdsOnDisk(replica, MARK)) await flush(replica, 10_000)
+  else await expect(flush(replica, 200)).rejects.toThrow('rewriting its append-only file after a full sync')
   await endRewrite(replica)
   await flush(replica, 10_000)
+  expect(holdsOnDisk(replica, MARK)).toBe(true)
 })
 
 test("confirms the previous master's writes after a promotion, but no later ones", async () => {

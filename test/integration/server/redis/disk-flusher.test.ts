@@ -1,0 +1,58 @@
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import type { ServerReport } from '../../../../src/model/cluster/server-report.ts'
+import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../src/model/protocol/version.ts'
+import { DiskFlusher } from '../../../../src/server/redis/disk-flusher.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
+import { IngestSession } from '../../../../src/store/ingest/session.ts'
+import { startStore } from '../../../support/redis.ts'
+
+let store: Awaited<ReturnType<typeof startStore>>
+beforeAll(async () => {
+  store = await startStore()
+})
+afterAll(() => store.stop())
+beforeEach(async () => {
+  const { cluster } = buildStoreKeys(store.secrets.prefix)
+  await store.admin.hset(cluster, 'marker-epoch', 1, 'marker-n', 7, 'flushed', '0 0')
+})
+
+/** Each peer is named after its behavior. */
+type Peer = 'confirms' | 'fails' | 'hangs' | 'is old'
+
+function createFlusher(peers: readonly Peer[]): DiskFlusher {
+  const toProtocol = (ip: string) => (ip === 'is old' ? PROTOCOL_VERSIONS.explicitVersion : PROTOCOL_VERSION)
+  return new DiskFlusher({
+    local: { paths: store.paths, redisWithLongTimeout: async () => store.admin },
+    prefix: () => store.secrets.prefix,
+    listPeers: () => peers,
+    findReport: (ip) => ({ protocol: toProtocol(ip), redis: { role: 'master' } }) as ServerReport,
+    async flushPeer(ip) {
+      if (ip === 'hangs') await new Promise(() => {})
+      if (ip !== 'confirms') throw new Error('no disk')
+    },
+  })
+}
+
+test.each<[Peer[], number, number]>([
+  [[], 7, 0],
+  [['confirms', 'confirms'], 7, 7],
+  [['confirms', 'fails'], 7, 0],
+  [['fails', 'fails'], 0, 0],
+  [['confirms', 'is old'], 7, 0],
+  [['is old', 'is old'], 7, 0],
+])(
+  'with the peers %j, agents see marker %i on a majority and %i on all',
+  async (peers, onMajority, onAll) => {
+    await createFlusher(peers).step('self', new AbortController().signal)
+    const session = new IngestSession(store.address!, await store.as(), 'leaf01', 'aa')
+    expect((await session.hello(Date.now())).flush).toEqual({ marker: 7, onMajority, onAll })
+  },
+)
+
+test('a setting is committed by a majority, under a new marker that an election prefers', async () => {
+  await createFlusher(['confirms', 'hangs']).commit()
+  expect(await store.admin.hget(buildStoreKeys(store.secrets.prefix).cluster, 'marker-n')).toBe('8')
+  await expect(createFlusher(['fails', 'fails']).commit()).rejects.toThrow(
+    'the change is in effect, but a power loss could undo it: too few servers have the data on disk (no disk)',
+  )
+})
