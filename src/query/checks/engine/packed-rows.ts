@@ -7,8 +7,8 @@ const [POINTER_BYTES, HEADER_BYTES, ROW_BYTES] = [8, 32, 120]
 /** These limits bound the pool to about 30 MB. */
 const MAX_POOLED_VALUES = 100_000
 const MAX_POOLED_CHARS = 100
-/** Pooling the items of shorter lists costs more time than it saves memory. */
-const MIN_POOLED_LIST_ITEMS = 8
+/** Short lists gain little from pooling. Huge ones are not lists of VTEPs, and would flush the pool. */
+const isWorthPooling = ({ length }: readonly string[]) => length >= 8 && length <= 5000
 
 /** Rows of one table of one host, held in memory. */
 export interface HeldRows {
@@ -37,7 +37,7 @@ export class RowPacker {
       for (const field in row) {
         const value = row[field]
         this.bytes += POINTER_BYTES
-        if (!Array.isArray(value) || value.length < MIN_POOLED_LIST_ITEMS) this.bytes += measure(value)
+        if (!Array.isArray(value) || !isWorthPooling(value)) this.bytes += measure(value)
         else {
           row = { ...row, [field]: value.map((item) => this.shareString(item)) }
           this.bytes += POINTER_BYTES * value.length
