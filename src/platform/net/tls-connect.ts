@@ -6,6 +6,8 @@ import { connectInVrf } from '../native/vrf.ts'
 export interface TlsConnectOptions {
   /** Client certificate, if any. */
   readonly identity?: { readonly key: string; readonly certificate: string }
+  /** Replaces the default context, which presents `identity`. */
+  readonly secureContext?: SecureContext
   /** Source address; chosen by the system if omitted. */
   readonly localAddress?: string
   /** VRF through which the server is reached; the default VRF if omitted. */
@@ -31,7 +33,7 @@ export async function connectTls(
   const source = localAddress === undefined ? {} : { localAddress }
   const socket = connect({
     ...(vrfSocket ? { socket: vrfSocket } : { ...target, ...source }),
-    secureContext: getSecureContext(identity),
+    secureContext: options.secureContext ?? getSecureContext(identity),
     rejectUnauthorized: false,
   })
   if (handshakeMs === undefined) return waitForEvent(socket, 'secureConnect', deadline, connectMs)
@@ -86,7 +88,12 @@ function waitForEvent<S extends Socket>(
   return new Promise((resolve, reject) => {
     const message = `connection timed out after ${timeoutMs / 1000} s`
     const onTimeout = () => socket.destroy(Object.assign(new Error(message), { code: 'ETIMEDOUT' }))
-    const timer = setTimeout(onTimeout, Math.max(0, deadline - performance.now()))
+    let isDone = false
+    // Timers run before I/O, so after a stall of this process the event may be waiting already.
+    const timer = setTimeout(
+      () => setImmediate(() => isDone || onTimeout()),
+      Math.max(0, deadline - performance.now()),
+    )
     // Never removed, so that an error before the caller attaches its own listener cannot crash the process.
     socket.on('error', reject)
     socket.once('close', () => {
@@ -94,6 +101,7 @@ function waitForEvent<S extends Socket>(
       reject(Object.assign(new Error('the connection was closed during setup'), { code: 'ECONNRESET' }))
     })
     socket.once(event, () => {
+      isDone = true
       clearTimeout(timer)
       resolve(socket)
     })

@@ -1,5 +1,5 @@
-import type { Socket } from 'node:net'
-import type { TLSSocket } from 'node:tls'
+import { createConnection, type Socket } from 'node:net'
+import { createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
 import { AbstractConnector, Redis } from 'ioredis'
 import { connectInVrf } from '../../platform/native/vrf.ts'
 import { connectTls } from '../../platform/net/tls-connect.ts'
@@ -13,6 +13,10 @@ interface ConnectionSettings {
   readonly login?: { readonly username: string; readonly password: string }
   /** The VRF to connect in. If omitted, the default VRF. */
   readonly vrf?: string
+  /** The source address. If omitted, the system chooses it. */
+  readonly localAddress?: string
+  /** The connection's name in CLIENT LIST. A server that does not permit names ignores it. */
+  readonly name?: string
   /** Enables TLS. Must throw if the certificate is not the expected server's; nothing is sent then. */
   readonly verifyCertificate?: (socket: TLSSocket) => void
   /** Timeout for establishing the connection. */
@@ -36,6 +40,7 @@ export async function connectRedis(options: RedisConnectOptions): Promise<Redis>
     ...('path' in options ? { path: options.path } : { host: options.host, port: options.port }),
     ...(options.login ?? {}),
     ...selectConnector(options, connectMs),
+    ...(options.name === undefined ? {} : { connectionName: options.name }),
     lazyConnect: true,
     connectTimeout: connectMs,
     commandTimeout: commandMs,
@@ -89,16 +94,29 @@ function translateCommandErrors(redis: Redis, endpoint: string, commandMs: numbe
   }
 }
 
-/** Generous, because a busy server has to sign the handshake. */
-const TLS_HANDSHAKE_TIMEOUT_MS = 800
+/** When a whole fabric connects, handshakes queue for seconds, and an abandoned one is wasted work. */
+const TLS_HANDSHAKE_TIMEOUT_MS = 5000
 
-/** Selects a custom ioredis connector for TLS or a VRF. Other connections use the built-in one. */
+/**
+ * With Node's default key exchange groups, a handshake costs a Redis on OpenSSL 3.0 five times as much: 3.5
+ * instead of 0.7 ms (measured).
+ */
+const KEY_EXCHANGE_GROUPS = 'X25519:prime256v1'
+let secureContext: SecureContext | undefined
+
+/** Selects a custom ioredis connector for TLS, a VRF or a source address. Others use the built-in one. */
 function selectConnector(options: RedisConnectOptions, connectMs: number) {
   if ('path' in options) return {}
-  const { vrf, verifyCertificate, host, port } = options
+  const { vrf, localAddress, verifyCertificate, host, port } = options
+  const source = localAddress === undefined ? {} : { localAddress }
   const open = async (): Promise<Socket> => {
-    if (!verifyCertificate) return connectInVrf(vrf!, { host, port })
-    const socket = await connectTls({ host, port }, { vrf, connectMs, handshakeMs: TLS_HANDSHAKE_TIMEOUT_MS })
+    if (!verifyCertificate)
+      return vrf === undefined
+        ? createConnection({ host, port, ...source })
+        : connectInVrf(vrf, { host, port })
+    const timeouts = { connectMs, handshakeMs: TLS_HANDSHAKE_TIMEOUT_MS }
+    secureContext ??= createSecureContext({ ecdhCurve: KEY_EXCHANGE_GROUPS })
+    const socket = await connectTls({ host, port }, { vrf, secureContext, ...source, ...timeouts })
     try {
       verifyCertificate(socket)
     } catch (error) {
@@ -107,7 +125,9 @@ function selectConnector(options: RedisConnectOptions, connectMs: number) {
     }
     return socket
   }
-  return verifyCertificate || vrf !== undefined ? { Connector: createConnectorClass(open) } : {}
+  return verifyCertificate || vrf !== undefined || localAddress !== undefined
+    ? { Connector: createConnectorClass(open) }
+    : {}
 }
 
 function createConnectorClass(open: () => Promise<Socket>) {
@@ -139,6 +159,11 @@ export class RedisConnectError extends Error {
   /** True if nothing is listening at the endpoint. */
   get isNotRunning(): boolean {
     return isConnectionRefused(this.cause as Error)
+  }
+
+  /** True if the server presented a certificate or sent an error reply, as it does while loading. */
+  get hasReplied(): boolean {
+    return this.cause instanceof CertificateRejectedError || (this.cause as Error).name === 'ReplyError'
   }
 }
 
