@@ -169,7 +169,7 @@ function determineStatus(
     if (heartbeatAgeMs > MASTER_HEARTBEAT_STALE_MS) return create('stale')
     const lag = master?.redis?.replicas.find((replica) => replica.ip === ip)?.lag ?? 0
     if (lag > MAX_REPLICA_LAG_S) return create('not-heard', { by: cluster.master!, seconds: lag })
-  } else if (filterResponsiveReplicas(redis.replicas).length < redis.minReplicas)
+  } else if (countFollowers(ip, redis, cluster.reports) < redis.minReplicas)
     return create('no-writes-replica')
   else if (redis.memoryFull) return create('no-writes-memory')
   else if (heartbeatAgeMs > MASTER_HEARTBEAT_STALE_MS) return create('no-writes')
@@ -178,4 +178,12 @@ function determineStatus(
   if (sentinel.others > cluster.servers - 1) return create('stale-sentinel')
   if (lacksQuorum(sentinel)) return create('no-quorum')
   return create(report.refuses ? 'refuses-connections' : 'ok')
+}
+
+/** A master that returns after a failover still lists its former replicas, so their own reports decide. */
+function countFollowers(ip: string, master: RedisReport, reports: ReportsByAddress): number {
+  return filterResponsiveReplicas(master.replicas).filter((replica) => {
+    const redis = reports.get(replica.ip)?.redis
+    return redis === undefined || redis.follows === ip
+  }).length
 }

@@ -215,3 +215,10 @@ describe('a hung replica', () => {
     expect(statuses(buildRows(master(4, 8)))[0]).toBe('no writes: no replica')
   })
 })
+
+test('a master that returns after a failover is not ok, although it still lists its replicas', () => {
+  const [mine, ...others] = healthy(B, { [A]: { redis: asMaster({ replicas: online(B, C) }) } })(A)
+  const peers = new Map<string, PeerPollResult>(others.map((report) => [report.ip, { report }]))
+  const rows = buildServerStatusRows({ mine, peers, roles: new Map(), now: NOW })
+  expect(rows.map(({ status }) => status.code)).toEqual(['no-writes-replica', 'ok', 'ok'])
+})
