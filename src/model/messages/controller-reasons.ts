@@ -114,7 +114,7 @@ export const controllerReasons = defineCatalog({
   'stopped-leaderless': fixedMessage(
     'Redis is not running, and no other server is the master; starting Redis',
   ),
-  'master-died': fixedMessage('the local Redis master has exited; waiting for the Sentinels to fail over'),
+  'master-died': fixedMessage('the local Redis master has exited; waiting for a failover'),
   'asking-failover': fixedMessage('the local Redis master has exited; requesting a failover'),
 
   // Failover and election.
@@ -145,13 +145,13 @@ export const controllerReasons = defineCatalog({
   ),
   'replacing-there': defineMessage(
     { ...server, by: safeNameSchema },
-    (f) => `the master ${f.server} is down; the Sentinel on ${f.by} is failing over`,
+    (f) => `the master ${f.server} is down; ${f.by} is starting a failover`,
   ),
   'replacing-here': defineMessage(
     { ...server, seenBy: nameListSchema },
     (f) => `the master ${f.server} is unreachable from ${f.seenBy.join(' and ')}; starting a failover`,
   ),
-  promoted: serverMessage((f) => `the Sentinels have promoted ${f.server}`),
+  promoted: serverMessage((f) => `${f.server} has been promoted to master`),
 
   // Progress and rejection of proposals.
   'waiting-for-confirmation': fixedMessage(

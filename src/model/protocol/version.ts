@@ -19,12 +19,14 @@ export const PROTOCOL_VERSIONS = {
   localAdministration: 2,
   /** Release 0.2.0. Server reports, store replies and agent heartbeats carry the protocol version. */
   explicitVersion: 3,
-  /** Servers confirm what they have on disk (`/v1/flush`), and store replies tell the agents. */
+  /** Release 0.2.0. Servers confirm what they have on disk (`/v1/flush`), and store replies report it. */
   diskFlush: 4,
+  /** Release 0.2.0. The replicas elect the successor of a lost master, and inform the Sentinels. */
+  replicaElection: 5,
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.diskFlush
+export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.replicaElection
 
 /**
  * Returns the protocol version of a server, a store or an agent.

@@ -87,7 +87,11 @@ export class ClusterController {
 
   constructor(deps: ControllerDeps) {
     this.deps = deps
-    this.masterProbe = new MasterLossDetector(deps.local.address)
+    this.masterProbe = new MasterLossDetector({
+      localAddress: deps.local.address,
+      connect: (ip) => deps.executor.connectToPeerRedis(ip),
+      onLost: (master, silentMs) => this.onMasterLost(master, silentMs),
+    })
   }
 
   start(): void {
@@ -96,6 +100,7 @@ export class ClusterController {
 
   async stop(): Promise<void> {
     this.stopped = true
+    this.masterProbe.stop()
     clearTimeout(this.timer)
     await this.round
   }
@@ -114,7 +119,7 @@ export class ClusterController {
   async report(): Promise<ServerReport> {
     const { services, local, state, executor } = this.deps
     const { sentinel, redis, ...observed } = await probeLocalServices(services, local, this.secrets.prefix)
-    const lost = await this.masterProbe.check(redis)
+    const lost = this.masterProbe.check(redis)
     const noQuorumMs = this.timers.trackQuorumLoss(sentinel)
     const filled = redis?.role === 'master' ? executor.housekeeping.memoryUsage : undefined
     return {
@@ -167,6 +172,15 @@ export class ClusterController {
   /** Returns how a proposal ended, or undefined while it is pending. */
   outcome(id: string): ProposalOutcome | undefined {
     return this.outcomes.get(id)
+  }
+
+  /** Starts a round on both replicas, because either may be the successor and needs the other's report. */
+  private onMasterLost(master: string, silentMs: number | undefined): void {
+    const { self, state, peers } = this.deps
+    if (silentMs !== undefined) peers?.markSilent(master, silentMs)
+    this.wakeUp()
+    for (const ip of state.desired?.order ?? [])
+      if (ip !== self && ip !== master) void peers?.wakeUp(ip).catch(() => {})
   }
 
   private schedule(ms: number): void {

@@ -97,6 +97,10 @@ export class PeerClient {
   /** The last result for each peer that did not respond. */
   private readonly silent = new Map<string, PeerPollResult>()
   private readonly inFlight = new Map<string, Promise<PeerPollResult>>()
+  /** When each peer was last marked as silent, from performance.now(). */
+  private readonly lostAt = new Map<string, number>()
+  /** The callers that wait for a report. */
+  private readonly waiters = new Set<{ readonly ip: string; resolve(result: PeerPollResult): void }>()
 
   /** @param onLost called when a connection to a peer closes, which may mean that the peer is down */
   constructor(
@@ -123,11 +127,30 @@ export class PeerClient {
    */
   async report(ip: string): Promise<PeerPollResult> {
     const previous = this.silent.get(ip)
-    if (previous === undefined) return this.fetchReport(ip)
+    if (previous === undefined) return this.fetchUnlessSilent(ip)
     const pending = this.inFlight.get(ip) ?? this.fetchReport(ip)
     this.inFlight.set(ip, pending)
     void pending.finally(() => this.inFlight.delete(ip))
-    return Promise.race([pending, delay(SILENT_PEER_WAIT_MS, previous)])
+    const isLost = performance.now() - (this.lostAt.get(ip) ?? Number.NEGATIVE_INFINITY) < PEER_TIMEOUT_MS
+    return isLost ? previous : Promise.race([pending, delay(SILENT_PEER_WAIT_MS, previous)])
+  }
+
+  /** Stops waiting for a peer whose machine is known to be unreachable, so that it delays no failover. */
+  markSilent(ip: string, silentMs: number): void {
+    const result = { unreachable: unreachableReasons.create('no-answer', { server: ip, ms: silentMs }) }
+    this.silent.set(ip, result)
+    this.lostAt.set(ip, performance.now())
+    for (const waiter of this.waiters) if (waiter.ip === ip) waiter.resolve(result)
+  }
+
+  private fetchUnlessSilent(ip: string): Promise<PeerPollResult> {
+    const { promise, resolve, reject } = Promise.withResolvers<PeerPollResult>()
+    const waiter = { ip, resolve }
+    this.waiters.add(waiter)
+    void this.fetchReport(ip)
+      .then(resolve, reject)
+      .finally(() => this.waiters.delete(waiter))
+    return promise
   }
 
   private async fetchReport(ip: string): Promise<PeerPollResult> {

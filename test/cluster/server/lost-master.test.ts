@@ -1,10 +1,11 @@
-import { createServer } from 'node:net'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { MasterLossDetector } from '../../../src/server/control/observe/master-loss-detector.ts'
+import { connectRedis } from '../../../src/store/client/connection.ts'
 import { REDIS_PORT, SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import type { FailoverRig } from '../../support/failover-rig.ts'
 import { createNamespacedRig, network } from '../../support/failover-rig-hooks.ts'
+import { startFakeRedis } from '../../support/fake-redis.ts'
 import { following } from '../../support/server/model/reports.ts'
 import { until } from '../../support/until.ts'
 
@@ -53,18 +54,22 @@ test('does not fail over when the master is only paused, or unreachable from one
 
 test('considers the master down if it refuses connections and the replication link is down', async () => {
   const [master, self] = freshAddresses()
-  const probe = new MasterLossDetector(self)
+  const losses: (number | undefined)[] = []
+  const detector = new MasterLossDetector({
+    localAddress: self,
+    connect: (host) => connectRedis({ host, port: REDIS_PORT }),
+    onLost: (_, silentMs) => losses.push(silentMs),
+  })
+  onTestFinished(() => detector.stop())
   const orphan = following(master, { linkUp: false })
-  await until('it refuses', async () => (await probe.check(orphan)) === 'refuses')
-  expect(probe.isSuspect).toBe(true)
+  await until('it refuses', () => detector.check(orphan) === 'refuses')
+  expect(detector.isSuspect).toBe(true)
   // An established link proves that Redis is alive, even if new connections are refused.
-  expect(await probe.check(following(master, { silentSeconds: 1 }))).toBeUndefined()
-  const accepts = createServer().listen(REDIS_PORT, master)
-  try {
-    await until('it accepts', async () => (await probe.check(orphan)) === undefined && !probe.isSuspect)
-  } finally {
-    accepts.close()
-  }
-  expect(await probe.check(following(master, { silentSeconds: 0 }))).toBeUndefined()
-  expect(await probe.check(undefined)).toBeUndefined()
+  expect(detector.check(following(master, { silentSeconds: 1 }))).toBeUndefined()
+  // A stalled Redis accepts connections and never replies.
+  const stalled = await startFakeRedis(master, REDIS_PORT)
+  await until('it accepts', () => detector.check(orphan) === undefined && !detector.isSuspect)
+  await until('a ping is pending', () => stalled.size > 0)
+  expect(detector.check(undefined)).toBeUndefined()
+  expect(losses).toEqual([undefined])
 })

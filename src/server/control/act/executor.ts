@@ -1,20 +1,26 @@
+import type { Redis } from 'ioredis'
 import type { ClusterSecrets } from '../../../config/secrets.ts'
 import type { ProposalRejection } from '../../../model/cluster/server-report.ts'
 import { MASTER_CHANGE_CAUSES } from '../../../model/messages/failover-causes.ts'
 import { errorMessage } from '../../../platform/log.ts'
+import { connectRedis } from '../../../store/client/connection.ts'
 import { LEGACY_ADMIN_USER, REDIS_PORT } from '../../../store/client/constants.ts'
 import { loadLuaLibrary } from '../../../store/client/lua-library.ts'
 import { buildDefaultUserAcl, buildLegacyAdminAcl } from '../../redis/acl.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { hardLinkDataToArchive } from '../../redis/data-directory.ts'
-import { forceSentinelFailover, setSentinelInfoPeriod } from '../../redis/sentinel-failover.ts'
+import {
+  announceMaster,
+  forceSentinelFailover,
+  setSentinelInfoPeriod,
+} from '../../redis/sentinel-failover.ts'
 import { collectReports, findHighestEpoch, quorumSize } from '../decide/cluster-facts.ts'
 import type { ControlAction, ControlDecisionInput } from '../decide/types.ts'
 import { type ActionDeps, requireAddressDependency } from './deps.ts'
 import { formatCertificatePins, LimitsAndRetentionUpdater } from './limits-and-retention.ts'
 import { MembershipExecutor } from './membership.ts'
 import { RedisLauncher } from './redis-launcher.ts'
-import { PeerCaBundle, setRedisTlsOnly, shouldStartTlsOnly } from './redis-tls.ts'
+import { getPeerTlsOptions, PeerCaBundle, setRedisTlsOnly, shouldStartTlsOnly } from './redis-tls.ts'
 import { RestoreExecutor } from './restore.ts'
 import { SentinelLauncher } from './sentinel-launcher.ts'
 import { SwitchoverExecutor } from './switchover.ts'
@@ -24,6 +30,9 @@ interface ExecutorOptions extends ActionDeps {
   /** Services that were started with another release's settings. */
   readonly outdated: readonly ('redis' | 'sentinel')[]
 }
+
+/** Long, because the caller judges a late reply itself. */
+const PEER_REDIS_TIMEOUTS = { connectMs: 1000, commandMs: 3000 }
 
 /** Executes control actions on this server. Any action may be repeated or fail; the loop decides again. */
 export class ActionExecutor {
@@ -99,7 +108,12 @@ export class ActionExecutor {
           ? this.call('ACL', 'SETUSER', ...buildLegacyAdminAcl(this.secrets))
           : this.call('ACL', 'DELUSER', LEGACY_ADMIN_USER)
       case 'promote':
-        return this.runElection(action.epoch, view)
+        await this.collectVotes(action.epoch, view)
+        return this.promote(MASTER_CHANGE_CAUSES.election)
+      case 'take-over':
+        await this.collectVotes(action.epoch, view)
+        await this.promote(MASTER_CHANGE_CAUSES.failover)
+        return this.announce(action.epoch, view)
       case 'promote-standalone':
         return this.promote(MASTER_CHANGE_CAUSES.single)
       case 'apply-settings':
@@ -123,9 +137,9 @@ export class ActionExecutor {
       case 'switch-over':
         return this.switchover.demote(action.to, view)
       case 'finish-switchover':
-        // Set the cause first: Sentinel fails over even if its response times out.
+        // Set the cause first: the Sentinels switch even if a response times out.
         this.promotionCause = MASTER_CHANGE_CAUSES.switchover
-        return this.failover(view.mine.sentinel?.master, findHighestEpoch(collectReports(view)))
+        return this.announce(findHighestEpoch(collectReports(view)) + 1, view)
       case 'commit':
         return this.membership.commit(action.order, action.generation)
       case 'adopt':
@@ -150,6 +164,13 @@ export class ActionExecutor {
     }
   }
 
+  /** Informs the Sentinels that this server is the master, and wakes the peers so that they follow it. */
+  private async announce(epoch: number, view: ControlDecisionInput): Promise<void> {
+    await announceMaster(this.deps.local, epoch)
+    const peers = requireAddressDependency(this.deps.peers)
+    for (const ip of collectReports(view).keys()) if (ip !== view.self) void peers.wakeUp(ip).catch(() => {})
+  }
+
   /** Asks `helper` to fail over, and wakes the other peers so that they follow the new master promptly. */
   private async requestFailover(helper: string, view: ControlDecisionInput): Promise<void> {
     const peers = requireAddressDependency(this.deps.peers)
@@ -161,7 +182,7 @@ export class ActionExecutor {
    * Makes the local Sentinel fail over from `ip`, which its own server or a majority reports dead. `epoch` is
    * the highest that the requester has seen.
    */
-  async failover(ip: string | undefined, epoch: number): Promise<void> {
+  async failover(ip: string, epoch: number): Promise<void> {
     await forceSentinelFailover(await this.deps.local.sentinel(), epoch, ip)
   }
 
@@ -169,6 +190,14 @@ export class ActionExecutor {
   async restartSentinel(master: string, epoch: number): Promise<void> {
     this.deps.state.requireMember()
     await this.sentinelLauncher.start(master, epoch)
+  }
+
+  /** Opens an unauthenticated connection to a peer's Redis. */
+  connectToPeerRedis(ip: string): Promise<Redis> {
+    const { address: localAddress } = this.deps
+    const source = localAddress === undefined ? {} : { localAddress }
+    const options = { ...PEER_REDIS_TIMEOUTS, ...source, ...getPeerTlsOptions(this.deps, ip) }
+    return connectRedis({ host: ip, port: REDIS_PORT, name: 'master-probe', ...options })
   }
 
   /** Sends a command to the local Redis. */
@@ -199,18 +228,21 @@ export class ActionExecutor {
     }
   }
 
-  private async runElection(epoch: number, view: ControlDecisionInput): Promise<void> {
+  /** Resolves as soon as a majority has voted for this server, so that a silent peer causes no delay. */
+  private async collectVotes(epoch: number, view: ControlDecisionInput): Promise<void> {
     const peers = [...view.peers.keys()]
     if (!this.deps.state.voteFor(epoch, view.self))
       throw new Error(`this server has already voted for another candidate in epoch ${epoch}`)
-    const granted = await Promise.all(
-      peers.map((ip) => requireAddressDependency(this.deps.peers).vote(ip, epoch)),
-    )
-    const votes = 1 + granted.filter(Boolean).length
+    const client = requireAddressDependency(this.deps.peers)
     const needed = quorumSize(peers.length + 1)
+    let votes = 1
+    const { promise: elected, resolve } = Promise.withResolvers<void>()
+    const ballots = peers.map(async (ip) => {
+      if ((await client.vote(ip, epoch)) && ++votes >= needed) resolve()
+    })
+    await Promise.race([elected, Promise.all(ballots)])
     if (votes < needed)
       throw new Error(`received ${votes} of the ${needed} votes required for epoch ${epoch}`)
-    await this.promote(MASTER_CHANGE_CAUSES.election)
   }
 
   private async applyMasterConfig(minReplicas: 0 | 1): Promise<void> {

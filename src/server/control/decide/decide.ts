@@ -15,6 +15,7 @@ import {
   toDecision,
 } from './cluster-facts.ts'
 import {
+  canElectSuccessor,
   decideElection,
   decideFailoverRequest,
   decideFastFailover,
@@ -60,6 +61,8 @@ export function decideNextAction(view: ControlDecisionInput): ControlDecision {
 
 /** Time that a dead master's server leaves for a failover before it restarts Redis fenced. */
 const MASTER_RESTART_DELAY_MS = 7000
+/** Time that a dead master's server leaves for the replicas to elect a successor, before it asks Sentinel. */
+const REPLICA_ELECTION_WAIT_MS = 1500
 /** Time that two masters may coexist before the older one is demoted. */
 const SPLIT_BRAIN_GRACE_MS = 1500
 /**
@@ -198,10 +201,11 @@ function decideMember(view: ControlDecisionInput, order: readonly string[]): Con
   const followed = redis.follows === undefined ? undefined : members.get(redis.follows)?.redis
   // Without a Sentinel majority nothing else repoints the replica, and Sentinels wait until it is online.
   const isUnmanaged = sentinelMaster === undefined && (!redis.linkUp || followed?.role === 'replica')
+  const isBehindDemotedMaster = master === sentinelMaster && followed?.follows === master
   const followsWrongMaster =
     redis.follows !== master &&
     masters.includes(master) &&
-    (isUnmanaged || view.wrongMasterMs > WRONG_MASTER_GRACE_MS)
+    (isUnmanaged || isBehindDemotedMaster || view.wrongMasterMs > WRONG_MASTER_GRACE_MS)
   if (fenced || followsWrongMaster)
     return toDecision({ do: 'follow', master }, 'following', { server: master })
   if (sentinelDue)
@@ -269,8 +273,11 @@ function decideRedisStart(
     return toDecision({ do: 'start-redis', as: { replicaOf: master } }, 'stopped-replica', { server: master })
   }
   const sinceDeathMs = view.sinceLocalMasterDiedMs
-  if (sentinelMaster === self && sinceDeathMs !== undefined && sinceDeathMs < MASTER_RESTART_DELAY_MS)
-    return decideFailoverRequest(self, reports) ?? noAction('master-died')
+  if (sentinelMaster === self && sinceDeathMs !== undefined && sinceDeathMs < MASTER_RESTART_DELAY_MS) {
+    const replicas = [...reports.values()].filter((r) => r.ip !== self)
+    const isElecting = sinceDeathMs < REPLICA_ELECTION_WAIT_MS && canElectSuccessor(replicas)
+    return (isElecting ? undefined : decideFailoverRequest(self, reports)) ?? noAction('master-died')
+  }
   return toDecision({ do: 'start-redis', as: 'fenced' }, 'stopped-leaderless')
 }
 

@@ -1,4 +1,5 @@
 import type { ServerReport } from '../../../model/cluster/server-report.ts'
+import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
 import {
   findHighestEpoch,
   listMasters,
@@ -93,9 +94,9 @@ export function decideElection(
 }
 
 /**
- * Once a majority of servers has detected the master's loss, the first eligible one triggers a failover
- * without waiting for Sentinel's timeout. Only one does, because a split vote between Sentinels costs 5 s (2
- * of 5 failovers on a busy machine).
+ * Once a majority of servers has detected the master's loss, the one with the newest data takes over without
+ * waiting for Sentinel's timeout. If it cannot, the first eligible server makes its Sentinel fail over. Only
+ * one does, because a split vote between Sentinels costs 5 s (2 of 5 failovers on a busy machine).
  */
 export function decideFastFailover(
   view: ControlDecisionInput,
@@ -115,6 +116,14 @@ export function decideFastFailover(
     return redis?.follows === sentinelMaster && redis.lost !== undefined
   })
   if (agreed.length < quorumSize(order.length)) return undefined
+  const facts = { server: sentinelMaster, seenBy: agreed }
+  const successor = findSuccessor(
+    agreed.map((ip) => members.get(ip)!),
+    order,
+  )
+  if (successor === self)
+    return toDecision({ do: 'take-over', epoch: findHighestEpoch(members) + 1 }, 'replacing-here', facts)
+  if (successor !== undefined) return noAction('replacing-there', { server: sentinelMaster, by: successor })
   const eligible = agreed.filter((ip) => {
     const { sentinel, redis } = members.get(ip)!
     // After SENTINEL RESET, a Sentinel knows no replica to promote.
@@ -122,15 +131,33 @@ export function decideFastFailover(
   })
   if (eligible[0] === undefined) return undefined
   if (eligible[0] !== self) return noAction('replacing-there', { server: sentinelMaster, by: eligible[0] })
-  return toDecision({ do: 'fail-over', from: sentinelMaster }, 'replacing-here', {
-    server: sentinelMaster,
-    seenBy: agreed,
-  })
+  return toDecision({ do: 'fail-over', from: sentinelMaster }, 'replacing-here', facts)
+}
+
+/** True if these replicas elect a successor themselves when they lose their master. */
+export const canElectSuccessor = (replicas: readonly ServerReport[]): boolean =>
+  replicas.length > 1 &&
+  replicas.every(({ protocol, redis }) => protocol >= PROTOCOL_VERSIONS.replicaElection && redis?.everLinked)
+
+/**
+ * Returns the replica that takes over, or undefined to leave the choice to Sentinel. The other replica
+ * resumes without a full sync only if it is not ahead, so the offset breaks ties.
+ */
+function findSuccessor(replicas: readonly ServerReport[], order: readonly string[]): string | undefined {
+  if (!canElectSuccessor(replicas)) return undefined
+  const isAhead = (a: ServerReport, b: ServerReport) =>
+    a.redis!.epoch === b.redis!.epoch &&
+    a.redis!.marker === b.redis!.marker &&
+    a.redis!.offset !== b.redis!.offset
+      ? a.redis!.offset > b.redis!.offset
+      : hasNewerData(a, b, order)
+  const { ip, redis, sentinel } = replicas.reduce((best, other) => (isAhead(other, best) ? other : best))
+  return sentinel && !redis!.loading ? ip : undefined
 }
 
 /**
- * Follows a newly promoted master at once. During a failover Sentinel reads roles only once a second before
- * it repoints the other replica, and the new master rejects writes until then.
+ * Follows a newly promoted master at once, because it rejects writes until then. During a failover Sentinel
+ * reads roles only once a second before it repoints the other replica.
  */
 export function decideFollowPromoted(
   { mine, self }: ControlDecisionInput,
@@ -139,8 +166,9 @@ export function decideFollowPromoted(
 ): ControlDecision | undefined {
   const redis = mine.redis!
   const [promoted] = masters
-  if (redis.follows === undefined || redis.linkUp || promoted === undefined || promoted === self)
-    return undefined
+  // Redis reports the link to a silent master as up for 20 s.
+  const isLinked = redis.linkUp && !redis.lost
+  if (redis.follows === undefined || isLinked || promoted === undefined || promoted === self) return undefined
   if (masters.includes(redis.follows) || masters.length > 1) return undefined
   const isBySentinels = [...members.values()].some(
     ({ sentinel }) => sentinel?.failover || sentinel?.master === promoted,

@@ -55,7 +55,9 @@ export type ControlAction =
   /** Shortens the local Sentinel's INFO period to what a switchover needs. */
   | { readonly do: 'tune-sentinel' }
   | { readonly do: 'request-failover'; readonly of: string }
-  /** Makes the local Sentinel replace this lost master. */
+  /** Replaces a lost master with this server, after a vote, and informs the Sentinels. */
+  | { readonly do: 'take-over'; readonly epoch: number }
+  /** Makes the local Sentinel replace this lost master, if the other replica is too old to vote. */
   | { readonly do: 'fail-over'; readonly from: string }
   | { readonly do: 'finish-switchover' }
   | { readonly do: 'prioritize'; readonly priority: 1 | 100 }

@@ -1,80 +1,187 @@
-import { createConnection } from 'node:net'
-import { setTimeout as delay } from 'node:timers/promises'
+import { createConnection, type Socket } from 'node:net'
+import type { Redis } from 'ioredis'
 import type { RedisReport } from '../../../model/cluster/server-report.ts'
+import { PEER_PORT } from '../../../model/protocol/peer.ts'
 import { REDIS_PORT } from '../../../store/client/constants.ts'
 
-const CONNECT_TIMEOUT_MS = 250
-/** The master's machine is considered lost once connection attempts have gone unanswered for this long. */
-const LOST_AFTER_MS = 600
-/** Time that a report waits for a probe in flight. A refusal takes only one round trip. */
-const RESULT_WAIT_MS = 20
+const PING_INTERVAL_MS = 50
+/** After this long without a sign of life, plus the round-trip time, the kernel is probed. */
+const SUSPECT_AFTER_MS = 2 * PING_INTERVAL_MS
+/**
+ * The machine is lost when this many TCP connects in a row, one per PING_INTERVAL_MS, are unanswered. They
+ * are counted, not timed, so that a stall of this process proves nothing. At 1% packet loss in each
+ * direction, all fail with a probability of 3 in a billion.
+ */
+const LOST_AFTER_PROBES = 5
+/** Bounds the allowance for a long round trip, and the number of open probes. */
+const MAX_ROUND_TRIP_MS = 500
+/** Weight of a new sample in the smoothed round-trip time, as in TCP (RFC 6298). */
+const ROUND_TRIP_GAIN = 1 / 8
+const PROBE_TIMEOUT_MS = 1000
+/** A master that stays lost is probed at this interval, until the replica follows another. */
+const LOST_PROBE_INTERVAL_MS = 200
+const RECONNECT_INTERVAL_MS = 1000
+
+export interface MasterLossDetectorDeps {
+  readonly localAddress: string | undefined
+  /** Opens an unauthenticated connection to the Redis of another server. */
+  connect(ip: string): Promise<Redis>
+  /** Called when the master starts to refuse connections, or has been silent for `silentMs`. */
+  onLost(master: string, silentMs: number | undefined): void
+}
 
 /**
  * Detects the loss of the local replica's master sooner than Sentinel can. Sentinel only sees unanswered
  * pings, so it cannot distinguish a stalled process from a dead one. A TCP connect can: the kernel accepts
- * for a stalled process, refuses if nothing listens, and stays silent if the machine is gone.
+ * for a stalled process, refuses if nothing listens, and stays silent if the machine is gone. Pings are
+ * cheaper, so they run all the time, and a late one starts the connects.
  */
 export class MasterLossDetector {
-  private readonly localAddress: string | undefined
-  private master: string | undefined
-  private inFlight: Promise<void> | undefined
-  private refused = false
-  private silentSince: number | undefined
+  private readonly deps: MasterLossDetectorDeps
+  private watch: MasterWatch | undefined
+  private isStopped = false
 
-  constructor(localAddress: string | undefined) {
-    this.localAddress = localAddress
+  constructor(deps: MasterLossDetectorDeps) {
+    this.deps = deps
   }
 
   /**
+   * Watches the master that the local Redis follows from now on.
    * @param redis the local Redis's report
    * @returns how the master was lost, or undefined if it is not known to be lost
    */
-  async check(redis: RedisReport | undefined): Promise<RedisReport['lost']> {
-    const master = redis?.follows
-    const isLinkActive = redis?.linkUp === true && redis.silentSeconds === 0
-    if (master !== this.master || isLinkActive) this.reset()
-    this.master = master
-    if (master === undefined || isLinkActive) return undefined
-    this.inFlight ??= this.connect(master).finally(() => {
-      this.inFlight = undefined
-    })
-    await Promise.race([this.inFlight, delay(RESULT_WAIT_MS)])
+  check(redis: RedisReport | undefined): RedisReport['lost'] {
+    const master = this.isStopped ? undefined : redis?.follows
+    if (master !== this.watch?.master) {
+      this.watch?.stop()
+      this.watch = master === undefined ? undefined : new MasterWatch(master, this.deps)
+    }
+    const lost = this.watch?.lost
     // If the replication link is up, Redis is alive and the refusal comes from something in between.
-    if (this.refused) return redis!.linkUp ? undefined : 'refuses'
-    return this.silentSince !== undefined && performance.now() - this.silentSince >= LOST_AFTER_MS
-      ? 'silent'
-      : undefined
+    return lost === 'refuses' && redis?.linkUp ? undefined : lost
   }
 
-  /** True if the last probe failed, so the control loop should poll faster. */
+  /** True if the probes fail, so the control loop should poll faster. */
   get isSuspect(): boolean {
-    return this.refused || this.silentSince !== undefined
+    return this.watch?.lost !== undefined
   }
 
-  private reset(): void {
-    this.refused = false
-    this.silentSince = undefined
+  stop(): void {
+    this.isStopped = true
+    this.check(undefined)
+  }
+}
+
+/** Pings and probes one master. */
+class MasterWatch {
+  readonly master: string
+  lost: RedisReport['lost']
+  private readonly deps: MasterLossDetectorDeps
+  private readonly timer: NodeJS.Timeout
+  private readonly probes = new Set<Socket>()
+  private connection: Redis | undefined
+  private isPinging = false
+  private isStopped = false
+  private connectedAt = Number.NEGATIVE_INFINITY
+  private heardAt = performance.now()
+  private probedAt = Number.NEGATIVE_INFINITY
+  private unansweredProbes = 0
+  private roundTripMs: number | undefined
+
+  constructor(master: string, deps: MasterLossDetectorDeps) {
+    this.master = master
+    this.deps = deps
+    this.timer = setInterval(() => this.tick(), PING_INTERVAL_MS).unref()
+    this.tick()
   }
 
-  private connect(master: string): Promise<void> {
-    const startedAt = performance.now()
-    return new Promise((resolve) => {
-      const local = this.localAddress === undefined ? {} : { localAddress: this.localAddress }
-      const socket = createConnection({ host: master, port: REDIS_PORT, ...local })
-      const finish = (outcome: 'accepts' | 'refuses' | 'silent') => {
-        socket.destroy()
-        clearTimeout(timer)
-        if (master === this.master) {
-          this.refused = outcome === 'refuses'
-          this.silentSince = outcome === 'silent' ? (this.silentSince ?? startedAt) : undefined
-        }
-        resolve()
-      }
-      const timer = setTimeout(() => finish('silent'), CONNECT_TIMEOUT_MS)
-      socket.once('connect', () => finish('accepts'))
-      socket.once('error', ({ code }: NodeJS.ErrnoException) =>
-        finish(code === 'ECONNREFUSED' || code === 'ECONNRESET' ? 'refuses' : 'silent'),
-      )
+  stop(): void {
+    this.isStopped = true
+    clearInterval(this.timer)
+    this.connection?.disconnect()
+    for (const socket of this.probes) socket.destroy()
+  }
+
+  private tick(): void {
+    if (!this.isPinging) void this.ping()
+    const now = performance.now()
+    const roundTripMs = this.roundTripMs ?? MAX_ROUND_TRIP_MS
+    // Half an interval absorbs timer jitter.
+    if (now - this.heardAt < SUSPECT_AFTER_MS - PING_INTERVAL_MS / 2 + roundTripMs) return
+    if (this.unansweredProbes >= LOST_AFTER_PROBES + Math.round(roundTripMs / PING_INTERVAL_MS))
+      this.setLost('silent')
+    if (this.lost && now - this.probedAt < LOST_PROBE_INTERVAL_MS) return
+    // A Redis with a full accept queue drops connects too, so every second probe goes to cts-auth.
+    this.probe(this.unansweredProbes % 2 === 0 ? REDIS_PORT : PEER_PORT)
+  }
+
+  private async ping(): Promise<void> {
+    this.isPinging = true
+    try {
+      this.connection ??= await this.connect()
+      const sentAt = performance.now()
+      await this.connection.ping()
+      this.recordRoundTrip(performance.now() - sentAt)
+      this.recordAnswer(undefined)
+    } catch {
+      // The probes find out why.
+    } finally {
+      this.isPinging = false
+    }
+  }
+
+  private async connect(): Promise<Redis> {
+    if (performance.now() - this.connectedAt < RECONNECT_INTERVAL_MS) throw new Error('too soon')
+    this.connectedAt = performance.now()
+    const redis = await this.deps.connect(this.master)
+    redis.once('end', () => {
+      this.connection = undefined
+      // A killed process closes its connections at once, which is the earliest sign of its loss.
+      if (!this.isStopped) this.probe(REDIS_PORT)
     })
+    if (this.isStopped) redis.disconnect()
+    return redis
+  }
+
+  private probe(port: number): void {
+    const { localAddress } = this.deps
+    const sentAt = performance.now()
+    this.probedAt = sentAt
+    this.unansweredProbes++
+    const socket = createConnection({ host: this.master, port, ...(localAddress ? { localAddress } : {}) })
+    this.probes.add(socket)
+    socket.once('close', () => this.probes.delete(socket))
+    socket.setTimeout(PROBE_TIMEOUT_MS, () => socket.destroy())
+    const onAnswer = (isRefused: boolean) => {
+      socket.destroy()
+      this.roundTripMs ??= Math.min(MAX_ROUND_TRIP_MS, performance.now() - sentAt)
+      if (port === REDIS_PORT) this.recordAnswer(isRefused ? 'refuses' : undefined)
+      // An answer from cts-auth's port proves only that the machine is up.
+      else this.recordAnswer(this.lost === 'refuses' ? 'refuses' : undefined)
+    }
+    socket.once('connect', () => onAnswer(false))
+    socket.on('error', ({ code }: NodeJS.ErrnoException) => {
+      if (code === 'ECONNREFUSED' || code === 'ECONNRESET') onAnswer(true)
+    })
+  }
+
+  /** A rise counts slowly, because a late ping mostly means a busy Redis, not a longer path. */
+  private recordRoundTrip(sampleMs: number): void {
+    const smoothed = this.roundTripMs ?? sampleMs
+    const risen = smoothed + ROUND_TRIP_GAIN * (sampleMs - smoothed)
+    this.roundTripMs = Math.min(MAX_ROUND_TRIP_MS, sampleMs, risen)
+  }
+
+  private recordAnswer(lost: 'refuses' | undefined): void {
+    this.heardAt = performance.now()
+    this.unansweredProbes = 0
+    this.setLost(lost)
+  }
+
+  private setLost(lost: RedisReport['lost']): void {
+    if (lost === this.lost || this.isStopped) return
+    this.lost = lost
+    const silentMs = lost === 'silent' ? Math.round(performance.now() - this.heardAt) : undefined
+    if (lost) this.deps.onLost(this.master, silentMs)
   }
 }

@@ -47,9 +47,17 @@ describe('a replica', () => {
     ],
     [
       'that follows the wrong master is left to the Sentinels at first',
-      view(healthy(A, { [B]: { redis: following(C) } })(B), { wrongMasterMs: 1000 }),
+      view(healthy(A, { [B]: { redis: following(C) }, [C]: { redis: undefined } })(B), {
+        wrongMasterMs: 1000,
+      }),
       NO_ACTION,
       { code: 'replica', facts: { server: C } },
+    ],
+    [
+      'that follows the demoted master of a switchover is repointed at once',
+      view(healthy(A, { [B]: { redis: following(C) } })(B)),
+      { do: 'follow', master: A },
+      'following',
     ],
     [
       'that keeps following the wrong master is repointed',
@@ -267,6 +275,10 @@ describe('a lost master', () => {
     how: 'refuses' | 'silent' | undefined,
     overrides: Parameters<typeof sentinel>[1] = {},
   ) => member(ip, { redis: lost(A, { lost: how }), sentinel: sentinel(A, overrides) })
+  /** A replica of a release that leaves the promotion to Sentinel. */
+  const released = (...args: Parameters<typeof detectedLoss>) => ({ ...detectedLoss(...args), protocol: 2 })
+  const withData = (ip: string, data: Parameters<typeof lost>[1]) =>
+    member(ip, { redis: lost(A, { lost: 'silent', ...data }), sentinel: sentinel(A) })
   const afterReset = { replicas: 0, masterDown: true }
   const promoted = member(B, {
     redis: asMaster({ replicas: [] }),
@@ -276,8 +288,34 @@ describe('a lost master', () => {
     [
       'is replaced by the first server once a majority has detected the loss',
       view([detectedLoss(B, 'refuses'), detectedLoss(C, 'refuses')], { away: [A] }),
-      { do: 'fail-over', from: A },
+      { do: 'take-over', epoch: 2 },
       { code: 'replacing-here', facts: { server: A, seenBy: [B, C] } },
+    ],
+    [
+      'is replaced by the replica with the higher offset, so that the other needs no full sync',
+      view([withData(C, { offset: 900 }), withData(B, { offset: 800 })], { away: [A] }),
+      { do: 'take-over', epoch: 2 },
+      'replacing-here',
+    ],
+    [
+      'is replaced by the replica with the newer heartbeat, whatever the offsets',
+      view([withData(C, { offset: 900 }), withData(B, { offset: 5, marker: 11 })], { away: [A] }),
+      NO_ACTION,
+      { code: 'replacing-there', facts: { server: A, by: B } },
+    ],
+    [
+      'is replaced through Sentinel if the other replica runs an earlier release',
+      view([detectedLoss(B, 'refuses'), released(C, 'refuses')], { away: [A] }),
+      { do: 'fail-over', from: A },
+      'replacing-here',
+    ],
+    [
+      'has the other replica follow although Redis still reports the silent link as up',
+      view([withData(C, { linkUp: true }), { ...promoted, sentinel: sentinel(B, { epoch: 2 }) }], {
+        away: [A],
+      }),
+      { do: 'follow', master: B },
+      'promoted',
     ],
     [
       'is not also replaced by the second server',
@@ -287,7 +325,7 @@ describe('a lost master', () => {
     ],
     [
       'is replaced by the second server if the first Sentinel is in TILT',
-      view([detectedLoss(C, 'silent'), detectedLoss(B, 'silent', { tilt: true })], { away: [A] }),
+      view([detectedLoss(C, 'silent'), released(B, 'silent', { tilt: true })], { away: [A] }),
       { do: 'fail-over', from: A },
       'replacing-here',
     ],
@@ -322,7 +360,7 @@ describe('a lost master', () => {
     ],
     [
       'is replaced by another server if the Sentinel enters TILT in mid-failover',
-      view([detectedLoss(C, 'refuses'), detectedLoss(B, 'refuses', { failover: true, tilt: true })], {
+      view([detectedLoss(C, 'refuses'), released(B, 'refuses', { failover: true, tilt: true })], {
         away: [A],
       }),
       { do: 'fail-over', from: A },

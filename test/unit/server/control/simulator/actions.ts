@@ -1,3 +1,4 @@
+import { collectReports, findHighestEpoch } from '../../../../../src/server/control/decide/cluster-facts.ts'
 import type { ControlAction, ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
 import { EMPTY, type ModelRedis, type StoreData } from './redis.ts'
 import { ModelSentinel } from './sentinel.ts'
@@ -48,6 +49,8 @@ export function planActionSteps(action: ControlAction): Step[] {
       return join(action.member)
     case 'promote':
       return promote(action.epoch)
+    case 'take-over':
+      return [...promote(action.epoch), ...once((s) => announce(s, action.epoch))]
     case 'promote-standalone':
       return once((s) => requireRedis(s).promote(s.world))
     case 'apply-settings':
@@ -76,10 +79,7 @@ export function planActionSteps(action: ControlAction): Step[] {
     case 'switch-over':
       return switchOver(action.to)
     case 'finish-switchover':
-      return once((s) => {
-        if (!s.sentinel) throw new Error('no Sentinel here')
-        s.sentinel.force(s.world)
-      })
+      return once((s, view) => announce(s, findHighestEpoch(collectReports(view)) + 1))
     case 'commit':
       return commit(action.order, action.generation)
     case 'adopt':
@@ -159,6 +159,13 @@ function promote(epoch: number): Step[] {
       return undefined
     },
   ]
+}
+
+/** The other Sentinels learn the new master through gossip. */
+function announce(server: ModelServer, epoch: number): void {
+  requireRedis(server)
+  if (!server.sentinel) throw new Error('no Sentinel here')
+  server.sentinel.receiveHello(server.ip, epoch)
 }
 
 function applySettings(server: ModelServer, minReplicas: 0 | 1): void {

@@ -144,10 +144,15 @@ export class ModelSentinel {
       peer.others.add(this.ip)
       this.currentEpoch = Math.max(this.currentEpoch, peer.currentEpoch)
       const epoch = peer.named === peer.master ? peer.epoch : peer.failover!.epoch
-      if (epoch <= this.epoch) continue
-      this.epoch = epoch
-      if (peer.named !== this.master) this.switchMaster(peer.named)
+      this.receiveHello(peer.named, epoch)
     }
+  }
+
+  receiveHello(master: string, epoch: number): void {
+    if (epoch <= this.epoch) return
+    this.epoch = epoch
+    this.currentEpoch = Math.max(this.currentEpoch, epoch)
+    if (master !== this.master) this.switchMaster(master)
   }
 
   private switchMaster(master: string): void {

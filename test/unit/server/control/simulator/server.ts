@@ -13,7 +13,7 @@ import type { ModelSentinel } from './sentinel.ts'
 import type { World } from './world.ts'
 
 /** See server/control/observe/master-loss-detector.ts. */
-const SILENT_MS = 600
+const SILENT_MS = 300
 
 /** A server's persistent state, which outlives its processes. */
 export interface Disk {
