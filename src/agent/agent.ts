@@ -21,6 +21,8 @@ export interface AgentOptions {
   readonly log: Logger
   /** VRF through which the servers are reached; the default VRF if omitted. */
   readonly vrf?: string
+  /** The source address of connections to the servers; chosen by the system if omitted. */
+  readonly localAddress?: string
   /** Overrides the ID from identity/machine-id.ts. */
   readonly machineId?: string
   readonly spoolCapBytes?: number

@@ -32,6 +32,22 @@ export interface FileOwner {
  * files of a killed writer are removed by a later call.
  */
 export function replaceFile(path: string, text: string | Uint8Array, mode = 0o644, owner?: FileOwner): void {
+  writeAndRename(path, text, mode, owner, fsyncSync)
+  syncDirectory(dirname(path))
+}
+
+/** Like replaceFile, but does not wait for the disk. For a file that means nothing after a reboot. */
+export function replaceStatusFile(path: string, text: string): void {
+  writeAndRename(path, text, 0o644, undefined, () => {})
+}
+
+function writeAndRename(
+  path: string,
+  text: string | Uint8Array,
+  mode: number,
+  owner: FileOwner | undefined,
+  sync: (fd: number) => void,
+): void {
   mkdirSync(dirname(path), { recursive: true })
   // The random name keeps concurrent writers apart. The global `crypto` loads lazily, whereas importing
   // node:crypto costs a tenth of the run time of every CLI command.
@@ -47,14 +63,13 @@ export function replaceFile(path: string, text: string | Uint8Array, mode = 0o64
       writeFileSync(fd, text)
       if (newOwner) fchownSync(fd, newOwner.uid, newOwner.gid)
       fchmodSync(fd, mode)
-      fsyncSync(fd)
+      sync(fd)
     })
     renameSync(tempPath, path)
   } catch (error) {
     rmSync(tempPath, { force: true })
     throw error
   }
-  syncDirectory(dirname(path))
   removeStaleTempFiles(path)
 }
 

@@ -1,12 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Batch } from '../../model/protocol/batch.ts'
+import { formatConnectionName } from '../../model/protocol/connection-name.ts'
 import { HEALTHY_PROBE_INTERVAL_MS } from '../../model/protocol/heartbeat-timing.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'
-import { createAgentDialer, probeTlsSupport, type RedisDialer } from '../../store/ingest/dial.ts'
+import { createAgentDialer, type DialOptions, probeTlsSupport } from '../../store/ingest/dial.ts'
 import {
   type DiscoveryAttempts,
   type MasterConnection,
-  MasterFinder,
   MasterNotFoundError,
 } from '../../store/ingest/master-discovery.ts'
 import {
@@ -22,7 +22,8 @@ import type { DeliveryListener, HeartbeatSource } from '../pipeline-interfaces.t
 import type { BatchOutbox } from '../spool/batch-outbox.ts'
 import { ThrottledLog } from '../throttled-log.ts'
 import { AckTracker } from './ack-tracker.ts'
-import { refreshCertificatePins } from './certificate-pin-refresh.ts'
+import { MAX_RETRY_DELAY_MS, MasterSearch, withJitter } from './master-search.ts'
+import { StallWatch } from './stall-watch.ts'
 import { PushStatusReporter } from './status-reporter.ts'
 
 /**
@@ -31,9 +32,6 @@ import { PushStatusReporter } from './status-reporter.ts'
  */
 const MAX_BATCHES_PER_PUSH = 64
 const MAX_BYTES_PER_PUSH = 256 * 1024
-/** The master search retries quickly at first, because a failover takes only a second or two. */
-const MIN_SEARCH_DELAY_MS = 40
-const MAX_SEARCH_DELAY_MS = 1000
 const MIN_HEARTBEAT_INTERVAL_MS = 100
 const TRIM_INTERVAL_MS = 1000
 /** Longest pause before retrying a master that throttles this agent. */
@@ -46,6 +44,7 @@ interface PusherOptions {
   readonly host: string
   readonly port: number
   readonly vrf?: string
+  readonly localAddress?: string
   readonly heartbeatMs: number
   readonly statusFile: string
   /** Shown in the status file. */
@@ -74,7 +73,9 @@ interface PusherDeps {
 export class Pusher {
   private readonly options: PusherOptions
   private readonly deps: PusherDeps
-  private readonly dial: RedisDialer
+  private readonly dialOptions: DialOptions
+  private readonly search: MasterSearch
+  private readonly stallWatch: StallWatch
   private readonly acks: AckTracker
   private readonly status: PushStatusReporter
   private readonly bugLog: ThrottledLog
@@ -90,7 +91,23 @@ export class Pusher {
     const { state, outbox } = deps
     this.options = options
     this.deps = deps
-    this.dial = createAgentDialer(state.certificates, options.port, options.vrf)
+    const { host, port, vrf, localAddress } = options
+    this.dialOptions = {
+      name: formatConnectionName(host, state.id),
+      ...(vrf === undefined ? {} : { vrf }),
+      ...(localAddress === undefined ? {} : { localAddress }),
+    }
+    this.search = new MasterSearch({
+      state,
+      port,
+      dial: createAgentDialer(state.certificates, port, this.dialOptions),
+      signal: this.abortController.signal,
+      onFailure: (error) => this.reportSearchFailure(error),
+    })
+    this.stallWatch = new StallWatch(
+      (ip) => this.search.finder.findSuccessor(ip),
+      this.abortController.signal,
+    )
     this.acks = new AckTracker(outbox.spool)
     this.status = new PushStatusReporter({ ...options, state, spool: outbox.spool, acks: this.acks })
     this.bugLog = new ThrottledLog(options.log)
@@ -104,6 +121,8 @@ export class Pusher {
     this.abortController.abort()
     this.deps.outbox.wake()
     await this.running
+    this.search.close()
+    this.status.flush()
   }
 
   private get isStopped(): boolean {
@@ -112,18 +131,22 @@ export class Pusher {
 
   private async run(): Promise<void> {
     while (!this.isStopped) {
-      const master = await this.findMaster()
+      const master = await this.search.find()
       if (!master) return
       const { ip, redis, secure } = master
       const session = new IngestSession(ip, redis, this.options.host, this.deps.state.id, secure)
+      const wake = () => this.deps.outbox.wake()
+      redis.once('end', wake)
       try {
         await this.handshake(session, master)
         await this.runSession(session, master)
       } catch (error) {
         if (this.isStopped) return
-        await this.sleep(this.reportSessionError(ip, error))
+        const delayMs = this.reportSessionError(ip, error)
+        if (delayMs > 0) await this.sleep(delayMs)
       } finally {
-        session.close()
+        redis.off('end', wake)
+        this.search.finder.release(master)
       }
     }
   }
@@ -142,93 +165,45 @@ export class Pusher {
     }
     this.logIfUnexpected(error)
     this.status.report('searching', `lost the connection to the master ${ip}: ${message}`, tried)
-    return error instanceof RestoreInProgressError ? MAX_SEARCH_DELAY_MS : MIN_SEARCH_DELAY_MS
+    return error instanceof RestoreInProgressError ? withJitter(MAX_RETRY_DELAY_MS) : 0
   }
 
-  /** Retries until a master is found. Returns undefined only when stopped. */
-  private async findMaster(): Promise<MasterConnection | undefined> {
-    const { state } = this.deps
-    let delayMs = MIN_SEARCH_DELAY_MS
-    let servers: readonly string[] = []
-    let finder: MasterFinder | undefined
-    try {
-      while (!this.isStopped) {
-        if (servers.join() !== state.servers.join()) {
-          finder?.close()
-          servers = state.servers
-          finder = this.createFinder()
-        }
-        try {
-          return await finder!.find()
-        } catch (error) {
-          this.logIfUnexpected(error)
-          const tried = error instanceof MasterNotFoundError ? error.tried : {}
-          this.status.report('searching', `no writable server: ${errorMessage(error)}`, tried)
-        }
-        const master = await this.findNewClusterMaster(servers)
-        if (master) return master
-        if (await refreshCertificatePins(servers, state, this.dial, this.options.port)) continue
-        await this.sleep(withJitter(delayMs))
-        delayMs = Math.min(MAX_SEARCH_DELAY_MS, delayMs * 1.2)
-      }
-    } finally {
-      finder?.close()
-    }
-    return undefined
-  }
-
-  /**
-   * Looks for a cluster that the configured servers have formed since this agent last learned its servers, in
-   * case the one it knows is gone. Only Sentinels are trusted, because every standalone server claims to be
-   * the master. An agent that is already in a cluster skips this, so that a failover is not delayed by a
-   * replaced server that is still in its configuration.
-   */
-  private async findNewClusterMaster(known: readonly string[]): Promise<MasterConnection | undefined> {
-    const { configuredServers: configured, isInCluster } = this.deps.state
-    if (isInCluster || configured.length < 2 || configured.every((server) => known.includes(server)))
-      return undefined
-    const finder = new MasterFinder(configured, this.options.port, this.dial)
-    try {
-      return await finder.find()
-    } catch (error) {
-      this.logIfUnexpected(error)
-      return undefined
-    } finally {
-      finder.close()
-    }
+  private reportSearchFailure(error: unknown): void {
+    this.logIfUnexpected(error)
+    const tried = error instanceof MasterNotFoundError ? error.tried : {}
+    const lost = this.status.current?.state === 'searching' ? this.status.current.tried : {}
+    this.status.report('searching', `no writable server: ${errorMessage(error)}`, { ...lost, ...tried })
   }
 
   /** Verifies the cluster and reconciles the spool. Nothing is sent unless this succeeds. */
   private async handshake(session: IngestSession, master: MasterConnection): Promise<void> {
     const { outbox, state, listener } = this.deps
     this.throttledUntil = undefined
-    const info = await session.hello(Date.now(), state.credentials())
+    const info = await this.stallWatch.waitForReply(session.hello(Date.now(), state.credentials()), master.ip)
     state.update(info)
     const { ready, needsFullSync, message } = outbox.spool.reconcile(info.lastAppliedSeq)
     if (!ready) throw new Error(message)
     this.acks.resetTo(info)
     if (needsFullSync) listener.requestFullSync()
-    this.status.reportConnected(master, master.tried)
+    // The search ends before a silent server's query fails, so its last failure is kept.
+    const { [master.ip]: _, ...earlier } = this.status.current?.tried ?? {}
+    this.status.reportConnected(master, { ...earlier, ...master.tried })
     listener.onAcknowledged(info.lastAppliedSeq, session.ip)
   }
 
   /** Sends heartbeats and batches. Returns when stopped, or to reconnect with TLS; throws on failure. */
   private async runSession(session: IngestSession, master: MasterConnection): Promise<void> {
     const { outbox, state, listener, heartbeat } = this.deps
-    const { port, vrf, heartbeatMs } = this.options
+    const { port, heartbeatMs } = this.options
     let nextHeartbeat = 0
     let lastHeartbeat = 0
-    let nextProbe = performance.now() + PROBE_INTERVAL_MS
+    // Spread out, because all agents start a session at the same time after a failover.
+    let nextProbe = performance.now() + withJitter(PROBE_INTERVAL_MS * (2 / 3))
     let nextTrim = performance.now() + TRIM_INTERVAL_MS
     let probedServers = state.servers.join()
-    let isClosed = false
     let canUpgradeToTls = false
-    void session.waitForClose().then(() => {
-      isClosed = true
-      outbox.wake()
-    })
     while (!this.isStopped && !canUpgradeToTls) {
-      if (isClosed) throw new Error('the connection was closed')
+      if (master.redis.status !== 'ready') throw new Error('the connection was closed')
       const now = performance.now()
       // The heartbeat goes first, because the store corrects batch times by the last reported clock.
       outbox.clock.detectStep()
@@ -237,7 +212,8 @@ export class Pusher {
         nextHeartbeat = now + heartbeatMs
         lastHeartbeat = now
         // An idle agent learns about server changes only from this response.
-        const info = await session.sendHeartbeat(Date.now(), heartbeat.getAgentInfo())
+        const request = session.sendHeartbeat(Date.now(), heartbeat.getAgentInfo())
+        const info = await this.stallWatch.waitForReply(request, master.ip)
         state.update(info)
         this.acks.record(info)
         if (this.throttledUntil !== undefined) this.status.recordResponse()
@@ -249,13 +225,17 @@ export class Pusher {
         void this.probeOtherServers(session.ip).then(async (allAgree) => {
           // A connection can last for months, and TLS may have become available since it was opened.
           if (!master.secure)
-            canUpgradeToTls ||= await probeTlsSupport(state.certificates, { host: master.ip, port }, vrf)
+            canUpgradeToTls ||= await probeTlsSupport(
+              state.certificates,
+              { host: master.ip, port },
+              this.dialOptions,
+            )
           else if (allAgree) nextProbe = now + HEALTHY_PROBE_INTERVAL_MS
         })
       }
       if (now >= nextTrim) {
         nextTrim = now + TRIM_INTERVAL_MS
-        if (this.acks.trim()) this.status.publish(this.status.current!)
+        if (this.acks.trim()) this.status.refreshSpoolSize()
       }
       if (this.throttledUntil !== undefined && now < this.throttledUntil) {
         await outbox.waitUntil(Math.min(this.throttledUntil, nextHeartbeat, nextTrim, nextProbe))
@@ -281,7 +261,8 @@ export class Pusher {
     this.replayed += resentCount
     this.highestSentSeq = Math.max(resentUpTo, batches.at(-1)!.seq)
     try {
-      const info = await session.push(outbox.clock.correctTimes(batches, outbox.spool), resentUpTo)
+      const request = session.push(outbox.clock.correctTimes(batches, outbox.spool), resentUpTo)
+      const info = await this.stallWatch.waitForReply(request, master.ip)
       // The store may have deferred some batches. Those do not count as sent, unless they were sent before.
       this.highestSentSeq = Math.max(resentUpTo, info.lastAppliedSeq)
       this.status.recordResponse()
@@ -310,19 +291,14 @@ export class Pusher {
     }
   }
 
-  /** Updates the status of the other servers. Returns true if all of them name this master. */
+  /** Updates the status of the other servers. Returns true if all of them follow this master. */
   private async probeOtherServers(masterIp: string): Promise<boolean> {
-    const { tried, agree } = await this.createFinder().checkOtherSentinels(masterIp)
+    const { tried, agree } = await this.search.finder.checkOtherServers(masterIp)
     const { current } = this.status
     // The list is replaced as a whole, so that servers that were removed disappear from the status.
     if (current?.state === 'connected' && current.master === masterIp && !this.isStopped)
       this.status.publish({ ...current, servers: this.deps.state.servers, tried })
     return agree
-  }
-
-  private createFinder(): MasterFinder {
-    const { state } = this.deps
-    return new MasterFinder(state.servers, this.options.port, this.dial, () => state.isInCluster)
   }
 
   private logIfUnexpected(error: unknown): void {
@@ -334,9 +310,6 @@ export class Pusher {
     await delay(ms, undefined, { signal: this.abortController.signal }).catch(() => {})
   }
 }
-
-/** Spreads out retries, so that the agents of a fabric do not all reconnect at the same instant. */
-const withJitter = (ms: number) => ms * (0.5 + Math.random())
 
 function toFailedAttempt(ip: string, error: unknown): DiscoveryAttempts {
   return { [ip]: { why: errorMessage(error), at: Date.now() } }

@@ -1,5 +1,5 @@
 import type { AgentStatusFile } from '../../model/protocol/local-api.ts'
-import { replaceFile } from '../../platform/files.ts'
+import { replaceStatusFile } from '../../platform/files.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { DiscoveryAttempts, MasterConnection } from '../../store/ingest/master-discovery.ts'
 import type { PersistentAgentState } from '../identity/agent-state.ts'
@@ -9,6 +9,9 @@ import type { AckTracker } from './ack-tracker.ts'
 
 /** An unchanged status is rewritten at most this often, to refresh the spool size. */
 const REFRESH_INTERVAL_MS = 2000
+
+/** A search reports every attempt. Those within this time share one write. */
+const WRITE_DELAY_MS = 250
 
 type ConnectionDetails = Pick<AgentStatusFile, 'master' | 'secure' | 'asks'>
 type ConnectionStatus = ConnectionDetails & Pick<AgentStatusFile, 'state' | 'sentence' | 'servers' | 'tried'>
@@ -30,6 +33,7 @@ export class PushStatusReporter {
   private stateSince: ClockAdjustedStartTime | undefined
   /** In milliseconds since the Unix epoch. */
   private lastResponseAt = 0
+  private writeTimer: NodeJS.Timeout | undefined
 
   constructor(deps: StatusReporterDeps) {
     this.deps = deps
@@ -65,11 +69,28 @@ export class PushStatusReporter {
     this.publish({ state, sentence: message, servers: deps.state.servers, tried, ...details })
   }
 
-  /** Writes the status file without logging or changing the `since` time. */
+  /** Updates the status file without logging or changing the `since` time. */
   publish(connection: ConnectionStatus): void {
+    const isFirst = this.current === undefined
+    this.current = connection
+    this.writeTimer ??= setTimeout(() => this.flush(), WRITE_DELAY_MS)
+    if (isFirst || connection.state !== 'searching') this.flush()
+  }
+
+  /** Updates the spool size in the status file, soon. */
+  refreshSpoolSize(): void {
+    if (this.deps.spool.count === 0) this.publish(this.current!)
+    else this.writeTimer ??= setTimeout(() => this.flush(), REFRESH_INTERVAL_MS)
+  }
+
+  /** Writes a pending update now. */
+  flush(): void {
+    if (this.writeTimer === undefined) return
+    clearTimeout(this.writeTimer)
+    this.writeTimer = undefined
+    const connection = this.current!
     const { statusFile, hasStats, state, spool, acks, log } = this.deps
     const fingerprint = connection.asks && state.secret.fingerprint
-    this.current = connection
     const status: AgentStatusFile = {
       pid: process.pid,
       updated: Date.now(),
@@ -86,7 +107,7 @@ export class PushStatusReporter {
       ...(spool.problem === undefined ? {} : { spoolProblem: spool.problem }),
     }
     try {
-      replaceFile(statusFile, `${JSON.stringify(status)}\n`)
+      replaceStatusFile(statusFile, `${JSON.stringify(status)}\n`)
     } catch (error) {
       // The status file is informational, so the agent keeps pushing even if the disk is full.
       log.debug(errorMessage(error))

@@ -1,9 +1,6 @@
 const MIN_HEARTBEAT_TIMEOUT_MS = 90_000
 
-/**
- * The interval at which a healthy agent probes the other servers and writes its status file. A TLS connection
- * costs the agent 7 ms (measured) and also loads the server.
- */
+/** The interval at which a healthy agent probes the other servers and writes its status file. */
 export const HEALTHY_PROBE_INTERVAL_MS = 60_000
 
 /**

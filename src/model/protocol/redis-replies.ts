@@ -37,12 +37,13 @@ export function parseStoreProtocolVersion([, , , , feature, , , declared]: LuaFu
   return resolveProtocolVersion(Number(declared), feature === 'push')
 }
 
-/** The reply to ROLE: the replica count of a master, or the master of a replica. */
+/** The reply to ROLE: the replica count of a master, or the master of a replica and its link state. */
 export const redisRoleReplySchema = z
   .tuple([safeNameSchema], z.unknown())
-  .transform(([role, follows, attached]) => ({
+  .transform(([role, follows, attached, linkState]) => ({
     role,
-    follows: typeof follows === 'string' ? follows : undefined,
+    follows: ipv4Schema.safeParse(follows).data,
+    isLinked: linkState === 'connected',
     replicas: Array.isArray(attached) ? attached.length : 0,
   }))
 

@@ -50,7 +50,7 @@ export function buildRedisAcl(secrets: ClusterSecrets, admin: string): string[] 
  * functions, which run with the caller's permissions (see store/lua/prelude.lua).
  */
 export function buildDefaultUserAcl({ prefix }: ClusterSecrets): string[] {
-  const rights = `reset on nopass resetchannels -@all +ping +wait +role +fcall +time +hget +hmget +hset +hdel +hkeys +hlen +incr +incrby +scard +sadd +srem +smembers +sismember +del +xadd %RW~${prefix}d:* %R~${prefix}c:*`
+  const rights = `reset on nopass resetchannels -@all +ping +wait +role +client|setname +fcall +time +hget +hmget +hset +hdel +hkeys +hlen +incr +incrby +scard +sadd +srem +smembers +sismember +del +xadd %RW~${prefix}d:* %R~${prefix}c:*`
   return rights.split(' ')
 }
 

@@ -80,6 +80,8 @@ const backlogBytes = (memory: number) => Math.max(2 ** 20, Math.min(256 * 2 ** 2
  */
 const REDIS_MAX_ARGUMENT_BYTES = 4 * 2 ** 20
 const MAX_QUERY_BUFFER_BYTES = 4 * REDIS_MAX_ARGUMENT_BYTES
+/** The kernel's default limit. When a whole fabric connects at once, each dropped SYN costs a second. */
+const ACCEPT_QUEUE_LENGTH = 4096
 /** Twice the longest agent heartbeat interval. */
 const REDIS_IDLE_SECONDS = 600
 
@@ -148,6 +150,7 @@ function formatRedisSettings(
     `proto-max-bulk-len ${REDIS_MAX_ARGUMENT_BYTES}`,
     `client-query-buffer-limit ${MAX_QUERY_BUFFER_BYTES}`,
     `timeout ${REDIS_IDLE_SECONDS}`,
+    `tcp-backlog ${ACCEPT_QUEUE_LENGTH}`,
     'tcp-keepalive 30',
     `maxmemory ${Math.floor(memory / 2) + clientMemoryBytes(memory)}`,
     `maxmemory-clients ${clientMemoryBytes(memory)}`,

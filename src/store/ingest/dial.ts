@@ -3,7 +3,7 @@ import type { Redis } from 'ioredis'
 import { REDIS_CERT_SUBJECT } from '../../model/cluster/connection-stats.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
-import { connectRedis, retryOnDisconnect } from '../client/connection.ts'
+import { connectRedis, RedisConnectError, retryOnDisconnect } from '../client/connection.ts'
 import { toTlsPort } from '../client/constants.ts'
 
 /** The server certificates that an agent has pinned. */
@@ -17,6 +17,18 @@ export interface ServerPinStore {
 export interface DialedConnection {
   readonly redis: Redis
   readonly secure: boolean
+  /** Returns false if the server's pin has changed since the handshake. */
+  readonly isTrusted?: () => boolean
+}
+
+/** How an agent reaches the servers. */
+export interface DialOptions {
+  /** The VRF that contains the servers; the default VRF if omitted. */
+  readonly vrf?: string
+  /** The source address; chosen by the system if omitted. */
+  readonly localAddress?: string
+  /** Identifies the agent to the rate limiter (model/protocol/connection-name.ts). */
+  readonly name?: string
 }
 
 export type RedisDialer = (endpoint: {
@@ -24,8 +36,14 @@ export type RedisDialer = (endpoint: {
   readonly port: number
 }) => Promise<DialedConnection>
 
-/** Timeouts for connecting and for each command during master discovery. */
-const DIAL_TIMEOUTS = { connectMs: 300, commandMs: 800 }
+/** Timeouts for connecting, which allows for one lost SYN, and for each command to a Sentinel. */
+const DIAL_TIMEOUTS = { connectMs: 1500, commandMs: 800 }
+/**
+ * The timeout of an agent's commands to Redis. It is long, because a reconnect would add a TLS handshake to
+ * the load of a server that is merely slow. Agents learn of a failover from the other servers instead.
+ */
+export const REDIS_COMMAND_TIMEOUT_MS = 5000
+const TLS_PORT_RETRY_MS = 100
 /** How long to skip TLS after its port has stopped responding altogether. */
 const TLS_BACKOFF_MS = 60_000
 /**
@@ -47,23 +65,40 @@ export const dialPlaintext: RedisDialer = async (endpoint) => ({
  * detected on the Redis port only, because during an upgrade Sentinel gains TLS earlier. When clear text is
  * refused, TLS is served on the standard port and the TLS port is closed.
  * @param redisPort the clear-text port of the servers' Redis
- * @param vrf the VRF that contains the servers; undefined for the default VRF
  */
 export function createAgentDialer(
   pins: ServerPinStore,
   redisPort: number,
-  vrf: string | undefined,
+  dialOptions: DialOptions = {},
   timeouts = DIAL_TIMEOUTS,
 ): RedisDialer {
-  const options = { ...timeouts, ...(vrf === undefined ? {} : { vrf }) }
+  const { name, ...route } = dialOptions
+  const buildOptions = (host: string, port: number) => {
+    const isRedis = port === redisPort || port === toTlsPort(redisPort)
+    const forRedis = { commandMs: REDIS_COMMAND_TIMEOUT_MS, ...(name === undefined ? {} : { name }) }
+    return { host, port, ...route, ...timeouts, ...(isRedis ? forRedis : {}) }
+  }
   const tlsBackoffUntil = new Map<string, number>()
   const tlsTimeoutCounts = new Map<string, number>()
   const connectTls = async (host: string, port: number): Promise<DialedConnection> => {
-    const verifyCertificate = (socket: TLSSocket) => pins.verifyOrPin(host, getSignerFingerprint(socket))
-    return { redis: await connectRedis({ host, port, verifyCertificate, ...options }), secure: true }
+    let fingerprint: string | undefined
+    const verifyCertificate = (socket: TLSSocket) => {
+      fingerprint = getSignerFingerprint(socket)
+      pins.verifyOrPin(host, fingerprint)
+    }
+    const isTrusted = () => {
+      try {
+        pins.verifyOrPin(host, fingerprint)
+        return true
+      } catch {
+        return false
+      }
+    }
+    const options = { ...buildOptions(host, port), verifyCertificate }
+    return { redis: await connectRedis(options), secure: true, isTrusted }
   }
   const connectPlaintext = async (host: string, port: number): Promise<DialedConnection> => {
-    const redis = await connectRedis({ host, port, ...options })
+    const redis = await connectRedis(buildOptions(host, port))
     try {
       // A TLS-only server accepts the connection, then closes it on the first command.
       await redis.ping()
@@ -83,7 +118,10 @@ export function createAgentDialer(
     // clear-text port instead cost 0.8 s in a fifth of all failovers (measured).
     const connectOnTlsPort = () => retryOnDisconnect(() => connectTls(host, toTlsPort(port)))
     const connectTlsOnPlainPort = () => connectTls(host, port)
-    if (pins.isPinned(host)) return fallBackIfRefused(connectOnTlsPort, connectTlsOnPlainPort)
+    if (pins.isPinned(host))
+      return fallBackIfRefused(connectOnTlsPort, () =>
+        raceWithRetry(connectTlsOnPlainPort(), connectOnTlsPort),
+      )
     const startedMs = performance.now()
     const shouldTryTls = port === redisPort && startedMs >= (tlsBackoffUntil.get(endpoint) ?? 0)
     try {
@@ -97,7 +135,11 @@ export function createAgentDialer(
         tlsBackoffUntil.set(endpoint, performance.now() + TLS_BACKOFF_MS)
       }
     }
-    return fallBackIfRefused(() => connectPlaintext(host, port), connectTlsOnPlainPort)
+    const connectTlsIfListening = (error: unknown) =>
+      error instanceof RedisConnectError && error.isNotRunning
+        ? Promise.reject(error)
+        : connectTlsOnPlainPort()
+    return fallBackIfRefused(() => connectPlaintext(host, port), connectTlsIfListening)
   }
 }
 
@@ -105,27 +147,52 @@ export function createAgentDialer(
 export async function probeTlsSupport(
   pins: ServerPinStore,
   endpoint: Parameters<RedisDialer>[0],
-  vrf: string | undefined,
+  options: DialOptions,
 ): Promise<boolean> {
-  const connection = await createAgentDialer(pins, endpoint.port, vrf)(endpoint).catch(() => undefined)
+  const connection = await createAgentDialer(pins, endpoint.port, options)(endpoint).catch(() => undefined)
   connection?.redis.disconnect()
   return connection?.secure === true
 }
 
 /**
- * Tries `fallback` only if `primary` failed quickly: a host that times out would time out again. If both
- * fail, rethrows the error of `primary`.
+ * Tries `fallback` only if `primary` failed quickly, because a host that times out would time out again, and
+ * without a reply from Redis, because a TLS handshake on a clear-text port hangs. If both fail, rethrows the
+ * error of `primary`.
  */
-async function fallBackIfRefused<T>(primary: () => Promise<T>, fallback: () => Promise<T>): Promise<T> {
+async function fallBackIfRefused<T>(
+  primary: () => Promise<T>,
+  fallback: (error: unknown) => Promise<T>,
+): Promise<T> {
   const startedMs = performance.now()
   try {
     return await primary()
   } catch (error) {
-    if (performance.now() - startedMs >= DIAL_TIMEOUTS.connectMs) throw error
-    return fallback().catch(() => {
+    const hasReplied = error instanceof RedisConnectError && error.hasReplied
+    if (hasReplied || performance.now() - startedMs >= DIAL_TIMEOUTS.connectMs) throw error
+    return fallback(error).catch(() => {
       throw error
     })
   }
+}
+
+/**
+ * Waits for a TLS handshake on the standard port, and retries the TLS port if that takes long. Redis may have
+ * started just after it refused the TLS port, and it never answers a handshake on its clear-text port.
+ */
+async function raceWithRetry(
+  handshake: Promise<DialedConnection>,
+  retry: () => Promise<DialedConnection>,
+): Promise<DialedConnection> {
+  const { promise: winner, resolve, reject } = Promise.withResolvers<DialedConnection>()
+  const offer = async (connection: DialedConnection) => {
+    resolve(connection)
+    if ((await winner.catch(() => undefined)) !== connection) connection.redis.disconnect()
+  }
+  const onRetryFailure = (error: unknown) =>
+    error instanceof RedisConnectError && error.hasReplied && reject(error)
+  handshake.then(offer, reject)
+  const timer = setTimeout(() => retry().then(offer, onRetryFailure), TLS_PORT_RETRY_MS)
+  return winner.finally(() => clearTimeout(timer))
 }
 
 /**

@@ -1,10 +1,10 @@
-import { setTimeout as delay } from 'node:timers/promises'
-import type { Redis } from 'ioredis'
-import { masterAddressReplySchema, redisRoleReplySchema } from '../../model/protocol/redis-replies.ts'
+import { masterAddressReplySchema } from '../../model/protocol/redis-replies.ts'
 import { validateWithSchema } from '../../model/schemas.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { SENTINEL_MASTER_NAME, SENTINEL_PORT } from '../client/constants.ts'
-import { type DialedConnection, dialPlaintext, type RedisDialer } from './dial.ts'
+import { type DialedConnection, dialPlaintext, REDIS_COMMAND_TIMEOUT_MS, type RedisDialer } from './dial.ts'
+import { RolePoller } from './role-poller.ts'
+import { ServerConnectionPool } from './server-connections.ts'
 
 /** The latest result per server address: a message without a period, and its time in ms since the epoch. */
 export type DiscoveryAttempts = Readonly<Record<string, { readonly why: string; readonly at: number }>>
@@ -28,45 +28,29 @@ class AttemptLog {
   }
 }
 
-export interface MasterConnection {
+export interface MasterConnection extends DialedConnection {
   readonly ip: string
-  readonly redis: Redis
-  /** True if connected over TLS with the server's pinned certificate. */
-  readonly secure: boolean
   /** Results for the other servers, for example that they are unreachable. */
   readonly tried: DiscoveryAttempts
 }
 
-/** The result of a ROLE query: a connection to the master, or the reason why the server is not the master. */
-interface RoleResult {
-  readonly master?: Omit<MasterConnection, 'tried'>
-  readonly why?: string
-  /** The master that a replica follows, if it is a known server. */
-  readonly follows?: string | undefined
-}
+/** A failover ends within this time, so the Sentinels are spared a connection from every agent meanwhile. */
+const ASK_SENTINELS_AFTER_MS = 1500
 
 /**
- * How long to wait for the master reported by the Sentinels before querying the other servers. A restarted
- * Redis accepts connections immediately but is silent while it loads. Waiting for it made 11 of 42 failovers
- * take 1.1 to 3.9 s instead of 0.35 s (measured).
- */
-const ROLE_REPLY_WAIT_MS = 100
-const INVALID_ROLE = 'sent an invalid ROLE reply'
-
-/**
- * Finds the master as an unauthenticated client: queries all Sentinels in parallel, connects to the server
- * that a majority reports, and confirms its role with ROLE. A single server without a Sentinel (HA off) is
- * the master. Connections are reused during a search and closed when it ends, because thousands of agents
- * search at once in a failover and must not keep idle connections.
+ * Finds the master as an unauthenticated client. It first asks every Redis for its role, and accepts a master
+ * that another server replicates from: the two are a majority. Otherwise it asks the Sentinels, and confirms
+ * their choice with ROLE. A single server without a Sentinel (HA off) is the master.
+ *
+ * TLS connections to the replicas stay open as standby connections, so that a failover needs no handshake.
  */
 export class MasterFinder {
-  private readonly servers: readonly string[]
+  readonly servers: readonly string[]
   private readonly port: number
-  private readonly dial: RedisDialer
   private readonly allowStandalone: () => boolean
-  private readonly connections = new Map<string, Promise<DialedConnection>>()
-  /** Unanswered ROLE queries by address. The next search picks them up. */
-  private readonly pendingRoleQueries = new Map<string, Promise<RoleResult>>()
+  private readonly pool: ServerConnectionPool
+  private readonly roles: RolePoller
+  private searchStartedAt: number | undefined
 
   /**
    * @param allowStandalone returns true to accept any server that claims to be the master while no Sentinel
@@ -82,102 +66,135 @@ export class MasterFinder {
     this.servers = servers
     this.allowStandalone = allowStandalone
     this.port = port
-    this.dial = dial
+    this.pool = new ServerConnectionPool(dial)
+    this.roles = new RolePoller(this.pool, port)
   }
 
-  /** Makes one attempt. Rejects with MasterNotFoundError. */
+  /** Makes one attempt. The caller owns the connection. Rejects with MasterNotFoundError. */
   async find(): Promise<MasterConnection> {
     const log = new AttemptLog()
-    const { ip, noSentinelAnswered } = await this.pollSentinels(log)
-    const candidate = ip ?? this.pickStandaloneCandidate(noSentinelAnswered)
-    const first = await this.queryRole(candidate, log, noSentinelAnswered)
-    // In a switchover, the previous master knows its successor before the Sentinels do.
-    const master =
-      first.master ??
-      (await this.queryRole(first.follows, log, noSentinelAnswered)).master ??
-      (noSentinelAnswered ? undefined : await this.findPromotedReplica(candidate))
-    if (!master) throw new MasterNotFoundError(log.attempts)
-    this.close(master.redis)
-    delete log.attempts[master.ip]
-    return { ...master, tried: log.attempts }
+    this.searchStartedAt ??= performance.now()
+    const candidates = this.listCandidates()
+    let ip = (await this.findConfirmedMaster(candidates)) ?? this.findUnconfirmedMaster()
+    if (ip === undefined && this.shouldAskSentinels()) ip = await this.findThroughSentinels(log)
+    else for (const server of candidates) this.logRole(server, log, ip !== undefined)
+    const connection = ip === undefined ? undefined : await this.pool.take(ip, this.port)
+    if (ip !== undefined) this.roles.reset()
+    if (ip === undefined || !connection) {
+      if (ip !== undefined) log.record(ip, `${ip}:${this.port} closed the connection`)
+      throw new MasterNotFoundError(log.attempts)
+    }
+    this.searchStartedAt = undefined
+    this.retainStandbys()
+    delete log.attempts[ip]
+    return { ...connection, ip, tried: log.attempts }
+  }
+
+  /** Takes back the connection of a finished session. The next search reuses it if it can. */
+  release(master: MasterConnection): void {
+    if (this.servers.includes(master.ip)) this.pool.release(master.ip, this.port, master)
+    else master.redis.disconnect()
+  }
+
+  /** Asks the other servers whether they have replaced this master. Never rejects. */
+  async findSuccessor(master: string): Promise<string | undefined> {
+    return this.findConfirmedMaster(this.servers.filter((server) => server !== master))
   }
 
   /**
-   * Queries the Sentinels of the other servers for status output, and reports whether all agree on this
-   * master. Never rejects, completes within 1.1 s, and leaves no connection open.
+   * Queries the other servers for status output, and reports whether all replicate from this master. This
+   * also reopens the standby connections, and keeps them from timing out. Never rejects.
    */
-  async checkOtherSentinels(
+  async checkOtherServers(
     master: string,
   ): Promise<{ readonly tried: DiscoveryAttempts; readonly agree: boolean }> {
     const log = new AttemptLog()
     const others = this.servers.filter((server) => server !== master)
-    const reportedMasters = await Promise.all(others.map((server) => this.querySentinel(server, log)))
-    this.close()
-    return { tried: log.attempts, agree: reportedMasters.every((ip) => ip === master) }
+    await this.roles.poll(others, undefined, REDIS_COMMAND_TIMEOUT_MS)
+    for (const server of others) this.logRole(server, log, false)
+    if (this.searchStartedAt === undefined) this.retainStandbys()
+    return { tried: log.attempts, agree: others.every((ip) => this.roles.getLatest(ip)?.follows === master) }
+  }
+
+  close(): void {
+    this.roles.reset()
+    this.pool.close()
+  }
+
+  private retainStandbys(): void {
+    this.pool.retain(this.servers.map((server) => `${server}:${this.port}`))
   }
 
   /**
-   * Finds a server that claims to be the master and has a replica. During a failover the Sentinels poll roles
-   * once a second, and report the dead master until then. Trusting the claim is safe: a write is only
-   * acknowledged once a replica has it, and a replica follows only one master.
+   * Returns the servers to ask. In a failover, dialing the lost master costs far more than asking on the two
+   * standby connections, so it is skipped unless a replica is still linked to it.
    */
-  private async findPromotedReplica(excluded: string | undefined): Promise<RoleResult['master']> {
-    const results = this.servers
-      .filter((server) => server !== excluded)
-      .map(async (server) => (await this.fetchRole(server, 1)).master)
-    const requireMaster = async (result: (typeof results)[number]) =>
-      (await result) ?? Promise.reject(new Error())
-    const first = await Promise.any(results.map(requireMaster)).catch(() => undefined)
-    for (const result of results) void result.then((other) => other !== first && other?.redis.disconnect())
-    return first
+  private listCandidates(): readonly string[] {
+    const connected = this.servers.filter((server) => this.pool.has(server, this.port))
+    if (connected.length < 2 || this.isSearchLong) return this.servers
+    return this.servers.filter((server) => connected.includes(server) || this.isFollowed(server, connected))
+  }
+
+  private isFollowed(ip: string, by: readonly string[]): boolean {
+    return by.some((other) => this.roles.get(other)?.follows === ip && this.roles.get(other)?.isLinked)
+  }
+
+  /** Returns the one of these servers that is a master and that another of them replicates from. */
+  private async findConfirmedMaster(servers: readonly string[]): Promise<string | undefined> {
+    if (servers.length < 2) return undefined
+    const pick = () =>
+      servers.find((ip) => this.roles.get(ip)?.role === 'master' && this.isFollowed(ip, servers))
+    await this.roles.poll(servers, () => pick() !== undefined)
+    return pick()
+  }
+
+  private get isSearchLong(): boolean {
+    return performance.now() - (this.searchStartedAt ?? 0) > ASK_SENTINELS_AFTER_MS
   }
 
   /**
-   * Queries the presumed master's role. A slow server is not queried twice: a later search uses its reply.
-   * @param waitForReply true if there is no other server to query
+   * Returns the only server that has replied, if it is a master with a replica and the search is long.
+   * Trusting it is safe: a write is only acknowledged once a replica has it, and a replica follows one master.
    */
-  private async queryRole(
-    ip: string | undefined,
-    log: AttemptLog,
-    waitForReply: boolean,
-  ): Promise<RoleResult> {
-    if (ip === undefined) return {}
-    const query = this.pendingRoleQueries.get(ip) ?? this.fetchRole(ip)
-    this.pendingRoleQueries.set(ip, query)
-    const timedOut = { why: `${ip}:${this.port} has not responded yet` }
-    const result = await (waitForReply
-      ? query
-      : Promise.race([query, delay(ROLE_REPLY_WAIT_MS, timedOut, { ref: false })]))
-    if (result !== timedOut) this.pendingRoleQueries.delete(ip)
-    if (result.why !== undefined) log.record(ip, result.why)
-    return result
+  private findUnconfirmedMaster(): string | undefined {
+    const [only, ...others] = this.servers.filter((server) => this.roles.get(server)?.role !== undefined)
+    const hasReplica = only !== undefined && (this.roles.get(only)?.replicas ?? 0) > 0
+    return hasReplica && others.length === 0 && this.servers.length > 1 && this.isSearchLong
+      ? only
+      : undefined
   }
 
-  /** @param minReplicas the number of replicas that a master must have to be accepted */
-  private async fetchRole(ip: string, minReplicas = 0): Promise<RoleResult> {
-    try {
-      const { redis, secure, reply } = await this.sendCommand(ip, this.port, 'ROLE')
-      const { role, follows, replicas } = validateWithSchema(redisRoleReplySchema, reply, INVALID_ROLE)
-      if (role === 'master' && replicas < minReplicas) return { why: 'has no replica' }
-      if (role === 'master') {
-        // The caller now owns this connection.
-        this.connections.delete(`${ip}:${this.port}`)
-        return { master: { ip, redis, secure } }
-      }
-      const why = `is a ${role === 'slave' ? 'replica' : role}, not the master`
-      return { why, follows: role === 'slave' && this.servers.includes(follows ?? '') ? follows : undefined }
-    } catch (error) {
-      return { why: errorMessage(error) }
+  /** False while the servers seem overloaded or in mid-failover, when more connections would only hurt. */
+  private shouldAskSentinels(): boolean {
+    const replies = this.servers.flatMap((server) => this.roles.get(server) ?? []).filter((r) => !r.isTimeout)
+    const hasMajority = 2 * replies.length > this.servers.length
+    if (this.isSearchLong && (hasMajority || replies.some(({ role }) => role === 'master'))) return true
+    return this.servers.length < 2 || (hasMajority && replies.every(({ role }) => role !== 'replica'))
+  }
+
+  private async findThroughSentinels(log: AttemptLog): Promise<string | undefined> {
+    const { ip, noSentinelAnswered } = await this.pollSentinels(log)
+    const candidate = ip ?? this.pickStandaloneCandidate(noSentinelAnswered)
+    const isMaster = async (server: string) => {
+      // Without Sentinels there is no other server to try, so wait for the reply.
+      await this.roles.poll([server], undefined, noSentinelAnswered ? REDIS_COMMAND_TIMEOUT_MS : undefined)
+      this.logRole(server, log, false)
+      return this.roles.get(server)?.role === 'master'
     }
+    if (candidate !== undefined && (await isMaster(candidate))) return candidate
+    // In a switchover, the previous master knows its successor before the Sentinels do.
+    const successor = this.servers.find((server) => server === this.roles.get(candidate ?? '')?.follows)
+    if (successor !== undefined && (await isMaster(successor))) return successor
+    // During a failover the Sentinels report the dead master for up to a second.
+    const hasReplica = (server: string) => (this.roles.get(server)?.replicas ?? 0) > 0
+    return noSentinelAnswered ? undefined : this.servers.find(hasReplica)
   }
 
-  /** @param keep a connection to leave open */
-  close(keep?: Redis): void {
-    for (const connecting of this.connections.values()) disconnect(connecting)
-    this.connections.clear()
-    for (const query of this.pendingRoleQueries.values())
-      void query.then(({ master }) => master?.redis !== keep && master?.redis.disconnect())
-    this.pendingRoleQueries.clear()
+  /** @param isFound true if the master is known, so that a server that is merely slower is not reported */
+  private logRole(ip: string, log: AttemptLog, isFound: boolean): void {
+    const reply = this.roles.getLatest(ip)
+    if (reply) log.record(ip, reply.why ?? 'no replica confirms it as the master')
+    else if (!isFound) log.record(ip, `${ip}:${this.port} has not responded yet`)
   }
 
   /** Picks the server to query when no Sentinel majority exists, at random if there are several. */
@@ -210,7 +227,7 @@ export class MasterFinder {
   private async querySentinel(server: string, log: AttemptLog): Promise<string | undefined> {
     const command = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', SENTINEL_MASTER_NAME] as const
     try {
-      const { reply } = await this.sendCommand(server, SENTINEL_PORT, ...command)
+      const reply = await this.pool.send(server, SENTINEL_PORT, ...command)
       const sentinel = `${server}:${SENTINEL_PORT}`
       if (!reply) throw new Error(`${sentinel} is not monitoring a master`)
       const invalid = `${sentinel} returned an invalid master address`
@@ -223,40 +240,4 @@ export class MasterFinder {
       return undefined
     }
   }
-
-  /**
-   * Keeps one connection per endpoint, even while it is still connecting, because the next search may start
-   * before this one has all its replies.
-   */
-  private async sendCommand(
-    server: string,
-    port: number,
-    ...[name, ...args]: [string, ...string[]]
-  ): Promise<DialedConnection & { reply: unknown }> {
-    const key = `${server}:${port}`
-    const connecting = this.connections.get(key) ?? this.dial({ host: server, port })
-    this.connections.set(key, connecting)
-    try {
-      const { redis, secure } = await connecting
-      const reply = await redis.call(name, ...args).catch((error: unknown) => {
-        const reason = errorMessage(error)
-        // Some errors already name the endpoint (store/client/connection.ts).
-        throw new Error(reason.startsWith(key) ? reason : `${key}: ${reason}`, { cause: error })
-      })
-      return { redis, secure, reply }
-    } catch (error) {
-      if (this.connections.get(key) === connecting) {
-        this.connections.delete(key)
-        disconnect(connecting)
-      }
-      throw error
-    }
-  }
-}
-
-function disconnect(connecting: Promise<DialedConnection>): void {
-  connecting.then(
-    ({ redis }) => redis.disconnect(),
-    () => {},
-  )
 }

@@ -6,6 +6,7 @@ import type { Batch } from '../../model/protocol/batch.ts'
 import { type LuaFunctionReply, parseStoreProtocolVersion } from '../../model/protocol/redis-replies.ts'
 import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
 import type { AgentReportedInfo } from '../../model/queries/store-reader.ts'
+import { MAX_REPLICA_LAG_S } from '../client/replication.ts'
 import {
   type ClusterInfo,
   parseClusterInfo,
@@ -49,8 +50,8 @@ export interface AgentCredentials {
   readonly token?: string | undefined
 }
 
-/** After this long without an acknowledgment the master may be partitioned, so the agent searches again. */
-const REPLICA_ACK_TIMEOUT_MS = 600
+/** After this long without an acknowledgment the master rejects writes too, so the agent searches again. */
+const REPLICA_ACK_TIMEOUT_MS = MAX_REPLICA_LAG_S * 1000
 
 /** A master whose memory is full prunes once a second. */
 const OUT_OF_MEMORY_RETRY_MS = 500
@@ -59,7 +60,7 @@ const MAX_RETRY_DELAY_MS = 60_000
 
 /**
  * One agent's session with one master. Any error other than BatchRejectedError, RetryLaterError and
- * HostnameConflictError ends the session: close it, find the master again, say hello, and resume from the
+ * HostnameConflictError ends the session: find the master again, say hello, and resume from the
  * last applied batch in the reply.
  */
 export class IngestSession {
@@ -141,16 +142,6 @@ export class IngestSession {
     // If the cluster has formed since the hello, later writes need a replica's acknowledgment.
     this.highAvailability ||= cluster.servers.length > 1
     return cluster
-  }
-
-  close(): void {
-    this.redis.disconnect()
-  }
-
-  /** Resolves when the connection has closed, for any reason. */
-  waitForClose(): Promise<void> {
-    if (this.redis.status === 'end') return Promise.resolve()
-    return new Promise((resolve) => this.redis.once('end', () => resolve()))
   }
 
   private buildPushCall(batches: readonly Batch[], resentUpTo: number): string[] {

@@ -37,7 +37,7 @@ test('a write that no replica has is not acknowledged, although a bare WAIT woul
   await writer!.call('FCALL', 'netq_hello', 0, 'sw1', 'aa', 'bb', 1)
   expect(await readFirstReply(a, 'WAIT 2 600')).toBe(':2')
   await expect(new IngestSession(a, agent!, 'sw2', 'aa').hello(Date.now())).rejects.toThrow(
-    `no replica of ${a} acknowledged the write within 600 ms`,
+    `no replica of ${a} acknowledged the write within 3000 ms`,
   )
   for (const redis of [writer, agent]) redis!.disconnect()
   for (const ip of [b, c]) await rig.resume(ip, 'redis')

@@ -38,10 +38,12 @@ const expectedPins = () =>
 const readPins = (paths: InstallPaths) =>
   readFileSync(paths.agentServers, 'utf8').trim().split('\n').sort().join('\n')
 
-/** Returns the ports that clients of the default user are connected to. */
+/** Returns the ports that clients of the default user are connected to, except the servers' pings. */
 async function portsUsed(name: string): Promise<string[]> {
   const list = String(await callAsAdmin(cluster.getServer(name), 'redis', 'CLIENT', 'LIST'))
-  const lines = list.split('\n').filter((line) => / user=default /.test(line))
+  const lines = list
+    .split('\n')
+    .filter((line) => / user=default /.test(line) && !/ name=master-probe /.test(line))
   return [...new Set(lines.map((line) => / laddr=\S+:(\d+) /.exec(line)?.[1] ?? ''))].filter(Boolean)
 }
 

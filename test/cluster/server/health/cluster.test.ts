@@ -217,7 +217,7 @@ test('the endpoints track the roles through a failover, and reveal no secrets', 
   await until('the old master is a replica', async () => (await statuses(first, ...paths)) === asReplica)
   expect((await metrics(first))('last_write_gap_seconds')).toBeUndefined()
   await until('the node sees that it is back', () =>
-    onNode(`not the master; its Sentinel reports ${newMaster!.address} as the master`),
+    onNode(`not the master; it replicates from ${newMaster!.address}`),
   )
   const secrets = cluster.servers.flatMap(listSecrets)
   expect(responses.length).toBeGreaterThan(50)

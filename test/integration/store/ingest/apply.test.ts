@@ -393,6 +393,7 @@ describe('an unauthenticated network client', () => {
     // Redis allows AUTH, HELLO, QUIT and RESET for everyone; they affect only the connection.
     expect([...allowed].sort()).toEqual([
       'auth',
+      'client|setname',
       'fcall',
       'hello',
       'ping',

@@ -247,19 +247,13 @@ test('a malformed row is reported and does not hide other rows', async () => {
 })
 
 describe('IngestSession', () => {
-  const open = async () =>
-    new IngestSession(
-      store.address,
-      await connect({ host: store.address, port: REDIS_PORT }),
-      `leaf${++hosts}`,
-      randomUUID(),
-    )
   const payloads = [put('a', 1), put('a', 2), put('a', 3)]
   const lastEntries = async (n: number) =>
     (await readLog(store.admin, keys.log)).slice(-n).map(({ seq, text, resent }) => ({ seq, text, resent }))
 
   async function runSession() {
-    const session = await open()
+    const redis = await connect({ host: store.address, port: REDIS_PORT })
+    const session = new IngestSession(store.address, redis, `leaf${++hosts}`, randomUUID())
     try {
       expect((await session.hello(Date.now())).lastAppliedSeq).toBe(0)
       expect((await session.push(buildBatches(payloads), 2)).lastAppliedSeq).toBe(3)
@@ -272,7 +266,7 @@ describe('IngestSession', () => {
         "batch 9 does not follow the store's last applied batch 4",
       )
     } finally {
-      session.close()
+      redis.disconnect()
     }
   }
 

@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../../src/store/client/constants.ts'
+import { dialPlaintext } from '../../../../src/store/ingest/dial.ts'
 import { MasterFinder } from '../../../../src/store/ingest/master-discovery.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { encodeReply, startFakeRedis } from '../../../support/fake-redis.ts'
@@ -49,22 +50,25 @@ test('finds the standalone server after HA was disabled, if standalone servers a
 })
 
 test('reports a proxy on the Redis or Sentinel port as another program', async () => {
-  const [a] = freshAddresses()
+  const [a, b] = freshAddresses()
   for (const port of [SENTINEL_PORT, REDIS_PORT])
     await startFakeRedis(a, port, 'HTTP/1.1 400 Bad Request\r\n\r\n')
   const reason = (port: number) =>
     `${a}:${port} sent a non-Redis reply: another program or a proxy is listening on that port`
   const found = new MasterFinder([a], REDIS_PORT).find()
   await expect(found).rejects.toThrow(reason(REDIS_PORT))
-  const { tried } = await new MasterFinder([a], REDIS_PORT).checkOtherSentinels('')
-  expect(tried[a]?.why).toBe(`Sentinel at ${reason(SENTINEL_PORT)}`)
+  const { tried } = await new MasterFinder([a], REDIS_PORT).checkOtherServers('')
+  expect(tried[a]?.why).toBe(reason(REDIS_PORT))
+  await expect(new MasterFinder([a, b], REDIS_PORT).find()).rejects.toThrow(
+    `Sentinel at ${reason(SENTINEL_PORT)}`,
+  )
 })
 
 test('names an unresponsive endpoint only once in the error', async () => {
   const [a] = freshAddresses()
-  await startFakeRedis(a, SENTINEL_PORT, '')
-  const { tried } = await new MasterFinder([a], REDIS_PORT).checkOtherSentinels('')
-  expect(tried[a]?.why).toBe(`Sentinel at ${a}:${SENTINEL_PORT} did not respond within 0.8 s`)
+  await startFakeRedis(a, REDIS_PORT, '')
+  const { tried } = await new MasterFinder([a], REDIS_PORT).checkOtherServers('')
+  expect(tried[a]?.why).toBe(`${a}:${REDIS_PORT} did not respond within 0.8 s`)
 })
 
 test('reports invalid Redis and Sentinel replies, and never connects to a hostname', async () => {
@@ -72,8 +76,8 @@ test('reports invalid Redis and Sentinel replies, and never connects to a hostna
   const finder = new MasterFinder([a, b, c], REDIS_PORT)
   await startFakeRedis(a, SENTINEL_PORT, encodeReply(['evil.example.net', '6379']))
   await startFakeRedis(b, SENTINEL_PORT, encodeReply(1))
-  const { tried: attempts, agree } = await finder.checkOtherSentinels(c)
-  expect(agree).toBe(false)
+  expect((await finder.checkOtherServers(c)).agree).toBe(false)
+  const { tried: attempts } = await finder.find().catch((error) => error)
   for (const server of [a, b])
     expect(attempts[server]?.why).toMatch(
       new RegExp(`^Sentinel at ${server}:${SENTINEL_PORT} returned an invalid master address \\(`),
@@ -100,4 +104,55 @@ test('finds a promoted replica while the reported master is unresponsive', async
   expect(redis.status).toBe('ready')
   redis.disconnect()
   await until('the pending connection is closed', () => loading.size === 0)
+})
+
+const replicaOf = (master: string, link = 'connected') => encodeReply(['slave', master, REDIS_PORT, link, 0])
+
+test('accepts the master that a replica follows without asking Sentinel, and not a stale one', async () => {
+  const [a, b, c] = freshAddresses()
+  await startFakeRedis(a, REDIS_PORT, encodeReply(['master', 0, [[b, String(REDIS_PORT), '0']]]))
+  await startFakeRedis(b, REDIS_PORT, encodeReply(['master', 0, []]))
+  await startFakeRedis(c, REDIS_PORT, replicaOf(b, 'connecting'), replicaOf(b))
+  const dialedPorts = new Set<number>()
+  const finder = new MasterFinder([a, b, c], REDIS_PORT, (endpoint) => {
+    dialedPorts.add(endpoint.port)
+    return dialPlaintext(endpoint)
+  })
+  onTestFinished(() => finder.close())
+  let found = ''
+  await until('a master is found', async () => {
+    const { ip, redis } = await finder.find()
+    redis.disconnect()
+    found = ip
+    return true
+  })
+  expect({ found, dialedPorts: [...dialedPorts] }).toEqual({ found: b, dialedPorts: [REDIS_PORT] })
+})
+
+test.each([
+  ['reuses its standby connections', true, 0],
+  ['drops a standby connection whose server is no longer trusted', false, 1],
+])('after a failover, %s', async (_, isTrusted, redials) => {
+  const [a, b, c] = freshAddresses()
+  const masterReply = encodeReply(['master', 0, []])
+  await startFakeRedis(a, REDIS_PORT, masterReply)
+  await startFakeRedis(b, REDIS_PORT, replicaOf(a), masterReply)
+  await startFakeRedis(c, REDIS_PORT, replicaOf(a), replicaOf(b))
+  const dialed: string[] = []
+  const finder = new MasterFinder([a, b, c], REDIS_PORT, async (endpoint) => {
+    const isStandby = endpoint.host === b && !dialed.includes(b)
+    dialed.push(endpoint.host)
+    return { ...(await dialPlaintext(endpoint)), secure: true, isTrusted: () => isTrusted || !isStandby }
+  })
+  onTestFinished(() => finder.close())
+  const waitForMaster = (expected: string) =>
+    until(`${expected} is found`, async () => {
+      const { ip, redis } = await finder.find()
+      redis.disconnect()
+      return ip === expected
+    })
+  await waitForMaster(a)
+  await until('the others name a successor', async () => (await finder.findSuccessor(a)) === b)
+  await waitForMaster(b)
+  expect(dialed.filter((host) => host !== a)).toHaveLength(2 + redials)
 })

@@ -1,0 +1,93 @@
+import { errorMessage } from '../../platform/log.ts'
+import type { DialedConnection, RedisDialer } from './dial.ts'
+
+/** A client's connections to the servers' Redis and Sentinel: one per endpoint, opened on demand. */
+export class ServerConnectionPool {
+  private readonly dial: RedisDialer
+  private readonly connections = new Map<string, Promise<DialedConnection>>()
+  private isClosed = false
+
+  constructor(dial: RedisDialer) {
+    this.dial = dial
+  }
+
+  /** True if a connection to this endpoint is open or being opened. */
+  has(host: string, port: number): boolean {
+    return this.connections.has(`${host}:${port}`)
+  }
+
+  /** Sends a command. A failure closes the connection, and its message names the endpoint. */
+  async send(host: string, port: number, name: string, ...args: string[]): Promise<unknown> {
+    const key = `${host}:${port}`
+    if (this.isClosed) throw new Error(`${key} was not contacted: the search has ended`)
+    const reused = this.connections.get(key)
+    const connecting = reused ?? this.dial({ host, port })
+    this.connections.set(key, connecting)
+    try {
+      const { redis } = await connecting
+      if (reused && redis.status !== 'ready') {
+        this.drop(key, connecting)
+        return await this.send(host, port, name, ...args)
+      }
+      return await redis.call(name, ...args).catch((error: unknown) => {
+        const reason = errorMessage(error)
+        // Some errors already name the endpoint (store/client/connection.ts).
+        throw new Error(reason.startsWith(key) ? reason : `${key}: ${reason}`, { cause: error })
+      })
+    } catch (error) {
+      this.drop(key, connecting)
+      throw error
+    }
+  }
+
+  /** Hands a connection over to the caller. Returns undefined if it has closed or is no longer trusted. */
+  async take(host: string, port: number): Promise<DialedConnection | undefined> {
+    const key = `${host}:${port}`
+    const connecting = this.connections.get(key)
+    this.connections.delete(key)
+    const connection = await connecting?.catch(() => undefined)
+    if (connection?.redis.status === 'ready' && connection.isTrusted?.() !== false) return connection
+    connection?.redis.disconnect()
+    return undefined
+  }
+
+  /** Takes a connection back for reuse, or closes it if it is busy or in clear text. */
+  release(host: string, port: number, connection: DialedConnection): void {
+    const key = `${host}:${port}`
+    const { redis, secure } = connection
+    const isIdle = redis.status === 'ready' && redis.commandQueue.length === 0
+    if (secure && isIdle && !this.isClosed && !this.connections.has(key))
+      this.connections.set(key, Promise.resolve(connection))
+    else redis.disconnect()
+  }
+
+  /**
+   * Keeps only the TLS connections to these endpoints (`<ip>:<port>`). Clear-text connections are cheap to
+   * reopen, and the server may offer TLS by then.
+   */
+  retain(endpoints: readonly string[]): void {
+    for (const [key, connecting] of this.connections) {
+      if (endpoints.includes(key))
+        connecting.then(
+          ({ secure }) => secure || this.drop(key, connecting),
+          () => {},
+        )
+      else this.drop(key, connecting)
+    }
+  }
+
+  /** Closes all connections, and opens no more. */
+  close(): void {
+    this.isClosed = true
+    this.retain([])
+  }
+
+  private drop(key: string, connecting: Promise<DialedConnection>): void {
+    if (this.connections.get(key) !== connecting) return
+    this.connections.delete(key)
+    connecting.then(
+      ({ redis }) => redis.disconnect(),
+      () => {},
+    )
+  }
+}
