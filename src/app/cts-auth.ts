@@ -74,6 +74,7 @@ import { createPeerServer } from '../server/peers/server.ts'
 import { loadOrCreateTlsIdentity } from '../server/pki/identity.ts'
 import { ensureHttpsCertificate, ensureRedisCertificate } from '../server/pki/service-certificates.ts'
 import { ConnectionLimiter } from '../server/ratelimit/connection-limiter.ts'
+import { EnrolledAgentCounter } from '../server/ratelimit/enrolled-agent-counter.ts'
 import { NftablesRateLimiter } from '../server/ratelimit/nftables-rate-limiter.ts'
 import { ThrottledClients } from '../server/ratelimit/throttled-clients.ts'
 import { AdminConnections } from '../server/redis/admin-connections.ts'
@@ -153,7 +154,18 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const observer = new ControlLoopObserver<ControlDecisionInput>()
   const members = () => [self, ...(state.desired?.order ?? [])]
   const connectionLimiter = new ConnectionLimiter(local, log)
-  const policer = new NftablesRateLimiter(paths, address, members, () => connectionLimiter.slowPrograms, log)
+  const agentCounter: EnrolledAgentCounter = new EnrolledAgentCounter({
+    openStore: async () => ({ redis: await local.redisWithLongTimeout(), prefix: executor.secrets.prefix }),
+    isThrottling: () => policer.policed.held.length > 0,
+  })
+  const policer = new NftablesRateLimiter({
+    paths,
+    address,
+    log,
+    members,
+    slowPrograms: () => connectionLimiter.slowPrograms,
+    countAgents: () => agentCounter.counts,
+  })
   const throttled = new ThrottledClients()
   const backups = new BackupMonitor(paths)
   const sessions = new SessionManager(() => controller.secrets.key)
@@ -290,6 +302,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   })
   startLoop(deps, 'connection limiter', () => connectionLimiter.poll())
   startLoop(deps, 'disk flush', (signal) => flusher.step(self, signal))
+  startLoop(deps, 'agent counter', () => agentCounter.poll())
   startLoop(deps, 'backup monitor', () => backups.poll())
   startLoop(deps, 'custom check sync', () => customChecks.poll())
   const policingLoop = new BackgroundLoop('policing', log, () => policer.poll())

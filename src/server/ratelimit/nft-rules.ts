@@ -22,6 +22,13 @@ export const STRICT_RATE_LIMIT_SECONDS = 5
 const CONNECTIONS_PER_SECOND = 40
 const CONNECTION_BURST = 100
 /**
+ * An address with at least this many enrolled agents, as behind NAT, gets that many times each limit for
+ * Redis and Sentinel. The highest factor admits as many handshakes as half a core can sign.
+ */
+export const SHARED_ADDRESS_FACTORS = [16, 4] as const
+/** Returns the name of the set that holds the addresses with this factor. */
+export const toSharedAddressSet = (factor: number): string => `shared_${factor}`
+/**
  * Per-address limit for the query ports. Queries are short, but a 27-byte TLS key update costs 9 us and a
  * 6-byte body chunk 1.4 us, so 4 MiB per second of either would saturate a thread.
  */
@@ -46,22 +53,37 @@ export const formatStorePorts = (...programs: readonly RedisProcess[]) =>
 
 const QUERY_PORTS = [CONSOLE_PLAIN_PORT, QUERY_HTTPS_PORT, HEALTH_PORT, CONSOLE_PORT]
 
-/** Builds the per-address chains: one for the store and two for the HTTP ports. */
-function buildAddressChains(): string[] {
-  const over = (set: string, rate: string) =>
+/** The sets that hold the state of each address's limits for the store. */
+const listMeterSets = (factor: number) =>
+  ['opened', 'much', 'sent', 'sent_when_late'].map((name) => `${name}_${factor}`)
+
+/** Builds the chain that limits an address's traffic to the store, with all limits times `factor`. */
+function buildStoreChain(factor: number): string {
+  const [opened, much, sent, sentWhenLate] = listMeterSets(factor)
+  const over = (set: string | undefined, rate: string) =>
     `update @${set} { ip saddr limit rate over ${rate} } update @held { ip saddr } drop`
-  const store = [
-    `tcp flags & (syn | ack) == syn ${over('opened', `${CONNECTIONS_PER_SECOND}/second burst ${CONNECTION_BURST} packets`)}`,
-    `update @much { ip saddr limit rate over ${HEAVY_SENDER_KIB_PER_SECOND} kbytes/second } update @busy { ip saddr }`,
-    over('sent', `${STORE_MIB_PER_SECOND} mbytes/second`),
-    `tcp dport @late ip saddr @busy ${over('sent_when_late', `${STRICT_KIB_PER_SECOND} kbytes/second`)}`,
+  const connections = `${factor * CONNECTIONS_PER_SECOND}/second burst ${factor * CONNECTION_BURST} packets`
+  const rules = [
+    `tcp flags & (syn | ack) == syn ${over(opened, connections)}`,
+    `update @${much} { ip saddr limit rate over ${factor * HEAVY_SENDER_KIB_PER_SECOND} kbytes/second } update @busy { ip saddr }`,
+    over(sent, `${factor * STORE_MIB_PER_SECOND} mbytes/second`),
+    `tcp dport @late ip saddr @busy ${over(sentWhenLate, `${factor * STRICT_KIB_PER_SECOND} kbytes/second`)}`,
   ]
+  return `chain police_${factor} { ${rules.join('; ')}; }`
+}
+
+/** Builds the per-address chains for the store and for the HTTP ports. */
+function buildAddressChains(): string[] {
+  const shared = SHARED_ADDRESS_FACTORS.map(
+    (factor) => `ip saddr @${toSharedAddressSet(factor)} goto police_${factor}`,
+  )
   // Not reported as throttled: a client that reads a large response quickly sends this many ACKs, and
   // tolerates losing some.
   const queryChain = (chain: string, kibibytes: number) =>
     `chain ${chain} { update @${chain} { ip saddr limit rate over ${kibibytes} kbytes/second } drop; }`
   return [
-    `chain police { ${store.join('; ')}; }`,
+    ...[...SHARED_ADDRESS_FACTORS, 1].map(buildStoreChain),
+    `chain police { ${shared.join('; ')}; goto police_1; }`,
     queryChain('asked', QUERY_KIB_PER_SECOND),
     queryChain('asked_cts_auth', CTS_AUTH_KIB_PER_SECOND),
   ]
@@ -115,9 +137,15 @@ export function buildNftRuleset(table: string, address: string | undefined, serv
     `chain ${name} { type filter hook ${name} priority -5; policy accept; ${statements.join('; ')}; }`
   const statements = [
     'flags owner',
-    'set exempt { type ipv4_addr; }',
+    ...['exempt', ...SHARED_ADDRESS_FACTORS.map(toSharedAddressSet)].map(
+      (name) => `set ${name} { type ipv4_addr; }`,
+    ),
     `set late { type inet_service; timeout ${STRICT_RATE_LIMIT_SECONDS}s; }`,
-    ...sets('ipv4_addr', ['opened', 'much', 'sent', 'sent_when_late', 'asked', 'asked_cts_auth'], 10),
+    ...sets(
+      'ipv4_addr',
+      [...[...SHARED_ADDRESS_FACTORS, 1].flatMap(listMeterSets), 'asked', 'asked_cts_auth'],
+      10,
+    ),
     ...sets('uid', ['user_sent', 'user_asked'], 10),
     ...sets('ipv4_addr', ['busy', 'held'], REPORT_PERIOD_SECONDS),
     ...sets('uid', ['user_held'], REPORT_PERIOD_SECONDS),

@@ -1,4 +1,5 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import { isIPv4 } from 'node:net'
 import {
   type ClientThrottlingStatus,
   MAX_THROTTLED_ADDRESSES,
@@ -11,8 +12,10 @@ import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import {
   buildNftRuleset,
   formatStorePorts,
+  SHARED_ADDRESS_FACTORS,
   STORE_RATE_LIMIT_TEXT,
   STRICT_RATE_LIMIT_SECONDS,
+  toSharedAddressSet,
 } from './nft-rules.ts'
 
 /** Interval for checking whether Redis and Sentinel respond slowly. */
@@ -25,46 +28,40 @@ const LOOPBACK = '127.0.0.1'
 /** Minimum time between log lines about newly throttled sources; an attacker may have many addresses. */
 const LOG_INTERVAL_MS = 10_000
 
+interface RateLimiterDeps {
+  readonly paths: InstallPaths
+  readonly address: string | undefined
+  readonly log: Logger
+  /** Returns the servers' addresses, which are exempt. */
+  members(): readonly string[]
+  /** Returns the programs that currently respond slowly (see ConnectionLimiter). */
+  slowPrograms(): readonly RedisProcess[]
+  /** Returns the number of enrolled agents by source address (see EnrolledAgentCounter). */
+  countAgents(): ReadonlyMap<string, number>
+}
+
 /**
  * Uses nftables to rate-limit each address's traffic to the local Redis and Sentinel, like control plane
  * policing on a switch. Neither limits a client's share of its time: 50 busy connections blocked all writes
  * for 15 s out of 15 (measured).
  */
 export class NftablesRateLimiter {
-  private readonly slowPrograms: () => readonly RedisProcess[]
-  private readonly paths: InstallPaths
-  private readonly address: string | undefined
-  private readonly exempt: () => readonly string[]
-  private readonly log: Logger
+  private readonly deps: RateLimiterDeps
   private readonly table: string
   private readonly program: string
   private nft: NftProcess | undefined
-  private exempted = ''
+  /** The elements last written to each static set. */
+  private readonly written = new Map<string, string>()
   private state: ClientThrottlingStatus = { held: [] }
   private held: readonly ThrottledSource[] = []
   private loggedAt = Number.NEGATIVE_INFINITY
   private listedAt = Number.NEGATIVE_INFINITY
   private strictAt = Number.NEGATIVE_INFINITY
 
-  /**
-   * @param members returns the servers' addresses, which are exempt
-   * @param slowPrograms returns the programs that currently respond slowly (see ConnectionLimiter)
-   */
-  constructor(
-    paths: InstallPaths,
-    address: string | undefined,
-    members: () => readonly string[],
-    slowPrograms: () => readonly RedisProcess[],
-    log: Logger,
-    program = 'nft',
-  ) {
-    this.paths = paths
-    this.slowPrograms = slowPrograms
-    this.address = address
+  constructor(deps: RateLimiterDeps, program = 'nft') {
+    this.deps = deps
     this.program = program
-    this.exempt = () => [LOOPBACK, ...members()]
-    this.log = log
-    this.table = address === undefined ? 'netq' : `netq_${address}`
+    this.table = deps.address === undefined ? 'netq' : `netq_${deps.address}`
   }
 
   /** The currently throttled addresses, or the reason why policing is off. */
@@ -78,7 +75,7 @@ export class NftablesRateLimiter {
    */
   async poll(): Promise<number> {
     try {
-      this.tightenLimits(this.slowPrograms())
+      this.tightenLimits(this.deps.slowPrograms())
       if (performance.now() - this.listedAt < LIST_INTERVAL_MS) return POLL_INTERVAL_MS
       this.listedAt = performance.now()
       const held = await this.readThrottled()
@@ -91,7 +88,7 @@ export class NftablesRateLimiter {
       const off = errorMessage(error)
       if (off !== this.state.off)
         // Not a warning: most containers lack the permission, which is normal.
-        this.log.info(`per-address rate limiting for Redis and Sentinel is disabled: ${off}`)
+        this.deps.log.info(`per-address rate limiting for Redis and Sentinel is disabled: ${off}`)
       this.state = { held: [], off }
       return RETRY_INTERVAL_MS
     }
@@ -117,30 +114,40 @@ export class NftablesRateLimiter {
     this.loggedAt = performance.now()
     const { name, limit } = first
     const subject = others.length === 0 ? name : `${name} and ${pluralize(others.length, 'other')}`
-    this.log.warning(`throttling ${subject}: traffic to Redis or Sentinel exceeds ${limit} per second`)
+    this.deps.log.warning(`throttling ${subject}: traffic to Redis or Sentinel exceeds ${limit} per second`)
   }
 
   private async readThrottled(): Promise<readonly ThrottledSource[]> {
     if (!this.nft?.running) {
       this.nft = new NftProcess(this.program)
-      const uid = readServiceAccount(this.paths)?.uid
-      this.nft.send(buildNftRuleset(this.table, this.address, uid === undefined ? '0' : `0, ${uid}`))
-      this.exempted = ''
+      const uid = readServiceAccount(this.deps.paths)?.uid
+      this.nft.send(buildNftRuleset(this.table, this.deps.address, uid === undefined ? '0' : `0, ${uid}`))
+      this.written.clear()
     }
-    const exempt = [...new Set(this.exempt())].join(', ')
-    if (exempt !== this.exempted)
-      this.nft.send(`flush set ip ${this.table} exempt; add element ip ${this.table} exempt { ${exempt} }`)
-    this.exempted = exempt
+    this.writeSet(this.nft, 'exempt', [LOOPBACK, ...this.deps.members()])
+    const counts = [...this.deps.countAgents()].filter(([ip]) => isIPv4(ip))
+    for (const factor of SHARED_ADDRESS_FACTORS) {
+      const shared = counts.filter(([, agents]) => agents >= factor).map(([ip]) => ip)
+      this.writeSet(this.nft, toSharedAddressSet(factor), shared)
+    }
     const addresses = (await this.listSet(this.nft, 'held')).map(String)
     const users = await this.listSet(this.nft, 'user_held')
     return [
       ...addresses.map((ip) => ({ ip, name: ip, limit: STORE_RATE_LIMIT_TEXT.perAddress })),
       ...users.map((uid) => ({
-        ip: this.address ?? LOOPBACK,
-        name: `local user ${readUserName(Number(uid), this.paths)}`,
+        ip: this.deps.address ?? LOOPBACK,
+        name: `local user ${readUserName(Number(uid), this.deps.paths)}`,
         limit: STORE_RATE_LIMIT_TEXT.perUser,
       })),
     ]
+  }
+
+  private writeSet(nft: NftProcess, set: string, addresses: readonly string[]): void {
+    const elements = [...new Set(addresses)].sort().join(', ')
+    if (elements === (this.written.get(set) ?? '')) return
+    const add = elements === '' ? '' : `; add element ip ${this.table} ${set} { ${elements} }`
+    nft.send(`flush set ip ${this.table} ${set}${add}`)
+    this.written.set(set, elements)
   }
 
   private async listSet(nft: NftProcess, set: string): Promise<readonly (string | number)[]> {

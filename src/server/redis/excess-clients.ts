@@ -3,6 +3,8 @@ export interface RedisClientInfo {
   readonly id: string
   /** Source address. */
   readonly ip: string
+  /** Chosen by the client; '' if it has none. */
+  readonly name: string
   readonly idleSeconds: number
   readonly bytes: number
 }
@@ -21,7 +23,13 @@ export function parseAnonymousClients(list: string): RedisClientInfo[] {
     const ip = address.slice(0, address.lastIndexOf(':'))
     if (ip === '') continue
     const [, id = ''] = /^id=(\d+) /.exec(line) ?? []
-    clients.push({ id, ip, idleSeconds: Number(field('idle')), bytes: Number(field('tot-mem')) })
+    clients.push({
+      id,
+      ip,
+      name: field('name'),
+      idleSeconds: Number(field('idle')),
+      bytes: Number(field('tot-mem')),
+    })
   }
   return clients
 }

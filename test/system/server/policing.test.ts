@@ -19,17 +19,25 @@ let policer: NftablesRateLimiter
 let logged: string[]
 let slowPrograms: RedisProcess[]
 const log = createLog('policing', 'info', (line) => logged.push(line))
+let agentCounts: Map<string, number>
+const createLimiter = (program?: string) =>
+  new NftablesRateLimiter(
+    {
+      paths: resolvePaths('/'),
+      address,
+      log,
+      members: () => [address],
+      slowPrograms: () => slowPrograms,
+      countAgents: () => agentCounts,
+    },
+    program,
+  )
 beforeEach(() => {
+  agentCounts = new Map()
   logged = []
   slowPrograms = []
   ;[address] = freshAddresses()
-  policer = new NftablesRateLimiter(
-    resolvePaths('/'),
-    address,
-    () => [address],
-    () => slowPrograms,
-    log,
-  )
+  policer = createLimiter()
 })
 afterEach(() => policer.stop())
 
@@ -63,6 +71,19 @@ test('throttles and logs an address that sends too much to the store, but exempt
     return policer.policed.held.join() === neighbour(99)
   })
   expect(logged.join('')).toContain(`throttling ${neighbour(99)}: traffic to Redis or Sentinel exceeds 2 MiB`)
+})
+
+test('an address that many enrolled agents share gets higher limits, but still has some', async () => {
+  agentCounts.set(neighbour(98), 20).set(neighbour(97), 4).set(neighbour(96), 3)
+  await policer.poll()
+  await send(neighbour(98), 12)
+  await send(neighbour(97), 12)
+  await send(neighbour(96), 3)
+  await until('two addresses are throttled', async () => {
+    await policer.poll()
+    return policer.policed.held.length >= 2
+  })
+  expect(policer.policed.held.toSorted()).toEqual([neighbour(96), neighbour(97)])
 })
 
 describe("a local user, who shares the server's address,", () => {
@@ -141,14 +162,7 @@ test('the rules disappear with the nft process', async () => {
 })
 
 test('logs once if nftables is unavailable, and retries later', async () => {
-  policer = new NftablesRateLimiter(
-    resolvePaths('/'),
-    address,
-    () => [address],
-    () => slowPrograms,
-    log,
-    '/nowhere/nft',
-  )
+  policer = createLimiter('/nowhere/nft')
   expect(await policer.poll()).toBeGreaterThan(60_000)
   await policer.poll()
   expect(policer.policed.off).toMatch(/ENOENT|nowhere/)
