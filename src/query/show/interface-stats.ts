@@ -99,9 +99,9 @@ async function showInterfaceStats({ hostname, args }: QueryParams, sources: Quer
   const usages = allUsages
     .filter((usage) => hostnames.has(usage.hostname) && matchesInterface(usage.interface))
     .sort((a, b) => naturalCompare(a.hostname, b.hostname) || naturalCompare(a.interface, b.interface))
-  // An interface without samples still exists if the link table has it.
-
-  const links = { table: linkTable, spec: linkTable.shows[0]! }
+  // An interface without samples still exists if the link table has it. Only its name counts, because
+  // the filter of `show interfaces` takes other arguments.
+  const links = { table: linkTable, spec: { ...linkTable.shows[0]!, filter: () => () => false } }
   const notFound = usages.length > 0 ? [] : await buildNotFoundWarnings(links, args, store, [...hostnames])
   const warnings = [
     ...buildReplicaWarnings(health, now),
