@@ -11,8 +11,10 @@ import { fullTable } from './full-table.ts'
 import { history } from './history.ts'
 import { ingest } from './ingest.ts'
 import { largeAnalysis } from './large-analysis.ts'
+import { largeFabric } from './large-fabric.ts'
 import { largeQueries } from './large-queries.ts'
 import { latency } from './latency.ts'
+import { reconnect } from './reconnect.ts'
 import { type Bench, type BenchOptions, BenchReport } from './report.ts'
 import { scale } from './scale.ts'
 import { tls } from './tls.ts'
@@ -26,6 +28,8 @@ const benches: Record<string, Bench> = {
   latency,
   scale,
   'large-queries': largeQueries,
+  reconnect,
+  'large-fabric': largeFabric,
   agent,
   'full-table': fullTable,
   cli,

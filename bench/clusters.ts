@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { openAdminConnection } from '../lab/cluster/admin-connection.ts'
 import { LabCluster } from '../lab/cluster/cluster.ts'
+import { enterNetworkNamespace } from '../lab/cluster/enter-namespace.ts'
 import {
   AGENTS_ADDRESS,
   createNamespacedCluster,
@@ -64,6 +65,16 @@ export async function withNamespacedCluster(
   })
 }
 
+/** Like withNamespacedCluster, and this process is on the agents' host meanwhile. */
+export function withClusterFromAgentHost(
+  run: (cluster: LabCluster, network: LabNetwork) => Promise<void>,
+): Promise<void> {
+  return withNamespacedCluster(async (cluster, network) => {
+    const leave = await enterNetworkNamespace(network.namespacePath(AGENTS_ADDRESS))
+    await run(cluster, network).finally(leave)
+  })
+}
+
 /** Waits until all servers show all servers as ok. */
 export function waitUntilHealthy(cluster: LabCluster, ms = 60_000): Promise<void> {
   return until(
@@ -103,8 +114,11 @@ export async function countFailovers(server: LabServer): Promise<number> {
   }
 }
 
-export async function withTempDirectory(run: (folder: string) => Promise<void>): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'bench-'))
+export async function withTempDirectory(
+  run: (folder: string) => Promise<void>,
+  parent = tmpdir(),
+): Promise<void> {
+  const folder = mkdtempSync(join(parent, 'bench-'))
   const remove = () => rmSync(folder, { recursive: true, force: true })
   process.once('exit', remove)
   try {

@@ -17,7 +17,7 @@ export function* generateLargeLeaves(count: number): Generator<readonly [hostnam
 }
 
 /** @param leaf the zero-based number of the leaf, out of `count` */
-function buildLargeLeaf(leaf: number, count: number): NodeTables {
+export function buildLargeLeaf(leaf: number, count: number): NodeTables {
   const build = (table: keyof typeof LARGE_LEAF_OBJECTS, toRow: (i: number) => Row): [string, Row[]] => [
     table,
     Array.from({ length: LARGE_LEAF_OBJECTS[table] }, (_, i) => toRow(i)),

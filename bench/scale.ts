@@ -5,15 +5,12 @@ import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
 import type { QueryRequest } from '../src/model/protocol/local-api.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
-import { type AgentGroup, withAgents } from './agents.ts'
-import { ADDRESSES, connectToStore, withFormedCluster } from './clusters.ts'
+import { type AgentGroup, sumReports, withFabric } from './agents.ts'
+import { connectToStore, withFormedCluster } from './clusters.ts'
 import { formatCpuUsage, readPid, readUsage, startCpuMeter } from './process-usage.ts'
 import { type Bench, type BenchReport, printProgress } from './report.ts'
 
-/** The default; an agent is Rotten after three missed heartbeats. */
-const HEARTBEAT_MS = 30_000
 const OBJECTS = 200
-const PROCESSES = 4
 /** 100,000 routes are about 50 MB. */
 const MAX_RESPONSE_BYTES = 2 ** 28
 const QUERY_TRIALS = 10
@@ -28,24 +25,24 @@ export const scale: Bench = {
       const master = await cluster.master()
       const replica = cluster.servers.find((server) => server !== master)!
       const { redis, keys } = await connectToStore(master)
-      const spec = {
-        hosts: Array.from({ length: count }, (_, i) => `leaf${i + 1}`),
-        folder: cluster.folder,
-        servers: ADDRESSES,
-        heartbeatMs: HEARTBEAT_MS,
-        profile: { kind: 'node' } as const,
-      }
       try {
         const empty = await readUsedMemory(redis)
         const startedAt = Date.now()
-        await withAgents(spec, PROCESSES, async (agents) => {
-          await until('every object is stored', () => sum(agents, 'acknowledged') >= count * OBJECTS, 180_000)
-          report.note(
-            `${count} agents, the real code in ${agents.length} processes; all ${count * OBJECTS} objects stored after ${((Date.now() - startedAt) / 1000).toFixed(0)} s`,
-          )
-          await measureLoad(agents, master, replica, minutes, report)
-          await measureQueries(cluster, replica, count, report)
-        })
+        await withFabric(
+          cluster,
+          { count, profile: { kind: 'node' }, sources: 'distinct' },
+          async (agents) => {
+            await until(
+              'every object is stored',
+              () => sumReports(agents, 'acknowledged') >= count * OBJECTS,
+              180_000,
+            )
+            const label = `${count} agents in ${agents.length} processes, all ${count * OBJECTS} objects stored`
+            report.target(label, (Date.now() - startedAt) / 1000, 60, 's')
+            await measureLoad(agents, master, replica, minutes, report)
+            await measureQueries(cluster, replica, count, report)
+          },
+        )
         const state = await measureKeys(redis, keys.state('*', '*'))
         const log = await measureKeys(redis, keys.log)
         const changes = await redis.xlen(keys.log)
@@ -60,9 +57,6 @@ export const scale: Bench = {
     })
   },
 }
-
-const sum = (agents: readonly AgentGroup[], what: 'acknowledged' | 'made') =>
-  agents.reduce((total, { report }) => total + report![what], 0)
 
 async function measureLoad(
   agents: readonly AgentGroup[],
@@ -82,13 +76,13 @@ async function measureLoad(
   }
   const used = startCpuMeter(pids)
   const agentCpu = startCpuMeter(new Map(agents.map(({ pid }, i) => [`process ${i + 1}`, pid])))
-  const [before, startedAt] = [sum(agents, 'acknowledged'), Date.now()]
+  const [before, startedAt] = [sumReports(agents, 'acknowledged'), Date.now()]
   for (const end = startedAt + minutes * 60_000; Date.now() < end; ) {
     await delay(Math.min(10_000, end - Date.now()))
-    const behind = sum(agents, 'made') - sum(agents, 'acknowledged')
+    const behind = sumReports(agents, 'made') - sumReports(agents, 'acknowledged')
     report.add('changes not acknowledged yet', '', behind)
   }
-  const rate = ((sum(agents, 'acknowledged') - before) * 1000) / (Date.now() - startedAt)
+  const rate = ((sumReports(agents, 'acknowledged') - before) * 1000) / (Date.now() - startedAt)
   report.note(
     `${rate.toFixed(0)} changes/s acknowledged over ${minutes} minutes; CPU: ${formatCpuUsage(used())}`,
   )

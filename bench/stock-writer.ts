@@ -5,6 +5,16 @@ import { Redis } from 'ioredis'
 const WRITES_PER_SECOND = 60
 /** Time allowed for writes in flight at the end. */
 const DRAIN_TIMEOUT_MS = 10_000
+/**
+ * With its defaults, ioredis waits for a silent master until TCP gives up. These options make it follow
+ * Sentinel's announcement, and skip the silent Sentinel quickly.
+ */
+const SILENT_MASTER_OPTIONS = {
+  failoverDetector: true,
+  connectTimeout: 300,
+  sentinelCommandTimeout: 300,
+  disconnectTimeout: 0,
+}
 
 /**
  * A typical application: numbered writes at a fixed rate through ioredis in Sentinel mode with its defaults.
@@ -16,13 +26,16 @@ export class StockWriter {
   readonly times: number[] = []
   private readonly name: string
   private readonly sentinels: { host: string; port: number }[]
+  private readonly isTuned: boolean
   private readonly timer: NodeJS.Timeout
   private readonly startedAt = Date.now()
   private redis: Redis
   private made = 0
   private inFlight = 0
 
-  constructor(name: string, sentinels: { host: string; port: number }[]) {
+  /** @param isTuned adds SILENT_MASTER_OPTIONS */
+  constructor(name: string, sentinels: { host: string; port: number }[], isTuned: boolean) {
+    this.isTuned = isTuned
     this.name = name
     this.sentinels = sentinels
     this.redis = this.connect()
@@ -50,7 +63,11 @@ export class StockWriter {
   }
 
   private connect(): Redis {
-    const redis = new Redis({ sentinels: this.sentinels, name: 'mymaster' })
+    const redis = new Redis({
+      sentinels: this.sentinels,
+      name: 'mymaster',
+      ...(this.isTuned && SILENT_MASTER_OPTIONS),
+    })
     // Errors surface as failed writes.
     redis.on('error', () => {})
     return redis

@@ -8,6 +8,8 @@ export type NodeProfile =
   | { readonly kind: 'flood'; readonly changesPerBatch: number }
   /** 200 objects in several tables; one interface changes per second. */
   | { readonly kind: 'node' }
+  /** An EVPN leaf of 18,000 objects in a fabric of this many; one interface changes per second. */
+  | { readonly kind: 'leaf'; readonly leaves: number }
 
 /** The flood pauses at this many unacknowledged changes, clamped to a range of batches. */
 const MAX_IN_FLIGHT_CHANGES = 10_000
@@ -23,7 +25,9 @@ export function createSyntheticSource(
   profile: NodeProfile,
   onRows: OnRows,
   countInFlight: () => number,
+  buildLeaf: (leaves: number) => ReadonlyMap<string, readonly Row[]>,
 ): RowSource {
+  if (profile.kind === 'leaf') return new NodeSource(onRows, () => buildLeaf(profile.leaves))
   return profile.kind === 'flood'
     ? new FloodSource(profile.changesPerBatch, onRows, countInFlight)
     : new NodeSource(onRows)
@@ -66,12 +70,15 @@ class FloodSource implements RowSource {
 
 class NodeSource implements RowSource {
   private readonly onRows: OnRows
+  private readonly buildTables: (() => ReadonlyMap<string, readonly Row[]>) | undefined
   private readonly mtus = Array.from({ length: OBJECTS.link }, () => 9216)
   private timer: NodeJS.Timeout | undefined
   private round = 0
 
-  constructor(onRows: OnRows) {
+  /** @param buildTables replaces the small tables, except the links */
+  constructor(onRows: OnRows, buildTables?: NodeSource['buildTables']) {
     this.onRows = onRows
+    this.buildTables = buildTables
   }
 
   start(): void {
@@ -84,7 +91,11 @@ class NodeSource implements RowSource {
   }
 
   readAll(): void {
-    for (const name of Object.keys(OBJECTS) as ObjectTable[]) this.read(name)
+    const tables = this.buildTables?.()
+    for (const name of Object.keys(OBJECTS) as ObjectTable[]) {
+      if (tables && name !== 'link') this.onRows(findTable(name)!, tables.get(name)!)
+      else this.read(name)
+    }
   }
 
   async stop(): Promise<void> {

@@ -167,6 +167,21 @@ export class LabNetwork {
     for (const other of this.hosts) if (other.address !== address) this.partition(address, other.address)
   }
 
+  /** Drops all packets from and to a host at once. Its link stays up, so no sender gets an error. */
+  silence(address: string): void {
+    ip('-n', this.namespace('bridge'), 'link', 'set', this.host(address).name, 'nomaster')
+  }
+
+  /** Undoes `silence`. */
+  reconnect(address: string): void {
+    ip('-n', this.namespace('bridge'), 'link', 'set', this.host(address).name, 'master', 'br0')
+  }
+
+  /** Returns the namespace of the bridge, and the name of a host's port on it. */
+  locatePort(address: string): { readonly namespace: string; readonly port: string } {
+    return { namespace: this.namespace('bridge'), port: this.host(address).name }
+  }
+
   /** Removes all cuts. */
   heal(): void {
     for (const cut of this.cuts.keys()) {

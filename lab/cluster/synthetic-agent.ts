@@ -47,6 +47,7 @@ export const SHORT_SEGMENTS = { spoolSegmentBytes: 4096 }
 /** Creates the real agent, including its spool, in this process and with a fake row source. */
 export function createLabAgent(
   node: Pick<SyntheticAgentOptions, 'host' | 'root' | 'servers' | 'logLevel' | 'spoolSegmentBytes'> &
+    Pick<AgentOptions, 'localAddress'> &
     Required<Pick<AgentOptions, 'heartbeatMs' | 'createSource' | 'observer'>>,
 ): Agent {
   const { host, root, servers, logLevel = 'error', heartbeatMs, createSource, observer } = node
@@ -62,6 +63,7 @@ export function createLabAgent(
     log,
     createSource,
     observer,
+    ...(node.localAddress === undefined ? {} : { localAddress: node.localAddress }),
   })
 }
 
