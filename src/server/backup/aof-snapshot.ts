@@ -2,9 +2,11 @@ import { closeSync, createWriteStream } from 'node:fs'
 import { type FileHandle, open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
+import { setTimeout as delay } from 'node:timers/promises'
 import { createGzip } from 'node:zlib'
 import type { Redis } from 'ioredis'
 import { commitTempFile, openUntrustedFile } from '../../platform/files.ts'
+import { isRewritingAfterSync } from '../../store/aof/flush.ts'
 import { AOF_DIRECTORY, parseAofManifest, readAofManifest } from '../../store/aof/format.ts'
 import { stripAofHoles } from '../../store/aof/repair.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
@@ -14,6 +16,9 @@ const MAX_OPEN_ATTEMPTS = 20
 const CHUNK_BYTES = 1 << 20
 /** Redis delays AOF writes by up to 2 s on a slow disk. */
 const FLUSH_TIMEOUT_MS = 5000
+/** Rewriting a gigabyte takes about 10 s. */
+const REWRITE_TIMEOUT_MS = 600_000
+const REWRITE_POLL_INTERVAL_MS = 200
 
 interface OpenFile {
   readonly handle: FileHandle
@@ -38,10 +43,19 @@ export class AofSnapshot {
    * @param dataDirectory Redis's `dir` setting
    */
   static async openWhenFlushed(redis: Redis, dataDirectory: string): Promise<AofSnapshot> {
-    for (const deadline = performance.now() + FLUSH_TIMEOUT_MS; ; ) {
+    const rewriteDeadline = performance.now() + REWRITE_TIMEOUT_MS
+    for (let deadline = performance.now() + FLUSH_TIMEOUT_MS; ; ) {
       const info = new RedisInfo(await redis.info('persistence'))
       if (info.text('aof_last_write_status') === 'err')
         throw new Error('Redis cannot write to disk, so its data cannot be copied: see cts-redis.log')
+      // Until that rewrite ends, the files hold the data from before the sync.
+      if (isRewritingAfterSync(info, join(dataDirectory, AOF_DIRECTORY))) {
+        if (performance.now() > rewriteDeadline)
+          throw new Error('Redis has not rewritten its append-only file after a full sync: see cts-redis.log')
+        await delay(REWRITE_POLL_INTERVAL_MS)
+        deadline = performance.now() + FLUSH_TIMEOUT_MS
+        continue
+      }
       let problem = `Redis has not flushed its writes to disk for ${FLUSH_TIMEOUT_MS / 1000} s`
       if (info.requireNumber('aof_buffer_length') === 0) {
         const expectedBytes = info.requireNumber('aof_current_size')
@@ -52,7 +66,7 @@ export class AofSnapshot {
         problem = `the append-only file has ${copy.bytes} bytes on disk, but Redis wrote ${expectedBytes}`
       }
       if (performance.now() > deadline) throw new Error(`${problem}: see cts-redis.log`)
-      await new Promise((resolve) => setTimeout(resolve, 10))
+      await delay(10)
     }
   }
 

@@ -76,10 +76,17 @@ function findObstacle(info: RedisInfo, position: ReplicationPosition, directory:
   if (info.number('loading') === 1 || !hasApplied(info, position)) return 'Redis has not received the data'
   if (info.requireNumber('aof_enabled') === 0 || info.text('aof_last_write_status') === 'err')
     return 'Redis cannot write its append-only file'
-  const isRewritingAfterSync =
-    info.requireNumber('aof_rewrite_scheduled') === 1 ||
-    (info.requireNumber('aof_rewrite_in_progress') === 1 && existsSync(join(directory, UNLISTED_INCREMENT)))
-  return isRewritingAfterSync ? 'Redis is rewriting its append-only file after a full sync' : undefined
+  return isRewritingAfterSync(info, directory)
+    ? 'Redis is rewriting its append-only file after a full sync'
+    : undefined
+}
+
+/** True while the manifest in `directory` still lists the files from before a full sync. */
+export function isRewritingAfterSync(info: RedisInfo, directory: string): boolean {
+  return (
+    info.number('aof_rewrite_scheduled') === 1 ||
+    (info.number('aof_rewrite_in_progress') === 1 && existsSync(join(directory, UNLISTED_INCREMENT)))
+  )
 }
 
 /** A promotion starts a new replication ID, which shares the previous one's writes up to an offset. */
