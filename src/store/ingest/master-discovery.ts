@@ -154,7 +154,7 @@ export class MasterFinder {
 
   /**
    * Returns the only server that has replied, if it is a master with a replica and the search is long.
-   * Trusting it is safe: a write is only acknowledged once a replica has it, and a replica follows one master.
+   * That is safe: a write is only acknowledged once a replica has it, and a replica follows one master.
    */
   private findUnconfirmedMaster(): string | undefined {
     const [only, ...others] = this.servers.filter((server) => this.roles.get(server)?.role !== undefined)

@@ -45,7 +45,7 @@ export class RolePoller {
     return reply && performance.now() - reply.at < REPLY_LIFETIME_MS ? reply.role : undefined
   }
 
-  /** Returns the latest result, however old. While a query is pending, only an earlier failure still counts. */
+  /** Returns the latest result, however old. While a query is pending, only an earlier failure counts. */
   getLatest(ip: string): ServerRole | undefined {
     const latest = this.replies.get(ip)?.role
     return this.pending.has(ip) && latest?.role !== undefined ? undefined : latest
