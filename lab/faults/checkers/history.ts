@@ -129,18 +129,19 @@ function readRows({ file }: ServerHistory, host: string, at: number): string {
   return formatRows(new Map([...readStateAt(file, host, TABLE, at)].map(([key, { row }]) => [key, row])))
 }
 
-/** True if the server claims complete history for the time range. */
-function covers({ file }: ServerHistory, { from, to }: HistoryRange): boolean {
+/** True if the server claims a host's complete history for the time range. A full disk prunes it. */
+function covers({ file }: ServerHistory, host: string, { from, to }: HistoryRange): boolean {
   const begin = file.metadata.readStartTime()
   return (
     begin !== undefined &&
     begin <= from &&
+    file.metadata.readRetentionStart(host)(TABLE) <= from &&
     !file.metadata.readGaps().some((gap) => gap.from < to && gap.until > from)
   )
 }
 
 function checkSample(history: ServerHistory, { host, at, rows }: StateSample): string[] {
-  if (!covers(history, { from: at, to: at }) || readRows(history, host, at) === rows) return []
+  if (!covers(history, host, { from: at, to: at }) || readRows(history, host, at) === rows) return []
   return [`the history of ${history.name} differs from the journal of ${host} at ${at}`]
 }
 
@@ -148,7 +149,7 @@ function compareServers(
   histories: readonly ServerHistory[],
   { host, at }: Omit<StateSample, 'rows'>,
 ): string[] {
-  const [first, ...others] = histories.filter((history) => covers(history, { from: at, to: at }))
+  const [first, ...others] = histories.filter((history) => covers(history, host, { from: at, to: at }))
   return others
     .filter((other) => readRows(other, host, at) !== readRows(first!, host, at))
     .map((other) => `the histories of ${first!.name} and ${other.name} differ in ${host} at ${at}`)
@@ -157,7 +158,7 @@ function compareServers(
 /** Checks that each change of the round is recorded exactly once. */
 function checkChanges(history: ServerHistory, applied: AppliedBatches, { from, to }: HistoryRange): string[] {
   const span = { from: Math.max(from, history.file.metadata.readStartTime() ?? to), to }
-  if (!covers(history, span)) return []
+  if (!covers(history, applied.host, span)) return []
   const found: string[] = []
   forEachTransition(history.file, applied.host, [TABLE], span, ({ at, key, before, after }) =>
     found.push(`${at} ${key} ${before} -> ${after}`),
