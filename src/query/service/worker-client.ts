@@ -23,7 +23,7 @@ const HEAP_HEADROOM_MIB = 2048
 const YOUNG_HEAP_MIB = 48
 /** An idle thread is replaced, to free the memory of a large query. A new thread uses 60 MB. */
 const IDLE_RESTART_MS = 60_000
-/** A streamed result that nobody reads to its end is released after this time. */
+/** A streamed result that no client reads to its end is released after this time. */
 const MAX_STREAM_MS = 600_000
 
 /**

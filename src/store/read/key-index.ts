@@ -13,7 +13,7 @@ const MIN_QUERIED_ROWS = 100
 const MIN_PREPARED_ROWS = 1000
 /** A table that changes during every attempt to verify its index is scanned instead. */
 const VERIFY_ATTEMPTS = 3
-/** Following the log is abandoned once it costs more than indexing anew, and at least this many changes. */
+/** Following the log is abandoned once it costs more than reindexing, and at least this many changes. */
 const MIN_BACKLOG_CHANGES = 100_000
 /** Background work runs for this long, and then pauses four times as long. */
 const [WORK_SLICE_MS, IDLE_TO_WORK_RATIO] = [100, 4]
