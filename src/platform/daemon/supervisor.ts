@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 import { listDirectory, readFileIfExists } from '../files.ts'
 import { BUNDLE_DIR } from '../install-location.ts'
 import type { InstallPaths } from '../paths.ts'
-import { isProcessAlive, type ProcessIdentity, parseProcStat } from '../process-identity.ts'
+import { isProcessAlive, isProcessExiting, type ProcessIdentity, parseProcStat } from '../process-identity.ts'
 import { getServiceDeclaration, type ServiceName, type ServiceSupervisor } from '../service-catalog.ts'
 import { createSystemdSupervisor, hasSystemd } from './systemd.ts'
 
@@ -79,7 +79,10 @@ export function createChildProcessSupervisor(
   }
 
   async function start(name: ServiceName): Promise<void> {
-    if (await findRunning(name)) return
+    const previous = await findRunning(name)
+    if (previous && !isProcessExiting(previous)) return
+    // A dying process keeps its ports until its last thread is gone.
+    while (previous && isProcessAlive(previous)) await new Promise((resolve) => setTimeout(resolve, 10))
     const [argv, logPath] = [toArgv(name), paths.logs[name]]
     mkdirSync(dirname(logPath), { recursive: true })
     const logFd = openSync(logPath, 'a', 0o640)

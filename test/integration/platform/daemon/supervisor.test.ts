@@ -10,6 +10,7 @@ import {
   type ServiceSupervisor,
 } from '../../../../src/platform/daemon/supervisor.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
+import { isProcessAlive } from '../../../../src/platform/process-identity.ts'
 import { until } from '../../../support/until.ts'
 
 let root = ''
@@ -65,5 +66,17 @@ it('finds a service that was restarted while another supervisor waited for it to
     await stopped
     expect(await after()).toBe(started)
     expect(findProcessesUnder(root)).toEqual([started])
+  }
+})
+
+it('starts a service whose killed process has not finished exiting', async () => {
+  const supervisor = createTestSupervisor()
+  await supervisor.start('redis')
+  for (let times = 0; times < 10; times++) {
+    const killed = await supervisor.running('redis')
+    process.kill(killed!.pid, 'SIGKILL')
+    await supervisor.start('redis')
+    expect(isProcessAlive(killed!)).toBe(false)
+    expect(await supervisor.running('redis')).toBeDefined()
   }
 })
