@@ -90,16 +90,20 @@ export async function runSqlInSandbox(
     while (child.exitCode !== null || child.signalCode !== null) await receive()
     const text = `${JSON.stringify([view, rows] satisfies SqlRowBatch)}\n`
     if (text.length <= MAX_BATCH_CHARS || rows.length === 1) return send(text)
-    await sendBatch(view, rows.slice(0, rows.length >> 1))
-    await sendBatch(view, rows.slice(rows.length >> 1))
+    await sendInBatches(
+      view,
+      rows,
+      Math.max(1, Math.floor((rows.length * MAX_BATCH_CHARS) / text.length / 2)),
+    )
+  }
+  const sendInBatches = async (view: string, rows: SqlRowBatch[1], batchRows: number) => {
+    for (let offset = 0; offset < rows.length; offset += batchRows)
+      await sendBatch(view, rows.slice(offset, offset + batchRows))
   }
   try {
     await send(`${JSON.stringify(query)}\n`)
     const { reads = {}, compares = false } = await receive()
-    await load(reads, async (view, rows) => {
-      for (let offset = 0; offset < rows.length; offset += ROWS_PER_BATCH)
-        await sendBatch(view, rows.slice(offset, offset + ROWS_PER_BATCH))
-    })
+    await load(reads, (view, rows) => sendInBatches(view, rows, ROWS_PER_BATCH))
     await send('\n')
     const { columns = [], declared = [] } = await receive()
     const rows: (readonly SqlValue[])[] = []

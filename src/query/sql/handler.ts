@@ -38,12 +38,12 @@ export const sqlHandler = defineQuery(builtinQueries.query, SQL_SCHEMA, async (p
     warnings.push(queryWarnings.create('read-as-netql', { sql: excerpt }))
     return runSql(sql)
   })
-  const { health, unreadable, isTruncated } = loadSummary!
+  const { health, unreadable } = loadSummary!
   warnings.push(...loadSummary!.warnings)
   if (result.isTruncated) warnings.push(queryWarnings.create('query-cut', { rows: result.rows.length }))
   if (params.args.csv === true) return { text: formatCsv(result), warnings }
   const columns = describeColumns(result)
-  const resultTable = buildSqlTable(result, columns, isTruncated)
+  const resultTable = buildSqlTable(result, columns)
   const rendered = renderResultTable(resultTable, params, warnings, { health, at, unreadable })
   return 'json' in rendered ? { ...rendered, json: { columns, ...rendered.json } } : rendered
 })
@@ -64,12 +64,11 @@ function describeColumns({ columns, declaredTypes, rows }: SqlResult): SqlColumn
 function buildSqlTable(
   { columns: headers, rows, isTruncated }: SqlResult,
   columns: readonly SqlColumn[],
-  hasMissingRows: boolean,
 ): ResultTable {
   return {
     name: 'query',
     count: rows.length,
-    isTruncated: isTruncated || hasMissingRows,
+    isTruncated,
     headers,
     cells: () => rows.map((row) => row.map(formatCell)),
     records: () =>

@@ -33,19 +33,11 @@ import {
   sqlViews,
 } from './views.ts'
 
-/**
- * The selected values of one table of one host; all fields of 100,000 routes have 10 million characters. A
- * host can push a quarter of a gigabyte, which would make the query fail for all hosts.
- */
-const MAX_HOST_CHARS = 64 * 2 ** 20
-
 /** Describes the data that was loaded for a SQL query. */
 export interface SqlLoadSummary {
   readonly warnings: readonly QueryWarning[]
   readonly health: StoreHealth
   readonly unreadable: readonly UnreadableTable[]
-  /** True if a host was omitted because of the size limit. */
-  readonly isTruncated: boolean
   /** The hosts whose rows or changes were read. */
   readonly hosts: readonly string[]
 }
@@ -93,10 +85,10 @@ export class SqlViewLoader {
     const collectionWarnings = buildCollectionWarnings(agents, health, this.at, tables, unreadable)
     const warnings = [...hostWarnings, ...collectionWarnings, ...this.rangeWarnings, ...this.missing.warnings]
     const hosts = [...hostnames, ...this.changeHosts]
-    return { warnings, health, unreadable, isTruncated: this.missing.isTruncated, hosts }
+    return { warnings, health, unreadable, hosts }
   }
 
-  /** Streams rows one host at a time, so that an oversized host is omitted whole. */
+  /** Streams rows page by page. If they exceed the engine's memory, the query fails rather than omit any. */
   private async loadState(
     { name, table }: SqlView,
     fields: readonly string[],
@@ -106,26 +98,9 @@ export class SqlViewLoader {
   ): Promise<void> {
     const project = createRowProjector(fields)
     const options = { isWanted: isKeyWanted, onMissing: this.missing.record, ignoresKeys: true } as const
-    let host = { hostname: '', rows: [] as unknown[][], chars: 0 }
-    const flush = async () =>
-      host.chars > MAX_HOST_CHARS ? this.missing.record(host.hostname, 'no-room') : sendRows(name, host.rows)
-    for await (const page of this.sources.store.scan(
-      [table!.name],
-      hostnames.filter(isHostWanted),
-      options,
-    )) {
-      if (page.hostname !== host.hostname) {
-        await flush()
-        host = { hostname: page.hostname, rows: [], chars: 0 }
-      }
-      for (const stored of page.rows) {
-        if (host.chars > MAX_HOST_CHARS || !isRowWanted(stored.row)) continue
-        const values = project(stored)
-        host.chars += countChars(values)
-        host.rows.push(values)
-      }
-    }
-    await flush()
+    const pages = this.sources.store.scan([table!.name], hostnames.filter(isHostWanted), options)
+    for await (const { rows } of pages)
+      await sendRows(name, rows.filter(({ row }) => isRowWanted(row)).map(project))
   }
 
   /** Streams changes one host and table at a time, because there can be very many. */
@@ -195,13 +170,6 @@ function createRowSelector(sql: string, { name, fields, table }: SqlView): RowSe
     isKeyWanted: keyParts.length > 0 ? isKeyWanted : undefined,
     isRowWanted: (row) => onRow.every(({ field, mayMatch }) => mayMatch(row[field] ?? null)),
   }
-}
-
-function countChars(value: unknown): number {
-  if (typeof value === 'string') return value.length + 1
-  let chars = 1
-  if (Array.isArray(value)) for (const item of value) chars += countChars(item)
-  return chars
 }
 
 /** Formats a timestamp for SQLite's date functions. Returns null if it is unset or out of range. */

@@ -74,7 +74,7 @@ async function runTestQuery(
     summary = await new SqlViewLoader({ args: {} }, sources, snapshot.at).load(sql, reads, put)
   }
   const result = await runSqlInSandbox({ sql, views: customCheckFieldsByView }, load, { ...LIMITS, seconds })
-  if (result.isTruncated || summary.isTruncated) return { unknownReason: 'query exceeded the row limit' }
+  if (result.isTruncated) return { unknownReason: 'query exceeded the row limit' }
   const historyWarning = summary.warnings.find(({ code }) => HISTORY_GAP_CODES.includes(code))
   const historyProblem = historyWarning && queryWarnings.format(historyWarning)
   const unknownHost = snapshot.hostnames.find((hostname) => snapshot.explainUnknown(tables, hostname))

@@ -125,14 +125,12 @@ it('reads only the hosts and keys that the SQL selects', async () => {
   expect(pages.flatMap(({ rows }) => rows)).toHaveLength(1)
 })
 
-it('omits an oversized host from SQL with a warning, and only if its large values are needed', async () => {
+it('aggregates a host with more than 64 MiB of selected values in SQL', async () => {
   const reason = 'x'.repeat(2 ** 20)
   const reader = buildReader({ leaf01: { bgp: buildRows(65, (i) => ({ peerName: `p${i}`, reason })) } })
-  expect(await run('query', { sql: 'select hostname, reason from bgp' }, reader)).toMatchObject({
-    ...{ truncatedResult: true, notes: [{ code: 'no-room' }] },
-    query: [{ hostname: 'leaf02' }, { hostname: 'leaf03' }],
-  })
-  expect((await run('query', { sql: 'select count(*) as n from bgp' }, reader)).query).toEqual([{ n: 67 }])
+  const sql = 'select count(*) as n, sum(length(reason)) as chars from bgp'
+  const { query, truncatedResult, notes } = await run('query', { sql }, reader)
+  expect([query, truncatedResult, notes]).toEqual([[{ n: 67, chars: 65 * 2 ** 20 }], false, undefined])
 })
 
 it('looks up a prefix in the history without parsing the other routes', async () => {
