@@ -128,6 +128,8 @@ export class KeyIndex {
           if (!changedKeys.has(key)) index.put(key, parseStoredRowText(text).row)
         if (!index.isUsable) break
       }
+      // The scan may include changes that the follower has not read, and it would miss a resync undoing them.
+      await this.catchUp(handle)
       entry.changedKeys = undefined
     }
     const built = scan().catch((error: unknown) => {

@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import type { QueryRequest } from '../../../../src/model/protocol/local-api.ts'
 import { READER_USER } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
@@ -10,6 +10,7 @@ import { formatRowKey, type Row } from '../../../../src/tables/core/table.ts'
 import { findTable } from '../../../../src/tables/index.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
 import { startStore } from '../../../support/redis.ts'
+import { until } from '../../../support/until.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let handle: StoreHandle
@@ -216,6 +217,28 @@ test.each([
   await push(host, [`D\troute\t${toKey('route', buildRoute(1))}`, toPut('route', buildRoute(1, 'red'))])
   await loseChange()
   expect(await findRoutes(host, index, '10.0.1.1')).toEqual(['red'])
+})
+
+test('drops an index that was built from a change which a resync discards', async () => {
+  const index = new KeyIndex()
+  await push('ahead', putRoutes(0, 1000))
+  const [original, moved] = [buildRoute(1), buildRoute(1, 'red')]
+  const state = handle.keys.state('route', 'ahead')
+  // The change arrives after the index has read the log, and just before it scans the table.
+  let isScanned = false
+  const hscan = handle.redis.hscan.bind(handle.redis) as (...args: unknown[]) => Promise<never>
+  using _ = vi.spyOn(handle.redis, 'hscan').mockImplementation(async (...args: unknown[]) => {
+    if (args[0] === state && !isScanned) {
+      isScanned = true
+      await push('ahead', [`D\troute\t${toKey('route', original)}`, toPut('route', moved)])
+    }
+    return hscan(...args)
+  })
+  await until('the table is indexed', () => index.maintain(handle).then(() => isScanned))
+  await dropNewestEntries(1)
+  await store.admin.hdel(state, toKey('route', moved))
+  await store.admin.hset(state, toKey('route', original), `1 1 ${JSON.stringify(original)}`)
+  expect(await findRoutes('ahead', index, '10.0.1.1')).toEqual(['default'])
 })
 
 test('scans a table whose row count differs from its index, or that has too many irregular rows', async () => {
