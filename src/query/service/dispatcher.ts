@@ -46,7 +46,8 @@ export class QueryDispatcher {
     const now = Date.now()
     try {
       const request = await this.executor.resolveSnapshotNames(params)
-      const at = decodeCursor(request)?.at ?? parseAroundTime(request, now) ?? now
+      const around = parseAroundTime(request, now)
+      const at = around === undefined ? now : (decodeCursor(request)?.at ?? around)
       const query = { request, at, now, isHistorical: at !== now || queryClass === 'past' }
       const { type, body, chunks, warnings, exit = 0 } = await this.runners[queryClass].execute(query)
       const exitStatus = exit === 0 && warnings.some(isNotFoundWarning) ? EXIT_STATUS.negative : exit

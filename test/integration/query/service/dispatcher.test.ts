@@ -9,6 +9,7 @@ import { ensureSecrets, writeSecrets } from '../../../../src/config/secrets.ts'
 import { classifyQuery } from '../../../../src/model/queries/specs.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
+import { encodeCursor } from '../../../../src/query/core/page-cursor.ts'
 import { QueryDispatcher } from '../../../../src/query/service/dispatcher.ts'
 import { ADMIN_USER } from '../../../../src/store/client/constants.ts'
 import { generateApiToken } from '../../../../src/store/settings/tokens.ts'
@@ -30,6 +31,10 @@ test('distinguishes an invalid check from a failed one, and reports that Redis i
     expect(await dispatcher.show({ question: 'bgp', args: pastArgs }, 'past')).not.toHaveProperty(
       'exitStatus',
     )
+    // A cursor cannot turn a live query into a history query, which has its own queue and limits.
+    const live = { question: 'bgp', args: {} }
+    const page = { limit: 1, cursor: encodeCursor(live, { hostname: 'leaf01', key: 'a', at: 1 }) }
+    await expect(dispatcher.show({ ...live, page }, 'now')).rejects.toThrow('cannot query the local Redis')
     await expect(dispatcher.show({ question: 'agents', args: {} }, 'now')).rejects.toThrow(
       `cannot query the local Redis: ${resolvePaths(root).redisSocket} refused the connection (not running). ` +
         'To see the recovery status, run: netq config ts show server config',
