@@ -158,10 +158,12 @@ export class MasterFinder {
    */
   private findUnconfirmedMaster(): string | undefined {
     const [only, ...others] = this.servers.filter((server) => this.roles.get(server)?.role !== undefined)
-    const hasReplica = only !== undefined && (this.roles.get(only)?.replicas ?? 0) > 0
-    return hasReplica && others.length === 0 && this.servers.length > 1 && this.isSearchLong
-      ? only
-      : undefined
+    if (only === undefined || others.length > 0 || this.servers.length < 2) return undefined
+    return this.isSearchLong && this.hasReplica(only) ? only : undefined
+  }
+
+  private hasReplica(ip: string): boolean {
+    return (this.roles.get(ip)?.replicas ?? 0) > 0
   }
 
   /** False while the servers seem overloaded or in mid-failover, when more connections would only hurt. */
@@ -186,8 +188,7 @@ export class MasterFinder {
     const successor = this.servers.find((server) => server === this.roles.get(candidate ?? '')?.follows)
     if (successor !== undefined && (await isMaster(successor))) return successor
     // During a failover the Sentinels report the dead master for up to a second.
-    const hasReplica = (server: string) => (this.roles.get(server)?.replicas ?? 0) > 0
-    return noSentinelAnswered ? undefined : this.servers.find(hasReplica)
+    return noSentinelAnswered ? undefined : this.servers.find((server) => this.hasReplica(server))
   }
 
   /** @param isFound true if the master is known, so that a server that is merely slower is not reported */

@@ -146,11 +146,7 @@ export const canElectSuccessor = (replicas: readonly ServerReport[]): boolean =>
 function findSuccessor(replicas: readonly ServerReport[], order: readonly string[]): string | undefined {
   if (!canElectSuccessor(replicas)) return undefined
   const isAhead = (a: ServerReport, b: ServerReport) =>
-    a.redis!.epoch === b.redis!.epoch &&
-    a.redis!.marker === b.redis!.marker &&
-    a.redis!.offset !== b.redis!.offset
-      ? a.redis!.offset > b.redis!.offset
-      : hasNewerData(a, b, order)
+    isRankedHigher(a, b, ['epoch', 'marker', 'offset', 'applied'], order)
   const { ip, redis, sentinel } = replicas.reduce((best, other) => (isAhead(other, best) ? other : best))
   return sentinel && !redis!.loading ? ip : undefined
 }
@@ -179,7 +175,17 @@ export function decideFollowPromoted(
 
 /** Returns true if `a` has newer data than `b`. The server list order breaks ties. */
 export function hasNewerData(a: ServerReport, b: ServerReport, order: readonly string[]): boolean {
-  const rank = (r: ServerReport) => [r.redis!.epoch, r.redis!.marker, r.redis!.applied, -order.indexOf(r.ip)]
+  return isRankedHigher(a, b, ['epoch', 'marker', 'applied'], order)
+}
+
+/** Compares two servers by each counter in turn, and then by the server list order. */
+function isRankedHigher(
+  a: ServerReport,
+  b: ServerReport,
+  counters: readonly ('epoch' | 'marker' | 'offset' | 'applied')[],
+  order: readonly string[],
+): boolean {
+  const rank = (r: ServerReport) => [...counters.map((name) => r.redis![name]), -order.indexOf(r.ip)]
   const [x, y] = [rank(a), rank(b)]
   const i = x.findIndex((value, index) => value !== y[index])
   return i >= 0 && x[i]! > y[i]!
