@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs'
 import { readSizeLimit, readUsedBytes } from '../../history/maintenance/size-retention.ts'
 import type { HistoryRange } from '../../history/read/change-scan.ts'
-import { PointInTimeReader } from '../../history/read/point-in-time-reader.ts'
+import { PointInTimeReader, readPrunedHistory } from '../../history/read/point-in-time-reader.ts'
 import { HistoryDb } from '../../history/storage/history-db.ts'
 import { OlderFormatError } from '../../history/storage/sqlite.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
@@ -115,9 +115,17 @@ export class LocalHistory implements HistoryAccess {
     throw new ApiError(apiErrors.create('before-the-past', { time: toIsoString(at), ...since }))
   }
 
-  /** Returns a string that changes with the list of corrupt ranges, which is empty until the first query. */
-  getCorruptionSignature(): string {
-    return JSON.stringify(this.file?.metadata.readCorruptRanges() ?? [])
+  /** Returns a string that changes when a corrupt chunk is dropped, or when data at this time is pruned. */
+  readLossSignature(at: number): string {
+    const file = this.openFile()
+    const { tables, hosts } = readPrunedHistory(file, at)
+    const isExpired = at < (file.metadata.readStartTime() ?? 0)
+    return JSON.stringify([
+      file.metadata.readCorruptRanges(),
+      [...tables.keys()],
+      [...hosts.keys()],
+      isExpired,
+    ])
   }
 
   close(): void {

@@ -28,8 +28,9 @@ import {
 import { readApiToken } from '../../store/settings/tokens.ts'
 import { ensurePeriod } from '../../text/format/plurals-and-periods.ts'
 import { isSnapshotName } from '../../text/parse/time.ts'
-import type { QueryDataSources, SerializedQueryResult } from '../core/handler.ts'
+import type { HistoryAccess, QueryDataSources, SerializedQueryResult } from '../core/handler.ts'
 import { LocalHistory } from '../core/time-range.ts'
+import { HistoryLossDetector } from './history-loss-detector.ts'
 import { executeQuery } from './registry.ts'
 
 /** The file paths of a telemetry server, and its address if it has one. */
@@ -74,14 +75,11 @@ export class QueryExecutor {
   async execute(query: TimestampedQuery): Promise<SerializedQueryResult> {
     for (const reportedChunkIds = new Set<number>(); ; ) {
       try {
-        const signature = this.history.getCorruptionSignature()
-        const response = await explainRedisOutage(retryOnDisconnect(() => this.executeOnce(query)))
-        // Retry if a corrupt chunk was dropped meanwhile: the result would lack its data without a warning.
-        if (this.history.getCorruptionSignature() !== signature) continue
+        const history = new HistoryLossDetector(this.history)
+        const response = await explainRedisOutage(retryOnDisconnect(() => this.executeOnce(query, history)))
+        if (history.hasLostData()) continue
         const { chunks } = response
-        return chunks && query.isHistorical
-          ? { ...response, chunks: this.guardHistory(chunks, query, signature) }
-          : response
+        return chunks ? { ...response, chunks: failOnHistoryLoss(chunks, history) } : response
       } catch (error) {
         // Have netq-history drop the corrupt chunk, so that it does not hide the history of other hosts.
         if (!(error instanceof CorruptChunkError) || error.id === undefined || reportedChunkIds.has(error.id))
@@ -94,22 +92,12 @@ export class QueryExecutor {
     }
   }
 
-  /** Fails a stream whose history was dropped or pruned meanwhile: it would lack rows without a warning. */
-  private async *guardHistory(
-    chunks: AsyncIterable<string>,
-    { at, now }: TimestampedQuery,
-    signature: ReturnType<LocalHistory['getCorruptionSignature']>,
-  ): AsyncGenerator<string> {
-    yield* chunks
-    this.history.openAt(at, now)
-    if (this.history.getCorruptionSignature() !== signature) throw new CorruptChunkError()
-  }
-
-  private executeOnce({ request, at, now, isHistorical }: TimestampedQuery): Promise<SerializedQueryResult> {
-    const store = isHistorical
-      ? this.history.openAt(at, now)
-      : new LocalStoreReader(this.redis, this.keyIndex)
-    const { history, statistics, servers } = this
+  private executeOnce(
+    { request, at, now, isHistorical }: TimestampedQuery,
+    history: HistoryAccess,
+  ): Promise<SerializedQueryResult> {
+    const store = isHistorical ? history.openAt(at, now) : new LocalStoreReader(this.redis, this.keyIndex)
+    const { statistics, servers } = this
     const sources = {
       store,
       history,
@@ -155,6 +143,16 @@ export class QueryExecutor {
   private read<T>(operation: (handle: StoreHandle) => Promise<T>): Promise<T> {
     return explainRedisOutage(this.redis.read(operation))
   }
+}
+
+/** A stream cannot be retried, so it fails instead. */
+async function* failOnHistoryLoss(
+  chunks: AsyncIterable<string>,
+  history: HistoryLossDetector,
+): AsyncGenerator<string> {
+  yield* chunks
+  if (history.hasLostData())
+    throw new Error('part of the history was deleted while the result was being sent')
 }
 
 async function explainRedisOutage<T>(operation: Promise<T>): Promise<T> {

@@ -16,14 +16,16 @@ import { FakeReader, NOW, show } from './fake-reader.ts'
 export class HistoryFixture {
   readonly file: HistoryDb
   readonly history: LocalHistory
+  readonly path: string
   private readonly directory: string
   private entryCount = 0
 
   /** @param begin start of the history, in ms since the epoch */
   constructor(begin: number) {
     this.directory = mkdtempSync(join(tmpdir(), 'past-'))
-    this.file = new HistoryDb(join(this.directory, 'history.db'))
-    this.history = new LocalHistory(join(this.directory, 'history.db'), 'ts01')
+    this.path = join(this.directory, 'history.db')
+    this.file = new HistoryDb(this.path)
+    this.history = new LocalHistory(this.path, 'ts01')
     this.file.metadata.setStartTime(begin)
     this.file.metadata.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: NOW })
   }
