@@ -22,16 +22,12 @@ import type { DeliveryListener, HeartbeatSource } from '../pipeline-interfaces.t
 import type { BatchOutbox } from '../spool/batch-outbox.ts'
 import { ThrottledLog } from '../throttled-log.ts'
 import { AckTracker } from './ack-tracker.ts'
+import { BacklogPacer } from './backlog-pacer.ts'
 import { MAX_RETRY_DELAY_MS, MasterSearch, withJitter } from './master-search.ts'
 import { StallWatch } from './stall-watch.ts'
 import { PushStatusReporter } from './status-reporter.ts'
 
-/**
- * A push is large enough to fill a round trip, and small enough for a heavily loaded master to respond in
- * time. With 1 MiB on two cores, agents time out and search for another master.
- */
 const MAX_BATCHES_PER_PUSH = 64
-const MAX_BYTES_PER_PUSH = 256 * 1024
 const MIN_HEARTBEAT_INTERVAL_MS = 100
 const TRIM_INTERVAL_MS = 1000
 /** Longest pause before retrying a master that throttles this agent. */
@@ -202,6 +198,8 @@ export class Pusher {
     let nextTrim = performance.now() + TRIM_INTERVAL_MS
     let probedServers = state.servers.join()
     let canUpgradeToTls = false
+    const pacer = new BacklogPacer()
+    let nextPush = 0
     while (!this.isStopped && !canUpgradeToTls) {
       if (master.redis.status !== 'ready') throw new Error('the connection was closed')
       const now = performance.now()
@@ -214,6 +212,7 @@ export class Pusher {
         // An idle agent learns about server changes only from this response.
         const request = session.sendHeartbeat(Date.now(), heartbeat.getAgentInfo())
         const info = await this.stallWatch.waitForReply(request, master.ip)
+        pacer.recordReply(0, performance.now() - now)
         state.update(info)
         this.acks.record(info)
         if (this.throttledUntil !== undefined) this.status.recordResponse()
@@ -237,13 +236,17 @@ export class Pusher {
         nextTrim = now + TRIM_INTERVAL_MS
         if (this.acks.trim()) this.status.refreshSpoolSize()
       }
-      if (this.throttledUntil !== undefined && now < this.throttledUntil) {
-        await outbox.waitUntil(Math.min(this.throttledUntil, nextHeartbeat, nextTrim, nextProbe))
+      const resumeAt = Math.max(nextPush, this.throttledUntil ?? 0)
+      if (now < resumeAt) {
+        await outbox.waitUntil(Math.min(resumeAt, nextHeartbeat, nextTrim, nextProbe))
         continue
       }
-      const batches = outbox.spool.after(this.acks.acknowledgedSeq, MAX_BATCHES_PER_PUSH, MAX_BYTES_PER_PUSH)
+      const batches = outbox.spool.after(this.acks.acknowledgedSeq, MAX_BATCHES_PER_PUSH, pacer.maxBytes)
       if (batches.length > 0) {
+        const sentAt = performance.now()
         await this.push(session, master, batches)
+        const bytes = batches.reduce((sum, { payload }) => sum + payload.length, 0)
+        nextPush = performance.now() + pacer.recordReply(bytes, performance.now() - sentAt)
         continue
       }
       listener.onCaughtUp()

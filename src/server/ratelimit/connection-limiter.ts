@@ -17,6 +17,7 @@ import {
   selectExcessClients,
 } from '../redis/excess-clients.ts'
 import { killTopClientSockets } from '../redis/ports-and-sockets.ts'
+import { OverloadDetector } from './overload-detector.ts'
 
 /** A poll is one short request. The client list is read only above the eviction threshold. */
 const POLL_INTERVAL_MS = 250
@@ -24,8 +25,6 @@ const POLL_INTERVAL_MS = 250
 const EVICTION_THRESHOLD = 0.5
 /** Each CLIENT KILL scans all clients; a batch of this size blocks Redis for only a few milliseconds. */
 const KILL_BATCH_SIZE = 100
-/** A slower poll means that the program is overloaded. An idle one responds in 2 ms. */
-const SLOW_RESPONSE_MS = 100
 /** Minimum time between attempts to free connections through the kernel. */
 const KERNEL_KILL_INTERVAL_MS = 1000
 /** Time for which a refused connection stays in the server's status. */
@@ -61,7 +60,7 @@ export class ConnectionLimiter {
         (connection) => this.enforceLimits(program, connection).catch(() => {}),
         (error) => this.killViaKernel(program, error).catch(() => {}),
       )
-      this.states[program].responseMs = performance.now() - startedAt
+      this.states[program].overload.responseMs = performance.now() - startedAt
     }
     return POLL_INTERVAL_MS
   }
@@ -75,7 +74,7 @@ export class ConnectionLimiter {
 
   /** Programs that responded slowly to the last poll. */
   get slowPrograms(): readonly RedisProcess[] {
-    return ALL_PROGRAMS.filter((program) => this.states[program].responseMs > SLOW_RESPONSE_MS)
+    return ALL_PROGRAMS.filter((program) => this.states[program].overload.isOverloaded)
   }
 
   get stats(): Partial<Record<RedisProcess, ConnectionStats>> {
@@ -107,7 +106,9 @@ export class ConnectionLimiter {
   private async enforceLimits(program: RedisProcess, connection: Redis): Promise<void> {
     const state = this.states[program]
     const previous = state.stats
-    const stats = { ...(await readConnectionStats(program, connection)), ended: previous?.ended ?? 0 }
+    const { info, ...current } = await readConnectionStats(program, connection)
+    state.overload.recordTraffic(info.number('total_net_input_bytes'), info.number('master_repl_offset'))
+    const stats = { ...current, ended: previous?.ended ?? 0 }
     state.stats = stats
     // A counter that decreased means that the program restarted.
     if (previous && stats.refused > previous.refused) this.onRefused(program, stats)
@@ -169,7 +170,7 @@ export class ConnectionLimiter {
 
 class ProgramState {
   stats: ConnectionStats | undefined
-  responseMs = 0
+  readonly overload = new OverloadDetector()
   kernelKillAt = Number.NEGATIVE_INFINITY
   refusedAt = Number.NEGATIVE_INFINITY
   loggedAt = Number.NEGATIVE_INFINITY
@@ -179,9 +180,9 @@ class ProgramState {
 async function readConnectionStats(
   program: RedisProcess,
   connection: Redis,
-): Promise<Omit<ConnectionStats, 'ended'>> {
+): Promise<Omit<ConnectionStats, 'ended'> & { readonly info: RedisInfo }> {
   const pipeline = connection.pipeline()
-  for (const section of ['clients', 'stats', ...(program === 'redis' ? ['memory'] : [])])
+  for (const section of ['clients', 'stats', ...(program === 'redis' ? ['memory', 'replication'] : [])])
     pipeline.info(section)
   if (program === 'redis') pipeline.config('GET', 'maxmemory-clients')
   const replies = ((await pipeline.exec()) ?? []).map(([error, value]) => {
@@ -191,6 +192,7 @@ async function readConnectionStats(
   const info = new RedisInfo(replies.join('\n'))
   const [, maxBytes] = (program === 'redis' ? replies.at(-1) : []) as string[]
   return {
+    info,
     connections: info.number('connected_clients'),
     connectionsMax: info.number('maxclients'),
     ...(maxBytes === undefined

@@ -11,7 +11,7 @@ export const INFO_FIELDS = [
   ...['aof_rewrite_in_progress', 'aof_rewrite_scheduled'],
   ...['used_memory', 'maxmemory', 'mem_not_counted_for_evict', 'mem_clients_normal', 'mem_aof_buffer'],
   ...['mem_total_replication_buffers', 'connected_clients', 'maxclients', 'rejected_connections'],
-  ...['evicted_clients', 'sentinel_tilt'],
+  ...['evicted_clients', 'total_net_input_bytes', 'sentinel_tilt'],
 ] as const
 
 type InfoField = (typeof INFO_FIELDS)[number]
