@@ -7,7 +7,7 @@ const MAX_PUSH_BYTES = 256 * 1024
 const MIN_PUSH_BYTES = 32 * 1024
 /** A queue of a few large pushes keeps the master busy, so a few agents alone are never slowed. */
 const TOLERATED_DELAY_MS = 200
-/** With a pause of this many times the queueing delay, about one in nine backlogged agents is in the queue. */
+/** With a pause of this many times the queueing delay, one in nine backlogged agents is in the queue. */
 const PAUSE_FACTOR = 8
 const MAX_PAUSE_MS = 5000
 
