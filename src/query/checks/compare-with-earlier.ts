@@ -103,8 +103,10 @@ function classifyChanges(before: CheckResult, after: CheckResult, snapshot: Chec
   ]
 }
 
-const appliesToFindingOrHost = (matches: (finding: CheckFinding) => boolean, finding: CheckFinding) =>
-  matches({ ...finding, about: {} }) || matches(finding)
+const appliesToFindingOrHost = (matches: (finding: CheckFinding) => boolean, finding: CheckFinding) => {
+  const { detailColumns: _, ...withoutDetails } = finding
+  return matches({ ...withoutDetails, about: {} }) || matches(finding)
+}
 
 /** True if the finding compared two ends of a link that no longer exists. That is not a fix. */
 function isLinkGone({ hostname, about }: CheckFinding, snapshot: CheckSnapshot): boolean {

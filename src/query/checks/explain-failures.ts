@@ -5,7 +5,7 @@ import { queryableTables } from '../../tables/index.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { buildRetentionWarnings, type ParsedChange, parseTransition } from '../changes/history-range-scan.ts'
 import type { AvailableHistoryRange } from '../core/handler.ts'
-import { type CheckFinding, toFindingKey } from './engine/evaluate.ts'
+import { type CheckFinding, toCheckFinding, toFindingKey } from './engine/evaluate.ts'
 import type { CheckSnapshot } from './engine/snapshot.ts'
 import type { CheckDefinition, CheckTest } from './engine/types.ts'
 
@@ -58,7 +58,7 @@ export async function explainFailures(
   for (const test of check.tests) {
     const testFailures = failed.filter((failure) => failure.test === test.name)
     if (testFailures.length === 0) continue
-    const testLimit = await searchOnsets(test, testFailures, { snapshot, range, deadline }, onsets)
+    const testLimit = await searchOnsets(check, test, testFailures, { snapshot, range, deadline }, onsets)
     if (testLimit.searchedFrom > limit.searchedFrom) limit = testLimit
   }
   const { searchedFrom, why } = limit
@@ -95,6 +95,7 @@ interface SearchLimit {
 
 /** Adds the start times of one test's failures to `onsets`. */
 async function searchOnsets(
+  check: CheckDefinition,
   test: CheckTest,
   failed: readonly CheckFinding[],
   { snapshot, range, deadline }: SearchContext,
@@ -106,7 +107,7 @@ async function searchOnsets(
   const findFailing = (earlier: CheckSnapshot) => {
     const evaluateHost = test.createEvaluator(earlier)
     const findings = hostnames.flatMap((hostname) =>
-      evaluateHost(hostname).findings.map((finding) => ({ ...finding, hostname, test: test.name })),
+      evaluateHost(hostname).findings.map((finding) => toCheckFinding(check, test, hostname, finding)),
     )
     return new Set(findings.filter(({ verdict }) => verdict === 'failed').map(toFindingKey))
   }

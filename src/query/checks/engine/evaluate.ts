@@ -1,7 +1,7 @@
 import { toUnknownOutcome } from './row-tests.ts'
 import type { CheckSnapshot } from './snapshot.ts'
 import type { TestSelector } from './test-and-host-selection.ts'
-import type { CheckDefinition, CheckVerdict, SummaryCounter, TestFinding } from './types.ts'
+import type { CheckDefinition, CheckTest, CheckVerdict, SummaryCounter, TestFinding } from './types.ts'
 
 const NO_AGENT = 'no agent with this hostname'
 
@@ -9,6 +9,18 @@ const NO_AGENT = 'no agent with this hostname'
 export interface CheckFinding extends TestFinding {
   readonly hostname: string
   readonly test: string
+  /** The check's `detailColumns`, if the finding has any of them. */
+  readonly detailColumns?: readonly string[]
+}
+
+export function toCheckFinding(
+  { detailColumns }: CheckDefinition,
+  { name }: CheckTest,
+  hostname: string,
+  finding: TestFinding,
+): CheckFinding {
+  const hasDetails = detailColumns?.some((column) => column in finding.about)
+  return { hostname, test: name, ...finding, ...(detailColumns && hasDetails && { detailColumns }) }
 }
 
 interface TestResult {
@@ -64,7 +76,7 @@ export function evaluateCheck(
       const outcome = reason === undefined ? evaluateHost(hostname) : toUnknownOutcome(reason)
       counts.judged += outcome.checked
       for (const testFinding of outcome.findings) {
-        const finding = { hostname, test: test.name, ...testFinding }
+        const finding = toCheckFinding(check, test, hostname, testFinding)
         const isFailure = finding.verdict === 'failed'
         const suppressedBy = isFailure ? findSuppression(finding, number) : undefined
         if (suppressedBy !== undefined) suppressed.push({ ...finding, suppressedBy })
@@ -101,8 +113,13 @@ function toVerdict(checked: number, failed: number, unknown: number): CheckVerdi
   return unknown > 0 || checked === 0 ? 'unknown' : 'passed'
 }
 
-/** Identifies the subject of a finding, regardless of its reason. */
-export const toFindingKey = ({ hostname, about }: CheckFinding) => `${hostname}\t${JSON.stringify(about)}`
+/** Identifies the subject of a finding. The reason counts only in place of detail columns. */
+export function toFindingKey({ hostname, about, reason, detailColumns }: CheckFinding): string {
+  if (!detailColumns) return `${hostname}\t${JSON.stringify(about)}`
+  const subject = Object.entries(about).filter(([column]) => !detailColumns.includes(column))
+  return `${hostname}\t${JSON.stringify(subject)}\t${reason}`
+}
+
 const countSubjects = (findings: readonly CheckFinding[]) => new Set(findings.map(toFindingKey)).size
 
 /** Keeps one finding per subject and reason, across tests. */

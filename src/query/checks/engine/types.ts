@@ -69,6 +69,11 @@ export interface CheckDefinition {
   readonly reads: readonly Table[]
   /** The headers of the columns between Hostname and Reason, by their key in `about` and in JSON. */
   readonly columns: Readonly<Record<string, string>>
+  /**
+   * The columns whose values change while a failure stays the same, such as a count. A finding that has one
+   * is identified by its other columns and its reason.
+   */
+  readonly detailColumns?: readonly string[]
   /** The summary line: the NetQ 1.x label, the JSON key and the counter of each field. */
   readonly summary: readonly (readonly [label: string, key: string, counter: SummaryCounter])[]
   readonly tests: readonly CheckTest[]
