@@ -4,10 +4,13 @@ import type { Table } from '../core/table.ts'
 
 const keys = ['interface', 'peerHostname', 'peerInterface']
 
-/** LLDP neighbors, as reported by lldpd. */
+/**
+ * LLDP neighbors, as reported by lldpd. `peerInterface` is the port ID if that is a name, and otherwise the
+ * port description. `peerPortId` and `peerChassisId` are the IDs as advertised, often MAC addresses.
+ */
 export const lldpTable: Table = {
   name: 'lldp',
-  fields: keys,
+  fields: [...keys, 'peerPortId', 'peerChassisId'],
   keys,
   shows: [
     {

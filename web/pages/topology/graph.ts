@@ -1,5 +1,6 @@
 import { naturalCompare } from '../../../src/text/format/natural-sort.ts'
 import { normalizeHostname } from '../../../src/text/net/hostname.ts'
+import { HostResolver } from '../../../src/text/net/neighbor-identity.ts'
 
 type Row = Readonly<Record<string, unknown>>
 
@@ -91,11 +92,8 @@ export function buildTopologyGraph({
   misplaced,
 }: TopologyRows): TopologyGraph {
   const status = new Map(agents.map((row) => [asText(row.hostname), asText(row.status)]))
-  /** Resolves an LLDP system name to an agent's hostname, as the checks do. */
-  const resolveHost = (name: unknown) => {
-    const full = normalizeHostname(asText(name))
-    return [full, full.split('.')[0]!].find((candidate) => status.has(candidate)) ?? full
-  }
+  const resolver = new HostResolver(status.keys(), () => lldp.map((row) => asText(row.peerHostname)))
+  const resolveHost = (name: unknown) => resolver.resolve(asText(name)) ?? normalizeHostname(asText(name))
   const toAdjacency = (row: Row, hostname: unknown, isGone: boolean): Adjacency => ({
     local: { hostname: asText(hostname), port: asText(row.interface) },
     remote: { hostname: resolveHost(row.peerHostname), port: asText(row.peerInterface) },

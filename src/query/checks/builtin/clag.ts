@@ -33,7 +33,7 @@ function createPairTest(
   const where = (row: Row, snapshot: CheckSnapshot, host: string) => row === viewSwitch(snapshot, host).pair
   return createRowTest(name, { ...PAIRS, extraTables, where }, (row, snapshot, hostname) => {
     const peer = snapshot.resolveHost(String(row.peer))
-    if (peer === undefined) return { unknown: `${row.peer ?? 'the peer'} has no agent` }
+    if (peer === undefined) return { unknown: snapshot.peers.explainUnresolved(`${row.peer ?? 'the peer'}`) }
     const unknown = snapshot.explainUnknownPeer([table, ...extraTables], peer)
     if (unknown) return { unknown }
     const differences = findDifferences(viewSwitch(snapshot, hostname), viewSwitch(snapshot, peer))

@@ -45,8 +45,8 @@ export const monitoringCoverageCheck: CheckDefinition = {
       needs: [],
       createEvaluator: (snapshot) => (hostname) =>
         evaluateRows(snapshot.rows(lldpTable, hostname) ?? [], toInterfaceSubject, ({ row }) => {
-          const peer = String(row.peerHostname)
-          return snapshot.resolveHost(peer) === undefined ? `${peer} has no agent` : undefined
+          const { peers } = snapshot
+          return peers.resolveHost(row) ? undefined : peers.explainUnresolved(String(row.peerHostname))
         }),
     },
   ],

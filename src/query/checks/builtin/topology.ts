@@ -4,7 +4,12 @@ import type { StoredRow } from '../../../tables/core/table.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import type { ExpectedCable } from '../../../text/net/expected-cable.ts'
-import { normalizeHostname } from '../../../text/net/hostname.ts'
+import {
+  isSamePortName,
+  mayBeSameHost,
+  parseMacAddress,
+  splitPortName,
+} from '../../../text/net/neighbor-identity.ts'
 import { LINK_FAILURE_COLUMNS, LINK_SUMMARY_COUNTERS } from '../engine/link-pairs.ts'
 import { toFinding } from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
@@ -54,13 +59,19 @@ function createCablingTest(cables: readonly ExpectedCable[]): CheckTest {
 }
 
 function checkCable(snapshot: CheckSnapshot, hostname: string, [, port, peer, peerPort]: ExpectedCable) {
-  const neighbors = (snapshot.rows(lldpTable, hostname) ?? []).filter(({ row }) =>
-    isSamePort(snapshot, hostname, port, String(row.interface)),
-  )
+  const name = snapshot.peers.findNamedPort(hostname, port)?.interface ?? port
+  const neighbors = snapshot.findRows(lldpTable, hostname, 'interface', name)
   const about = { interface: port, peerHostname: peer, peerInterface: peerPort }
   const host = snapshot.resolveHost(peer)
-  if (neighbors.some((neighbor) => isExpectedPeer(snapshot, neighbor, peer, peerPort))) return undefined
+  const matches = neighbors.map((neighbor) => matchNeighbor(snapshot, neighbor, peer, peerPort))
+  if (matches.includes(true)) return undefined
+  const doubt = matches.find((match) => typeof match === 'string')
+  if (doubt) return toFinding({ unknown: doubt }, about)
   const [actual] = neighbors
+  // A switch that passes LLDP frames on often sends none of its own.
+  if (host === undefined && new Set(neighbors.map(({ row }) => row.peerHostname)).size > 1)
+    if (!neighbors.some(({ row }) => mayBeSameHost(String(row.peerHostname), peer)))
+      return toFinding({ unknown: `shared segment: ${peer} is not among the LLDP neighbors` }, about)
   if (actual) {
     const reason = `miscabled: connected to ${actual.row.peerHostname} ${actual.row.peerInterface}`
     return { ...toFinding(reason, about), since: actual.agentTime }
@@ -68,26 +79,42 @@ function checkCable(snapshot: CheckSnapshot, hostname: string, [, port, peer, pe
   // A peer without an agent or without current data may still be connected.
   const unknown = host === undefined ? 'no LLDP neighbor' : snapshot.explainUnknownPeer([lldpTable], host)
   if (unknown) return toFinding({ unknown }, about)
-  const [localLink] = snapshot.findRows(linkTable, hostname, 'interface', port)
+  const [localLink] = snapshot.findRows(linkTable, hostname, 'interface', name)
   return { ...toFinding('no LLDP neighbor', about), ...(localLink && { since: localLink.agentTime }) }
 }
 
-/** LLDP may add a domain to the hostname and identify the port by its MAC address. */
-function isExpectedPeer(snapshot: CheckSnapshot, { row }: StoredRow, peer: string, port: string): boolean {
-  const name = String(row.peerHostname)
-  const host = snapshot.resolveHost(name)
-  const isHost =
-    host === undefined ? toShortName(name) === toShortName(peer) : host === snapshot.resolveHost(peer)
-  return isHost && isSamePort(snapshot, host ?? name, port, String(row.peerInterface))
-}
+/** Returns whether the neighbor is the expected port, or the reason why that is unknown. */
+function matchNeighbor(
+  snapshot: CheckSnapshot,
+  { hostname, row }: StoredRow,
+  peer: string,
+  port: string,
+): boolean | string {
+  const { peers } = snapshot
+  const [name, portName] = [String(row.peerHostname), String(row.peerInterface)]
+  const [actual, expected] = [peers.resolveHost(row), snapshot.resolveHost(peer)]
+  if (actual !== undefined && expected !== undefined) {
+    if (actual !== expected) return false
+  } else if (!mayBeSameHost(name, peer) || (actual !== undefined && !mayBeSameHost(actual, peer)))
+    return false
+  else if (peers.hosts.listCandidates(peer).length > 1) return peers.explainUnresolved(peer)
+  else if (actual === undefined && peers.hosts.listCandidates(name).length > 1)
+    return peers.explainUnresolved(name)
 
-/** Either name may be the interface's MAC address. */
-function isSamePort(snapshot: CheckSnapshot, hostname: string, first: string, second: string): boolean {
-  if (first.toLowerCase() === second.toLowerCase()) return true
-  // Do not compare the two interfaces' MAC addresses: bond members share one.
-  const hasAddress = (name: string, address: string) =>
-    snapshot.findLink(hostname, name)?.macAddress === address.toLowerCase()
-  return hasAddress(first, second) || hasAddress(second, first)
+  const ids = [portName, String(row.peerPortId ?? portName)]
+  const mac = parseMacAddress(port)
+  if (mac && ids.some((id) => parseMacAddress(id) === mac)) return true
+  const actualPort = snapshot.resolvePeerPort(row, hostname)
+  const expectedPort = actual === undefined ? undefined : peers.findNamedPort(actual, port)
+  if (actualPort && expectedPort) return actualPort.interface === expectedPort.interface
+  if (ids.some((id) => isSamePortName(id, port))) return true
+  // Bond members share one MAC address, so it fits each of them.
+  if (expectedPort && ids.some((id) => parseMacAddress(id) === expectedPort.macAddress)) return true
+  if (actualPort)
+    return mac !== undefined && snapshot.findLink(actual!, actualPort.interface)?.macAddress === mac
+  // A MAC address or a free-text description neither confirms nor refutes a port name.
+  const isName =
+    !parseMacAddress(portName) && (row.peerPortId === portName || splitPortName(portName).number !== '')
+  const isComparable = mac ? ids.some(parseMacAddress) : isName
+  return isComparable ? false : `${name} identifies its port only as ${portName}`
 }
-
-const toShortName = (name: string) => normalizeHostname(name).split('.')[0]

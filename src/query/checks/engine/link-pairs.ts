@@ -85,12 +85,13 @@ function evaluateLink(snapshot: CheckSnapshot, comparison: LinkComparison, { hos
     peerInterface: String(row.peerInterface),
   }
   const unknown = (reason: string) => toFinding({ unknown: reason }, about)
-  const peer = snapshot.resolveHost(about.peerHostname)
-  if (peer === undefined) return unknown(`${about.peerHostname} has no agent`)
+  const peer = snapshot.peers.resolveHost(row)
+  if (peer === undefined) return unknown(snapshot.peers.explainUnresolved(about.peerHostname))
   const peerProblem = snapshot.explainUnknownPeer(listTables(comparison), peer)
   if (peerProblem) return unknown(peerProblem)
   const local = findLinkEnd(snapshot, comparison, hostname, about.interface)
-  const remote = findLinkEnd(snapshot, comparison, peer, about.peerInterface)
+  const peerPort = snapshot.resolvePeerPort(row, hostname)
+  const remote = peerPort && findLinkEnd(snapshot, comparison, peer, peerPort.interface)
   if (!local) return unknown(`${hostname} has no interface ${about.interface}`)
   if (!remote) return unknown(`${peer} has no interface ${about.peerInterface}`)
   const { requiredField } = comparison
@@ -103,18 +104,14 @@ function evaluateLink(snapshot: CheckSnapshot, comparison: LinkComparison, { hos
   return { ...toFinding(reason, about), since: Math.max(local.agentTime, remote.agentTime) }
 }
 
-/**
- * Returns the row for one end of a link; undefined if the host has no such interface. LLDP identifies a
- * remote port by name or by MAC address.
- */
+/** Returns the row for one end of a link; undefined if the host has no such interface. */
 function findLinkEnd(
   snapshot: CheckSnapshot,
   { table, useBond, matches = () => true }: LinkComparison,
   hostname: string,
   name: string,
 ): LinkEnd | undefined {
-  const port =
-    snapshot.findLink(hostname, name) ?? snapshot.findRows(linkTable, hostname, 'macAddress', name)[0]?.row
+  const port = snapshot.findLink(hostname, name)
   if (!port) return undefined
   const master = snapshot.findLink(hostname, port.master)
   const end = useBond && master?.type === 'bond' ? master : port

@@ -9,8 +9,9 @@ import {
 } from '../../../tables/core/table.ts'
 import { getTableTitle } from '../../../tables/index.ts'
 import { linkTable } from '../../../tables/link/link.ts'
+import { lldpTable } from '../../../tables/link/lldp.ts'
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'
-import { normalizeHostname } from '../../../text/net/hostname.ts'
+import { HostResolver } from '../../../text/net/neighbor-identity.ts'
 import type { ParsedChange } from '../../changes/history-range-scan.ts'
 import { type AgentLiveness, evaluateLiveness } from '../../core/agent-liveness.ts'
 import { isTableCurrent, listUnreadableTables, type UnreadableTable } from '../../core/collection-warnings.ts'
@@ -22,6 +23,7 @@ import {
   toStoredRows,
 } from './host-tables.ts'
 import { type HeldRows, RowPacker } from './packed-rows.ts'
+import { type AgentPort, PeerResolver } from './peer-resolver.ts'
 
 interface SnapshotData {
   readonly agents: ReadonlyMap<string, AgentRecord>
@@ -51,6 +53,7 @@ export class CheckSnapshot {
   private readonly data: SnapshotData
   /** Tests look up rows about ten times per link. Keyed by table, then host. */
   private readonly cache = new Map<Table, Map<string, CachedTable>>()
+  private peerResolver: PeerResolver | undefined
 
   private constructor(data: SnapshotData) {
     this.data = data
@@ -234,9 +237,26 @@ export class CheckSnapshot {
     return reason && `${peer}: ${reason}`
   }
 
-  /** Resolves a name as advertised by a neighbor, with or without a domain, to an agent's hostname. */
+  /** Resolves a name, with or without a domain, to an agent's hostname; undefined if it is ambiguous. */
   resolveHost(name: string): string | undefined {
-    const full = normalizeHostname(name)
-    return [full, full.split('.')[0]!].find((candidate) => this.data.agents.has(candidate))
+    return this.peers.hosts.resolve(name)
+  }
+
+  /**
+   * Resolves an LLDP row to a port of an agent, whose `link` table must be known.
+   * @param hostname the host that reports the row; with it, the peer's own LLDP table can name the port
+   */
+  resolvePeerPort(lldpRow: Row, hostname?: string): AgentPort | undefined {
+    return this.peers.resolvePort(lldpRow, hostname)
+  }
+
+  get peers(): PeerResolver {
+    // This bypasses `onRead`: a result that resolves one name does not depend on every host.
+    const listAdvertisedNames = () =>
+      [...(this.data.tables.get(lldpTable.name)?.values() ?? [])]
+        .flatMap((pages) => (pages === 'oversized' ? [] : toStoredRows(pages)))
+        .map(({ row }) => String(row.peerHostname))
+    this.peerResolver ??= new PeerResolver(this, new HostResolver(this.hostnames, listAdvertisedNames))
+    return this.peerResolver
   }
 }

@@ -43,8 +43,9 @@ function parseLldpNeighbors(output: string): Row[] {
     // The system name is optional in LLDP; the chassis ID is mandatory.
     const peerName = toText(chassis.name) || toText(chassis.id)
     if (name === '' || peerName === '') return []
-    const peerInterface = getPeerInterface(toObject(neighbor.port))
-    return [{ interface: name, peerHostname: peerName, peerInterface }]
+    const port = toObject(neighbor.port)
+    const ids = { peerPortId: toText(port.id) || null, peerChassisId: toText(chassis.id) || null }
+    return [{ interface: name, peerHostname: peerName, peerInterface: getPeerInterface(port), ...ids }]
   })
   if (rows.length > 0 || interfaces.length === 0) return rows
   const sample = truncateOutputForError(JSON.stringify(interfaces[0]))

@@ -134,7 +134,13 @@ describe('LLDP', () => {
     const chassis = { id: [{ type: 'mac', value: '02:00:00:00:00:01' }] }
     const port = { id: [{ type: 'ifname', value: 'swp3' }], descr: [{ value: 'to the rack' }] }
     expect(getLinuxTable('lldp').parse([lldpOutput(chassis, port)])).toEqual([
-      { interface: 'swp7', peerHostname: '02:00:00:00:00:01', peerInterface: 'swp3' },
+      {
+        interface: 'swp7',
+        peerHostname: '02:00:00:00:00:01',
+        peerInterface: 'swp3',
+        peerPortId: 'swp3',
+        peerChassisId: '02:00:00:00:00:01',
+      },
     ])
   })
 })
