@@ -41,6 +41,13 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     route: `IPv4 and IPv6 routes of all VRFs. \`origin\` marks local addresses and connected networks.
       Multicast, broadcast, anycast, 127.0.0.0/8, ::1 and fe80::/10 are excluded.`,
     rule: 'IPv4 and IPv6 policy routing rules.',
+    forwarding: `The settings of each interface that decide whether packets pass. \`ipv4Forwarding\` and
+      \`ipv6Forwarding\` apply to packets received on it. Sysctls have their effective values, with \`all\` taken
+      into account. \`portState\` to \`neighborSuppression\` apply to bridge ports, and \`udpPort\`, \`ttl\` and
+      \`underlay\` to VXLAN interfaces.`,
+    filter: `The nftables and iptables chains, tc filters, XDP programs and qdiscs that can drop packets. A null
+      \`interface\` means all. \`drops\` is \`all\`, \`some\`, \`none\`, or null without a counter. \`dropped\` is
+      the counter, rounded down to a power of ten.`,
   },
   'Routing protocols': {
     bgp: `BGP sessions. \`state\` is \`established\`, \`shut down\` or \`failed\`, which covers Idle, Connect and

@@ -11,8 +11,10 @@ import { stpTable } from './l2/stp.ts'
 import { vlanTable } from './l2/vlan.ts'
 import { vxlanTable } from './l2/vxlan.ts'
 import { addressTable } from './l3/address.ts'
+import { forwardingTable } from './l3/forwarding.ts'
 import { ipRuleTable } from './l3/ip-rule.ts'
 import { neighborTable } from './l3/neighbor.ts'
+import { packetFilterTable } from './l3/packet-filter.ts'
 import { routeTable } from './l3/route.ts'
 import { linkTable } from './link/link.ts'
 import { lldpTable } from './link/lldp.ts'
@@ -28,6 +30,7 @@ export const tables: readonly Table[] = [
   ...[clagTable, vlanTable, vxlanTable, lldpTable, bgpTable, bgpPrefixesTable, bgpDetailsTable, ospfTable],
   ...[bfdTable, evpnTable, servicesTable, sensorsTable, ntpTable, ...dockerTables, containerdTable],
   ...inventoryTables,
+  ...[forwardingTable, packetFilterTable],
 ]
 
 const byName = new Map(tables.map((table) => [table.name, table]))

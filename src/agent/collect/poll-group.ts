@@ -151,8 +151,8 @@ export class TablePollGroup implements PollScheduler {
    * together after the longer cooldown. Run separately, they would parse their table twice as often, which
    * costs half a core for 10,000 changing routes.
    */
-  private getStartTime({ isDue, source }: SourcePollState): number {
-    if (!isDue) return Number.POSITIVE_INFINITY
+  private getStartTime({ isDue, source, repeatAt, notBefore }: SourcePollState): number {
+    if (!isDue) return Math.max(repeatAt, notBefore)
     const related = [...this.sources.values()].filter(
       (other) =>
         other.isDue &&

@@ -25,6 +25,8 @@ export class SourcePollState {
   /** Times of the first and last pending trigger. */
   private due: { readonly first: number; readonly last: number } | undefined
   private isServingTrigger = false
+  /** Time of the extra poll that the latest output asked for. */
+  repeatAt = Number.POSITIVE_INFINITY
   /** True once the source has been found since the agent started. */
   private wasInstalled = false
 
@@ -66,6 +68,7 @@ export class SourcePollState {
   begin(): void {
     this.isServingTrigger = this.isDue
     this.due = undefined
+    this.repeatAt = Number.POSITIVE_INFINITY
   }
 
   /** Records the result of a poll and logs any failure. */
@@ -88,6 +91,8 @@ export class SourcePollState {
       this.status = 'read'
       this.output = result.text
       this.problem = undefined
+      this.repeatAt =
+        performance.now() + (this.source.repeatAfterMs?.(result.text) ?? Number.POSITIVE_INFINITY)
       return
     }
     log.warn(`${result.message}; keeping the previous data`)
@@ -99,6 +104,7 @@ export class SourcePollState {
 
 /** Sources with the same key share one poll. */
 export function toSourceKey(source: TableSource): string {
+  if (source.kind === 'sysctl') return JSON.stringify([source.kind, source.name])
   if (source.kind === 'vty') return JSON.stringify([source.kind, source.daemon, source.command])
   return JSON.stringify([source.kind, source.kind === 'socket' ? [source.socket, source.path] : source.argv])
 }
@@ -106,5 +112,5 @@ export function toSourceKey(source: TableSource): string {
 /** Names a source in "not installed" messages: its program, daemon or script name. */
 function getProgramName(source: TableSource): string {
   if (source.kind === 'vty') return 'vtysh'
-  return source.kind === 'socket' ? source.name : (source.scriptName ?? source.argv[0] ?? '')
+  return 'name' in source ? source.name : (source.scriptName ?? source.argv[0] ?? '')
 }

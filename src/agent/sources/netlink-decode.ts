@@ -22,6 +22,9 @@ const TRIGGER_BY_MESSAGE_TYPE: Readonly<Record<number, string>> = {
   16: 'link',
   20: 'address',
   32: 'rule',
+  36: 'tc',
+  44: 'tc',
+  80: 'netconf',
   104: 'nexthop',
 }
 /** RTM_NEWROUTE and RTM_NEWNEIGH. */
@@ -49,6 +52,18 @@ export function* decodeNetlinkMessages(bytes: Buffer, names: KernelNameResolver)
   }
 }
 
+/** NFT_MSG_DELRULE. Lower types concern tables, chains and rules; higher ones sets and other objects. */
+const LAST_NFT_RULE_TYPE = 8
+
+/** Returns true if nftables messages report more than set elements, which can change constantly. */
+export function hasRulesetChange(bytes: Buffer): boolean {
+  for (let offset = 0; offset + 16 <= bytes.length; ) {
+    if ((bytes.readUInt16LE(offset + 4) & 0xff) <= LAST_NFT_RULE_TYPE) return true
+    offset += Math.max(16, (bytes.readUInt32LE(offset) + 3) & ~3)
+  }
+  return false
+}
+
 const ROUTE_TYPES = [
   ...['none', 'unicast', 'local', 'broadcast', 'anycast', 'multicast', 'blackhole', 'unreachable'],
   ...['prohibit', 'throw', 'nat'],
@@ -67,13 +82,15 @@ const RTA = {
   GATEWAY: 5,
   PRIORITY: 6,
   PREFSRC: 7,
+  METRICS: 8,
   MULTIPATH: 9,
   TABLE: 15,
   VIA: 18,
   NH_ID: 30,
 }
+const RTAX_MTU = 2
 /** Route attributes that do not affect forwarding. */
-const IGNORED_RTA = { METRICS: 8, CACHEINFO: 12, PREF: 20, EXPIRES: 23, PAD: 29 }
+const IGNORED_RTA = { CACHEINFO: 12, PREF: 20, EXPIRES: 23, PAD: 29 }
 /** A route or next hop with any other attribute needs a dump. */
 const ROUTE_ATTRIBUTES = new Set(Object.values({ ...RTA, ...IGNORED_RTA }))
 const NEXTHOP_ATTRIBUTES = new Set([RTA.OIF, RTA.GATEWAY, RTA.VIA])
@@ -98,6 +115,8 @@ function decodeRoute(
     return { needsDump: kind }
   const src = attributes.get(RTA.SRC)
   const prefsrc = attributes.get(RTA.PREFSRC)
+  const metrics = attributes.get(RTA.METRICS)
+  const mtu = metrics && decodeAttributes(metrics, 0).get(RTAX_MTU)?.readUInt32LE()
   const item: JsonObject = {
     type: ROUTE_TYPES[type] ?? String(type),
     dst: formatPrefix(attributes.get(RTA.DST), dstLength, family),
@@ -109,6 +128,7 @@ function decodeRoute(
     scope: ROUTE_SCOPES[scope] ?? String(scope),
     ...(prefsrc === undefined ? {} : { prefsrc: formatIpAddress(prefsrc) }),
     ...(attributes.has(RTA.PRIORITY) ? { metric: attributes.get(RTA.PRIORITY)!.readUInt32LE() } : {}),
+    ...(mtu ? { metrics: [{ mtu }] } : {}),
     ...(nexthops.length === 0 ? {} : { nexthops }),
   }
   return { kind, op, item }

@@ -8,17 +8,26 @@ import {
 } from '../../platform/native/netlink.ts'
 import type { KernelEvent, KernelObjectKind, TableSource } from '../../tables/core/source-definitions.ts'
 import { readIprouteNames } from './iproute-names.ts'
-import { decodeNetlinkMessages } from './netlink-decode.ts'
+import { decodeNetlinkMessages, hasRulesetChange } from './netlink-decode.ts'
 
 /** rtnetlink groups by trigger. Each entry gets its own socket, so a route flood cannot drop link events. */
 const SOCKET_GROUPS: readonly Readonly<Record<string, readonly number[]>>[] = [
-  { link: [1], address: [5, 9], rule: [8, 19], nexthop: [32] },
+  { link: [1], address: [5, 9], rule: [8, 19], nexthop: [32], netconf: [24, 25], tc: [4] },
   { route: [7, 11] },
-  // The kernel announces bridge FDB entries as neighbors.
-  { neigh: [3], fdb: [3] },
+  // The kernel announces bridge FDB entries as neighbors. `flood` is an entry of a VXLAN flood list.
+  { neigh: [3], fdb: [3], flood: [3] },
 ]
 
-const TRIGGER_NAMES: readonly string[] = SOCKET_GROUPS.flatMap((socket) => Object.keys(socket))
+/** The trigger `nftables` has a netlink protocol of its own. */
+const NETLINK_NETFILTER = 12
+const NFNLGRP_NFTABLES = 7
+
+const TRIGGER_NAMES: readonly string[] = [
+  ...SOCKET_GROUPS.flatMap((socket) => Object.keys(socket)),
+  'nftables',
+]
+
+const FLOOD_LIST_MAC = '00:00:00:00:00:00'
 
 export const POLL_TRIGGER_BY_OBJECT_KIND: Readonly<Record<KernelObjectKind, string>> = {
   'ipv4-route': 'route',
@@ -92,6 +101,7 @@ export class NetlinkMonitor implements NetlinkEventQueue {
         if (this.stopped) opened.close()
         else this.sockets.push(opened)
       }
+      if (this.triggers.has('nftables')) await this.listenToNftables()
     } catch (error) {
       this.stop()
       this.log.warning(`${describeError(error)}; changes are detected by periodic polling only`)
@@ -106,6 +116,35 @@ export class NetlinkMonitor implements NetlinkEventQueue {
     this.stopped = true
     for (const socket of this.sockets) socket.close()
     this.sockets = []
+  }
+
+  /** A refusal does not affect the other sockets: the kernel may lack nftables. */
+  private async listenToNftables(): Promise<void> {
+    let hasChanged = false
+    const listener: NetlinkListener = {
+      onMessage: (bytes) => {
+        hasChanged ||= hasRulesetChange(bytes)
+      },
+      onOverflow: () => {
+        hasChanged = true
+      },
+      onDrained: () => {
+        if (hasChanged) this.listener.onEvents(new Set(['nftables']), [])
+        hasChanged = false
+      },
+    }
+    try {
+      const opened = await openNetlinkSocket(
+        [NFNLGRP_NFTABLES],
+        listener,
+        this.bufferBytes,
+        NETLINK_NETFILTER,
+      )
+      if (this.stopped) opened.close()
+      else this.sockets.push(opened)
+    } catch (error) {
+      this.log.info(`${describeError(error)}; nftables changes are detected by periodic polling only`)
+    }
   }
 
   private listen(
@@ -132,6 +171,7 @@ export class NetlinkMonitor implements NetlinkEventQueue {
             changed.add(message.changed)
           } else {
             changed.add(POLL_TRIGGER_BY_OBJECT_KIND[message.kind])
+            if (message.item.mac === FLOOD_LIST_MAC) changed.add('flood')
             events.push(message)
           }
         }

@@ -5,6 +5,7 @@ import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
 import type { TableSource, UnixHttpEndpoint } from '../../tables/core/source-definitions.ts'
 import { execCommand, MAX_OUTPUT_BYTES, type SourceReadResult } from './exec.ts'
 import { readVtySource } from './frr-vty.ts'
+import { readShortFile, readSysctls } from './sysctl.ts'
 
 /**
  * Returns the body of a GET request whatever the status, because errors are JSON too. Never rejects. The
@@ -25,12 +26,15 @@ async function fetchFromSocket(endpoint: UnixHttpEndpoint, signal: AbortSignal):
 }
 
 /** Reads the whole output of a source once. Never rejects. */
-export function readTableSource(
+export async function readTableSource(
   source: TableSource,
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<SourceReadResult> {
   if (source.kind === 'vty') return readVtySource(source, timeoutMs, signal)
+  if (source.kind === 'sysctl') return { kind: 'output', text: readSysctls(source.paths) }
+  if (source.kind === 'exec' && source.requiresAnyOf?.every((path) => !readShortFile(path)))
+    return { kind: 'output', text: '' }
   if (source.kind !== 'socket') return execCommand(source, timeoutMs, signal)
   return fetchFromSocket(source, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))
 }

@@ -37,7 +37,8 @@ export async function loadSocketCalls() {
   const [ffi, libc] = await Promise.all([loadKoffi(), loadLibc()])
   const socket = libc.func('int socket(int domain, int type, int protocol)')
   const setsockopt = libc.func('int setsockopt(int fd, int level, int name, const void *val, uint32_t size)')
-  const open = (domain: number, type: number): number => socket(domain, type | SOCK_NONBLOCK_CLOEXEC, 0)
+  const open = (domain: number, type: number, protocol = 0): number =>
+    socket(domain, type | SOCK_NONBLOCK_CLOEXEC, protocol)
   const setOption = (fd: number, name: number, value: ArrayBufferView): boolean =>
     setsockopt(fd, SOL_SOCKET, name, value, value.byteLength) === 0
   return { ffi, libc, open, setOption }

@@ -2,6 +2,7 @@ import { loadLibc, loadSocketCalls } from './ffi.ts'
 
 /** From the Linux headers; identical on x86-64 and arm64. */
 const AF_NETLINK = 16
+const NETLINK_ROUTE = 0
 const SOCK_RAW = 3
 const SO_RCVBUF = 8
 const SO_RCVBUFFORCE = 33
@@ -40,17 +41,19 @@ export interface NetlinkSocket {
 /**
  * Subscribes to rtnetlink groups (RTNLGRP_* in linux/rtnetlink.h, 1 to 32) in this network namespace. All
  * changes after the promise resolves are reported. Rejects if the system denies the subscription.
+ * @param protocol selects another netlink family, to which `groups` then belong
  */
 export async function openNetlinkSocket(
   groups: readonly number[],
   listener: NetlinkListener,
   receiveBufferBytes = DEFAULT_RECEIVE_BUFFER_BYTES,
+  protocol = NETLINK_ROUTE,
 ): Promise<NetlinkSocket> {
   const { ffi, libc, open, setOption } = await loadSocketCalls()
   const bind = libc.func('int bind(int fd, const void *address, uint32_t length)')
   const receive = libc.func('long recv(int fd, void *buffer, size_t length, int flags)')
   const close = libc.func('int close(int fd)')
-  const fd = open(AF_NETLINK, SOCK_RAW)
+  const fd = open(AF_NETLINK, SOCK_RAW, protocol)
   if (fd < 0) throw new Error(`cannot open a netlink socket (errno ${ffi.errno()})`)
   const size = new Int32Array([receiveBufferBytes])
   // SO_RCVBUFFORCE needs CAP_NET_ADMIN; otherwise the system-wide maximum applies.

@@ -38,7 +38,7 @@ export interface UnixHttpEndpoint {
 
 /** Controls when a source is polled. */
 interface PollSchedule {
-  /** The kernel changes that trigger a poll: link, address, route, neigh, fdb, nexthop or rule. */
+  /** The kernel changes that trigger a poll: see `SOCKET_GROUPS` in the agent's netlink monitor. */
   readonly triggers: readonly string[]
   /** Set if `triggers` cover every change. While netlink works, the source is polled every 5 minutes. */
   readonly isEventDriven?: true
@@ -51,11 +51,23 @@ interface PollSchedule {
   readonly watch?: ChangeWatchCommand
   /** Runs the source only on every Nth periodic poll (default 1). For costly sources whose data can wait. */
   readonly pollEvery?: number
+  /** Returns the delay until an extra poll, if the output has data that changes without a trigger. */
+  readonly repeatAfterMs?: (output: string) => number | undefined
 }
 
 /** The output of a command. A command that is not installed is logged once and is not an error. */
 export interface ExecSource extends PollSchedule, ExecCommand {
   readonly kind: 'exec'
+  /** Files in /proc. While all are empty or missing, the output is empty and no process is started. */
+  readonly requiresAnyOf?: readonly string[]
+}
+
+/** Kernel settings, printed as `<path> = <value>`. */
+export interface SysctlSource extends PollSchedule {
+  readonly kind: 'sysctl'
+  readonly name: string
+  /** Paths below /proc/sys. A directory `*` stands for every interface. */
+  readonly paths: readonly string[]
 }
 
 /**
@@ -84,7 +96,7 @@ export interface NetlinkSource extends PollSchedule, ExecCommand {
 }
 
 /** An input of a table. Tables that declare the same source share one poll of it. */
-export type TableSource = ExecSource | FrrVtySource | UnixHttpSource | NetlinkSource
+export type TableSource = ExecSource | FrrVtySource | UnixHttpSource | NetlinkSource | SysctlSource
 
 /** For data that may be 30 s old. Keeps the idle agent below 1% CPU. */
 export const POLL_EVERY_OTHER_CYCLE = { pollEvery: 2 }
@@ -115,6 +127,14 @@ export function defineVtySource(
   return { kind: 'vty', daemon, command, triggers: [], ...schedule }
 }
 
+export function defineSysctlSource(
+  name: string,
+  paths: readonly string[],
+  schedule: Partial<PollSchedule> = {},
+): SysctlSource {
+  return { kind: 'sysctl', name, paths, triggers: [], ...schedule }
+}
+
 export function toVtyshCommand({ daemon, command }: FrrVtySource): ExecCommand {
   return { argv: ['vtysh', '-d', daemon, '-c', command] }
 }
@@ -125,6 +145,7 @@ export function formatExecCommand({ argv, scriptName }: ExecCommand): string {
 }
 
 export function formatTableSource(source: TableSource): string {
+  if (source.kind === 'sysctl') return `${source.name} sysctls`
   if (source.kind === 'socket') return `${source.name} ${source.path}`
   return formatExecCommand(source.kind === 'vty' ? toVtyshCommand(source) : source)
 }

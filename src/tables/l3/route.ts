@@ -73,6 +73,8 @@ export interface Nexthop {
   readonly isForTos: boolean
   /** The encapsulation, e.g. `encap mpls 100/200`. */
   readonly encap?: string
+  /** The route's own MTU, which overrides that of the interface. */
+  readonly mtu?: number
 }
 
 /** Returns undefined if the text does not name an interface. */
@@ -81,12 +83,14 @@ export function parseNexthop(text: string): Nexthop | undefined {
   if (name === undefined) return undefined
   const attributes = notes?.split(', ') ?? []
   const encap = attributes.find((note) => note.startsWith('encap '))
+  const mtu = Number(attributes.find((note) => note.startsWith('mtu '))?.slice('mtu '.length))
   return {
     ...(gateway ? { gateway } : {}),
     interface: name,
     isDead: attributes.includes('dead'),
     isForTos: attributes.some((note) => note.startsWith('tos ')),
     ...(encap === undefined ? {} : { encap }),
+    ...(mtu > 0 ? { mtu } : {}),
   }
 }
 

@@ -1,4 +1,5 @@
 import type { LinuxTableDefinition } from './core/linux-table.ts'
+import { createLinuxPacketFilterTable } from './filter/packet-filter.ts'
 import { linuxContainerdTable } from './host/containerd.ts'
 import { linuxDockerTables } from './host/docker.ts'
 import { linuxInventoryTables } from './host/inventory.ts'
@@ -11,6 +12,7 @@ import { linuxStpTable } from './l2/stp.ts'
 import { linuxVlanTable } from './l2/vlan.ts'
 import { linuxVxlanTable } from './l2/vxlan.ts'
 import { linuxAddressTable } from './l3/address.ts'
+import { linuxForwardingTable } from './l3/forwarding.ts'
 import { linuxIpRuleTable } from './l3/ip-rule.ts'
 import { linuxNeighborTable } from './l3/neighbor.ts'
 import { linuxRouteTable } from './l3/route.ts'
@@ -29,4 +31,5 @@ export const linuxTables: readonly LinuxTableDefinition[] = [
   ...[linuxLldpTable, linuxBgpTable, linuxBgpPrefixesTable, linuxBgpDetailsTable, linuxOspfTable],
   ...[linuxBfdTable, linuxEvpnTable, linuxServicesTable, linuxSensorsTable, linuxNtpTable],
   ...[...linuxDockerTables, linuxContainerdTable, ...linuxInventoryTables],
+  ...[linuxForwardingTable, createLinuxPacketFilterTable()],
 ]

@@ -11,6 +11,11 @@ export function getNumber(item: JsonObject, field: string): number | undefined {
   return typeof value === 'number' ? value : undefined
 }
 
+export function getBoolean(item: JsonObject, field: string): boolean | undefined {
+  const value = item[field]
+  return typeof value === 'boolean' ? value : undefined
+}
+
 export function getObject(item: JsonObject, field: string): JsonObject {
   const value = item[field]
   return isJsonObject(value) ? value : {}

@@ -16,7 +16,7 @@ import { parseVlanVniRanges, vlanTunnelSource } from './vni-map.ts'
 
 /**
  * Prints the flood lists (all-zero FDB entries), then the VNIs of devices that carry several. This dumps the
- * whole FDB, so it has no triggers and exits early if the host has no VXLAN device.
+ * whole FDB, so other FDB changes do not trigger it, and it exits early if the host has no VXLAN device.
  */
 const floodSource = defineScriptSource(
   'flood lists',
@@ -26,6 +26,7 @@ done
 [ "$type" = DEVTYPE=vxlan ] && command -v bridge >/dev/null || exit 0
 { bridge fdb show || echo failed; } | grep -E '^(00:00:00:00:00:00 |failed)'
 bridge -j vni show 2>/dev/null || :`,
+  { triggers: ['flood'] },
 )
 
 export const linuxVxlanTable = defineLinuxTable(vxlanTable, {

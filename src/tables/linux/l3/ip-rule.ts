@@ -58,6 +58,15 @@ const FULL_MASKS: Readonly<Record<string, number>> = {
   flowlabel: 0xfffff,
 }
 
+/** The JSON keys that are formatted by name, or that do not select packets. */
+const KNOWN_KEYS: ReadonlySet<string> = new Set([
+  ...Object.keys(SELECTOR_KEYWORDS),
+  ...Object.values(SELECTOR_SUFFIXES).map(([, field]) => field),
+  ...['priority', 'protocol', 'not', 'src', 'srclen', 'dst', 'dstlen', 'iif_detached', 'oif_detached'],
+  ...['table', 'suppress_prefixlen', 'suppress_ifgroup', 'l3mdev', 'goto', 'unresolved', 'nop', 'action'],
+  ...['flow_from', 'flow_to', 'masquerade', 'nat_gateway', 'offload', 'trap'],
+])
+
 /** Formats a selector as `ip rule` does, e.g. `from 10.0.0.0/8 to 192.0.2.0/24 iif swp1`. */
 function formatSelector(item: JsonObject): string {
   const prefix = (field: 'src' | 'dst') => {
@@ -70,6 +79,11 @@ function formatSelector(item: JsonObject): string {
     const last = Number(formatScalar(item[end])) === FULL_MASKS[field] ? undefined : formatScalar(item[end])
     return value === undefined ? [] : [`${keyword} ${value}${last === undefined ? '' : `${sign}${last}`}`]
   })
+  // A selector of a later kernel is kept under its JSON key, or the rule would seem to match more packets.
+  for (const [field, value] of Object.entries(item))
+    if (!KNOWN_KEYS.has(field)) selectors.push(`${field} ${formatScalar(value) ?? 'set'}`)
+  // With an action, `l3mdev` only selects the packets of VRFs.
+  if ('l3mdev' in item && 'action' in item) selectors.push('l3mdev set')
   const from = `${'not' in item ? 'not ' : ''}from ${prefix('src')}`
   return [from, ...(getString(item, 'dst') ? [`to ${prefix('dst')}`] : []), ...selectors].join(' ')
 }
@@ -80,7 +94,7 @@ function formatAction(item: JsonObject): string {
     field in item ? ` ${keyword} ${formatScalar(item[field])}` : ''
   if (table !== undefined)
     return `lookup ${table}${option('suppress_prefixlength', 'suppress_prefixlen')}${option('suppress_ifgroup')}`
-  if ('l3mdev' in item) return 'lookup [l3mdev-table]'
+  if ('l3mdev' in item && !('action' in item)) return 'lookup [l3mdev-table]'
   const to = formatScalar(item.goto)
   return to === undefined ? (getString(item, 'action') ?? 'nop') : `goto ${to}`
 }

@@ -50,7 +50,7 @@ function toRouteRow(item: JsonObject, { prefix, vrf, objects }: RouteContext): R
   const hops = getHops(item, objects)
   const type = hops.some((hop) => 'blackhole' in hop) ? 'blackhole' : getRouteType(item)
   const protocol = getString(item, 'protocol') ?? ''
-  const tos = getString(item, 'tos')
+  const notes = formatRouteNotes(item)
   return {
     vrf: vrf(getString(item, 'table') ?? 'main'),
     prefix,
@@ -58,7 +58,7 @@ function toRouteRow(item: JsonObject, { prefix, vrf, objects }: RouteContext): R
     metric: getNumber(item, 'metric') ?? 0,
     origin: type === 'local' || (type === 'unicast' && protocol === 'kernel' && !hops.some(hasGateway)),
     protocol,
-    nexthops: DISCARD_ROUTE_LABELS[type] ? [] : hops.map((hop) => formatHop(hop, tos)).sort(naturalCompare),
+    nexthops: DISCARD_ROUTE_LABELS[type] ? [] : hops.map((hop) => formatHop(hop, notes)).sort(naturalCompare),
   }
 }
 
@@ -106,7 +106,7 @@ function getRouteIdentity(item: JsonObject): string {
 function getPaths(item: JsonObject): string[] {
   const routeKind = `${getRouteType(item)} ${getString(item, 'protocol')}`
   return getHops(item, new Map())
-    .map((hop) => `${routeKind} ${formatHop({ ...hop, flags: [] }, undefined)}`)
+    .map((hop) => `${routeKind} ${formatHop({ ...hop, flags: [] }, formatRouteNotes(item))}`)
     .sort()
 }
 
@@ -123,14 +123,20 @@ function getHops(item: JsonObject, objects: NexthopObjects): JsonObject[] {
   return expandNexthopGroup(id, objects.has(id) ? objects : indexNexthops([item], undefined))
 }
 
+/** Formats the attributes of a route that apply to each of its hops. */
+function formatRouteNotes(item: JsonObject): string[] {
+  const tos = getString(item, 'tos')
+  const mtu = getNumber(getObjectList(item, 'metrics')[0] ?? {}, 'mtu')
+  return [...(tos ? [`tos ${tos}`] : []), ...(mtu ? [`mtu ${mtu}`] : [])]
+}
+
 /** Formats a hop as `10.9.2.2: swp2` or `swp2`, followed by any attributes, e.g. `(linkdown)`. */
-function formatHop(hop: JsonObject, tos: string | undefined): string {
+function formatHop(hop: JsonObject, routeNotes: readonly string[]): string {
   const gateway = getString(hop, 'gateway') ?? getString(getObject(hop, 'via'), 'host')
   const weight = getNumber(hop, 'weight') ?? 1
   const notes: string[] = getStringList(hop, 'flags').filter((flag) => flag === 'dead' || flag === 'linkdown')
   if (weight !== 1) notes.push(`weight ${weight}`)
-  notes.push(...formatEncap(hop))
-  if (tos) notes.push(`tos ${tos}`)
+  notes.push(...formatEncap(hop), ...routeNotes)
   const target = [gateway, getString(hop, 'dev')].filter((part) => part !== undefined).join(': ')
   const id = getNumber(hop, 'id')
   const to = target || (id === undefined ? '' : `nexthop ${id}`)

@@ -1,0 +1,45 @@
+import { closeSync, openSync, readdirSync, readSync } from 'node:fs'
+
+const SYSCTL_DIR = '/proc/sys'
+const buffer = Buffer.alloc(256)
+
+/**
+ * Prints `<path> = <value>` for each of these sysctls that exists. A `*` stands for every interface. Reading
+ * them here costs a fraction of starting `sysctl`.
+ */
+export function readSysctls(patterns: readonly string[]): string {
+  const listings = new Map<string, string[]>()
+  const expand = (pattern: string): string[] => {
+    const [directory = '', file] = pattern.split('/*/')
+    if (file === undefined) return [pattern]
+    if (!listings.has(directory)) listings.set(directory, listDirectory(`${SYSCTL_DIR}/${directory}`))
+    return listings.get(directory)!.map((name) => `${directory}/${name}/${file}`)
+  }
+  let text = ''
+  for (const path of patterns.flatMap(expand)) {
+    const value = readShortFile(`${SYSCTL_DIR}/${path}`)
+    if (value !== undefined) text += `${path} = ${value}\n`
+  }
+  return text
+}
+
+function listDirectory(path: string): string[] {
+  try {
+    return readdirSync(path)
+  } catch {
+    return []
+  }
+}
+
+/** Returns the start of a file in /proc, or undefined if the kernel lacks it or its interface has gone. */
+export function readShortFile(path: string): string | undefined {
+  let fd: number | undefined
+  try {
+    fd = openSync(path, 'r')
+    return buffer.toString('utf8', 0, readSync(fd, buffer)).trim()
+  } catch {
+    return undefined
+  } finally {
+    if (fd !== undefined) closeSync(fd)
+  }
+}

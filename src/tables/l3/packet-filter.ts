@@ -1,0 +1,37 @@
+import { fieldColumn, toColumns } from '../core/columns.ts'
+import { COMMON_QUERY_USAGE } from '../core/filters.ts'
+import type { Column, Table } from '../core/table.ts'
+
+/**
+ * The values of `drops`, which is null without a counter. `all`: the filter dropped packets in a sampling
+ * interval and has passed none since. `some`: it dropped packets in the last five minutes.
+ */
+export type DropExtent = 'all' | 'some' | 'none'
+
+const dropped: Column = {
+  header: 'Dropped',
+  cell: ({ row }) => (row.dropped ? `${row.dropped}+` : String(row.dropped ?? '-')),
+}
+
+/**
+ * Everything that can drop packets regardless of the forwarding tables: the base chains of nftables and
+ * iptables that can drop, tc filters, XDP programs, configured qdiscs, and default qdiscs while they drop.
+ * A null `interface` means all. `dropped` is the drop counter, rounded down to a power of ten.
+ */
+export const packetFilterTable: Table = {
+  name: 'filter',
+  fields: ['kind', 'name', 'interface', 'hook', 'family', 'drops', 'dropped'],
+  types: { integer: ['dropped'] },
+  keys: ['kind', 'name', 'interface', 'hook'],
+  shows: [
+    {
+      name: 'filters',
+      usage: `show filters ${COMMON_QUERY_USAGE}`,
+      summary: 'Packet filters and queues that can drop packets, and whether they do',
+      columns: toColumns(
+        ...['Hostname', 'Kind', 'Name', fieldColumn('Interface', 'interface', 'all'), 'Hook', 'Family'],
+        ...['Drops?', dropped, 'Last Changed'],
+      ),
+    },
+  ],
+}
