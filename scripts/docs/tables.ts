@@ -20,6 +20,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       lists the members of a bond that carry traffic. \`vtep\` is the local address of a VXLAN interface;
       \`local\` and \`remote\` are the endpoints of other tunnels.`,
     port: 'Physical ports. `module` is the transceiver type, `empty`, `RJ45`, or null if it is not reported.',
+    probe: 'Results of the pings that agents send while [probes](../guides/probes.md) are on.',
     lldp: 'LLDP neighbors, as reported by lldpd.',
     interface_stats: `Interface counters over the last 5 minutes, from the nodes that collect
       [statistics](../guides/statistics.md). This table has no change table, and custom checks cannot use it.`,

@@ -28,6 +28,12 @@ interface MatchState extends UsageInterpretation {
 
 type Continuation = (state: MatchState) => void
 
+/** Keywords whose shorter abbreviations stand for an older keyword: `show p` is `show past`. */
+const MIN_ABBREVIATION_CHARS: ReadonlyMap<string, number> = new Map([['probes', 2]])
+
+export const isAbbreviation = (typed: string, word: string): boolean =>
+  word.startsWith(typed) && typed.length >= (MIN_ABBREVIATION_CHARS.get(word) ?? 1)
+
 /**
  * Matches words (without `netq`) against a usage line, and returns every valid interpretation.
  * @param isCommandPrefix prevents another command's keyword from being parsed as a value
@@ -79,7 +85,7 @@ export function matchUsage(
 
   function walkWord(word: string, setsFlag: boolean, state: MatchState, next: Continuation): void {
     const typed = words[state.position]
-    if (typed === word || (abbreviate && typed !== undefined && typed !== '' && word.startsWith(typed))) {
+    if (typed === word || (abbreviate && typed !== undefined && isAbbreviation(typed, word))) {
       next({
         position: state.position + 1,
         args: setsFlag ? { ...state.args, [word]: true } : state.args,

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net'
+import { PROBE_STATES } from '../tables/l3/probe.ts'
 import { LINK_STATES } from '../tables/link/link.ts'
 import { parseFingerprintPrefix } from '../text/net/fingerprint.ts'
 import { parsePrefix } from '../text/net/ip.ts'
@@ -150,6 +151,8 @@ const VALUE_HELP: Readonly<Record<string, PlaceholderHelp>> = {
   'bgp-session': { description: 'interface, address or hostname of the peer' },
   'area-id': { description: 'OSPF area ID: 0.0.0.1 or 1' },
   'bfd-peer': { description: 'address or interface of the peer' },
+  'probe-target': { description: 'address or hostname of the target, or a pattern' },
+  'probe-state': { description: PROBE_STATES.join(', '), choices: PROBE_STATES },
   'number-asn': { description: 'local or remote AS number: 65020' },
   name: { description: 'name as shown in the output, or a pattern' },
   vendor: { description: 'vendor name (case-insensitive)' },

@@ -15,6 +15,7 @@ import { forwardingTable } from './l3/forwarding.ts'
 import { ipRuleTable } from './l3/ip-rule.ts'
 import { neighborTable } from './l3/neighbor.ts'
 import { packetFilterTable } from './l3/packet-filter.ts'
+import { probeTable } from './l3/probe.ts'
 import { routeTable } from './l3/route.ts'
 import { linkTable } from './link/link.ts'
 import { lldpTable } from './link/lldp.ts'
@@ -31,6 +32,7 @@ export const tables: readonly Table[] = [
   ...[bfdTable, evpnTable, servicesTable, sensorsTable, ntpTable, ...dockerTables, containerdTable],
   ...inventoryTables,
   ...[forwardingTable, packetFilterTable],
+  probeTable,
 ]
 
 const byName = new Map(tables.map((table) => [table.name, table]))

@@ -1,4 +1,4 @@
-import { matchUsage, type UsageInterpretation, type UsageMatch } from '../../grammar/match.ts'
+import { isAbbreviation, matchUsage, type UsageInterpretation, type UsageMatch } from '../../grammar/match.ts'
 import { findPlaceholderType } from '../../grammar/placeholder-types.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { toPrintable } from '../../text/format/table.ts'
@@ -154,7 +154,7 @@ function findAmbiguity(commands: Commands, words: Words, best: readonly Hit[]): 
       const intended = parse.words[index]!
       if (intended === typed) continue
       const alternatives = listNextKeywords(commands, parse.words.slice(0, index)).filter(
-        (word) => word.startsWith(typed) && (intended.includes('-') || !word.includes('-')),
+        (word) => isAbbreviation(typed, word) && (intended.includes('-') || !word.includes('-')),
       )
       if (alternatives.length > 1)
         return { problem: `\`${typed}\` is ambiguous: it could be ${joinAlternatives(alternatives)}.`, usage }

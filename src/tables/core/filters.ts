@@ -45,6 +45,8 @@ const ARGUMENT_TARGETS: Readonly<Record<string, ArgumentTarget>> = {
   'bgp-session': { label: 'neighbor', fields: ['peerName'] },
   'area-id': { label: 'area', fields: ['area'] },
   'bfd-peer': { label: 'peer', fields: ['peer'] },
+  'probe-target': { label: 'target', fields: ['target'] },
+  'probe-state': { label: 'state', fields: ['state'] },
   'number-asn': { label: 'AS number', fields: ['peerAsn'] },
   vendor: { label: 'vendor', fields: ['vendor'] },
   model: { label: 'model', fields: ['model'] },

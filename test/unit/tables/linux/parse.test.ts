@@ -71,7 +71,9 @@ describe('all tables', () => {
   })
 
   it('are each collected on Linux, in the same order', () => {
-    expect(linuxTables.map(({ name }) => name)).toEqual(tables.map(({ name }) => name))
+    // The prober fills its table itself.
+    const collected = tables.map(({ name }) => name).filter((name) => name !== 'probe')
+    expect(linuxTables.map(({ name }) => name)).toEqual(collected)
   })
 
   it('are marked as large exactly if they are incremental', () => {

@@ -1,0 +1,120 @@
+import { formatFieldForEvent, formatVrfSuffix } from '../../tables/core/event-builder.ts'
+import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { probeTable } from '../../tables/l3/probe.ts'
+import { formatShortList, toFinding } from '../checks/engine/row-tests.ts'
+import type { CheckSnapshot } from '../checks/engine/snapshot.ts'
+import type { CheckTest, TestFinding } from '../checks/engine/types.ts'
+
+/** A check that includes `probeTest` must list these tables in its `reads`. */
+export const PROBE_TEST_TABLES: readonly Table[] = [probeTable, addressTable]
+
+/** One interruption that is too short for `down` stays below this loss. */
+const FAILING_LOSS_PERCENT = 25
+/** An address that was removed and added again needs this long for its pairs to recover. */
+const NEW_ADDRESS_GRACE_MS = 10_000
+
+/**
+ * Fails the hosts that the failing pairs have in common. Pairs that never answered are not judged, and
+ * neither are those with an address that was removed.
+ */
+export const probeTest: CheckTest = {
+  name: 'Probes',
+  // A host that stopped answering often has a silent agent too, and it must still fail.
+  needs: [],
+  createEvaluator(snapshot) {
+    const rows = snapshot.allRows(probeTable)
+    const answered = rows.filter(({ row }) => row.state === 'ok' || row.state === 'lossy' || isDown(row))
+    const failing = answered.filter((pair) => isFailing(pair.row) && hasBothAddresses(pair, snapshot))
+    const pairsByHost = groupByEndpoint(answered)
+    const blamed = assignBlame(failing, pairsByHost)
+    return (hostname) => {
+      const checked = pairsByHost.get(hostname)?.filter((pair) => pair.hostname === hostname).length ?? 0
+      const pairs = blamed.get(hostname)
+      if (pairs) return { checked, findings: [toFailure(hostname, pairs)] }
+      // Without any row or collection failure, probes are off.
+      const isOn =
+        rows.length > 0 || snapshot.listUnreadableTables(hostname).some(({ table }) => table === 'probe')
+      const unknown = isOn ? snapshot.explainUnknown([probeTable], hostname) : undefined
+      return { checked, findings: unknown === undefined ? [] : [toFinding({ unknown })] }
+    }
+  },
+}
+
+const isDown = (row: Row): boolean => row.state === 'down'
+const isFailing = (row: Row): boolean =>
+  isDown(row) || (row.state === 'lossy' && Number(row.lossPercent) >= FAILING_LOSS_PERCENT)
+
+/** An agent learns that an address or a host was removed some seconds after the store does. */
+function hasBothAddresses({ hostname, row }: StoredRow, snapshot: CheckSnapshot): boolean {
+  const holds = (host: string, address: unknown) =>
+    snapshot.hasHost(host) &&
+    (snapshot
+      .rows(addressTable, host)
+      ?.some(
+        (stored) =>
+          String(stored.row.address).startsWith(`${address}/`) &&
+          snapshot.at - stored.agentTime >= NEW_ADDRESS_GRACE_MS,
+      ) ??
+      true)
+  const { source, target, targetHostname } = row
+  return holds(hostname, source) && (typeof targetHostname !== 'string' || holds(targetHostname, target))
+}
+
+function listEndpoints({ hostname, row: { targetHostname } }: StoredRow): string[] {
+  return typeof targetHostname === 'string' && targetHostname !== hostname
+    ? [hostname, targetHostname]
+    : [hostname]
+}
+
+function groupByEndpoint(pairs: readonly StoredRow[]): Map<string, StoredRow[]> {
+  const groups = new Map<string, StoredRow[]>()
+  for (const pair of pairs)
+    for (const host of listEndpoints(pair)) groups.get(host)?.push(pair) ?? groups.set(host, [pair])
+  return groups
+}
+
+/**
+ * Gives each failing pair to one of its ends: repeatedly, to the host with the most failing pairs left. A tie
+ * goes to the host with fewer pairs in all, since a larger share of them fails.
+ */
+function assignBlame(
+  failing: readonly StoredRow[],
+  pairsByHost: ReadonlyMap<string, readonly StoredRow[]>,
+): Map<string, StoredRow[]> {
+  const remaining = [...groupByEndpoint(failing)]
+    .map(([host, pairs]) => ({ host, pairs: new Set(pairs), total: pairsByHost.get(host)!.length }))
+    .sort((a, b) => a.total - b.total || (a.host < b.host ? -1 : 1))
+  const byHost = new Map(remaining.map(({ host, pairs }) => [host, pairs]))
+  const blamed = new Map<string, StoredRow[]>()
+  while (remaining.length > 0) {
+    const culprit = remaining.reduce((worst, next) => (next.pairs.size > worst.pairs.size ? next : worst))
+    if (culprit.pairs.size === 0) break
+    const pairs = [...culprit.pairs]
+    blamed.set(culprit.host, pairs)
+    for (const pair of pairs) for (const host of listEndpoints(pair)) byHost.get(host)!.delete(pair)
+  }
+  return blamed
+}
+
+function toFailure(culprit: string, pairs: readonly StoredRow[]): TestFinding {
+  const { row, agentTime: since } = pairs.reduce((first, next) =>
+    next.agentTime < first.agentTime ? next : first,
+  )
+  const format = (from: Row, field: string) => formatFieldForEvent(from, field) ?? '?'
+  const peers = pairs.map((pair) =>
+    pair.hostname === culprit
+      ? (formatFieldForEvent(pair.row, 'targetHostname') ?? `gateway ${format(pair.row, 'target')}`)
+      : pair.hostname,
+  )
+  const problem = pairs.some((pair) => isDown(pair.row)) ? 'get no reply' : 'lose packets'
+  return {
+    verdict: 'failed',
+    about: {
+      pairs: String(pairs.length),
+      example: `${format(row, 'source')} to ${format(row, 'target')}${formatVrfSuffix(format(row, 'vrf'))}`,
+    },
+    reason: `probes ${problem} between this node and ${formatShortList([...new Set(peers)].sort())}`,
+    since,
+  }
+}

@@ -1,0 +1,49 @@
+import { fieldColumn, toColumns } from '../core/columns.ts'
+import { formatVrfSuffix } from '../core/event-builder.ts'
+import { COMMON_QUERY_USAGE, createNameFilter, getStringArgument, matchesFilter } from '../core/filters.ts'
+import type { Column, QueryArguments, StoredRow, Table } from '../core/table.ts'
+
+/** `unknown` is a pair that has never answered, which a firewall may be meant to block. */
+export const PROBE_STATES = ['ok', 'lossy', 'down', 'unknown'] as const
+
+const lossColumn: Column = {
+  header: 'Loss',
+  cell: ({ row }) => (typeof row.lossPercent === 'number' ? `${row.lossPercent}%` : '-'),
+}
+const rttColumn: Column = {
+  header: 'RTT',
+  cell: ({ row }) => (typeof row.rttMs === 'number' ? `<${row.rttMs} ms` : '-'),
+}
+
+/**
+ * The results of an agent's ICMP echo probes, one row per pair of addresses. `kind` is the role of the
+ * target: `gateway`, `host`, `loopback` or `vtep`. A gateway has no `targetHostname`, and a link-local one
+ * has a zone (`fe80::1%eth0`). `lossPercent` and `rttMs`, an upper bound, move in coarse steps.
+ */
+export const probeTable: Table = {
+  name: 'probe',
+  fields: ['vrf', 'source', 'target', 'targetHostname', 'kind', 'state', 'lossPercent', 'rttMs'],
+  types: { integer: ['lossPercent', 'rttMs'] },
+  keys: ['vrf', 'source', 'target'],
+  shows: [
+    {
+      name: 'probes',
+      usage: `show probes [<probe-target>] [state <probe-state>] [vrf <vrf>] ${COMMON_QUERY_USAGE}`,
+      summary: 'results of the pings that agents send to their gateways and to each other',
+      columns: toColumns(
+        ...['Hostname', 'VRF', 'Source', 'Target', fieldColumn('Target Host', 'targetHostname', '-')],
+        ...['Kind', 'State', lossColumn, rttColumn, 'Last Changed'],
+      ),
+      filter: buildFilter,
+    },
+  ],
+  displayName: (row) => `${row.source} to ${row.target}${formatVrfSuffix(String(row.vrf))}`,
+}
+
+function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
+  const target = createNameFilter(args, 'probe-target')
+  const vrf = createNameFilter(args, 'vrf')
+  const state = getStringArgument(args, 'probe-state')
+  return ({ row }) =>
+    [row.target, row.targetHostname].some(target) && vrf(row.vrf) && matchesFilter(state, String(row.state))
+}
