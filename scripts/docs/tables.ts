@@ -75,6 +75,10 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       seconds since the epoch.`,
     sensors: `Temperature sensors, fans and power supplies. \`state\` is \`ok\`, \`high\`, \`crit\`, \`absent\`
       or \`bad\`. Readings are not stored.`,
+    config: `The running configuration, one row per line, with secrets masked. \`source\` is \`frr\`,
+      \`sysctl\`, \`nftables\`, \`iptables\` or \`tc\`. \`section\` is the enclosing context, and is empty at the
+      top level. \`moves\` counts how often a filter rule was reordered since the agent started.`,
+    config_order: 'The order of the configuration lines within their source. Join it to `config` on the key.',
     ntp: 'Clock synchronization. A host without a time daemon has no row.',
   },
   Containers: {

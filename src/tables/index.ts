@@ -1,4 +1,5 @@
 import type { IndexedTable, QueryArguments, Table, TableQuerySpec } from './core/table.ts'
+import { configOrderTable, configTable } from './host/config.ts'
 import { containerdTable } from './host/containerd.ts'
 import { dockerTables } from './host/docker.ts'
 import { inventoryTables } from './host/inventory.ts'
@@ -32,7 +33,7 @@ export const tables: readonly Table[] = [
   ...[bfdTable, evpnTable, servicesTable, sensorsTable, ntpTable, ...dockerTables, containerdTable],
   ...inventoryTables,
   ...[forwardingTable, packetFilterTable],
-  probeTable,
+  ...[probeTable, configTable, configOrderTable],
 ]
 
 const byName = new Map(tables.map((table) => [table.name, table]))

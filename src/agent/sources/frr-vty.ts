@@ -1,11 +1,12 @@
 import { open, readdir } from 'node:fs/promises'
 import { connect, type Socket } from 'node:net'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { errorMessage } from '../../platform/log.ts'
 import { findExecutable } from '../../platform/native/spawn.ts'
-import { type FrrVtySource, toVtyshCommand } from '../../tables/core/source-definitions.ts'
+import { ALL_FRR_DAEMONS, type FrrVtySource, toVtyshCommand } from '../../tables/core/source-definitions.ts'
 import {
   formatDaemonNotRunningLine,
+  formatFrrDaemonHeader,
   formatFrrPathspaceHeader,
   VTYSH_NO_DAEMON_PATTERN,
 } from '../../tables/linux/core/frr.ts'
@@ -35,16 +36,18 @@ export async function readVtySource(
     const responses = await Promise.all(
       sockets.map(async ({ path, pathspace }) => {
         const response = await queryDaemon(path, source.command, deadline)
-        return response === undefined
-          ? ''
-          : `${pathspace ? formatFrrPathspaceHeader(pathspace) : ''}${response}\n`
+        if (response === undefined) return ''
+        if (source.daemon === ALL_FRR_DAEMONS)
+          return `${formatFrrDaemonHeader(join(pathspace, basename(path, '.vty')))}${response}\n`
+        return `${pathspace ? formatFrrPathspaceHeader(pathspace) : ''}${response}\n`
       }),
     )
     return { kind: 'output', text: responses.join('') || formatDaemonNotRunningLine(source.daemon) }
   } catch (error) {
     const isHung = HUNG_DAEMON_ERRORS.test((error as Error).name + (error as NodeJS.ErrnoException).code)
     const reason = isHung ? `no response within ${timeoutMs / 1000} s` : errorMessage(error)
-    return { kind: 'failed', message: `${source.daemon} failed to run "${source.command}": ${reason}` }
+    const daemon = source.daemon === ALL_FRR_DAEMONS ? 'an FRR daemon' : source.daemon
+    return { kind: 'failed', message: `${daemon} failed to run "${source.command}": ${reason}` }
   }
 }
 
@@ -98,7 +101,9 @@ async function findVtySockets(daemon: string, runDir: string): Promise<VtySocket
   })
   if (!entries) return undefined
   const isDaemonSocket = (name: string) =>
-    name.startsWith(daemon) && /^(-\d+)?\.vty$/.test(name.slice(daemon.length))
+    daemon === ALL_FRR_DAEMONS
+      ? name.endsWith('.vty')
+      : name.startsWith(daemon) && /^(-\d+)?\.vty$/.test(name.slice(daemon.length))
   const toSockets = (names: readonly string[], pathspace = ''): VtySocket[] =>
     names.filter(isDaemonSocket).map((name) => ({ path: join(runDir, pathspace, name), pathspace }))
   const sockets = toSockets(entries.map(({ name }) => name))

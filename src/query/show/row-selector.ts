@@ -146,7 +146,10 @@ export class RowSelector {
       const selected: SelectedRow[] = []
       for (const [i, stored] of rows.entries())
         try {
-          if (matches(stored)) selected.push({ key: keys[i]!, rows: joiner.join(narrowRow(stored)) })
+          if (!matches(stored)) continue
+          const joined = joiner.join(narrowRow(stored))
+          const key = spec.sortKey ? `${spec.sortKey(joined[0]!.row)} ${keys[i]}` : keys[i]!
+          selected.push({ key, rows: joined })
         } catch {
           // Any host can push a malformed row. Report it, and still show the others.
           onMissing(hostname, 'no-row')

@@ -119,6 +119,9 @@ export function defineScriptSource(
   return { ...defineExecSource(['sh', '-c', script, name], schedule), scriptName: name }
 }
 
+/** As the `daemon` of a source, sends the command to every daemon that runs. */
+export const ALL_FRR_DAEMONS = '*'
+
 export function defineVtySource(
   daemon: string,
   command: string,
@@ -136,7 +139,7 @@ export function defineSysctlSource(
 }
 
 export function toVtyshCommand({ daemon, command }: FrrVtySource): ExecCommand {
-  return { argv: ['vtysh', '-d', daemon, '-c', command] }
+  return { argv: ['vtysh', ...(daemon === ALL_FRR_DAEMONS ? [] : ['-d', daemon]), '-c', command] }
 }
 
 /** Formats a command for messages: as it would be typed, or by its name if it is a script. */

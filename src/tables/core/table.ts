@@ -70,6 +70,8 @@ export interface TableQuerySpec extends QuerySpec {
    * to be stored here. They do not affect `Last Changed`. A row with several matches is shown once per match.
    */
   readonly joins?: readonly Table[]
+  /** Orders the rows of a host, after any join, instead of their key. Compared in natural order. */
+  sortKey?(row: Row): string
   /** Fields computed from the rows of all hosts, such as a neighbor's hostname. Filters cannot use them. */
   readonly derived?: {
     readonly fields: readonly string[]

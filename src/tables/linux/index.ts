@@ -1,3 +1,4 @@
+import { createLinuxConfigTables } from './config/config.ts'
 import type { LinuxTableDefinition } from './core/linux-table.ts'
 import { createLinuxPacketFilterTable } from './filter/packet-filter.ts'
 import { linuxContainerdTable } from './host/containerd.ts'
@@ -31,5 +32,5 @@ export const linuxTables: readonly LinuxTableDefinition[] = [
   ...[linuxLldpTable, linuxBgpTable, linuxBgpPrefixesTable, linuxBgpDetailsTable, linuxOspfTable],
   ...[linuxBfdTable, linuxEvpnTable, linuxServicesTable, linuxSensorsTable, linuxNtpTable],
   ...[...linuxDockerTables, linuxContainerdTable, ...linuxInventoryTables],
-  ...[linuxForwardingTable, createLinuxPacketFilterTable()],
+  ...[linuxForwardingTable, createLinuxPacketFilterTable(), ...createLinuxConfigTables()],
 ]

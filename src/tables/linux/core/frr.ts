@@ -10,6 +10,10 @@ export const VTYSH_NO_DAEMON_PATTERN = /failed to connect to any daemons/
 /** Precedes the response of a daemon that runs in a pathspace. */
 export const formatFrrPathspaceHeader = (pathspace: string) => `pathspace ${pathspace}\n`
 
+/** Precedes the response of each daemon to a command for all daemons. The name includes the pathspace. */
+export const formatFrrDaemonHeader = (name: string) => `! daemon ${name}\n`
+export const FRR_DAEMON_HEADER_PATTERN = /^! daemon (\S+)$/m
+
 /** One JSON document from a daemon. FRR started with `-N NAME` runs in a pathspace, with its own daemons. */
 export interface FrrResponse {
   readonly value: unknown

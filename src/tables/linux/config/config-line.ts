@@ -1,0 +1,12 @@
+/** A line of configuration, with secrets masked. A line that opens a section is followed by its lines. */
+export interface ConfigLine {
+  /** The lines that open the enclosing sections, outermost first. */
+  readonly context: readonly string[]
+  readonly text: string
+}
+
+/** The longest time until an edit that the kernel does not announce is noticed. */
+const CONFIG_INTERVAL_MS = 10_000
+
+/** Replaces the periodic poll with a shorter interval. */
+export const POLL_FOR_EDITS = { pollEvery: 20, repeatAfterMs: () => CONFIG_INTERVAL_MS }
