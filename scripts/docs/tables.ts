@@ -56,7 +56,9 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     bgp_prefixes: 'The number of prefixes received in each BGP session. Join it to `bgp` on the key.',
     bgp_details: `The parameters and counters of each BGP session. Join it to \`bgp\` on the key. Timers are in
       seconds, and \`holdTime\` and \`keepalive\` are the negotiated values. \`lastReset\` is in seconds since
-      the epoch.`,
+      the epoch. \`activeFamilies\` are the configured address families; a neighbor without any has no row in
+      \`bgp\`. \`missingPolicies\` lists where eBGP discards all routes for lack of a policy, such as
+      \`ipv4Unicast in\`.`,
     ospf: `OSPF interfaces and their neighbors. \`daemon\` is \`ospfd\`, an instance such as \`ospfd-1\`, or
       \`ospf6d\` for OSPFv3. \`state\` is the state of the neighbors, or the reason that there are none.
       Intervals are in seconds.`,
@@ -65,7 +67,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       milliseconds.`,
     evpn: `EVPN layer 2 and layer 3 VNIs. \`inKernel\` is true if the kernel has an interface for the VNI.
       \`vtepIp\` is the local VTEP. \`duplicates\` lists the MAC and IP addresses flagged by duplicate address
-      detection.`,
+      detection. \`state\` is \`up\` or \`down\` for a layer 3 VNI.`,
   },
   Hosts: {
     agents: 'Agents and their [heartbeat status](../concepts/data-freshness.md). It has no change table.',

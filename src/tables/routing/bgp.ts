@@ -20,7 +20,10 @@ const keys = ['vrf', 'peerName']
 /**
  * BGP session parameters and counters, joined into `bgp`. This is a separate table because it is polled less
  * often. Timers are in seconds; `holdTime` and `keepalive` are the negotiated values. `lastReset` is in
- * seconds since the epoch. The family lists are null until an OPEN message has been exchanged.
+ * seconds since the epoch. The sent and received families are null until an OPEN message has been exchanged.
+ *
+ * `activeFamilies` are those activated in the configuration. A neighbor without any has no row in `bgp`.
+ * `missingPolicies` lists where eBGP discards all routes for lack of a policy (RFC 8212): `ipv4Unicast in`.
  */
 export const bgpDetailsTable: Table = {
   name: 'bgp-details',
@@ -29,13 +32,14 @@ export const bgpDetailsTable: Table = {
     ...['routerId', 'peerRouterId', 'localAddress', 'peerAddress', 'holdTime', 'keepalive'],
     ...['configuredHoldTime', 'configuredKeepalive', 'sentFamilies', 'receivedFamilies', 'stalePathTimes'],
     ...['timesEstablished', 'timesDropped', 'lastReset', 'lastResetReason', 'bfd'],
+    ...['activeFamilies', 'missingPolicies'],
   ],
   types: {
     integer: [
       ...['holdTime', 'keepalive', 'configuredHoldTime', 'configuredKeepalive'],
       ...['timesEstablished', 'timesDropped', 'lastReset'],
     ],
-    list: ['sentFamilies', 'receivedFamilies', 'stalePathTimes'],
+    list: ['sentFamilies', 'receivedFamilies', 'stalePathTimes', 'activeFamilies', 'missingPolicies'],
   },
   keys,
   // FRR reports the age of the reset in whole seconds.
@@ -82,7 +86,10 @@ export const bgpTable: Table = {
         ...session,
         {
           header: 'PfxRx',
-          cell: ({ row }) => (row.state === 'established' ? formatPrefixCounts(row) : formatState(row)),
+          cell: ({ row }) =>
+            row.state === 'established'
+              ? formatPrefixCounts(row) + formatMissingPolicies(row)
+              : formatState(row),
         },
         'Last Changed',
       ),
@@ -119,6 +126,16 @@ function formatPrefixCounts(row: Row): string {
   const pfxRx = formatFieldForEvent(row, 'pfxRx') ?? '-'
   if (extraCounts.length > 0 && /^[-/]+$/.test(pfxRx)) return extraCounts.join(', ')
   return [pfxRx, ...extraCounts].join(', ')
+}
+
+function formatMissingPolicies({ missingPolicies }: Row): string {
+  const entries = Array.isArray(missingPolicies) ? missingPolicies.map(String) : []
+  const directions = ['in', 'out'].filter((direction) =>
+    entries.some((entry) => entry.endsWith(` ${direction}`)),
+  )
+  return directions.length === 0
+    ? ''
+    : ` (no ${directions.map((name) => `${name}bound`).join(' or ')} policy)`
 }
 
 function formatState(row: Row): string {

@@ -5,13 +5,16 @@ import { sensorsTable } from '../../host/sensors.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
-/** Reads sysfs directly, so that no vendor tool is needed. */
+/** Reads sysfs directly, so that no vendor tool is needed. Old drivers keep their files in `device`. */
 const source = defineScriptSource(
   'sensors',
   `cd /sys/class 2>/dev/null || exit 0
-grep -sH . hwmon/hwmon*/name hwmon/hwmon*/temp*_* hwmon/hwmon*/fan*_* hwmon/hwmon*/in1_* \
-  hwmon/hwmon*/in*_*alarm hwmon/hwmon*/curr*_*alarm hwmon/hwmon*/power*_*alarm \
-  power_supply/*/type power_supply/*/online power_supply/*/present power_supply/*/health
+set --
+for chip in hwmon/hwmon*; do
+  [ -e $chip/name ] || [ ! -e $chip/device/name ] || chip=$chip/device
+  set -- "$@" $chip/name $chip/temp*_* $chip/fan*_* $chip/in1_* $chip/in*_*alarm $chip/curr*_*alarm $chip/power*_*alarm
+done
+grep -sH . "$@" power_supply/*/type power_supply/*/online power_supply/*/present power_supply/*/health
 [ $? -le 2 ]`,
   POLL_EVERY_OTHER_CYCLE,
 )
@@ -27,7 +30,7 @@ type SysfsValues = ReadonlyMap<string, string>
 function parseSensors(output: string): Row[] {
   const devices = new Map<string, Map<string, string>>()
   for (const line of output.split('\n').filter((text) => text !== '')) {
-    const match = /^((?:hwmon|power_supply)\/[^/]+)\/(\w+):(.*)$/.exec(line)
+    const match = /^((?:hwmon|power_supply)\/[^/]+)\/(?:device\/)?(\w+):(.*)$/.exec(line)
     if (!match) throw unexpectedOutputError(source, `expected a sensor value, got "${line.slice(0, 60)}"`)
     const values = devices.get(match[1]!) ?? new Map<string, string>()
     devices.set(match[1]!, values.set(match[2]!, match[3]!.trim()))
@@ -89,9 +92,11 @@ function evaluateTemperature(attribute: AttributeReader): SensorState {
   return { state: 'ok', message }
 }
 
-/** Many drivers report an unset limit as 0. */
+const MAX_LIMIT_MILLIDEGREES = 1_000_000
+
+/** Many drivers report an unset limit as 0, and NVMe drives as 65,535 K. */
 function toLimit(value: number | undefined): number | undefined {
-  return value !== undefined && value > 0 ? value : undefined
+  return value !== undefined && value > 0 && value < MAX_LIMIT_MILLIDEGREES ? value : undefined
 }
 
 function isOver(input: number, limit: number | undefined): boolean {

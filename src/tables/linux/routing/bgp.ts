@@ -105,11 +105,28 @@ function getVrfSummaries(response: FrrResponse): VrfSummary[] {
   return Object.keys(vrfs).map((vrf) => {
     const summary = getObject(vrfs, vrf)
     const addressFamilies = Object.keys(summary)
-      .map((name) => [name, getObject(summary, name)] as const)
+      .map((name) => [normalizeFamily(name), getObject(summary, name)] as const)
       .filter(([name, family]) => BGP_PFX_RX_FAMILIES.includes(name) || 'peers' in family)
     return { vrf: response.qualifyVrf(vrf), families: new Map(addressFamilies) }
   })
 }
+
+/** FRR up to 7.1 has display names as the keys of families in some outputs. */
+const OLD_FAMILY_NAMES: ReadonlyMap<string, string> = new Map([
+  ...['IPv4', 'IPv6'].flatMap((version) =>
+    Object.entries({
+      Unicast: 'Unicast',
+      Multicast: 'Multicast',
+      'Labeled Unicast': 'LabeledUnicast',
+      VPN: 'Vpn',
+      Encap: 'Encap',
+      Flowspec: 'Flowspec',
+    }).map(([old, name]) => [`${version} ${old}`, `${version.toLowerCase()}${name}`] as const),
+  ),
+  ['L2VPN EVPN', 'l2VpnEvpn'],
+])
+
+const normalizeFamily = (name: string): string => OLD_FAMILY_NAMES.get(name) ?? name
 
 const hasFields = (item: JsonObject) => Object.keys(item).length > 0
 
@@ -184,14 +201,28 @@ function toDetailsRow(peer: JsonObject, at: number): Row {
     receivedFamilies: getFamilies(capabilities, /received$/i),
     stalePathTimes: Object.keys(restart).flatMap((family) => {
       const time = getNumber(getObject(getObject(restart, family), 'timers'), 'stalePathTimer')
-      return time === undefined ? [] : [`${family}: ${time}`]
+      return time === undefined ? [] : [`${normalizeFamily(family)}: ${time}`]
     }),
     timesEstablished: getNumber(peer, 'connectionsEstablished') ?? null,
     timesDropped: getNumber(peer, 'connectionsDropped') ?? null,
     lastReset: sinceReset === null ? null : Math.round(at / 1000 - sinceReset),
     lastResetReason: getResetReason(peer) ?? null,
     bfd: getString(getObject(peer, 'peerBfdInfo'), 'status')?.toLowerCase() ?? null,
+    activeFamilies: isJsonObject(peer.addressFamilyInfo)
+      ? Object.keys(peer.addressFamilyInfo).map(normalizeFamily)
+      : null,
+    missingPolicies: listMissingPolicies(peer),
   }
+}
+
+/** The summary's `peerState` is no substitute: it names neither the family nor the direction. */
+function listMissingPolicies(peer: JsonObject): string[] {
+  if (peer.nbrInternalLink === true) return []
+  return getObjectValuedEntries(getObject(peer, 'addressFamilyInfo')).flatMap(([family, info]) =>
+    ['in', 'out'].flatMap((direction) =>
+      `${direction}boundEbgpRequiresPolicy` in info ? `${normalizeFamily(family)} ${direction}` : [],
+    ),
+  )
 }
 
 /**
@@ -216,9 +247,9 @@ function getAddress(peer: JsonObject, field: string): string | null {
 /** Returns the address families with a flag matching `direction`, e.g. `advertisedAndReceived`. */
 function getFamilies(capabilities: unknown, direction: RegExp): string[] | null {
   if (!isJsonObject(capabilities)) return null
-  return Object.keys(capabilities).filter((family) =>
-    Object.keys(getObject(capabilities, family)).some((flag) => direction.test(flag)),
-  )
+  return Object.keys(capabilities)
+    .filter((family) => Object.keys(getObject(capabilities, family)).some((flag) => direction.test(flag)))
+    .map(normalizeFamily)
 }
 
 export const linuxBgpPrefixesTable = defineLinuxTable(bgpPrefixesTable, {

@@ -35,9 +35,10 @@ export const linuxEvpnTable = defineLinuxTable(evpnTable, {
     const duplicates = [...parseDuplicates(macs, macSource), ...parseDuplicates(ips, ipSource)]
     const zebraVnis = parseFrrResponses(vnis, zebraSource).flatMap((response) => {
       const daemon = response.qualifyDaemon('zebra')
-      // FRR 9 and later print `{}` if EVPN is disabled, as on spines.
+      // FRR before 7.2 prints one document per VNI, then `{}`. FRR 9 and later print `{}` without EVPN.
+      const { value } = response
       const entries =
-        isJsonObject(response.value) && Object.keys(response.value).length === 0 ? [] : response.value
+        isJsonObject(value) && ('vni' in value || Object.keys(value).length === 0) ? [value] : value
       if (!Array.isArray(entries)) throw unexpectedOutputError(zebraSource, 'expected a JSON array of VNIs')
       return entries.filter(isJsonObject).flatMap((item) => {
         const vni = getNumber(item, 'vni')
@@ -53,7 +54,14 @@ export const linuxEvpnTable = defineLinuxTable(evpnTable, {
       const isSameVni = (other: { daemon: string; vni: number }) =>
         other.daemon === daemon && other.vni === vni
       const found = duplicates.filter(isSameVni).map(({ address }) => address)
-      return { daemon, vni, ...toVniRow(response, item, bgpVnis.find(isSameVni)), duplicates: found.sort() }
+      const state = getString(item, 'state')?.toLowerCase() ?? null
+      return {
+        daemon,
+        vni,
+        ...toVniRow(response, item, bgpVnis.find(isSameVni)),
+        duplicates: found.sort(),
+        state,
+      }
     })
   },
 })

@@ -1,3 +1,4 @@
+import { containsSubnet, parsePrefix } from '../../../text/net/ip.ts'
 import {
   defineVtySource,
   type JsonObject,
@@ -37,13 +38,17 @@ interface OspfNeighbor {
   readonly address: string | null
   /** The adjacency state, such as `Full` or `2-Way`, without the `/DR` role suffix. */
   readonly state: string
+  readonly area?: string | null
+  /** The local end of the adjacency, which older versions do not report. */
+  readonly localAddress?: string | undefined
 }
 
 /** Returns one row per OSPF-enabled interface of each ospfd instance. */
 function parseOspfv2Interfaces(interfaces: string | undefined, neighbors: string | undefined): Row[] {
   const parsedNeighbors = parseOspfv2Neighbors(neighbors)
   return parseVrfs(interfaces, ospfSources.interfaces).flatMap(({ daemon, vrf, value }) => {
-    return getObjectValuedEntries(getObject(value, 'interfaces'))
+    // Old versions list interfaces directly in the VRF object.
+    return getObjectValuedEntries(isJsonObject(value.interfaces) ? value.interfaces : value)
       .filter(([, item]) => item.ospfEnabled === true)
       .map(([name, item]) =>
         toOspfRow(daemon, name, parsedNeighbors, {
@@ -56,12 +61,45 @@ function parseOspfv2Interfaces(interfaces: string | undefined, neighbors: string
           address: getString(item, 'ipAddress') ?? null,
           cost: getNumber(item, 'cost') ?? null,
           mtu: getNumber(item, 'mtuBytes') ?? null,
-          hello: toSeconds(getNumber(item, 'timerMsecs')),
-          // FRR before 7.3 reports this in milliseconds, under another key.
-          dead: getNumber(item, 'timerDeadSecs') ?? toSeconds(getNumber(item, 'timerDeadMsecs')),
+          ...getOspfv2Timers(item),
+          ...correctOtherSubnet(
+            item,
+            parsedNeighbors.filter(({ interfaceKey }) => interfaceKey === `${daemon} ${name}`),
+          ),
         }),
       )
   })
+}
+
+/** FRR before 7.3 has the dead interval in milliseconds. Up to 7.0, both keys hold 1000 / seconds instead. */
+function getOspfv2Timers(item: JsonObject): Pick<OspfInterface, 'hello' | 'dead'> {
+  const [hello, dead] = [getNumber(item, 'timerMsecs'), getNumber(item, 'timerDeadMsecs')]
+  if (dead !== undefined && dead < 1000) return { hello: invertTimer(hello), dead: invertTimer(dead) }
+  return { hello: toSeconds(hello), dead: getNumber(item, 'timerDeadSecs') ?? toSeconds(dead) }
+}
+
+/** The division was rounded down, so several intervals can fit. Returns the roundest. */
+function invertTimer(quotient: number | undefined): number | null {
+  if (!quotient) return null
+  const candidates = [60, 10, 5, 1].map((step) => step * Math.floor(1000 / quotient / step))
+  return candidates.find((seconds) => Math.floor(1000 / seconds) === quotient) ?? null
+}
+
+/**
+ * FRR's JSON describes only the last subnet of an interface. If the neighbors are on another one, their area
+ * is the one that matters, and the address and passive flag do not apply to them.
+ */
+function correctOtherSubnet(item: JsonObject, neighbors: readonly OspfNeighbor[]): Partial<OspfInterface> {
+  const subnet = parsePrefix(`${getString(item, 'ipAddress')}/${getNumber(item, 'ipAddressPrefixlen')}`)
+  const isElsewhere = ({ area, address }: OspfNeighbor) => {
+    if (area && area !== parseAreaId(getString(item, 'area'))) return true
+    // A point-to-point neighbor need not be in the subnet.
+    const host = item.networkType === 'BROADCAST' && address ? parsePrefix(address) : undefined
+    return subnet !== undefined && host !== undefined && !containsSubnet(subnet, host)
+  }
+  const [first] = neighbors
+  if (!first || !neighbors.every(isElsewhere)) return {}
+  return { ...(first.area && { area: first.area }), address: first.localAddress ?? null, passive: false }
 }
 
 /** Returns one row per OSPFv3 interface. ospf6d reports neither VRF names nor a per-interface router ID. */
@@ -134,7 +172,13 @@ function parseOspfv2Neighbors(output: string | undefined): OspfNeighbor[] {
         const [name, state] = [getString(item, 'ifaceName'), getString(item, 'nbrState')]
         if (!name || !state) return []
         const address = getString(item, 'ifaceAddress') ?? null
-        return [{ interfaceKey: `${daemon} ${name}`, id, address, state: stripRole(state) }]
+        const [area, localAddress] = [
+          parseAreaId(getString(item, 'areaId')),
+          getString(item, 'localIfaceAddress'),
+        ]
+        return [
+          { interfaceKey: `${daemon} ${name}`, id, address, state: stripRole(state), area, localAddress },
+        ]
       })
     })
   })
