@@ -63,6 +63,12 @@ export class AgentStatusHistory {
     return rows.map(({ host }) => String(host))
   }
 
+  /** Returns the time of a host's oldest retained record, in ms since the epoch. */
+  readFirstSeen(host: string): number | undefined {
+    const [row] = this.sql.all('select ms from agent where host = ? order by ms limit 1', host)
+    return row && Number(row.ms)
+  }
+
   /** @param record '' marks the agent as removed */
   add(host: string, ms: number, record: string): void {
     this.sql.run('insert or replace into agent values (?, ?, ?)', host, ms, record)

@@ -49,7 +49,7 @@ function check(name: string, summary: string, options = ''): QuerySpec {
   const tests = 'include <tests>|exclude <tests>'
   // `numbered` selects the output format of NetQ 2.4 and later, as text or JSON.
   const form = name === 'all' ? '[json]' : '[json|numbered [json]]'
-  const scope = `${name === 'all' ? '[against <text-endtime>]' : `[explain|against <text-endtime>] [${tests}]`} [hostnames <hostnames>]`
+  const scope = `[explain|against <text-endtime>] ${name === 'all' ? '' : `[${tests}] `}[hostnames <hostnames>]`
   return {
     name: `check-${name}`,
     usage: `check ${name} ${options}${scope} [around <text-time>] ${form}`,

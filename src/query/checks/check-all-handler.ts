@@ -7,6 +7,13 @@ import { applicableSchema, isApplicable, NOT_APPLICABLE } from './applicability.
 import { interfacesCheck } from './builtin/interfaces.ts'
 import { checkComparisonSchema, compareWithEarlier } from './compare-with-earlier.ts'
 import { runChecks } from './engine/run.ts'
+import { explainFailures } from './explain-failures.ts'
+import {
+  EXPLANATION_SCHEMAS,
+  formatProbableCause,
+  formatRankedChanges,
+  toExplanationJson,
+} from './explanation-report.ts'
 import { EXIT_STATUS_BY_VERDICT, TEST_COUNT_SCHEMAS, verdictSchema } from './handler.ts'
 import { ALL_CHECKS } from './index.ts'
 
@@ -23,7 +30,7 @@ export const checkAllHandler: QueryHandler = {
         ...TEST_COUNT_SCHEMAS,
         applicable: applicableSchema,
       },
-      extraFields: { against: checkComparisonSchema, verdict: verdictSchema },
+      extraFields: { against: checkComparisonSchema, verdict: verdictSchema, ...EXPLANATION_SCHEMAS },
     },
   },
   hasVerdict: true,
@@ -39,7 +46,15 @@ export const checkAllHandler: QueryHandler = {
     const { results } = run
     const comparison =
       params.args.against === true ? await compareWithEarlier(runnable, run, params, sources, at) : undefined
-    const warnings = [...run.warnings, ...(comparison?.warnings ?? [])]
+    // Servers have no history.
+    const failing = runnable
+      .map((check, i) => ({ check, failed: results[i]!.failed }))
+      .filter(({ check, failed }) => failed.length > 0 && check.target === undefined)
+    const explanation =
+      params.args.explain === true && failing.length > 0
+        ? await explainFailures(failing, run.snapshot, sources.history.openRange({ from: 0, to: at }, at))
+        : undefined
+    const warnings = [...run.warnings, ...(comparison?.warnings ?? []), ...(explanation?.warnings ?? [])]
     const hasPorts = results[runnable.indexOf(interfacesCheck)]!.counts.checkedItems > 0
     const rows = results.map((result, i) => ({
       check: toCheckName(runnable[i]!.line),
@@ -55,7 +70,15 @@ export const checkAllHandler: QueryHandler = {
     const outcome = { warnings, exit: comparison?.exit ?? EXIT_STATUS_BY_VERDICT[verdict] }
     if (params.args.json === true) {
       const against = comparison && { against: comparison.records }
-      const json = { ...warningsToJson(warnings), verdict, checks: rows, ...against, truncatedResult: false }
+      const causes = explanation && toExplanationJson(explanation)
+      const json = {
+        ...warningsToJson(warnings),
+        verdict,
+        checks: rows,
+        ...against,
+        ...causes,
+        truncatedResult: false,
+      }
       return { json, ...outcome }
     }
     const unused = rows.filter(({ applicable }) => !applicable)
@@ -65,8 +88,11 @@ export const checkAllHandler: QueryHandler = {
     const table = formatTable(['Check', 'Verdict', 'Judged', 'Failed', 'Unknown'], cells)
     const footnote =
       unused.length > 0 ? 'Not applicable: no node uses the feature, so the check is not counted.\n' : ''
+    const opening = explanation
+      ? `${formatProbableCause(explanation, at)}\n${formatRankedChanges(explanation, at)}\n`
+      : ''
     return {
-      text: comparison?.text ?? `${table}\n${footnote}For details, run: netq check <name>\n`,
+      text: comparison?.text ?? `${opening}${table}\n${footnote}For details, run: netq check <name>\n`,
       ...outcome,
     }
   },

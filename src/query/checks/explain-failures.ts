@@ -3,22 +3,19 @@ import { type QueryWarning, queryWarnings } from '../../model/messages/query-war
 import type { Table } from '../../tables/core/table.ts'
 import { queryableTables } from '../../tables/index.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import { buildRetentionWarnings, type ParsedChange, parseTransition } from '../changes/history-range-scan.ts'
+import { type CauseRow, foldCauses } from '../changes/causes/fold.ts'
+import { isNetworkTable } from '../changes/causes/layers.ts'
+import { CAUSE_WINDOW_MS, type FailureOnset, rankCauses } from '../changes/causes/rank.ts'
+import { buildRetentionWarnings, parseTransition } from '../changes/history-range-scan.ts'
 import type { AvailableHistoryRange } from '../core/handler.ts'
 import { type CheckFinding, toCheckFinding, toFindingKey } from './engine/evaluate.ts'
 import type { CheckSnapshot } from './engine/snapshot.ts'
 import type { CheckDefinition, CheckTest } from './engine/types.ts'
 
-/** For all failures of a check together. */
+/** For finding all onsets, and again for reading the changes around them. */
 const SEARCH_TIMEOUT_MS = 10_000
 /** Each further batch is four times as large. Most failures are recent. */
 const FIRST_BATCH_CHANGES = 50
-/** Changes this long before a failure are shown as possible causes. */
-const CAUSE_WINDOW_MS = 60_000
-/** The peer may report its change later than the failing node, and its clock may be slightly off. */
-const [PEER_DELAY_MS, CLOCK_SLACK_MS] = [15_000, 1000]
-/** Per failure time: one link going down can remove thousands of routes. */
-const MAX_CAUSE_CHANGES = 500
 const HISTORY_EXHAUSTED = 'this server has no older history'
 
 /** The start of a failure, in ms since the epoch. */
@@ -29,43 +26,61 @@ interface Onset {
   readonly changed: number
 }
 
-/** When each failure started, and what changed just before. */
+interface FailedCheck {
+  readonly check: CheckDefinition
+  readonly failed: readonly CheckFinding[]
+}
+
+/** When each failure started, and what may have caused it. */
 export interface FailureExplanation {
   /** Failures without an entry predate `searchedFrom`. */
   readonly onsets: ReadonlyMap<CheckFinding, Onset>
   /** How far back the search went, in ms since the epoch. */
   readonly searchedFrom: number
-  /** Changes on both ends of each failure in the preceding minute, newest first. */
-  readonly changes: readonly ParsedChange[]
+  /** The changes around the onsets, the most probable cause first. */
+  readonly causes: readonly CauseRow[]
+  /** False if there were too many changes to read them all. */
+  readonly isComplete: boolean
   readonly warnings: readonly QueryWarning[]
 }
 
 /**
  * Searches backward for the start of each failure. It reverts the relevant rows one timestamp at a time and
  * reruns the check's own tests, so it also finds transient changes and reads nothing twice.
- * @param snapshot the state in which the check failed
+ * @param snapshot the state in which the checks failed
  * @param range the history up to that snapshot
  */
 export async function explainFailures(
-  check: CheckDefinition,
-  failed: readonly CheckFinding[],
+  checks: readonly FailedCheck[],
   snapshot: CheckSnapshot,
   range: AvailableHistoryRange,
 ): Promise<FailureExplanation> {
-  const deadline = performance.now() + SEARCH_TIMEOUT_MS
+  const searches = checks.flatMap(({ check, failed }) =>
+    check.tests
+      .map((test) => ({ check, test, failed: failed.filter((failure) => failure.test === test.name) }))
+      .filter((search) => search.failed.length > 0),
+  )
+  const end = performance.now() + SEARCH_TIMEOUT_MS
   const onsets = new Map<CheckFinding, Onset>()
+  const leads: FailureOnset[] = []
   let limit: SearchLimit = { searchedFrom: range.from, why: HISTORY_EXHAUSTED }
-  for (const test of check.tests) {
-    const testFailures = failed.filter((failure) => failure.test === test.name)
-    if (testFailures.length === 0) continue
-    const testLimit = await searchOnsets(check, test, testFailures, { snapshot, range, deadline }, onsets)
+  for (const [i, { check, test, failed }] of searches.entries()) {
+    // A failure that is weeks old must not use up the time of the others.
+    const deadline = performance.now() + (end - performance.now()) / Math.min(2, searches.length - i)
+    const testLimit = await searchOnsets(check, test, failed, { snapshot, range, deadline }, onsets)
     if (testLimit.searchedFrom > limit.searchedFrom) limit = testLimit
+    const isHostLocal = test.needs.length > 0 && !test.needs.some(({ name }) => isNetworkTable(name))
+    for (const failure of failed) {
+      const onset = onsets.get(failure)
+      const text = [...Object.values(failure.about), failure.reason].join(' ')
+      if (onset)
+        leads.push({ ...onset, hosts: listInvolvedHosts(failure, text, snapshot), text, isHostLocal })
+    }
   }
   const { searchedFrom, why } = limit
-  const hasUnknownOnset = failed.some((failure) => !onsets.has(failure))
-  const first =
-    Math.min(...[...onsets.values()].map(({ at, changed }) => Math.min(at, changed))) - CAUSE_WINDOW_MS
-  const endHosts = new Set([...onsets.keys()].flatMap((failure) => listEndHosts(failure, snapshot)))
+  const hasUnknownOnset = searches.some(({ failed }) => failed.some((failure) => !onsets.has(failure)))
+  const first = leads.reduce((min, { at, changed }) => Math.min(min, at, changed), Infinity) - CAUSE_WINDOW_MS
+  const endHosts = new Set(leads.flatMap(({ hosts }) => hosts))
   const oldest = hasUnknownOnset ? Math.min(searchedFrom, first) : first
   // Report only the history gaps within the searched range.
   const warnings = range.warnings.filter((warning) =>
@@ -77,7 +92,8 @@ export async function explainFailures(
     )
   if (hasUnknownOnset)
     warnings.push(queryWarnings.create('failed-before', { time: new Date(searchedFrom).toISOString(), why }))
-  return { onsets, searchedFrom, changes: await findPrecedingChanges(onsets, snapshot, range), warnings }
+  const { changes, isComplete } = await rankCauses(leads, range, performance.now() + SEARCH_TIMEOUT_MS)
+  return { onsets, searchedFrom, causes: foldCauses(changes), isComplete, warnings }
 }
 
 interface SearchContext {
@@ -163,40 +179,15 @@ function readIntactStart({ file, from, to }: AvailableHistoryRange, hosts: Set<s
   return latest
 }
 
-/** Returns the changes on both ends of each failure, from a minute before it up to its start. */
-async function findPrecedingChanges(
-  onsets: ReadonlyMap<CheckFinding, Onset>,
+/** Returns the failing host, its LLDP peer on the failing port, and the hosts that the finding names. */
+function listInvolvedHosts(
+  { hostname, about }: CheckFinding,
+  text: string,
   snapshot: CheckSnapshot,
-  { file, from, to }: AvailableHistoryRange,
-): Promise<ParsedChange[]> {
-  const changes = new Map<string, ParsedChange>()
-  const deadline = performance.now() + SEARCH_TIMEOUT_MS
-  for (const [at, group] of Map.groupBy(onsets, ([, onset]) => onset.at)) {
-    const changed = Math.max(...group.map(([, onset]) => onset.changed))
-    const scan = {
-      hosts: [...new Set(group.flatMap(([failure]) => listEndHosts(failure, snapshot)))],
-      tables: queryableTables.map(({ name }) => name),
-      from: Math.max(from, Math.min(at, changed) - CAUSE_WINDOW_MS),
-      to: Math.min(to, at + PEER_DELAY_MS),
-    }
-    const limits = { limit: MAX_CAUSE_CHANGES, timeoutMs: deadline - performance.now(), countAll: false }
-    const { found } = await findNewestChanges(file, scan, limits, (transition) => {
-      const leadMs = changed - transition.changed
-      const change =
-        leadMs > -CLOCK_SLACK_MS && leadMs <= CAUSE_WINDOW_MS ? parseTransition(transition) : undefined
-      return change && { change, transition }
-    })
-    for (const { change, transition } of found)
-      changes.set([transition.hostname, transition.table, transition.key, transition.at].join('\t'), change)
-  }
-  return [...changes.values()].sort((a, b) => b.changed - a.changed)
-}
-
-/** Returns the failing host and its peer, taken from the finding or from LLDP. */
-function listEndHosts({ hostname, about }: CheckFinding, snapshot: CheckSnapshot): string[] {
+): string[] {
   const port = about.interface ?? about.peerName
   const neighbor = snapshot.rows(lldpTable, hostname)?.find(({ row }) => row.interface === port)
-  const names = [about.peerHostname, neighbor?.row.peerHostname]
-  const peer = names.flatMap((name) => (typeof name === 'string' ? (snapshot.resolveHost(name) ?? []) : []))
-  return [hostname, ...peer.slice(0, 1)]
+  const names = [neighbor?.row.peerHostname, ...(text.match(/\w[\w.-]*/g) ?? [])]
+  const others = names.flatMap((name) => (typeof name === 'string' ? (snapshot.resolveHost(name) ?? []) : []))
+  return [hostname, ...others]
 }

@@ -4,12 +4,6 @@ import { type QueryWarning, warningsToJson } from '../../model/messages/query-wa
 import { EPOCH_SECONDS_DESCRIPTION } from '../../model/protocol/console-api.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatTable } from '../../text/format/table.ts'
-import {
-  CHANGE_SUMMARY_HEADERS,
-  changeSummaryFields,
-  formatChangeRows,
-  toChangeSummaryJson,
-} from '../changes/show-changes.ts'
 import type { QueryContent, QueryHandler, QueryParams } from '../core/handler.ts'
 import {
   createEnumSchema,
@@ -18,7 +12,6 @@ import {
   numberSchema,
   type ResultSchema,
   stringSchema,
-  timestampSchema,
 } from '../core/json-schema.ts'
 import { applicableSchema, isApplicable, NOT_APPLICABLE } from './applicability.ts'
 import { type CheckComparison, checkComparisonSchema, compareWithEarlier } from './compare-with-earlier.ts'
@@ -26,6 +19,12 @@ import type { CheckFinding, SuppressedFailure } from './engine/evaluate.ts'
 import { runChecks } from './engine/run.ts'
 import type { CheckDefinition, CheckVerdict } from './engine/types.ts'
 import { explainFailures, type FailureExplanation } from './explain-failures.ts'
+import {
+  EXPLANATION_SCHEMAS,
+  formatProbableCause,
+  formatRankedChanges,
+  toExplanationJson,
+} from './explanation-report.ts'
 import { formatPerTestReport, type PerTestReportInput, toPerTestJson } from './per-test-report.ts'
 
 export const EXIT_STATUS_BY_VERDICT: Readonly<Record<CheckVerdict, number>> = {
@@ -54,7 +53,11 @@ export function createCheckHandler(declared: CheckDefinition): QueryHandler {
       const comparison =
         args.against === true ? await compareWithEarlier([check], run, params, sources, at) : undefined
       const explain = () =>
-        explainFailures(check, result.failed, snapshot, sources.history.openRange({ from: 0, to: at }, at))
+        explainFailures(
+          [{ check, failed: result.failed }],
+          snapshot,
+          sources.history.openRange({ from: 0, to: at }, at),
+        )
       const explanation = args.explain === true && result.failed.length > 0 ? await explain() : undefined
       const extraWarnings = [check.missingInput, explanation?.warnings, comparison?.warnings]
       const warnings = [...run.warnings, ...extraWarnings.flatMap((group) => group ?? [])]
@@ -89,8 +92,9 @@ function formatReport({ check, result, explanation, snapshot: { at } }: CheckRep
   const summary = check.summary.map(([label, , counter]) => `${label}: ${counts[counter]}`).join(', ')
   const isEmpty = verdict === 'unknown' && unknown.length === 0
   const sections = [`${summary}\n${isEmpty ? 'Nothing to check.\n' : ''}`]
+  if (explanation) sections.unshift(formatProbableCause(explanation, at))
   if (failed.length > 0) sections.push(formatFindings(check, failed, failureAge))
-  if (explanation) sections.push(formatPrecedingChanges(explanation, at))
+  if (explanation) sections.push(formatRankedChanges(explanation, at))
   if (suppressed.length > 0)
     sections.push(`Suppressed:\n${formatFindings(check, suppressed, SUPPRESSED_BY_COLUMN)}`)
   if (unknown.length > 0) sections.push(`Not checked:\n${formatFindings(check, unknown, lastChanged)}`)
@@ -125,13 +129,6 @@ function createFailingForColumn({ onsets, searchedFrom }: FailureExplanation, at
   return { header: 'Failing For', cell }
 }
 
-function formatPrecedingChanges({ onsets, changes }: FailureExplanation, at: number): string {
-  if (onsets.size === 0) return 'The failure start time is unknown, so no preceding changes are shown.\n'
-  if (changes.length === 0)
-    return 'No other changes were recorded on either end in the minute before the failure.\n'
-  return `Changes on both ends in the minute before the failure:\n${formatTable(CHANGE_SUMMARY_HEADERS, formatChangeRows(changes, at))}`
-}
-
 function formatFindings<F extends CheckFinding>(
   { columns }: CheckDefinition,
   findings: readonly F[],
@@ -160,7 +157,7 @@ function toReportJson({ check, result, explanation, comparison }: CheckReport): 
     applicable: isApplicable(check, result),
     judged: result.counts.checkedItems,
     failedNodes: result.failed.map(toFailedRecord),
-    ...(explanation && { changes: explanation.changes.map(toChangeSummaryJson) }),
+    ...(explanation && toExplanationJson(explanation)),
     ...(comparison && { against: comparison.records }),
     ...(suppressedNodes.length > 0 && { suppressedNodes }),
     unknownNodes: result.unknown.map(toRecord),
@@ -191,10 +188,7 @@ function describeRecords(check: CheckDefinition): ResultSchema {
     name: 'failedNodes',
     fields: { ...fields, failingSince: { ...nullableTimestampSchema, description } },
     extraFields: {
-      changes: createListSchema(
-        { ...changeSummaryFields, lastChanged: timestampSchema },
-        'Only with `explain`: changes on both ends in the minute before the failure',
-      ),
+      ...EXPLANATION_SCHEMAS,
       against: checkComparisonSchema,
       verdict: verdictSchema,
       applicable: applicableSchema,

@@ -116,6 +116,7 @@ interface TestInfo {
 interface CheckResponse extends ApiResponse {
   readonly verdict: Verdict
   readonly applicable: boolean
+  readonly probableCause?: string | null
   readonly tests: readonly (Omit<CheckCounts, 'verdict'> & TestInfo)[]
 }
 
@@ -165,6 +166,11 @@ function CheckDetail({ query }: { readonly query: ApiQuery }) {
       {data && explainError !== undefined && <WarningBanner messages={[explainError]} />}
       {data && (
         <WarningBanner messages={[...getResponseWarnings(data, around), ...(strip ? historyWarnings : [])]} />
+      )}
+      {data?.probableCause && (
+        <p>
+          <strong>Probable cause:</strong> {data.probableCause}
+        </p>
       )}
       <ul class="tests" aria-label="Tests">
         {tests?.map((test) => (

@@ -47,17 +47,19 @@ describe('netq check bgp explain', () => {
     })
     expect(exit).toBe(1)
     expect(body.split('\nTest  ')[0]).toBe(`\
+Probable cause: spine01 link swp1: state: up -> down, admin state: up -> down (10m:1s ago)
+
 Total Nodes: 2, Failed Nodes: 1, Unknown Nodes: 0, Total Sessions: 1, Failed Sessions: 1
 
 Hostname    VRF      Peer Name    Peer Hostname    Reason                               Failing For
 ----------  -------  -----------  ---------------  -----------------------------------  -------------
 leaf01      default  swp51        spine01          not established: Hold Timer Expired  10m:0s
 
-Changes on both ends in the minute before the failure:
-When    Hostname    Table    What            Change
-------  ----------  -------  --------------  ----------------------------------------------------
-10m:0s  leaf01      bgp      swp51(spine01)  state: established -> failed, reason: Interface down
-10m:1s  spine01     link     swp1            state: up -> down, admin state: up -> down
+Changes around the start of the failure, causes first:
+When    Hostname    Table    What            Change                                                Layer
+------  ----------  -------  --------------  ----------------------------------------------------  -----------
+10m:1s  spine01     link     swp1            state: up -> down, admin state: up -> down            admin state
+10m:0s  leaf01      bgp      swp51(spine01)  state: established -> failed, reason: Interface down  session
 `)
   })
 

@@ -1,0 +1,103 @@
+import type { Row } from '../../../tables/core/table.ts'
+import { isLoopbackOrLinkLocal } from '../../../tables/l3/route.ts'
+import { BGP_STATE_SHUT_DOWN } from '../../../tables/routing/bgp.ts'
+import type { ParsedChange } from '../history-range-scan.ts'
+
+/** From cause to effect: a change in one layer can explain changes in those after it. Values in JSON. */
+export const LAYERS = [
+  ...['configuration', 'admin state', 'service', 'link', 'session', 'route', 'neighbor'],
+  ...['host', 'probe'],
+] as const
+export type Layer = (typeof LAYERS)[number]
+
+/** @param field the field that changed, or undefined if the row was added or removed */
+type LayerClassifier = (field: string | undefined, rows: readonly Row[]) => Layer
+
+/** Creates a classifier from the layer of most changes, and the fields that are in other layers. */
+function byField(usual: Layer, exceptions: Partial<Record<Layer, readonly string[]>> = {}): LayerClassifier {
+  return (field = '') => LAYERS.find((layer) => exceptions[layer]?.includes(field)) ?? usual
+}
+
+const DYNAMIC_PROTOCOLS = new Set([
+  ...['kernel', 'bgp', 'ospf', 'isis', 'rip', 'ripng', 'babel', 'eigrp', 'openfabric', 'nhrp'],
+  ...['zebra', 'bird', 'ra', 'dhcp'],
+])
+/** A route that several protocols have installed lists them all. */
+const isDynamicRoute = ({ protocol }: Row) =>
+  String(protocol)
+    .split(' ')
+    .every((name) => DYNAMIC_PROTOCOLS.has(name))
+/** These interfaces inherit or generate their MAC address. */
+const DERIVED_MAC_TYPES: readonly unknown[] = ['bridge', 'bond', 'vlan', 'vxlan']
+
+const classifyLinkField = byField('configuration', {
+  'admin state': ['adminState'],
+  link: ['state', 'lacp', 'active', 'members'],
+})
+
+/** By table name. The other tables describe the host rather than the network. */
+const CLASSIFIERS: Readonly<Record<string, LayerClassifier>> = {
+  config: byField('configuration'),
+  rule: byField('configuration'),
+  vlan: byField('configuration'),
+  filter: byField('configuration', { link: ['drops', 'dropped'] }),
+  forwarding: (field) =>
+    field === undefined ? 'link' : field === 'portState' ? 'admin state' : 'configuration',
+  address: (_, [row]) => (isLoopbackOrLinkLocal(String(row!.address)) ? 'neighbor' : 'configuration'),
+  vxlan: (field, rows) =>
+    field === 'replicationList' && rows.some(({ protocol }) => protocol === 'EVPN')
+      ? 'route'
+      : 'configuration',
+  link(field, rows) {
+    const { type } = rows[0]!
+    // A veth comes and goes with its container.
+    const isAutomatic = field === 'macAddress' ? DERIVED_MAC_TYPES.includes(type) : !field && type === 'veth'
+    return isAutomatic ? 'link' : classifyLinkField(field, rows)
+  },
+  services: byField('service'),
+  port: byField('link', { configuration: ['autoneg'] }),
+  lldp: byField('link'),
+  stp: byField('link'),
+  bgp(field, rows) {
+    if (field === 'state' && rows.some(({ state }) => state === BGP_STATE_SHUT_DOWN)) return 'admin state'
+    // FRR does not know the AS number of an `external` neighbor while the session is down.
+    const isNewAsn = (field === 'asn' || field === 'peerAsn') && rows.every((row) => row[field])
+    return isNewAsn ? 'configuration' : 'session'
+  },
+  ospf: byField('session', {
+    configuration: ['area', 'type', 'cost', 'helloInterval', 'deadInterval', 'passive'],
+  }),
+  bfd: byField('session'),
+  clag: byField('session'),
+  evpn: byField('session', {
+    configuration: ['rd', 'exportRt', 'importRt', 'advertiseAll', 'advertiseGateway'],
+    route: ['remoteVteps'],
+    neighbor: ['duplicates'],
+  }),
+  route: (_, rows) => (rows.every(isDynamicRoute) ? 'route' : 'configuration'),
+  neighbor: byField('neighbor'),
+  mac: byField('neighbor'),
+  probe: byField('probe'),
+}
+
+/** Returns false for tables such as sensors and inventory, which the network does not affect. */
+export const isNetworkTable = (name: string) => Object.hasOwn(CLASSIFIERS, name)
+
+/** @param field one that differs, or undefined for an added or removed row */
+export function classifyLayer({ table, before, after }: ParsedChange, field?: string): Layer {
+  const rows = [before?.row, after?.row].filter((row) => row !== undefined)
+  return isNetworkTable(table.name) ? CLASSIFIERS[table.name]!(field, rows) : 'host'
+}
+
+const STATE_FIELDS = ['state', 'adminState', 'status', 'lacp', 'portState']
+const HEALTHY_STATES: readonly unknown[] = ['up', 'established', 'ok', 'forwarding']
+
+/** Returns true if a state field became healthy. */
+export const isRecovery = ({ after }: ParsedChange, field = '') =>
+  STATE_FIELDS.includes(field) && HEALTHY_STATES.includes(after?.row[field])
+
+/** Returns true for an ARP, NDP or MAC entry that appeared or expired. A move is not aging. */
+export function isAging({ table, before, after }: ParsedChange): boolean {
+  if ((table.name !== 'neighbor' && table.name !== 'mac') || (before && after)) return false
+  return (before ?? after)!.row.origin !== true
+}

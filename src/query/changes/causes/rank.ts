@@ -1,0 +1,234 @@
+import type { HistoryRange } from '../../../history/read/change-scan.ts'
+import { formatCell } from '../../../tables/core/columns.ts'
+import type { AvailableHistoryRange } from '../../core/handler.ts'
+import type { ParsedChange } from '../history-range-scan.ts'
+import { readCandidateRows } from './candidates.ts'
+import { classifyLayer, isAging, isNetworkTable, isRecovery, type Layer } from './layers.ts'
+import { BURST_MS, listChangedFields, type RowTimeline } from './row-timeline.ts'
+
+/** Changes this long before a failure are possible causes. */
+export const CAUSE_WINDOW_MS = 60_000
+/** A polled table shows a change up to this late, so a cause can be recorded after its effect. */
+export const POLL_DELAY_MS = 20_000
+
+/** A change's score is the weight of its layer plus its penalties. The lowest score ranks first. */
+const LAYER_WEIGHTS: Readonly<Record<Layer, number>> = {
+  ...{ configuration: 0, 'admin state': 1, service: 1.5, link: 2, session: 3, route: 4, neighbor: 5 },
+  ...{ host: 6, probe: 20 },
+}
+/** In layers. */
+const PENALTIES = {
+  /** Breaks a tie in favor of a change that shares an interface or address with the failure. */
+  unmentioned: 0.2,
+  /** LLDP follows the link state, and a removed static route is often the result of a removed address. */
+  secondary: 0.3,
+  /** An edit on any node still outranks a link of the failing one. */
+  otherHost: 1.25,
+  /** An earlier edit yields to a link that went down with the failure, but not to a session. */
+  early: 2.4,
+  /** In place of `otherHost`: an early edit on any node still outranks a session. */
+  earlyOnOtherHost: 0.3,
+  /** The causes of an older failure come after those of the latest one, but before its effects. */
+  olderFailure: 2.4,
+  /** It was in effect when the failure began, but the failure has outlasted it. */
+  undoneLater: 4.2,
+  /** A repair, or a change that was taken back before the failure began. */
+  harmless: 8,
+}
+
+/** The start of a failure, and what the failure says about its cause. */
+export interface FailureOnset {
+  /** When the master applied the change that started it, in ms since the epoch. */
+  readonly at: number
+  /** When the agent saw that change. */
+  readonly changed: number
+  /** The failing host, and the others that the failure involves. */
+  readonly hosts: readonly string[]
+  /** The failure's subject and reason. */
+  readonly text: string
+  /** True if the network cannot cause the failure, as with a fan. */
+  readonly isHostLocal: boolean
+}
+
+/** `repair` is a recovery, or a return to the usual value. `undone` was taken back by a later change. */
+export const CHANGE_STATUSES = ['active', 'undone', 'repair'] as const
+
+export interface RankedChange {
+  readonly change: ParsedChange
+  readonly layer: Layer
+  readonly status: (typeof CHANGE_STATUSES)[number]
+  /** False if the change is too weak a lead to be called the probable cause. */
+  readonly isPlausible: boolean
+  readonly score: number
+  /** The time between the change and the start of the failure. */
+  readonly distanceMs: number
+}
+
+/** The failures that began within one second. */
+interface Incident {
+  readonly changed: number
+  readonly hosts: ReadonlySet<string>
+  readonly names: ReadonlySet<string>
+  readonly isHostLocal: boolean
+  readonly isOlder: boolean
+}
+
+/**
+ * Returns the changes on all hosts around the onsets, the most probable cause first.
+ * @param deadline on the performance.now() clock
+ */
+export async function rankCauses(
+  onsets: readonly FailureOnset[],
+  range: AvailableHistoryRange,
+  deadline: number,
+): Promise<{ readonly changes: readonly RankedChange[]; readonly isComplete: boolean }> {
+  const newestFirst = onsets.toSorted((a, b) => b.changed - a.changed)
+  const ranked: RankedChange[] = []
+  let isComplete = true
+  for (const group of groupOverlapping(newestFirst)) {
+    const incidents = toIncidents(group, newestFirst[0]!.changed)
+    const hosts = [...new Set([...group.flatMap((onset) => onset.hosts), ...range.hosts])]
+    const rows = await readCandidateRows(range, toWindow(group), hosts, deadline)
+    isComplete &&= rows.isComplete
+    const scored = rows.timelines.flatMap((timeline) =>
+      timeline.changes.flatMap((_, index) => scoreChange(timeline, index, incidents) ?? []),
+    )
+    for (const onHost of Map.groupBy(scored, ({ change }) => change.hostname).values())
+      for (const entry of demoteSideEffects(onHost)) ranked.push(entry)
+    if (performance.now() > deadline) return { changes: ranked.sort(compareChanges), isComplete: false }
+  }
+  return { changes: ranked.sort(compareChanges), isComplete }
+}
+
+const compareChanges = (a: RankedChange, b: RankedChange) => a.score - b.score || a.distanceMs - b.distanceMs
+
+/** Groups the onsets whose windows overlap, so that no change is read twice. */
+function groupOverlapping(newestFirst: readonly FailureOnset[]): FailureOnset[][] {
+  const groups: FailureOnset[][] = []
+  for (const onset of newestFirst) {
+    const group = groups.at(-1)
+    if (group && group.at(-1)!.changed - onset.changed <= CAUSE_WINDOW_MS + POLL_DELAY_MS) group.push(onset)
+    else groups.push([onset])
+  }
+  return groups
+}
+
+/** The history is indexed by the master's time, which is later than the agent's if the agent spooled. */
+function toWindow(onsets: readonly FailureOnset[]): HistoryRange {
+  const times = onsets.flatMap(({ at, changed }) => [at, changed]).sort((a, b) => a - b)
+  return { from: times[0]! - CAUSE_WINDOW_MS, to: times.at(-1)! + POLL_DELAY_MS }
+}
+
+function toIncidents(onsets: readonly FailureOnset[], latest: number): Incident[] {
+  const groups = Map.groupBy(
+    onsets,
+    ({ changed, isHostLocal }) => `${Math.floor(changed / 1000)} ${isHostLocal}`,
+  )
+  return [...groups.values()].map((group) => ({
+    changed: group[0]!.changed,
+    hosts: new Set(group.flatMap(({ hosts }) => hosts)),
+    names: new Set(group.flatMap(({ text }) => listNames(text))),
+    isHostLocal: group[0]!.isHostLocal,
+    isOlder: latest - group[0]!.changed > CAUSE_WINDOW_MS,
+  }))
+}
+
+/** Extracts the words that can name an interface or an address. */
+const listNames = (text: string) =>
+  (text.slice(0, 1000).match(/[\w.:-]+/g) ?? [])
+    .map((word) => word.replace(/[.:]$/, ''))
+    .filter((word) => /\d/.test(word) && /\D/.test(word))
+
+/** Scores a change by the field and the incident that make it the best lead. */
+function scoreChange(
+  timeline: RowTimeline,
+  index: number,
+  incidents: readonly Incident[],
+): RankedChange | undefined {
+  const change = timeline.changes[index]!
+  const { table, hostname, before, after } = change
+  const isLocal = !isNetworkTable(table.name) || table.name === 'services'
+  const inReach = incidents.filter(
+    ({ changed, hosts, isHostLocal }) =>
+      changed - change.changed <= CAUSE_WINDOW_MS &&
+      change.changed - changed <= POLL_DELAY_MS &&
+      (isHostLocal ? isLocal && hosts.has(hostname) : isNetworkTable(table.name) || hosts.has(hostname)),
+  )
+  if (inReach.length === 0) return undefined
+  const names = listNames(table.keys.map((key) => formatCell((after ?? before)!.row[key])).join(' '))
+  const isSecondary = table.name === 'lldp' || table.name === 'port' || (table.name === 'route' && !after)
+  const fields = listChangedFields(change)
+  // The other fields of a recovery, such as a reason or a PID, merely follow the state.
+  const recovers = fields.some((field) => isRecovery(change, field))
+  const scores = fields.flatMap((field) => {
+    const layer = classifyLayer(change, field)
+    const isRepair = (recovers && layer !== 'configuration') || timeline.isRestoring(index, field)
+    const undoneAt = timeline.findUndoTime(index, field)
+    const status = isRepair ? 'repair' : undoneAt === undefined ? 'active' : 'undone'
+    // An entry that points elsewhere now is a better lead than one that aged out.
+    const weight = layer === 'neighbor' && before && after ? LAYER_WEIGHTS.route : LAYER_WEIGHTS[layer]
+    return inReach.map((incident): RankedChange => {
+      const leadMs = incident.changed - change.changed
+      const isHarmless = isRepair || (undoneAt !== undefined && undoneAt < incident.changed - BURST_MS)
+      const [isEarly, isOnOtherHost] = [leadMs > POLL_DELAY_MS, !incident.hosts.has(hostname)]
+      const applies: Record<keyof typeof PENALTIES, boolean> = {
+        unmentioned: !names.some((name) => incident.names.has(name)),
+        secondary: isSecondary,
+        otherHost: isOnOtherHost && !isEarly,
+        early: isEarly,
+        earlyOnOtherHost: isOnOtherHost && isEarly,
+        olderFailure: incident.isOlder,
+        undoneLater: status === 'undone' && !isHarmless,
+        harmless: isHarmless,
+      }
+      const penalties = Object.entries(PENALTIES).filter(([name]) => applies[name as keyof typeof PENALTIES])
+      const score = penalties.reduce((sum, [, penalty]) => sum + penalty, weight)
+      const isLead = incident.isHostLocal || weight < LAYER_WEIGHTS[isOnOtherHost ? 'route' : 'host']
+      const isStale = applies.undoneLater && isEarly
+      const isPlausible = isLead && !isHarmless && !isStale && !isAging(change)
+      return { change, layer, status, isPlausible, score, distanceMs: Math.abs(leadMs) }
+    })
+  })
+  return scores.sort(compareChanges)[0]
+}
+
+/**
+ * Demotes what only looks like an edit. The kernel drops the addresses, routes and port settings of an
+ * interface that goes down or changes its master, and a stopped daemon has no running configuration.
+ */
+function demoteSideEffects(onHost: readonly RankedChange[]): RankedChange[] {
+  const triggers = onHost.filter(({ change }) => isInterfaceLost(change) || isServiceLost(change))
+  const explains = ({ change: trigger, status }: RankedChange, change: ParsedChange) => {
+    const maxDelayMs = status === 'active' ? POLL_DELAY_MS : BURST_MS
+    if (Math.abs(change.changed - trigger.changed) > maxDelayMs) return false
+    if (trigger.table.name === 'services')
+      return change.table.name === 'config' && !change.after && change.before!.row.source === 'frr'
+    const name = trigger.before!.row.interface
+    return [change.before, change.after].some((stored) =>
+      Object.values(stored?.row ?? {}).some((value) =>
+        formatCell(value)
+          .split(/[\s,]+/)
+          .some((word) => word === name),
+      ),
+    )
+  }
+  return onHost.map((entry) => {
+    const { change, layer, score } = entry
+    const isEdit = LAYER_WEIGHTS[layer] <= LAYER_WEIGHTS['admin state'] && change.table.name !== 'link'
+    const isFrrEdit = change.table.name === 'config' && change.after !== undefined
+    if (!isEdit || isFrrEdit || !triggers.some((trigger) => explains(trigger, change))) return entry
+    return { ...entry, layer: 'route', score: score - LAYER_WEIGHTS[layer] + LAYER_WEIGHTS.route }
+  })
+}
+
+function isInterfaceLost({ table, before, after }: ParsedChange): boolean {
+  if (table.name !== 'link' || !before) return false
+  return (
+    !after ||
+    before.row.master !== after.row.master ||
+    (before.row.state === 'up' && after.row.state !== 'up')
+  )
+}
+
+const isServiceLost = ({ table, before, after }: ParsedChange) =>
+  table.name === 'services' && before?.row.status === 'ok' && after?.row.status !== 'ok'

@@ -1,0 +1,75 @@
+import { formatCell } from '../../tables/core/columns.ts'
+import type { Row, Table } from '../../tables/core/table.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
+import { formatFieldChanges } from './field-diff.ts'
+import type { ParsedChange } from './history-range-scan.ts'
+
+/** Limits on the text that describes an added or removed row, and a line of configuration. */
+const [MAX_ROW_TEXT_LENGTH, MAX_LINE_LENGTH] = [80, 200]
+export const TEXT_ACTIONS = { added: 'added', removed: 'removed' }
+
+/** Returns the display name of the object that a row describes. */
+export function formatRowName({ table, before, after }: ParsedChange): string {
+  const { row } = (after ?? before)!
+  if (table.name === 'config') return joinValues([row.source, row.section], ': ')
+  if (table.displayName) return table.displayName(row)
+  const keyValues = table.keys.map((field) => formatCell(row[field]))
+  return keyValues.filter((value) => value !== '' && value !== 'default').join(' ')
+}
+
+/** Describes a change to any table in one self-contained line. */
+export function summarizeChange({ table, before, after }: ParsedChange, actions = TEXT_ACTIONS): string {
+  const isConfig = table.name === 'config'
+  if (before && after && !isConfig) return formatFieldChanges(before.row, after.row, table.fields).join(', ')
+  // A line of configuration is its own key, so only its position can change.
+  const action = before && after ? 'moved' : after ? actions.added : actions.removed
+  const maxLength = isConfig ? MAX_LINE_LENGTH : MAX_ROW_TEXT_LENGTH
+  const rowText = truncatePrintable(summarizeRow(table, (after ?? before)!.row), maxLength)
+  return rowText === '' ? action : `${action}: ${rowText}`
+}
+
+type OptionalValue = Row[string] | undefined
+
+const joinValues = (values: readonly OptionalValue[], separator = ', ') =>
+  values.filter(Boolean).map(formatCell).filter(Boolean).join(separator)
+const withLabel = (label: string, value: OptionalValue) =>
+  formatCell(value) && `${label} ${formatCell(value)}`
+
+/** By table name, for rows whose bare values would not say what matters. */
+const ROW_SUMMARIES: Readonly<Record<string, (row: Row) => string>> = {
+  config: (row) => formatCell(row.line),
+  route({ type, nexthops, protocol, origin }) {
+    const target = type === 'unicast' ? withLabel(origin ? 'connected to' : 'via', nexthops) : type
+    // `boot` is what `ip route add` leaves, and `unspec` what other programs do.
+    const source = protocol === 'boot' || protocol === 'unspec' ? 'static' : protocol
+    return joinValues([target, source && source !== 'kernel' && `(${source})`], ' ')
+  },
+  link: (row) =>
+    joinValues([
+      row.type,
+      row.state,
+      withLabel('MTU', row.mtu),
+      withLabel('master', row.master),
+      withLabel('VNI', row.vni),
+    ]),
+  mac: (row) => joinValues([withLabel('on', row.egressPort), withLabel('VTEP', row.vtep)]),
+  neighbor: (row) => joinValues([row.macAddress, row.vrf !== 'default' && row.vrf]),
+  vxlan: (row) =>
+    joinValues([
+      withLabel('VTEP', row.vtepIp),
+      withLabel('VLAN', row.vlan),
+      withLabel('floods to', row.replicationList),
+    ]),
+  evpn: (row) => joinValues([row.type, withLabel('VTEP', row.vtepIp), withLabel('import', row.importRt)]),
+  rule: () => '',
+}
+
+/** Lists the non-key values of a row, unless its table has a better summary. */
+function summarizeRow(table: Table, row: Row): string {
+  if (Object.hasOwn(ROW_SUMMARIES, table.name)) return ROW_SUMMARIES[table.name]!(row)
+  return table.fields
+    .filter((field) => !table.keys.includes(field) && typeof row[field] !== 'boolean')
+    .map((field) => formatCell(row[field]))
+    .filter((text) => text !== '' && text !== 'default')
+    .join(', ')
+}

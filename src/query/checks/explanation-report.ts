@@ -1,0 +1,103 @@
+import { getTableTitle } from '../../tables/index.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { formatTable, toPrintable } from '../../text/format/table.ts'
+import type { CauseRow } from '../changes/causes/fold.ts'
+import { LAYERS } from '../changes/causes/layers.ts'
+import { CHANGE_STATUSES, POLL_DELAY_MS } from '../changes/causes/rank.ts'
+import { CHANGE_SUMMARY_HEADERS, changeSummaryFields, toChangeSummaryJson } from '../changes/show-changes.ts'
+import {
+  booleanSchema,
+  createArraySchema,
+  createEnumSchema,
+  createObjectSchema,
+  nullableStringSchema,
+  numberSchema,
+  timestampSchema,
+} from '../core/json-schema.ts'
+import type { FailureExplanation } from './explain-failures.ts'
+
+const MAX_TEXT_ROWS = 12
+const STATUS_NOTES = { active: '', undone: ' (since undone)', repair: ' (back to normal)' }
+
+/** A lead that ranks below three others is too weak, even if none of those is plausible. */
+const findProbableCause = ({ causes }: FailureExplanation) =>
+  causes.slice(0, 3).find(({ members }) => members[0]!.isPlausible)
+
+function describeCause({ members: [first], hosts, subject, summary }: CauseRow): string {
+  const table = getTableTitle(first!.change.table.name)
+  return toPrintable(`${hosts} ${table} ${subject}: ${summary}${STATUS_NOTES[first!.status]}`)
+}
+
+/** Formats the line that opens an explanation. */
+export function formatProbableCause(explanation: FailureExplanation, at: number): string {
+  const cause = findProbableCause(explanation)
+  const reason =
+    explanation.onsets.size === 0
+      ? 'the start of the failure was not found'
+      : 'no recorded change explains the failure'
+  if (!cause) return `Probable cause: unknown; ${reason}.\n`
+  return `Probable cause: ${describeCause(cause)} (${formatAge(at - cause.members[0]!.change.changed)} ago)\n`
+}
+
+export function formatRankedChanges(explanation: FailureExplanation, at: number): string {
+  const { onsets, causes, isComplete } = explanation
+  if (onsets.size === 0) return 'The failure start time is unknown, so no preceding changes are shown.\n'
+  const cells = causes.slice(0, MAX_TEXT_ROWS).map(({ members: [first], hosts, subject, summary }) => {
+    const { change, status, layer } = first!
+    const table = getTableTitle(change.table.name)
+    return [formatAge(at - change.changed), hosts, table, subject, summary + STATUS_NOTES[status], layer]
+  })
+  const hidden = causes.slice(MAX_TEXT_ROWS).flatMap(({ members }) => members).length
+  const isRecent = [...onsets.values()].some(({ changed }) => at - changed < POLL_DELAY_MS)
+  const isEditFound = findProbableCause(explanation)?.members[0]?.layer === 'configuration'
+  return [
+    cells.length === 0
+      ? 'No changes were recorded in the minute before the failure.'
+      : `Changes around the start of the failure, causes first:\n${formatTable([...CHANGE_SUMMARY_HEADERS, 'Layer'], cells).trimEnd()}`,
+    hidden > 0 && `${pluralize(hidden, 'lower-ranked change')} not shown; add json to list all.`,
+    !isComplete &&
+      'There were too many changes to read them all. For one node, run: netq <hostname> show changes',
+    isRecent &&
+      !isEditFound &&
+      `Configuration edits can take ${POLL_DELAY_MS / 1000} s to appear. If the cause is missing, run this again.`,
+  ]
+    .flatMap((line) => (line ? `${line}\n` : []))
+    .join('')
+}
+
+export function toExplanationJson(explanation: FailureExplanation): object {
+  const cause = findProbableCause(explanation)
+  return {
+    probableCause: cause ? describeCause(cause) : null,
+    changes: explanation.causes.flatMap(({ members }, i) =>
+      members.map(({ change, layer, status }) => ({
+        ...toChangeSummaryJson(change),
+        rank: i + 1,
+        layer,
+        status,
+      })),
+    ),
+    changesComplete: explanation.isComplete,
+  }
+}
+
+const changeSchema = createObjectSchema({
+  ...changeSummaryFields,
+  lastChanged: timestampSchema,
+  rank: { ...numberSchema, description: 'The row in the text output. Similar changes share one' },
+  layer: createEnumSchema(...LAYERS),
+  status: createEnumSchema(...CHANGE_STATUSES),
+})
+
+export const EXPLANATION_SCHEMAS = {
+  probableCause: {
+    ...nullableStringSchema,
+    description: 'Only with `explain`; null if no change explains the failure',
+  },
+  changes: {
+    ...createArraySchema(changeSchema),
+    description: 'Only with `explain`: changes around the start of the failure, causes first',
+  },
+  changesComplete: { ...booleanSchema, description: 'Only with `explain`: false if `changes` was cut short' },
+}
