@@ -41,7 +41,8 @@ const CHECK_OPTIONS =
 export const QUERY_SECTIONS: readonly Section[] = [
   {
     title: 'Network state',
-    pattern: /^(show (?!changes|events|\S+-history|storage|retention|notifications|validation)|resolve )/,
+    pattern:
+      /^(show (?!changes|events|\S+-history|storage|retention|notifications|validation|trace)|resolve )/,
     intro: `These commands show what the agents have reported. \`around\` shows the state at an earlier time,
       \`changes\` lists the changes in a time range, and \`count\` prints only the number of records. See the
       [show guide](../guides/show.md).`,
@@ -49,14 +50,14 @@ export const QUERY_SECTIONS: readonly Section[] = [
   },
   {
     title: 'History and events',
-    pattern: /^(show (?!validation)|diff )/,
+    pattern: /^(show (?!validation|trace)|diff )/,
     intro: 'These commands show what happened earlier. See the [history guide](../guides/history.md).',
   },
   {
     title: 'Checks',
-    pattern: /^(check |show validation)/,
+    pattern: /^(check |show validation|(show|add|del) trace )/,
     intro: `A check exits with 0 if it passes, 1 if it fails and 2 if the result is unknown. \`explain\` shows
-      when each failure began and what changed before it, and \`against\` compares the result with an earlier
+      when each failure began and its probable cause, and \`against\` compares the result with an earlier
       time. See the [checks guide](../guides/checks.md).`,
     sharedOptions: CHECK_OPTIONS,
   },

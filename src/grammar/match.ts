@@ -29,7 +29,10 @@ interface MatchState extends UsageInterpretation {
 type Continuation = (state: MatchState) => void
 
 /** Keywords whose shorter abbreviations stand for an older keyword: `show p` is `show past`. */
-const MIN_ABBREVIATION_CHARS: ReadonlyMap<string, number> = new Map([['probes', 2]])
+const MIN_ABBREVIATION_CHARS: ReadonlyMap<string, number> = new Map([
+  ['probes', 2],
+  ['del', 3],
+])
 
 export const isAbbreviation = (typed: string, word: string): boolean =>
   word.startsWith(typed) && typed.length >= (MIN_ABBREVIATION_CHARS.get(word) ?? 1)
@@ -119,8 +122,9 @@ export function matchUsage(
   /** Returns undefined for a valid value; otherwise the expected type, or '' if there is none to name. */
   function validateValue(name: string, typed: string, state: MatchState): string | undefined {
     const commandWords = state.words.slice(grammar.takesHostname && state.args.hostname !== undefined ? 1 : 0)
-    if (isCommandPrefix([...commandWords, typed]) || grammar.keywords.has(typed)) return ''
     const type = findPlaceholderType(name)
+    if (isCommandPrefix([...commandWords, typed])) return ''
+    if (grammar.keywords.has(typed) && !type?.acceptsKeywords) return ''
     if (type) return type.accepts(typed) ? undefined : type.expected
     if (!isPlainWord(typed)) return ''
     return grammar.typedValues.some((name) => findPlaceholderType(name)?.resembles?.test(typed))

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net'
+import { queryableTableTitles } from '../tables/index.ts'
 import { PROBE_STATES } from '../tables/l3/probe.ts'
 import { LINK_STATES } from '../tables/link/link.ts'
 import { parseFingerprintPrefix } from '../text/net/fingerprint.ts'
@@ -47,6 +48,8 @@ export interface PlaceholderType {
    * them; otherwise a mistyped address would be parsed as an interface name and silently match nothing.
    */
   readonly resembles?: RegExp
+  /** Set if the value may equal a keyword of the command. A keyword of its own must precede it. */
+  readonly acceptsKeywords?: true
 }
 
 const ADDRESS_LIKE = /^(\d+\.[\d.]*|[\da-f.]*:[\da-f:.]*)(\/[\d.]*)?$/i
@@ -101,6 +104,11 @@ const VALUE_TYPES: Readonly<Record<string, PlaceholderType>> = {
     accepts: (word) => word.split(',').every((item) => hostType.accepts(item)),
     expected: 'a comma-separated list of hostnames',
   },
+  tables: {
+    accepts: (word) => /^[a-z][\w-]*(,[a-z][\w-]*)*$/.test(word),
+    expected: 'a comma-separated list of tables',
+    acceptsKeywords: true,
+  },
   sql: {
     accepts: (word) => /\S\s+\S/.test(word),
     expected: 'a quoted SQL statement such as "select * from bgp"',
@@ -132,6 +140,12 @@ const VALUE_HELP: Readonly<Record<string, PlaceholderHelp>> = {
     completeFrom: 'hosts',
     isList: true,
   },
+  tables: {
+    description: 'comma-separated tables: neighbor,mac',
+    choices: queryableTableTitles,
+    isList: true,
+  },
+  check: { description: 'check name, such as bgp, or trace' },
   tests: { description: 'test numbers, as listed in the check output: 0,2-4' },
   'text-time': timeHelp,
   'text-endtime': timeHelp,

@@ -1,4 +1,3 @@
-import { z } from 'zod'
 import { VALIDATION_KEY_PREFIX } from '../model/events/system-events.ts'
 import {
   isQuietValidation,
@@ -13,6 +12,7 @@ import type { InstallPaths } from '../platform/paths.ts'
 import { formatValidationResultField } from '../store/settings/read.ts'
 import { CLUSTER_PSEUDO_HOST } from './status-change-observer.ts'
 import type { NotifierRedisConnections, ObservedStatusRow } from './store/notifier-store.ts'
+import { toValidationQuery, type ValidationOutcome } from './validation-queries.ts'
 
 const POLL_INTERVAL_MS = 2000
 /** netqd aborts a check after 30 s, and other checks may be queued ahead of it. */
@@ -22,18 +22,6 @@ const CHECK_TIMEOUT_MS = 120_000
  * are retried and built-in validations wait.
  */
 const SETTLE_TIME_MS = 60_000
-
-const findingsSchema = z.array(z.looseObject({ hostname: z.string(), reason: z.string(), test: z.string() }))
-
-/** The fields of a check response that the scheduler uses. */
-const checkResponseSchema = z.object({
-  verdict: z.enum(['passed', 'failed', 'unknown']),
-  failedNodes: findingsSchema,
-  unknownNodes: findingsSchema,
-  judged: z.number(),
-})
-
-type CheckOutcome = Pick<ValidationResult, 'verdict' | 'judged' | 'failed' | 'unknown' | 'what'>
 
 /**
  * Runs scheduled checks on the master. Results are stored as observations, so they reach the change log, the
@@ -78,17 +66,11 @@ export class CheckScheduler {
   }
 
   /** Runs a check through netqd. A failed request gives an unknown result with the error as its reason. */
-  private async runCheck({ check, args }: ScheduledValidation): Promise<CheckOutcome> {
-    const query = { question: `check-${check}`, args: { ...args, json: true } }
+  private async runCheck(validation: ScheduledValidation): Promise<ValidationOutcome> {
+    const { check } = validation
+    const { query, schema } = toValidationQuery(validation)
     try {
-      const options = { schema: checkResponseSchema }
-      const response = await callDaemon(this.paths.netqdSocket, '/v1/show', query, CHECK_TIMEOUT_MS, options)
-      const { verdict, failedNodes, unknownNodes, judged } = response
-      const [first] = [...failedNodes, ...unknownNodes]
-      return {
-        ...{ verdict, judged, failed: failedNodes.length, unknown: unknownNodes.length },
-        ...(first ? { what: formatFinding(first) } : {}),
-      }
+      return await callDaemon(this.paths.netqdSocket, '/v1/show', query, CHECK_TIMEOUT_MS, { schema })
     } catch (error) {
       const isBug = isProgrammingError(error)
       if (isBug)
@@ -107,7 +89,7 @@ function parseResults(observed: Readonly<Record<string, string>>): Map<string, V
 
 function toValidationResult(
   validation: ScheduledValidation,
-  outcome: CheckOutcome,
+  outcome: ValidationOutcome,
   last: ValidationResult | undefined,
   at: number,
 ): ValidationResult {
@@ -126,9 +108,3 @@ function toValidationResult(
 const toObservation = (name: string, row: ValidationResult | undefined): ObservedStatusRow => ({
   ...{ table: 'cluster', host: CLUSTER_PSEUDO_HOST, key: `${VALIDATION_KEY_PREFIX}${name}`, row },
 })
-
-/** Formats a finding's host, columns and reason, e.g. `leaf01 default swp51: not established`. */
-function formatFinding({ hostname, reason, ...columns }: z.infer<typeof findingsSchema>[number]): string {
-  const details = Object.entries(columns).filter(([key, text]) => key !== 'test' && typeof text === 'string')
-  return `${[hostname, ...details.map(([, value]) => value)].join(' ')}: ${reason}`
-}

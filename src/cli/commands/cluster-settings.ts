@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { UserError } from '../../model/messages/exit-status.ts'
 import { checkNames } from '../../model/queries/check-specs.ts'
+import { SAVED_TRACE_USAGE, TRACE_ARGUMENT_NAMES, TRACE_CHECK } from '../../model/settings/saved-trace.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { parseDuration, parseTime } from '../../text/parse/time.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
@@ -108,6 +109,23 @@ export const settingCommands: AdminCommandSpecs = {
   'config ts del validation <name>': {
     summary: 'Delete a scheduled validation',
     values: { name: { description: 'validation name', completeFrom: 'validations' } },
+    path: '/v1/validations/delete',
+    body: ({ name }) => ({ name }),
+  },
+  // NetQ alerts only with `alert-on-failure`. Here every validation that an operator adds does.
+  [`add trace name <name> ${SAVED_TRACE_USAGE} interval <span> [alert-on-failure]`]: {
+    summary: 'Run a trace on a schedule, as a validation, and send a notification when packets are dropped',
+    values: { name: NAME_HELP },
+    examples: ['netq add trace name web 172.16.10.103 from server01 bidir interval 5m'],
+    path: '/v1/validations/add',
+    body(typed) {
+      const args = Object.fromEntries(TRACE_ARGUMENT_NAMES.map((name) => [name, typed[name]]))
+      return { name: typed.name, check: TRACE_CHECK, every: parseDuration(String(typed.span)), args }
+    },
+  },
+  'del trace <name>': {
+    summary: 'Delete a scheduled trace',
+    values: { name: { description: 'trace name', completeFrom: 'validations' } },
     path: '/v1/validations/delete',
     body: ({ name }) => ({ name }),
   },

@@ -1,6 +1,7 @@
 import type { QueryRequest } from '../../model/protocol/local-api.ts'
 import { checkSpecs, toCheckName } from '../../model/queries/check-specs.ts'
 import { builtinQueries, listQuerySpecs } from '../../model/queries/specs.ts'
+import { TRACE_CHECK } from '../../model/settings/saved-trace.ts'
 import type { QuerySpec, Table } from '../../tables/core/table.ts'
 import { type CliCommand, type CommandHandler, toAdminCommands } from '../core/command.ts'
 import { printResult } from '../core/io.ts'
@@ -24,7 +25,17 @@ export function buildEmbeddedCommands(tables: readonly Table[]): CliCommand[] {
 }
 
 const buildDaemonCommands = (tables: readonly Table[]) => [
-  ...listQuerySpecs(tables).flatMap(withSynonym).map(toQueryCommand),
+  ...listQuerySpecs(tables).flatMap(withSynonym).flatMap(withShortForm).map(toQueryCommand),
+  toTraceResultsCommand(
+    'summary',
+    builtinQueries.validation,
+    'Show the latest result of each scheduled trace',
+  ),
+  toTraceResultsCommand(
+    'results',
+    builtinQueries['validation-history'],
+    'Show every result of the scheduled traces',
+  ),
   // Operators look for the retention setting next to the command that sets it.
   { ...toQueryCommand(builtinQueries.retention), usage: `config ts ${builtinQueries.retention.usage}` },
   ...[clusterCommands, settingCommands, notifierCommands].flatMap(toAdminCommands),
@@ -39,6 +50,29 @@ const CHECK_SYNONYMS = new Map([
 function withSynonym(spec: QuerySpec): QuerySpec[] {
   const synonym = CHECK_SYNONYMS.get(spec)
   return synonym ? [spec, { ...spec, usage: spec.usage.replace(toCheckName(spec), synonym) }] : [spec]
+}
+
+/** A hostname looks like a snapshot name, so on a command line it can only follow the second time. */
+function withShortForm(spec: QuerySpec): QuerySpec[] {
+  if (spec !== builtinQueries.diff) return [spec]
+  return [
+    { ...spec, usage: spec.usage.replace('[<text-endtime>]', '<text-endtime>') },
+    { ...spec, usage: spec.usage.replace('[<text-endtime>] [<hostname>] ', '') },
+  ]
+}
+
+/** NetQ's commands for scheduled traces, which are validations here. */
+function toTraceResultsCommand(keyword: string, { name, usage }: QuerySpec, summary: string): CliCommand {
+  return {
+    usage: `show trace ${keyword} [name <name>]${usage.split('<check>]')[1]}`,
+    summary,
+    handledBy: 'netqd',
+    queryName: name,
+    request: (args) => ({
+      path: '/v1/show',
+      body: { question: name, args: { ...args, check: TRACE_CHECK } },
+    }),
+  }
 }
 
 /** Queries whose CLI keyword has been renamed, while their name in the API has not. */

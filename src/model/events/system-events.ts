@@ -40,7 +40,8 @@ function toValidationEvent(key: string, { before, after }: TableChange): EventDr
   if (isNowAlerting) {
     const firstFailure = formatFieldForEvent(after, 'what')
     const text = `failed for ${failed} of ${checked}${firstFailure ? `, first ${firstFailure}` : ''}`
-    return buildEvent('ERROR', `${text}; for details: netq check ${check}`)
+    const command = formatFieldForEvent(after, 'command') ?? `netq check ${check}`
+    return buildEvent('ERROR', `${text}; for details: ${command}`)
   }
   if (formatFieldForEvent(after, 'verdict') === 'passed')
     return buildEvent('INFO', `passed again: ${checked} checked`, true)

@@ -81,7 +81,7 @@ export const commandResults = defineCatalog({
   'validation-added': defineMessage(
     { name: safeTextSchema, check: safeTextSchema, every: safeTextSchema },
     (f) =>
-      `Added validation ${f.name}: the master runs check ${f.check} every ${f.every} and sends an event when it fails or recovers. To see the results: netq show validation ${f.name}`,
+      `Added validation ${f.name}: the master runs ${f.check === 'trace' ? 'the trace' : `check ${f.check}`} every ${f.every} and sends an event when it fails or recovers. To see the results: netq show validation ${f.name}`,
   ),
   'blueprint-added': defineMessage(
     { cables: numberFactSchema },

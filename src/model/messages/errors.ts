@@ -86,6 +86,9 @@ const badRequest = {
   'bad-validation': fixedMessage(
     'A validation name must be 1 to 64 letters, digits, dots, dashes or underscores. Nothing was changed.',
   ),
+  'incomplete-trace': fixedMessage(
+    'A scheduled trace needs a destination and a source. Nothing was changed. For the syntax, run: netq help add trace',
+  ),
   'often-validation': fixedMessage(
     'The validation interval must be at least one minute. Nothing was changed.',
   ),
@@ -118,6 +121,10 @@ const badRequest = {
   'not-routed': defineMessage(
     { ip: safeTextSchema },
     (f) => `Cannot trace: ${f.ip} is not a routable unicast address`,
+  ),
+  'no-diff-table': defineMessage(
+    { table: safeTextSchema, known: textListSchema },
+    (f) => `Unknown table ${f.table}. Nothing was compared. Available tables: ${f.known.join(', ')}`,
   ),
   'no-time': defineMessage(
     { word: safeTextSchema },

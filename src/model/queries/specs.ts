@@ -23,8 +23,8 @@ export const builtinQueries = withNames({
     queryClass: 'past',
   },
   events: {
-    usage: `show events [level (${levels.join('|')})] [type (${eventTypes.join('|')})] [between <text-time> and <text-endtime>] [count] [json]`,
-    summary: 'Show events at or above a severity level (default: last hour)',
+    usage: `show events [level (${levels.join('|')})|severity (${levels.join('|')})] [type (${eventTypes.join('|')})] [between <text-time> and <text-endtime>] [absolute] [count] [json]`,
+    summary: 'Show events at or above a severity level (default: last hour); absolute prints timestamps',
     queryClass: 'past',
   },
   'mac-history': {
@@ -42,11 +42,12 @@ export const builtinQueries = withNames({
     summary: 'Show the notification delivery log',
   },
   validation: {
-    usage: 'show validation [<name>] [around <text-time>] [count] [json]',
+    usage: 'show validation [<name>] [type <check>] [around <text-time>] [count] [json]',
     summary: 'Show the latest results of the scheduled checks',
   },
   'validation-history': {
-    usage: 'show validation-history [<name>] [between <text-time> and <text-endtime>] [count] [json]',
+    usage:
+      'show validation-history [<name>] [type <check>] [between <text-time> and <text-endtime>] [count] [json]',
     summary: 'Show the result of each scheduled check run, newest first (default: last day)',
     queryClass: 'past',
   },
@@ -55,8 +56,8 @@ export const builtinQueries = withNames({
     summary: 'Show interface counters and rates (default: last 5 minutes)',
   },
   diff: {
-    usage: `diff <text-time> <text-endtime> [<hostname>] [${queryableTableTitles.join('|')}] [json]`,
-    summary: 'Compare the network state at two times; exits with 1 if they differ',
+    usage: `diff <text-time> [<text-endtime>] [<hostname>] [${queryableTableTitles.join('|')}] [exclude <tables>] [aging] [json]`,
+    summary: 'Compare the network state at two times, or one time with now; exits with 1 if they differ',
     queryClass: 'past',
   },
   past: {

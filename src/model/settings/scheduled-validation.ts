@@ -9,10 +9,11 @@ import {
   namedRecordSchema,
   SETTING_NAME_PATTERN,
 } from './named-setting.ts'
+import { formatTraceArguments, hasTraceEndpoints, TRACE_ARGUMENT_NAMES, TRACE_CHECK } from './saved-trace.ts'
 
 /** A check that the master runs on a schedule. */
 export interface ScheduledValidation extends NamedSettingRecord {
-  /** The name of the check, such as `bgp`. */
+  /** The name of the check, such as `bgp`, or TRACE_CHECK. */
   readonly check: string
   /** The interval in milliseconds. */
   readonly every: number
@@ -31,6 +32,8 @@ export interface ValidationResult extends Pick<ScheduledValidation, 'check' | 'e
   readonly unknown: number
   /** A description of the first failed or unknown item. */
   readonly what?: string
+  /** The command that shows the details, if it is not `netq check <check>`. */
+  readonly command?: string
   /** The start of the current failure, in epoch milliseconds. */
   readonly since?: number
   /** True if the result produces no events. */
@@ -88,11 +91,17 @@ const ARGUMENT_NAMES = ['include', 'exclude', 'tests', 'hostnames']
 const argumentSchema = z.union([z.literal(true), z.string().max(1000)])
 
 /** Formats the check's arguments as they were typed: `include 0,2 hostnames leaf*`. */
-const formatArguments = ({ args }: ScheduledValidation) =>
-  ARGUMENT_NAMES.flatMap((name) => {
-    const value = args[name]
-    return value === undefined ? [] : value === true ? [name] : [...(name === 'tests' ? [] : [name]), value]
-  }).join(' ')
+const formatArguments = ({ check, args }: ScheduledValidation) =>
+  check === TRACE_CHECK
+    ? formatTraceArguments(args)
+    : ARGUMENT_NAMES.flatMap((name) => {
+        const value = args[name]
+        return value === undefined
+          ? []
+          : value === true
+            ? [name]
+            : [...(name === 'tests' ? [] : [name]), value]
+      }).join(' ')
 
 export const validationSetting: NamedSettingDefinition<ScheduledValidation> = {
   noun: 'validation',
@@ -112,7 +121,9 @@ export const validationSetting: NamedSettingDefinition<ScheduledValidation> = {
     deleted: 'validation-deleted',
   },
   parseRequest(base, { check, every, args = {} }: ValidationRequest) {
-    if (!checkNames.some((name) => name === check))
+    const isTrace = check === TRACE_CHECK
+    const names = isTrace ? TRACE_ARGUMENT_NAMES : ARGUMENT_NAMES
+    if (!isTrace && !checkNames.some((name) => name === check))
       throw new ApiError(apiErrors.create('no-check', { check: String(check), known: checkNames }))
     if (!(every >= MIN_VALIDATION_INTERVAL_MS)) throw new ApiError(apiErrors.create('often-validation'))
     const isValid =
@@ -120,9 +131,10 @@ export const validationSetting: NamedSettingDefinition<ScheduledValidation> = {
       Number.isSafeInteger(every) &&
       args !== null &&
       Object.entries(args).every(
-        ([name, value]) => ARGUMENT_NAMES.includes(name) && argumentSchema.safeParse(value).success,
+        ([name, value]) => names.includes(name) && argumentSchema.safeParse(value).success,
       )
     if (!isValid) throw new ApiError(apiErrors.create('bad-validation'))
+    if (isTrace && !hasTraceEndpoints(args)) throw new ApiError(apiErrors.create('incomplete-trace'))
     return { ...base, check, every, args }
   },
   describeAdded: ({ name, check, every }) =>

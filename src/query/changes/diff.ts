@@ -5,15 +5,19 @@ import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import { type QueryWarning, queryWarnings, warningsToJson } from '../../model/messages/query-warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
+import { getStringArgument } from '../../tables/core/filters.ts'
+import type { QueryArguments, Table } from '../../tables/core/table.ts'
 import { getTableTitle, queryableTableTitles, selectTables } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { formatTable } from '../../text/format/table.ts'
-import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { formatTable, toPrintable } from '../../text/format/table.ts'
+import { formatIsoSeconds, isSnapshotName } from '../../text/parse/time.ts'
 import { MissingRowTracker } from '../core/collection-warnings.ts'
 import {
   buildUnknownHostWarnings,
   createHostFilter,
   defineQuery,
+  type HistoryAccess,
   type QueryDataSources,
   type QueryHandler,
   type QueryParams,
@@ -28,6 +32,8 @@ import {
   timestampSchema,
 } from '../core/json-schema.ts'
 import { parseTimeRange } from '../core/time-range.ts'
+import { isAging } from './causes/layers.ts'
+import { formatRowName } from './change-summary.ts'
 import {
   buildRetentionWarnings,
   CHANGE_SCAN_TIMEOUT_MS,
@@ -70,16 +76,20 @@ export const stateDiffHandler: QueryHandler = {
   hasVerdict: true,
 }
 
-async function executeDiff(params: QueryParams, { history }: QueryDataSources, now: number) {
+async function executeDiff(typed: QueryParams, { history }: QueryDataSources, now: number) {
+  const params = withDefaultEnd(typed, history, now)
   const range = parseTimeRange(params, now)!
   const before = history.openAt(range.from, now)
   const available = history.openRange(range, now)
   const matchesHost = createHostFilter(params.hostname)
   const hosts = available.hosts.filter(matchesHost).sort(naturalCompare)
-  const tables = selectTables(params.args)
+  const tables = selectDiffTables(params.args)
   const counts = new Map<string, TableDiffCounts>()
   const missing = new MissingRowTracker()
   const buffer = new NewestChangesBuffer<ParsedChange>(MAX_CHANGES_PER_RESULT)
+  const foldsAging =
+    params.args.json !== true && params.args.aging !== true && !params.args.neighbor && !params.args.mac
+  let foldedCount = 0
   const names = tables.map(({ name }) => name)
   const isComplete = await forEachHost(hosts, performance.now() + CHANGE_SCAN_TIMEOUT_MS, (host) =>
     forEachDifference(available.file, host, names, range, (transition) => {
@@ -87,15 +97,18 @@ async function executeDiff(params: QueryParams, { history }: QueryDataSources, n
       if (!change) missing.record(host, 'no-row')
       if (!change) return
       countChange(counts, change)
+      if (foldsAging && isAging(change)) foldedCount++
       // The buffer retains the newest entries, so descending fake times make it keep the first ones.
-      buffer.add({ before: transition.before, after: transition.after, at: -buffer.count }, change)
+      else buffer.add({ before: transition.before, after: transition.after, at: -buffer.count }, change)
     }),
   )
   if (!isComplete) throw new ApiError(apiErrors.create('many-changes'))
   const { found: changes } = buffer.listAfter(Number.NEGATIVE_INFINITY)
   const getTableOrder = (table: string) => queryableTableTitles.indexOf(table)
   changes.sort(
-    (a, b) => getTableOrder(getTableTitle(a.table.name)) - getTableOrder(getTableTitle(b.table.name)),
+    (a, b) =>
+      getTableOrder(getTableTitle(a.table.name)) - getTableOrder(getTableTitle(b.table.name)) ||
+      compareConfigLines(a, b),
   )
   const tableCounts = [...counts.values()].sort((a, b) => getTableOrder(a.table) - getTableOrder(b.table))
   const isTruncated = changes.length < buffer.count
@@ -134,9 +147,39 @@ async function executeDiff(params: QueryParams, { history }: QueryDataSources, n
   const exitIfEqual = isCertain ? EXIT_STATUS.success : EXIT_STATUS.indeterminate
   const exit = !hasHosts ? EXIT_STATUS.failed : isDifferent ? EXIT_STATUS.negative : exitIfEqual
   if (params.args.json === true) return { json, warnings, exit }
-  if (isDifferent) return { text: renderDiffText(tableCounts, changes, isTruncated), warnings, exit }
+  if (isDifferent)
+    return { text: renderDiffText(tableCounts, changes, isTruncated, foldedCount), warnings, exit }
   if (hosts.length === 0) return { text: 'Nothing was compared.\n', warnings, exit }
   return { text: `No differences${isCertain ? '' : ' in the available data'}.\n`, warnings, exit }
+}
+
+/** Ends the range now if it has no end, or if the word in its place is a hostname, as in `diff 5m leaf01`. */
+function withDefaultEnd(params: QueryParams, history: HistoryAccess, now: number): QueryParams {
+  const end = getStringArgument(params.args, 'text-endtime')
+  const untilNow = { ...params, args: { ...params.args, 'text-endtime': 'now' } }
+  if (end === undefined) return untilNow
+  // The names of existing snapshots have been replaced with their times.
+  if (!isSnapshotName(end) || params.hostname !== undefined) return params
+  const { hosts } = history.openRange({ from: 0, to: now }, now)
+  return hosts.some(createHostFilter(end)) ? { ...untilNow, hostname: end } : params
+}
+
+function selectDiffTables(args: QueryArguments): Table[] {
+  const excluded = getStringArgument(args, 'tables')?.split(',') ?? []
+  const unknown = excluded.find((title) => !queryableTableTitles.includes(title))
+  if (unknown !== undefined)
+    throw new ApiError(
+      apiErrors.create('no-diff-table', { table: toPrintable(unknown), known: [...queryableTableTitles] }),
+    )
+  return selectTables(args).filter(({ name }) => !excluded.includes(getTableTitle(name)))
+}
+
+/** Keeps the lines of one section together, the removed ones first. */
+function compareConfigLines(a: ParsedChange, b: ParsedChange): number {
+  if (a.table.name !== 'config') return 0
+  const toSortKey = (change: ParsedChange) =>
+    `${change.hostname}\t${formatRowName(change)}\t${change.after ? 1 : 0}`
+  return naturalCompare(toSortKey(a), toSortKey(b))
 }
 
 /** Warnings that do not imply missing data, and so leave a comparison complete. */
@@ -159,6 +202,7 @@ function renderDiffText(
   counts: readonly TableDiffCounts[],
   changes: readonly ParsedChange[],
   isTruncated: boolean,
+  foldedCount: number,
 ): string {
   const countRows = counts.map(({ table, added, removed, changed }) => [
     table,
@@ -170,8 +214,11 @@ function renderDiffText(
     subject,
     summary,
   ])
+  const heading = isTruncated ? `First ${changes.length} differences:\n` : ''
+  const folded = pluralize(foldedCount, 'ARP, NDP or MAC entry', 'ARP, NDP or MAC entries')
   return [
     formatTable(['Table', 'Added', 'Removed', 'Changed'], countRows),
-    `${isTruncated ? `First ${changes.length} differences:\n` : ''}${formatTable(['Table', 'Hostname', 'What', 'Change'], rows)}`,
+    ...(rows.length > 0 ? [heading + formatTable(['Table', 'Hostname', 'What', 'Change'], rows)] : []),
+    ...(foldedCount > 0 ? [`Not shown: ${folded} learned or aged out. To list them, add: aging\n`] : []),
   ].join('\n')
 }

@@ -6,6 +6,7 @@ import { builtinQueries } from '../../model/queries/specs.ts'
 import { EVENT_TYPES } from '../../tables/core/table.ts'
 import { tables } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
+import { formatIsoMillis } from '../../text/parse/time.ts'
 import { defineQuery, type QueryParams, renderResultTable } from '../core/handler.ts'
 import { booleanSchema, createEnumSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { scanHistory } from './history-range-scan.ts'
@@ -35,13 +36,15 @@ export const showEventsHandler = defineQuery(
       serverTables: SERVER_WRITTEN_TABLES,
     })
     const { items, count, isTruncated, warnings } = scan
+    const formatWhen = (time: number) =>
+      params.args.absolute === true ? formatIsoMillis(time) : formatAge(now - time)
     const resultTable = {
       name: 'events',
       count,
       isTruncated,
       headers: ['When', 'Severity', 'Type', 'Message'],
       cells: () =>
-        items.map(({ time, severity, type, message }) => [formatAge(now - time), severity, type, message]),
+        items.map(({ time, severity, type, message }) => [formatWhen(time), severity, type, message]),
       records: () => items.map((event) => ({ ...event, time: event.time / 1000 })),
     }
     return renderResultTable(resultTable, params, warnings)

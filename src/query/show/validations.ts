@@ -5,6 +5,7 @@ import { builtinQueries } from '../../model/queries/specs.ts'
 import type { ValidationStatus } from '../../model/settings/scheduled-validation.ts'
 import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import { createNameFilter, getStringArgument } from '../../tables/core/filters.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { compileGlob } from '../../text/parse/glob.ts'
@@ -53,8 +54,7 @@ export const validationStatusHandler = defineQuery(
   async (params, { store }, at) => {
     const [validations, health] = await Promise.all([store.validations(), store.health()])
     const name = getStringArgument(params.args, 'name')
-    const matchesName = createNameFilter(params.args, 'name')
-    const matching = validations.filter((validation) => matchesName(validation.name))
+    const matching = validations.filter(createValidationFilter(params.args))
     const sorted = [...matching].sort((a, b) => naturalCompare(a.name, b.name))
     const notFound = matching.length > 0 ? [] : buildUnknownNameWarnings(name, validations)
     const resultTable = { name: 'validation', count: matching.length, ...buildValidationRows(sorted, at) }
@@ -73,11 +73,11 @@ export const validationHistoryHandler = defineQuery(
     const { from, to } = parseTimeRange(defaultToLastDay(params), now)!
     const range = history.openRange({ from, to: Math.min(to, now) }, now)
     const name = getStringArgument(params.args, 'name')
-    const matchesName = createNameFilter(params.args, 'name')
+    const matches = createValidationFilter(params.args)
     const select = ({ key, after }: RowTransition) => {
       if (after === undefined || !key.startsWith(VALIDATION_KEY_PREFIX)) return undefined
       const validation = parseValidationRow(key, after)
-      return matchesName(validation.name) ? validation : undefined
+      return matches(validation) ? validation : undefined
     }
     const scan = await scanHistoryRange(range, [CLUSTER_TABLE], [CLUSTER_TABLE], params, select)
     const { items, count, isTruncated } = scan
@@ -93,6 +93,11 @@ export const validationHistoryHandler = defineQuery(
     return renderResultTable(resultTable, params, warnings)
   },
 )
+
+function createValidationFilter(args: QueryArguments): (validation: ValidationStatus) => boolean {
+  const [matchesName, matchesCheck] = [createNameFilter(args, 'name'), createNameFilter(args, 'check')]
+  return ({ name, check }) => matchesName(name) && matchesCheck(check)
+}
 
 /** Warns if no scheduled check matches the name. */
 function buildUnknownNameWarnings(

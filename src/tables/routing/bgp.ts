@@ -15,6 +15,8 @@ export const BGP_PFX_RX_FAMILIES = ['ipv4Unicast', 'ipv6Unicast', 'l2VpnEvpn']
 /** The `state` of an administratively disabled session. */
 export const BGP_STATE_SHUT_DOWN = 'shut down'
 
+const STATE_KEYWORDS = { established: 'established', failed: 'failed', shutdown: BGP_STATE_SHUT_DOWN }
+
 const keys = ['vrf', 'peerName']
 
 /**
@@ -80,7 +82,7 @@ export const bgpTable: Table = {
   shows: [
     {
       name: 'bgp',
-      usage: `show bgp [<bgp-session>|asn <number-asn>] [vrf <vrf>] ${COMMON_QUERY_USAGE}`,
+      usage: `show bgp [<bgp-session>|asn <number-asn>] [state (${Object.keys(STATE_KEYWORDS).join('|')})] [vrf <vrf>] ${COMMON_QUERY_USAGE}`,
       summary: 'BGP sessions: peers, AS numbers and received prefixes (IPv4/IPv6/EVPN)',
       columns: toColumns(
         ...session,
@@ -106,12 +108,14 @@ export const bgpTable: Table = {
 function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const session = createNameFilter(args, 'bgp-session')
   const vrf = createNameFilter(args, 'vrf')
+  const state = Object.entries(STATE_KEYWORDS).find(([keyword]) => args[keyword] === true)?.[1]
   const asn = getStringArgument(args, 'number-asn')
   if (asn !== undefined && !/^\d{1,10}$/.test(asn))
     throw new Error(`invalid AS number "${asn}": expected a number such as 65020`)
   return ({ row }) =>
     [row.peerName, row.peerHostname, formatPeer(row)].some(session) &&
     vrf(row.vrf) &&
+    (state === undefined || row.state === state) &&
     (asn === undefined || [row.asn, row.peerAsn].includes(Number(asn)))
 }
 

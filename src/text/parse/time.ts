@@ -31,7 +31,7 @@ export function parseDuration(text: string): number | undefined {
 }
 
 // A space may replace the `T`, as in logs and `show history`.
-const ISO_TIME_PATTERN = /^\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d{1,9})?)?(Z|[+-]\d\d:\d\d)?)?$/
+const ISO_TIME_PATTERN = /^\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d{1,9})?)?(Z|[+-]\d\d:?\d\d)?)?$/
 
 /**
  * Parses an ISO 8601 time to ms since the epoch. Returns undefined if it is invalid, such as February 30. The
@@ -49,14 +49,24 @@ export function parseIsoTime(text: string): number | undefined {
   return Number.isNaN(ms) || !exists ? undefined : ms
 }
 
+/** Parses a UTC time of day, such as `14:05` or `14:05:30`, to its latest occurrence up to `now`. */
+export function parseTimeOfDay(text: string, now: number): number | undefined {
+  const [, hours, minutes, seconds = 0] = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?Z?$/.exec(text) ?? []
+  if (hours === undefined) return undefined
+  const msIntoDay = Date.UTC(1970, 0, 1, Number(hours), Number(minutes), Number(seconds))
+  return Math.floor((now - msIntoDay) / UNIT_MS.d!) * UNIT_MS.d! + msIntoDay
+}
+
 /**
- * Parses `now`, a relative time (`90s`, `1d12h`), an ISO 8601 time or an epoch time to ms since the epoch.
- * Returns undefined if the text is invalid.
+ * Parses `now`, a relative time (`90s`, `1d12h`), a time of day, an ISO 8601 time or an epoch time to ms
+ * since the epoch. Returns undefined if the text is invalid.
  */
 export function parseTime(text: string, now: number): number | undefined {
   if (text === 'now' || /^0+[smhdw]$/.test(text)) return now
   const durationMs = parseDuration(text)
-  return durationMs === undefined ? (parseIsoTime(text) ?? parseEpoch(text)) : now - durationMs
+  return durationMs === undefined
+    ? (parseIsoTime(text) ?? parseTimeOfDay(text, now) ?? parseEpoch(text))
+    : now - durationMs
 }
 
 /**

@@ -157,6 +157,9 @@ test('built-in validations run without notifications, and each server checks its
       return true
     })
 
+  const addTrace = 'add trace name web 10.0.0.5 from leaf01 interval 5m'.split(' ')
+  expect(await cluster.netq('ts02', ...addTrace)).toMatchObject({ status: 0 })
+
   // Backdate the promotion, so that the hourly validations are due.
   const [master] = cluster.servers
   const { cluster: state } = buildStoreKeys(readSecrets(master!.paths)!.prefix)
@@ -171,5 +174,9 @@ test('built-in validations run without notifications, and each server checks its
   })
   const { out } = await cluster.netq('ts02', 'show', 'validation', 'upkeep')
   expect(out).toMatch(/^upkeep +cluster +unknown .* first backup has not run yet$/m)
+  expect((await cluster.netq('ts02', 'show', 'trace', 'summary')).out).toMatch(
+    /-\nweb +trace +unknown .*leaf01.*\n$/,
+  )
+  expect(await cluster.netq('ts02', 'del', 'trace', 'web')).toMatchObject({ status: 0 })
   expect(validationMessages()).toEqual([])
 })

@@ -162,10 +162,12 @@ describe('completion', () => {
     [
       '',
       [
+        'add',
         'check',
         'completion',
         'config',
         'decommission',
+        'del',
         'diff',
         'example',
         'help',

@@ -1,0 +1,33 @@
+import type { QueryArguments } from '../../tables/core/table.ts'
+import { builtinQueries } from '../queries/specs.ts'
+
+/**
+ * The `check` of a validation that runs a trace. A master of an older release stores such a record, does not
+ * know the check, and so reports an unknown result, which raises no event.
+ */
+export const TRACE_CHECK = 'trace'
+
+/** The arguments of `netq trace` that select the paths, without those for the time and the output format. */
+export const SAVED_TRACE_USAGE = builtinQueries.trace.usage
+  .replace('trace ', '')
+  .replace(/ \[(around|json)[^\]]*\]/g, '')
+
+const TOKENS = SAVED_TRACE_USAGE.match(/<[^>]*>|[\w-]+/g)!
+/** The one keyword that is mandatory, and so sets no flag. */
+const FROM_KEYWORD = 'from'
+const toArgumentName = (token: string) => token.replace(/[<>]/g, '')
+
+export const TRACE_ARGUMENT_NAMES = TOKENS.filter((token) => token !== FROM_KEYWORD).map(toArgumentName)
+
+/** Formats the arguments as they were typed: `10.0.0.5 from leaf01 vrf red`. */
+export function formatTraceArguments(args: QueryArguments): string {
+  return TOKENS.flatMap((token) => {
+    const value = args[toArgumentName(token)]
+    if (token.startsWith('<')) return typeof value === 'string' ? value : []
+    return token === FROM_KEYWORD || value !== undefined ? token : []
+  }).join(' ')
+}
+
+/** Returns true if the arguments have both a destination and a source. */
+export const hasTraceEndpoints = (args: QueryArguments) =>
+  typeof args.source === 'string' && !formatTraceArguments(args).startsWith(`${FROM_KEYWORD} `)
