@@ -6,7 +6,7 @@ import { lldpTable } from '../../tables/link/lldp.ts'
 import { type CauseRow, foldCauses } from '../changes/causes/fold.ts'
 import { isNetworkTable } from '../changes/causes/layers.ts'
 import { CAUSE_WINDOW_MS, type FailureOnset, rankCauses } from '../changes/causes/rank.ts'
-import { buildRetentionWarnings, parseTransition } from '../changes/history-range-scan.ts'
+import { buildRetentionWarnings, type ParsedChange, parseTransition } from '../changes/history-range-scan.ts'
 import type { AvailableHistoryRange } from '../core/handler.ts'
 import { type CheckFinding, toCheckFinding, toFindingKey } from './engine/evaluate.ts'
 import type { CheckSnapshot } from './engine/snapshot.ts'
@@ -16,6 +16,8 @@ import type { CheckDefinition, CheckTest } from './engine/types.ts'
 const SEARCH_TIMEOUT_MS = 10_000
 /** Each further batch is four times as large. Most failures are recent. */
 const FIRST_BATCH_CHANGES = 50
+/** Beyond this, a network-wide test is too slow to rerun for every change in the network. */
+const MAX_HOSTS_FOR_SINGLE_STEPS = 50
 const HISTORY_EXHAUSTED = 'this server has no older history'
 
 /** The start of a failure, in ms since the epoch. */
@@ -149,24 +151,55 @@ async function searchOnsets(
     })
     searchedFrom = since
     const complete = found.filter(({ at }) => at > since)
-    for (const [at, group] of Map.groupBy(complete, ({ at }) => at)) {
-      earlier = earlier.revert(group.map(({ change }) => change))
-      const stillFailing = findFailing(earlier)
-      const changed = Math.max(...group.map(({ change }) => change.changed))
-      for (const failure of pending)
-        if (!stillFailing.has(toFindingKey(failure))) onsets.set(failure, { at, changed })
-      pending = pending.filter((failure) => !onsets.has(failure))
-      if (pending.length === 0) break
+    const entries = [...Map.groupBy(complete, ({ at }) => at)].map(([at, group]) => ({
+      at,
+      changes: group.map(({ change }) => change),
+    }))
+    const isCostly = check.detailColumns !== undefined && hosts.size > MAX_HOSTS_FOR_SINGLE_STEPS
+    const steps = (isCostly ? mergeOtherHosts(entries, hostnames) : entries.map((entry) => [entry])).reverse()
+    for (let step = steps.pop(); step && pending.length > 0; step = steps.pop()) {
       // One evaluation can take seconds if the test reads the large tables of all hosts.
-      if (performance.now() < deadline) continue
-      searchedFrom = at
-      break
+      if (performance.now() > deadline) {
+        searchedFrom = step[0]!.at
+        break
+      }
+      const reverted = earlier.revert(step.flatMap(({ changes }) => changes))
+      const stillFailing = findFailing(reverted)
+      const started = pending.filter((failure) => !stillFailing.has(toFindingKey(failure)))
+      if (started.length > 0 && step.length > 1) {
+        steps.push(step.slice(step.length >> 1), step.slice(0, step.length >> 1))
+        continue
+      }
+      const { at, changes } = step[0]!
+      const changed = changes.reduce((max, change) => Math.max(max, change.changed), 0)
+      for (const failure of started) onsets.set(failure, { at, changed })
+      pending = pending.filter((failure) => !onsets.has(failure))
+      earlier = reverted
     }
   }
   return {
     searchedFrom: pending.length > 0 ? searchedFrom : range.from,
     why: searchedFrom <= from ? HISTORY_EXHAUSTED : 'the history search timed out',
   }
+}
+
+/** The changes that the master applied at one time. */
+interface LogStep {
+  readonly at: number
+  readonly changes: readonly ParsedChange[]
+}
+
+/** Merges each run of changes on other hosts into one step. The search bisects it if needed. */
+function mergeOtherHosts(entries: readonly LogStep[], failingHosts: readonly string[]): LogStep[][] {
+  const failing = new Set(failingHosts)
+  const isOther = ({ changes }: LogStep) => changes.every(({ hostname }) => !failing.has(hostname))
+  const steps: LogStep[][] = []
+  for (const entry of entries) {
+    const last = steps.at(-1)
+    if (last && isOther(entry) && isOther(last[0]!)) last.push(entry)
+    else steps.push([entry])
+  }
+  return steps
 }
 
 /** Returns the time from which the history of all these tables and hosts is intact. */

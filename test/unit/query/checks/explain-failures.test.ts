@@ -1,5 +1,11 @@
 import fc from 'fast-check'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { bgpCheck } from '../../../../src/query/checks/builtin/bgp.ts'
+import { toCheckFinding } from '../../../../src/query/checks/engine/evaluate.ts'
+import { CheckSnapshot } from '../../../../src/query/checks/engine/snapshot.ts'
+import type { CheckTest } from '../../../../src/query/checks/engine/types.ts'
+import { explainFailures } from '../../../../src/query/checks/explain-failures.ts'
+import { linkTable } from '../../../../src/tables/link/link.ts'
 import { NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
@@ -101,6 +107,40 @@ When    Hostname    Table    What            Change                             
     const json = JSON.parse((await check(history, 'bgp', { explain: true, json: true })).body)
     expect(json).toMatchObject({ failedNodes: [{ hostname: 'leaf01', failingSince: null }], changes: [] })
   })
+})
+
+it.each(['leaf0', 'leaf7'])('skips the churn of a large network to find a cause on %s', async (culprit) => {
+  const history = createHistory(NOW - 60 * MINUTE)
+  for (let i = 0; i < 60; i++) history.add(NOW - 60 * MINUTE, `leaf${i}`, { link: port('swp1') })
+  for (let i = 300; i > 0; i--) {
+    history.add(NOW - i * SECOND, `leaf${10 + (i % 50)}`, { link: port('swp1', { mtu: 2000 + i }) })
+    if (i === 200) history.add(NOW - i * SECOND + 500, culprit, { link: port('swp1', { state: 'down' }) })
+  }
+  let evaluations = 0
+  const finding = { verdict: 'failed', about: { pairs: '1' }, reason: 'a link is down' } as const
+  const test: CheckTest = {
+    name: 'Fake network-wide test',
+    needs: [linkTable],
+    createEvaluator(snapshot) {
+      evaluations++
+      const isDown = snapshot.allRows(linkTable).some(({ row }) => row.state === 'down')
+      return () => ({ checked: 1, findings: isDown ? [finding] : [] })
+    },
+  }
+  const wide = { ...bgpCheck, detailColumns: ['pairs'], tests: [test] }
+  const range = history.history.openRange({ from: 0, to: NOW }, NOW)
+  const { store } = range
+  const snapshot = await CheckSnapshot.load(
+    [linkTable],
+    store,
+    await store.agents(),
+    await store.health(),
+    NOW,
+  )
+  const failed = [toCheckFinding(wide, test, 'leaf0', finding)]
+  const { onsets } = await explainFailures([{ check: wide, failed }], snapshot, range)
+  expect(onsets.get(failed[0]!)?.changed).toBe(NOW - 200 * SECOND + 500)
+  expect(evaluations).toBeLessThan(20)
 })
 
 /** A sequence of MTU changes on either end of a link. */
