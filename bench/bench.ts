@@ -2,6 +2,7 @@ import { errorMessage } from '../src/platform/log.ts'
 import { agent } from './agent.ts'
 import { runSyntheticNodes } from './agents-child.ts'
 import { backup } from './backup.ts'
+import { bgpLatency } from './bgp-latency.ts'
 import { checks } from './checks.ts'
 import { cli } from './cli.ts'
 import { consoles } from './console.ts'
@@ -26,6 +27,7 @@ const benches: Record<string, Bench> = {
   formation,
   ingest,
   latency,
+  'bgp-latency': bgpLatency,
   scale,
   'large-queries': largeQueries,
   reconnect,

@@ -6,6 +6,7 @@
 import type { Batch } from '../model/protocol/batch.ts'
 import type { AgentReportedInfo, CollectionFailure } from '../model/queries/store-reader.ts'
 import type { Row, Table } from '../tables/core/table.ts'
+import type { ChangeAges } from '../tables/linux/core/linux-table.ts'
 
 /**
  * Produces table rows for a RowSink: the TableCollector on a node, or synthetic data in tests and benchmarks.
@@ -25,6 +26,8 @@ export interface RowSource {
 export interface RowSink {
   /** Receives a complete snapshot of a table, changed or not. Safe to call unbound. */
   readonly onRows: (table: Table, rows: readonly Row[]) => void
+  /** Precedes `onRows` if some of the rows are known to have changed earlier. */
+  backdate?(table: Table, rows: readonly Row[], ages: ChangeAges): void
   /** Receives a large snapshot in slices, so that it does not block other work. */
   beginSnapshot(table: Table): { add(rows: readonly Row[]): void; end(): void }
   /** Replaces the rows `before` with the rows `after`. Other rows are unaffected. */

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import type { TableSource } from '../../tables/core/source-definitions.ts'
 import type { Row } from '../../tables/core/table.ts'
-import type { LinuxTableDefinition } from '../../tables/linux/core/linux-table.ts'
+import type { ChangeAges, LinuxTableDefinition } from '../../tables/linux/core/linux-table.ts'
 import type { RowSink } from '../pipeline-interfaces.ts'
 import type { NetlinkEventQueue } from '../sources/netlink-monitor.ts'
 
@@ -42,8 +43,10 @@ export class CausalOrdering {
   }
 
   /** Passes a snapshot to the sink, unless it would overtake a pending change of a table it depends on. */
-  emit(table: LinuxTableDefinition, rows: readonly Row[]): void {
+  emit(table: LinuxTableDefinition, rows: readonly Row[], dateChanges?: () => ChangeAges | undefined): void {
     if (this.shouldDefer(table)) return
+    const ages = dateChanges?.()
+    if (ages?.size) this.deps.sink.backdate?.(table, rows, ages)
     this.deps.sink.onRows(table, rows)
     this.recordEmitted(table, rows)
   }
@@ -78,7 +81,8 @@ export class CausalOrdering {
 
   /** Polls the dependents of a table if it changed or if any snapshot was deferred. */
   private recordEmitted({ name }: LinuxTableDefinition, rows: readonly Row[]): void {
-    if (!this.tables.some(({ sources }) => sources.some(({ dependsOn }) => dependsOn?.table === name))) return
+    const isDependent = ({ dependsOn, follows }: TableSource) => dependsOn?.table === name || follows === name
+    if (!this.tables.some(({ sources }) => sources.some(isDependent))) return
     const [previous, current] = [this.lastRowsJson.get(name), JSON.stringify(rows)]
     this.lastRowsJson.set(name, current)
     if (this.deferredSince.size > 0 || (previous !== undefined && previous !== current))

@@ -99,8 +99,9 @@ export class TablePollGroup implements PollScheduler {
 
   pollDependents(table: string): void {
     for (const state of this.sources.values()) {
-      const { dependsOn } = state.source
+      const { dependsOn, follows } = state.source
       if (dependsOn?.table === table) state.markDue(dependsOn.ms)
+      else if (follows === table) state.markDue()
     }
     this.schedule()
   }
@@ -245,7 +246,7 @@ export class TablePollGroup implements PollScheduler {
       }
       const isAbsent = states.every((state) => state.status === 'absent')
       const rows = isAbsent ? [] : table.parse(outputs)
-      ordering.emit(table, rows.slice(0, maxRows))
+      ordering.emit(table, rows.slice(0, maxRows), () => table.dateChanges?.(outputs))
       health.recordSuccess(table, startedAt, Math.max(0, rows.length - maxRows))
     } catch (error) {
       this.handleFailure(table, startedAt, error)

@@ -1,8 +1,9 @@
 import { BatchPayloadBuilder } from '../../model/protocol/batch.ts'
 import type { AgentReportedInfo, CollectionFailure } from '../../model/queries/store-reader.ts'
 import { describeError, type Logger } from '../../platform/log.ts'
-import type { Row, Table } from '../../tables/core/table.ts'
+import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
+import type { ChangeAges } from '../../tables/linux/core/linux-table.ts'
 import { truncateToFitHeartbeat } from '../collect/collection-health.ts'
 import { NtpSyncState } from '../identity/clock-tracking.ts'
 import type { DeliveryListener, PipelineObserver, RowSink, RowSource } from '../pipeline-interfaces.ts'
@@ -48,6 +49,14 @@ export class BatchWriter implements RowSink, DeliveryListener {
     snapshot.add(rows)
     snapshot.end()
     this.observer.collected?.()
+  }
+
+  /** Writes each of the rows in a batch with its own time, oldest first. */
+  backdate(table: Table, rows: readonly Row[], ages: ChangeAges): void {
+    const byAge = Map.groupBy(rows, (row) => ages.get(formatRowKey(table, row)) ?? 0)
+    byAge.delete(0)
+    for (const [ageMs, changed] of [...byAge].sort(([a], [b]) => b - a))
+      this.write(table, this.differ.diffRows(table, [], changed), ageMs)
   }
 
   beginSnapshot(table: Table): ReturnType<RowSink['beginSnapshot']> {
@@ -123,12 +132,12 @@ export class BatchWriter implements RowSink, DeliveryListener {
     }
   }
 
-  private write({ name, isLarge }: Table, payloads: readonly string[]): void {
+  private write({ name, isLarge }: Table, payloads: readonly string[], ageMs = 0): void {
     if (payloads.length === 0) return
     const failure = this.source?.unreadable?.[getTableTitle(name)]
     if (failure) this.recovering.set(name, { failure })
     if (isLarge) this.backlog.add(name, payloads)
-    else for (const payload of payloads) this.append(payload)
+    else for (const payload of payloads) this.append(payload, ageMs)
   }
 
   private append(payload: string, ageMs = 0): void {

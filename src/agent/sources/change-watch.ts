@@ -6,6 +6,7 @@ import type {
   UnixHttpEndpoint,
 } from '../../tables/core/source-definitions.ts'
 import { execCommand } from './exec.ts'
+import { FrrDaemonWatch } from './frr-watch.ts'
 
 /** A subscription to a daemon's change notifications. They only trigger polls; their content is ignored. */
 export interface DaemonChangeWatch {
@@ -19,12 +20,13 @@ export interface DaemonChangeWatch {
 export function createChangeWatch(source: TableSource, onChange: () => void): DaemonChangeWatch | undefined {
   const endpoint = getEventsEndpoint(source)
   if (endpoint) return watchSocket(endpoint, onChange)
+  if (source.frrWatch) return new FrrDaemonWatch(source.frrWatch, onChange)
   return source.watch && watchProcess(source.watch, onChange)
 }
 
 /** Sources with the same key share one watch. */
 export const toWatchKey = (source: TableSource): string =>
-  JSON.stringify([getEventsEndpoint(source), source.watch])
+  JSON.stringify([getEventsEndpoint(source), source.watch, source.frrWatch])
 
 function getEventsEndpoint(source: TableSource): UnixHttpEndpoint | undefined {
   if (source.kind !== 'socket' || source.eventsPath === undefined) return undefined

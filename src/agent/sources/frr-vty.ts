@@ -13,7 +13,7 @@ import {
 import { commandEnvironment, execCommand, MAX_OUTPUT_BYTES, type SourceReadResult } from './exec.ts'
 
 /** Holds the vty sockets of the FRR daemons. Each pathspace has a subdirectory. */
-const FRR_RUN_DIR = '/run/frr'
+export const FRR_RUN_DIR = '/run/frr'
 /** EAGAIN means that the daemon's listen backlog is full. */
 const HUNG_DAEMON_ERRORS = /TimeoutError|EAGAIN/
 
@@ -94,7 +94,7 @@ interface VtySocket {
  * Finds a daemon's sockets: `ospfd.vty`, or `ospfd-1.vty` for multiple instances. Returns undefined if FRR's
  * run directory does not exist, and rejects if it cannot be read.
  */
-async function findVtySockets(daemon: string, runDir: string): Promise<VtySocket[] | undefined> {
+export async function findVtySockets(daemon: string, runDir: string): Promise<VtySocket[] | undefined> {
   const entries = await readdir(runDir, { withFileTypes: true }).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined
     throw error
@@ -137,7 +137,7 @@ async function queryDaemon(path: string, command: string, signal: AbortSignal): 
   }
 }
 
-function sendCommand(socket: Socket, command: string): Promise<string> {
+export function sendCommand(socket: Socket, command: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = []
     let bytes = 0

@@ -26,6 +26,15 @@ export interface ChangeWatchCommand extends ExecCommand {
   readonly socket: string
 }
 
+/** A cheap FRR command that the agent repeats about once a second, to detect changes. */
+export interface FrrStateWatch {
+  readonly daemon: string
+  /** The first one that the daemon knows is used. */
+  readonly commands: readonly string[]
+  /** A global pattern for the parts of the response that matter, as opposed to timers and counters. */
+  readonly significant: RegExp
+}
+
 /** An HTTP GET endpoint on a daemon's unix socket. */
 export interface UnixHttpEndpoint {
   /** The daemon's name, for logs and warnings. */
@@ -47,8 +56,12 @@ interface PollSchedule {
    * with its link is then reported promptly, and after the link.
    */
   readonly dependsOn?: { readonly table: string; readonly ms: number }
+  /** Polls the source after a change in this table. Unlike `dependsOn`, this does not order the two. */
+  readonly follows?: string
   /** A command whose output triggers a poll. */
   readonly watch?: ChangeWatchCommand
+  /** An FRR command whose changes trigger a poll. */
+  readonly frrWatch?: FrrStateWatch
   /** Runs the source only on every Nth periodic poll (default 1). For costly sources whose data can wait. */
   readonly pollEvery?: number
   /** Returns the delay until an extra poll, if the output has data that changes without a trigger. */
@@ -102,6 +115,17 @@ export type TableSource = ExecSource | FrrVtySource | UnixHttpSource | NetlinkSo
 export const POLL_EVERY_OTHER_CYCLE = { pollEvery: 2 }
 /** Polls after a link change. FRR daemons took up to 70 ms to drop the neighbors behind a failed link. */
 export const POLL_AFTER_LINK_CHANGE = { dependsOn: { table: 'link', ms: 100 } }
+
+/** Polls when FRR's configuration is edited. */
+export const POLL_AFTER_CONFIG_CHANGE = { follows: 'config' }
+/** Polls when a BGP session comes up or fails. `failed` omits healthy sessions, but old versions lack it. */
+export const POLL_AFTER_BGP_CHANGE: { readonly frrWatch: FrrStateWatch } = {
+  frrWatch: {
+    daemon: 'bgpd',
+    commands: ['show bgp vrf all summary failed json', 'show bgp vrf all summary json'],
+    significant: /"[^"\n]+": ?\{|"(totalPeers|connections\w+|lastResetDueTo)":.*|"Established"/g,
+  },
+}
 
 export function defineExecSource(argv: readonly string[], schedule: Partial<PollSchedule> = {}): ExecSource {
   return { kind: 'exec', argv, triggers: [], ...schedule }

@@ -22,7 +22,7 @@ function namespace(): string {
 
 interface Line {
   readonly table?: string
-  readonly rows?: string[]
+  readonly rows?: unknown[]
   readonly at?: number
   readonly log?: string
   readonly stopped?: boolean
@@ -30,8 +30,8 @@ interface Line {
 }
 
 /** Starts a collector in the given namespace, or in the test's own. */
-async function collector(namespaceName?: string) {
-  const argv = [process.execPath, program]
+async function collector(namespaceName?: string, file = program, tables = ['link', 'address']) {
+  const argv = [process.execPath, file]
   const args = namespaceName === undefined ? argv : ['ip', 'netns', 'exec', namespaceName, ...argv]
   const child = spawn(args[0]!, args.slice(1), { stdio: ['pipe', 'pipe', 'inherit'] })
   const closed = new Promise((resolve) => child.once('close', resolve))
@@ -54,8 +54,7 @@ async function collector(namespaceName?: string) {
     await closed
     return lines().at(-1)!
   }
-  await expect.poll(() => rows('link')).toBeDefined()
-  await expect.poll(() => rows('address')).toBeDefined()
+  for (const table of tables) await expect.poll(() => rows(table)).toBeDefined()
   return { pid: child.pid!, rows, lines, stop }
 }
 
@@ -114,4 +113,41 @@ it('polls route churn at a limited rate and sees the final state', async () => {
   expect(during).toBeLessThan(16)
   const { cpuMs } = await agent.stop()
   console.log(`10,000 routes, 3 s of churn: ${during} polls, ${cpuMs} ms of CPU time in total`)
+})
+
+it('follows sysctls, bridge ports, flood lists, route MTUs, nftables and qdiscs without a periodic poll', async () => {
+  const name = namespace()
+  const run = (script: string) =>
+    execFileSync('ip', ['netns', 'exec', name, 'sh', '-ec', script], { stdio: 'pipe' })
+  run(`ip link add swp1 up type veth peer name swp2; ip link set swp2 up; ip address add 192.0.2.1/24 dev swp1
+    ip link add br0 up type bridge; ip link add vni10 up master br0 type vxlan id 10 dstport 4789
+    echo 0 >/proc/sys/net/ipv4/ip_forward`)
+  const agent = await collector(name, join(import.meta.dirname, 'forwarding-child.ts'), [
+    'forwarding',
+    'config',
+  ])
+  const expectRow = (table: string, row: object) =>
+    expect.poll(() => agent.rows(table), FAST_POLL).toContainEqual(expect.objectContaining(row))
+  run('echo 1 >/proc/sys/net/ipv4/ip_forward')
+  await expectRow('forwarding', { interface: 'swp1', ipv4Forwarding: true })
+  await expectRow('config', { line: 'net.ipv4.ip_forward = 1' })
+  run('bridge link set dev vni10 isolated on state 0')
+  await expectRow('forwarding', { interface: 'vni10', isolated: true, portState: 'disabled' })
+  run('bridge fdb append 00:00:00:00:00:00 dev vni10 dst 192.0.2.9')
+  await expectRow('vxlan', { replicationList: ['192.0.2.9'] })
+  run('ip route add 198.51.100.0/24 via 192.0.2.2 mtu lock 1400')
+  await expectRow('route', { nexthops: ['192.0.2.2: swp1 (mtu 1400)'] })
+  run('ip route change 198.51.100.0/24 via 192.0.2.2 mtu 1300')
+  await expectRow('route', { nexthops: ['192.0.2.2: swp1 (mtu 1300)'] })
+  run(
+    `nft 'add table inet fw; add chain inet fw in { type filter hook input priority 0; }; add rule inet fw in udp dport 4789 drop'`,
+  )
+  await expectRow('filter', { name: 'inet fw in', hook: 'input' })
+  await expectRow('config', { line: 'udp dport 4789 drop' })
+  run('tc qdisc add dev swp1 root tbf rate 8bit burst 64 limit 1')
+  await expectRow('filter', { name: 'tbf' })
+  run('ping -c 1 -W 0.1 192.0.2.2 || :')
+  await expectRow('filter', { name: 'tbf', drops: 'all' })
+  run('tc qdisc del dev swp1 root; nft delete table inet fw')
+  await expect.poll(() => agent.rows('filter'), FAST_POLL).toEqual([])
 })

@@ -42,6 +42,7 @@ export function generateChanges(below: (below: number) => number, size: number) 
     return pick(
       `route ${verb} ${prefix} ${via} ${metric}`,
       `route ${verb} ${prefix} ${via} proto ${pick('bgp', 'static', '77')}`,
+      `route ${verb} ${prefix} ${via} mtu ${pick('1400', 'lock 1300')}`,
       `route ${verb} ${prefix} nexthop ${via} weight ${1 + below(3)} nexthop via 10.200.1.9`,
       `route ${verb} ${pick('blackhole', 'unreachable')} ${prefix}`,
       `route ${verb} 10.${below(9)}.1.1 ${via} table ${pick('100', 'main')}`,

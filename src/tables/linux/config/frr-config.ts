@@ -1,10 +1,17 @@
-import { ALL_FRR_DAEMONS, defineVtySource } from '../../core/source-definitions.ts'
+import { ALL_FRR_DAEMONS, defineVtySource, POLL_AFTER_BGP_CHANGE } from '../../core/source-definitions.ts'
 import { FRR_DAEMON_HEADER_PATTERN } from '../core/frr.ts'
 import { type ConfigLine, POLL_FOR_EDITS } from './config-line.ts'
 import { maskFrrLine } from './secrets.ts'
 
-/** This is the command with which vtysh assembles `show running-config`. */
-export const frrConfigSource = defineVtySource(ALL_FRR_DAEMONS, 'write terminal', POLL_FOR_EDITS)
+/**
+ * The command with which vtysh assembles `show running-config`. A session change or a flood list change
+ * triggers it, so that an edit is not reported long after the failure that it caused.
+ */
+export const frrConfigSource = defineVtySource(ALL_FRR_DAEMONS, 'write terminal', {
+  ...POLL_FOR_EDITS,
+  ...POLL_AFTER_BGP_CHANGE,
+  triggers: ['flood'],
+})
 
 const IGNORED_LINE = /^(!|%|(end|exit|exit-\S+|no \*)?$|Building configuration|Current configuration)/
 /** Daemons print these sections for everything that exists, whether it is configured or not. */

@@ -6,6 +6,9 @@ import { parseJsonObjects } from './json.ts'
 type SourceOutputs = readonly (string | undefined)[]
 type RowBuilder = (key: string, items: readonly JsonObject[]) => Row[]
 
+/** The milliseconds since rows changed, by row key. */
+export type ChangeAges = ReadonlyMap<string, number>
+
 /** Describes how the agent collects a table's rows on Linux. */
 interface Collection {
   readonly sources: readonly TableSource[]
@@ -15,6 +18,8 @@ interface Collection {
    * @param at the time of the poll in milliseconds since the epoch; defaults to the current time
    */
   parse(outputs: SourceOutputs, at?: number): Row[]
+  /** Dates the rows that changed since the previous call, where the source has times of its own. */
+  dateChanges?(outputs: SourceOutputs): ChangeAges
   /** Set for a large table, which netlink events update in place. */
   readonly incremental?: IncrementalTableSpec
 }

@@ -1,5 +1,11 @@
-import { defineVtySource, type JsonObject, POLL_AFTER_LINK_CHANGE } from '../../core/source-definitions.ts'
-import type { Row } from '../../core/table.ts'
+import {
+  defineVtySource,
+  type JsonObject,
+  POLL_AFTER_BGP_CHANGE,
+  POLL_AFTER_CONFIG_CHANGE,
+  POLL_AFTER_LINK_CHANGE,
+} from '../../core/source-definitions.ts'
+import { formatRowKey, type Row } from '../../core/table.ts'
 import {
   BGP_PFX_RX_FAMILIES,
   BGP_STATE_SHUT_DOWN,
@@ -16,15 +22,19 @@ import {
   getString,
   isJsonObject,
 } from '../core/json-getters.ts'
-import { defineLinuxTable } from '../core/linux-table.ts'
+import { type ChangeAges, defineLinuxTable } from '../core/linux-table.ts'
 
-export const bgpSummarySource = defineVtySource(
-  'bgpd',
-  'show bgp vrf all summary json',
-  POLL_AFTER_LINK_CHANGE,
-)
+const schedule = { ...POLL_AFTER_BGP_CHANGE, ...POLL_AFTER_CONFIG_CHANGE }
+
+export const bgpSummarySource = defineVtySource('bgpd', 'show bgp vrf all summary json', {
+  ...schedule,
+  ...POLL_AFTER_LINK_CHANGE,
+})
 /** Requires FRR 7.5 or later. It covers only sessions that are not established, so it is cheap. */
-const failedSource = defineVtySource('bgpd', 'show bgp vrf all summary failed json', POLL_AFTER_LINK_CHANGE)
+const failedSource = defineVtySource('bgpd', 'show bgp vrf all summary failed json', {
+  ...schedule,
+  ...POLL_AFTER_LINK_CHANGE,
+})
 
 interface BgpSession {
   readonly vrf: string
@@ -36,6 +46,8 @@ interface BgpSession {
   readonly pfxRx: string
   /** The received prefix count per address family, e.g. `ipv4Vpn: 12`. */
   readonly prefixes: readonly string[]
+  /** The time since the session came up or went down. */
+  readonly uptimeMs: number | undefined
 }
 
 /**
@@ -150,6 +162,7 @@ function toSession(vrf: string, peerName: string, families: ReadonlyMap<string, 
     state: established ? 'established' : isShutDown ? BGP_STATE_SHUT_DOWN : 'failed',
     pfxRx: BGP_PFX_RX_FAMILIES.map((name) => received.get(name) ?? '-').join('/'),
     prefixes: [...received].flatMap(([name, count]) => (count === undefined ? [] : [`${name}: ${count}`])),
+    uptimeMs: getNumber(first, 'peerUptimeMsec'),
   }
 }
 
@@ -159,10 +172,13 @@ function getPrefixCount(peer: JsonObject): number | undefined {
 }
 
 /**
- * Polled only once a minute. With 300 sessions, this takes bgpd 32 ms and the summary 8 ms (measured on FRR
+ * Polled only once a minute, and after changes. With 300 sessions, this takes bgpd 32 ms and the summary 8 ms (measured on FRR
  * 8.4.4 with three address families each).
  */
-const neighborsSource = defineVtySource('bgpd', 'show bgp vrf all neighbors json', { pollEvery: 4 })
+const neighborsSource = defineVtySource('bgpd', 'show bgp vrf all neighbors json', {
+  ...schedule,
+  pollEvery: 4,
+})
 
 export const linuxBgpDetailsTable = defineLinuxTable(bgpDetailsTable, {
   sources: [neighborsSource],
@@ -258,11 +274,34 @@ export const linuxBgpPrefixesTable = defineLinuxTable(bgpPrefixesTable, {
     parseSessions(output).map(({ vrf, peerName, pfxRx, prefixes }) => ({ vrf, peerName, pfxRx, prefixes })),
 })
 
+/** FRR counts whole seconds, so its age can be up to this much too high. */
+const UPTIME_RESOLUTION_MS = 1000
+
+/**
+ * Dates the sessions that came up or went down by FRR's own timer, which matters when a poll is late. The
+ * result is never earlier than the change, so an effect is not dated before its cause.
+ */
+function createSessionDater(): (outputs: readonly (string | undefined)[]) => ChangeAges {
+  let wasUp = new Map<string, boolean>()
+  return ([output]) => {
+    const [previous, ages] = [wasUp, new Map<string, number>()]
+    wasUp = new Map()
+    for (const { vrf, peerName, state, uptimeMs = 0 } of parseSessions(output)) {
+      const [key, isUp] = [formatRowKey(bgpTable, { vrf, peerName }), state === 'established']
+      wasUp.set(key, isUp)
+      if (previous.get(key) === !isUp && uptimeMs > UPTIME_RESOLUTION_MS)
+        ages.set(key, uptimeMs - UPTIME_RESOLUTION_MS)
+    }
+    return ages
+  }
+}
+
 export const linuxBgpTable = defineLinuxTable(bgpTable, {
   sources: [bgpSummarySource, failedSource],
+  dateChanges: createSessionDater(),
   parse: ([output, failed]) => {
     const findReason = parseFailureReasons(failed)
-    return parseSessions(output).map(({ pfxRx, prefixes, ...session }) => ({
+    return parseSessions(output).map(({ pfxRx, prefixes, uptimeMs, ...session }) => ({
       ...session,
       reason: session.state === 'failed' ? (findReason(session.vrf, session.peerName) ?? null) : null,
     }))

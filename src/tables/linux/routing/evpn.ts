@@ -1,6 +1,8 @@
 import {
   defineVtySource,
   type JsonObject,
+  POLL_AFTER_CONFIG_CHANGE,
+  POLL_AFTER_LINK_CHANGE,
   POLL_EVERY_OTHER_CYCLE,
   type TableSource,
 } from '../../core/source-definitions.ts'
@@ -18,8 +20,10 @@ import {
 } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
-const zebraSource = defineVtySource('zebra', 'show evpn vni detail json')
-const bgpSource = defineVtySource('bgpd', 'show bgp l2vpn evpn vni json')
+/** zebra installs a flood list entry for each remote VTEP. */
+const schedule = { ...POLL_AFTER_LINK_CHANGE, ...POLL_AFTER_CONFIG_CHANGE, triggers: ['flood', 'address'] }
+const zebraSource = defineVtySource('zebra', 'show evpn vni detail json', schedule)
+const bgpSource = defineVtySource('bgpd', 'show bgp l2vpn evpn vni json', schedule)
 /** These commands scan every address that zebra knows, so they run less often. */
 const macSource = defineVtySource('zebra', 'show evpn mac vni all duplicate json', POLL_EVERY_OTHER_CYCLE)
 const ipSource = defineVtySource(

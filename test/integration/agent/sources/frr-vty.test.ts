@@ -3,6 +3,7 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { readVtySource } from '../../../../src/agent/sources/frr-vty.ts'
+import { FrrDaemonWatch } from '../../../../src/agent/sources/frr-watch.ts'
 import { defineVtySource } from '../../../../src/tables/core/source-definitions.ts'
 import { bgpSummarySource } from '../../../../src/tables/linux/routing/bgp.ts'
 import { skip } from '../../../setup/skip.ts'
@@ -51,6 +52,30 @@ describe('an FRR daemon', () => {
     const directory = createRunDir()
     startBgpd(join(directory, 'frr/ns1'))
     expect(await query(join(directory, 'frr'))).toEqual({ kind: 'output', text: 'pathspace ns1\n{\n}\n\n' })
+  })
+
+  it('is watched for changes of its sessions, and for its exit', async () => {
+    const frr = join(createRunDir(), 'frr')
+    const pid = startBgpd(frr)
+    let changes = 0
+    const watch = new FrrDaemonWatch(bgpSummarySource.frrWatch!, () => changes++, frr)
+    onTestFinished(() => watch.stop())
+    watch.ensureStarted()
+    await until('the watch has started', () => changes === 1)
+    // `default shutdown` keeps bgpd from connecting to the neighbor.
+    const commands = [
+      'configure terminal',
+      'router bgp 65001',
+      'bgp default shutdown',
+      'neighbor 127.0.0.2 remote-as 65002',
+    ]
+    execFileSync('vtysh', ['--vty_socket', frr, ...commands.flatMap((text) => ['-c', text])], {
+      stdio: 'ignore',
+    })
+    await until('the neighbor is noticed', () => changes > 1)
+    const before = changes
+    process.kill(pid, 'SIGKILL')
+    await until('the exit is noticed', () => changes > before)
   })
 
   it('fails when hung, and counts as not running when killed despite its stale socket', async () => {

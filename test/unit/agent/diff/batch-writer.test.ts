@@ -1,4 +1,4 @@
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { BatchWriter } from '../../../../src/agent/diff/batch-writer.ts'
 import { BatchOutbox } from '../../../../src/agent/spool/batch-outbox.ts'
 import type { CollectionFailure } from '../../../../src/model/queries/store-reader.ts'
@@ -62,4 +62,13 @@ it('wakes a waiting pusher when it spools a batch', async () => {
   const waiting = outbox.waitUntil(performance.now() + 3_600_000)
   writer.onRows(table, rows(1))
   await expect(waiting).resolves.toBeUndefined()
+})
+
+it('writes a backdated row once, with its own time', () => {
+  const { outbox, writer, payloads } = createWriter()
+  writer.onRows(table, rows(1))
+  const append = vi.spyOn(outbox, 'append')
+  writer.backdate(table, rows(2), new Map([['swp1', 9000]]))
+  writer.onRows(table, rows(2))
+  expect(append.mock.calls).toEqual([[payloads[1], 9000]])
 })

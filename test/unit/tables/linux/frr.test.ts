@@ -201,3 +201,34 @@ describe('unexpected FRR output', () => {
       )
   })
 })
+
+describe('FRR 7.0', () => {
+  it('prints one document per VNI', () => {
+    const vnis = '{\n  "vni":13,"type":"L2"\n}\n{\n  "vni":4001,"type":"L3","state":"Down"\n}\n\n{\n}\n'
+    expect(formatFields(parseRows('evpn', vnis), 'vni', 'state')).toEqual(['13 | null', '4001 | down'])
+  })
+
+  it('has display names for address families', () => {
+    const families = { 'L2VPN EVPN': { advertisedAndReceived: true } }
+    const peer = { addressFamilyInfo: families, neighborCapabilities: { multiprotocolExtensions: families } }
+    const rows = parseRows('bgp-details', JSON.stringify({ default: { swp1: peer } }))
+    expect(formatFields(rows, 'activeFamilies', 'sentFamilies')).toEqual(['l2VpnEvpn | l2VpnEvpn'])
+  })
+
+  it('prints 1000 divided by the OSPF intervals', () => {
+    const swp1 = { ospfEnabled: true, timerMsecs: 33, timerDeadMsecs: 8 }
+    const rows = parseRows('ospf', JSON.stringify({ default: { vrfId: 0, swp1 } }))
+    expect(formatFields(rows, 'helloInterval', 'deadInterval')).toEqual(['30 | 120'])
+  })
+})
+
+it('dates a BGP session that came up or went down by its uptime, rounded toward the present', () => {
+  const date = (state: string, peerUptimeMsec: number) => {
+    const summary = { default: { ipv4Unicast: { peers: { swp1: { state, peerUptimeMsec } } } } }
+    return [...getLinuxTable('bgp').dateChanges!([JSON.stringify(summary)])]
+  }
+  expect(date('Established', 60_000)).toEqual([])
+  expect(date('Active', 9000)).toEqual([['default swp1', 8000]])
+  expect(date('Idle (Admin)', 20_000)).toEqual([])
+  expect(date('Established', 1000)).toEqual([])
+})

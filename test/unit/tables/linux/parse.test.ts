@@ -146,3 +146,19 @@ describe('LLDP', () => {
     ])
   })
 })
+
+it('a policy rule keeps a selector that is not known', () => {
+  const rule = { priority: 5, src: 'all', iif: 'swp9', iif_detached: null, color: 7, table: '100' }
+  expect(getLinuxTable('rule').parse([JSON.stringify([rule])])).toMatchObject([
+    { packets: 'from all iif swp9 color 7' },
+  ])
+})
+
+it('sensors are read below `device`, and the unset limit of an NVMe drive is ignored', () => {
+  const files = ['name:nvme', 'temp1_input:43850', 'temp1_max:65261850'].map(
+    (file) => `hwmon/hwmon0/device/${file}\n`,
+  )
+  expect(getLinuxTable('sensors').parse([files.join('')])).toMatchObject([
+    { name: 'nvme-temp1', message: null },
+  ])
+})

@@ -1,0 +1,43 @@
+import { expect, it } from 'vitest'
+import { createLinuxPacketFilterTable } from '../../../../src/tables/linux/filter/packet-filter.ts'
+
+/** Returns a function that polls one qdisc at a time in seconds, and returns `drops` and `dropped`. */
+function createPoller(qdisc: string) {
+  const table = createLinuxPacketFilterTable()
+  return (seconds: number, passed: number, dropped: number, options = '') => {
+    const output = `qdisc ${qdisc} dev swp1 root ${options}\n Sent 9 bytes ${passed} pkt (dropped ${dropped}, overlimits 0)\n`
+    return table.parse(['', '', output], seconds * 1000).map((row) => `${row.drops} ${row.dropped}`)[0]
+  }
+}
+
+it('a queue drops all until it passes a packet or is changed', () => {
+  const poll = createPoller('tbf 8001:')
+  expect([poll(0, 5, 0), poll(5, 5, 12), poll(10, 5, 12), poll(15, 6, 12), poll(20, 6, 13)]).toEqual([
+    ...['none 0', 'all 10', 'all 10', 'none 10', 'all 10'],
+  ])
+  expect(poll(20.1, 6, 14, 'rate 1Gbit')).toBe('none 10')
+})
+
+it('a moment without a sent packet is not an outage', () => {
+  const poll = createPoller('tbf 8001:')
+  expect([poll(0, 5, 0), poll(0.1, 5, 3), poll(5, 9, 3)]).toEqual(['none 0', 'none 0', 'some 1'])
+})
+
+it('a default queue is listed only while it drops, and occasional loss changes nothing', () => {
+  const poll = createPoller('fq_codel 0:')
+  expect(poll(0, 1, 100)).toBeUndefined()
+  expect([poll(30, 2, 101), poll(60, 3, 101), poll(300, 4, 150), poll(590, 5, 150)]).toEqual(
+    Array(4).fill('some 100'),
+  )
+  expect(poll(620, 6, 150)).toBeUndefined()
+})
+
+it('a chain is listed if it reaches a drop through a verdict map, unless its table is dormant', () => {
+  const ruleset = (
+    flags: string,
+  ) => `table ip fw {\n${flags}\tchain deny {\n\t\tip protocol vmap { udp : drop, tcp : goto in }\n\t}
+\tchain in {\n\t\ttype filter hook input priority filter; policy accept;\n\t\tiif vmap { "lo" : jump deny, "swp1" : accept }\n\t}\n}\n`
+  const table = createLinuxPacketFilterTable()
+  expect(table.parse([ruleset('')])).toMatchObject([{ name: 'ip fw in', family: 'ipv4', drops: null }])
+  expect(table.parse([ruleset('\tflags dormant\n')])).toEqual([])
+})
