@@ -15,6 +15,7 @@ import { largeAnalysis } from './large-analysis.ts'
 import { largeFabric } from './large-fabric.ts'
 import { largeQueries } from './large-queries.ts'
 import { latency } from './latency.ts'
+import { probes } from './probes.ts'
 import { reconnect } from './reconnect.ts'
 import { type Bench, type BenchOptions, BenchReport } from './report.ts'
 import { scale } from './scale.ts'
@@ -33,6 +34,7 @@ const benches: Record<string, Bench> = {
   reconnect,
   'large-fabric': largeFabric,
   agent,
+  probes,
   'full-table': fullTable,
   cli,
   tls,

@@ -51,6 +51,7 @@ const chromium = ['chromium-headless-shell', 'chromium-headless-shell']
 const neededForFabric = [
   ['vtysh', 'frr'],
   ['lldpd', 'lldpd'],
+  ['fping', 'fping'],
   ['ping', 'iputils-ping'],
   ['traceroute', 'traceroute'],
 ]

@@ -4,6 +4,7 @@ import type { LabCluster } from '../cluster/cluster.ts'
 import { AGENTS_ADDRESS, createNamespacedCluster, type LabNetwork } from '../cluster/netns.ts'
 import type { Progress } from '../demo/progress.ts'
 import { until } from '../util/until.ts'
+import { turnProbesOn, waitForProbes } from './agent-probes.ts'
 import { FabricNetwork } from './network.ts'
 import { forwardPorts } from './port-forward.ts'
 import { scenarios } from './scenarios.ts'
@@ -48,15 +49,18 @@ export class FabricDemo {
   async start(progress: Progress): Promise<{ on: string; fault: string }> {
     const { cluster, fabric } = this
     const count = fabric.nodes.length
+    const netq = (...words: string[]) => cluster.netq('ts01', ...words)
+    await progress.step('netq config ts set probes on', () => turnProbesOn(netq))
     await progress.step(`${count} nodes start, with FRR, lldpd and an agent each`, () => fabric.create())
     await progress.step('BGP is established and all agents report', async () => {
       await fabric.waitForConvergence()
       await until('all agents are fresh', async () => {
-        const { out } = await cluster.netq('ts01', 'show', 'agents')
+        const { out } = await netq('show', 'agents')
         return out.match(/ Fresh /g)?.length === count
       })
     })
     await progress.step('netqd starts on every node', () => fabric.startQueryRelays())
+    await progress.step('the agents probe each other', () => waitForProbes(fabric.topology, netq))
     return installShellCommands(this.folder, this.checkout, fabric, { cluster, network: this.network })
   }
 

@@ -9,6 +9,7 @@ import { Progress } from '../demo/progress.ts'
 import { Random } from '../faults/random.ts'
 import { removeFolder, runCleanups } from '../util/cleanup.ts'
 import { waitForStopSignal } from '../util/wait-signal.ts'
+import { turnProbesOn, waitForProbes } from './agent-probes.ts'
 import { expectMatchingState } from './compare.ts'
 import { FabricNetwork, findFabricBlocker } from './network.ts'
 import { type FabricOptions, parseOptions, usage } from './options.ts'
@@ -55,15 +56,17 @@ async function run(
   const management = bare ? undefined : { network, servers: cluster.addresses, checkout }
   const configured = faults ? withoutKernelNexthops(scenario) : scenario
   const fabric = new FabricNetwork(configured, sizes, join(folder, 'nodes'), management)
+  const netq = (...words: string[]) => cluster.netq('ts01', ...words)
   const startServers = async () => {
     await progress.step('three telemetry servers start', () => cluster.start())
     await formCluster(cluster, progress)
+    await progress.step('netq config ts set probes on', () => turnProbesOn(netq))
   }
   const startNodes = async () => {
     await progress.step(`${fabric.nodes.length} nodes start`, () => fabric.create())
     await progress.step('the network has converged', () => fabric.waitForConvergence())
   }
-  const compareState = () => expectMatchingState(fabric, (...words) => cluster.netq('ts01', ...words))
+  const compareState = () => expectMatchingState(fabric, netq)
   const injectFaults = async (count: number) => {
     await progress.step('netq matches the state of the nodes', compareState)
     if (count === 0) return
@@ -79,6 +82,7 @@ async function run(
     await Promise.all([startNodes(), ...(bare ? [] : [startServers()])])
     if (faults !== undefined) return injectFaults(faults)
     if (!bare) await progress.step('netqd starts on every node', () => fabric.startQueryRelays())
+    if (!bare) await progress.step('the agents probe each other', () => waitForProbes(fabric.topology, netq))
     const { on, fault } = installShellCommands(
       folder,
       checkout,

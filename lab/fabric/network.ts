@@ -59,8 +59,10 @@ setsid sh -c 'cat /proc/$$/stat >/run/netq/pids/netqd && exec "$@"' netqd "$@" <
 
 /** Returns why a fabric cannot run here, or undefined if it can. */
 export function findFabricBlocker(): string | undefined {
-  const missing = ['/usr/lib/frr/frrinit.sh', '/usr/sbin/lldpd'].filter((program) => !existsSync(program))
-  if (missing.length > 0) return `a fabric needs ${missing.join(' and ')} (apt-get install frr lldpd)`
+  const missing = ['/usr/lib/frr/frrinit.sh', '/usr/sbin/lldpd', '/usr/bin/fping'].filter(
+    (program) => !existsSync(program),
+  )
+  if (missing.length > 0) return `a fabric needs ${missing.join(' and ')} (apt-get install frr lldpd fping)`
   return findNetworkBlocker()
 }
 

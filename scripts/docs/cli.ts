@@ -98,6 +98,11 @@ const SECTIONS: readonly Section[] = [
       [retention](../operations/retention.md).`,
   },
   {
+    title: 'Probes',
+    pattern: /^config ts \w+ probes /,
+    intro: 'These commands control the pings between agents. See [probes](../guides/probes.md).',
+  },
+  {
     title: 'Access and enrollment',
     pattern: /^(config ts \w+ (clear-text|enrollment|enrollment-token|api-token|agent)|decommission) /,
     intro: `These commands control which agents and API clients the servers accept. See

@@ -70,7 +70,7 @@ export class Agent implements HeartbeatSource {
     writer.attach(this.source)
     this.pusher = new Pusher(
       { ...options, statusFile: paths.agentStatus, hasStats: sample !== undefined },
-      { outbox, state, listener: writer, heartbeat: this },
+      { outbox, state, listener: writer, heartbeat: this, probes: this.source.probes },
     )
     this.pusher.start()
     this.source.start()

@@ -1,6 +1,6 @@
 /**
  * The interfaces between the agent's stages: sources -> collect -> diff -> spool -> push. Data flows only to
- * the right. Acknowledgments and requests for a full sync are the only feedback.
+ * the right. Acknowledgments, requests for a full sync and probe assignments are the only feedback.
  */
 
 import type { Batch } from '../model/protocol/batch.ts'
@@ -20,6 +20,17 @@ export interface RowSource {
   readonly unreadable?: Readonly<Record<string, CollectionFailure>>
   /** Number of rows over the row limit, per table. */
   readonly leftOut?: Readonly<Record<string, number>>
+  /** Absent if the source cannot probe. */
+  readonly probes?: ProbeAssignmentListener
+}
+
+/** Receives the probe targets that the master assigns (model/protocol/probe-assignment.ts). */
+export interface ProbeAssignmentListener {
+  readonly isOn: boolean
+  /** The master sends an assignment only if it has another version. */
+  readonly assignmentVersion: string
+  /** `text` is untrusted. */
+  onAssignment(text: string): void
 }
 
 /** Receives collected rows. If a method throws, the table becomes unreadable and is polled again later. */

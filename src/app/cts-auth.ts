@@ -51,6 +51,7 @@ import { removeHostsLocally } from '../server/api/settings/decommission.ts'
 import { registerEnrollmentRoutes } from '../server/api/settings/enrollment.ts'
 import { registerLimitRoutes } from '../server/api/settings/limits.ts'
 import { registerNamedSettingRoutes } from '../server/api/settings/named-settings.ts'
+import { registerProbeSettingRoutes } from '../server/api/settings/probes.ts'
 import { fetchClusterView } from '../server/api/status/cluster-view.ts'
 import type { AgentHealthSummary } from '../server/api/status/show-servers.ts'
 import { requireAdminForWrites } from '../server/auth/authorize.ts'
@@ -73,6 +74,7 @@ import { listLocalAddresses, waitForLocalAddress } from '../server/peers/local-a
 import { createPeerServer } from '../server/peers/server.ts'
 import { loadOrCreateTlsIdentity } from '../server/pki/identity.ts'
 import { ensureHttpsCertificate, ensureRedisCertificate } from '../server/pki/service-certificates.ts'
+import { ProbeAssigner } from '../server/probes/assigner.ts'
 import { ConnectionLimiter } from '../server/ratelimit/connection-limiter.ts'
 import { EnrolledAgentCounter } from '../server/ratelimit/enrolled-agent-counter.ts'
 import { NftablesRateLimiter } from '../server/ratelimit/nftables-rate-limiter.ts'
@@ -84,6 +86,7 @@ import { toInfluxEndpoint } from '../stats/influx/credentials.ts'
 import { InfluxStore } from '../stats/influx/store.ts'
 import { handleStatsPeerRequest } from '../stats/peer-client.ts'
 import { hasAdminSocket } from '../store/client/admin-connection.ts'
+import { buildStoreKeys } from '../store/client/keys.ts'
 import { pluralize } from '../text/format/plurals-and-periods.ts'
 import { shortenFingerprint } from '../text/net/fingerprint.ts'
 import { VERSION } from '../version.ts'
@@ -244,6 +247,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   registerEnrollmentRoutes(api, settingsDeps)
   registerLimitRoutes(api, settingsDeps)
   registerClearTextSettingRoutes(api, settingsDeps)
+  registerProbeSettingRoutes(api, settingsDeps)
   throttled.registerRoute(api)
   await openSockets(api, callers, deps)
   const statsStore = new InfluxStore(toInfluxEndpoint(paths))
@@ -305,6 +309,11 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   startLoop(deps, 'agent counter', () => agentCounter.poll())
   startLoop(deps, 'backup monitor', () => backups.poll())
   startLoop(deps, 'custom check sync', () => customChecks.poll())
+  const probeAssigner = new ProbeAssigner(async () => ({
+    redis: await local.redisWithLongTimeout(),
+    keys: buildStoreKeys(controller.secrets.prefix),
+  }))
+  startLoop(deps, 'probe assignment', () => probeAssigner.poll())
   const policingLoop = new BackgroundLoop('policing', log, () => policer.poll())
   shutdownHooks.add('nftables rules', async () => {
     await policingLoop.stop()

@@ -4,6 +4,8 @@ import { Agent } from '../agent/agent.ts'
 import { TableCollector } from '../agent/collect/collector.ts'
 import { readCounterSample } from '../agent/collect/interface-counters.ts'
 import { HostnameWatcher } from '../agent/hostname-watcher.ts'
+import type { RowSink } from '../agent/pipeline-interfaces.ts'
+import { Prober } from '../agent/probe/prober.ts'
 import { UserCommandRunner } from '../agent/user-commands.ts'
 import { readNetqConfig } from '../config/netq-yml.ts'
 import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'
@@ -28,6 +30,8 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
     const { agent: config, userCommands } = await readNetqConfig(paths)
     logLevel(config.logLevel)
     const vrf = toVrfDevice(config.vrf)
+    const createCollector = (sink: RowSink) =>
+      new TableCollector({ tables: linuxTables, sink, log, maxRows: config.rowsPerTable })
     const createAgent = (host: string) =>
       new Agent({
         paths,
@@ -37,8 +41,7 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
         ...(vrf === undefined ? {} : { vrf }),
         heartbeatMs: config.heartbeatSeconds * 1000,
         log,
-        createSource: (sink) =>
-          new TableCollector({ tables: linuxTables, sink, log, maxRows: config.rowsPerTable }),
+        createSource: (sink) => new Prober({ sink, stateFile: paths.agentProbes, log, createCollector }),
         // Polls feed systemd's watchdog, at least every 15 s. An unreachable server must not cause a restart.
         observer: { collected: () => systemd.alive() },
         ...(config.stats ? { sample: { lines: readCounterSample } } : {}),

@@ -79,6 +79,8 @@ export function resolvePaths(root: string) {
     agentServers: under('var/lib/netq/agent/known_servers'),
     /** User commands and their status. /run/netq-agent-running.json links to this file. */
     agentCommands: under('var/lib/netq/agent/commands.json'),
+    /** The probe assignment and the latest results. */
+    agentProbes: under('var/lib/netq/agent/probes.json'),
     /** Status of the running agent, for `netq config show server`. */
     agentStatus: under('run/netq/netq-agent.json'),
     /** Status of the running notifier, for `netq config ts show notifier`. */

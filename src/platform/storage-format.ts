@@ -21,6 +21,7 @@ export const FORMAT_VERSIONS = {
   'agent-state': 1,
   'agent-credential': 1,
   'agent-commands': 1,
+  'agent-probes': 1,
   'agent-status': 1,
   'known-servers': 1,
 } as const

@@ -25,6 +25,7 @@ export const VERSIONED_FILES_BY_DAEMON = {
     agentSecret: 'agent-credential',
     agentToken: 'agent-credential',
     agentCommands: 'agent-commands',
+    agentProbes: 'agent-probes',
     agentServers: 'known-servers',
   },
   'netq-notifier': { notifierAlarm: 'notifier-alarm', notifierUnrecorded: 'notifier-unrecorded' },

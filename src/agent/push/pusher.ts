@@ -18,7 +18,7 @@ import {
   RetryLaterError,
 } from '../../store/ingest/session.ts'
 import type { PersistentAgentState } from '../identity/agent-state.ts'
-import type { DeliveryListener, HeartbeatSource } from '../pipeline-interfaces.ts'
+import type { DeliveryListener, HeartbeatSource, ProbeAssignmentListener } from '../pipeline-interfaces.ts'
 import type { BatchOutbox } from '../spool/batch-outbox.ts'
 import { ThrottledLog } from '../throttled-log.ts'
 import { AckTracker } from './ack-tracker.ts'
@@ -29,6 +29,8 @@ import { PushStatusReporter } from './status-reporter.ts'
 
 const MAX_BATCHES_PER_PUSH = 64
 const MIN_HEARTBEAT_INTERVAL_MS = 100
+/** Probe targets arrive in heartbeat replies, so heartbeats are this frequent while probing. */
+const PROBING_HEARTBEAT_INTERVAL_MS = 10_000
 const TRIM_INTERVAL_MS = 1000
 /** Longest pause before retrying a master that throttles this agent. */
 const MAX_THROTTLE_MS = 10_000
@@ -53,6 +55,7 @@ interface PusherDeps {
   readonly state: PersistentAgentState
   readonly listener: DeliveryListener
   readonly heartbeat: HeartbeatSource
+  readonly probes?: ProbeAssignmentListener | undefined
 }
 
 /**
@@ -189,7 +192,7 @@ export class Pusher {
 
   /** Sends heartbeats and batches. Returns when stopped, or to reconnect with TLS; throws on failure. */
   private async runSession(session: IngestSession, master: MasterConnection): Promise<void> {
-    const { outbox, state, listener, heartbeat } = this.deps
+    const { outbox, state, listener, heartbeat, probes } = this.deps
     const { port, heartbeatMs } = this.options
     let nextHeartbeat = 0
     let lastHeartbeat = 0
@@ -210,8 +213,10 @@ export class Pusher {
         nextHeartbeat = now + heartbeatMs
         lastHeartbeat = now
         // An idle agent learns about server changes only from this response.
-        const request = session.sendHeartbeat(Date.now(), heartbeat.getAgentInfo())
+        const request = session.sendHeartbeat(Date.now(), heartbeat.getAgentInfo(), probes?.assignmentVersion)
         const info = await this.stallWatch.waitForReply(request, master.ip)
+        if (info.probeAssignment) probes?.onAssignment(info.probeAssignment)
+        if (probes?.isOn) nextHeartbeat = Math.min(nextHeartbeat, now + PROBING_HEARTBEAT_INTERVAL_MS)
         pacer.recordReply(0, performance.now() - now)
         state.update(info)
         this.acks.record(info)

@@ -78,6 +78,16 @@ export const clusterCommands: AdminCommandSpecs = {
     summary: 'Show the clear-text policy, where it is enforced, and the non-TLS clients of this server',
     path: '/v1/clear-text/show',
   },
+  'config ts set probes (on|off)': {
+    summary: 'Let agents ping their gateways and each other, or stop them. Probes are off by default',
+    examples: ['netq config ts set probes on'],
+    path: '/v1/probes/set',
+    body: ({ on }) => ({ on: on === true }),
+  },
+  'config ts show probes': {
+    summary: 'Show whether probes are on',
+    path: '/v1/probes/show',
+  },
   'config ts set enrollment (open|token|approve)': {
     aliases: { enrolment: 'enrollment' },
     summary: 'Set how new hosts enroll: automatically, by token or by approval. Known hosts are unaffected',

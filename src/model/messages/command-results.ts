@@ -59,6 +59,10 @@ export const commandResults = defineCatalog({
   'clear-text-allowed': fixedMessage(
     'Clear text is now allowed. Agents that have pinned the server certificates keep using TLS.',
   ),
+  'probes-on': fixedMessage(
+    'Probes are on. Agents start at their next heartbeat, within 30 s by default. To see the results: netq show probes',
+  ),
+  'probes-off': fixedMessage('Probes are off. Agents stop within 10 s, and their results are removed.'),
   'look-at-clear-text': fixedMessage('To verify: netq config ts show clear-text'),
   'moment-named': defineMessage(
     { name: safeTextSchema, time: numberFactSchema },

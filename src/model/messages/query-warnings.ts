@@ -130,6 +130,9 @@ export const queryWarnings = defineCatalog({
   ),
 
   // Telemetry servers.
+  'probes-off': fixedMessage(
+    'Probes are off, so no real packets verify reachability. To turn them on, run: netq config ts set probes on',
+  ),
   'servers-unknown': defineMessage(
     { why: safeTextSchema },
     (f) => `UNREADABLE: cannot get the status of the telemetry servers: ${f.why}`,

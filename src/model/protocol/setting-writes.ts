@@ -61,6 +61,7 @@ const writes = {
     }) satisfies z.ZodType<LimitEdit>,
     response: z.object({}),
   },
+  probes: { path: '/v1/probes', request: z.object({ on: z.boolean() }), response: z.object({}) },
   clearText: { path: '/v1/clear-text', request: z.object({ refused: z.boolean() }), response: z.object({}) },
 }
 

@@ -69,6 +69,8 @@ export interface StoreHealth {
   readonly marks?: number
   /** True if the local Redis is the master, and therefore writes the heartbeats itself. */
   readonly isMaster?: boolean
+  /** True if probes are off. Undefined in a history query. */
+  readonly areProbesOff?: boolean
   readonly late?: DeferredNewHostStats
   /** In a history query: the requested time in epoch milliseconds, and the gap that contains it, if any. */
   readonly past?: { readonly at: number; readonly server: string; readonly gap?: HistoryGap }

@@ -44,6 +44,7 @@ export function buildStoreKeys(prefix: string) {
     settings: `${prefix}c:settings`,
     namedSetting: ({ key }: { readonly key: string }) => `${prefix}c:${key}`,
     checks: `${prefix}c:checks`,
+    probes: `${prefix}c:probes`,
     limits: `${prefix}c:limits`,
     totals: `${prefix}d:totals`,
     enrolment: `${prefix}c:enrolment`,

@@ -12,6 +12,7 @@ import limits from '../lua/limits.lua'
 import migrateHostnames from '../lua/migrate-hostnames.lua'
 import notifier from '../lua/notifier.lua'
 import prelude from '../lua/prelude.lua'
+import probes from '../lua/probes.lua'
 import restore from '../lua/restore.lua'
 import settings from '../lua/settings.lua'
 import tableState from '../lua/table-state.lua'
@@ -20,7 +21,7 @@ import { STORE_FORMAT_VERSION } from './keys.ts'
 /** Concatenated into one Lua chunk, so each module sees the locals of those before it. */
 const LUA_MODULES = [
   ...[prelude, admission, limits, agents, batchParse, tableState, batch, cluster, migrateHostnames],
-  ...[restore, notifier, settings, decommission, enrollment],
+  ...[restore, notifier, settings, decommission, enrollment, probes],
 ]
 
 /** Builds the source of the Redis function library for a cluster's key prefix. */

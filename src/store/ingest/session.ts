@@ -3,6 +3,7 @@ import type { Redis } from 'ioredis'
 import { parseQuotaReason, quotaReasons } from '../../model/messages/quota-reasons.ts'
 import { explainWriteRejection } from '../../model/messages/write-errors.ts'
 import type { Batch } from '../../model/protocol/batch.ts'
+import { PROBES_OFF } from '../../model/protocol/probe-assignment.ts'
 import { type LuaFunctionReply, parseStoreProtocolVersion } from '../../model/protocol/redis-replies.ts'
 import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
 import type { AgentReportedInfo } from '../../model/queries/store-reader.ts'
@@ -48,6 +49,11 @@ export interface AgentCredentials {
   readonly secret?: string | undefined
   /** The enrollment token, if the servers require one for new hosts. */
   readonly token?: string | undefined
+}
+
+interface HeartbeatReply extends ClusterInfo {
+  /** Unvalidated, and empty if the agent's assignment is current. */
+  readonly probeAssignment?: string
 }
 
 /** After this long without an acknowledgment the master rejects writes too, so the agent searches again. */
@@ -135,13 +141,17 @@ export class IngestSession {
     return cluster!
   }
 
-  async sendHeartbeat(now: number, info: AgentReportedInfo): Promise<ClusterInfo> {
+  /** @param probeVersion the version of the agent's probe assignment; undefined if it cannot probe */
+  async sendHeartbeat(now: number, info: AgentReportedInfo, probeVersion?: string): Promise<HeartbeatReply> {
     const heartbeat = ['netq_beat', this.host, this.id, String(now), JSON.stringify(info)]
+    if (probeVersion !== undefined) heartbeat.push(probeVersion, this.redis.stream?.localAddress ?? '-')
     const [reply] = await this.runPipeline([heartbeat])
-    const cluster = parseClusterInfoWithPins(parseFunctionReply(reply), this.secure)
+    const parsed = parseFunctionReply(reply)
+    const cluster = parseClusterInfoWithPins(parsed, this.secure)
     // If the cluster has formed since the hello, later writes need a replica's acknowledgment.
     this.highAvailability ||= cluster.servers.length > 1
-    return cluster
+    // A master of an older release sends no assignment, and has no command to turn probes off.
+    return probeVersion === undefined ? cluster : { ...cluster, probeAssignment: parsed[9] ?? PROBES_OFF }
   }
 
   private buildPushCall(batches: readonly Batch[], resentUpTo: number): string[] {

@@ -1,5 +1,5 @@
--- Agent sessions and heartbeats. No reply is much larger than its request: bulk reads from the network go
--- through netqd (port 9002).
+-- Agent sessions and heartbeats. Except for a changed probe assignment of a few kilobytes, no reply is much
+-- larger than its request: bulk reads from the network go through netqd (port 9002).
 
 -- Bounds on an agent's heartbeat interval.
 local MIN_HEARTBEAT_MS, MAX_HEARTBEAT_MS = 1000, 300000
@@ -22,7 +22,7 @@ end
 -- Reads the cluster fields that agent calls need. Callers index the result by position.
 local function read_cluster()
   return call('HMGET', CONTROL .. 'cluster', 'servers', 'id', 'fence', 'certificates', 'limits', 'former',
-    'marker-n', 'flushed')
+    'marker-n', 'flushed', 'probes')
 end
 
 -- Returns an error reply while a restore has fenced the store. A write during that time would be in neither
@@ -118,22 +118,35 @@ local function heartbeat_interval(info)
   return floor(min(MAX_HEARTBEAT_MS, max(MIN_HEARTBEAT_MS, type(value) == 'number' and value or DEFAULT_HEARTBEAT_MS)))
 end
 
--- netq_beat host session agent-time info Records a heartbeat, which is neither numbered nor logged. `info` is
--- the agent's status as JSON (AgentReportedInfo in model/queries/store-reader.ts). Returns the same reply as
--- netq_hello.
+-- Returns a host's probe assignment (model/protocol/probe-assignment.ts), or '' if it has this version.
+local function read_probe_assignment(host, version, cluster)
+  local text = cluster[9] ~= 'on' and 'off' or call('HGET', CONTROL .. 'probes', host) or 'none []'
+  return match(text, '^%S+') == version and '' or text
+end
+
+-- netq_beat host session agent-time info [probe-version address]
+-- Records a heartbeat, which is neither numbered nor logged. `info` is the agent's status as JSON
+-- (AgentReportedInfo in model/queries/store-reader.ts). Returns the same reply as netq_hello. An agent that
+-- can probe adds the version of its assignment and the address that it connects from, and gets its
+-- assignment as a tenth element.
 local function agent_heartbeat(_, args)
   local host, session, agent_time, info = canonical_host(args[1]), args[2], parse_uint(args[3]),
     parse_agent_info(args[4])
   if not host then return refused_error('invalid hostname') end
   if not agent_time or not info then return refused_error('malformed heartbeat') end
   local key = agent_key(host)
-  local fields = call('HMGET', key, 'session', 'mark', 'shift')
+  local fields = call('HMGET', key, 'session', 'mark', 'shift', 'address')
   if fields[1] ~= session then return foreign_error(host) end
   local now, cluster = now_ms(), read_cluster()
   call('HSET', key, 'seen', int(now), 'heard', cluster[7] or '', 'skew', int(now - agent_time),
     'shift', int(clock_correction(fields[3], now - agent_time)), 'info', args[4],
     'heartbeat', int(heartbeat_interval(info)))
-  return build_full_reply(tonumber(fields[2] or 0), cluster)
+  local reply = build_full_reply(tonumber(fields[2] or 0), cluster)
+  if args[6] then
+    if fields[4] ~= args[6] then call('HSET', key, 'address', sub(args[6], 1, 45)) end
+    reply[10] = read_probe_assignment(host, args[5], cluster)
+  end
+  return reply
 end
 
 -- netq_vouched

@@ -14,6 +14,7 @@
 --        DATA agent:<host>      HASH    id session seen skew shift connected initialized info heartbeat
 --                                       mark: the last applied sequence number
 --                                       heard: the master's heartbeat count when the agent was last seen
+--                                       address: the source address of an agent that can probe
 --                                       rows size tables limited ("<code> <limit> <since> <last>"): see
 -- limits.lua
 --        DATA owners            HASH    host -> SHA-1 of its agent's secret, or a prefix given by an operator
@@ -40,6 +41,7 @@
 --                                       changed: when the master or the server list last changed
 --                                       former (previous IDs) certificates (netq_vouch) clear-text
 -- (netq_clear_text)
+--                                       probes: on or off (netq_probes)
 --                                       staged staged-at ready fence restored: see netq_restore
 --        CONTROL events         STREAM  one entry per change of master: from, to, epoch, why, last (previous
 -- heartbeat)
@@ -56,6 +58,7 @@
 --        CONTROL validations    HASH    <name> -> a scheduled check, as JSON
 --        CONTROL checks         HASH    blueprint, own <ip>: the expected cabling and each server's custom
 -- checks
+--        CONTROL probes         HASH    host -> its probe assignment (model/protocol/probe-assignment.ts)
 --        CONTROL enrolment      HASH    choice: how new hosts are admitted (open, token, approve; default
 -- open)
 --        CONTROL enrolment-tokens  HASH  <SHA-1 of an enrollment token> -> its metadata, as JSON

@@ -104,8 +104,8 @@ export class LocalStoreReader implements StoreReader {
 
   async health(): Promise<StoreHealth> {
     const { redis, keys } = await this.getHandle()
-    const [[time, since, heartbeatCount, format], [role], [refused, late]] = await Promise.all([
-      redis.hmget(keys.cluster, 'marker-time', 'writable-since', 'marker-n', 'format'),
+    const [[time, since, heartbeatCount, format, probes], [role], [refused, late]] = await Promise.all([
+      redis.hmget(keys.cluster, 'marker-time', 'writable-since', 'marker-n', 'format', 'probes'),
       redis.call('ROLE') as Promise<[string]>,
       redis.hmget(keys.totals, 'refused', 'late'),
     ])
@@ -115,6 +115,7 @@ export class LocalStoreReader implements StoreReader {
       writableSince: Number(since ?? 0),
       marks: Number(heartbeatCount ?? 0),
       isMaster: role === 'master',
+      areProbesOff: probes !== 'on',
       ...(late ? { late: { refused: Number(refused), last: Number(late.split(' ')[1]) } } : {}),
     }
   }

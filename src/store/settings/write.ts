@@ -55,6 +55,10 @@ const WRITERS: { readonly [K in SettingKind]: SettingWriter<K> } = {
     noun: () => 'limits',
     write: (call, edit) => call('netq_limit', toLimitHashField(edit), edit.amount ?? '').then(() => ({})),
   },
+  probes: {
+    noun: () => 'probes',
+    write: (call, { on }) => call('netq_probes', on ? 'on' : 'off').then(() => ({})),
+  },
   clearText: {
     noun: () => 'clear-text',
     write: (call, { refused }) => call('netq_clear_text', refused ? 'refused' : 'allowed').then(() => ({})),

@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { readLog } from '../../../lab/verify/read-log.ts'
 import { AgentSecret } from '../../../src/agent/identity/agent-secret.ts'
+import { readProberState } from '../../../src/agent/probe/state-file.ts'
 import { Spool } from '../../../src/agent/spool/spool.ts'
 import { UserCommandRunner } from '../../../src/agent/user-commands.ts'
 import { readLocalAgentState } from '../../../src/cli/commands/agent-status.ts'
@@ -230,6 +231,9 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: InstallPaths)
     runner.start()
     await runner.stop()
     expect(readText(paths.agentCommands)).toBe(before)
+  },
+  'agent-probes'(paths) {
+    expect(readProberState(paths.agentProbes)).toEqual(readJson(paths.agentProbes))
   },
   'agent-status'(paths) {
     expect(readLocalAgentState(paths, readJson(paths.agentStatus).pid).status).toMatchObject({

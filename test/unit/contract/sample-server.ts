@@ -16,6 +16,7 @@ import { registerClearTextSettingRoutes } from '../../../src/server/api/settings
 import { registerEnrollmentRoutes } from '../../../src/server/api/settings/enrollment.ts'
 import { registerLimitRoutes } from '../../../src/server/api/settings/limits.ts'
 import { registerNamedSettingRoutes } from '../../../src/server/api/settings/named-settings.ts'
+import { registerProbeSettingRoutes } from '../../../src/server/api/settings/probes.ts'
 import { registerLoginRoutes } from '../../../src/server/auth/login.ts'
 import { formatBackupName } from '../../../src/server/backup/files.ts'
 import { checkClusterHealth } from '../../../src/server/health/cluster-check.ts'
@@ -84,7 +85,12 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
   } as never
   const api = createAdminApi(parts)
   const modules = [registerNotifierRoutes, registerNamedSettingRoutes, registerEnrollmentRoutes]
-  for (const addRoutes of [...modules, registerLimitRoutes, registerClearTextSettingRoutes])
+  for (const addRoutes of [
+    ...modules,
+    registerLimitRoutes,
+    registerClearTextSettingRoutes,
+    registerProbeSettingRoutes,
+  ])
     addRoutes(api, parts)
   registerCheckInputRoutes(api, parts, { mistakes: MISTAKES } as never)
   registerLoginRoutes(api, paths, parts)

@@ -18,6 +18,7 @@ const allowedImports: Record<string, readonly string[]> = {
   'src/server/peers': ['server/pki', 'server/redis', 'model', 'http', 'platform', 'text'],
   'src/server/pki': ['server/redis', 'model', 'http', 'platform', 'text'],
   'src/server/redis': ['store', 'model', 'config', 'platform', 'text'],
+  'src/server/probes': ['store', 'model', 'tables', 'text'],
   'src/server/auth': ['model', 'platform'],
   'src/server/backup': ['store', 'model', 'config', 'platform', 'text'],
   'src/server/health': ['http', 'store', 'model', 'tables', 'platform', 'text'],

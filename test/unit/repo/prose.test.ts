@@ -24,6 +24,8 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     why: 'default hostnames',
     literals: ['/^(localhost\\d?(\\.localdomain\\d?|\\.local)?|debian|cumulus|linux|sonic|switch)$/i'],
   },
+  'src/agent/probe/fping.ts': { why: 'fping', literals: ['*'] },
+  'src/server/probes/endpoints.ts': { why: 'names of interfaces and VRFs', literals: ['*'] },
   'src/notifier/channels/classify-response.ts': { why: 'responses of receivers', literals: ['*'] },
   'src/server/backup/files.ts': {
     why: 'file names',

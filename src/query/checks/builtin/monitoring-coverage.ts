@@ -1,3 +1,4 @@
+import { queryWarnings } from '../../../model/messages/query-warnings.ts'
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'
@@ -16,6 +17,7 @@ export const monitoringCoverageCheck: CheckDefinition = {
     ['Gaps', 'gapCount', 'failedItems'],
   ],
   hasDisjointTests: true,
+  listWarnings: ({ areProbesOff }) => (areProbesOff ? [queryWarnings.create('probes-off')] : []),
   tests: [
     {
       name: 'Agents Heard',

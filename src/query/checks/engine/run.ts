@@ -93,6 +93,7 @@ export async function runChecks(
     // Server checks do not read the local replica, so its staleness is irrelevant to them.
     ...(checks.every(isServerCheck) ? [] : nodeWarnings),
     ...extraWarnings,
+    ...(checks.length === 1 ? (checks[0]!.listWarnings?.(health) ?? []) : []),
     ...filters.flatMap((filter, i) => filter.buildWarnings(isUnscoped(params) ? results[i] : undefined)),
   ]
   return { snapshot, results, warnings }

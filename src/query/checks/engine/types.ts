@@ -4,6 +4,7 @@
  */
 
 import type { QueryWarning } from '../../../model/messages/query-warnings.ts'
+import type { StoreHealth } from '../../../model/queries/store-reader.ts'
 import type { QuerySpec, Table } from '../../../tables/core/table.ts'
 import type { QueryDataSources } from '../../core/handler.ts'
 import type { CheckSnapshot } from './snapshot.ts'
@@ -85,6 +86,8 @@ export interface CheckDefinition {
   prepare?(sources: QueryDataSources): Promise<CheckDefinition>
   /** Set if that input is not configured. */
   readonly missingInput?: QueryWarning
+  /** Returns remarks that do not affect the verdict. `check all` omits them. */
+  listWarnings?(health: StoreHealth): readonly QueryWarning[]
   /** Returns nodes to evaluate in addition to those with an agent. */
   listExtraNodes?(hasAgent: (name: string) => boolean): readonly string[]
 }

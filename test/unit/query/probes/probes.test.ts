@@ -135,3 +135,13 @@ it('show probes filters by target and state', async () => {
   ])
   expect(await list({ 'probe-state': 'down' })).toEqual([expect.stringMatching(/^h2 .* down +100% +- /)])
 })
+
+it('check coverage mentions that probes are off, and still passes', async () => {
+  const check = async (areProbesOff: boolean) => {
+    const reader = new FakeReader([agent('h1')], {}, { ...healthy, areProbesOff })
+    const { exit = 0, warnings } = await show({ question: 'check-coverage', args: {} }, reader, NOW)
+    return [exit, ...warnings.map(({ code }) => code)]
+  }
+  expect(await check(true)).toEqual([0, 'probes-off'])
+  expect(await check(false)).toEqual([0])
+})

@@ -1,0 +1,48 @@
+import { expectSuccess } from '../cluster/form.ts'
+import type { CommandOutput } from '../cluster/run-cli.ts'
+import { until } from '../util/until.ts'
+import type { Topology } from './topology.ts'
+
+type Netq = (...words: string[]) => Promise<CommandOutput>
+
+interface ProbeRow {
+  readonly hostname: string
+  readonly source: string
+  readonly target: string
+  readonly targetHostname: string | null
+  readonly state: string
+}
+
+/** Longer than a probe period, and than the time that a new assignment takes to show results. */
+const [PERIOD_MS, ASSIGNMENT_MS] = [3000, 18_000]
+const TIMEOUT_MS = 120_000
+
+/** Agents that start afterward probe at once; running ones do from their next heartbeat. */
+export async function turnProbesOn(netq: Netq): Promise<void> {
+  await expectSuccess(netq('config', 'ts', 'set', 'probes', 'on'))
+}
+
+export async function readProbeRows(netq: Netq): Promise<ProbeRow[]> {
+  const { out } = await netq('show', 'probes', 'json')
+  return (JSON.parse(out) as { probe?: ProbeRow[] }).probe ?? []
+}
+
+/** Waits until the probe results have settled. A fault before a pair's first reply would leave it unknown. */
+export async function waitForProbes({ nodes }: Topology, netq: Netq): Promise<void> {
+  let [previous, changedAt] = ['', 0]
+  const hasSettled = async () => {
+    const rows = await readProbeRows(netq)
+    const text = rows.map(({ source, target, state }) => `${source} ${target} ${state}`).join()
+    if (text !== previous) [previous, changedAt] = [text, performance.now()]
+    const pairs = new Set(rows.map(({ hostname, targetHostname }) => `${hostname} ${targetHostname}`))
+    // Routers do not probe servers.
+    const isFullMesh = nodes.every((a) =>
+      nodes.every(
+        (b) => a === b || (a.role !== 'server' && b.role === 'server') || pairs.has(`${a.name} ${b.name}`),
+      ),
+    )
+    const isAnswered = rows.some(({ state }) => state === 'ok')
+    return isAnswered && performance.now() - changedAt > (isFullMesh ? PERIOD_MS : ASSIGNMENT_MS)
+  }
+  await until('the probe results have settled', hasSettled, TIMEOUT_MS)
+}

@@ -1,0 +1,135 @@
+import { readFileSync } from 'node:fs'
+import { errorMessage } from '../../platform/log.ts'
+import { type SpawnedProcess, spawnProcess } from '../../platform/native/spawn.ts'
+import { toVrfDevice } from '../../platform/native/vrf.ts'
+import { commandEnvironment, execCommand } from '../sources/exec.ts'
+
+/** Each target gets one echo request per period. */
+export const PROBE_PERIOD_MS = 2500
+const REPLY_TIMEOUT_MS = 1000
+/** The requests are spread over this part of the period, so that they never come in a burst. */
+const SENDING_FRACTION = 0.9
+/** Earlier versions account differently for a request that is pending when they print a summary. */
+const MIN_MAJOR_VERSION = 5
+const VERSION_TIMEOUT_MS = 10_000
+const KILL_WAIT_MS = 2000
+const MAX_LINE_CHARS = 1000
+const NOT_INSTALLED = 'fping is not installed (apt-get install fping)'
+
+/** A line of the summary of `-Q`: the target, requests sent and answered, and the minimum RTT. */
+const SUMMARY_LINE = /^(\S+) +: xmt\/rcv\/%loss = (\d+)\/(\d+)\/\d+%(?:, min\/avg\/max = ([\d.]+))?/
+
+/** The targets that are probed from one address. */
+export interface FpingJob {
+  readonly vrf: string
+  readonly source: string
+  readonly targets: readonly string[]
+}
+
+/** `rttMs` is undefined for a request that timed out or could not be sent. */
+type ResultListener = (target: string, rttMs: number | undefined) => void
+
+/** Returns why fping cannot be used, or undefined if it can. */
+export async function findFpingProblem(signal: AbortSignal): Promise<string | undefined> {
+  const result = await execCommand({ argv: ['fping', '-v'] }, VERSION_TIMEOUT_MS, signal)
+  if (result.kind !== 'output') return result.kind === 'absent' ? NOT_INSTALLED : result.message
+  const major = Number(/Version (\d+)/.exec(result.text)?.[1])
+  return major >= MIN_MAJOR_VERSION ? undefined : `fping ${MIN_MAJOR_VERSION}.0 or later is required`
+}
+
+export function buildFpingCommand({ vrf, source, targets }: FpingJob): string[] {
+  const device = toVrfDevice(vrf)
+  const intervalMs = Math.floor((SENDING_FRACTION * PROBE_PERIOD_MS) / targets.length)
+  return [
+    ...['fping', '-l', '-Q', '1', '-p', PROBE_PERIOD_MS, '-t', REPLY_TIMEOUT_MS, '-i', intervalMs].map(
+      String,
+    ),
+    // The zone of a link-local target selects both the interface and the source address.
+    ...(targets[0]!.includes('%') ? [] : ['-S', source, ...(device === undefined ? [] : ['-I', device])]),
+    ...['--', ...targets],
+  ]
+}
+
+/**
+ * Identifies what a process would be started with. It includes the index of each device that the process
+ * binds to, because a socket does not follow a device that is created again.
+ */
+export function describeJob(job: FpingJob): string {
+  const devices = [toVrfDevice(job.vrf), ...job.targets.map((target) => target.split('%')[1])]
+  return [...job.targets, ...devices.map((device) => device && readInterfaceIndex(device))].join(' ')
+}
+
+function readInterfaceIndex(device: string): string {
+  try {
+    return readFileSync(`/sys/class/net/${device}/ifindex`, 'latin1')
+  } catch {
+    return ''
+  }
+}
+
+/** One fping in loop mode. If the agent dies, fping dies of SIGPIPE at its next summary. */
+export class FpingProcess {
+  /** Why the process has ended; undefined while it runs. */
+  failure: string | undefined
+  /** Counted up by the owner, and reset by any output. */
+  silentTicks = 0
+  hasReported = false
+  private readonly finished: Promise<void>
+  private child: SpawnedProcess | undefined
+  private isStopped = false
+
+  constructor(job: FpingJob, onResult: ResultListener) {
+    this.finished = this.run(job, onResult).then(
+      (failure) => {
+        this.failure = failure
+      },
+      (error: unknown) => {
+        this.failure = `fping could not be started: ${errorMessage(error)}`
+      },
+    )
+  }
+
+  /** True if the source address exists but is unusable, as during duplicate address detection. */
+  get isSourceUnusable(): boolean {
+    return this.failure?.includes('cannot bind source address') === true
+  }
+
+  /** Resolves once the process has exited or is stuck. No results are reported after the call. */
+  async stop(): Promise<void> {
+    this.isStopped = true
+    try {
+      if (this.child && this.failure === undefined) process.kill(this.child.pid, 'SIGKILL')
+    } catch {
+      // Already exited.
+    }
+    let timer: NodeJS.Timeout | undefined
+    await Promise.race([this.finished, new Promise((resolve) => (timer = setTimeout(resolve, KILL_WAIT_MS)))])
+    clearTimeout(timer)
+  }
+
+  private async run(job: FpingJob, onResult: ResultListener): Promise<string> {
+    const child = await spawnProcess(buildFpingCommand(job), commandEnvironment())
+    if (!child) return NOT_INSTALLED
+    this.child = child
+    if (this.isStopped) void this.stop()
+    let [partial, lastMessage] = ['', '']
+    child.stdout.resume()
+    child.stderr.setEncoding('latin1').on('data', (text: string) => {
+      if (this.isStopped) return
+      this.silentTicks = 0
+      const lines = (partial + text).split('\n')
+      partial = lines.pop()!.slice(0, MAX_LINE_CHARS)
+      for (const line of lines) {
+        const [, target, sent, received, rtt] = SUMMARY_LINE.exec(line) ?? []
+        this.hasReported ||= target !== undefined
+        if (target === undefined) lastMessage = line.startsWith('[') ? lastMessage : line
+        else if (rtt !== undefined) onResult(target, Number(rtt))
+        // Several misses in one summary mean that fping was paused, so they count as one.
+        else if (Number(sent) > Number(received)) onResult(target, undefined)
+      }
+    })
+    const { status, killedBy } = await child.exited
+    const ending = killedBy ? `was terminated by ${killedBy}` : `exited with status ${status}`
+    return `fping ${ending}${lastMessage && `: ${lastMessage}`}`
+  }
+}

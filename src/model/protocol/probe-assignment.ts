@@ -1,0 +1,50 @@
+import { z } from 'zod'
+import { isRoutable, parsePrefix } from '../../text/net/ip.ts'
+import type { SchemaOutput } from '../schemas.ts'
+
+/**
+ * The pairs that the master assigns to an agent. They are stored, and sent in the reply to a heartbeat, as
+ * `<version> <JSON list>`.
+ */
+
+/** Sent instead of an assignment while probes are off. It is also its own version. */
+export const PROBES_OFF = 'off'
+
+export const MAX_ASSIGNED_PAIRS = 20
+/** An agent runs one fping process per source address. */
+export const MAX_ASSIGNED_SOURCES = 6
+
+const addressSchema = z
+  .string()
+  .max(45)
+  .refine((text) => {
+    const address = text.includes('/') ? undefined : parsePrefix(text)
+    return address !== undefined && isRoutable(address)
+  }, 'not a unicast address')
+
+export const probePairSchema = z.object({
+  vrf: z.string().regex(/^\w[\w.-]{0,14}$/),
+  source: addressSchema,
+  target: addressSchema,
+  targetHostname: z.string().regex(/^[\w.-]{1,253}$/),
+  kind: z.enum(['host', 'loopback', 'vtep']),
+})
+export type AssignedPair = SchemaOutput<typeof probePairSchema>
+
+export const assignedPairsSchema = z
+  .array(probePairSchema)
+  .max(MAX_ASSIGNED_PAIRS)
+  .refine(
+    (pairs) => new Set(pairs.map(({ vrf, source }) => `${vrf} ${source}`)).size <= MAX_ASSIGNED_SOURCES,
+    'too many source addresses',
+  )
+
+/** Splits an assignment into its version and its unvalidated JSON. */
+export function splitAssignment(text: string): { readonly version: string; readonly json: string } {
+  const [, version = '', json = ''] = /^(\S{0,40}) ?(.*)$/s.exec(text)!
+  return { version, json }
+}
+
+/** Equals the key of the pair's row in the `probe` table. */
+export const toPairKey = ({ vrf, source, target }: Pick<AssignedPair, 'vrf' | 'source' | 'target'>): string =>
+  `${vrf} ${source} ${target}`

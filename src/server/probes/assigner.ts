@@ -1,0 +1,124 @@
+import { hash } from 'node:crypto'
+import { type AssignedPair, splitAssignment, toPairKey } from '../../model/protocol/probe-assignment.ts'
+import type { StoreHandle } from '../../store/client/local-connection.ts'
+import { LocalStoreReader } from '../../store/read/reader.ts'
+import { runPipelined } from '../../store/read/table-scan.ts'
+import { formatRowKey } from '../../tables/core/table.ts'
+import { vxlanTable } from '../../tables/l2/vxlan.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { probeTable } from '../../tables/l3/probe.ts'
+import { bgpTable } from '../../tables/routing/bgp.ts'
+import { ospfTable } from '../../tables/routing/ospf.ts'
+import { type NodeAddress, type ProbeNode, selectEndpoints, toBareAddress } from './endpoints.ts'
+import { mergePairs, pairEndpoints } from './pairing.ts'
+import { forEachInSlices } from './time-slices.ts'
+
+const POLL_INTERVAL_MS = 2000
+/** The pause after a run, as a multiple of its duration. This limits CPU use to 5% of a core. */
+const COOLDOWN_FACTOR = 20
+/** A withdrawn pair stays this long, in case the cause is a fault that the agent is about to detect. */
+const WITHDRAWAL_DELAY_MS = 20_000
+/** Bounds the memory that one agent's rows can take. */
+const MAX_ADDRESSES_PER_NODE = 2000
+const HOSTS_PER_WRITE = 100
+
+/** Keeps the agents' probe assignments in the store up to date. It acts only on the master. */
+export class ProbeAssigner {
+  private readonly openStore: () => Promise<StoreHandle>
+  /** When each pair was first no longer wanted, in ms since the epoch. Keyed by host and pair. */
+  private withdrawnAt: ReadonlyMap<string, number> = new Map()
+
+  constructor(openStore: () => Promise<StoreHandle>) {
+    this.openStore = openStore
+  }
+
+  /** Returns the delay until the next poll, in milliseconds. */
+  async poll(now = Date.now()): Promise<number> {
+    // The control loop reports an outage of Redis.
+    const store = await this.openStore().catch(() => undefined)
+    if (!store) return POLL_INTERVAL_MS
+    const { redis, keys } = store
+    const [setting, servers] = await redis.hmget(keys.cluster, 'probes', 'servers').catch(() => [])
+    if (setting !== 'on' || (await redis.role())[0] !== 'master') return POLL_INTERVAL_MS
+    const startedAt = performance.now()
+    const changes = await this.findChanges(store, servers?.split(' ') ?? [], now)
+    for (let i = 0; i < changes.length; i += HOSTS_PER_WRITE)
+      await redis.call('FCALL', 'netq_assign_probes', 0, ...changes.slice(i, i + HOSTS_PER_WRITE).flat())
+    return Math.max(POLL_INTERVAL_MS, COOLDOWN_FACTOR * (performance.now() - startedAt))
+  }
+
+  /** Returns the hosts whose assignment changes, each with the new text. */
+  private async findChanges(store: StoreHandle, servers: string[], now: number): Promise<string[][]> {
+    const reader = new LocalStoreReader({ get: async () => store })
+    const nodes = await readNodes(store, reader)
+    const endpoints = await selectEndpoints(nodes, servers, now)
+    const probers = new Set(nodes.filter((node) => node.agentAddress).map((node) => node.hostname))
+    const wantedByHost = await pairEndpoints(endpoints, probers)
+    const stored = new Map(Object.entries(await store.redis.hgetall(store.keys.probes)))
+    const held = new Map(nodes.map((node) => [node.hostname, new Set(node.addresses.map(toBareAddress))]))
+    const changes = [...stored.keys()].filter((host) => !probers.has(host)).map((host) => [host, ''])
+    const withdrawnAt = new Map<string, number>()
+    await forEachInSlices(wantedByHost, async ([host, wanted]) => {
+      const previous = JSON.parse(splitAssignment(stored.get(host) ?? 'none []').json) as AssignedPair[]
+      const wantedKeys = new Set(wanted.map(toPairKey))
+      const withdrawn = previous.filter(
+        (pair) =>
+          !wantedKeys.has(toPairKey(pair)) &&
+          held.get(host)!.has(pair.source) &&
+          held.get(pair.targetHostname)?.has(pair.target),
+      )
+      const states = withdrawn.length > 0 ? await readPairStates(reader, host) : undefined
+      // A failing pair stays for as long as both addresses exist, or the fault would disappear with it.
+      const kept = withdrawn.filter((pair) => {
+        const key = `${host} ${toPairKey(pair)}`
+        const state = states!.get(toPairKey(pair))
+        if (state !== 'ok') return state === 'down' || state === 'lossy'
+        withdrawnAt.set(key, this.withdrawnAt.get(key) ?? now)
+        return now - withdrawnAt.get(key)! < WITHDRAWAL_DELAY_MS
+      })
+      const json = JSON.stringify(mergePairs(wanted, previous, kept))
+      const text = `${hash('sha1', json).slice(0, 16)} ${json}`
+      if (text !== stored.get(host)) changes.push([host, text])
+    })
+    this.withdrawnAt = withdrawnAt
+    return changes
+  }
+}
+
+async function readNodes({ redis, keys }: StoreHandle, reader: LocalStoreReader): Promise<ProbeNode[]> {
+  const hostnames = await redis.smembers(keys.hosts)
+  const agentAddresses = await runPipelined<string, string | null>(redis, hostnames, (pipeline, host) =>
+    pipeline.hget(keys.agent(host), 'address'),
+  )
+  const routingTableCounts = await runPipelined<string, number>(redis, hostnames, (pipeline, host) =>
+    pipeline.exists(keys.state(bgpTable.name, host), keys.state(ospfTable.name, host)),
+  )
+  const nodes = new Map(
+    hostnames.map((hostname, i) => [
+      hostname,
+      {
+        ...{ hostname, addresses: [] as NodeAddress[], vteps: new Set<string>() },
+        ...{ agentAddress: agentAddresses[i] ?? undefined, runsRoutingProtocol: routingTableCounts[i]! > 0 },
+      },
+    ]),
+  )
+  const tables = [addressTable.name, vxlanTable.name]
+  for await (const { hostname, table, rows } of reader.scan(tables, hostnames, { ignoresKeys: true })) {
+    const { addresses, vteps } = nodes.get(hostname)!
+    for (const { row, agentTime: since } of rows) {
+      if (table === vxlanTable.name) {
+        if (typeof row.vtepIp === 'string' && vteps.size < MAX_ADDRESSES_PER_NODE) vteps.add(row.vtepIp)
+      } else if (addresses.length < MAX_ADDRESSES_PER_NODE) {
+        const [address, name, vrf] = [row.address, row.interface, row.vrf]
+        if (typeof address === 'string' && typeof name === 'string' && typeof vrf === 'string')
+          addresses.push({ address, interface: name, vrf, since })
+      }
+    }
+  }
+  return [...nodes.values()]
+}
+
+async function readPairStates(reader: LocalStoreReader, host: string): Promise<Map<string, unknown>> {
+  const [rows = []] = await reader.rows([probeTable.name], [host])
+  return new Map(rows.map(({ row }) => [formatRowKey(probeTable, row), row.state]))
+}

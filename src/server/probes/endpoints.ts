@@ -1,0 +1,133 @@
+import { type AssignedPair, probePairSchema } from '../../model/protocol/probe-assignment.ts'
+import { isLoopbackOrLinkLocal } from '../../tables/l3/route.ts'
+import { containsSubnet, formatIp, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { forEachInSlices } from './time-slices.ts'
+
+/** A row of the `address` table. */
+export interface NodeAddress {
+  /** With its prefix length. */
+  readonly address: string
+  readonly interface: string
+  readonly vrf: string
+  /** When it was first reported, in ms since the epoch. */
+  readonly since: number
+}
+
+export interface ProbeNode {
+  readonly hostname: string
+  readonly addresses: readonly NodeAddress[]
+  readonly vteps: ReadonlySet<string>
+  readonly runsRoutingProtocol: boolean
+  /** The address from which the agent connects. Undefined for an older agent, which cannot probe. */
+  readonly agentAddress: string | undefined
+}
+
+/** An address that may be probed, and probed from. */
+export interface Endpoint {
+  readonly hostname: string
+  readonly vrf: string
+  readonly address: string
+  readonly version: 4 | 6
+  readonly subnet: string
+  readonly kind: AssignedPair['kind']
+}
+
+/** Addresses that come and go are not worth probing. */
+const MIN_ADDRESS_AGE_MS = 15_000
+/** Per VRF and IP version. */
+const MAX_ENDPOINTS_PER_NODE = 4
+
+const LOOPBACK_INTERFACE = /^(lo|loopback|dummy)\d*(:|$)/i
+/** Container and VM networks, whose addresses mean nothing on another host. */
+const HOST_LOCAL_INTERFACE =
+  /^(docker|br-[\da-f]{12}$|virbr|lx[cd]br|incusbr|podman|cni|kube-|nodelocaldns|cilium_|flannel|vboxnet|vmnet)/
+const MANAGEMENT_VRF = /^(mgmt|management)/i
+const KIND_ORDER: readonly Endpoint['kind'][] = ['vtep', 'loopback', 'host']
+
+export const toBareAddress = ({ address }: NodeAddress): string => address.split('/')[0]!
+
+/**
+ * Returns the endpoints of each node, best first.
+ * @param servers the addresses of the telemetry servers
+ */
+export async function selectEndpoints(
+  nodes: readonly ProbeNode[],
+  servers: readonly string[],
+  now: number,
+): Promise<Map<string, Endpoint[]>> {
+  const toKey = (address: NodeAddress) => `${address.vrf} ${toBareAddress(address)}`
+  const ownerCounts = new Map<string, number>()
+  await forEachInSlices(nodes, ({ addresses }) => {
+    for (const key of new Set(addresses.map(toKey))) ownerCounts.set(key, (ownerCounts.get(key) ?? 0) + 1)
+  })
+  const serverAddresses = servers.flatMap((server) => parsePrefix(server) ?? [])
+  const endpoints = new Map<string, Endpoint[]>()
+  await forEachInSlices(nodes, (node) => {
+    const oldest = node.addresses.reduce((min, { since }) => Math.min(min, since), Infinity)
+    // The addresses of a node's first report are not new, whatever their timestamp.
+    const settled = Math.max(now - MIN_ADDRESS_AGE_MS, oldest)
+    const usable = node.addresses.filter(
+      (address) =>
+        address.since <= settled &&
+        !isLoopbackOrLinkLocal(address.address) &&
+        ownerCounts.get(toKey(address)) === 1 &&
+        !HOST_LOCAL_INTERFACE.test(address.interface),
+    )
+    endpoints.set(node.hostname, selectNodeEndpoints(node, usable, serverAddresses))
+  })
+  return endpoints
+}
+
+function selectNodeEndpoints(
+  node: ProbeNode,
+  usable: readonly NodeAddress[],
+  servers: readonly IpPrefix[],
+): Endpoint[] {
+  const getKind = (address: NodeAddress): Endpoint['kind'] => {
+    if (node.vteps.has(toBareAddress(address))) return 'vtep'
+    return LOOPBACK_INTERFACE.test(address.interface) || address.interface === address.vrf
+      ? 'loopback'
+      : 'host'
+  }
+  const valid = usable.filter(
+    (address) =>
+      probePairSchema.shape.vrf.safeParse(address.vrf).success &&
+      probePairSchema.shape.target.safeParse(toBareAddress(address)).success &&
+      parsePrefix(address.address),
+  )
+  const [onPorts, loopbacks] = [
+    valid.filter((address) => getKind(address) === 'host'),
+    valid.filter((address) => getKind(address) !== 'host'),
+  ]
+  // The link and SVI addresses of a router are often reachable only by accident, as behind an MLAG pair.
+  const isRouter = loopbacks.length > 0 && (node.runsRoutingProtocol || node.vteps.size > 0)
+  const selected = isRouter ? loopbacks : [...loopbacks, ...preferDataPlane(node, onPorts, servers)]
+  const rank = (address: NodeAddress) => KIND_ORDER.indexOf(getKind(address))
+  const endpoints = selected
+    .sort((a, b) => rank(a) - rank(b) || a.since - b.since || (a.address < b.address ? -1 : 1))
+    .map((address): Endpoint => {
+      const prefix = parsePrefix(address.address)!
+      const subnet = `${formatIp({ ...prefix, bits: toNetworkAddress(prefix) })}/${prefix.length}`
+      const [{ hostname }, { vrf }, { version }] = [node, address, prefix]
+      return { hostname, vrf, address: toBareAddress(address), version, subnet, kind: getKind(address) }
+    })
+  const perSubnet = Map.groupBy(endpoints, ({ vrf, subnet }) => `${vrf} ${subnet}`)
+  const primaries = [...perSubnet.values()].map(([first]) => first!)
+  const groups = Map.groupBy(primaries, ({ vrf, version, kind }) => `${vrf} ${version} ${kind}`)
+  return [...groups.values()].flatMap((group) => group.slice(0, MAX_ENDPOINTS_PER_NODE))
+}
+
+/** Drops the addresses of the management interface, unless the node has no others. */
+function preferDataPlane(
+  { agentAddress }: ProbeNode,
+  addresses: readonly NodeAddress[],
+  servers: readonly IpPrefix[],
+): readonly NodeAddress[] {
+  const isManagement = (address: NodeAddress) =>
+    MANAGEMENT_VRF.test(address.vrf) ||
+    toBareAddress(address) === agentAddress ||
+    servers.some((server) => containsSubnet(parsePrefix(address.address)!, server))
+  const interfaces = new Set(addresses.filter(isManagement).map((address) => address.interface))
+  const dataPlane = addresses.filter((address) => !interfaces.has(address.interface))
+  return dataPlane.length > 0 ? dataPlane : addresses
+}
