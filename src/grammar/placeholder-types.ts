@@ -122,6 +122,7 @@ const VALUE_TYPES: Readonly<Record<string, PlaceholderType>> = {
     accepts: (word) => /^\d{1,2}(-\d{1,2})?(,\d{1,2}(-\d{1,2})?)*$/.test(word),
     expected: 'a list of test numbers such as 0,2-4',
   },
+  target: { accepts: (word) => /^\w[\w.-]*$/.test(word) && !ADDRESS_LIKE.test(word), expected: 'a hostname' },
   source: {
     accepts: (word) =>
       isIP(word) !== 0 || macType.accepts(word) || (/^\w[\w.-]*$/.test(word) && !ADDRESS_LIKE.test(word)),
@@ -150,6 +151,10 @@ const VALUE_HELP: Readonly<Record<string, PlaceholderHelp>> = {
   'text-time': timeHelp,
   'text-endtime': timeHelp,
   source: { description: 'source hostname, IP address or MAC address', completeFrom: 'hosts' },
+  target: {
+    description: 'destination hostname; stands for its loopback or main address',
+    completeFrom: 'hosts',
+  },
   'remote-interface': interfaceHelp,
   'remote-physical-interface': interfaceHelp,
   'physical-port': interfaceHelp,

@@ -72,8 +72,9 @@ export const builtinQueries = withNames({
   },
   trace: {
     usage:
-      'trace (<mac> vlan <1-4096>|<ip>) from <source> [vrf <vrf>] [around <text-time>] [bidir] [json|detail|pretty]',
-    summary: 'Trace the paths from a host to an address and locate drops; bidir adds the return paths',
+      'trace (<mac> vlan <1-4096>|<ip>|<target>) from <source> [vrf <vrf>] [around <text-time>] [bidir] [json|detail|pretty]',
+    summary:
+      'Trace the paths from a host to an address or host and locate drops; bidir adds the return paths',
     queryClass: 'compared',
   },
   resolve: {

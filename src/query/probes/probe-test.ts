@@ -25,7 +25,7 @@ export const probeTest: CheckTest = {
   createEvaluator(snapshot) {
     const rows = snapshot.allRows(probeTable)
     const answered = rows.filter(({ row }) => row.state === 'ok' || row.state === 'lossy' || isDown(row))
-    const failing = answered.filter((pair) => isFailing(pair.row) && hasBothAddresses(pair, snapshot))
+    const failing = answered.filter((pair) => isFailingProbe(pair.row) && hasBothAddresses(pair, snapshot))
     const pairsByHost = groupByEndpoint(answered)
     const blamed = assignBlame(failing, pairsByHost)
     return (hostname) => {
@@ -42,7 +42,7 @@ export const probeTest: CheckTest = {
 }
 
 const isDown = (row: Row): boolean => row.state === 'down'
-const isFailing = (row: Row): boolean =>
+export const isFailingProbe = (row: Row): boolean =>
   isDown(row) || (row.state === 'lossy' && Number(row.lossPercent) >= FAILING_LOSS_PERCENT)
 
 /** An agent learns that an address or a host was removed some seconds after the store does. */

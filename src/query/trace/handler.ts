@@ -23,9 +23,13 @@ import {
   stringSchema,
   timestampSchema,
 } from '../core/json-schema.ts'
-import { EMPTY_HOP, getPathMtu, type TracePath } from './path.ts'
+import { EMPTY_HOP, getPathMtu, startPath, type TracePath } from './path.ts'
+import { markUntraceable } from './path-outcomes.ts'
+import { addProbeEvidence } from './probe-evidence.ts'
 import { formatTrace, summarizeTrace } from './render.ts'
+import type { NetworkSnapshot } from './snapshot.ts'
 import { SnapshotLoader } from './snapshot-loader.ts'
+import { selectTargetAddress } from './target-host.ts'
 import { type TraceRequest, type TraceResult, traceForward, traceReturn } from './trace.ts'
 
 type Verdict = TracePath['end']['verdict']
@@ -50,11 +54,13 @@ export const traceHandler: QueryHandler = {
       paths: result.paths.filter(({ hops }) => hops.some(({ hostname }) => matches(hostname))),
     })
     const request = parseTraceRequest(params)
+    const target = getStringArgument(params.args, 'target')
     const results = await loader.run(async (network) => {
-      const forward = await traceForward(network, request)
-      return params.args.bidir === true
-        ? [forward, await traceReturn(network, forward)].map(filterByHost)
-        : [filterByHost(forward)]
+      const resolved = target === undefined ? request : resolveTarget(network, request, target)
+      const forward = isResult(resolved) ? resolved : await traceForward(network, resolved)
+      const isBidirectional = params.args.bidir === true && forward !== resolved
+      const directions = isBidirectional ? [forward, await traceReturn(network, forward)] : [forward]
+      return directions.map((result) => filterByHost(addProbeEvidence(network, result)))
     })
     const matchingAgents = agents.filter(({ hostname }) => matches(hostname))
     const hostWarnings = buildUnknownHostWarnings(matchingAgents, params.hostname, health)
@@ -70,10 +76,29 @@ function parseTraceRequest({ args }: QueryParams): TraceRequest {
   const mac = parseMacArgument(args)
   const ip = normalizeIp(getStringArgument(args, 'ip') ?? '')
   const address = parsePrefix(ip)
-  if (mac === undefined && !address) throw new ApiError(apiErrors.create('no-ip', { word: ip }))
+  if (mac === undefined && !address && args.target === undefined)
+    throw new ApiError(apiErrors.create('no-ip', { word: ip }))
   if (address && !isRoutable(address)) throw new ApiError(apiErrors.create('not-routed', { ip }))
   const to = mac === undefined ? { ip } : { mac, vlan: parseVlanArgument(args)! }
   return { from, to, ...(vrf === undefined ? {} : { vrf }) }
+}
+
+const isResult = (value: TraceRequest | TraceResult): value is TraceResult => 'paths' in value
+
+/** Replaces a hostname with one of its addresses, or returns a result that says why there is none. */
+function resolveTarget(
+  network: NetworkSnapshot,
+  request: TraceRequest,
+  target: string,
+): TraceRequest | TraceResult {
+  const ip = selectTargetAddress(network, target, request.vrf, parsePrefix(request.from)?.version)
+  if (typeof ip === 'string') return { ...request, to: { ip } }
+  return {
+    ...request,
+    to: { ip: target },
+    paths: [markUntraceable(startPath(request.from), ip)],
+    isTruncated: false,
+  }
 }
 
 /** An incomplete or truncated trace never counts as delivered. */
@@ -87,8 +112,10 @@ function toVerdict(results: readonly TraceResult[]): Verdict {
 
 function formatResults([forward, back]: readonly TraceResult[], { args }: QueryParams): string {
   const form = args.detail === true ? 'detail' : args.pretty === true ? 'pretty' : 'plain'
-  if (!back) return formatTrace(forward!, form)
-  return `${formatTrace(forward!, form)}\nReturn path to ${formatDestination(back)}:\n${formatTrace(back, form)}`
+  const to = formatDestination(forward!)
+  const heading = args.target !== undefined && args.target !== to ? `Destination: ${to}\n` : ''
+  if (!back) return heading + formatTrace(forward!, form)
+  return `${heading}${formatTrace(forward!, form)}\nReturn path to ${formatDestination(back)}:\n${formatTrace(back, form)}`
 }
 
 const formatDestination = ({ to }: TraceResult) => ('ip' in to ? to.ip : to.mac)
@@ -113,6 +140,7 @@ function toTraceRecord(result: TraceResult) {
     vrf,
     vlan: 'ip' in to ? null : to.vlan,
     ...summarizeTrace(result),
+    probe: result.probe ?? null,
     paths: paths.map((path, i) => ({
       id: i + 1,
       verdict: path.end.verdict,
@@ -162,6 +190,14 @@ function describeRecords(): ResultSchema {
       unknownCount: numberSchema,
       warningCount: numberSchema,
       pathMtu: nullableNumberSchema,
+      probe: {
+        type: ['object', 'null'],
+        description: 'The latest probe between the endpoints, or between the VTEPs of a tunnel on the way',
+        properties: {
+          ...{ hostname: stringSchema, source: stringSchema, target: stringSchema, state: stringSchema },
+          ...{ lossPercent: nullableNumberSchema, rttMs: nullableNumberSchema, lastChanged: timestampSchema },
+        },
+      },
       back: { type: 'object', description: 'Only with `bidir`: the return trace, in the same format' },
     },
   }

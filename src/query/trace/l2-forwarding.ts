@@ -1,10 +1,13 @@
+import type { Row } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { linkTable } from '../../tables/link/link.ts'
+import { parsePrefix } from '../../text/net/ip.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
+import { findEgressDrop, findFloodingDrop, findPortStateDrop } from './bridge-ports.ts'
+import type { PortRef, TraceInterface } from './network-tables.ts'
 import {
   appendHop,
   getLastHop,
-  getPathMtu,
   lowerLastHopMtu,
   markVisited,
   type PartialPath,
@@ -19,10 +22,15 @@ import {
   pathWarnings,
   untraceableReasons,
 } from './path-outcomes.ts'
-import type { NetworkSnapshot, PortRef, TraceInterface, VniMapping } from './snapshot.ts'
+import type { NetworkSnapshot } from './snapshot.ts'
+import { type Underlay, VxlanTunnels } from './vxlan-tunnel.ts'
 
 interface Frame {
   readonly mac: string
+  /** The sender's MAC address, if it is known. */
+  readonly source: string | null
+  /** Set if the last bridge has not learned the destination, so the next node need not be its owner. */
+  readonly isGuess?: boolean
   /**
    * The bridges that this flood has visited. Each is visited once, because the number of paths through a
    * flooded network is exponential.
@@ -35,12 +43,15 @@ export interface L2DeliveredPath extends PartialPath {
   readonly interface: string
 }
 
-type L2Stream = PathStream<TracePath | L2DeliveredPath>
+/**
+ * Most copies of a flooded frame are meant to be dropped. A clue marks a drop that may explain why none
+ * arrived: at the port of the destination's `owner`, or in a `tunnel`.
+ */
+type EndedPath = TracePath & { readonly clue?: 'owner' | 'tunnel' }
+
+export type L2Stream = PathStream<EndedPath | L2DeliveredPath>
 /** A VLAN ID; null if untagged. */
 type Tag = number | null
-
-/** Routes an encapsulated packet to a remote VTEP. */
-type Underlay = (vtep: string, path: PartialPath) => PathStream
 
 /**
  * Follows a frame from the sending interface to the owner of its destination MAC address: across cables,
@@ -48,21 +59,23 @@ type Underlay = (vtep: string, path: PartialPath) => PathStream
  */
 export class L2Forwarder {
   private readonly network: NetworkSnapshot
-  private readonly underlay: Underlay
+  private readonly tunnels: VxlanTunnels
 
   constructor(network: NetworkSnapshot, underlay: Underlay) {
     this.network = network
-    this.underlay = underlay
+    this.tunnels = new VxlanTunnels(network, underlay)
   }
 
   /** Sends a frame from an interface of the current node, descending through virtual interfaces to a port. */
   *transmit(name: string, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
     const { hostname } = getLastHop(path)
     const device = this.network.links(hostname).get(name)
-    const next = lowerLastHopMtu(path, device?.mtu ?? null)
+    const next = this.enqueue(name, lowerLastHopMtu(path, device?.mtu ?? null))
     if (!device)
       yield markUntraceable(path, untraceableReasons.create('no-interface', { hostname, interface: name }))
     else if (!device.isUp) yield markDropped(path, 'interface-down', { hostname, interface: name })
+    else if ('end' in next) yield next
+    else if (device.type === 'openvswitch') yield markNotModeled(path, name, device.type)
     else if (device.type === 'vlan' && device.parent !== null)
       yield* this.transmit(device.parent, Number(device.vlans[0]), frame, next)
     else if (device.type === 'macvlan' && device.parent !== null)
@@ -70,6 +83,16 @@ export class L2Forwarder {
     else if (device.type === 'bridge') yield* this.forward(device, vlan ?? device.pvid, frame, next)
     else if (device.type === 'bond') yield* this.transmitOnBond(device, vlan, frame, next)
     else yield* this.transmitOnCable(device, vlan, frame, next)
+  }
+
+  /** Passes the qdisc of an interface of the current node. */
+  private enqueue(name: string, path: PartialPath): PartialPath | TracePath {
+    const { hostname } = getLastHop(path)
+    const queue = this.network.settings.findDroppingQueue(hostname, name)
+    if (!queue) return path
+    const facts = { hostname, interface: name, qdisc: queue.qdisc }
+    if (queue.isTotal) return markDropped(path, 'queue-drops', facts)
+    return addPathWarning(path, pathWarnings.create('queue-loss', facts))
   }
 
   /** Forwards a frame through a bridge of the current node. `from` is the ingress port, if any. */
@@ -92,15 +115,25 @@ export class L2Forwarder {
     else {
       const localInterface = this.network.findMacOwner(bridge, vlan, frame.mac, hostname)
       const learned = this.network.findFdbEntry(hostname, bridge, vlan, frame.mac)
-      const port = String(learned?.egressPort)
       if (localInterface !== undefined) yield { ...next, interface: localInterface }
       else if (learned?.origin) yield this.deliverToBridge(bridge, vlan, next)
-      else if (typeof learned?.vtep === 'string')
-        for (const vtep of learned.vtep.split(' ')) yield* this.encapsulate(port, vlan, vtep, frame, next)
-      else if (!learned || learned.remote) yield* this.flood(bridge, vlan, frame, next, from)
-      else if (port === from) yield markDropped(next, 'sent-back', { hostname, interface: port })
-      else yield* this.egressPort(port, vlan, frame, next)
+      else if (!learned || (learned.remote && typeof learned.vtep !== 'string'))
+        yield* this.flood(bridge, vlan, frame, next, from)
+      else yield* this.forwardToLearned(learned, vlan, { ...frame, isGuess: false }, next, from)
     }
+  }
+
+  private *forwardToLearned(entry: Row, vlan: Tag, frame: Frame, path: PartialPath, from?: string): L2Stream {
+    const { hostname } = getLastHop(path)
+    const name = String(entry.egressPort)
+    const port = this.network.links(hostname).get(name)
+    const end = port && findEgressDrop(this.network, hostname, port, from)
+    // The FDB shows that the destination is behind this port.
+    if (end) yield { ...path, end, clue: 'owner' }
+    else if (name === from && this.network.settings.get(hostname, name).hairpin !== true)
+      yield markDropped(path, 'sent-back', { hostname, interface: name })
+    else if (typeof entry.vtep !== 'string') yield* this.egressPort(name, vlan, frame, path)
+    else for (const vtep of entry.vtep.split(' ')) yield* this.tunnel(name, vlan, vtep, frame, path)
   }
 
   /** Delivers a frame addressed to the bridge itself to the SVI of its VLAN. */
@@ -136,7 +169,11 @@ export class L2Forwarder {
     const { mac, flooded } = frame
     const { hostname } = getLastHop(path)
     const facts = { hostname, bridge: bridge.name, mac }
-    const copy = { mac, flooded: flooded ?? new Set([`${hostname} ${bridge.name} ${vlan} ${mac}`]) }
+    const copy = {
+      ...frame,
+      isGuess: true,
+      flooded: flooded ?? new Set([`${hostname} ${bridge.name} ${vlan} ${mac}`]),
+    }
     const links = this.network.links(hostname)
     const isVlanAware = this.network.isVlanAware(hostname, bridge.name)
     const isFromTunnel = from !== undefined && links.get(from)?.type === 'vxlan'
@@ -144,39 +181,53 @@ export class L2Forwarder {
       (port) =>
         port.master === bridge.name &&
         port.name !== from &&
-        port.isUp &&
         // Split horizon: each VTEP replicates to all others itself.
         !(isFromTunnel && port.type === 'vxlan') &&
-        !this.network.isBlocked(hostname, port.name) &&
         (vlan === null || !isVlanAware || isInRanges(port.vlans, vlan)),
     )
     const next = addPathWarning(path, pathWarnings.create('flooded', facts))
     const reached: L2DeliveredPath[] = []
-    let unknown: TracePath | undefined
-    for (const result of this.floodPorts(ports, vlan, copy, next))
-      if (!result) yield undefined
-      else if ('interface' in result) reached.push(result)
-      else if (result.end.verdict === 'unknown') unknown ??= result
+    const ended: EndedPath[] = []
+    for (const port of ports)
+      for (const result of this.floodPort(port, vlan, copy, next, from))
+        if (!result) yield undefined
+        else if ('interface' in result) reached.push(result)
+        else if (result.clue || result.end.verdict === 'unknown') ended.push(result)
+    const likeliest =
+      ended.find(({ clue }) => clue === 'owner') ??
+      ended.find(({ end }) => end.verdict === 'unknown') ??
+      ended[0]
     if (reached.length > 0) yield* reached
-    else if (unknown) yield unknown
+    else if (likeliest) yield likeliest
     else if (!flooded) yield markDropped(path, 'mac-nowhere', facts)
   }
 
-  private *floodPorts(
-    ports: readonly TraceInterface[],
+  private *floodPort(
+    port: TraceInterface,
     vlan: Tag,
     frame: Frame,
     path: PartialPath,
+    from?: string,
   ): L2Stream {
+    const { network } = this
     const { hostname } = getLastHop(path)
-    const blocker = this.network.findBlocker(hostname, vxlanTable)
-    for (const port of ports) {
-      if (port.type !== 'vxlan') yield* this.egressPort(port.name, vlan, frame, path)
-      else if (blocker) yield markUntraceable(path, blocker)
-      else
-        for (const vtep of this.findVni(hostname, port.name, vlan)?.floodList ?? [])
-          yield* this.encapsulate(port.name, vlan, vtep, frame, path)
+    const end = findEgressDrop(network, hostname, port, from) ?? findFloodingDrop(network, hostname, port)
+    if (port.type === 'vxlan') {
+      const blocker = network.findBlocker(hostname, vxlanTable)
+      if (end) return yield { ...path, end, clue: 'tunnel' }
+      if (blocker) return yield markUntraceable(path, blocker)
+      for (const vtep of this.tunnels.findVni(hostname, port.name, vlan)?.floodList ?? [])
+        if (parsePrefix(vtep)) yield* this.tunnel(port.name, vlan, vtep, frame, path)
+      return
     }
+    const isOwnerPort = () =>
+      network.cabling
+        .listPeersBelow({ hostname, interface: port.name })
+        .some((peer) => network.findInterface(peer)?.macAddress === frame.mac)
+    for (const result of end ? [{ ...path, end }] : this.egressPort(port.name, vlan, frame, path))
+      yield result && 'end' in result && result.end.verdict === 'dropped' && isOwnerPort()
+        ? { ...result, clue: 'owner' }
+        : result
   }
 
   /** Yields one path per node that the bond's members lead to: two for an MLAG pair. */
@@ -184,29 +235,58 @@ export class L2Forwarder {
     const { hostname } = getLastHop(path)
     const links = this.network.links(hostname)
     const members = bond.active.flatMap((name) => links.get(name) ?? [])
-    const findPeer = (name: string) => this.network.findLldpPeer({ hostname, interface: name })?.hostname
-    const peers = new Map(members.map((member) => [findPeer(member.name), member]))
-    if (peers.size === 0) yield markDropped(path, 'interface-down', { hostname, interface: bond.name })
+    const findPeer = ({ name }: TraceInterface) =>
+      this.network.cabling.listLldpPeers({ hostname, interface: name })[0]?.hostname
+    const byPeer = Map.groupBy(members, findPeer)
+    if (byPeer.size === 0) yield markDropped(path, 'interface-down', { hostname, interface: bond.name })
     const next = this.network.listBondWarnings(hostname, bond).reduce(addPathWarning, path)
-    for (const member of peers.values()) yield* this.transmitOnCable(member, vlan, frame, next)
+    for (const [peer, group] of byPeer) {
+      // Without LLDP, it is not known which member leads to which switch.
+      const port = peer === undefined && group.length > 1 ? bond : group.at(-1)!
+      const queued = port === bond ? next : this.enqueue(port.name, next)
+      if ('end' in queued) yield queued as TracePath
+      else yield* this.transmitOnCable(port, vlan, frame, queued)
+    }
   }
 
   private *transmitOnCable(port: TraceInterface, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
+    const { cabling } = this.network
     const localPort = { hostname: getLastHop(path).hostname, interface: port.name }
     const sent = updateLastHop(lowerLastHopMtu(path, port.mtu), { outPort: port.name, outVlan: vlan })
-    const lldpPeer = this.network.findLldpPeer(localPort)
-    const destinationMac = frame.flooded ? undefined : frame.mac
-    const ends = lldpPeer ? [lldpPeer] : this.network.inferPeers(localPort, destinationMac)
+    const peers = cabling.listLldpPeers(localPort)
+    if (peers.length > 1) return yield* this.transmitOnSegment(port, peers, vlan, frame, sent)
+    const ends =
+      peers.length > 0 ? peers : cabling.inferPeers(localPort, frame.isGuess ? undefined : frame.mac)
     if (ends.length === 0)
       yield markUntraceable(sent, untraceableReasons.create('no-cable', { ...localPort, mac: frame.mac }))
-    const next = lldpPeer ? sent : addPathWarning(sent, pathWarnings.create('no-lldp', localPort))
+    const next = peers.length > 0 ? sent : addPathWarning(sent, pathWarnings.create('no-lldp', localPort))
     for (const end of ends) yield* this.arrive(port, end, vlan, frame, next)
+  }
+
+  /** Several LLDP neighbors share an unmanaged switch, which may also have members that send no LLDP. */
+  private *transmitOnSegment(
+    port: TraceInterface,
+    peers: readonly PortRef[],
+    vlan: Tag,
+    frame: Frame,
+    path: PartialPath,
+  ): L2Stream {
+    const copy = { ...frame, isGuess: true, flooded: frame.flooded ?? new Set<string>() }
+    let hasArrived = false
+    for (const peer of peers)
+      for (const result of this.arrive(port, peer, vlan, copy, path)) {
+        hasArrived ||= result !== undefined && 'interface' in result
+        if (!result || 'interface' in result) yield result
+      }
+    const { hostname } = getLastHop(path)
+    if (!hasArrived)
+      yield markUntraceable(path, untraceableReasons.create('mac-unmonitored', { hostname, mac: frame.mac }))
   }
 
   /** Continues at the far end of the cable attached to `port`. */
   private *arrive(port: TraceInterface, end: PortRef, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
     const blocker = this.network.findBlocker(end.hostname, linkTable)
-    const peer = blocker ? undefined : this.network.resolvePort(end)
+    const peer = blocker ? undefined : this.network.findInterface(end)
     const remotePort = { hostname: end.hostname, interface: peer?.name ?? end.interface }
     if (blocker) yield markUntraceable(path, blocker)
     else if (!peer) yield markUntraceable(path, untraceableReasons.create('no-interface', remotePort))
@@ -222,7 +302,7 @@ export class L2Forwarder {
   }
 
   /** Receives a frame on a port and passes it to a VLAN subinterface, bond or bridge. */
-  private *receive(port: TraceInterface, tag: Tag, frame: Frame, path: PartialPath): L2Stream {
+  *receive(port: TraceInterface, tag: Tag, frame: Frame, path: PartialPath): L2Stream {
     const { hostname } = getLastHop(path)
     const links = this.network.links(hostname)
     const master = port.master === null ? undefined : links.get(port.master)
@@ -231,14 +311,9 @@ export class L2Forwarder {
     const [subinterface] = tag === null ? [] : this.network.findVlanInterfaces(hostname, port.name, tag)
     if (subinterface) yield* this.receive(subinterface, null, frame, path)
     else if (master?.type === 'bond') yield* this.receive(master, tag, frame, path)
-    else if (this.network.isBlocked(hostname, port.name)) yield markDropped(path, 'blocked', location)
-    else if (master?.type === 'bridge') {
-      const isVlanAware = this.network.isVlanAware(hostname, master.name)
-      const vlan = isVlanAware ? (tag ?? port.pvid) : tag
-      if (isVlanAware && (vlan === null || !isInRanges(port.vlans, vlan)))
-        yield markDropped(path, 'vlan-missing', { ...location, ...(vlan === null ? {} : { vlan }) })
-      else yield* this.forward(master, vlan, frame, path, port.name)
-    } else if (tag !== null) yield markDropped(path, 'vlan-missing', { ...location, vlan: tag })
+    else if (master?.type === 'bridge') yield* this.receiveOnBridge(master, port, tag, frame, path)
+    else if (master && master.type !== 'vrf') yield markNotModeled(path, port.name, master.type)
+    else if (tag !== null) yield markDropped(path, 'vlan-missing', { ...location, vlan: tag })
     else {
       const localInterface = this.network.findMacOwner(port, null, frame.mac, hostname)
       if (localInterface !== undefined) yield { ...path, interface: localInterface }
@@ -246,57 +321,45 @@ export class L2Forwarder {
     }
   }
 
-  /** Sends a frame through a VXLAN tunnel and into the bridge of the remote VTEP. */
-  private *encapsulate(name: string, vlan: Tag, vtep: string, frame: Frame, path: PartialPath): L2Stream {
+  private *receiveOnBridge(
+    bridge: TraceInterface,
+    port: TraceInterface,
+    tag: Tag,
+    frame: Frame,
+    path: PartialPath,
+  ): L2Stream {
+    const { network } = this
     const { hostname } = getLastHop(path)
-    const blocker = this.network.findBlocker(hostname, vxlanTable)
-    const mapping = blocker ? undefined : this.findVni(hostname, name, vlan)
-    if (!mapping) {
-      yield markUntraceable(
-        path,
-        blocker ?? untraceableReasons.create('no-interface', { hostname, interface: name }),
-      )
-      return
+    const location = { hostname, interface: port.name }
+    const end = findPortStateDrop(network, hostname, port.name)
+    if (end) return yield { ...path, end, ...(port.type === 'vxlan' && { clue: 'tunnel' }) }
+    const isVlanAware = network.isVlanAware(hostname, bridge.name)
+    const vlan = isVlanAware ? (tag ?? port.pvid) : tag
+    if (isVlanAware && (vlan === null || !isInRanges(port.vlans, vlan)))
+      return yield markDropped(path, 'vlan-missing', { ...location, ...(vlan === null ? {} : { vlan }) })
+    if (frame.source !== null && network.settings.get(hostname, port.name).locked === true) {
+      const blocker = network.findBridgingBlocker(frame.source, hostname)
+      if (blocker) return yield markUntraceable(path, blocker)
+      if (network.findFdbEntry(hostname, bridge, vlan, frame.source)?.egressPort !== port.name)
+        return yield markDropped(path, 'port-locked', { ...location, mac: frame.source })
     }
-    for (const outer of this.underlay(vtep, updateLastHop(path, { outTunnel: mapping.vni }))) {
-      if (outer?.end.verdict !== 'delivered') yield outer
+    yield* this.forward(bridge, vlan, frame, path, port.name)
+  }
+
+  /** Sends a frame through a VXLAN tunnel and into the bridge of the remote VTEP. */
+  private *tunnel(name: string, vlan: Tag, vtep: string, frame: Frame, path: PartialPath): L2Stream {
+    for (const result of this.tunnels.traverse(name, vlan, vtep, path)) {
+      if (!result) yield result
+      else if ('end' in result) yield frame.flooded ? { ...result, clue: 'tunnel' } : result
       else {
-        yield* this.decapsulate(mapping.vni, frame, this.applyTunnelMtu(mapping, vtep, path, outer))
+        yield* this.receive(result.port, result.tag, frame, result.path)
         if (frame.flooded) return
       }
     }
   }
+}
 
-  /** Returns the VNI to which a VXLAN interface maps a VLAN. */
-  private findVni(hostname: string, name: string, vlan: Tag): VniMapping | undefined {
-    const vnis = this.network.vnis(hostname).filter((mapping) => mapping.interface === name)
-    return vnis.find((mapping) => mapping.vlan === vlan) ?? (vnis.length === 1 ? vnis[0] : undefined)
-  }
-
-  /** Lowers the MTU by the VXLAN overhead. `before` ends at the tunnel; `outer` includes the underlay. */
-  private applyTunnelMtu(mapping: VniMapping, vtep: string, before: PartialPath, outer: TracePath) {
-    const { end: _, ...path } = outer
-    const [ingress, ...hops] = path.hops.slice(before.hops.length - 1)
-    const findMtu = (name: string) => this.network.links(ingress!.hostname).get(name)?.mtu ?? Infinity
-    const underlayMtu = Math.min(findMtu(ingress!.outPort ?? ''), getPathMtu({ hops }) ?? Infinity)
-    // Ethernet 14, IP 20 or 40, UDP 8 and VXLAN 8 bytes.
-    const mtu = Math.min(underlayMtu - (vtep.includes(':') ? 70 : 50), findMtu(mapping.interface))
-    const inner = lowerLastHopMtu(
-      updateLastHop(path, { inTunnel: mapping.vni, inRouterIf: null, inVrf: null }),
-      mtu,
-    )
-    if (mtu >= (getPathMtu(before) ?? 0)) return inner
-    return addPathWarning(inner, pathWarnings.create('tunnel-mtu', { vni: mapping.vni, mtu }))
-  }
-
-  private *decapsulate(vni: number, frame: Frame, path: PartialPath): L2Stream {
-    const { hostname } = getLastHop(path)
-    const blocker = this.network.findBlocker(hostname, linkTable, vxlanTable)
-    const mapping = blocker ? undefined : this.network.vnis(hostname).find((other) => other.vni === vni)
-    const port = mapping && this.network.links(hostname).get(mapping.interface)
-    if (blocker) yield markUntraceable(path, blocker)
-    else if (!port) yield markDropped(path, 'vni-missing', { hostname, vni })
-    else if (!port.isUp) yield markDropped(path, 'interface-down', { hostname, interface: port.name })
-    else yield* this.receive(port, mapping.vlan === port.pvid ? null : mapping.vlan, frame, path)
-  }
+function markNotModeled(path: PartialPath, name: string, kind: string): TracePath {
+  const { hostname } = getLastHop(path)
+  return markUntraceable(path, untraceableReasons.create('not-modeled', { hostname, interface: name, kind }))
 }

@@ -2,7 +2,7 @@
 
 import { type CatalogValue, defineCatalog, defineMessage } from '../../model/messages/catalog.ts'
 import { numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from '../../model/schemas.ts'
-import type { PartialPath, TracePath } from './path.ts'
+import type { PartialPath, PathStop, TracePath } from './path.ts'
 
 const node = { hostname: safeNameSchema }
 const bridge = { ...node, bridge: safeNameSchema }
@@ -11,6 +11,10 @@ const formatRouter = (f: { readonly hostname: string; readonly vrf: string }) =>
   f.vrf === 'default' ? f.hostname : `${f.hostname} in VRF ${f.vrf}`
 const getResolutionProtocol = (ip: string) => (ip.includes(':') ? 'NDP' : 'ARP')
 const port = { ...node, interface: safeNameSchema }
+const rule = { ...node, rule: safeTextSchema }
+const queue = { ...port, qdisc: safeNameSchema }
+const tunnel = { ...node, vni: numberFactSchema }
+const filters = { ...node, filters: safeTextSchema }
 
 /** Reasons why a packet is dropped. */
 export const dropReasons = defineCatalog({
@@ -46,6 +50,62 @@ export const dropReasons = defineCatalog({
   'mac-nowhere': defineMessage(
     { ...bridge, mac: safeNameSchema },
     (f) => `${f.hostname} ${f.bridge}: unknown MAC ${f.mac}; not found behind any flooded port or VTEP`,
+  ),
+  'forwarding-off': defineMessage(
+    { ...port, version: numberFactSchema },
+    (f) => `IPv${f.version} forwarding is disabled on ${f.hostname} ${f.interface}`,
+  ),
+  'rule-discards': defineMessage(rule, (f) => `${f.hostname} matched the policy rule ${f.rule}`),
+  'rp-filter': defineMessage(
+    { ...port, ip: safeNameSchema },
+    (f) => `rp_filter on ${f.hostname} ${f.interface} rejects the source ${f.ip}`,
+  ),
+  'arp-off': defineMessage(port, (f) => `ARP is disabled on ${f.hostname} ${f.interface}`),
+  'arp-ignored': defineMessage(
+    port,
+    (f) => `${f.hostname} ${f.interface} ignores ARP requests (arp_ignore=8)`,
+  ),
+  'wrong-neighbor': defineMessage(
+    { ...port, ip: safeNameSchema, mac: safeNameSchema, owner: safeNameSchema },
+    (f) =>
+      `the ${getResolutionProtocol(f.ip)} entry for ${f.ip} on ${f.hostname} ${f.interface} has ${f.mac}, which is not a MAC address of ${f.owner}`,
+  ),
+  'port-state': defineMessage(
+    { ...port, state: safeNameSchema },
+    (f) => `bridge port ${f.hostname} ${f.interface} is in the state ${f.state}`,
+  ),
+  'ports-isolated': defineMessage(
+    { ...node, ports: safeNameSchema },
+    (f) => `bridge ports ${f.ports} on ${f.hostname} are isolated`,
+  ),
+  'port-locked': defineMessage(
+    { ...port, mac: safeNameSchema },
+    (f) => `bridge port ${f.hostname} ${f.interface} is locked, and has no FDB entry for ${f.mac}`,
+  ),
+  'flooding-off': defineMessage(
+    port,
+    (f) => `bridge port ${f.hostname} ${f.interface} has flooding disabled, and cannot learn the destination`,
+  ),
+  'queue-drops': defineMessage(
+    queue,
+    (f) => `qdisc ${f.qdisc} on ${f.hostname} ${f.interface} drops all packets`,
+  ),
+  'vxlan-port': defineMessage(
+    { ...tunnel, port: numberFactSchema, peerHostname: safeNameSchema, peerPort: numberFactSchema },
+    (f) => `VNI ${f.vni} uses UDP port ${f.port} on ${f.hostname}, but ${f.peerPort} on ${f.peerHostname}`,
+  ),
+  'vtep-address-missing': defineMessage(
+    { ...tunnel, ip: safeNameSchema },
+    (f) => `${f.hostname} does not have the address ${f.ip}, the source of VNI ${f.vni}`,
+  ),
+  'gateway-unknown': defineMessage(
+    { ...port, ip: safeNameSchema, usual: safeNameSchema },
+    (f) =>
+      `gateway ${f.ip} of ${f.hostname} ${f.interface} is unresolved and belongs to no node; other hosts in the subnet use ${f.usual}`,
+  ),
+  'tunnel-ttl': defineMessage(
+    { ...tunnel, ttl: numberFactSchema, ip: safeNameSchema },
+    (f) => `VNI ${f.vni} on ${f.hostname} has TTL ${f.ttl}, which expires before VTEP ${f.ip}`,
   ),
 })
 
@@ -90,6 +150,27 @@ export const untraceableReasons = defineCatalog({
   'no-source': defineMessage(
     { ip: safeNameSchema },
     (f) => `no active agent reports ${f.ip} as a local address or a neighbor; specify the source hostname`,
+  ),
+  'rule-unknown': defineMessage(
+    rule,
+    (f) => `the route on ${f.hostname} depends on a policy rule that cannot be evaluated (${f.rule})`,
+  ),
+  'not-modeled': defineMessage(
+    { ...port, kind: safeNameSchema },
+    (f) => `${f.hostname} ${f.interface} belongs to a device of type ${f.kind}, which cannot be traced`,
+  ),
+  'mac-unmonitored': defineMessage(
+    { ...node, mac: safeNameSchema },
+    (f) =>
+      `${f.mac} was not found beyond ${f.hostname}; it may be a container, a VM or a host without an agent`,
+  ),
+  'probes-fail': defineMessage(
+    { source: safeNameSchema, target: safeNameSchema },
+    (f) => `the forwarding tables deliver the packet, but probes from ${f.source} to ${f.target} are lost`,
+  ),
+  'no-target': defineMessage(
+    router,
+    (f) => `${formatRouter(f)} has no address to trace to; specify an IP address`,
   ),
 })
 
@@ -136,12 +217,24 @@ export const pathWarnings = defineCatalog({
   ),
   'rules-not-followed': defineMessage(
     node,
-    (f) => `${f.hostname} has policy routing rules, which the trace does not evaluate`,
+    (f) =>
+      `${f.hostname} has policy rules that select on the protocol, port or TOS; this is the path of a ping`,
+  ),
+  'filter-present': defineMessage(
+    filters,
+    (f) => `${f.hostname} has a packet filter, which the trace does not evaluate: ${f.filters}`,
+  ),
+  'filter-drops': defineMessage(
+    filters,
+    (f) => `a packet filter on ${f.hostname} is dropping packets: ${f.filters}`,
+  ),
+  'queue-loss': defineMessage(
+    queue,
+    (f) => `qdisc ${f.qdisc} on ${f.hostname} ${f.interface} is dropping packets`,
   ),
   'source-without-agent': defineMessage(
     { ip: safeNameSchema, ...port },
-    (f) =>
-      `${f.ip} has no agent; the path starts at ${f.hostname}, which has a neighbor entry for it on ${f.interface}`,
+    (f) => `${f.ip} has no agent; the path starts at ${f.hostname} ${f.interface}, where it is attached`,
   ),
 })
 
@@ -153,17 +246,26 @@ export function markDelivered(path: PartialPath, name: string): TracePath {
   return { ...path, end: { verdict: 'delivered', interface: name } }
 }
 
+type DropFacts<C> = Extract<DropReason, { code: C }>['facts']
+
+export function toDrop<C extends DropReason['code']>(code: C, facts: DropFacts<C>): PathStop {
+  return { verdict: 'dropped', reason: dropReasons.toMessage({ code, facts } as DropReason) }
+}
+
+export function toUnknown(reason: UntraceableReason): PathStop {
+  return { verdict: 'unknown', reason: untraceableReasons.toMessage(reason) }
+}
+
 export function markDropped<C extends DropReason['code']>(
   path: PartialPath,
   code: C,
-  facts: Extract<DropReason, { code: C }>['facts'],
+  facts: DropFacts<C>,
 ): TracePath {
-  const reason = dropReasons.toMessage({ code, facts } as DropReason)
-  return { ...path, end: { verdict: 'dropped', reason } }
+  return { ...path, end: toDrop(code, facts) }
 }
 
 export function markUntraceable(path: PartialPath, reason: UntraceableReason): TracePath {
-  return { ...path, end: { verdict: 'unknown', reason: untraceableReasons.toMessage(reason) } }
+  return { ...path, end: toUnknown(reason) }
 }
 
 export function addPathWarning(path: PartialPath, warning: PathWarning): PartialPath {

@@ -1,4 +1,5 @@
 import type { MessageJson } from '../../model/messages/catalog.ts'
+import type { Packet } from './packet.ts'
 
 /** One node on a path, with ingress and egress details. Fields that do not apply are null. */
 export interface TraceHop {
@@ -27,12 +28,18 @@ export interface PartialPath {
   readonly warnings: readonly MessageJson[]
   /** Forwarding lookups already made on this path. Repeating one means a loop. */
   readonly visited: ReadonlySet<string>
+  /** The VTEP addresses of the tunnels on this path. */
+  readonly tunnels: readonly Packet[]
+}
+
+/** Why a packet goes no further, or cannot be followed. */
+export interface PathStop {
+  readonly verdict: 'dropped' | 'unknown'
+  readonly reason: MessageJson
 }
 
 /** A packet is delivered only if a live agent reports the destination as its own. */
-type PathEnd =
-  | { readonly verdict: 'delivered'; readonly interface: string }
-  | { readonly verdict: 'dropped' | 'unknown'; readonly reason: MessageJson }
+type PathEnd = { readonly verdict: 'delivered'; readonly interface: string } | PathStop
 
 export interface TracePath extends PartialPath {
   readonly end: PathEnd
@@ -50,7 +57,7 @@ export const EMPTY_HOP: Omit<TraceHop, 'hostname'> = {
 }
 
 export function startPath(hostname: string): PartialPath {
-  return { hops: [{ ...EMPTY_HOP, hostname }], warnings: [], visited: new Set() }
+  return { hops: [{ ...EMPTY_HOP, hostname }], warnings: [], visited: new Set(), tunnels: [] }
 }
 
 export const getLastHop = ({ hops }: PartialPath) => hops.at(-1)!

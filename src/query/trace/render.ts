@@ -1,6 +1,6 @@
 import { formatTable } from '../../text/format/table.ts'
 import { getLastHop, getPathMtu, type TraceHop, type TracePath } from './path.ts'
-import type { TraceResult } from './trace.ts'
+import type { ProbeEvidence, TraceResult } from './trace.ts'
 
 const COLUMNS: readonly (readonly [head: string, field: keyof TraceHop])[] = [
   ['Hostname', 'hostname'],
@@ -40,12 +40,23 @@ export function formatTrace(result: TraceResult, form: 'plain' | 'pretty' | 'det
     `Number of Paths with Warnings: ${warningCount}\n`,
     `Number of Paths Not Known: ${unknownCount}\n`,
     `Path MTU: ${pathMtu ?? '-'}\n`,
+    result.probe ? formatProbe(result.probe) : '',
     '\n',
     ...(form === 'detail'
       ? [formatDetailTable(result.paths)]
       : result.paths.map((path, i) => formatPath(path, i + 1, form))),
     ...(warnings.size > 0 ? ['\nWarnings:\n', ...[...warnings].map((warning) => `  ${warning}\n`)] : []),
   ].join('')
+}
+
+/** `Probe: ok (10.0.0.3 to 10.0.0.5, RTT <1 ms)` */
+function formatProbe({ state, source, target, lossPercent, rttMs }: ProbeEvidence): string {
+  const details = [
+    `${source} to ${target}`,
+    lossPercent && `${lossPercent}% loss`,
+    rttMs && `RTT <${rttMs} ms`,
+  ]
+  return `Probe: ${state} (${details.filter(Boolean).join(', ')})\n`
 }
 
 /** Formats the numbered path and, below it, why it was not delivered. */

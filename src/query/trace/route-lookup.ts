@@ -1,77 +1,143 @@
-import type { Row } from '../../tables/core/table.ts'
-import { type Nexthop, parseNexthop, parseRouteKeyPrefix } from '../../tables/l3/route.ts'
-import { containsSubnet, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import type { Row, StoredRow } from '../../tables/core/table.ts'
+import { type Nexthop, parseNexthop } from '../../tables/l3/route.ts'
+import { type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { toListItems } from '../checks/engine/row-tests.ts'
 
-/** The route that the kernel selects for an address. */
-export interface ResolvedRoute {
-  readonly prefix: string
+/** The agent reports the tables `local` and `main` as the default VRF. Rules tell them apart. */
+export const [LOCAL_TABLE, MAIN_TABLE] = ['table-local', 'default']
+
+/** What a route does with a packet. The routes of a node that do the same share one object. */
+export interface RouteAction {
   /** `local`, `unicast`, or a discard type such as `blackhole`. */
   readonly type: string
   /** The usable next hops. An entry is undefined if the agent did not report it in full. */
   readonly nextHops: readonly (Nexthop | undefined)[]
 }
 
-/**
- * Mirrors the kernel's lookup: local addresses, then the longest prefix, then the lowest metric. A VRF
- * without any match, not even an unreachable route, falls through to the default VRF, as with the kernel's
- * default rules.
- */
-export function lookUpRoute(rows: readonly Row[], vrf: string, ip: IpPrefix): ResolvedRoute | undefined {
-  const separator = ip.version === 4 ? '.' : ':'
-  const candidates = rows.flatMap((row) => {
-    const text = String(row.prefix)
-    if (row.vrf !== vrf || !text.includes(separator)) return []
-    // Source-specific routes (`::/0 from fd00::/64`) do not parse and are skipped.
-    const prefix = parsePrefix(text)
-    if (!prefix || !containsSubnet(prefix, ip)) return []
-    const nextHops = listUsableNextHops(row)
-    return nextHops ? [{ row, length: prefix.length, nextHops }] : []
-  })
-  const rank = ({ row, length }: (typeof candidates)[number]) => (row.type === 'local' ? 1000 : length)
-  const [best] = candidates.sort((a, b) => rank(b) - rank(a) || Number(a.row.metric) - Number(b.row.metric))
-  if (best && best.row.type !== 'throw')
-    return { prefix: String(best.row.prefix), type: String(best.row.type), nextHops: best.nextHops }
-  // The kernel's last rule looks up the table `default`.
-  if (vrf === 'table-default') return undefined
-  return lookUpRoute(rows, vrf === 'default' ? 'table-default' : 'default', ip)
+export interface RoutePrefix extends IpPrefix {
+  readonly id: number
+  readonly text: string
 }
 
-/**
- * Returns a predicate that selects the route keys covering any of the addresses. Results are cached, because
- * nodes share most prefixes. There may be many addresses: agents can report any number of VTEPs.
- */
-export function createRouteFilter(ips: Iterable<string>): (key: string) => boolean {
-  const wanted = [...ips].flatMap((ip) => parsePrefix(ip) ?? []).sort(compareAddresses)
-  const cache = new Map<string, boolean>()
-  return (key) => {
-    const text = parseRouteKeyPrefix(key)
-    const matches = cache.get(text) ?? coversAny(parsePrefix(text), wanted)
-    cache.set(text, matches)
-    return matches
+/** The route that the kernel selects for an address. */
+export interface ResolvedRoute {
+  readonly prefix: RoutePrefix
+  readonly action: RouteAction
+}
+
+/** Numbers the prefixes of all nodes, which mostly have the same ones. */
+export class PrefixRegistry {
+  private readonly byText = new Map<string, RoutePrefix | undefined>()
+  /** One prefix of each IP version and length, with all such prefixes by network address. */
+  private readonly byLength = new Map<string, { sample: IpPrefix; networks: Map<bigint, RoutePrefix> }>()
+  private readonly covering = new Map<string, readonly RoutePrefix[]>()
+
+  /** Returns undefined for text that is not a prefix, such as that of a source-specific route. */
+  register(text: string): RoutePrefix | undefined {
+    const known = this.byText.get(text)
+    if (known || this.byText.has(text)) return known
+    const parsed = parsePrefix(text)
+    const prefix = parsed && this.add({ ...parsed, id: this.byText.size, text })
+    this.byText.set(text, prefix)
+    return prefix
+  }
+
+  private add(prefix: RoutePrefix): RoutePrefix {
+    const key = `${prefix.version}/${prefix.length}`
+    const group = this.byLength.get(key) ?? { sample: prefix, networks: new Map<bigint, RoutePrefix>() }
+    const network = toNetworkAddress(prefix)
+    if (!group.networks.has(network)) group.networks.set(network, prefix)
+    this.byLength.set(key, group)
+    this.covering.clear()
+    return group.networks.get(network)!
+  }
+
+  /** Lists the prefixes that contain an address, longest first; none if it is not an address. */
+  listCovering(ip: string): readonly RoutePrefix[] {
+    const cached = this.covering.get(ip)
+    if (cached) return cached
+    const address = parsePrefix(ip)
+    const found = [...this.byLength.values()].flatMap(({ sample: { version, length }, networks }) =>
+      address?.version === version ? (networks.get(toNetworkAddress({ ...address, length })) ?? []) : [],
+    )
+    found.sort((a, b) => b.length - a.length)
+    this.covering.set(ip, found)
+    return found
   }
 }
 
-/** Binary-searches for the first address that is not below the prefix, and tests that one. */
-function coversAny(prefix: IpPrefix | undefined, sorted: readonly IpPrefix[]): boolean {
-  if (!prefix) return false
-  const lowest = { ...prefix, bits: toNetworkAddress(prefix) }
-  let [from, to] = [0, sorted.length]
-  while (from < to) {
-    const middle = (from + to) >> 1
-    if (compareAddresses(sorted[middle]!, lowest) < 0) from = middle + 1
-    else to = middle
+/** Maps a prefix ID to the position of its action. */
+type ActionIndex = Uint32Array | ReadonlyMap<number, number>
+
+/** A table with at least this share of all prefixes is stored as an array, at 4 bytes per prefix. */
+const MIN_ARRAY_DENSITY = 1 / 8
+
+/** The routing tables of one node, compact enough to hold those of a thousand. */
+export class RoutingTables {
+  private readonly registry: PrefixRegistry
+  /** Position 0 means no route. */
+  private readonly actions: (RouteAction | undefined)[] = [undefined]
+  private readonly tables = new Map<string, ActionIndex>()
+
+  constructor(registry: PrefixRegistry, rows: readonly StoredRow[]) {
+    this.registry = registry
+    const findAction = this.createActionPool()
+    const best = new Map<string, Map<number, Row>>()
+    for (const { row } of rows) {
+      const prefix = registry.register(String(row.prefix))
+      if (!prefix || findAction(row) === 0) continue
+      const name = row.vrf === MAIN_TABLE && row.type === 'local' ? LOCAL_TABLE : String(row.vrf)
+      const table = best.get(name) ?? best.set(name, new Map()).get(name)!
+      const rival = table.get(prefix.id)
+      if (!rival || rankRoute(row) < rankRoute(rival)) table.set(prefix.id, row)
+    }
+    for (const [name, table] of best) this.tables.set(name, buildIndex(table, findAction))
   }
-  return from < sorted.length && containsSubnet(prefix, sorted[from]!)
+
+  /** Finds the longest matching prefix in a table. A `throw` route ends the lookup without a match. */
+  lookUp(table: string, ip: string): ResolvedRoute | undefined {
+    const index = this.tables.get(table)
+    if (!index) return undefined
+    for (const prefix of this.registry.listCovering(ip)) {
+      const action =
+        this.actions[(index instanceof Uint32Array ? index[prefix.id] : index.get(prefix.id)) ?? 0]
+      if (action) return action.type === 'throw' ? undefined : { prefix, action }
+    }
+    return undefined
+  }
+
+  /** Returns a function from a row to the position of its action, or to 0 if the kernel skips the route. */
+  private createActionPool(): (row: Row) => number {
+    const byText = new Map<string, number>()
+    // Packed rows share their lists, which saves building the text for most.
+    const unicastByList = new Map<unknown, number>()
+    return ({ type, nexthops }) => {
+      let position = type === 'unicast' ? unicastByList.get(nexthops) : undefined
+      if (position !== undefined) return position
+      const texts = toListItems(nexthops)
+      const key = `${type} ${texts}`
+      position = byText.get(key)
+      if (position === undefined) {
+        const nextHops = texts.map(parseNexthop).filter((hop) => !hop?.isDead && !hop?.isForTos)
+        const isSkipped = texts.length > 0 && nextHops.length === 0
+        position = isSkipped ? 0 : this.actions.push({ type: String(type), nextHops }) - 1
+        byText.set(key, position)
+      }
+      if (type === 'unicast') unicastByList.set(nexthops, position)
+      return position
+    }
+  }
 }
 
-function compareAddresses(a: IpPrefix, b: IpPrefix): number {
-  if (a.version !== b.version) return a.version - b.version
-  return a.bits < b.bits ? -1 : a.bits > b.bits ? 1 : 0
-}
+/** Among routes for one prefix, a local address wins, and then the lowest metric. */
+const rankRoute = ({ type, metric }: Row) => (type === 'local' ? -1 : Number(metric))
 
-/** Returns undefined if the kernel skips the route: all its next hops are dead or TOS-specific. */
-function listUsableNextHops({ nexthops }: Row): ResolvedRoute['nextHops'] | undefined {
-  const nextHops = (Array.isArray(nexthops) ? (nexthops as readonly string[]) : []).map(parseNexthop)
-  const usable = nextHops.filter((nextHop) => !nextHop?.isDead && !nextHop?.isForTos)
-  return nextHops.length > 0 && usable.length === 0 ? undefined : usable
+function buildIndex(rows: ReadonlyMap<number, Row>, findAction: (row: Row) => number): ActionIndex {
+  let size = 0
+  for (const id of rows.keys()) size = Math.max(size, id + 1)
+  if (rows.size < size * MIN_ARRAY_DENSITY)
+    return new Map([...rows].map(([id, row]) => [id, findAction(row)]))
+  const index = new Uint32Array(size)
+  for (const [id, row] of rows) index[id] = findAction(row)
+  return index
 }

@@ -5,8 +5,9 @@ import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { parseNexthop, routeTable } from '../../tables/l3/route.ts'
 import { toListItems } from '../checks/engine/row-tests.ts'
 import type { CheckSnapshot } from '../checks/engine/snapshot.ts'
-import { createRouteFilter } from './route-lookup.ts'
-import { NetworkSnapshot, PER_NODE_TABLES, type SnapshotLoadState } from './snapshot.ts'
+import { PER_NODE_TABLES, type SnapshotLoadState } from './network-tables.ts'
+import { createRouteFilter } from './route-filter.ts'
+import { NetworkSnapshot } from './snapshot.ts'
 import { MAX_TRACE_CPU_MS, MAX_TRACE_WALL_MS, readThreadCpuMs } from './trace.ts'
 
 /** The data that a pass asked for but that was not loaded. */

@@ -1,10 +1,11 @@
 import { macTable } from '../../tables/l2/mac.ts'
-import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
 import { formatShortList } from '../checks/engine/row-tests.ts'
+import { findIngressPoints, type IngressPoint } from './agentless-source.ts'
+import { isLinkLocal } from './next-hop.ts'
 import { type PartialPath, startPath, type TracePath } from './path.ts'
 import {
   addPathWarning,
@@ -13,13 +14,15 @@ import {
   type UntraceableReason,
   untraceableReasons,
 } from './path-outcomes.ts'
-import type { NetworkSnapshot, PortRef, TraceInterface } from './snapshot.ts'
+import type { NetworkSnapshot } from './snapshot.ts'
 
 /** The node and VRF where a path starts. */
 export interface TraceStart {
   readonly path: PartialPath
   readonly hostname: string
   readonly vrf: string
+  /** Set if the sender has no agent, and this node is where its packets enter. */
+  readonly ingress?: IngressPoint
 }
 
 /**
@@ -68,66 +71,24 @@ export function findTraceStarts(
     return [{ path: startPath(hostname), hostname, vrf: vrf ?? 'default' }]
   }
   const ip = normalizeIp(from)
-  const toStarts = (ports: readonly PortRef[], createPath: (port: PortRef) => PartialPath) =>
-    ports.flatMap((port) => {
-      const portVrf = network.findInterface(port)?.vrf
-      if (portVrf === undefined || (vrf !== undefined && vrf !== portVrf)) return []
-      return { path: createPath(port), hostname: port.hostname, vrf: portVrf }
-    })
-  const local = toStarts(network.findPortsByIp(ip), ({ hostname }) => startPath(hostname))
-  if (local.length > 0) return local
-  const attached = network.findPortsByNeighbor(ip).filter((port) => !leadsToSwitch(network, port))
-  const firstHops = toStarts(attached, (port) =>
-    addPathWarning(startPath(port.hostname), pathWarnings.create('source-without-agent', { ip, ...port })),
-  )
-  return firstHops.length > 0 ? firstHops : toUnknownPath(untraceableReasons.create('no-source', { ip }))
-}
-
-/**
- * True if the interface is cabled to a switch. A neighbor entry there does not mark the ingress node: it may
- * be on the destination, at the far side of the network.
- */
-function leadsToSwitch(network: NetworkSnapshot, { hostname, interface: name }: PortRef): boolean {
-  if (network.findBlocker(hostname, linkTable)) return false
-  const links = network.links(hostname)
-  const parent = links.get(name)?.parent ?? name
-  const ports = [name, parent, ...(links.get(parent)?.active ?? [])]
-  return ports.some((port) => findPeerSwitchPort(network, { hostname, interface: port }) !== undefined)
-}
-
-/** Returns the bridge port, or bridged bond, at the other end of a cable. */
-function findPeerSwitchPort(network: NetworkSnapshot, local: PortRef): TraceInterface | undefined {
-  const peer = network.findLldpPeer(local)
-  if (!peer || network.findBlocker(peer.hostname, linkTable)) return undefined
-  const findMaster = (candidate: TraceInterface | undefined) =>
-    network.links(peer.hostname).get(candidate?.master ?? '')
-  const end = network.resolvePort(peer)
-  const port = findMaster(end)?.type === 'bond' ? findMaster(end) : end
-  return findMaster(port)?.type === 'bridge' ? port : undefined
-}
-
-/**
- * Selects the source address: from the egress interface, else the loopback, else anywhere in the VRF. Agents
- * do not report which address is primary, so the lowest is used.
- */
-export function selectSourceAddress(
-  network: NetworkSnapshot,
-  { hostname, vrf }: TraceStart,
-  out: string | null,
-  version: 4 | 6,
-) {
-  if (network.findBlocker(hostname, addressTable)) return undefined
-  const rows = network.rows(addressTable, hostname).filter((row) => {
-    const text = String(row.address)
-    return parsePrefix(text)?.version === version && row.vrf === vrf && !isLinkLocal(text)
+  const isInVrf = (start: TraceStart) => vrf === undefined || vrf === start.vrf
+  const local = network.findPortsByIp(ip).flatMap((port) => {
+    const { hostname } = port
+    const portVrf = network.findInterface(port)?.vrf
+    return portVrf === undefined ? [] : { path: startPath(hostname), hostname, vrf: portVrf }
   })
-  const candidates = [out, 'lo'].map((name) => rows.filter((row) => row.interface === name))
-  const preferred = candidates.find(({ length }) => length > 0) ?? rows
-  const [lowest] = preferred.map((row) => String(row.address)).sort(naturalCompare)
-  return lowest?.split('/')[0]
+  const attach = (ingress: IngressPoint): TraceStart => {
+    const { hostname, interface: name } = ingress
+    const warning = pathWarnings.create('source-without-agent', { ip, hostname, interface: name })
+    return { path: addPathWarning(startPath(hostname), warning), hostname, vrf: ingress.vrf, ingress }
+  }
+  const found = local.some(isInVrf) ? local : findIngressPoints(network, ip).map(attach)
+  // An unnumbered link repeats the loopback's address, and a virtual gateway its SVI's neighbors.
+  const starts = new Map(found.filter(isInVrf).map((start) => [`${start.hostname} ${start.vrf}`, start]))
+  return starts.size > 0
+    ? [...starts.values()]
+    : toUnknownPath(untraceableReasons.create('no-source', { ip }))
 }
-
-const isLinkLocal = (text: string) => /^fe[89ab]/i.test(text)
 
 /**
  * Returns the interfaces through which a node reaches a VLAN, each with the tag it adds: an SVI or
@@ -148,10 +109,10 @@ export function findVlanEgresses(network: NetworkSnapshot, hostname: string, vla
     : network.rows(macTable, hostname).filter((row) => row.macAddress === mac && row.vlan === null)
   const traditional = bridges.filter(({ name }) => fdbEntries.some(({ bridge }) => bridge === name))
   const facesAccessPort = (name: string) =>
-    findPeerSwitchPort(network, { hostname, interface: name })?.pvid === vlan
+    network.cabling.findPeerSwitchPort({ hostname, interface: name })?.pvid === vlan
   const access = links.filter(
-    ({ name, master, type, active }) =>
-      master === null && type !== 'bridge' && [name, ...active].some(facesAccessPort),
+    ({ name, master, parent, type }) =>
+      master === null && parent === null && type !== 'bridge' && facesAccessPort(name),
   )
   return [...traditional, ...access].map((out) => ({ out, tag: null }))
 }

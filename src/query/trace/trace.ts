@@ -1,10 +1,13 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import { L3Forwarder } from './l3-forwarding.ts'
-import { getLastHop, type PathStream, startPath, type TracePath } from './path.ts'
+import { getIpVersion, type Packet } from './packet.ts'
+import { getLastHop, type PathStream, startPath, type TracePath, updateLastHop } from './path.ts'
 import { addPathWarning, markUntraceable, pathWarnings, untraceableReasons } from './path-outcomes.ts'
+import { UNBOUND_SOURCE } from './policy-rules.ts'
 import type { NetworkSnapshot } from './snapshot.ts'
-import { findTraceStarts, findVlanEgresses, resolveTraceSource, selectSourceAddress } from './start-points.ts'
+import { listSourceAddresses } from './source-address.ts'
+import { findTraceStarts, findVlanEgresses, resolveTraceSource, type TraceStart } from './start-points.ts'
 
 /** Limits the work per trace: any host can report state that yields endless paths. */
 export const MAX_TRACE_CPU_MS = 5000
@@ -30,10 +33,24 @@ export interface TraceRequest {
   readonly hostnames?: readonly string[]
 }
 
+/** The latest result of real pings along a trace. */
+export interface ProbeEvidence {
+  readonly hostname: string
+  readonly source: string
+  readonly target: string
+  /** `ok`, `lossy` or `down`. */
+  readonly state: string
+  readonly lossPercent: number | null
+  readonly rttMs: number | null
+  /** In seconds since the epoch. */
+  readonly lastChanged: number
+}
+
 /** All paths from a source to a destination, with dropped and incomplete ones first. */
 export interface TraceResult extends TraceRequest {
   readonly paths: readonly TracePath[]
   readonly isTruncated: boolean
+  readonly probe?: ProbeEvidence
 }
 
 const MAX_PATHS = 1000
@@ -63,7 +80,17 @@ export async function traceForward(network: NetworkSnapshot, request: TraceReque
     lastYieldMs = performance.now()
   }
   const rank = ({ end }: TracePath) => VERDICT_ORDER.indexOf(end.verdict)
-  return { ...resolved, paths: warnOfUnequalLengths(paths).sort((a, b) => rank(a) - rank(b)), isTruncated }
+  const distinct = new Map(paths.map((path) => [JSON.stringify([path.hops, path.end]), path]))
+  const annotated = warnOfUnequalLengths([...distinct.values()]).map((path) => warnOfFilters(network, path))
+  return { ...resolved, paths: annotated.sort((a, b) => rank(a) - rank(b)), isTruncated }
+}
+
+function warnOfFilters(network: NetworkSnapshot, path: TracePath): TracePath {
+  const warnings = path.hops.flatMap(
+    ({ hostname, inPort, inRouterIf, outRouterIf, outPort }) =>
+      network.settings.findFilterWarning(hostname, [inPort, inRouterIf, outRouterIf, outPort]) ?? [],
+  )
+  return { ...path, ...warnings.reduce(addPathWarning, path) }
 }
 
 /** Warns on paths that are longer than another from the same node: they add latency and failure points. */
@@ -88,16 +115,31 @@ function* generatePaths(network: NetworkSnapshot, { from, to, vrf, hostnames }: 
     return
   }
   const forwarder = new L3Forwarder(network)
-  for (const { path, hostname, vrf: startVrf } of starts) {
+  for (const start of starts) {
+    const { path, hostname } = start
     if (hostnames && !hostnames.includes(hostname)) continue
-    if ('ip' in to) yield* forwarder.route(startVrf, normalizeIp(to.ip), path)
+    if ('ip' in to) yield* sendPacket(forwarder, start, toPacket(from, to.ip))
     else {
       const egresses = findVlanEgresses(network, hostname, to.vlan, to.mac)
       if (egresses.length === 0)
         yield markUntraceable(path, untraceableReasons.create('not-in-vlan', { hostname, vlan: to.vlan }))
-      for (const { out, tag } of egresses) yield* forwarder.bridge(out, tag, to.mac, path)
+      for (const { out, tag } of egresses) yield* forwarder.sender.bridge(out, tag, to.mac, path)
     }
   }
+}
+
+/** A node that is named as the source selects the source address itself. */
+function toPacket(from: string, to: string): Packet {
+  const isUsable = parsePrefix(from)?.version === getIpVersion(to)
+  return { source: isUsable ? normalizeIp(from) : UNBOUND_SOURCE, destination: normalizeIp(to) }
+}
+
+function* sendPacket(forwarder: L3Forwarder, { path, vrf, ingress }: TraceStart, packet: Packet): PathStream {
+  if (!ingress?.bridged) return yield* forwarder.route(vrf, packet, path, ingress?.interface)
+  const { port, tag, gateways } = ingress.bridged
+  const received = updateLastHop(path, { inPort: port.name, inVlan: tag })
+  for (const mac of gateways)
+    yield* forwarder.receiveAll(forwarder.sender.inject(port, tag, mac, received), packet)
 }
 
 /** Traces the reply: from the nodes that the forward trace reached, back to its source. */
@@ -122,7 +164,7 @@ export async function traceReturn(
     const isLocal = first?.outRouterIf === null && hostnames.length > 0
     const sender = isLocal
       ? to.ip
-      : start && selectSourceAddress(network, start, first?.outRouterIf ?? null, version)
+      : start && listSourceAddresses(network, start, version, first?.outRouterIf, first?.via ?? to.ip)[0]
     const ip = parsePrefix(from) ? from : sender
     if (ip === undefined) return toUnknownResult(to.ip)
     return traceForward(network, { from: to.ip, to: { ip }, ...(hostnames.length > 0 ? { hostnames } : {}) })

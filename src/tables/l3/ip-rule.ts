@@ -1,6 +1,6 @@
 import { fieldColumn, toColumns } from '../core/columns.ts'
 import { COMMON_QUERY_USAGE } from '../core/filters.ts'
-import type { Row, Table, TableQuerySpec } from '../core/table.ts'
+import type { Table, TableQuerySpec } from '../core/table.ts'
 
 /** Policy routing rules. */
 export const ipRuleTable: Table = {
@@ -9,11 +9,6 @@ export const ipRuleTable: Table = {
   types: { integer: ['version', 'priority'] },
   keys: ['version', 'priority', 'packets', 'action'],
   shows: [createQuerySpec('ip', 4), createQuerySpec('ipv6', 6)],
-}
-
-/** Returns true for the catch-all rules that the kernel installs. */
-export function isDefaultRule({ packets, action }: Row): boolean {
-  return packets === 'from all' && /^lookup (local|main|default|\[l3mdev-table\])$/.test(String(action))
 }
 
 function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {

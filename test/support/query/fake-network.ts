@@ -96,6 +96,20 @@ export class FakeNetwork {
     return this.cable(hostA, portA, hostB, portB)
   }
 
+  /** Adds an interface's row in the `forwarding` table. */
+  settings(hostname: string, name: string, fields: Row): this {
+    return this.put('forwarding', hostname, { interface: name, ...fields })
+  }
+
+  /** Adds IPv4 policy rules from priority 100 on, between the kernel's own. */
+  rules(hostname: string, ...rules: (readonly [packets: string, action: string])[]): this {
+    const add = (priority: number, packets: string, action: string) =>
+      this.put('rule', hostname, { version: 4, priority, packets, action })
+    for (const [i, rule] of rules.entries()) add(100 + i, ...rule)
+    add(0, 'from all', 'lookup local')
+    return add(32766, 'from all', 'lookup main')
+  }
+
   put(table: string, hostname: string, row: Row): this {
     this.rowsByTable[table] ??= []
     this.rowsByTable[table].push(stored(hostname, row))

@@ -27,11 +27,12 @@ const LINE_CLASSES: Readonly<Record<PathOutcome, string>> = {
 
 const FIELDS = [
   { name: 'from', label: 'Source', hint: 'server01', required: true },
-  { name: 'to', label: 'Destination', hint: 'IP or MAC', required: true },
+  { name: 'to', label: 'Destination', hint: 'Host, IP or MAC', required: true },
   { name: 'vlan', label: 'VLAN (MAC only)', hint: '', required: false },
   { name: 'vrf', label: 'VRF', hint: 'default', required: false },
 ] as const
 const MAC = /^([\da-f]{2}:){5}[\da-f]{2}$/i
+const ADDRESS = /^[\d./]+$|:/
 
 interface TraceResponse extends ApiResponse {
   readonly verdict: PathOutcome
@@ -43,7 +44,8 @@ interface TraceResponse extends ApiResponse {
 export function TracePage() {
   const { path, search, around } = useLocation()
   const { from = '', to = '', vlan = '', vrf = '' } = Object.fromEntries(search)
-  const params = { ...(MAC.test(to) ? { mac: to, vlan } : { ip: to }), from, vrf, bidir: 'true' }
+  const named = ADDRESS.test(to) ? { ip: to } : { target: to }
+  const params = { ...(MAC.test(to) ? { mac: to, vlan } : named), from, vrf, bidir: 'true' }
   const hasInput = from !== '' && to !== ''
   const { data, error, loading } = useFetch<TraceResponse>(
     hasInput ? buildUrl('/api/v1/trace', params, around ?? '') : undefined,

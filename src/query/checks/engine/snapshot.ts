@@ -129,6 +129,10 @@ export class CheckSnapshot {
     return this.data.at
   }
 
+  hasAgent(hostname: string): boolean {
+    return this.data.agents.has(hostname)
+  }
+
   /** True for the name of an agent or of a telemetry server. */
   hasHost(name: string): boolean {
     return this.data.agents.has(name) || this.servers?.servers.some(({ server }) => server === name) === true

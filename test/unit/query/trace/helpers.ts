@@ -4,7 +4,8 @@ import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
 
 async function runTrace(network: FakeNetwork, to: string, from: string, args = {}, hostname?: string) {
-  const destination = /^(..:){5}..$/.test(to) ? { mac: to, '1-4096': '10' } : { ip: to }
+  const named = /[.:]/.test(to) ? { ip: to } : { target: to }
+  const destination = /^(..:){5}..$/.test(to) ? { mac: to, '1-4096': '10' } : named
   const request = { question: 'trace', args: { ...destination, source: from, ...args } }
   return show({ ...request, ...(hostname === undefined ? {} : { hostname }) }, network.reader(), NOW)
 }

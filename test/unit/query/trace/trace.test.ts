@@ -360,7 +360,7 @@ describe('a server with a bond to two switches', () => {
       'exit 0',
     ])
     expect((await tracePaths(network, '172.16.10.1', 'server01', {}, 'leaf02')).at(0)).toBe(
-      '1  server01 -- server01:eth2 -- leaf02:br10',
+      '1  server01 -- server01:bond0 -- leaf02:br10',
     )
   })
 

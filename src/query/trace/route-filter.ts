@@ -1,0 +1,35 @@
+import { parseRouteKeyPrefix } from '../../tables/l3/route.ts'
+import { containsSubnet, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+
+/**
+ * Returns a predicate that selects the route keys covering any of the addresses. Results are cached, because
+ * nodes share most prefixes. There may be many addresses: agents can report any number of VTEPs.
+ */
+export function createRouteFilter(ips: Iterable<string>): (key: string) => boolean {
+  const wanted = [...ips].flatMap((ip) => parsePrefix(ip) ?? []).sort(compareAddresses)
+  const cache = new Map<string, boolean>()
+  return (key) => {
+    const text = parseRouteKeyPrefix(key)
+    const matches = cache.get(text) ?? coversAny(parsePrefix(text), wanted)
+    cache.set(text, matches)
+    return matches
+  }
+}
+
+/** Binary-searches for the first address that is not below the prefix, and tests that one. */
+function coversAny(prefix: IpPrefix | undefined, sorted: readonly IpPrefix[]): boolean {
+  if (!prefix) return false
+  const lowest = { ...prefix, bits: toNetworkAddress(prefix) }
+  let [from, to] = [0, sorted.length]
+  while (from < to) {
+    const middle = (from + to) >> 1
+    if (compareAddresses(sorted[middle]!, lowest) < 0) from = middle + 1
+    else to = middle
+  }
+  return from < sorted.length && containsSubnet(prefix, sorted[from]!)
+}
+
+function compareAddresses(a: IpPrefix, b: IpPrefix): number {
+  if (a.version !== b.version) return a.version - b.version
+  return a.bits < b.bits ? -1 : a.bits > b.bits ? 1 : 0
+}

@@ -1,0 +1,118 @@
+import { addressTable } from '../../tables/l3/address.ts'
+import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
+import { parsePrefix } from '../../text/net/ip.ts'
+import type { NetworkTables } from './network-tables.ts'
+import { getIpVersion, type Packet, type RoutingPoint } from './packet.ts'
+import type { PathStop } from './path.ts'
+import { toDrop, toUnknown, untraceableReasons } from './path-outcomes.ts'
+import { applyRules, type PolicyRule, parseRules, type RuleOutcome, selectsOn } from './policy-rules.ts'
+import type { ResolvedRoute, RouteAction, RoutingTables } from './route-lookup.ts'
+
+/** What a node does with a reply to a packet; undefined if it has no route. */
+export type ReverseRoute = RouteAction | 'unknown' | undefined
+
+/** The L3 decisions of one node, in the order of the kernel. Its routes must be loaded. */
+export class Router {
+  private readonly network: NetworkTables
+  private readonly hostname: string
+  private readonly tables: RoutingTables
+  private readonly mayMark: boolean
+  readonly rules: Readonly<Record<4 | 6, readonly PolicyRule[]>>
+
+  constructor(network: NetworkTables, hostname: string, tables: RoutingTables) {
+    this.network = network
+    this.hostname = hostname
+    this.tables = tables
+    this.mayMark = network.settings.mayMarkPackets(hostname)
+    const vrfs = new Map(
+      [...network.links(hostname).values()].flatMap(({ name, type, tableId }) =>
+        type === 'vrf' ? [name, String(tableId)].map((key) => [key, name] as const) : [],
+      ),
+    )
+    const rows = network.rowsIfKnown(ipRuleTable, hostname)
+    const parse = (version: 4 | 6) =>
+      parseRules(
+        rows.filter((row) => row.version === version),
+        vrfs,
+      )
+    this.rules = { 4: parse(4), 6: parse(6) }
+  }
+
+  /** Returns a local or unicast route, or the reason why the packet goes no further. */
+  selectRoute(at: RoutingPoint, packet: Packet): ResolvedRoute | PathStop {
+    const outcome = this.lookUp(at, packet)
+    const route = outcome && 'action' in outcome ? outcome : undefined
+    if (route?.action.type === 'local') return route
+    const { hostname, vrf, ingress = '' } = at
+    const version = getIpVersion(packet.destination)
+    if (!this.isForwarding(at, version))
+      return toDrop('forwarding-off', { hostname, interface: ingress, version })
+    if (route?.action.type === 'unicast') return route
+    if (route)
+      return toDrop('route-to-nowhere', { hostname, vrf, prefix: route.prefix.text, type: route.action.type })
+    if (!outcome) return toDrop('no-route', { hostname, vrf, ip: packet.destination })
+    if ('discardedBy' in outcome) return toDrop('rule-discards', this.describeRule(outcome.discardedBy))
+    const { undecidedBy } = outcome as { readonly undecidedBy: PolicyRule }
+    return toUnknown(untraceableReasons.create('rule-unknown', this.describeRule(undecidedBy)))
+  }
+
+  /** False only if the node is known not to forward what it receives there. */
+  isForwarding(at: RoutingPoint, version: 4 | 6): boolean {
+    if (at.ingress === undefined) return true
+    return this.getIngressSettings(at)[version === 4 ? 'ipv4Forwarding' : 'ipv6Forwarding'] !== false
+  }
+
+  /** True if IPv4 packets that arrive here are subject to reverse path filtering. */
+  validatesSources(at: RoutingPoint): boolean {
+    return at.ingress !== undefined && Number(this.getIngressSettings(at).rpFilter) > 0
+  }
+
+  /** True if the rules treat a packet differently depending on the interface that received it. */
+  dependsOnIngress(version: 4 | 6): boolean {
+    return selectsOn(this.rules[version], 'iif', 'oif', 'uidrange')
+  }
+
+  /** Looks up the route back to a packet's source. The routes to it must be loaded. */
+  findReverseRoute(
+    { hostname, vrf }: RoutingPoint,
+    source: string,
+    destination: string | undefined,
+  ): ReverseRoute {
+    const outcome = this.lookUp({ hostname, vrf }, { source: destination, destination: source })
+    if (outcome && 'undecidedBy' in outcome) return 'unknown'
+    return outcome && 'action' in outcome ? outcome.action : undefined
+  }
+
+  /** Applies `rp_filter` to a received IPv4 packet. */
+  acceptsReverseRoute(at: RoutingPoint, route: ReverseRoute): boolean {
+    // An anycast peer can send from a local address, which depends on `accept_local`.
+    if (route === 'unknown' || route?.type === 'local') return true
+    if (route?.type !== 'unicast') return false
+    const { hostname, vrf, ingress = '' } = at
+    const links = this.network.links(hostname)
+    const isInVrf = (name: string) => vrf !== 'default' && links.get(name)?.vrf === vrf
+    if (route.nextHops.some((hop) => !hop || hop.interface === ingress || isInVrf(hop.interface))) return true
+    // Loose mode is strict on an interface without an IPv4 address.
+    return this.getIngressSettings(at).rpFilter === 2 && (vrf !== 'default' || this.hasIpv4Address(ingress))
+  }
+
+  private lookUp(at: RoutingPoint, packet: Packet): RuleOutcome {
+    const { tables, mayMark } = this
+    return applyRules(this.rules[getIpVersion(packet.destination)], { packet, at, tables, mayMark })
+  }
+
+  /** In a VRF, the kernel applies the settings of the VRF's device. */
+  private getIngressSettings({ vrf, ingress = '' }: RoutingPoint) {
+    return this.network.settings.get(this.hostname, vrf === 'default' ? ingress : vrf)
+  }
+
+  private hasIpv4Address(name: string): boolean {
+    return this.network
+      .findRows(addressTable, this.hostname, 'interface', name)
+      .some((row) => parsePrefix(String(row.address))?.version === 4)
+  }
+
+  private describeRule({ priority, text }: PolicyRule) {
+    return { hostname: this.hostname, rule: `${priority}: ${text}` }
+  }
+}

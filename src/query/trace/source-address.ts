@@ -1,0 +1,31 @@
+import { addressTable } from '../../tables/l3/address.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
+import type { RoutingPoint } from './packet.ts'
+import type { NetworkSnapshot } from './snapshot.ts'
+
+/**
+ * Lists the addresses that a node may send from, lowest first: those of the egress interface, preferably in
+ * the next hop's subnet, else those of the loopback, else any in the VRF. Agents do not report which is
+ * primary.
+ */
+export function listSourceAddresses(
+  network: NetworkSnapshot,
+  { hostname, vrf }: Pick<RoutingPoint, 'hostname' | 'vrf'>,
+  version: 4 | 6,
+  out: string | null | undefined,
+  nextHopIp?: string | null,
+): readonly string[] {
+  const addresses = network.rowsIfKnown(addressTable, hostname).flatMap((row) => {
+    const text = String(row.address)
+    const prefix = parsePrefix(text)
+    const isUsable = prefix?.version === version && row.vrf === vrf && !/^fe[89ab]/i.test(text)
+    return isUsable ? { ip: text.split('/')[0]!, prefix, name: row.interface } : []
+  })
+  const nextHop = parsePrefix(nextHopIp ?? '')
+  const onEgress = addresses.filter(({ name }) => name === out)
+  const inSubnet = onEgress.filter(({ prefix }) => nextHop && containsSubnet(prefix, nextHop))
+  const onLoopback = addresses.filter(({ name }) => name === 'lo')
+  const preferred = [inSubnet, onEgress, onLoopback].find(({ length }) => length > 0) ?? addresses
+  return [...new Set(preferred.map(({ ip }) => ip))].sort(naturalCompare)
+}
