@@ -36,6 +36,7 @@ export const checkSpecs = {
     summary: 'Check the telemetry servers: replication, disks, certificates, backups and clocks',
     queryClass: 'compared',
   },
+  reachability: check('reachability', 'Check that loopbacks, VTEPs, gateways and hosts reach each other'),
   all: check('all', 'Run all checks and print one line per check'),
 } as const satisfies Readonly<Record<string, QuerySpec>>
 

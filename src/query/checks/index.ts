@@ -12,6 +12,7 @@ import { mtuCheck } from './builtin/mtu.ts'
 import { ntpCheck } from './builtin/ntp.ts'
 import { osVersionCheck } from './builtin/os-version.ts'
 import { ospfCheck } from './builtin/ospf.ts'
+import { reachabilityCheck } from './builtin/reachability.ts'
 import { sensorsCheck } from './builtin/sensors.ts'
 import { cablingTopologyCheck } from './builtin/topology.ts'
 import { vlanCheck } from './builtin/vlan.ts'
@@ -40,4 +41,5 @@ export const ALL_CHECKS: readonly CheckDefinition[] = [
   allCustomChecks,
   monitoringCoverageCheck,
   clusterCheck,
+  reachabilityCheck,
 ]

@@ -69,7 +69,7 @@ export function evaluateCheck(
   const tests = check.tests.map((test, number): TestResult => {
     const counts = { judged: 0, failed: 0, unknown: 0 }
     if (!isSelected(number)) return { number, name: test.name, verdict: 'skipped', ...counts }
-    const evaluateHost = test.createEvaluator(snapshot)
+    const evaluateHost = test.createEvaluator(snapshot, hostnames)
     for (const hostname of hostnames) {
       const reason = snapshot.hasHost(hostname) ? snapshot.explainUnknown(test.needs, hostname) : NO_AGENT
       if (reason !== undefined) skippedHosts.add(hostname)

@@ -66,7 +66,13 @@ export async function runChecks(
   }
   const missing = new MissingRowTracker()
   const selection = { onMissing: missing.record, ...(vrf !== undefined && { matches: matchesVrf }) }
-  const tableData = await CheckSnapshot.load(tables, store, agents, health, at, selection)
+  let tableData = await CheckSnapshot.load(tables, store, agents, health, at, selection)
+  for (const { selectRows } of tests)
+    if (selectRows)
+      tableData = await selectRows(tableData, async (into, table, hosts, isWanted) =>
+        // Another test may need the whole table.
+        tables.includes(table) ? into : into.loadMore([table], hosts, store, { ...selection, isWanted }),
+      )
   if (vrf !== undefined && vrfs.size > 0 && ![...vrfs].some(inVrf))
     extraWarnings.push(buildUnknownValueWarning('VRF', vrf, vrfs))
   const loaded = new Map<TestDataLoader<unknown>, unknown>()

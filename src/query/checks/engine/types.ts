@@ -40,6 +40,17 @@ export type TestDataLoader<T> = (
   tests: CheckTest[],
 ) => Promise<T>
 
+/** Adds a part of the large tables to a snapshot that has the small ones. */
+export type PartialTableLoader = (
+  snapshot: CheckSnapshot,
+  loadRows: (
+    into: CheckSnapshot,
+    table: Table,
+    hostnames: readonly string[],
+    isWanted: (key: string) => boolean,
+  ) => Promise<CheckSnapshot>,
+) => Promise<CheckSnapshot>
+
 export interface CheckTest {
   /** For example `Session Establishment`. It is a key in the `numbered` JSON output. */
   readonly name: string
@@ -52,11 +63,16 @@ export interface CheckTest {
   /** The SQL of a custom check. */
   readonly query?: string
   readonly load?: TestDataLoader<unknown>
+  readonly selectRows?: PartialTableLoader
   /**
    * Does the work shared by all nodes and returns the per-node evaluator. That is called only for nodes with
    * all tables in `needs`.
+   * @param hostnames the selected nodes; defaults to all
    */
-  createEvaluator(snapshot: CheckSnapshot): (hostname: string) => HostTestOutcome
+  createEvaluator(
+    snapshot: CheckSnapshot,
+    hostnames?: readonly string[],
+  ): (hostname: string) => HostTestOutcome
 }
 
 /** Items are what the tests evaluate: sessions, links or ports. */

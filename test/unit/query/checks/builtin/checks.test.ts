@@ -460,10 +460,10 @@ it('netq check all prints a line per check and exits with the worst verdict', as
   const reader = new FakeReader([agent('leaf01')], { bgp: [session('leaf01', 'swp51', 'failed')] })
   const { lines, exit } = await check(reader, 'all')
   expect(exit).toBe(1)
-  expect(lines[0]).toBe('Check       Verdict         Judged    Failed    Unknown')
-  expect(lines).toContain('agents      passed          1         0         0')
-  expect(lines).toContain('bgp         failed          1         1         0')
-  expect(lines).toContain('mtu         not applicable  0         0         0')
+  expect(lines[0]).toBe('Check         Verdict         Judged    Failed    Unknown')
+  expect(lines).toContain('agents        passed          1         0         0')
+  expect(lines).toContain('bgp           failed          1         1         0')
+  expect(lines).toContain('mtu           not applicable  0         0         0')
 })
 
 it('an unknown host causes a warning, not a failure', async () => {

@@ -1,0 +1,140 @@
+import type { StoredRow } from '../../tables/core/table.ts'
+import { vxlanTable } from '../../tables/l2/vxlan.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
+import { ospfTable } from '../../tables/routing/ospf.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { formatIp, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import type { CheckSnapshot } from '../checks/engine/snapshot.ts'
+import { isLinkLocal } from '../trace/next-hop.ts'
+import type { NetworkSnapshot } from '../trace/snapshot.ts'
+
+/** An address of a node, as the source or the destination of packets. */
+export interface Endpoint {
+  readonly hostname: string
+  readonly vrf: string
+  readonly ip: string
+}
+
+/** A loopback or VTEP address. */
+export interface RouterEndpoint extends Endpoint {
+  /** True for the one loopback per IP version that stands for the router. */
+  readonly isPrimary: boolean
+  /** The VNIs for which it is the VTEP address. */
+  readonly vnis: readonly number[]
+}
+
+export interface HostEndpoint extends Endpoint {
+  readonly interface: string
+  readonly subnet: IpPrefix
+  readonly subnetText: string
+}
+
+export interface Endpoints {
+  readonly routers: readonly RouterEndpoint[]
+  readonly hosts: readonly HostEndpoint[]
+}
+
+/** A further loopback address is judged once its routes have had time to spread. */
+const SETTLING_TIME_MS = 10_000
+/** Bounds the work for a node with very many addresses. */
+const MAX_ADDRESSES_PER_NODE = 64
+
+interface NodeAddress extends Endpoint {
+  readonly interface: string
+  readonly prefix: IpPrefix
+  readonly since: number
+}
+
+/** Finds the endpoints of the nodes with current data. */
+export function findEndpoints(snapshot: CheckSnapshot, network: NetworkSnapshot): Endpoints {
+  const hostnames = snapshot.hostnames.toSorted(naturalCompare)
+  const addresses = hostnames.map((hostname) =>
+    (snapshot.rows(addressTable, hostname) ?? []).flatMap(toAddress),
+  )
+  const isAnycast = ({ ip, hostname }: Endpoint) =>
+    network.findPortsByIp(ip).some((port) => port.hostname !== hostname)
+  const routers: RouterEndpoint[] = []
+  const hosts: HostEndpoint[] = []
+  for (const [i, hostname] of hostnames.entries()) {
+    const own = listRouterEndpoints(snapshot, network, hostname, addresses[i]!, isAnycast)
+    routers.push(...own.slice(0, MAX_ADDRESSES_PER_NODE))
+    if (!isHost(snapshot, hostname)) continue
+    const unique = addresses[i]!.filter((address) => !isAnycast(address))
+    hosts.push(...listHostEndpoints(unique).slice(0, MAX_ADDRESSES_PER_NODE))
+  }
+  return { routers, hosts }
+}
+
+function toAddress({ hostname, row, agentTime: since }: StoredRow): NodeAddress | [] {
+  const text = String(row.address)
+  const prefix = parsePrefix(text)
+  if (!prefix || isLinkLocal(text)) return []
+  return {
+    hostname,
+    vrf: String(row.vrf),
+    ip: text.split('/')[0]!,
+    interface: String(row.interface),
+    prefix,
+    since,
+  }
+}
+
+/** A host runs no routing protocol and terminates no tunnel. */
+const isHost = (snapshot: CheckSnapshot, hostname: string) =>
+  [bgpTable, ospfTable, vxlanTable].every((table) => snapshot.rows(table, hostname)?.length === 0)
+
+function listRouterEndpoints(
+  snapshot: CheckSnapshot,
+  network: NetworkSnapshot,
+  hostname: string,
+  addresses: readonly NodeAddress[],
+  isAnycast: (endpoint: Endpoint) => boolean,
+): RouterEndpoint[] {
+  const vnis = snapshot.rows(vxlanTable, hostname) ? network.vnis(hostname) : []
+  const vteps = [...Map.groupBy(vnis, ({ vtepIp }) => vtepIp ?? '')].filter(([ip]) => parsePrefix(ip))
+  const routerIds = [bgpDetailsTable, ospfTable].flatMap((table) =>
+    (snapshot.rows(table, hostname) ?? []).map(({ row }) => row.routerId),
+  )
+  const loopbacks = addresses
+    .filter((address) => address.interface === 'lo' && address.vrf === 'default')
+    .sort((a, b) => Number(routerIds.includes(b.ip)) - Number(routerIds.includes(a.ip)) || compareByAge(a, b))
+  const primaries = [4, 6].map((version) =>
+    loopbacks.find((address) => address.prefix.version === version && !isAnycast(address)),
+  )
+  const isPrimary = (ip: string) => primaries.some((address) => address?.ip === ip)
+  const tunnelEnds = vteps.map(([ip, mappings]) => {
+    const { underlay } = network.settings.get(hostname, mappings[0]!.interface)
+    const vrf = snapshot.findLink(hostname, underlay)?.vrf
+    const vniNumbers = mappings.map(({ vni }) => vni)
+    return {
+      hostname,
+      vrf: typeof vrf === 'string' ? vrf : 'default',
+      ip,
+      isPrimary: isPrimary(ip),
+      vnis: vniNumbers,
+    }
+  })
+  const others = loopbacks
+    .filter(({ ip }) => !vteps.some(([vtep]) => vtep === ip))
+    .filter(({ ip, since }) => isPrimary(ip) || snapshot.at - since >= SETTLING_TIME_MS)
+  return [
+    ...tunnelEnds,
+    ...others.map(({ ip, vrf }) => ({ hostname, vrf, ip, isPrimary: isPrimary(ip), vnis: [] })),
+  ]
+}
+
+/** Returns the oldest address of each interface and subnet. Further ones take the same paths. */
+function listHostEndpoints(addresses: readonly NodeAddress[]): HostEndpoint[] {
+  const endpoints = addresses
+    .filter((address) => address.interface !== 'lo')
+    .sort(compareByAge)
+    .map(({ prefix, since: _, ...address }) => {
+      const subnet = { ...prefix, bits: toNetworkAddress(prefix) }
+      return { ...address, subnet, subnetText: `${formatIp(subnet)}/${subnet.length}` }
+    })
+  const groups = Map.groupBy(endpoints, (endpoint) => `${endpoint.interface} ${endpoint.subnetText}`)
+  return [...groups.values()].map(([oldest]) => oldest!)
+}
+
+const compareByAge = (a: NodeAddress, b: NodeAddress) => a.since - b.since || naturalCompare(a.ip, b.ip)

@@ -1,0 +1,41 @@
+import { addressTable } from '../../tables/l3/address.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import type { CheckTest } from '../checks/engine/types.ts'
+import { toUnknown, untraceableReasons } from '../trace/path-outcomes.ts'
+import { readThreadCpuMs } from '../trace/trace.ts'
+import { CulpritTally } from './culprits.ts'
+import { type Endpoint, findEndpoints } from './endpoints.ts'
+import { judgeGateways } from './gateways.ts'
+import { judgeHostPairs } from './host-pairs.ts'
+import { selectReachabilityRows, viewLoadedNetwork } from './load-rows.ts'
+import { judgeRouterPairs } from './router-pairs.ts'
+import { TunnelUnderlay } from './tunnel-underlay.ts'
+
+/** 1,000 routers need about a tenth of this. The destinations that remain are reported as unknown. */
+const MAX_CPU_MS = 15_000
+
+/** Computes, both ways, whether loopbacks, VTEPs, gateways and hosts reach each other. */
+export const forwardingTest: CheckTest = {
+  name: 'Forwarding Paths',
+  needs: [linkTable, addressTable],
+  selectRows: selectReachabilityRows,
+  createEvaluator(snapshot, hostnames = snapshot.hostnames) {
+    const deadlineMs = readThreadCpuMs() + MAX_CPU_MS
+    const network = viewLoadedNetwork(snapshot)
+    const { routers, hosts } = findEndpoints(snapshot, network)
+    const vteps = routers.filter(({ vnis }) => vnis.length > 0)
+    const { hops } = new TunnelUnderlay(network, vteps)
+    const tally = new CulpritTally((hostname) => snapshot.hasAgent(hostname), vteps)
+    const hasTimeFor = (destination: Endpoint) => {
+      if (readThreadCpuMs() < deadlineMs) return true
+      const { hostname } = destination
+      const stop = toUnknown(untraceableReasons.create('not-read', { hostname }))
+      tally.addPair({ hostname, stop }, destination, destination)
+      return false
+    }
+    const context = { snapshot, network, hops, tally, hasTimeFor }
+    for (const version of [4, 6] as const) judgeRouterPairs(context, routers, version)
+    judgeHostPairs(context, judgeGateways(context, hosts))
+    return tally.createEvaluator(new Set(hostnames))
+  },
+}

@@ -1,0 +1,96 @@
+import type { StoredRow, Table } from '../../tables/core/table.ts'
+import { macTable } from '../../tables/l2/mac.ts'
+import { neighborTable } from '../../tables/l3/neighbor.ts'
+import { parseNexthop, routeTable } from '../../tables/l3/route.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { toListItems } from '../checks/engine/row-tests.ts'
+import type { CheckSnapshot } from '../checks/engine/snapshot.ts'
+import type { PartialTableLoader } from '../checks/engine/types.ts'
+import type { PortRef } from '../trace/network-tables.ts'
+import { createRouteFilter } from '../trace/route-filter.ts'
+import { NetworkSnapshot } from '../trace/snapshot.ts'
+import { findEndpoints } from './endpoints.ts'
+
+/** Returns a view of a snapshot to which `selectReachabilityRows` has added all the rows that are needed. */
+export function viewLoadedNetwork(snapshot: CheckSnapshot): NetworkSnapshot {
+  const indexes = new Map<string, ReadonlyMap<unknown, readonly StoredRow[]>>()
+  const searchRows = (table: Table, field: string, value: string) => {
+    const key = `${table.name} ${field}`
+    const index = indexes.get(key) ?? Map.groupBy(snapshot.allRows(table), ({ row }) => row[field])
+    indexes.set(key, index)
+    return index.get(value) ?? []
+  }
+  const isLoaded = () => true
+  return new NetworkSnapshot(snapshot, {
+    ...{ hasNode: isLoaded, hasRoutes: isLoaded, hasFdbEntries: isLoaded, hasTables: isLoaded },
+    searchRows,
+  })
+}
+
+/**
+ * Loads the routes that cover an endpoint, the neighbors that they lead to, and the FDB entries of those that
+ * may be behind a bridge. That is a small part of the tables of a large fabric.
+ */
+export const selectReachabilityRows: PartialTableLoader = async (small, loadRows) => {
+  const network = viewLoadedNetwork(small)
+  const { routers, hosts } = findEndpoints(small, network)
+  const ips = [...routers, ...hosts].map(({ ip }) => ip)
+  if (ips.length === 0) return small
+  const routed = await loadRows(small, routeTable, small.hostnames, createRouteFilter(ips))
+  const onLink = new Set(
+    ips.filter((ip) => network.findPortsByIp(ip).some((port) => port.interface !== 'lo')),
+  )
+  const nextHops = listNextHopKeys(routed)
+  const isNextHop = (key: string) => nextHops.has(key) || onLink.has(key.slice(0, key.indexOf(' ')))
+  const resolved = await loadRows(routed, neighborTable, small.hostnames, isNextHop)
+  const gateways = [...nextHops].map((key) => key.slice(0, key.indexOf(' ')))
+  const macs = listBridgedMacs(resolved, network, [...onLink, ...gateways])
+  const bridges = small.hostnames.filter(
+    (name) => small.findRows(linkTable, name, 'type', 'bridge').length > 0,
+  )
+  if (macs.size === 0) return resolved
+  return loadRows(resolved, macTable, bridges, (key) => macs.has(key.slice(0, key.indexOf(' '))))
+}
+
+/** Returns the `neighbor` keys of the routes' next hops. */
+function listNextHopKeys(snapshot: CheckSnapshot): ReadonlySet<string> {
+  const keys = new Set<string>()
+  for (const hostname of snapshot.hostnames) {
+    const seen = new Set<unknown>()
+    for (const { row } of snapshot.rows(routeTable, hostname) ?? []) {
+      if (seen.has(row.nexthops)) continue
+      let hasGateways = true
+      for (const hop of toListItems(row.nexthops).map(parseNexthop)) {
+        hasGateways &&= hop?.gateway !== undefined
+        if (hop) keys.add(`${hop.gateway ?? String(row.prefix).split('/')[0]} ${hop.interface}`)
+      }
+      if (hasGateways) seen.add(row.nexthops)
+    }
+  }
+  return keys
+}
+
+/** Lists the MAC addresses of the neighbors and owners of these addresses, except on routed links. */
+function listBridgedMacs(
+  snapshot: CheckSnapshot,
+  network: NetworkSnapshot,
+  ips: readonly string[],
+): Set<string> {
+  const isRoutedPort = (port: PortRef) => {
+    const device = network.findInterface(port)
+    return device?.master === null && device.parent === null && device.type !== 'bridge'
+  }
+  const isRoutedLink = (port: PortRef) => {
+    const peers = network.cabling.listLldpPeers(port)
+    return peers.length > 0 && [port, ...peers].every(isRoutedPort)
+  }
+  const macs = new Set<string>()
+  for (const hostname of snapshot.hostnames)
+    for (const { row } of snapshot.rows(neighborTable, hostname) ?? [])
+      if (!isRoutedLink({ hostname, interface: String(row.interface) })) macs.add(String(row.macAddress))
+  for (const port of ips.flatMap((ip) => network.findPortsByIp(ip))) {
+    const mac = network.findInterface(port)?.macAddress
+    if (mac && !isRoutedLink(port)) macs.add(mac)
+  }
+  return macs
+}
