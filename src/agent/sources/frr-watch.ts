@@ -1,7 +1,6 @@
 import { connect } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { FrrStateWatch } from '../../tables/core/source-definitions.ts'
-import type { DaemonChangeWatch } from './change-watch.ts'
 import { FRR_RUN_DIR, findVtySockets, sendCommand } from './frr-vty.ts'
 
 /** With the debounce and the poll that follow, a change is reported within a second. */
@@ -13,7 +12,7 @@ const MAX_RECONNECTS = 40
  * Detects changes in a daemon that does not announce them, by repeating a cheap command on a connection that
  * stays open. A hung daemon only stalls its watch; the polls report it.
  */
-export class FrrDaemonWatch implements DaemonChangeWatch {
+export class FrrDaemonWatch {
   private readonly spec: FrrStateWatch
   private readonly onChange: () => void
   private readonly runDir: string

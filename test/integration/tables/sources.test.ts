@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { ExecSource } from '../../../src/tables/core/source-definitions.ts'
 import { findTable } from '../../../src/tables/index.ts'
+import { nftablesSource } from '../../../src/tables/linux/filter/netfilter.ts'
 import { captured, caseFixture, getLinuxTable, handwritten } from '../../support/tables/fixtures.ts'
 
 /** Standard Debian tools that the scripts need. A directory of fake programs contains nothing else. */
@@ -172,5 +173,23 @@ describe('the switch license', () => {
     expect(collectRows('license', withSwitchdStatus(0), etc({}))).toEqual([
       { name: 'Cumulus Linux', state: null },
     ])
+  })
+})
+
+describe('nftables', () => {
+  const run = (programs: Record<string, string>) =>
+    spawnSync('/bin/sh', nftablesSource.argv.slice(1), {
+      env: { PATH: createProgramDir(programs) },
+      encoding: 'utf8',
+    })
+
+  it.each([
+    ['no program', {}, 0, ''],
+    ['a kernel without it', { nft: 'echo "Protocol not supported" >&2; exit 1' }, 0, ''],
+    ['a refusal', { nft: 'echo "Operation not permitted" >&2; exit 1' }, 1, ''],
+    ['an nft without -t', { nft: '[ $1 = list ] && echo rules' }, 0, 'rules\n'],
+    ['only iptables-nft', { 'iptables-nft-save': 'echo rules' }, 0, '# iptables-nft-save\nrules\n'],
+  ])('is read with fakes of %s', (_, programs, status, stdout) => {
+    expect(run(programs)).toMatchObject({ status, stdout })
   })
 })

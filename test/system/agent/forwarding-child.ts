@@ -1,4 +1,4 @@
-/** Collects the tables that decide forwarding until it is killed. Prints a JSON line {table, rows} per poll. */
+/** Collects the tables that decide forwarding until it is killed. Prints {table, rows} per poll. */
 
 import { TableCollector } from '../../../src/agent/collect/collector.ts'
 import { createRowSink, recordingLog } from '../../support/agent/helpers.ts'

@@ -6,12 +6,12 @@ const LEGACY_INTERVAL_MS = 8000
 
 /**
  * Prints the nftables ruleset, which includes the rules of iptables-nft. `-t` omits the elements of named
- * sets, which can number millions. A kernel without nftables has no rules.
+ * sets, which can number millions; old versions lack it. A kernel without nftables has no rules.
  */
 export const nftablesSource = defineScriptSource(
   'nftables',
   `if command -v nft >/dev/null; then
-  { error=$(nft -t list ruleset 2>&1 >&3); } 3>&1 && exit
+  { error=$(nft -t list ruleset 2>/dev/null >&3 || nft list ruleset 2>&1 >&3); } 3>&1 && exit
   case $error in *'not supported'*) exit 0 ;; esac
   echo "$error" >&2
   exit 1

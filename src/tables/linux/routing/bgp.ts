@@ -172,8 +172,8 @@ function getPrefixCount(peer: JsonObject): number | undefined {
 }
 
 /**
- * Polled only once a minute, and after changes. With 300 sessions, this takes bgpd 32 ms and the summary 8 ms (measured on FRR
- * 8.4.4 with three address families each).
+ * Polled only once a minute, and after changes. With 300 sessions, this takes bgpd 32 ms and the summary 8 ms
+ * (measured on FRR 8.4.4 with three address families each).
  */
 const neighborsSource = defineVtySource('bgpd', 'show bgp vrf all neighbors json', {
   ...schedule,

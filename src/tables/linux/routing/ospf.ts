@@ -2,6 +2,7 @@ import { containsSubnet, parsePrefix } from '../../../text/net/ip.ts'
 import {
   defineVtySource,
   type JsonObject,
+  POLL_AFTER_CONFIG_CHANGE,
   POLL_AFTER_LINK_CHANGE,
   type TableSource,
 } from '../../core/source-definitions.ts'
@@ -19,16 +20,14 @@ import {
 } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
+const schedule = { ...POLL_AFTER_LINK_CHANGE, ...POLL_AFTER_CONFIG_CHANGE }
+
 /** The OSPFv3 commands require FRR 8.2 or later. */
 const ospfSources = {
-  interfaces: defineVtySource('ospfd', 'show ip ospf vrf all interface json', POLL_AFTER_LINK_CHANGE),
-  neighbors: defineVtySource('ospfd', 'show ip ospf vrf all neighbor detail json', POLL_AFTER_LINK_CHANGE),
-  interfaces6: defineVtySource('ospf6d', 'show ipv6 ospf6 vrf all interface json', POLL_AFTER_LINK_CHANGE),
-  neighbors6: defineVtySource(
-    'ospf6d',
-    'show ipv6 ospf6 vrf all neighbor detail json',
-    POLL_AFTER_LINK_CHANGE,
-  ),
+  interfaces: defineVtySource('ospfd', 'show ip ospf vrf all interface json', schedule),
+  neighbors: defineVtySource('ospfd', 'show ip ospf vrf all neighbor detail json', schedule),
+  interfaces6: defineVtySource('ospf6d', 'show ipv6 ospf6 vrf all interface json', schedule),
+  neighbors6: defineVtySource('ospf6d', 'show ipv6 ospf6 vrf all neighbor detail json', schedule),
 }
 
 interface OspfNeighbor {
