@@ -1,5 +1,5 @@
 import type { NodeConfiguration } from './scenario.ts'
-import type { Neighbor, Node } from './topology.ts'
+import { FABRIC_MTU, type Neighbor, type Node } from './topology.ts'
 
 /** A node with its configuration and its surroundings. */
 export interface ConfiguredNode {
@@ -107,7 +107,7 @@ export const fabricFaults: readonly FabricFault[] = [
     example: 'leaf01 swp51',
     targets: fabricPorts,
     begin: (port) => `ip link set ${port} mtu 1400`,
-    heal: (port) => `ip link set ${port} mtu 1500`,
+    heal: (port) => `ip link set ${port} mtu ${FABRIC_MTU}`,
   },
   {
     name: 'vlan',

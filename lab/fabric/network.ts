@@ -8,7 +8,7 @@ import { buildTimeClientScript, buildTimeServerCommand, unpackChrony } from './c
 import type { ConfiguredNode } from './faults.ts'
 import { LabNode } from './node.ts'
 import type { NodeConfiguration, Scenario } from './scenario.ts'
-import { type FabricSizes, listNeighbors, type Topology } from './topology.ts'
+import { FABRIC_MTU, type FabricSizes, listNeighbors, type Topology } from './topology.ts'
 
 /** The network over which the agents reach the telemetry servers. */
 export interface ManagementNetwork {
@@ -116,9 +116,12 @@ export class FabricNetwork {
     this.chrony = management && unpackChrony()
     for (const { name } of nodes) this.prepare(name)
     await Promise.all(nodes.map((node) => node.create()))
-    const end = ({ node, port }: { node: string; port: string }) =>
-      `${port} netns ${this.getNode(node).namespace}`
-    const cables = topology.cables.map(([a, b]) => `link add ${end(a)} type veth peer name ${end(b)}\n`)
+    const servers = new Set(topology.nodes.filter(({ role }) => role === 'server').map(({ name }) => name))
+    const cables = topology.cables.map((ends) => {
+      const mtu = ends.some(({ node }) => servers.has(node)) ? '' : ` mtu ${FABRIC_MTU}`
+      const [a, b] = ends.map(({ node, port }) => `${port}${mtu} netns ${this.getNode(node).namespace}`)
+      return `link add ${a} type veth peer name ${b}\n`
+    })
     execFileSync('ip', ['-batch', '-'], { input: cables.join('') })
     management?.network.join(nodes)
     if (management && this.chrony) {

@@ -27,6 +27,9 @@ export interface FabricSizes {
 
 export const DEFAULT_SIZES: FabricSizes = { spines: 2, leaves: 4, servers: 4, exits: 1 }
 
+/** The MTU of links between switches. It leaves room for the VXLAN header on the servers' 1500 bytes. */
+export const FABRIC_MTU = 9216
+
 const FIRST_UPLINK_PORT = 51
 const PEERLINK_PORT = 49
 

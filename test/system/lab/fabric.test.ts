@@ -25,7 +25,7 @@ const faultNamed = (name: string) => fabricFaults.find((fault) => fault.name ===
 const CHECKS = [
   ['bgp-shutdown', 'exit01', '10.1.1.3', 'bgp', /^exit01 .* administratively down/m],
   ['bgp-asn', 'exit01', '10.1.1.5', 'bgp', /^exit01 .* 10\.1\.1\.5 .* not established/m],
-  ['mtu', 'leaf02', 'swp51', 'mtu', /^leaf02 +swp51 +spine01 +swp2 +MTU Mismatch \(1400, 1500\)/m],
+  ['mtu', 'leaf02', 'swp51', 'mtu', /^leaf02 +swp51 +spine01 +swp2 +MTU Mismatch \(1400, 9216\)/m],
   [
     'address',
     'server02',

@@ -13,7 +13,7 @@ const SIZES = { spines: 1, leaves: 2, servers: 0, exits: 0 }
 const FOUND = [
   ['ospf-hello', 'leaf01', 'swp51', /^leaf01 +swp51 +spine01 +swp1 +Hello interval mismatch \(5, 10\)/m],
   ['ospf-type', 'leaf02', 'swp51', /^leaf02 +swp51 +spine01 +swp2 +Network type mismatch \(/m],
-  ['mtu', 'leaf02', 'swp49', /^leaf01 +swp49 +leaf02 +swp49 +MTU mismatch \(1500, 1400\)/m],
+  ['mtu', 'leaf02', 'swp49', /^leaf01 +swp49 +leaf02 +swp49 +MTU mismatch \(9216, 1400\)/m],
   [
     'ospf-area',
     'leaf01',
