@@ -17,19 +17,20 @@ const buildFilter = (args: QueryArguments) => {
  * EVPN L2 and L3 VNIs. `daemon` names the zebra instance. `inKernel` is true if the kernel has an interface
  * for the VNI. `vtepIp` is the local VTEP, and `remoteVteps` are the other VTEPs of an L2 VNI. `duplicates`
  * lists the MAC and IP addresses flagged by duplicate address detection. `state` is zebra's state of an L3
- * VNI, `up` or `down`.
+ * VNI, `up` or `down`. `missingRouterMacs` lists the remote VTEPs that its routes use although the kernel has
+ * no router MAC for them.
  */
 export const evpnTable: Table = {
   name: 'evpn',
   fields: [
     ...[...keys, 'type', 'vrf', 'interface', 'svi', 'vtepIp', 'inKernel', 'rd', 'exportRt', 'importRt'],
     ...['remoteVteps', 'multicastGroup', 'routerMac', 'advertiseAll', 'advertiseGateway', 'duplicates'],
-    'state',
+    ...['state', 'missingRouterMacs'],
   ],
   types: {
     integer: ['vni'],
     boolean: ['inKernel', 'advertiseAll', 'advertiseGateway'],
-    list: ['exportRt', 'importRt', 'remoteVteps', 'duplicates'],
+    list: ['exportRt', 'importRt', 'remoteVteps', 'duplicates', 'missingRouterMacs'],
   },
   keys,
   shows: [

@@ -19,6 +19,7 @@ import {
   isJsonObject,
 } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
+import { parseUnresolvedNexthops, unresolvedNexthopSource } from './router-macs.ts'
 
 /** zebra installs a flood list entry for each remote VTEP. */
 const schedule = { ...POLL_AFTER_LINK_CHANGE, ...POLL_AFTER_CONFIG_CHANGE, triggers: ['flood', 'address'] }
@@ -33,8 +34,9 @@ const ipSource = defineVtySource(
 )
 
 export const linuxEvpnTable = defineLinuxTable(evpnTable, {
-  sources: [zebraSource, bgpSource, macSource, ipSource],
-  parse: ([vnis, bgpOutput, macs, ips]) => {
+  sources: [zebraSource, bgpSource, macSource, ipSource, unresolvedNexthopSource],
+  parse: ([vnis, bgpOutput, macs, ips, nexthops]) => {
+    const unresolved = parseUnresolvedNexthops(nexthops ?? '')
     const bgpVnis = parseBgpVnis(bgpOutput)
     const duplicates = [...parseDuplicates(macs, macSource), ...parseDuplicates(ips, ipSource)]
     const zebraVnis = parseFrrResponses(vnis, zebraSource).flatMap((response) => {
@@ -59,13 +61,11 @@ export const linuxEvpnTable = defineLinuxTable(evpnTable, {
         other.daemon === daemon && other.vni === vni
       const found = duplicates.filter(isSameVni).map(({ address }) => address)
       const state = getString(item, 'state')?.toLowerCase() ?? null
-      return {
-        daemon,
-        vni,
-        ...toVniRow(response, item, bgpVnis.find(isSameVni)),
-        duplicates: found.sort(),
-        state,
-      }
+      const row = toVniRow(response, item, bgpVnis.find(isSameVni))
+      // The kernel's routes are those of the agent's network namespace, not of a pathspace.
+      const hasRoutes = row.type === 'L3' && daemon === 'zebra'
+      const missingRouterMacs = hasRoutes ? [...(unresolved.get(String(row.svi)) ?? [])].sort() : []
+      return { daemon, vni, ...row, duplicates: found.sort(), state, missingRouterMacs }
     })
   },
 })
