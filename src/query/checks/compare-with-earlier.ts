@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import type { QueryWarning } from '../../model/messages/query-warnings.ts'
 import { toCheckName } from '../../model/queries/check-specs.ts'
+import { formatRowKey, type Row } from '../../tables/core/table.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
@@ -56,13 +57,15 @@ export async function compareWithEarlier(
   const earlierMs = parseAgainstTime(params, at)
   const store = sources.history.openAt(earlierMs, at)
   const before = await runChecks(checks, params, { ...sources, store }, earlierMs)
-  const changes = checks.flatMap(({ line }, i) => {
-    const check = toCheckName(line)
-    return classifyChanges(before.results[i]!, results[i]!, snapshot).map((entry) => ({ check, ...entry }))
+  const changes = checks.flatMap((definition, i) => {
+    const check = toCheckName(definition.line)
+    const vanished = listVanished(definition, before.snapshot, snapshot, results[i]!)
+    const classified = classifyChanges(before.results[i]!, results[i]!, snapshot)
+    return mergeVanished(classified, vanished).map((entry) => ({ check, ...entry }))
   })
   changes.sort((a, b) => CHANGE_KINDS.indexOf(a.change) - CHANGE_KINDS.indexOf(b.change))
   const count = (change: ChangeKind) => changes.filter((entry) => entry.change === change).length
-  const isEmpty = results.every(({ counts }) => counts.checkedItems === 0)
+  const isEmpty = changes.length === 0 && results.every(({ counts }) => counts.checkedItems === 0)
   const isUnknown = isEmpty || count('not judged then') + count('not judged any more') > 0
   return {
     text: formatComparison(changes, earlierMs, isEmpty),
@@ -101,6 +104,45 @@ function classifyChanges(before: CheckResult, after: CheckResult, snapshot: Chec
       return appliesToFindingOrHost(isUnknown, finding) ? [] : { finding, change: 'healed' }
     }),
   ]
+}
+
+/** Lists the sessions, VNIs and other items that a host had earlier and is known not to have now. */
+function listVanished(
+  { inventory }: CheckDefinition,
+  before: CheckSnapshot,
+  after: CheckSnapshot,
+  { hostnames, tests: [test] }: CheckResult,
+): CheckFinding[] {
+  // The first test of a check is the one that covers each item.
+  if (!inventory || !test || test.verdict === 'skipped') return []
+  const { table, noun, toSubject, toKey = (row: Row) => formatRowKey(table, row) } = inventory
+  const finding = { test: test.name, verdict: 'failed', reason: `${noun} no longer exists` } as const
+  return hostnames.flatMap((hostname) => {
+    const current = after.rows(table, hostname)
+    if (!current) return []
+    const keys = new Set(current.map(({ row }) => toKey(row)))
+    const gone = (before.rows(table, hostname) ?? []).filter(({ row }) => !keys.has(toKey(row)))
+    return gone.map(({ row }) => ({ ...finding, hostname, about: toSubject(row) }))
+  })
+}
+
+/** An item that vanishes is a new failure. If it was failing already, it has not healed but is unknown. */
+function mergeVanished(
+  changes: readonly FindingChange[],
+  vanished: readonly CheckFinding[],
+): FindingChange[] {
+  const gone = new Set(vanished.map(toFindingKey))
+  const [healed, others] = [true, false].map((wanted) =>
+    changes.filter(
+      ({ change, finding }) => (change === 'healed' && gone.has(toFindingKey(finding))) === wanted,
+    ),
+  )
+  const wasFailing = new Set(healed!.map(({ finding }) => toFindingKey(finding)))
+  const toChange = (finding: CheckFinding): FindingChange => ({
+    finding,
+    change: wasFailing.has(toFindingKey(finding)) ? 'not judged any more' : 'new',
+  })
+  return [...others!, ...vanished.map(toChange)]
 }
 
 const appliesToFindingOrHost = (matches: (finding: CheckFinding) => boolean, finding: CheckFinding) => {

@@ -13,3 +13,13 @@ export function isRangeCovered(range: string, ranges: readonly string[]): boolea
     if (!isInRanges(ranges, number)) return false
   return true
 }
+
+/** Lists the numbers up to 4096 that are in any of the ranges. */
+export function expandVlanRanges(ranges: readonly string[]): number[] {
+  const bounds = ranges.map((text) => text.split('-').map(Number)).filter(([first]) => first! >= 0)
+  const numbers: number[] = []
+  for (const [first = 0, last = first] of bounds.sort(([a = 0], [b = 0]) => a - b))
+    for (let number = Math.max(first, (numbers.at(-1) ?? -1) + 1); number <= Math.min(last, 4096); number++)
+      numbers.push(number)
+  return numbers
+}

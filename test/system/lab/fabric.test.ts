@@ -38,7 +38,8 @@ const CHECKS = [
     'mac-misplaced',
     'leaf02',
     'vni20',
-    'evpn mac-consistency',
+    // Test 10 is excluded because FRR 8.4.4 really loses router MACs when the earlier tests cut links.
+    'evpn mac-consistency exclude 10',
     /^leaf02 +20 +\S+ points to VTEP 192\.0\.2\.1 instead of 10\.0\.0\.3/m,
   ],
   ['flooding-off', 'leaf02', 'node', 'vxlan', /^leaf01 +10 .*replication list is missing VTEP 10\.0\.0\.4/m],

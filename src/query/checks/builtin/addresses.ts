@@ -3,6 +3,8 @@ import type { Row, StoredRow } from '../../../tables/core/table.ts'
 import { clagTable } from '../../../tables/l2/clag.ts'
 import { addressTable as table } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
+import { lldpTable } from '../../../tables/link/lldp.ts'
+import { isCabledPort } from '../engine/link-pairs.ts'
 import { createIndexedRowTest } from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
 import { type CheckDefinition, type CheckTest, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
@@ -10,10 +12,10 @@ import { type CheckDefinition, type CheckTest, NODE_SUMMARY_COUNTERS } from '../
 /** Strips the prefix length, which may differ between duplicates. */
 const toBareAddress = (row: Row) => String(row.address).split('/')[0]!
 
-/** Link-local addresses, and those behind Docker or libvirt NAT, may legitimately repeat. */
+/** Link-local addresses, those behind Docker or libvirt NAT, and Kubernetes service addresses may repeat. */
 const isLocallyScoped = (row: Row) =>
   /^(fe80:|169\.254\.)/.test(String(row.address)) ||
-  /^(docker0|docker_gwbridge|br-[\da-f]{12}|virbr\d+)$/.test(String(row.interface))
+  /^(docker0|docker_gwbridge|kube-ipvs0|br-[\da-f]{12}|virbr\d+)$/.test(String(row.interface))
 
 const TUNNEL = 'tunnel'
 
@@ -23,8 +25,42 @@ const TUNNEL = 'tunnel'
  */
 function findAnycastKey(snapshot: CheckSnapshot, hostname: string, row: Row): string | undefined {
   if (snapshot.findRows(linkTable, hostname, 'vtep', toBareAddress(row)).length > 0) return TUNNEL
-  const macAddress = snapshot.findLink(hostname, row.interface)?.macAddress
-  return typeof macAddress === 'string' ? macAddress : undefined
+  const link = snapshot.findLink(hostname, row.interface)
+  if (typeof link?.macAddress !== 'string' || isHostAttachment(snapshot, hostname, link, row))
+    return undefined
+  return link.macAddress
+}
+
+/** Bounds the search below an interface: a VLAN on a bridge on a bond, with this many ports each. */
+const MAX_MEMBERS = 8
+const MAX_DEPTH = 3
+
+/**
+ * True if the interface attaches a host to a network, so that an equal MAC address means a cloned machine.
+ * A gateway is a macvlan, or a bridge with a tunnel, a peerlink or switch ports. An LLDP neighbor shows that
+ * the port is not behind a hypervisor's NAT, where all guests look alike.
+ */
+function isHostAttachment(snapshot: CheckSnapshot, hostname: string, link: Row, { address }: Row): boolean {
+  const isSwitch =
+    snapshot.findRows(linkTable, hostname, 'type', 'vxlan').length > 0 &&
+    link.type !== 'eth' &&
+    link.type !== 'bond'
+  if (isSwitch || link.type === 'macvlan' || snapshot.rows(clagTable, hostname)?.length) return false
+  const isAttached = (port: Row | undefined, depth: number): boolean => {
+    if (!port || depth > MAX_DEPTH) return false
+    const [neighbor] = snapshot.findRows(lldpTable, hostname, 'interface', port.interface)
+    if (neighbor) {
+      const peer = snapshot.peers.resolveHost(neighbor.row)
+      return (
+        port.type !== 'swp' ||
+        (peer !== undefined && snapshot.findRows(table, peer, 'address', address).length > 0)
+      )
+    }
+    if (port.type === 'vlan') return isAttached(snapshot.findLink(hostname, port.parent), depth + 1)
+    const members = snapshot.findRows(linkTable, hostname, 'master', port.interface).slice(0, MAX_MEMBERS)
+    return members.some((member) => isCabledPort(member.row) && isAttached(member.row, depth + 1))
+  }
+  return isAttached(link, 0)
 }
 
 /** True only if clagd reports different pairs. Without clagd, another mechanism may pair the nodes. */
@@ -77,7 +113,7 @@ function createDuplicateTest(name: string, isIpv6: boolean): CheckTest {
 
 export const addressesCheck: CheckDefinition = {
   line: checkSpecs.addresses,
-  reads: [table, linkTable, clagTable],
+  reads: [table, linkTable, clagTable, lldpTable],
   columns: { address: 'Address', vrf: 'VRF', interface: 'Interface' },
   summary: [
     ...NODE_SUMMARY_COUNTERS,

@@ -14,6 +14,7 @@ export const bfdCheck: CheckDefinition = {
   line: checkSpecs.bfd,
   reads: [table],
   columns: { vrf: 'VRF', peer: 'Peer', interface: 'Interface' },
+  inventory: { table, toSubject, noun: 'session' },
   summary: SESSION_SUMMARY_COUNTERS,
   tests: [
     createRowTest('Session State', { table, toSubject }, ({ state, diagnostic }) =>

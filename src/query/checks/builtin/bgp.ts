@@ -1,5 +1,5 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
-import type { FieldValue, Row, StoredRow, Table } from '../../../tables/core/table.ts'
+import type { Row, StoredRow, Table } from '../../../tables/core/table.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { BGP_STATE_SHUT_DOWN, bgpDetailsTable, bgpTable as table } from '../../../tables/routing/bgp.ts'
@@ -87,27 +87,44 @@ function createPeerComparisonTest(
   }
 }
 
-/** Returns the MTU of the interface facing the peer; undefined for a multihop session. */
-function findSessionMtu({ hostname, row }: StoredRow, snapshot: CheckSnapshot): FieldValue | undefined {
+/** Returns the link row of the interface that faces the peer; undefined for a multihop session. */
+export function findSessionInterface({ hostname, row }: StoredRow, snapshot: CheckSnapshot): Row | undefined {
   const peer = parsePrefix(String(row.peerName))
-  if (!peer) return snapshot.findLink(hostname, row.peerName)?.mtu
+  if (!peer) return snapshot.findLink(hostname, row.peerName)
   const local = findAddresses(snapshot.rows(addressTable, hostname), `${row.vrf} ${row.localAddress}`)[0]?.row
   const subnet = parsePrefix(String(local?.address))
   if (!subnet || !containsSubnet(subnet, peer)) return undefined
-  return snapshot.findLink(hostname, local?.interface)?.mtu
+  return snapshot.findLink(hostname, local?.interface)
 }
+
+/** FRR's summary, and so the `bgp` table, omits a neighbor that is activated in no address family. */
+const establishmentTest: CheckTest = {
+  name: 'Session Establishment',
+  needs: [table],
+  createEvaluator: (snapshot) => (hostname) => {
+    const sessions = snapshot.rows(table, hostname)!
+    const inactive = (snapshot.rows(bgpDetailsTable, hostname) ?? []).filter(
+      ({ row }) => hasNoFamily(row) && findSessions(sessions, `${row.vrf} ${row.peerName}`).length === 0,
+    )
+    return evaluateRows([...sessions, ...inactive], toSubject, ({ row }) => {
+      if (hasNoFamily(row)) return 'not established: no address family is activated'
+      if (row.state === 'established') return undefined
+      if (row.state === BGP_STATE_SHUT_DOWN) return 'administratively down'
+      return row.reason ? `not established: ${row.reason}` : 'not established'
+    })
+  },
+}
+
+const hasNoFamily = ({ activeFamilies }: Row) => Array.isArray(activeFamilies) && activeFamilies.length === 0
 
 export const bgpCheck: CheckDefinition = {
   line: checkSpecs.bgp,
   reads: [table, bgpDetailsTable],
   columns: { vrf: 'VRF', peerName: 'Peer Name', peerHostname: 'Peer Hostname' },
+  inventory: { table, toSubject, noun: 'session' },
   summary: SESSION_SUMMARY_COUNTERS,
   tests: [
-    createRowTest('Session Establishment', { table, toSubject }, ({ state, reason }) => {
-      if (state === 'established') return undefined
-      if (state === BGP_STATE_SHUT_DOWN) return 'administratively down'
-      return reason ? `not established: ${reason}` : 'not established'
-    }),
+    establishmentTest,
     // A family that only one side offers carries no routes, although the session is up.
     createRowTest('Address Families', DETAILS, ({ sentFamilies: sent, receivedFamilies: received }) => {
       if (!Array.isArray(sent) || !Array.isArray(received)) return undefined
@@ -134,9 +151,16 @@ export const bgpCheck: CheckDefinition = {
     }),
     // Keepalives are small, so the session stays up while large packets are dropped.
     createPeerComparisonTest('Interface MTU', [linkTable, addressTable], (localEnd, remoteEnd, snapshot) => {
-      const [local, remote] = [findSessionMtu(localEnd, snapshot), findSessionMtu(remoteEnd, snapshot)]
+      const [local, remote] = [localEnd, remoteEnd].map((end) => findSessionInterface(end, snapshot)?.mtu)
       if (typeof local !== 'number' || typeof remote !== 'number') return undefined
       return local === remote ? [] : [`MTU mismatch (${local}, ${remote})`]
+    }),
+    // RFC 8212: the session is established, but FRR discards every route.
+    createRowTest('Policy', DETAILS, ({ missingPolicies, receivedFamilies }) => {
+      const negotiated = new Set(toListItems(receivedFamilies))
+      const missing = toListItems(missingPolicies).filter((entry) => negotiated.has(entry.split(' ')[0]!))
+      if (missing.length === 0) return undefined
+      return `eBGP discards all routes for lack of a policy: ${formatShortList(missing)}`
     }),
   ],
 }

@@ -3,8 +3,11 @@ import type { FieldValue, Row, Table } from '../../../tables/core/table.ts'
 import { osTable } from '../../../tables/host/inventory.ts'
 import { clagTable as table } from '../../../tables/l2/clag.ts'
 import { stpTable } from '../../../tables/l2/stp.ts'
+import { vxlanTable } from '../../../tables/l2/vxlan.ts'
 import { linkTable } from '../../../tables/link/link.ts'
-import { isRangeCovered } from '../../../text/parse/number-ranges.ts'
+import { evpnTable } from '../../../tables/routing/evpn.ts'
+import { expandVlanRanges, isRangeCovered } from '../../../text/parse/number-ranges.ts'
+import { subtractList } from '../../../text/parse/subtract-list.ts'
 import { createRowTest, createUniquenessTest, formatShortList, toListItems } from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
@@ -22,6 +25,10 @@ const viewSwitch = (snapshot: CheckSnapshot, hostname: string) => ({
 })
 type MlagSwitch = ReturnType<typeof viewSwitch>
 
+/** A switch belongs to one pair, however many rows it reports. */
+const where = (row: Row, snapshot: CheckSnapshot, host: string) => row === viewSwitch(snapshot, host).pair
+const OWN_PAIR = { ...PAIRS, extraTables: [linkTable], where }
+
 /** Creates a test that both switches agree: attached hosts cannot choose which one receives a packet. */
 function createPairTest(
   name: string,
@@ -29,9 +36,7 @@ function createPairTest(
   findDifferences: (self: MlagSwitch, peer: MlagSwitch) => readonly string[],
 ): CheckTest {
   const extraTables = [linkTable, ...otherTables]
-  // A switch belongs to one pair, however many rows it reports.
-  const where = (row: Row, snapshot: CheckSnapshot, host: string) => row === viewSwitch(snapshot, host).pair
-  return createRowTest(name, { ...PAIRS, extraTables, where }, (row, snapshot, hostname) => {
+  return createRowTest(name, { ...OWN_PAIR, extraTables }, (row, snapshot, hostname) => {
     const peer = snapshot.resolveHost(String(row.peer))
     if (peer === undefined) return { unknown: snapshot.peers.explainUnresolved(`${row.peer ?? 'the peer'}`) }
     const unknown = snapshot.explainUnknownPeer([table, ...extraTables], peer)
@@ -63,16 +68,66 @@ function indexSvis({ listLinks, findLink }: MlagSwitch): ReadonlyMap<string, Row
   return new Map(svis.map((row) => [String(toListItems(row.vlans)[0]), row]))
 }
 
+/** Returns the port or bond of the peerlink. clagd itself usually talks over a subinterface of it. */
+function findPeerlink({ findLink }: MlagSwitch, pair: Row | undefined): Row | undefined {
+  const link = findLink(String(pair?.peerInterface))
+  return link?.type === 'vlan' ? findLink(String(link.parent)) : link
+}
+
 /** Returns the STP row of the bridge that contains the peerlink. */
-function findSpanningTree({ pair, findLink, listRows }: MlagSwitch): Row | undefined {
-  const peerlink = findLink(String(pair?.peerInterface))
-  const port = peerlink?.type === 'vlan' ? findLink(String(peerlink.parent)) : peerlink
-  return listRows(stpTable).find(({ bridge }) => bridge === port?.master)
+function findSpanningTree(self: MlagSwitch): Row | undefined {
+  const master = findPeerlink(self, self.pair)?.master
+  return self.listRows(stpTable).find(({ bridge }) => bridge === master)
+}
+
+/** When a bond's local link is down, its traffic crosses the peerlink. */
+function findUncarriedVlans(row: Row, snapshot: CheckSnapshot, hostname: string): string | undefined {
+  const self = viewSwitch(snapshot, hostname)
+  const carried = toListItems(findPeerlink(self, row)?.vlans)
+  if (carried.length === 0) return undefined
+  let switchedVlans: readonly number[] | undefined
+  const affected = toListItems(row.dual).filter((name) => {
+    const link = self.findLink(name)
+    const ranges = toListItems(link?.vlans)
+    if (ranges.every((range) => isRangeCovered(range, carried))) return false
+    if (link?.type !== 'vxlan') return true
+    switchedVlans ??= listSwitchedVlans(self).filter((vlan) => !isRangeCovered(String(vlan), carried))
+    return switchedVlans.some((vlan) => isRangeCovered(String(vlan), ranges))
+  })
+  if (affected.length === 0) return undefined
+  return `${row.peerInterface} does not carry all VLANs of ${formatShortList(affected)}`
+}
+
+/** Lists the VLANs that have local ports. That of an L3 VNI is routed on the switch that receives it. */
+function listSwitchedVlans({ listLinks, listRows }: MlagSwitch): number[] {
+  const l3Vnis = new Set(listRows(evpnTable).flatMap(({ type, vni }) => (type === 'L3' ? [vni] : [])))
+  const routed = new Set(listRows(vxlanTable).flatMap(({ vni, vlan }) => (l3Vnis.has(vni) ? [vlan] : [])))
+  const ranges = ['bond', 'swp', 'eth'].flatMap(listLinks).flatMap(({ vlans }) => toListItems(vlans))
+  return expandVlanRanges(ranges).filter((vlan) => !routed.has(vlan))
+}
+
+/** A traditional bridge has a subinterface of the peerlink as its port. */
+function findBridgesWithoutPeerlink(row: Row, snapshot: CheckSnapshot, hostname: string): string | undefined {
+  const self = viewSwitch(snapshot, hostname)
+  const listBridges = (port: Row | undefined) => {
+    const children = port ? snapshot.findRows(linkTable, hostname, 'parent', port.interface) : []
+    const masters = [port, ...children.map((child) => child.row)].map((link) => self.findLink(link?.master))
+    return masters.flatMap((master) => (master?.type === 'bridge' ? String(master.interface) : []))
+  }
+  const peerlink = findPeerlink(self, row)
+  if (!peerlink) return undefined
+  const bonds = [...new Set([row.dual, row.single].flatMap(toListItems))].map(self.findLink)
+  const needed = new Set(bonds.filter((link) => link?.type === 'bond').flatMap(listBridges))
+  const missing = subtractList([...needed], listBridges(peerlink))
+  return missing.length === 0
+    ? undefined
+    : `${peerlink.interface} is not a port of ${formatShortList(missing)}`
 }
 
 export const clagCheck: CheckDefinition = {
   line: checkSpecs.clag,
-  reads: [table, linkTable, stpTable, osTable],
+  reads: [table, linkTable, stpTable, osTable, evpnTable, vxlanTable],
+  inventory: { ...PAIRS, noun: 'MLAG pair' },
   columns: { peer: 'Peer', sysMac: 'SysMac' },
   summary: [
     ['Checked Nodes', 'checkedNodeCount', 'checkedItems'],
@@ -89,17 +144,7 @@ export const clagCheck: CheckDefinition = {
       Array.isArray(down) && down.length > 0 ? `held down by clagd: ${down.join(', ')}` : undefined,
     ),
     createUniquenessTest('System MAC', PAIRS, ({ sysMac }) => String(sysMac), 2),
-    // When a bond's local link is down, its traffic crosses the peerlink.
-    createRowTest('Peerlink VLANs', { ...PAIRS, extraTables: [linkTable] }, (row, snapshot, hostname) => {
-      const { findLink } = viewSwitch(snapshot, hostname)
-      const peerlink = findLink(row.peerInterface)
-      const carried = toListItems((peerlink?.type === 'vlan' ? findLink(peerlink.parent) : peerlink)?.vlans)
-      const affectedBonds = toListItems(row.dual).filter((bond) =>
-        toListItems(findLink(bond)?.vlans).some((range) => !isRangeCovered(range, carried)),
-      )
-      if (carried.length === 0 || affectedBonds.length === 0) return undefined
-      return `${row.peerInterface} does not carry all VLANs of ${formatShortList(affectedBonds)}`
-    }),
+    createRowTest('Peerlink VLANs', OWN_PAIR, findUncarriedVlans),
     createPairTest('Anycast Address', [], (self, peer) =>
       findMismatches({ 'Anycast address': 'anycastIp' }, self.pair, peer.pair),
     ),
@@ -132,5 +177,6 @@ export const clagCheck: CheckDefinition = {
     createRowTest('Singly Attached Bonds', PAIRS, ({ single }) =>
       toListItems(single).length > 0 ? `singly attached: ${formatShortList(toListItems(single))}` : undefined,
     ),
+    createRowTest('Peerlink Bridge', OWN_PAIR, findBridgesWithoutPeerlink),
   ],
 }

@@ -13,6 +13,7 @@ import {
 import { createRowTest } from '../engine/row-tests.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
 import { linkFlapTest } from './link-flaps.ts'
+import { oneWayLldpTest } from './lldp-gaps.ts'
 
 function createMatchTest(name: string, table: Table, field: string): CheckTest {
   const findMismatch = compareLinkEndField(field, `${name} mismatch`, 'string')
@@ -47,5 +48,6 @@ export const interfacesCheck: CheckDefinition = {
     createRowTest('LACP', PORTS, ({ state, lacp, master }) =>
       state === 'up' && typeof lacp === 'string' && lacp !== 'up' ? `LACP on ${master}: ${lacp}` : undefined,
     ),
+    oneWayLldpTest,
   ],
 }

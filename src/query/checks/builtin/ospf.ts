@@ -10,7 +10,7 @@ import {
   toInterfaceSubject,
 } from '../engine/link-pairs.ts'
 import { createRowTest, createUniquenessTest, toListItems } from '../engine/row-tests.ts'
-import { type CheckDefinition, type CheckTest, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
+import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 
 const INTERFACES = { table, toSubject: toInterfaceSubject }
 const isActive = ({ type, passive }: Row) => type !== 'Loopback' && passive !== true
@@ -18,20 +18,27 @@ const isActive = ({ type, passive }: Row) => type !== 'Loopback' && passive !== 
 const STABLE_STATES = ['Full', '2-Way']
 
 /** Creates a test of an OSPFv2 parameter that must match. OSPFv3 has only the adjacency test. */
-function createMatchTest(name: string, field: string): CheckTest {
-  const matches = ({ daemon }: Row) => !String(daemon).endsWith('ospf6d')
+function createMatchTest(name: string, field: string, isExempt?: (local: Row, remote: Row) => boolean) {
+  const compare = compareLinkEndField(field, `${name} mismatch`)
   return createLinkPairTest({
     name,
     table,
-    matches,
-    findMismatch: compareLinkEndField(field, `${name} mismatch`),
+    spansSegment: () => true,
+    matches: ({ daemon }) => !String(daemon).endsWith('ospf6d'),
+    findMismatch: (local, remote) => (isExempt?.(local, remote) ? undefined : compare(local, remote)),
   })
 }
+
+/** An adjacency proves a common area. FRR reports only one area for an interface with several subnets. */
+const areAdjacent = (local: Row, remote: Row) =>
+  toListItems(local.neighbors).includes(String(remote.routerId)) &&
+  toListItems(remote.neighbors).includes(String(local.routerId))
 
 export const ospfCheck: CheckDefinition = {
   line: checkSpecs.ospf,
   reads: [table, lldpTable, linkTable],
   columns: LINK_FAILURE_COLUMNS,
+  inventory: { ...INTERFACES, noun: 'OSPF interface' },
   summary: [
     ...NODE_SUMMARY_COUNTERS,
     ['Total Adjacencies', 'totalSessionCount', 'checkedItems'],
@@ -49,7 +56,7 @@ export const ospfCheck: CheckDefinition = {
     ),
     createMatchTest('Hello interval', 'helloInterval'),
     createMatchTest('Dead interval', 'deadInterval'),
-    createMatchTest('Area', 'area'),
+    createMatchTest('Area', 'area', areAdjacent),
     createMatchTest('Network type', 'type'),
     createMatchTest('MTU', 'mtu'),
   ],

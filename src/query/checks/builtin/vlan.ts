@@ -7,10 +7,11 @@ import {
   createLinkPairTest,
   LINK_FAILURE_COLUMNS,
   LINK_SUMMARY_COUNTERS,
+  pairSubinterfaces,
 } from '../engine/link-pairs.ts'
 import { toListItems } from '../engine/row-tests.ts'
 import type { CheckDefinition } from '../engine/types.ts'
-import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/untagged-subnets.ts'
+import { areSubnetsDisjoint, haveEqualSubnet, listUntaggedSubnets } from '../engine/untagged-subnets.ts'
 
 const BONDED = { table: linkTable, useBond: true } as const
 
@@ -48,6 +49,31 @@ export const vlanCheck: CheckDefinition = {
           if (!areSubnetsDisjoint(local, remote)) continue
           return `IP subnet mismatch (${local.join(' ')}, ${remote.join(' ')})`
         }
+        return undefined
+      },
+    }),
+    // With different prefix lengths, one end routes part of the subnet elsewhere.
+    createLinkPairTest({
+      name: 'Link Subnet',
+      ...BONDED,
+      extraTables: [addressTable],
+      findMismatch(localPort, remotePort, snapshot, hosts) {
+        const pairs = [
+          [localPort, remotePort] as const,
+          ...pairSubinterfaces(localPort, remotePort, snapshot, hosts),
+        ]
+        for (const [localRow, remoteRow] of pairs)
+          for (const version of [4, 6] as const) {
+            const local = listUntaggedSubnets(snapshot, hosts[0], localRow, version)
+            const remote =
+              local.length === 0 ? [] : listUntaggedSubnets(snapshot, hosts[1], remoteRow, version)
+            if (remote.length === 0 || haveEqualSubnet(local, remote)) continue
+            const subnets = `(${local.join(' ')}, ${remote.join(' ')})`
+            const prefix = localRow === localPort ? '' : `${localRow.interface}: `
+            if (!areSubnetsDisjoint(local, remote)) return `${prefix}prefix length mismatch ${subnets}`
+            // `Link Network` reports the ports themselves.
+            if (localRow !== localPort) return `${prefix}IP subnet mismatch ${subnets}`
+          }
         return undefined
       },
     }),

@@ -2,7 +2,9 @@ import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { Row, Table } from '../../../tables/core/table.ts'
 import { vxlanTable as table } from '../../../tables/l2/vxlan.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
+import { forwardingTable } from '../../../tables/l3/forwarding.ts'
 import { linkTable } from '../../../tables/link/link.ts'
+import { bgpDetailsTable, bgpTable } from '../../../tables/routing/bgp.ts'
 import { evpnTable } from '../../../tables/routing/evpn.ts'
 import { parsePrefix, toNetworkAddress } from '../../../text/net/ip.ts'
 import {
@@ -11,11 +13,11 @@ import {
   createRowTest,
   formatShortList,
   requireMajorityValue,
-  toListItems,
 } from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
 import type { CheckDefinition } from '../engine/types.ts'
 import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/untagged-subnets.ts'
+import { requireFullReplication } from './vxlan-replication.ts'
 
 const toVni = ({ vni }: Row) => String(vni)
 const toSubject = (row: Row) => ({ vni: toVni(row), vtepIp: String(row.vtepIp ?? '-') })
@@ -32,21 +34,27 @@ function requireSameVlan(snapshot: CheckSnapshot) {
   return requireMajorityValue(snapshot.allRows(table), toL2Vni, 'vlan', 'VLAN')
 }
 
-/** BUM traffic reaches only the VTEPs in the replication list. An L3 VNI floods nothing and has no list. */
-function requireFullReplication(snapshot: CheckSnapshot) {
-  const l3Vnis = findL3Vnis(snapshot)
-  // Count one VTEP per host, however many it reports.
-  const vtepsByVni = aggregateRows(snapshot.allRows(table), toVni, (rows) => [
-    ...new Map(rows.map(({ hostname, row }) => [hostname, row.vtepIp])).values(),
-  ])
-  return (row: Row) => {
-    if (l3Vnis.has(toVni(row))) return undefined
-    const list = toListItems(row.replicationList)
-    const missing = new Set(vtepsByVni.get(toVni(row)))
-    for (const covered of [null, row.vtepIp, ...list]) missing.delete(covered ?? null)
-    // A multicast group reaches all VTEPs.
-    if (missing.size === 0 || list.some((ip) => /^(22[4-9]|23\d)\.|^ff/.test(ip))) return undefined
-    return `replication list is missing VTEP ${formatShortList([...missing].map(String))}`
+const IANA_UDP_PORT = 4789
+
+/** A VTEP sends to the port that it listens on. The minority fails; in a tie, the standard port wins. */
+function requireSameUdpPort(snapshot: CheckSnapshot) {
+  const findPort = (row: Row, hostname: string) =>
+    snapshot.findRows(forwardingTable, hostname, 'interface', row.interface)[0]?.row.udpPort ?? null
+  // Unrelated overlays, such as flannel's and an EVPN fabric, may use the same VNI.
+  const toOverlay = (row: Row) => `${row.protocol} ${row.vni}`
+  const majority = aggregateRows(snapshot.allRows(table), toOverlay, (rows) => {
+    const ports = rows.map(({ row, hostname }) => findPort(row, hostname)).filter((port) => port !== null)
+    const votes = [...Map.groupBy(ports, (port) => port)].map(([port, { length }]) => ({
+      port,
+      weight: length + (port === IANA_UDP_PORT ? 0.5 : 0),
+    }))
+    return votes.sort((a, b) => b.weight - a.weight)[0]?.port
+  })
+  return (row: Row, hostname: string) => {
+    const [actual, expected] = [findPort(row, hostname), majority.get(toOverlay(row))]
+    return actual === null || actual === expected
+      ? undefined
+      : `UDP port ${actual} (other nodes: ${expected})`
   }
 }
 
@@ -76,7 +84,8 @@ function requireSameSubnet(snapshot: CheckSnapshot) {
 
 export const vxlanCheck: CheckDefinition = {
   line: checkSpecs.vxlan,
-  reads: [table, evpnTable, linkTable, addressTable],
+  reads: [table, evpnTable, linkTable, addressTable, bgpTable, bgpDetailsTable],
+  inventory: { table, toSubject, noun: 'VNI', toKey: toVni },
   columns: { vni: 'VNI', vtepIp: 'VTEP IP' },
   summary: [
     ['Checked Nodes', 'checkedNodeCount', 'checkedNodes'],
@@ -87,10 +96,13 @@ export const vxlanCheck: CheckDefinition = {
   ],
   tests: [
     createIndexedRowTest('VLAN Consistency', vnisWith(), requireSameVlan),
-    createIndexedRowTest('BUM Replication', vnisWith(evpnTable), requireFullReplication),
+    createIndexedRowTest('BUM Replication', vnisWith(evpnTable), (snapshot) =>
+      requireFullReplication(snapshot, findL3Vnis(snapshot)),
+    ),
     createIndexedRowTest('Network Consistency', vnisWith(linkTable, addressTable), requireSameSubnet),
     createRowTest('Interface State', vnisWith(linkTable), (row, snapshot, hostname) =>
       snapshot.findLink(hostname, row.interface)?.state === 'down' ? `${row.interface} is down` : undefined,
     ),
+    createIndexedRowTest('UDP Port', vnisWith(forwardingTable), requireSameUdpPort),
   ],
 }

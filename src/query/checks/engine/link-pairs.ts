@@ -21,6 +21,13 @@ export const LINK_SUMMARY_COUNTERS: CheckDefinition['summary'] = [
 
 export const toInterfaceSubject = (row: Row) => ({ interface: String(row.interface) })
 
+/** Identifies the link of an LLDP row. */
+export const toLinkSubject = (row: Row) => ({
+  interface: String(row.interface),
+  peerHostname: String(row.peerHostname),
+  peerInterface: String(row.peerInterface),
+})
+
 /** True for physical ports and bonds. */
 export const isCabledPort = (row: Row) => ['bond', 'eth', 'swp'].includes(String(row.type))
 
@@ -35,6 +42,11 @@ interface LinkComparison {
   readonly extraTables?: readonly Table[]
   /** If only the local end reports this field, the link is unknown. */
   readonly requiredField?: string
+  /**
+   * Returns true if two ports must agree even with a switch between them that passes LLDP on. By default,
+   * only the two ends of a cable are compared.
+   */
+  spansSegment?(local: Row, remote: Row, snapshot: CheckSnapshot, hosts: [string, string]): boolean
   /** Selects the row to compare if an interface has several. */
   matches?(row: Row): boolean
   /**
@@ -79,11 +91,7 @@ export function createLinkPairTest(comparison: LinkComparison): CheckTest {
 const listTables = ({ table, extraTables = [] }: LinkComparison) => [linkTable, table, ...extraTables]
 
 function evaluateLink(snapshot: CheckSnapshot, comparison: LinkComparison, { hostname, row }: StoredRow) {
-  const about = {
-    interface: String(row.interface),
-    peerHostname: String(row.peerHostname),
-    peerInterface: String(row.peerInterface),
-  }
+  const about = toLinkSubject(row)
   const unknown = (reason: string) => toFinding({ unknown: reason }, about)
   const peer = snapshot.peers.resolveHost(row)
   if (peer === undefined) return unknown(snapshot.peers.explainUnresolved(about.peerHostname))
@@ -94,6 +102,11 @@ function evaluateLink(snapshot: CheckSnapshot, comparison: LinkComparison, { hos
   const remote = peerPort && findLinkEnd(snapshot, comparison, peer, peerPort.interface)
   if (!local) return unknown(`${hostname} has no interface ${about.interface}`)
   if (!remote) return unknown(`${peer} has no interface ${about.peerInterface}`)
+  const isShared =
+    hasSeveralNeighbors(snapshot, hostname, about.interface) ||
+    hasSeveralNeighbors(snapshot, peer, peerPort.interface)
+  if (isShared && !comparison.spansSegment?.(local.row, remote.row, snapshot, [hostname, peer]))
+    return undefined
   const { requiredField } = comparison
   const isReported = ({ row }: LinkEnd) =>
     requiredField !== undefined && typeof row[requiredField] === 'string'
@@ -102,6 +115,31 @@ function evaluateLink(snapshot: CheckSnapshot, comparison: LinkComparison, { hos
   const reason = comparison.findMismatch(local.row, remote.row, snapshot, [hostname, peer])
   if (reason === undefined) return undefined
   return { ...toFinding(reason, about), since: Math.max(local.agentTime, remote.agentTime) }
+}
+
+/** A NIC's firmware may advertise the same port as its host does, so neighbors are counted by agent. */
+function hasSeveralNeighbors(snapshot: CheckSnapshot, hostname: string, name: string): boolean {
+  const neighbors = snapshot.findRows(lldpTable, hostname, 'interface', name)
+  if (neighbors.length < 2) return false
+  const hosts = neighbors
+    .slice(0, MAX_ROWS_PER_INTERFACE)
+    .map(({ row }) => snapshot.peers.resolveHost(row) ?? row.peerHostname)
+  return new Set(hosts).size > 1
+}
+
+/** Bounds the comparison if a host reports more subinterfaces on a port than there are VLANs. */
+const MAX_SUBINTERFACES = 4096
+
+/** Pairs the VLAN subinterfaces of two connected ports by their VLAN ID. */
+export function pairSubinterfaces(local: Row, remote: Row, snapshot: CheckSnapshot, hosts: [string, string]) {
+  const list = (port: Row, hostname: string) =>
+    (port.interface === undefined ? [] : snapshot.findRows(linkTable, hostname, 'parent', port.interface))
+      .slice(0, MAX_SUBINTERFACES)
+      .flatMap(({ row }) => (row.type === 'vlan' ? [[String(row.vlans), row] as const] : []))
+  const remoteByVlan = new Map(list(remote, hosts[1]))
+  return list(local, hosts[0]).flatMap(([vlan, row]) =>
+    remoteByVlan.has(vlan) ? [[row, remoteByVlan.get(vlan)!] as const] : [],
+  )
 }
 
 /** Returns the row for one end of a link; undefined if the host has no such interface. */

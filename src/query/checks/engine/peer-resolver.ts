@@ -1,4 +1,4 @@
-import type { Row } from '../../../tables/core/table.ts'
+import type { FieldValue, Row, StoredRow, Table } from '../../../tables/core/table.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import {
@@ -8,8 +8,13 @@ import {
   splitPortName,
 } from '../../../text/net/neighbor-identity.ts'
 import { createRowIndex } from './row-index.ts'
-import { formatShortList } from './row-tests.ts'
-import type { CheckSnapshot } from './snapshot.ts'
+
+/** The part of a snapshot that identifies neighbors. */
+interface RowReader {
+  rows(table: Table, hostname: string): readonly StoredRow[] | undefined
+  allRows(table: Table): readonly StoredRow[]
+  findLink(hostname: string, name?: FieldValue): Row | undefined
+}
 
 /** An interface of a host that has an agent. */
 export interface AgentPort {
@@ -21,6 +26,7 @@ export interface AgentPort {
 const STACKED_TYPES: readonly unknown[] = ['bond', 'bridge', 'vlan', 'macvlan', 'ipvlan', 'vrf', 'team']
 /** Bounds each search, however many equal rows a host reports. */
 const MAX_CANDIDATES = 256
+const MAX_LISTED_HOSTS = 5
 
 const findByPortNumber = createRowIndex((row) => splitPortName(String(row.interface)).number)
 const findByMac = createRowIndex((row) => !STACKED_TYPES.includes(row.type) && row.macAddress)
@@ -28,13 +34,13 @@ const getOnly = <T>(items: readonly T[]) => (items.length === 1 ? items[0] : und
 
 /** Finds the agent and the interface that an LLDP neighbor stands for. An ambiguous match is no match. */
 export class PeerResolver {
-  private readonly snapshot: CheckSnapshot
+  private readonly snapshot: RowReader
   readonly hosts: HostResolver
   private ownersByMac: ReadonlyMap<unknown, readonly string[]> | undefined
   /** Per host, its ports by the `hostname interface` of the neighbor that they hear. */
   private readonly listeners = new Map<string, ReadonlyMap<string, readonly Row[]>>()
 
-  constructor(snapshot: CheckSnapshot, hosts: HostResolver) {
+  constructor(snapshot: RowReader, hosts: HostResolver) {
     this.snapshot = snapshot
     this.hosts = hosts
   }
@@ -60,7 +66,7 @@ export class PeerResolver {
   explainUnresolved(name: string): string {
     const candidates = this.hosts.listCandidates(name)
     if (candidates.length === 0) return `${name} has no agent`
-    return `${name} is ambiguous: it may or may not be ${formatShortList(candidates)}`
+    return `${name} is ambiguous: it may or may not be ${candidates.slice(0, MAX_LISTED_HOSTS).join(', ')}`
   }
 
   /** @param localHost the host that reports the row; with it, the peer's own LLDP table can name the port */

@@ -5,7 +5,7 @@
 
 import type { QueryWarning } from '../../../model/messages/query-warnings.ts'
 import type { StoreHealth } from '../../../model/queries/store-reader.ts'
-import type { QuerySpec, Table } from '../../../tables/core/table.ts'
+import type { QuerySpec, Row, Table } from '../../../tables/core/table.ts'
 import type { QueryDataSources } from '../../core/handler.ts'
 import type { CheckSnapshot } from './snapshot.ts'
 
@@ -91,6 +91,14 @@ export interface CheckDefinition {
    * is identified by its other columns and its reason.
    */
   readonly detailColumns?: readonly string[]
+  /** The items whose removal `against` reports, since no test sees an item that is gone. */
+  readonly inventory?: {
+    readonly table: Table
+    readonly noun: string
+    toSubject(row: Row): TestFinding['about']
+    /** Identifies an item; by default, the table's key does. */
+    toKey?(row: Row): string
+  }
   /** The summary line: the NetQ 1.x label, the JSON key and the counter of each field. */
   readonly summary: readonly (readonly [label: string, key: string, counter: SummaryCounter])[]
   readonly tests: readonly CheckTest[]

@@ -1,7 +1,7 @@
 import type { FieldValue, Row } from '../../../tables/core/table.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
-import { containsSubnet, parsePrefix } from '../../../text/net/ip.ts'
+import { containsSubnet, parsePrefix, toNetworkAddress } from '../../../text/net/ip.ts'
 import { createRowIndex } from './row-index.ts'
 import type { CheckSnapshot } from './snapshot.ts'
 
@@ -45,4 +45,11 @@ export function areSubnetsDisjoint(local: readonly string[], remote: readonly st
   const parse = (subnets: readonly string[]) => subnets.map((text) => parsePrefix(text)!)
   const others = parse(remote)
   return !parse(local).some((a) => others.some((b) => containsSubnet(a, b) || containsSubnet(b, a)))
+}
+
+/** True if two subnets of the lists have the same network and prefix length. */
+export function haveEqualSubnet(local: readonly string[], remote: readonly string[]): boolean {
+  const toNetwork = (text: string) => `${toNetworkAddress(parsePrefix(text)!)}/${text.split('/')[1]}`
+  const networks = new Set(remote.map(toNetwork))
+  return local.some((text) => networks.has(toNetwork(text)))
 }

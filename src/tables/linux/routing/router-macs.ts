@@ -6,8 +6,8 @@ const MAX_ROUTE_LINES = 100_000
 /**
  * Prints the on-link next hops of BGP routes (protocol 186) that have no neighbor entry, as `interface
  * address`. On the SVI of an L3 VNI, that entry holds the router MAC of a remote VTEP. The kernel is the only
- * witness: when zebra loses a router MAC, it forgets the VTEP as well. A second pass rules out a route that was
- * added between the dumps.
+ * witness: when zebra loses a router MAC, it forgets the VTEP as well. A second pass rules out a route that
+ * was added between the dumps.
  */
 export const unresolvedNexthopSource = defineScriptSource(
   'router MACs',

@@ -1,5 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { PLACEHOLDER_AGENT_STATUS } from '../../../../src/history/ingest/agent-status-recorder.ts'
+import { formatRowKey } from '../../../../src/tables/core/table.ts'
+import { bgpTable } from '../../../../src/tables/routing/bgp.ts'
+import { evpnTable } from '../../../../src/tables/routing/evpn.ts'
 import { HOUR, NOW, show } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
@@ -37,6 +40,20 @@ new            bgp      leaf01      default swp1 spine01  not established
 still failing  bgp      leaf01      default swp3 spine01  not established
 healed         bgp      leaf01      default swp2 spine01  not established
 `)
+})
+
+it('reports a session or VNI that has vanished, and does not call a failed one healed', async () => {
+  const history = createHistory()
+  const vni = { daemon: 'zebra', vni: 10 }
+  history.add(NOW - HOUR / 3, 'leaf01', { evpn: vni })
+  history.add(NOW - HOUR / 6, 'leaf01', { bgp: formatRowKey(bgpTable, session('swp2', '')) })
+  history.add(NOW - HOUR / 6, 'leaf01', { bgp: formatRowKey(bgpTable, session('swp3', '')) })
+  history.add(NOW - HOUR / 6, 'leaf01', { evpn: formatRowKey(evpnTable, vni) })
+  const { body, exit } = await compare(history, 'all', { 'text-endtime': '15m' })
+  expect(exit).toBe(1)
+  expect(body).toMatch(/^new +bgp +leaf01 +default swp2 spine01 +session no longer exists$/m)
+  expect(body).toMatch(/^not judged any more +bgp +leaf01 +default swp3 spine01 +session no longer exists$/m)
+  expect(body).toMatch(/^new +evpn +leaf01 +10 +VNI no longer exists$/m)
 })
 
 it('exits with 0 if no failure is new', async () => {

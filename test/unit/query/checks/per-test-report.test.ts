@@ -32,6 +32,7 @@ Hold Time Test             : skipped
 Router ID Test             : skipped
 Stale-path Time Test       : skipped
 Interface MTU Test         : skipped
+Policy Test                : skipped
 
 Session Establishment Test details:
 Hostname    VRF      Peer Name    Peer Hostname    Reason           Last Changed

@@ -216,6 +216,7 @@ describe('link checks', () => {
         linkRow('leaf01', 'swp1', { master: 'bridge', mtu: 1500 }),
         linkRow('leaf01', 'vlan10', { type: 'vlan', parent: 'bridge', mtu: 9300 }),
       ],
+      address: [stored('leaf01', { address: '192.0.2.1/24', interface: 'bridge', vrf: 'default' })],
     })
     expect((await json(reader, 'mtu')).failedNodes.map(({ reason }: { reason: string }) => reason)).toEqual([
       'MTU 9300 exceeds that of parent bridge (9216)',

@@ -105,7 +105,19 @@ it.each<[check: string, tests: string, wrong: Oracle]>([
     ({ gateways }, a, b) =>
       gateways[a]!.address === gateways[b]!.address && gateways[a]!.mac !== gateways[b]!.mac,
   ],
-  ['vxlan', '1', ({ floods }, a, b) => !!floods[a] && !!floods[b] && !floods[a].includes(b)],
+  [
+    'vxlan',
+    '1',
+    ({ floods, silent }, a, b) => {
+      if (!floods[a] || !floods[b]) return false
+      // A VTEP that several others all lack fails in their place.
+      const isAbsent = (vtep: number) => {
+        const others = nodes.filter((node) => node !== vtep && floods[node] && !silent.includes(node))
+        return others.length > 1 && others.every((node) => !floods[node]!.includes(vtep))
+      }
+      return isAbsent(a) || (!floods[a].includes(b) && !isAbsent(b))
+    },
+  ],
   [
     'evpn',
     '4',

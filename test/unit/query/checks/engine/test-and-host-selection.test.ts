@@ -25,14 +25,15 @@ Test    Name                   Verdict    Judged    Failed    Unknown
 3       Router ID              skipped    0         0         0
 4       Stale-path Time        skipped    0         0         0
 5       Interface MTU          skipped    0         0         0
+6       Policy                 skipped    0         0         0
 `)
   expect(exit).toBe(0)
 })
 
 it.each([
-  ['include', '0', ['failed', 'skipped', 'skipped', 'skipped', 'skipped', 'skipped']],
-  ['include', '0,2-3', ['failed', 'skipped', 'passed', 'failed', 'skipped', 'skipped']],
-  ['exclude', '0,3-5', ['skipped', 'passed', 'passed', 'skipped', 'skipped', 'skipped']],
+  ['include', '0', ['failed', 'skipped', 'skipped', 'skipped', 'skipped', 'skipped', 'skipped']],
+  ['include', '0,2-3', ['failed', 'skipped', 'passed', 'failed', 'skipped', 'skipped', 'skipped']],
+  ['exclude', '0,3-5', ['skipped', 'passed', 'passed', 'skipped', 'skipped', 'skipped', 'passed']],
 ])('%s %s', async (word, tests, verdicts) => {
   const { body } = await check({ [word]: true, tests, json: true })
   const found = JSON.parse(body) as { verdict: string; tests: { verdict: string }[] }
@@ -43,11 +44,11 @@ it.each([
 it.each([
   [
     'include',
-    '6',
-    { code: 'no-test', facts: { test: '6', tests: expect.arrayContaining(['0 Session Establishment']) } },
+    '7',
+    { code: 'no-test', facts: { test: '7', tests: expect.arrayContaining(['0 Session Establishment']) } },
   ],
   ['exclude', '3-1', { code: 'no-test', facts: { test: '3-1' } }],
-  ['exclude', '0-5', { code: 'no-test-left' }],
+  ['exclude', '0-6', { code: 'no-test-left' }],
 ])('rejects %s %s', async (word, tests, reason) => {
   await expect(check({ [word]: true, tests })).rejects.toMatchObject({ reason })
 })
