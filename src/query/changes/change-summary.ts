@@ -61,7 +61,9 @@ const ROW_SUMMARIES: Readonly<Record<string, (row: Row) => string>> = {
       withLabel('floods to', row.replicationList),
     ]),
   evpn: (row) => joinValues([row.type, withLabel('VTEP', row.vtepIp), withLabel('import', row.importRt)]),
+  // The key says it all.
   rule: () => '',
+  lldp: () => '',
 }
 
 /** Lists the non-key values of a row, unless its table has a better summary. */
