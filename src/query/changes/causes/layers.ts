@@ -92,9 +92,10 @@ export function classifyLayer({ table, before, after }: ParsedChange, field?: st
 const STATE_FIELDS = ['state', 'adminState', 'status', 'lacp', 'portState']
 const HEALTHY_STATES: readonly unknown[] = ['up', 'established', 'ok', 'forwarding']
 
-/** Returns true if a state field became healthy. */
-export const isRecovery = ({ after }: ParsedChange, field = '') =>
-  STATE_FIELDS.includes(field) && HEALTHY_STATES.includes(after?.row[field])
+/** Returns true if a state field became healthy, or if a VNI came up. */
+export const isRecovery = ({ table, before, after }: ParsedChange, field = '') =>
+  (STATE_FIELDS.includes(field) && HEALTHY_STATES.includes(after?.row[field])) ||
+  (table.name === 'evpn' && !before)
 
 /** Returns true for an ARP, NDP or MAC entry that appeared or expired. A move is not aging. */
 export function isAging({ table, before, after }: ParsedChange): boolean {

@@ -150,3 +150,9 @@ it('lists each change in JSON, with the rank of its row', async () => {
   })
   expect(changes.filter(({ rank }: { rank: number }) => rank === 3)).toHaveLength(30)
 })
+
+it('takes a VNI that comes up for a repair', async () => {
+  const steps: Step[] = [[31, 'leaf01', { evpn: { daemon: 'zebra', vni: 10 } }]]
+  const { changes } = JSON.parse(await explain(steps, { json: true }))
+  expect(changes.at(-1)).toMatchObject({ table: 'evpn', status: 'repair' })
+})
