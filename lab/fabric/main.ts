@@ -11,6 +11,7 @@ import { removeFolder, runCleanups } from '../util/cleanup.ts'
 import { waitForStopSignal } from '../util/wait-signal.ts'
 import { turnProbesOn, waitForProbes } from './agent-probes.ts'
 import { expectMatchingState } from './compare.ts'
+import { measureChurn, measureOutages } from './measurements.ts'
 import { FabricNetwork, findFabricBlocker } from './network.ts'
 import { type FabricOptions, parseOptions, usage } from './options.ts'
 import { runForwarder } from './port-forward.ts'
@@ -46,7 +47,7 @@ async function main(words: readonly string[]): Promise<number> {
 }
 
 async function run(
-  { scenario, sizes, bare, faults, seed }: FabricOptions,
+  { scenario, sizes, bare, faults, outages, churn, seed }: FabricOptions,
   folder: string,
   interrupted: Promise<void>,
 ): Promise<number> {
@@ -54,10 +55,12 @@ async function run(
   const program = join(checkout, 'dist/netq.cjs')
   const { cluster, network } = createNamespacedCluster(`nq${process.pid}-`, folder, program)
   const management = bare ? undefined : { network, servers: cluster.addresses, checkout }
-  const configured = faults ? withoutKernelNexthops(scenario) : scenario
+  const configured = faults || outages ? withoutKernelNexthops(scenario) : scenario
   const fabric = new FabricNetwork(configured, sizes, join(folder, 'nodes'), management)
   const netq = (...words: string[]) => cluster.netq('ts01', ...words)
   const startServers = async () => {
+    // `explain` reads the history.
+    for (const server of cluster.servers) server.extras = ['netq-history']
     await progress.step('three telemetry servers start', () => cluster.start())
     await formCluster(cluster, progress)
     await progress.step('netq config ts set probes on', () => turnProbesOn(netq))
@@ -81,6 +84,8 @@ async function run(
     if (!bare) network.create()
     await Promise.all([startNodes(), ...(bare ? [] : [startServers()])])
     if (faults !== undefined) return injectFaults(faults)
+    if (outages !== undefined) return measureOutages(fabric, netq, new Random(seed), outages)
+    if (churn !== undefined) return measureChurn(fabric, netq, new Random(seed), churn)
     if (!bare) await progress.step('netqd starts on every node', () => fabric.startQueryRelays())
     if (!bare) await progress.step('the agents probe each other', () => waitForProbes(fabric.topology, netq))
     const { on, fault } = installShellCommands(

@@ -35,10 +35,13 @@ export class MonitoredFabric {
   readonly netq = (...words: string[]): Promise<CommandOutput> =>
     runNetqInProcess(words, { ...process.env, NETQ_ROOT: this.server.paths.root })
 
-  /** Resolves once the network has converged. */
-  async start(): Promise<void> {
+  /**
+   * Resolves once the network has converged.
+   * @param configure runs on the started server, while the nodes start
+   */
+  async start(configure?: () => Promise<void>): Promise<void> {
     this.network.create()
-    await Promise.all([this.server.start(), this.fabric.create()])
+    await Promise.all([this.server.start().then(configure), this.fabric.create()])
     await this.fabric.waitForConvergence()
   }
 

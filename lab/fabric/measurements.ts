@@ -1,0 +1,68 @@
+import { errorMessage } from '../../src/platform/log.ts'
+import type { CommandOutput } from '../cluster/run-cli.ts'
+import type { Random } from '../faults/random.ts'
+import { waitForProbes } from './agent-probes.ts'
+import { churnFabric } from './churn.ts'
+import type { FabricNetwork } from './network.ts'
+import { formatOutageResult, type OutageResult, OutageRunner } from './outage-run.ts'
+import { outages } from './outages.ts'
+
+type Netq = (...words: string[]) => Promise<CommandOutput>
+
+const DEADLINE_MS = 30_000
+const MIN_EXPLAINED_SHARE = 0.8
+
+const print = (text: string) => process.stdout.write(`${text.replace(/^/gm, '      ')}\n`)
+
+async function prepare(fabric: FabricNetwork, netq: Netq): Promise<OutageRunner> {
+  const runner = new OutageRunner(fabric, netq, DEADLINE_MS)
+  await runner.prepare()
+  await waitForProbes(fabric.topology, netq)
+  return runner
+}
+
+/** Prints a line per outage. Rejects if `check all` or trace misses one, or if `explain` misses too many. */
+export async function measureOutages(
+  fabric: FabricNetwork,
+  netq: Netq,
+  random: Random,
+  count: number,
+): Promise<void> {
+  const runner = await prepare(fabric, netq)
+  const selected = random.shuffle(outages).slice(0, count)
+  const results: OutageResult[] = []
+  for (const outage of selected) {
+    const result = await runner
+      .run(outage)
+      .catch((error) => void print(`${outage.name}: ${errorMessage(error)}`))
+    if (!result) continue
+    results.push(result)
+    print(formatOutageResult(result))
+    if (Object.values(result).includes(undefined)) print(result.outputs)
+  }
+  const countMet = (time: keyof OutageResult) =>
+    results.filter((result) => Number(result[time]) <= DEADLINE_MS).length
+  const [failed, stopped, explained] = [
+    countMet('checkFailedMs'),
+    countMet('traceStoppedMs'),
+    countMet('explainedMs'),
+  ]
+  const summary = `Of ${selected.length} outages, check all failed on ${failed}, trace did not deliver ${stopped}, and explain named ${explained}.`
+  if (Math.min(failed, stopped) < selected.length || explained < MIN_EXPLAINED_SHARE * selected.length)
+    throw new Error(summary)
+  print(summary)
+}
+
+/** Rejects if any check fails on the healthy fabric. */
+export async function measureChurn(
+  fabric: FabricNetwork,
+  netq: Netq,
+  random: Random,
+  minutes: number,
+): Promise<void> {
+  await prepare(fabric, netq)
+  const { runs, failures } = await churnFabric(fabric, netq, random, minutes * 60_000, print)
+  const summary = `In ${minutes} minutes of churn, ${failures} of ${runs} runs of check all failed.`
+  if (failures > 0) throw new Error(summary)
+  print(summary)
+}

@@ -1,0 +1,155 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import type { CommandOutput } from '../cluster/run-cli.ts'
+import { until } from '../util/until.ts'
+import type { FabricNetwork } from './network.ts'
+import { EXTERNAL, OTHER_SUBNET, OUTAGE_SOURCE, type Outage, SAME_SUBNET } from './outages.ts'
+
+type Netq = (...words: string[]) => Promise<CommandOutput>
+
+/** Times are in milliseconds since the fault, and undefined if the deadline passed. */
+export interface OutageResult {
+  readonly name: string
+  readonly checkFailedMs: number | undefined
+  readonly traceStoppedMs: number | undefined
+  readonly explainedMs: number | undefined
+  readonly failedChecks: readonly string[]
+  /** The last outputs of `check all explain` and of the trace. */
+  readonly outputs: string
+}
+
+const POLL_INTERVAL_MS = 1000
+const PING_TIMEOUT_MS = 20_000
+/** If the network has not recovered by itself in this time, its BGP sessions are reset. */
+const RECOVERY_TIMEOUT_MS = 40_000
+const EXPLAINED_ROWS = 3
+
+/** Returns the checks that fail. That of the cluster is left out: it depends on this machine's disk. */
+export async function listFailedChecks(netq: Netq): Promise<string[]> {
+  const { out } = await netq('check', 'all', 'json')
+  const { checks } = JSON.parse(out) as { checks: { check: string; verdict: string }[] }
+  return checks
+    .filter(({ check, verdict }) => verdict === 'failed' && check !== 'cluster')
+    .map(({ check }) => check)
+}
+
+/** Injects outages one at a time, with a real ping as the judge of each. */
+export class OutageRunner {
+  private readonly fabric: FabricNetwork
+  private readonly netq: Netq
+  private readonly deadlineMs: number
+
+  /** @param deadlineMs the time that netq has to notice an outage */
+  constructor(fabric: FabricNetwork, netq: Netq, deadlineMs: number) {
+    this.fabric = fabric
+    this.netq = netq
+    this.deadlineMs = deadlineMs
+  }
+
+  async prepare(): Promise<void> {
+    // Otherwise a server answers ARP on its spare port, and the ping finds a way around a fault.
+    const script = 'echo 1 >/proc/sys/net/ipv4/conf/all/arp_ignore; ip neigh flush all'
+    for (const node of this.fabric.nodes)
+      await node.script(
+        node.name.startsWith('server') ? script : 'ip -4 neigh flush dev br10; ip -4 neigh flush dev br20; :',
+      )
+    await this.waitUntilHealthy(3 * RECOVERY_TIMEOUT_MS)
+  }
+
+  /** Rejects if the outage does not break the ping, or if the network or netq does not recover from it. */
+  async run(outage: Outage): Promise<OutageResult> {
+    const runOnNodes = (script: string) =>
+      Promise.all(outage.nodes.map((name) => this.fabric.getNode(name).script(script)))
+    const startedAt = performance.now()
+    try {
+      await runOnNodes(outage.begin)
+      const [result] = await Promise.all([
+        this.observe(outage, startedAt),
+        until(
+          `${outage.name} breaks the ping`,
+          async () => !(await this.ping(outage.target)),
+          PING_TIMEOUT_MS,
+        ),
+      ])
+      if (await this.ping(outage.target)) throw new Error(`the ping has found a way around ${outage.name}`)
+      return result
+    } finally {
+      await runOnNodes(outage.heal)
+      await this.waitUntilHealthy(RECOVERY_TIMEOUT_MS).catch(() => this.resetSessions())
+    }
+  }
+
+  private async observe(outage: Outage, startedAt: number): Promise<OutageResult> {
+    let [checkFailedMs, traceStoppedMs, explainedMs]: (number | undefined)[] = []
+    let [failedChecks, explanation, trace] = [[] as string[], '', '']
+    const getElapsedMs = () => performance.now() - startedAt
+    while (
+      getElapsedMs() < this.deadlineMs &&
+      [checkFailedMs, traceStoppedMs, explainedMs].includes(undefined)
+    ) {
+      await delay(POLL_INTERVAL_MS)
+      failedChecks = await listFailedChecks(this.netq)
+      if (failedChecks.length > 0) checkFailedMs ??= getElapsedMs()
+      const traced = await this.traceTo(outage.target)
+      // A trace that says delivered again has not stopped.
+      traceStoppedMs = traced.status === 0 ? undefined : (traceStoppedMs ?? getElapsedMs())
+      trace = traced.out
+      if (failedChecks.length === 0 || explainedMs !== undefined) continue
+      explanation = (await this.netq('check', 'all', 'explain')).out
+      if (namesCause(explanation, outage)) explainedMs = getElapsedMs()
+    }
+    return {
+      name: outage.name,
+      checkFailedMs,
+      traceStoppedMs,
+      explainedMs,
+      failedChecks,
+      outputs: explanation + trace,
+    }
+  }
+
+  /** FRR 8.4 can lose the router MAC of an L3 VNI when a route flaps, until BGP is cleared. */
+  private async resetSessions(): Promise<void> {
+    for (const node of this.fabric.nodes.filter(({ name }) => name.startsWith('spine')))
+      await node.script("vtysh -c 'clear bgp *'")
+    await this.waitUntilHealthy(3 * RECOVERY_TIMEOUT_MS)
+  }
+
+  private waitUntilHealthy(timeoutMs: number): Promise<void> {
+    const isHealthy = async () => {
+      await delay(POLL_INTERVAL_MS)
+      for (const target of [SAME_SUBNET, OTHER_SUBNET, EXTERNAL]) {
+        if (!(await this.ping(target))) throw new Error(`${target} does not answer`)
+        const { status, out } = await this.traceTo(target)
+        if (status !== 0) throw new Error(out)
+      }
+      const [failed] = await listFailedChecks(this.netq)
+      if (failed !== undefined) throw new Error((await this.netq('check', failed)).out)
+      return true
+    }
+    return until('the network is healthy, and netq agrees', isHealthy, timeoutMs)
+  }
+
+  private traceTo(target: string): Promise<CommandOutput> {
+    return this.netq('trace', target, 'from', OUTAGE_SOURCE, 'bidir')
+  }
+
+  private async ping(target: string): Promise<boolean> {
+    const { status } = await this.fabric.getNode(OUTAGE_SOURCE).run('ping', '-n', '-c1', '-W1', target)
+    return status === 0
+  }
+}
+
+function namesCause(explanation: string, { nodes, cause }: Outage): boolean {
+  const [, table = ''] = /causes first:\n.*\n-[- ]*\n([\s\S]*?)(\n\n|$)/.exec(explanation) ?? []
+  const rows = table.split('\n').slice(0, EXPLAINED_ROWS)
+  return rows.some((row) => nodes.some((node) => row.includes(node)) && cause.test(row))
+}
+
+/** Formats one line per outage: the seconds until each command noticed it, and the checks that failed. */
+export function formatOutageResult(result: OutageResult): string {
+  const format = (ms: number | undefined) =>
+    (ms === undefined ? 'MISSED' : `${Math.ceil(ms / 1000)} s`).padStart(6)
+  const { name, checkFailedMs, traceStoppedMs, explainedMs, failedChecks } = result
+  const times = `check ${format(checkFailedMs)}, trace ${format(traceStoppedMs)}, explain ${format(explainedMs)}`
+  return `${name.padEnd(23)} ${times}  ${failedChecks.join(' ')}`
+}
