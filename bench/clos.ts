@@ -90,7 +90,9 @@ export class Clos {
       const nodeTables = all
         ? [...all].map(([name, some]) => [name, some.flatMap(([, rows]) => rows)] as const)
         : commonTables
-      yield [node.name, nodeTables.map(([name, rows]) => [name, rows.map((row) => completeRow(name, row))])]
+      const links = nodeTables.find(([name]) => name === 'link')![1]
+      const withSettings: NodeTables = [...nodeTables, ['forwarding', links.map(toForwardingRow)]]
+      yield [node.name, withSettings.map(([name, rows]) => [name, rows.map((row) => completeRow(name, row))])]
     }
   }
 
@@ -110,7 +112,6 @@ export class Clos {
       peer,
     }))
     const families = ['ipv4Unicast', 'l2VpnEvpn']
-    const up = cables.filter(([, { node: peer }]) => peer.id < node.id)
     return [
       [
         'link',
@@ -149,19 +150,8 @@ export class Clos {
       ],
       [
         'route',
-        this.nodes.map((other) =>
-          routeRow(
-            vrf,
-            `${loopback(other)}/32`,
-            other === node
-              ? ['lo']
-              : listNexthops(
-                  node,
-                  other,
-                  up.map(([port]) => port),
-                ),
-            other === node ? 'local' : 'unicast',
-          ),
+        [...computeNexthops(node)].map(([other, nexthops]) =>
+          routeRow(vrf, `${loopback(other)}/32`, nexthops, other === node ? 'local' : 'unicast'),
         ),
       ],
       ['ntp', [{ ntpApp: 'chrony', ntpSync: 'yes', currentServer: '10.0.0.1', stratum: 3 }]],
@@ -329,17 +319,21 @@ function addLink(one: Node, port: string, other: Node, otherPort: string): void 
   other.cables.set(otherPort, { node: one, port })
 }
 
-/** Routes down if the destination is a neighbor or below one, otherwise up over all uplinks. */
-function listNexthops(node: Node, to: Node, up: readonly string[]): string[] {
-  const leads = ([, { node: next }]: readonly [string, { node: Node }]) =>
-    next === to || (next.id > node.id && [...next.cables.values()].some((end) => end.node === to))
-  const direct = [...node.cables].filter(leads).map(([port]) => port)
-  return (direct.length > 0 ? direct : up.length > 0 ? up : [...node.cables.keys()].slice(0, 1)).map(
-    (port) => {
-      const end = node.cables.get(port)!
-      return `${linkLocal(end.node, end.port)}: ${port}`
-    },
+/** Returns the next hops from a node to every other one: the ports on the shortest paths. */
+function computeNexthops(node: Node): ReadonlyMap<Node, string[]> {
+  const nexthops = new Map<Node, string[]>([[node, ['lo']]])
+  let layer = new Map(
+    [...node.cables].map(([port, end]) => [end.node, new Set([`${linkLocal(end.node, end.port)}: ${port}`])]),
   )
+  while (layer.size > 0) {
+    for (const [reached, hops] of layer) nexthops.set(reached, [...hops])
+    const next = new Map<Node, Set<string>>()
+    for (const [reached, hops] of layer)
+      for (const { node: peer } of reached.cables.values())
+        if (!nexthops.has(peer)) next.set(peer, next.get(peer)?.union(hops) ?? hops)
+    layer = next
+  }
+  return nexthops
 }
 
 const portMac = ({ id }: Node, port: string) => buildMac(9, id, Number(port.slice(3)))
@@ -348,6 +342,14 @@ const portRow = (name: string, changed: Row): Row => ({
   ...{ interface: name, type: 'swp', state: 'up', adminState: 'up', vrf: 'default', mtu: 9216 },
   ...{ members: [], vlans: [], active: [] },
   ...changed,
+})
+
+const toForwardingRow = ({ interface: name, type, master }: Row): Row => ({
+  ...{ interface: name!, ipv4Forwarding: true, ipv6Forwarding: true, rpFilter: 0, arp: true, arpIgnore: 0 },
+  ...(master
+    ? { portState: 'forwarding', isolated: false, portLearning: type !== 'vxlan', flood: true }
+    : {}),
+  ...(type === 'vxlan' ? { udpPort: 4789 } : {}),
 })
 
 const neighborRow = (name: string, ipAddress: string, macAddress: string, remote = false): Row => ({

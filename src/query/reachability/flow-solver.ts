@@ -46,10 +46,14 @@ interface Branch {
 }
 
 interface Edge {
-  readonly to: State | FlowEnd
+  /** Exactly one of `to` and `end` is set. */
+  readonly to: State | undefined
+  readonly end: FlowEnd | undefined
   /** The sources that `rp_filter` rejects on arrival, and where. */
-  readonly filter?: { readonly at: RoutingPoint; readonly rejected: SourceSet } | undefined
+  readonly filter: { readonly at: RoutingPoint; readonly rejected: SourceSet } | undefined
 }
+
+const toEndEdge = (end: FlowEnd): Edge => ({ to: undefined, end, filter: undefined })
 
 const ALL_SOURCES: readonly SourceClass[] = [{ sample: undefined }]
 /** No packet survives more routing decisions. */
@@ -117,7 +121,7 @@ export class FlowSolver {
     return true
   }
 
-  private follow({ to, filter }: Edge, sources: SourceSet, ends: Map<FlowEnd, SourceSet>): void {
+  private follow({ to, end, filter }: Edge, sources: SourceSet, ends: Map<FlowEnd, SourceSet>): void {
     let passing = sources
     const rejected = filter && sources.intersect(filter.rejected)
     const first = rejected?.findFirst()
@@ -127,8 +131,8 @@ export class FlowSolver {
       ends.set({ hostname, stop }, rejected!)
       passing = sources.subtract(filter.rejected)
     }
-    if ('arriving' in to) to.arriving.addAll(passing)
-    else ends.set(to, (ends.get(to) ?? this.createSet()).addAll(passing))
+    if (to) to.arriving.addAll(passing)
+    else ends.set(end!, (ends.get(end!) ?? this.createSet()).addAll(passing))
   }
 
   /** Orders the states depth-first, and turns each edge that closes a cycle into a routing loop. */
@@ -141,13 +145,13 @@ export class FlowSolver {
     for (const branch of state.branches)
       for (const edge of branch.edges) {
         const { to } = edge
-        if (!('arriving' in to)) continue
+        if (!to || (to.pass === this.pass && !to.isOnStack)) continue
         if (!to.isOnStack && depth < MAX_TTL) {
           this.visit(to, search, owners, depth + 1)
           continue
         }
         const { hostname, vrf } = to.at
-        const loop = { to: { hostname, stop: toDrop('routing-loop', { hostname, vrf }) } }
+        const loop = toEndEdge({ hostname, stop: toDrop('routing-loop', { hostname, vrf }) })
         branch.edges = branch.edges.map((other) => (other === edge ? loop : other))
         search.hasLoop = true
       }
@@ -171,7 +175,7 @@ export class FlowSolver {
       else if ('action' in route) {
         state.hasHostRoute ||= route.prefix.length === (this.version === 4 ? 32 : 128)
         branches.push({ members, edges: this.listEdges(state, route.action, packet.destination) })
-      } else branches.push({ members, edges: [{ to: { hostname: at.hostname, stop: route } }] })
+      } else branches.push({ members, edges: [toEndEdge({ hostname: at.hostname, stop: route })] })
     }
     return branches
   }
@@ -186,18 +190,19 @@ export class FlowSolver {
     if (cached) return cached
     const edges = action.nextHops
       .flatMap((nextHop) => this.hops.resolve(at, nextHop, destination))
-      .map((result): Edge => ('stop' in result ? { to: result } : this.createEdge(result, destination)))
+      .map((result): Edge => ('stop' in result ? toEndEdge(result) : this.createEdge(result, destination)))
     if (action.nextHops.every((nextHop) => nextHop?.gateway !== undefined)) edgesByAction.set(action, edges)
     return edges
   }
 
   private createEdge(at: RoutingPoint, destination: string): Edge {
     const to = this.getState(at, destination)
-    if (this.version === 6 || !to.router?.validatesSources(at)) return { to }
+    if (this.version === 6 || !to.router?.validatesSources(at))
+      return { to, end: undefined, filter: undefined }
     const rejected = this.createSet()
     for (const [route, sources] of this.groupByReverseRoute(to.router, at))
       if (!to.router.acceptsReverseRoute(at, route)) rejected.addAll(sources)
-    return { to, filter: { at, rejected } }
+    return { to, end: undefined, filter: { at, rejected } }
   }
 
   private groupByReverseRoute(router: Router, at: RoutingPoint): ReadonlyMap<ReverseRoute, SourceSet> {
@@ -220,12 +225,19 @@ export class FlowSolver {
     const router = blocker ? undefined : this.network.getRouter(hostname)
     const isSpecific =
       router && (router.dependsOnIngress(this.version) || !router.isForwarding(point, this.version))
-    const at = isSpecific ? point : { hostname, vrf }
+    const at = { hostname, vrf, ingress: isSpecific ? point.ingress : undefined }
     const key = `${hostname} ${vrf} ${at.ingress ?? ''}`
     const state = this.states.get(key) ?? {
-      ...{ at, router, final: [{ to: blocker ? { hostname, stop: toUnknown(blocker) } : { hostname } }] },
-      ...{ classes: router ? this.classifySources(router) : ALL_SOURCES, edgesByAction: new Map() },
-      ...{ arriving: this.createSet(), pass: 0, isOnStack: false, branches: [], hasHostRoute: false },
+      at,
+      router,
+      final: [toEndEdge(blocker ? { hostname, stop: toUnknown(blocker) } : { hostname })],
+      classes: router ? this.classifySources(router) : ALL_SOURCES,
+      edgesByAction: new Map(),
+      arriving: this.createSet(),
+      pass: 0,
+      isOnStack: false,
+      branches: [],
+      hasHostRoute: false,
     }
     this.states.set(key, state)
     return state

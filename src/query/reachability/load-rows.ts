@@ -1,7 +1,7 @@
 import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
-import { parseNexthop, routeTable } from '../../tables/l3/route.ts'
+import { type Nexthop, parseNexthop, routeTable } from '../../tables/l3/route.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { toListItems } from '../checks/engine/row-tests.ts'
 import type { CheckSnapshot } from '../checks/engine/snapshot.ts'
@@ -37,14 +37,13 @@ export const selectReachabilityRows: PartialTableLoader = async (small, loadRows
   const ips = [...routers, ...hosts].map(({ ip }) => ip)
   if (ips.length === 0) return small
   const routed = await loadRows(small, routeTable, small.hostnames, createRouteFilter(ips))
-  const onLink = new Set(
-    ips.filter((ip) => network.findPortsByIp(ip).some((port) => port.interface !== 'lo')),
-  )
-  const nextHops = listNextHopKeys(routed)
-  const isNextHop = (key: string) => nextHops.has(key) || onLink.has(key.slice(0, key.indexOf(' ')))
-  const resolved = await loadRows(routed, neighborTable, small.hostnames, isNextHop)
-  const gateways = [...nextHops].map((key) => key.slice(0, key.indexOf(' ')))
-  const macs = listBridgedMacs(resolved, network, [...onLink, ...gateways])
+  const lists = [...routed.listValues(routeTable, 'nexthops')]
+  const nextHops = [...new Set(lists.flatMap(toListItems))].flatMap((text) => parseNexthop(text) ?? [])
+  const resolved = await loadRows(routed, neighborTable, small.hostnames, createNeighborFilter(nextHops, ips))
+  const macs = listBridgedMacs(resolved, network, [
+    ...ips,
+    ...nextHops.flatMap(({ gateway }) => gateway ?? []),
+  ])
   const bridges = small.hostnames.filter(
     (name) => small.findRows(linkTable, name, 'type', 'bridge').length > 0,
   )
@@ -52,22 +51,18 @@ export const selectReachabilityRows: PartialTableLoader = async (small, loadRows
   return loadRows(resolved, macTable, bridges, (key) => macs.has(key.slice(0, key.indexOf(' '))))
 }
 
-/** Returns the `neighbor` keys of the routes' next hops. */
-function listNextHopKeys(snapshot: CheckSnapshot): ReadonlySet<string> {
-  const keys = new Set<string>()
-  for (const hostname of snapshot.hostnames) {
-    const seen = new Set<unknown>()
-    for (const { row } of snapshot.rows(routeTable, hostname) ?? []) {
-      if (seen.has(row.nexthops)) continue
-      let hasGateways = true
-      for (const hop of toListItems(row.nexthops).map(parseNexthop)) {
-        hasGateways &&= hop?.gateway !== undefined
-        if (hop) keys.add(`${hop.gateway ?? String(row.prefix).split('/')[0]} ${hop.interface}`)
-      }
-      if (hasGateways) seen.add(row.nexthops)
-    }
+/** Selects the `neighbor` keys of the gateways, and of the endpoints on directly connected interfaces. */
+function createNeighborFilter(
+  nextHops: readonly Nexthop[],
+  ips: readonly string[],
+): (key: string) => boolean {
+  const gateways = new Set(nextHops.map((hop) => `${hop.gateway} ${hop.interface}`))
+  const connected = new Set(nextHops.flatMap((hop) => (hop.gateway === undefined ? hop.interface : [])))
+  const endpoints = new Set(ips)
+  return (key) => {
+    const split = key.indexOf(' ')
+    return gateways.has(key) || (connected.has(key.slice(split + 1)) && endpoints.has(key.slice(0, split)))
   }
-  return keys
 }
 
 /** Lists the MAC addresses of the neighbors and owners of these addresses, except on routed links. */
@@ -88,7 +83,7 @@ function listBridgedMacs(
   for (const hostname of snapshot.hostnames)
     for (const { row } of snapshot.rows(neighborTable, hostname) ?? [])
       if (!isRoutedLink({ hostname, interface: String(row.interface) })) macs.add(String(row.macAddress))
-  for (const port of ips.flatMap((ip) => network.findPortsByIp(ip))) {
+  for (const port of [...new Set(ips)].flatMap((ip) => network.findPortsByIp(ip))) {
     const mac = network.findInterface(port)?.macAddress
     if (mac && !isRoutedLink(port)) macs.add(mac)
   }

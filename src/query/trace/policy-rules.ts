@@ -73,7 +73,11 @@ function parseRule({ priority, packets, action }: Row, vrfs: ReadonlyMap<string,
     [L3MDEV_TABLE]: L3MDEV_TABLE,
   }
   return {
-    ...{ priority: Number(priority), text: `${packets} ${action}`, isInverted, selectors, action: verb },
+    priority: Number(priority),
+    text: `${packets} ${action}`,
+    isInverted,
+    selectors,
+    action: verb,
     table: Object.hasOwn(fixedTables, argument)
       ? fixedTables[argument]!
       : (vrfs.get(argument) ?? `table-${argument}`),

@@ -16,6 +16,8 @@ export interface HeldRows {
   /** An estimate that counts a shared value only where it was first seen. */
   readonly bytes: number
   toRows(): readonly StoredRow[]
+  /** Lists the values of a field without unpacking the rows. It may repeat some. */
+  listValues(field: string): readonly Cell[]
 }
 
 /**
@@ -63,9 +65,16 @@ export class RowPacker {
     const indexes = new (rows.length > 2 ** 16 ? Uint32Array : Uint16Array)(rows.length)
     const indexByValue = new Map<Cell, number>()
     const values: Cell[] = []
+    const lists = new Map<string, readonly string[]>()
     for (let i = 0, index = -1; i < rows.length; i++) {
       const cell = getCell(rows[i]!)
-      const value = Array.isArray(cell) ? this.shareList(cell) : cell
+      const previous = values[index]
+      // Comparing is cheaper than pooling, and most routes of a leaf have the same next hops.
+      const value = !Array.isArray(cell)
+        ? cell
+        : isSameList(cell, previous)
+          ? previous
+          : this.shareList(cell, lists)
       if (index < 0 || value !== values[index]) index = indexByValue.get(value) ?? -1
       if (index < 0) {
         index = values.push(typeof value === 'string' ? this.shareString(value) : value) - 1
@@ -81,8 +90,12 @@ export class RowPacker {
     return this.shareValue(this.strings, text, text)
   }
 
-  private shareList(list: readonly string[]): readonly string[] {
-    return this.shareValue(this.lists, JSON.stringify(list), list)
+  /** @param inColumn the column's lists so far, including those that are too long for the pool */
+  private shareList(list: readonly string[], inColumn: Map<string, readonly string[]>): readonly string[] {
+    const key = JSON.stringify(list)
+    const shared = inColumn.get(key) ?? this.shareValue(this.lists, key, list)
+    inColumn.set(key, shared)
+    return shared
   }
 
   private shareValue<T extends FieldValue>(pool: Map<string, T>, key: string, value: T): T {
@@ -95,10 +108,15 @@ export class RowPacker {
   }
 }
 
+function isSameList(list: readonly string[], other: Cell): boolean {
+  return Array.isArray(other) && other.length === list.length && list.every((item, i) => item === other[i])
+}
+
 const holdRows = (rows: readonly StoredRow[], bytes: number): HeldRows => ({
   length: rows.length,
   bytes,
   toRows: () => rows,
+  listValues: (field) => rows.map(({ row }) => row[field]),
 })
 
 function measure(value: Cell): number {
@@ -128,6 +146,10 @@ class PackedRows implements HeldRows {
     this.columns = columns
     this.length = length
     this.bytes = bytes
+  }
+
+  listValues(field: string): readonly Cell[] {
+    return this.columns[this.fields.indexOf(field) + 2]!.values
   }
 
   toRows(): StoredRow[] {

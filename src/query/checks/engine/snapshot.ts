@@ -166,6 +166,12 @@ export class CheckSnapshot {
     return this.hostnames.flatMap((hostname) => this.rows(table, hostname) ?? [])
   }
 
+  /** Lists the values of a field in the known rows of all hosts, which is fast even for a large table. */
+  listValues(table: Table, field: string): ReadonlySet<FieldValue | undefined> {
+    const pages = this.hostnames.flatMap((hostname) => this.findCurrentPages(table, hostname) ?? [])
+    return new Set(pages.flatMap((page) => page.listValues(field)))
+  }
+
   private findCurrentPages(table: Table, hostname: string): readonly HeldRows[] | undefined {
     const { agents, tables, health, at } = this.data
     const agent = agents.get(hostname)
