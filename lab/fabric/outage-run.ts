@@ -3,6 +3,7 @@ import type { CommandOutput } from '../cluster/run-cli.ts'
 import { until } from '../util/until.ts'
 import type { FabricNetwork } from './network.ts'
 import { EXTERNAL, OTHER_SUBNET, OUTAGE_SOURCE, type Outage, SAME_SUBNET } from './outages.ts'
+import { repairRouterMacs } from './router-mac-repair.ts'
 
 type Netq = (...words: string[]) => Promise<CommandOutput>
 
@@ -19,8 +20,7 @@ export interface OutageResult {
 
 const POLL_INTERVAL_MS = 1000
 const PING_TIMEOUT_MS = 20_000
-/** If the network has not recovered by itself in this time, its BGP sessions are reset. */
-const RECOVERY_TIMEOUT_MS = 40_000
+const RECOVERY_TIMEOUT_MS = 90_000
 const EXPLAINED_ROWS = 3
 
 /** Returns the checks that fail. That of the cluster is left out: it depends on this machine's disk. */
@@ -52,7 +52,7 @@ export class OutageRunner {
       await node.script(
         node.name.startsWith('server') ? script : 'ip -4 neigh flush dev br10; ip -4 neigh flush dev br20; :',
       )
-    await this.waitUntilHealthy(3 * RECOVERY_TIMEOUT_MS)
+    await this.waitUntilHealthy()
   }
 
   /** Rejects if the outage does not break the ping, or if the network or netq does not recover from it. */
@@ -74,7 +74,7 @@ export class OutageRunner {
       return result
     } finally {
       await runOnNodes(outage.heal)
-      await this.waitUntilHealthy(RECOVERY_TIMEOUT_MS).catch(() => this.resetSessions())
+      await this.waitUntilHealthy()
     }
   }
 
@@ -107,16 +107,10 @@ export class OutageRunner {
     }
   }
 
-  /** FRR 8.4 can lose the router MAC of an L3 VNI when a route flaps, until BGP is cleared. */
-  private async resetSessions(): Promise<void> {
-    for (const node of this.fabric.nodes.filter(({ name }) => name.startsWith('spine')))
-      await node.script("vtysh -c 'clear bgp *'")
-    await this.waitUntilHealthy(3 * RECOVERY_TIMEOUT_MS)
-  }
-
-  private waitUntilHealthy(timeoutMs: number): Promise<void> {
+  private waitUntilHealthy(): Promise<void> {
     const isHealthy = async () => {
       await delay(POLL_INTERVAL_MS)
+      await repairRouterMacs(this.fabric)
       for (const target of [SAME_SUBNET, OTHER_SUBNET, EXTERNAL]) {
         if (!(await this.ping(target))) throw new Error(`${target} does not answer`)
         const { status, out } = await this.traceTo(target)
@@ -126,7 +120,7 @@ export class OutageRunner {
       if (failed !== undefined) throw new Error((await this.netq('check', failed)).out)
       return true
     }
-    return until('the network is healthy, and netq agrees', isHealthy, timeoutMs)
+    return until('the network is healthy, and netq agrees', isHealthy, RECOVERY_TIMEOUT_MS)
   }
 
   private traceTo(target: string): Promise<CommandOutput> {

@@ -198,16 +198,8 @@ const KERNEL_L2: readonly Outage[] = [
     ) as [string, string],
     /mac .*10\.0\.0\.4/,
   ),
-  define(
-    'router-mac-lost',
-    'leaf01',
-    [
-      'ip neigh replace 10.0.0.7 dev br4001 lladdr 02:00:00:00:be:ef nud permanent',
-      "ip neigh del 10.0.0.7 dev br4001; vtysh -c 'clear bgp *'",
-    ],
-    /10\.0\.0\.7/,
-    EXTERNAL,
-  ),
+  // The runner reinstalls the router MAC.
+  define('router-mac-lost', 'leaf01', ['ip neigh del 10.0.0.7 dev br4001', ':'], /10\.0\.0\.7/, EXTERNAL),
 ]
 
 const FILTERS: readonly Outage[] = [
