@@ -4,7 +4,7 @@ import type { Random } from '../faults/random.ts'
 import type { FabricNetwork } from './network.ts'
 import { listFailedChecks } from './outage-run.ts'
 
-/** Harmless changes in the `evpn` scenario: the kind of node, and the scripts that make and undo change `n`. */
+/** Harmless changes: the kind of node, and the scripts that make and undo the change with a number. */
 const CHANGES: readonly (readonly [role: string, create: (n: number) => readonly [string, string]])[] = [
   ['exit', (n) => [`ip addr add 10.0.0.${n}/32 dev lo`, `ip addr del 10.0.0.${n}/32 dev lo`]],
   ['exit', (n) => [`ip addr add 203.0.113.${n}/32 dev lo`, `ip addr del 203.0.113.${n}/32 dev lo`]],

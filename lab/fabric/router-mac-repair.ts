@@ -10,7 +10,7 @@ if ip route show dev br4001 | grep -q 'via ${vtep} '; then
 fi`
 
 /**
- * Reinstalls the missing router MACs of the L3 VNI in the `evpn` scenario. FRR 8.4.4 can lose one when a route
+ * Reinstalls missing router MACs of the `evpn` scenario. FRR 8.4.4 can lose one when a route
  * flaps, and clearing BGP only moves the loss to another node.
  */
 export async function repairRouterMacs(fabric: FabricNetwork): Promise<void> {

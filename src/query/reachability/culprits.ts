@@ -3,27 +3,27 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../checks/engine/row-tests.ts'
 import type { HostTestOutcome, TestFinding } from '../checks/engine/types.ts'
 import type { PathStop } from '../trace/path.ts'
-import type { Endpoint } from './endpoints.ts'
+import type { FlowEndpoint } from './endpoints.ts'
 import type { FlowEnd } from './hop-cache.ts'
 import { SourceSet } from './source-set.ts'
 
 /** The pairs of some sources and one destination that end in the same way. */
 export interface FailedFlow {
   readonly end: Required<FlowEnd>
-  readonly destination: Endpoint
+  readonly destination: FlowEndpoint
   /** `members` are positions in `sources`. */
-  readonly sources: readonly Endpoint[]
+  readonly sources: readonly FlowEndpoint[]
   readonly members: SourceSet
 }
 
 /** Groups failed pairs by the node and the reason where their packets die. */
 export class CulpritTally {
   private readonly hasAgent: (hostname: string) => boolean
-  private readonly vteps: ReadonlyMap<string, Endpoint>
+  private readonly vteps: ReadonlyMap<string, FlowEndpoint>
   private readonly flows: FailedFlow[] = []
   private readonly checked = new Map<string, number>()
 
-  constructor(hasAgent: (hostname: string) => boolean, vteps: readonly Endpoint[]) {
+  constructor(hasAgent: (hostname: string) => boolean, vteps: readonly FlowEndpoint[]) {
     this.vteps = new Map(vteps.map((vtep) => [vtep.ip, vtep]))
     this.hasAgent = hasAgent
   }
@@ -37,7 +37,7 @@ export class CulpritTally {
     if (flow.members.findFirst() !== undefined) this.flows.push(flow)
   }
 
-  addPair(end: Required<FlowEnd>, source: Endpoint, destination: Endpoint): void {
+  addPair(end: Required<FlowEnd>, source: FlowEndpoint, destination: FlowEndpoint): void {
     this.add({ end, destination, sources: [source], members: SourceSet.of([source], () => true) })
   }
 
@@ -66,7 +66,7 @@ export class CulpritTally {
   }
 
   /** Returns the address that has no route: the destination, or the VTEP of a tunnel on the way. */
-  private findUnrouted({ end, destination }: FailedFlow): Endpoint {
+  private findUnrouted({ end, destination }: FailedFlow): FlowEndpoint {
     return this.vteps.get(getFact(end.stop, 'ip')) ?? destination
   }
 

@@ -10,21 +10,21 @@ import { isLinkLocal } from '../trace/next-hop.ts'
 import type { NetworkSnapshot } from '../trace/snapshot.ts'
 
 /** An address of a node, as the source or the destination of packets. */
-export interface Endpoint {
+export interface FlowEndpoint {
   readonly hostname: string
   readonly vrf: string
   readonly ip: string
 }
 
 /** A loopback or VTEP address. */
-export interface RouterEndpoint extends Endpoint {
+export interface RouterEndpoint extends FlowEndpoint {
   /** True for the one loopback per IP version that stands for the router. */
   readonly isPrimary: boolean
   /** The VNIs for which it is the VTEP address. */
   readonly vnis: readonly number[]
 }
 
-export interface HostEndpoint extends Endpoint {
+export interface HostEndpoint extends FlowEndpoint {
   readonly interface: string
   readonly subnet: IpPrefix
   readonly subnetText: string
@@ -40,7 +40,7 @@ const SETTLING_TIME_MS = 10_000
 /** Bounds the work for a node with very many addresses. */
 const MAX_ADDRESSES_PER_NODE = 64
 
-interface NodeAddress extends Endpoint {
+interface NodeAddress extends FlowEndpoint {
   readonly interface: string
   readonly prefix: IpPrefix
   readonly since: number
@@ -52,7 +52,7 @@ export function findEndpoints(snapshot: CheckSnapshot, network: NetworkSnapshot)
   const addresses = hostnames.map((hostname) =>
     (snapshot.rows(addressTable, hostname) ?? []).flatMap(toAddress),
   )
-  const isAnycast = ({ ip, hostname }: Endpoint) =>
+  const isAnycast = ({ ip, hostname }: FlowEndpoint) =>
     network.findPortsByIp(ip).some((port) => port.hostname !== hostname)
   const routers: RouterEndpoint[] = []
   const hosts: HostEndpoint[] = []
@@ -89,7 +89,7 @@ function listRouterEndpoints(
   network: NetworkSnapshot,
   hostname: string,
   addresses: readonly NodeAddress[],
-  isAnycast: (endpoint: Endpoint) => boolean,
+  isAnycast: (endpoint: FlowEndpoint) => boolean,
 ): RouterEndpoint[] {
   const vnis = snapshot.rows(vxlanTable, hostname) ? network.vnis(hostname) : []
   const vteps = [...Map.groupBy(vnis, ({ vtepIp }) => vtepIp ?? '')].filter(([ip]) => parsePrefix(ip))

@@ -5,7 +5,7 @@ import { selectsOn } from '../trace/policy-rules.ts'
 import type { RouteAction } from '../trace/route-lookup.ts'
 import type { ReverseRoute, Router } from '../trace/router.ts'
 import type { NetworkSnapshot } from '../trace/snapshot.ts'
-import type { Endpoint } from './endpoints.ts'
+import type { FlowEndpoint } from './endpoints.ts'
 import type { FlowEnd, HopCache } from './hop-cache.ts'
 import { SourceSet } from './source-set.ts'
 
@@ -66,7 +66,7 @@ const MAX_TTL = 255
 export class FlowSolver {
   private readonly network: NetworkSnapshot
   private readonly hops: HopCache
-  readonly sources: readonly Endpoint[]
+  readonly sources: readonly FlowEndpoint[]
   private readonly version: 4 | 6
   private readonly states = new Map<string, State>()
   private readonly reverseRoutes = new Map<string, ReadonlyMap<ReverseRoute, SourceSet>>()
@@ -76,7 +76,7 @@ export class FlowSolver {
   isBusy = false
 
   /** @param sources all of this IP version */
-  constructor(network: NetworkSnapshot, hops: HopCache, sources: readonly Endpoint[], version: 4 | 6) {
+  constructor(network: NetworkSnapshot, hops: HopCache, sources: readonly FlowEndpoint[], version: 4 | 6) {
     this.network = network
     this.hops = hops
     this.sources = sources

@@ -4,7 +4,7 @@ import type { CheckTest } from '../checks/engine/types.ts'
 import { toUnknown, untraceableReasons } from '../trace/path-outcomes.ts'
 import { readThreadCpuMs } from '../trace/trace.ts'
 import { CulpritTally } from './culprits.ts'
-import { type Endpoint, findEndpoints } from './endpoints.ts'
+import { type FlowEndpoint, findEndpoints } from './endpoints.ts'
 import { judgeGateways } from './gateways.ts'
 import { judgeHostPairs } from './host-pairs.ts'
 import { selectReachabilityRows, viewLoadedNetwork } from './load-rows.ts'
@@ -26,7 +26,7 @@ export const forwardingTest: CheckTest = {
     const vteps = routers.filter(({ vnis }) => vnis.length > 0)
     const { hops } = new TunnelUnderlay(network, vteps)
     const tally = new CulpritTally((hostname) => snapshot.hasAgent(hostname), vteps)
-    const hasTimeFor = (destination: Endpoint) => {
+    const hasTimeFor = (destination: FlowEndpoint) => {
       if (readThreadCpuMs() < deadlineMs) return true
       const { hostname } = destination
       const stop = toUnknown(untraceableReasons.create('not-read', { hostname }))

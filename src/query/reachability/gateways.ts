@@ -4,13 +4,13 @@ import { toListItems } from '../checks/engine/row-tests.ts'
 import { isLinkLocal } from '../trace/next-hop.ts'
 import { getIpVersion } from '../trace/packet.ts'
 import { toDrop } from '../trace/path-outcomes.ts'
-import type { Endpoint, HostEndpoint } from './endpoints.ts'
+import type { FlowEndpoint, HostEndpoint } from './endpoints.ts'
 import type { PairContext } from './pair-context.ts'
 
 /** A host endpoint whose subnet is served by the monitored network. */
 export interface AttachedHost extends HostEndpoint {
   /** The gateways that its packets reach: one node for each switch of an MLAG pair. */
-  readonly gateways: readonly Endpoint[]
+  readonly gateways: readonly FlowEndpoint[]
   /** The gateways' VRF; undefined if it has no monitored gateway. */
   readonly tenant: string | undefined
 }
@@ -71,7 +71,7 @@ function judgeGateway(
   host: HostEndpoint,
   hop: Nexthop,
   usual: string | undefined,
-): Endpoint[] {
+): FlowEndpoint[] {
   const { network, hops, tally } = context
   const { hostname, vrf } = host
   const ip = hop.gateway!

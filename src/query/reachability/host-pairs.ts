@@ -1,6 +1,6 @@
 import { isLinkLocal } from '../trace/next-hop.ts'
 import { isMissingRoute } from './culprits.ts'
-import type { Endpoint } from './endpoints.ts'
+import type { FlowEndpoint } from './endpoints.ts'
 import { FlowSolver } from './flow-solver.ts'
 import type { AttachedHost } from './gateways.ts'
 import { collectDelivered, type PairContext } from './pair-context.ts'
@@ -17,7 +17,7 @@ export function judgeHostPairs(context: PairContext, hosts: readonly AttachedHos
     judgeTenant(context, group, findTenant(group[0]!))
 }
 
-const toKey = ({ hostname, vrf, ip }: Endpoint) => `${hostname} ${vrf} ${ip}`
+const toKey = ({ hostname, vrf, ip }: FlowEndpoint) => `${hostname} ${vrf} ${ip}`
 
 /**
  * Hosts in one subnet must reach each other. The default VRF also holds networks that are not meant to meet,
@@ -27,7 +27,7 @@ const toKey = ({ hostname, vrf, ip }: Endpoint) => `${hostname} ${vrf} ${ip}`
 function judgeTenant(context: PairContext, hosts: readonly AttachedHost[], tenant: string): void {
   const { network, hops, tally } = context
   const gateways = hosts.flatMap((host) => host.gateways).filter(({ ip }) => !isLinkLocal(ip))
-  const sources: readonly Endpoint[] = [
+  const sources: readonly FlowEndpoint[] = [
     ...hosts,
     ...new Map(gateways.map((one) => [toKey(one), one])).values(),
   ]

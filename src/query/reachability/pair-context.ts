@@ -1,7 +1,7 @@
 import type { CheckSnapshot } from '../checks/engine/snapshot.ts'
 import type { NetworkSnapshot } from '../trace/snapshot.ts'
 import type { CulpritTally } from './culprits.ts'
-import type { Endpoint } from './endpoints.ts'
+import type { FlowEndpoint } from './endpoints.ts'
 import type { FlowOutcome } from './flow-solver.ts'
 import type { HopCache } from './hop-cache.ts'
 import type { SourceSet } from './source-set.ts'
@@ -13,7 +13,7 @@ export interface PairContext {
   readonly hops: HopCache
   readonly tally: CulpritTally
   /** Returns false, and reports the destination as not judged, once the check has used up its time. */
-  hasTimeFor(destination: Endpoint): boolean
+  hasTimeFor(destination: FlowEndpoint): boolean
 }
 
 /** Returns the sources with at least one delivered path. */

@@ -3,7 +3,7 @@ import { getIpVersion, type Packet } from '../trace/packet.ts'
 import { appendHop, getLastHop, type PartialPath, type PathStream } from '../trace/path.ts'
 import { markDelivered } from '../trace/path-outcomes.ts'
 import type { NetworkSnapshot } from '../trace/snapshot.ts'
-import type { Endpoint } from './endpoints.ts'
+import type { FlowEndpoint } from './endpoints.ts'
 import { type FlowOutcome, FlowSolver } from './flow-solver.ts'
 import { HopCache } from './hop-cache.ts'
 
@@ -19,7 +19,7 @@ export class TunnelUnderlay {
   private readonly indexes = new Map<string, number>()
   private readonly outcomes = new Map<string, FlowOutcome>()
 
-  constructor(network: NetworkSnapshot, vteps: readonly Endpoint[]) {
+  constructor(network: NetworkSnapshot, vteps: readonly FlowEndpoint[]) {
     this.hops = new HopCache(network, (vrf, packet, path, ttl) => this.route(vrf, packet, path, ttl))
     this.tracer = new L3Forwarder(network)
     const createSolver = (version: 4 | 6) => {
