@@ -310,7 +310,7 @@ export class L2Forwarder {
     // Linux matches subinterfaces before the bridge, so `peerlink.4094` bypasses the bridge of `peerlink`.
     const [subinterface] = tag === null ? [] : this.network.findVlanInterfaces(hostname, port.name, tag)
     if (subinterface) yield* this.receive(subinterface, null, frame, path)
-    else if (master?.type === 'bond') yield* this.receive(master, tag, frame, path)
+    else if (master?.type === 'bond') yield* this.receive(master, tag, toBondFrame(frame, port, master), path)
     else if (master?.type === 'bridge') yield* this.receiveOnBridge(master, port, tag, frame, path)
     else if (master && master.type !== 'vrf') yield markNotModeled(path, port.name, master.type)
     else if (tag !== null) yield markDropped(path, 'vlan-missing', { ...location, vlan: tag })
@@ -358,6 +358,10 @@ export class L2Forwarder {
     }
   }
 }
+
+/** In the modes balance-alb and balance-tlb, each member also receives on a MAC address of its own. */
+const toBondFrame = (frame: Frame, member: TraceInterface, { macAddress }: TraceInterface): Frame =>
+  frame.mac === member.macAddress && macAddress !== null ? { ...frame, mac: macAddress } : frame
 
 function markNotModeled(path: PartialPath, name: string, kind: string): TracePath {
   const { hostname } = getLastHop(path)

@@ -88,7 +88,8 @@ export class L3Forwarder {
     }
     // At a tunnel's ingress node, the hop shows the routing of the inner packet.
     const next = routing && getLastHop(path).outTunnel === null ? updateLastHop(path, routing) : path
-    if (out?.type === 'vrf') return this.route(out.name, packet, next, at.ingress)
+    // A VRF's device routes a leaked packet as if the node had sent it.
+    if (out?.type === 'vrf') return this.route(out.name, packet, next)
     const bound = packet.source === UNBOUND_SOURCE ? this.bindSource(at, nextHop, packet) : packet
     return this.receiveAll(this.sender.send(nextHop, packet.destination, next), bound)
   }

@@ -179,6 +179,8 @@ export class NetworkTables {
     const links = new Map(
       this.rows(linkTable, hostname).map((row) => [String(row.interface), toInterface(row)]),
     )
+    for (const link of [...links.values()].filter((one) => isStackedTooDeep(links, one)))
+      links.set(link.name, { ...link, parent: null, master: null })
     this.linkCache.set(hostname, links)
     return links
   }
@@ -284,6 +286,21 @@ export class NetworkTables {
     const rows = this.allRows(table)
     return rows && Map.groupBy(rows, ({ row }) => toKey(row))
   }
+}
+
+/** The kernel's limit on nested interfaces. */
+const MAX_STACK_DEPTH = 8
+
+/** An agent can report a cycle of parents or bonds, which a frame would follow without end. */
+function isStackedTooDeep(links: ReadonlyMap<string, TraceInterface>, link: TraceInterface): boolean {
+  return (['parent', 'master'] as const).some((field) => {
+    let current: TraceInterface | undefined = link
+    for (let depth = 0; current && depth <= MAX_STACK_DEPTH; depth++) {
+      const name: string | null = current[field]
+      current = name === null ? undefined : links.get(name)
+    }
+    return current !== undefined
+  })
 }
 
 const toVniMapping = (row: Row): VniMapping => ({

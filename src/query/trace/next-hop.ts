@@ -17,6 +17,11 @@ import type { Underlay } from './vxlan-tunnel.ts'
 /** An IP address that is reached directly through a port. */
 type Neighbor = PortRef & { readonly ip: string }
 
+interface Frame {
+  readonly mac: string
+  readonly source: string
+}
+
 /** The drops of a frame that found no interface with its destination MAC address. */
 const UNCLAIMED_CODES: readonly string[] = ['mac-elsewhere', 'mac-nowhere']
 /** An MLAG pair may share a gateway address without sharing a MAC address. */
@@ -80,7 +85,7 @@ export class NextHopSender {
     const sent = addPathWarning(path, pathWarnings.create('not-asked', neighbor))
     let hasArrived = false
     for (const mac of macs)
-      for (const result of this.sendToMac(neighbor, { mac, source }, sent)) {
+      for (const result of this.sendToOwner(neighbor, { mac, source }, sent)) {
         hasArrived ||= result !== undefined && !('end' in result)
         if (result && !('end' in result)) yield this.findArpDrop(result, ip) ?? result
         // Of several owners, only those in this subnet would answer.
@@ -89,11 +94,24 @@ export class NextHopSender {
     if (!hasArrived && macs.length > 1) yield unresolved
   }
 
-  private *sendToMac(
-    neighbor: Neighbor,
-    frame: { mac: string; source: string },
-    path: PartialPath,
-  ): L2Stream {
+  /** If the frame ends at a router with proxy ARP, that router answers the request instead of the owner. */
+  private *sendToOwner(neighbor: Neighbor, frame: Frame, path: PartialPath): L2Stream {
+    for (const result of this.sendToMac(neighbor, frame, path)) {
+      const mac = result && 'end' in result && !neighbor.ip.includes(':') && this.findProxyMac(result)
+      if (mac) yield* this.sendToMac(neighbor, { ...frame, mac }, path)
+      else yield result
+    }
+  }
+
+  private findProxyMac({ end }: TracePath): string | undefined {
+    if (end.verdict !== 'dropped' || end.reason.code !== 'mac-elsewhere') return undefined
+    const facts = end.reason.facts as Record<string, unknown>
+    const port = { hostname: String(facts.hostname), interface: String(facts.interface) }
+    const isProxy = this.network.settings.get(port.hostname, port.interface).proxyArp === true
+    return (isProxy && this.network.findInterface(port)?.macAddress) || undefined
+  }
+
+  private *sendToMac(neighbor: Neighbor, frame: Frame, path: PartialPath): L2Stream {
     for (const result of this.l2.transmit(neighbor.interface, null, frame, path)) {
       const isUnclaimed = result && 'end' in result && UNCLAIMED_CODES.includes(getDropCode(result))
       yield isUnclaimed ? this.explainUnclaimed(neighbor, frame.mac, path, result) : result

@@ -1,6 +1,6 @@
 import type { Row } from '../../tables/core/table.ts'
 import { containsSubnet, type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
-import type { Packet, RoutingPoint } from './packet.ts'
+import { getIpVersion, type Packet, type RoutingPoint } from './packet.ts'
 import { LOCAL_TABLE, MAIN_TABLE, type ResolvedRoute, type RoutingTables } from './route-lookup.ts'
 
 /** The source of a packet whose sender has not chosen one yet. No `from` selector matches it. */
@@ -11,13 +11,15 @@ export interface PolicyRule {
   readonly priority: number
   /** As `ip rule` prints it, without the priority. */
   readonly text: string
+  /** The part of `text` that selects packets. */
+  readonly packets: string
   readonly isInverted: boolean
   readonly selectors: readonly Selector[]
   /** `lookup`, `goto`, `nop`, or a discard type such as `blackhole`. */
   readonly action: string
   /** For `lookup`: the table's name in the `route` table, or `L3MDEV_TABLE`. */
   readonly table: string
-  /** For `goto`: the priority to continue at. */
+  /** For `goto`: the position of the rule to continue at, or -1 if it does not exist. */
   readonly target: number
   /** For `lookup`: routes up to this prefix length are ignored. */
   readonly suppressedLength: number
@@ -37,6 +39,8 @@ export type RuleOutcome =
   | { readonly undecidedBy: PolicyRule }
   | undefined
 
+const DISCARD_TYPES: readonly string[] = ['blackhole', 'unreachable', 'prohibit']
+
 /** Stands for the table of the packet's VRF. */
 const L3MDEV_TABLE = '[l3mdev-table]'
 
@@ -45,16 +49,23 @@ const L3MDEV_TABLE = '[l3mdev-table]'
  * VRF does not capture the packets of another.
  */
 const DEFAULT_RULES = [L3MDEV_TABLE, 'local', 'main', 'default'].map((table, priority) =>
-  parseRule({ priority, packets: 'from all', action: `lookup ${table}` }, new Map()),
+  parseRule({ priority, packets: 'from all', action: `lookup ${table}` }, new Map(), new Map()),
 )
 
 /** @param vrfs the names of the node's VRFs, by their names and table IDs */
 export function parseRules(rows: readonly Row[], vrfs: ReadonlyMap<string, string>): readonly PolicyRule[] {
   if (rows.length === 0) return DEFAULT_RULES
-  return rows.map((row) => parseRule(row, vrfs)).sort((a, b) => a.priority - b.priority)
+  const sorted = rows.toSorted((a, b) => Number(a.priority) - Number(b.priority))
+  // Of several rules with one priority, `goto` continues at the first.
+  const positions = new Map(sorted.map(({ priority }, i) => [Number(priority), i] as const).reverse())
+  return sorted.map((row) => parseRule(row, vrfs, positions))
 }
 
-function parseRule({ priority, packets, action }: Row, vrfs: ReadonlyMap<string, string>): PolicyRule {
+function parseRule(
+  { priority, packets, action }: Row,
+  vrfs: ReadonlyMap<string, string>,
+  positions: ReadonlyMap<number, number>,
+): PolicyRule {
   const words = String(packets).split(' ')
   const isInverted = words[0] === 'not'
   const selectors: Selector[] = []
@@ -75,13 +86,14 @@ function parseRule({ priority, packets, action }: Row, vrfs: ReadonlyMap<string,
   return {
     priority: Number(priority),
     text: `${packets} ${action}`,
+    packets: String(packets),
     isInverted,
     selectors,
     action: verb,
     table: Object.hasOwn(fixedTables, argument)
       ? fixedTables[argument]!
       : (vrfs.get(argument) ?? `table-${argument}`),
-    target: Number(argument),
+    target: positions.get(Number(argument)) ?? -1,
     suppressedLength: isSuppressing ? Number(optionValue) : -1,
   }
 }
@@ -93,27 +105,31 @@ export interface RuleInput {
   readonly tables: RoutingTables
   /** False only if the node is known to have no packet filter. */
   readonly mayMark: boolean
+  /** Set for the lookup of `rp_filter`, whose `iif` is the interface that the packet is about to leave by. */
+  readonly isReverse: boolean
 }
 
 /** Each rule that cannot be evaluated doubles the work. */
 const MAX_UNDECIDED_RULES = 6
+const NO_ASSUMPTIONS: ReadonlyMap<string, boolean> = new Map()
 
 /**
  * Evaluates the rules in order, as the kernel does. A rule that may or may not match is harmless if the
  * packet takes the same route either way.
+ * @param assumed whether the selectors of the undecided rules so far are taken to match
  */
 export function applyRules(
   rules: readonly PolicyRule[],
   input: RuleInput,
   start = 0,
-  depth = 0,
+  assumed: ReadonlyMap<string, boolean> = NO_ASSUMPTIONS,
 ): RuleOutcome {
   for (let i = start; i < rules.length; i++) {
     const rule = rules[i]!
-    const isMatch = matchRule(rule, input)
+    const isMatch = matchRule(rule, input) ?? assumed.get(rule.packets)
     if (isMatch === false || rule.action === 'nop') continue
     const outcome = rule.action === 'goto' ? undefined : applyAction(rule, input)
-    const next = rule.action === 'goto' ? rules.findIndex(({ priority }) => priority === rule.target) : -1
+    const next = rule.action === 'goto' ? rule.target : -1
     // The kernel ignores a `goto` whose target does not exist.
     if (!outcome && next <= i) continue
     if (isMatch && outcome) return outcome
@@ -121,9 +137,10 @@ export function applyRules(
       i = next - 1
       continue
     }
-    if (depth >= MAX_UNDECIDED_RULES) return { undecidedBy: rule }
-    const matched = outcome ?? applyRules(rules, input, next, depth + 1)
-    const skipped = applyRules(rules, input, i + 1, depth + 1)
+    if (assumed.size >= MAX_UNDECIDED_RULES) return { undecidedBy: rule }
+    const assume = (matches: boolean) => new Map(assumed).set(rule.packets, matches)
+    const matched = outcome ?? applyRules(rules, input, next, assume(true))
+    const skipped = applyRules(rules, input, i + 1, assume(false))
     return getAction(matched) && getAction(matched) === getAction(skipped) ? matched : { undecidedBy: rule }
   }
   return undefined
@@ -133,12 +150,12 @@ const getAction = (outcome: RuleOutcome) => (outcome && 'action' in outcome ? ou
 
 function applyAction(rule: PolicyRule, { packet, at, tables }: RuleInput): RuleOutcome {
   if (rule.action !== 'lookup')
-    return ['blackhole', 'unreachable', 'prohibit'].includes(rule.action)
-      ? { discardedBy: rule }
-      : { undecidedBy: rule }
+    return DISCARD_TYPES.includes(rule.action) ? { discardedBy: rule } : { undecidedBy: rule }
   if (rule.table === L3MDEV_TABLE && at.vrf === 'default') return undefined
   const route = tables.lookUp(rule.table === L3MDEV_TABLE ? at.vrf : rule.table, packet.destination)
-  return route && route.prefix.length > rule.suppressedLength ? route : undefined
+  if (!route || route.prefix.length > rule.suppressedLength) return route
+  // A discard route fails the lookup before it can be suppressed.
+  return DISCARD_TYPES.includes(route.action.type) ? route : undefined
 }
 
 /** Returns undefined if the collected data cannot tell. */
@@ -163,8 +180,9 @@ function matchSelector({ field, value, prefix }: Selector, input: RuleInput): bo
     case 'to':
       return matchAddress(prefix, packet.destination)
     case 'iif':
-      // A packet that enters a VRF is received again on the VRF's device.
-      return value === (at.ingress === undefined ? 'lo' : at.vrf === 'default' ? at.ingress : at.vrf)
+      return matchIngress(value, input)
+    case 'l3mdev':
+      return at.vrf !== 'default'
     case 'oif':
       return at.ingress === undefined && at.vrf !== 'default' && value === at.vrf
     case 'ipproto':
@@ -176,7 +194,7 @@ function matchSelector({ field, value, prefix }: Selector, input: RuleInput): bo
       return udpPort === undefined ? false : undefined
     case 'tos':
     case 'dscp':
-      return Number(value) === 0
+      return value === 'default' || Number(value) === 0
     case 'fwmark':
       return input.mayMark ? undefined : Number(value.split('/')[0]) === 0
     case 'uidrange':
@@ -185,6 +203,18 @@ function matchSelector({ field, value, prefix }: Selector, input: RuleInput): bo
     default:
       return undefined
   }
+}
+
+/**
+ * In a VRF, `iif` matches the VRF's device or, for IPv4, the interface. Which of the two depends on the
+ * kernel's version, and a rule is taken to be written for its kernel.
+ */
+function matchIngress(name: string, { packet, at, isReverse }: RuleInput): boolean | undefined {
+  const { vrf, ingress } = at
+  if (isReverse) return (vrf !== 'default' && name === vrf) || undefined
+  if (ingress === undefined) return name === 'lo'
+  if (vrf === 'default') return name === ingress
+  return name === vrf || (name === ingress && getIpVersion(packet.destination) === 4)
 }
 
 function matchAddress(prefix: IpPrefix | undefined, ip: string | undefined): boolean | undefined {

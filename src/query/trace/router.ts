@@ -50,7 +50,9 @@ export class Router {
     if (route?.action.type === 'unicast') return route
     if (route)
       return toDrop('route-to-nowhere', { hostname, vrf, prefix: route.prefix.text, type: route.action.type })
-    if (!outcome) return toDrop('no-route', { hostname, vrf, ip: packet.destination })
+    // `l3mdev unreachable` serves as the unreachable default route of every VRF.
+    if (!outcome || ('discardedBy' in outcome && outcome.discardedBy.packets === 'from all l3mdev set'))
+      return toDrop('no-route', { hostname, vrf, ip: packet.destination })
     if ('discardedBy' in outcome) return toDrop('rule-discards', this.describeRule(outcome.discardedBy))
     const { undecidedBy } = outcome as { readonly undecidedBy: PolicyRule }
     return toUnknown(untraceableReasons.create('rule-unknown', this.describeRule(undecidedBy)))
@@ -78,7 +80,7 @@ export class Router {
     source: string,
     destination: string | undefined,
   ): ReverseRoute {
-    const outcome = this.lookUp({ hostname, vrf }, { source: destination, destination: source })
+    const outcome = this.lookUp({ hostname, vrf }, { source: destination, destination: source }, true)
     if (outcome && 'undecidedBy' in outcome) return 'unknown'
     return outcome && 'action' in outcome ? outcome.action : undefined
   }
@@ -88,22 +90,26 @@ export class Router {
     // An anycast peer can send from a local address, which depends on `accept_local`.
     if (route === 'unknown' || route?.type === 'local') return true
     if (route?.type !== 'unicast') return false
-    const { hostname, vrf, ingress = '' } = at
-    const links = this.network.links(hostname)
-    const isInVrf = (name: string) => vrf !== 'default' && links.get(name)?.vrf === vrf
-    if (route.nextHops.some((hop) => !hop || hop.interface === ingress || isInVrf(hop.interface))) return true
+    const { ingress = '' } = at
+    if (route.nextHops.some((hop) => !hop || hop.interface === ingress)) return true
     // Loose mode is strict on an interface without an IPv4 address.
-    return this.getIngressSettings(at).rpFilter === 2 && (vrf !== 'default' || this.hasIpv4Address(ingress))
+    return this.getIngressSettings(at).rpFilter === 2 && this.hasIpv4Address(ingress)
   }
 
-  private lookUp(at: RoutingPoint, packet: Packet): RuleOutcome {
+  private lookUp(at: RoutingPoint, packet: Packet, isReverse = false): RuleOutcome {
     const { tables, mayMark } = this
-    return applyRules(this.rules[getIpVersion(packet.destination)], { packet, at, tables, mayMark })
+    return applyRules(this.rules[getIpVersion(packet.destination)], {
+      packet,
+      at,
+      tables,
+      mayMark,
+      isReverse,
+    })
   }
 
-  /** In a VRF, the kernel applies the settings of the VRF's device. */
-  private getIngressSettings({ vrf, ingress = '' }: RoutingPoint) {
-    return this.network.settings.get(this.hostname, vrf === 'default' ? ingress : vrf)
+  /** In a VRF too, `ip_rcv_finish` routes with the receiving interface, not with the VRF's device. */
+  private getIngressSettings({ ingress = '' }: RoutingPoint) {
+    return this.network.settings.get(this.hostname, ingress)
   }
 
   private hasIpv4Address(name: string): boolean {

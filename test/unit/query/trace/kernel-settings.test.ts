@@ -55,9 +55,71 @@ describe('rp_filter', () => {
     expect((await trace(numbered, FAR, 'server01')).exit).toBe(0)
   })
 
+  it('drops nothing if the way back is in a table that an iif rule selects', async () => {
+    const network = leafSpine()
+      .drop('route', ({ hostname, row }) => hostname === 'spine01' && row.prefix === '10.1.1.0/24')
+      .route('spine01', '10.1.1.0/24', [`${linkLocal('leaf01', 'swp51')}: swp1`], { vrf: 'table-7' })
+      .rules('spine01', ['from all iif swp2', 'lookup 7'])
+      .settings('spine01', 'swp1', { rpFilter: 1 })
+    expect(await listEnds(network, FAR, 'server01')).toEqual(['exit 0'])
+  })
+
   it('drops nothing on a guessed source address', async () => {
     const network = reroute(1, 'swp51').address('server01', 'eth1', '10.1.1.102/24')
     expect((await trace(network, FAR, 'server01')).exit).toBe(0)
+  })
+})
+
+describe('in a VRF', () => {
+  /** spine01 routes in the VRF red. */
+  function createWithVrf(): FakeNetwork {
+    const network = leafSpine().drop('route', ({ hostname }) => hostname === 'spine01')
+    network.link('spine01', 'red', { type: 'vrf', vrf: 'red', tableId: 10 })
+    for (const i of [1, 2]) {
+      const hops = [`${linkLocal(`leaf0${i}`, 'swp51')}: swp${i}`]
+      network.change('spine01', `swp${i}`, { vrf: 'red', master: 'red' })
+      network.route('spine01', `10.1.${i}.0/24`, hops, { vrf: 'red' })
+    }
+    return network
+  }
+  const L3MDEV = ['from all', 'lookup [l3mdev-table]'] as const
+
+  it('the settings of the receiving interface apply, not those of the VRF device', async () => {
+    const off = (name: string) => createWithVrf().settings('spine01', name, { ipv4Forwarding: false })
+    expect(await listEnds(off('swp1'), FAR, 'server01')).toEqual([
+      'forwarding-off(spine01, swp1, 4)',
+      'exit 1',
+    ])
+    expect(await listEnds(off('red'), FAR, 'server01')).toEqual(['exit 0'])
+    const strict = createWithVrf().settings('spine01', 'swp1', { rpFilter: 1 })
+    expect(await listEnds(strict, FAR, 'server01')).toEqual(['exit 0'])
+    strict.route('spine01', '10.1.1.101/32', [`${linkLocal('leaf02', 'swp51')}: swp2`], { vrf: 'red' })
+    expect(await listEnds(strict, FAR, 'server01')).toEqual([
+      'rp-filter(spine01, swp1, 10.1.1.101)',
+      'exit 1',
+    ])
+  })
+
+  it('rp_filter is not applied again after a route leak', async () => {
+    const network = createWithVrf().settings('spine01', 'swp1', { rpFilter: 1 })
+    network.link('spine01', 'blue', { type: 'vrf', vrf: 'blue', tableId: 11 })
+    network.settings('spine01', 'blue', { rpFilter: 1 }).change('spine01', 'swp2', { vrf: 'blue' })
+    network.route('spine01', `${FAR}/32`, ['blue'], { vrf: 'red' })
+    network.route('spine01', `${FAR}/32`, [`${linkLocal('leaf02', 'swp51')}: swp2`], { vrf: 'blue' })
+    expect(await listEnds(network, FAR, 'server01')).toEqual(['exit 0'])
+  })
+
+  it.each(['swp1', 'red'])('a rule for iif %s matches', async (name) => {
+    const network = createWithVrf().rules('spine01', [`from all iif ${name}`, 'blackhole'], L3MDEV)
+    expect((await trace(network, FAR, 'server01')).exit).toBe(1)
+  })
+
+  it('`l3mdev unreachable` ends the lookup, and leaves the default VRF alone', async () => {
+    const create = () =>
+      onSpines((n, spine) => n.rules(spine, L3MDEV, ['from all l3mdev set', 'unreachable']), createWithVrf())
+    expect(await listEnds(create(), FAR, 'server01')).toEqual(['exit 0'])
+    const unrouted = create().drop('route', ({ row }) => row.vrf === 'red')
+    expect(await listEnds(unrouted, FAR, 'server01')).toEqual([`no-route(spine01, red, ${FAR})`, 'exit 1'])
   })
 })
 
@@ -80,6 +142,8 @@ describe('policy rules', () => {
     ['from all ipproto icmp', true],
     ['from all ipproto tcp dport 22', false],
     ['from all tos 0x10', false],
+    ['from all dscp default', true],
+    ['from all dscp EF', false],
     ['from 10.1.1.0/24 to 10.1.3.0/24 tun_id 5', false],
   ])('%s: matches is %s', async (packets, isMatch) => {
     expect(await listEnds(withRule(packets, 'blackhole'), FAR, 'server01')).toEqual(
@@ -106,6 +170,16 @@ describe('policy rules', () => {
     expect((await trace(network, FAR, 'server01')).exit).toBe(2)
   })
 
+  it("are not unknown for a discard that an earlier rule with the same mark preempts, as Tailscale's", async () => {
+    const marked = 'from all fwmark 0x80000/0xff0000'
+    const network = leafSpine().rules(
+      'server01',
+      ...['lookup main', 'lookup default', 'unreachable'].map((action) => [marked, action] as const),
+      ['from all', 'lookup 52'],
+    )
+    expect(await listEnds(network, FAR, 'server01')).toEqual(['exit 0'])
+  })
+
   it('follow goto, throw and suppress_prefixlength', async () => {
     const jump = leafSpine().rules('spine01', ['from all', 'goto 32766'], ['from all', 'blackhole'])
     expect((await trace(jump, FAR, 'server01')).exit).toBe(0)
@@ -114,7 +188,12 @@ describe('policy rules', () => {
         .rules('spine01', ['from all', action])
         .route('spine01', '0.0.0.0/0', [], { vrf: 'table-7', type: 'blackhole' })
     expect((await trace(table('lookup 7'), FAR, 'server01')).exit).toBe(1)
-    expect((await trace(table('lookup 7 suppress_prefixlength 0'), FAR, 'server01')).exit).toBe(0)
+    // IPv4 suppresses only a lookup that succeeded.
+    expect((await trace(table('lookup 7 suppress_prefixlength 0'), FAR, 'server01')).exit).toBe(1)
+    const suppressed = leafSpine()
+      .rules('spine01', ['from all', 'lookup 7 suppress_prefixlength 0'])
+      .route('spine01', '0.0.0.0/0', [`${linkLocal('leaf01', 'swp51')}: swp1`], { vrf: 'table-7' })
+    expect((await trace(suppressed, FAR, 'server01')).exit).toBe(0)
     const thrown = table('lookup 7').route('spine01', '10.1.2.0/24', [], { vrf: 'table-7', type: 'throw' })
     expect((await trace(thrown, FAR, 'server01')).exit).toBe(0)
   })
@@ -221,6 +300,19 @@ describe('ARP', () => {
       'exit 1',
     ])
     expect((await trace(overlay().settings(host, 'eth1', settings), PEER, 'server01')).exit).toBe(0)
+  })
+
+  it('is answered by a router with proxy ARP', async () => {
+    const network = leafSpine().route('server01', '10.1.2.0/24', ['eth1'])
+    expect((await trace(network, FAR, 'server01')).exit).toBe(1)
+    network.settings('leaf01', 'swp1', { proxyArp: true })
+    expect(await listEnds(network, FAR, 'server01')).toEqual(['exit 0'])
+  })
+
+  it("may return the MAC address of a bond's member, as balance-alb does", async () => {
+    const network = leafSpine().change('server02', 'eth1', { master: 'bond0' })
+    network.link('server02', 'bond0', { type: 'bond', members: ['eth1'], active: ['eth1'] })
+    expect(await listEnds(network, FAR, 'server01')).toEqual(['exit 0'])
   })
 
   it("with a wrong MAC address is the sender's fault", async () => {
