@@ -59,7 +59,7 @@ export function findEndpoints(snapshot: CheckSnapshot, network: NetworkSnapshot)
   for (const [i, hostname] of hostnames.entries()) {
     const own = listRouterEndpoints(snapshot, network, hostname, addresses[i]!, isAnycast)
     routers.push(...own.slice(0, MAX_ADDRESSES_PER_NODE))
-    if (!isHost(snapshot, hostname)) continue
+    if (!isHost(snapshot, network, hostname)) continue
     const unique = addresses[i]!.filter((address) => !isAnycast(address))
     hosts.push(...listHostEndpoints(unique).slice(0, MAX_ADDRESSES_PER_NODE))
   }
@@ -80,9 +80,21 @@ function toAddress({ hostname, row, agentTime: since }: StoredRow): NodeAddress 
   }
 }
 
-/** A host runs no routing protocol and terminates no tunnel. */
-const isHost = (snapshot: CheckSnapshot, hostname: string) =>
-  [bgpTable, ospfTable, vxlanTable].every((table) => snapshot.rows(table, hostname)?.length === 0)
+/** A host runs no routing protocol and terminates no tunnel of the fabric. */
+const isHost = (snapshot: CheckSnapshot, network: NetworkSnapshot, hostname: string) =>
+  [bgpTable, ospfTable].every((table) => snapshot.rows(table, hostname)?.length === 0) &&
+  listFabricVnis(snapshot, network, hostname)?.length === 0
+
+/**
+ * Leaves out container overlays such as those of Flannel and Calico, which have neither a bridge nor a flood
+ * list. Unrelated clusters use the same VNI. Returns undefined without current data.
+ */
+function listFabricVnis(snapshot: CheckSnapshot, network: NetworkSnapshot, hostname: string) {
+  if (!snapshot.rows(vxlanTable, hostname)) return undefined
+  return network
+    .vnis(hostname)
+    .filter((vni) => vni.floodList.length > 0 || snapshot.findLink(hostname, vni.interface)?.master !== null)
+}
 
 function listRouterEndpoints(
   snapshot: CheckSnapshot,
@@ -91,7 +103,7 @@ function listRouterEndpoints(
   addresses: readonly NodeAddress[],
   isAnycast: (endpoint: FlowEndpoint) => boolean,
 ): RouterEndpoint[] {
-  const vnis = snapshot.rows(vxlanTable, hostname) ? network.vnis(hostname) : []
+  const vnis = listFabricVnis(snapshot, network, hostname) ?? []
   const vteps = [...Map.groupBy(vnis, ({ vtepIp }) => vtepIp ?? '')].filter(([ip]) => parsePrefix(ip))
   const routerIds = [bgpDetailsTable, ospfTable].flatMap((table) =>
     (snapshot.rows(table, hostname) ?? []).map(({ row }) => row.routerId),

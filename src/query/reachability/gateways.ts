@@ -47,7 +47,11 @@ function listGatewayHops({ snapshot }: PairContext, host: HostEndpoint): Nexthop
   const routes = (snapshot.rows(routeTable, host.hostname) ?? []).filter(
     ({ row }) => getIpVersion(String(row.prefix)) === host.subnet.version,
   )
-  const hops = routes.flatMap(({ row }) =>
+  // A backup route carries no packets, so its gateway need not even be resolved.
+  const best = [...Map.groupBy(routes, ({ row }) => `${row.vrf} ${row.prefix}`).values()].map((rivals) =>
+    rivals.reduce((a, b) => (Number(b.row.metric) < Number(a.row.metric) ? b : a)),
+  )
+  const hops = best.flatMap(({ row }) =>
     toListItems(row.nexthops).flatMap((text) => parseNexthop(text) ?? []),
   )
   const isOwn = ({ gateway = '', interface: name, isDead }: Nexthop) => {

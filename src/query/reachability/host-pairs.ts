@@ -41,6 +41,7 @@ function judgeTenant(context: PairContext, hosts: readonly AttachedHost[], tenan
   )
   const routedHosts = selectHosts((host) => host.tenant !== undefined)
   const connected = new Map(subnetTexts.map((text) => [text, solver.createSet()]))
+  const strays = findStraySources(context, hosts, sources.length)
   const solved = hosts.flatMap((host) => {
     if (!context.hasTimeFor(host)) return []
     const own = selectHosts(({ hostname }) => hostname === host.hostname)
@@ -50,7 +51,7 @@ function judgeTenant(context: PairContext, hosts: readonly AttachedHost[], tenan
       local,
     )
     const outcome = solver.solve(host.ip, attempted)
-    const delivered = collectDelivered(outcome, solver.createSet())
+    const delivered = collectDelivered(outcome, solver.createSet()).subtract(strays.get(host.subnetText)!)
     for (const [text, members] of subnets) {
       if (members.intersect(delivered).findFirst() === undefined) continue
       connected.get(host.subnetText)!.addAll(members)
@@ -66,10 +67,37 @@ function judgeTenant(context: PairContext, hosts: readonly AttachedHost[], tenan
       if (!stop) continue
       const isInNamedVrf = tenant !== 'default' && !hostnames.has(hostname)
       const isCertain = stop.verdict === 'dropped' && (!isMissingRoute(stop) || isInNamedVrf)
-      const members = isCertain ? ended : ended.intersect(expected)
+      const members = ended.intersect(expected)
+      if (isCertain) members.addAll(ended.subtract(strays.get(host.subnetText)!))
       tally.add({ end: { hostname, stop }, destination: host, sources, members })
       judged.addAll(members)
     }
     tally.countPairs(host.hostname, judged.size)
   }
+}
+
+/**
+ * Returns, for each subnet, the addresses that their host would not send from, because its route to the
+ * subnet leaves by another interface. What becomes of such packets says nothing about the design.
+ */
+function findStraySources(
+  { network }: PairContext,
+  hosts: readonly AttachedHost[],
+  capacity: number,
+): ReadonlyMap<string, SourceSet> {
+  const multihomed = [...Map.groupBy(hosts.entries(), ([, { hostname }]) => hostname)]
+    .filter(([hostname, own]) => own.length > 1 && !network.findRoutingBlocker('', hostname))
+    .flatMap(([, own]) => own)
+  const findStrays = (members: readonly AttachedHost[]) => {
+    const strays = new SourceSet(capacity)
+    for (const [i, { hostname, vrf, ip, interface: name }] of multihomed) {
+      const destination = members.find((member) => member.hostname !== hostname)?.ip
+      if (destination === undefined) continue
+      const route = network.getRouter(hostname).selectRoute({ hostname, vrf }, { source: ip, destination })
+      if ('action' in route && !route.action.nextHops.some((hop) => hop?.interface === name)) strays.add(i)
+    }
+    return strays
+  }
+  const subnets = Map.groupBy(hosts, ({ subnetText }) => subnetText)
+  return new Map([...subnets].map(([text, members]) => [text, findStrays(members)]))
 }

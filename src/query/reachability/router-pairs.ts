@@ -37,7 +37,8 @@ export function judgeRouterPairs(context: PairContext, all: readonly RouterEndpo
         : [],
     ),
   )
-  const loopPrevented = listLoopPreventedRouters(snapshot)
+  const sharedAsns = listSharedAsns(snapshot)
+  const loopPrevented = new Set(sharedAsns.flatMap((hostnames) => [...hostnames]))
   const members = SourceSet.of(
     sources,
     (source) => advertised.has(source) && !loopPrevented.has(source.hostname),
@@ -48,14 +49,17 @@ export function judgeRouterPairs(context: PairContext, all: readonly RouterEndpo
     .some(({ row }) => /ipproto|port/.test(String(row.packets)))
   for (const { owners, outcome, own, routed } of solved) {
     const destination = owners[0]!
+    const tunnelPeers = findTunnelPeers(owners).subtract(own)
+    // A default route also leads to the routers from which loop prevention withholds this destination.
+    const twins = sharedAsns.filter((hostnames) => hostnames.has(destination.hostname))
     const report = ({ ends }: FlowOutcome, expected: SourceSet, attempted: SourceSet) => {
       for (const [{ hostname, stop }, ended] of ends) {
-        const judged = stop && (isMissingRoute(stop) ? expected : attempted)
+        const needingRoute = twins.some((hostnames) => hostnames.has(hostname)) ? tunnelPeers : expected
+        const judged = stop && (isMissingRoute(stop) ? needingRoute : attempted)
         if (judged)
           tally.add({ end: { hostname, stop }, destination, sources, members: ended.intersect(judged) })
       }
     }
-    const tunnelPeers = findTunnelPeers(owners).subtract(own)
     const expected = advertised.has(destination) ? members.subtract(own) : solver.createSet()
     // Rules can treat a tunnel's packets differently from a ping.
     if (!hasProtocolRules) expected.addAll(tunnelPeers)
@@ -79,14 +83,14 @@ function createTunnelPeerLookup(
 }
 
 /**
- * Lists the eBGP routers whose ASN can appear in the paths of other routers' loopbacks, so that AS path loop
+ * Lists, by ASN, the eBGP routers whose ASN can appear in the paths of other routers' loopbacks, so that loop
  * prevention withholds those by design: spines that share an ASN, and borders that also peer in a VRF.
  */
-function listLoopPreventedRouters(snapshot: CheckSnapshot): ReadonlySet<string> {
+function listSharedAsns(snapshot: CheckSnapshot): readonly ReadonlySet<string>[] {
   const sessions = snapshot.allRows(bgpTable).filter(({ row }) => row.asn !== row.peerAsn)
   const byAsn = [...Map.groupBy(sessions, ({ row }) => row.asn).values()]
   const reused = byAsn.filter(
     (rows) => new Set(rows.map(({ hostname, row }) => `${hostname} ${row.vrf}`)).size > 1,
   )
-  return new Set(reused.flat().map(({ hostname }) => hostname))
+  return reused.map((rows) => new Set(rows.map(({ hostname }) => hostname)))
 }

@@ -55,6 +55,20 @@ describe('loopbacks and VTEPs', () => {
     expect(await check(createFabric())).toEqual({ verdict: 'passed', judged: 28, failed: [], unknown: [] })
   })
 
+  it('pass if the leaves have only a default route, which also leads to the other spine', async () => {
+    const network = createFabric().drop(
+      'route',
+      ({ hostname, row }) => hostname.startsWith('leaf') && row.type === 'unicast',
+    )
+    for (const l of [1, 2, 3, 4]) {
+      const up = [1, 2].map((s) => `${linkLocal(`spine${s}`, `swp${l}`)}: swp5${s}`)
+      network.route(`leaf${l}`, '0.0.0.0/0', up)
+    }
+    expect(await check(network)).toMatchObject({ verdict: 'passed', failed: [] })
+    network.drop('route', isRoute('10.0.0.3/32', 'spine1'))
+    expect((await check(network)).failed).toEqual(['spine1 3: spine1 has no route to 10.0.0.3'])
+  })
+
   it('fail with one row for a spine that does not forward', async () => {
     const network = createFabric()
     for (const l of [1, 2, 3, 4]) network.settings('spine1', `swp${l}`, { ipv4Forwarding: false })
@@ -149,6 +163,49 @@ describe('hosts', () => {
     ])
   })
 
+  it('ignore the gateway of a backup route', async () => {
+    const network = leafSpine().route('server01', '0.0.0.0/0', ['10.1.1.254: eth1'], { metric: 200 })
+    expect(await check(network)).toMatchObject({ verdict: 'passed', failed: [] })
+  })
+
+  it('are not expected to send from a management address through the fabric', async () => {
+    const network = leafSpine().node('oob')
+    for (const i of [1, 2]) {
+      const server = `server0${i}`
+      network
+        .routed(server, 'eth0', 'oob', `swp${i}`)
+        .put('bgp', 'oob', { vrf: 'default', peerName: `p${i}` })
+      network.address(server, 'eth0', `192.168.${i}.2/24`).address('oob', `swp${i}`, `192.168.${i}.1/24`)
+      network.route(server, '192.168.0.0/16', [`192.168.${i}.1: eth0`])
+      network.settings(`leaf0${i}`, 'swp1', { rpFilter: 2 })
+    }
+    expect(await check(network)).toMatchObject({ verdict: 'passed', failed: [] })
+    network.drop('route', isRoute('10.1.2.0/24', 'leaf01'))
+    expect((await check(network)).verdict).toBe('failed')
+  })
+
+  it('are hosts although they run a container overlay, whose VNI other clusters use too', async () => {
+    const network = leafSpine()
+    for (const i of [1, 2]) {
+      network.link(`server0${i}`, 'flannel.1', { type: 'vxlan', parent: 'eth1' })
+      const tunnel = { vni: 1, interface: 'flannel.1', protocol: 'static', replicationList: [] }
+      network.put('vxlan', `server0${i}`, { ...tunnel, vtepIp: `10.1.${i}.101` })
+      network.drop('route', isRoute(`10.1.${3 - i}.0/24`, `leaf0${i}`))
+    }
+    expect(await check(network)).toMatchObject({ verdict: 'passed', failed: [] })
+    expect((await check(network.change('leaf01', 'swp1', { state: 'down' }))).verdict).toBe('failed')
+  })
+
+  it.each([
+    { type: 'vlan', parent: 'eth1', vlans: ['10'] },
+    { type: 'macvlan', parent: 'eth1' },
+    { type: 'bond', master: 'eth1', members: ['eth1'], active: ['eth1'] },
+  ])('survive an interface that is stacked on itself: %j', async (fields) => {
+    const network = leafSpine().change('server01', 'eth1', fields)
+    expect((await check(network)).verdict).toBeDefined()
+    expect((await traceJson(network, '10.1.2.101', 'server01', { bidir: true })).verdict).toBeDefined()
+  })
+
   it('ignore a management network without agents, and local bridges', async () => {
     const network = overlay()
     for (const i of [1, 2]) {
@@ -200,6 +257,28 @@ it('fails exactly when a trace between two VTEPs is dropped, under random faults
         for (const to of [1, 2, 3, 4])
           verdicts.add((await traceJson(network, `10.0.0.${to}`, `10.0.0.${from}`)).verdict)
       expect((await check(network)).verdict).toBe(verdicts.has('dropped') ? 'failed' : 'passed')
+    }),
+    { numRuns: 40 },
+  )
+})
+
+it('survives missing and mistyped fields', async () => {
+  const value = fc.constantFrom(undefined, null, -1, true, '', 'x y', 'bridge', '10.0.0.12/99', [], ['x'])
+  const damage = fc.record({ row: fc.nat(), field: fc.nat(), value })
+  await fc.assert(
+    fc.asyncProperty(fc.array(damage, { minLength: 1, maxLength: 12 }), async (damages) => {
+      const network = overlay().rules('spine01', ['from 10.0.0.11 iif swp1', 'lookup 7'])
+      network
+        .settings('leaf02', 'swp51', { rpFilter: 2 })
+        .settings('leaf01', 'vni10', { ttl: 3, udpPort: 4789 })
+      const tables = ['link', 'address', 'route', 'neighbor', 'mac', 'vxlan', 'lldp', 'rule', 'forwarding']
+      const rows = tables.flatMap((table) => network.rows(table).map(({ row }) => row))
+      for (const { row: i, field, value } of damages) {
+        const row = rows[i % rows.length]!
+        Object.assign(row, { [Object.keys(row)[field % Object.keys(row).length]!]: value })
+      }
+      await check(network)
+      await traceJson(network, '172.16.10.102', 'server01', { bidir: true })
     }),
     { numRuns: 40 },
   )
