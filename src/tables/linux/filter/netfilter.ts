@@ -80,7 +80,9 @@ function parseRuleset(output: string): NetfilterChain[] {
   const chains: NetfilterChain[] = []
   let table = { family: '', table: '', isDormant: false }
   let chain: NetfilterChain | undefined
-  for (const line of output.split('\n')) {
+  // A comment may span lines, which would otherwise be taken for rules.
+  const unfolded = output.replace(/\s(?:comment|prefix) "[^"]*"/g, (text) => text.replaceAll('\n', ' '))
+  for (const line of unfolded.split('\n')) {
     const [, family, tableName] = /^table (\S+) (.+) \{/.exec(line) ?? []
     const name = /^\tchain (.+) \{/.exec(line)?.[1]
     if (family && tableName) table = { family, table: tableName, isDormant: false }

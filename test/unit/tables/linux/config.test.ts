@@ -104,7 +104,11 @@ describe('secrets', () => {
     ...['ipv6 ospf6 authentication key-id 1 hash-algo hmac-sha-256 key S3', 'ip nhrp authentication S3'],
     ...['isis password md5 S3', 'tcp-md5-auth S3', 'snmp-server community S3 ro'],
     ...['rpki cache 192.0.2.1 22 S3 /root/S3 preference 1', 'description see https://me:S3@example.com/'],
-    'description https://example.com/?token=S3',
+    ...['description https://example.com/?token=S3', 'description https://example.com/?sig=S3'],
+    ...['description https://hooks.example.com/services/S3', 'description https://me:S3/S3@example.com'],
+    ...['description {"password":"S3"}', 'description PGPASSWORD=S3', 'description accessToken: S3'],
+    ...['description sharedKey=S3', 'description passcode S3', 'description RO community S3'],
+    ...['neighbor swp1 description RO community S3', 'neighbor swp1 password a\rS3'],
   ])('are masked in "%s"', (line) => {
     expect(maskFrrLine(line)).not.toContain('S3')
   })
@@ -112,8 +116,22 @@ describe('secrets', () => {
   it.each([
     ...['set community 65000:1', 'key chain K', 'key 1', 'route-map NO-AUTH permit 10'],
     ...['ip ospf authentication message-digest', 'rpki cache 192.0.2.1 323 preference 1'],
+    ...['description bypass to monkey island', 'match community C', 'bgp community alias 65000:1 A'],
   ])('are not suspected in "%s"', (line) => {
     expect(maskFrrLine(line)).toBe(line)
+  })
+
+  // nft prints the text of a comment as it is, without escapes.
+  it.each([
+    'comment "password: S3 C:\\"',
+    'comment "login admin\npassword: S3"',
+    'comment "password:\nS3"',
+    'comment "password "S3""',
+    'STRING match  "S3" ALGO name bm',
+  ])('are masked in an nftables rule with %j', (text) => {
+    const changes = createPoller()({ nftables: ruleset(`drop ${text}`) }).join()
+    expect(changes).toContain('drop')
+    expect(changes).not.toContain('S3')
   })
 
   it('are masked in a filter rule without hiding its verdict', () => {
