@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { isRoutable, parsePrefix } from '../../text/net/ip.ts'
+import { containsSubnet, type IpPrefix, isRoutable, parsePrefix } from '../../text/net/ip.ts'
 import type { SchemaOutput } from '../schemas.ts'
 
 /**
@@ -14,12 +14,21 @@ export const MAX_ASSIGNED_PAIRS = 20
 /** An agent runs one fping process per source address. */
 export const MAX_ASSIGNED_SOURCES = 6
 
+/** IPv4 link-local addresses, which include cloud metadata services, and IPv4-mapped addresses. */
+const EXCLUDED_RANGES = ['169.254.0.0/16', '::ffff:0:0/96']
+let excludedPrefixes: readonly IpPrefix[] | undefined
+
+function isProbeable(address: IpPrefix): boolean {
+  excludedPrefixes ??= EXCLUDED_RANGES.map((text) => parsePrefix(text)!)
+  return isRoutable(address) && !excludedPrefixes.some((prefix) => containsSubnet(prefix, address))
+}
+
 const addressSchema = z
   .string()
   .max(45)
   .refine((text) => {
     const address = text.includes('/') ? undefined : parsePrefix(text)
-    return address !== undefined && isRoutable(address)
+    return address !== undefined && isProbeable(address)
   }, 'not a unicast address')
 
 export const probePairSchema = z.object({
@@ -34,6 +43,10 @@ export type AssignedPair = SchemaOutput<typeof probePairSchema>
 export const assignedPairsSchema = z
   .array(probePairSchema)
   .max(MAX_ASSIGNED_PAIRS)
+  .refine(
+    (pairs) => pairs.every(({ source, target }) => source.includes(':') === target.includes(':')),
+    'a pair mixes IPv4 and IPv6',
+  )
   .refine(
     (pairs) => new Set(pairs.map(({ vrf, source }) => `${vrf} ${source}`)).size <= MAX_ASSIGNED_SOURCES,
     'too many source addresses',

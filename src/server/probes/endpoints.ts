@@ -57,7 +57,13 @@ export async function selectEndpoints(
 ): Promise<Map<string, Endpoint[]>> {
   const toKey = (address: NodeAddress) => `${address.vrf} ${toBareAddress(address)}`
   const ownerCounts = new Map<string, number>()
+  // The prefix length that an address is reported with does not tell whether it is another's broadcast.
+  const broadcasts = new Set<string>()
   await forEachInSlices(nodes, ({ addresses }) => {
+    for (const { vrf, address } of addresses) {
+      const broadcast = findBroadcastAddress(address)
+      if (broadcast) broadcasts.add(`${vrf} ${broadcast}`)
+    }
     for (const key of new Set(addresses.map(toKey))) ownerCounts.set(key, (ownerCounts.get(key) ?? 0) + 1)
   })
   const serverAddresses = servers.flatMap((server) => parsePrefix(server) ?? [])
@@ -71,11 +77,19 @@ export async function selectEndpoints(
         address.since <= settled &&
         !isLoopbackOrLinkLocal(address.address) &&
         ownerCounts.get(toKey(address)) === 1 &&
+        !broadcasts.has(toKey(address)) &&
         !HOST_LOCAL_INTERFACE.test(address.interface),
     )
     endpoints.set(node.hostname, selectNodeEndpoints(node, usable, serverAddresses))
   })
   return endpoints
+}
+
+/** IPv6 has no broadcast address, and neither has an IPv4 /31 or /32. */
+function findBroadcastAddress(address: string): string | undefined {
+  const prefix = address.includes(':') ? undefined : parsePrefix(address)
+  if (!prefix || prefix.length > 30) return undefined
+  return formatIp({ ...prefix, bits: prefix.bits | ((1n << BigInt(32 - prefix.length)) - 1n) })
 }
 
 function selectNodeEndpoints(

@@ -80,6 +80,8 @@ it('rejects an assignment that is too large or names anything but unicast addres
   const targets = ['-g', 'example.org', '10.0.0.0/8', '127.0.0.1', '224.0.0.1', 'ff02::1', '255.255.255.255']
   const invalid = [
     ...targets.map((target) => [{ ...pair, target }]),
+    ...['169.254.0.1', '2001:db8::1'].map((target) => [{ ...pair, target }]),
+    [{ ...pair, source: '2001:db8::1', target: '::ffff:224.0.0.1' }],
     [{ ...pair, vrf: '../x' }],
     Array(21).fill(pair),
     Array.from({ length: 7 }, (_, i) => ({ ...pair, source: `10.0.1.${i}` })),

@@ -46,6 +46,12 @@ it('skips management, shared, host-local, link-local, secondary and new addresse
   expect(await listAddresses(node, toNode('h2', ['lo 10.53.0.1/32']))).toEqual(['10.1.0.5'])
 })
 
+it('skips IPv4 link-local addresses, and the broadcast address of any subnet in the VRF', async () => {
+  const addresses = ['lo 169.254.0.1/32', 'lo 10.1.0.255/32', 'lo 10.2.0.255/32', 'lo 10.3.0.1/32']
+  const other = toNode('h2', ['eth0 10.1.0.1/24', 'eth1 10.2.0.1/24 red', 'eth2 10.3.0.0/31'])
+  expect(await listAddresses(toNode('h1', addresses), other)).toEqual(['10.2.0.255', '10.3.0.1'])
+})
+
 it('uses the management address of a node that has no other', async () => {
   expect(await listAddresses(toNode('h1', ['eth0 10.99.0.1/24', 'docker0 172.17.0.1/16']))).toEqual([
     '10.99.0.1',
