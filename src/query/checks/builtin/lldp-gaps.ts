@@ -28,8 +28,8 @@ export const oneWayLldpTest: CheckTest = {
         const peerNeighbors = peer && snapshot.rows(lldpTable, peer.hostname)
         if (!peerNeighbors || hasNeighbor(snapshot, peer.hostname, peer.interface)) return undefined
         const [link] = snapshot.findRows(linkTable, peer.hostname, 'interface', peer.interface)
-        if (hasNeighbor(snapshot, peer.hostname, link!.row.master)) return undefined
-        if (Math.max(agentTime, link!.agentTime) > snapshot.at - DISCOVERY_MS) return undefined
+        if (!link || hasNeighbor(snapshot, peer.hostname, link.row.master)) return undefined
+        if (Math.max(agentTime, link.agentTime) > snapshot.at - DISCOVERY_MS) return undefined
         transmitters ??= new Set(
           snapshot.allRows(lldpTable).map((other) => snapshot.peers.resolveHost(other.row)),
         )

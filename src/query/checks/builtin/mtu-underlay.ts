@@ -40,12 +40,10 @@ export const underlayMtuTest: CheckTest = {
     const [transitLoad] = [...loads]
       .flatMap(([hostname, load]) => (load && speaksEvpn(snapshot, hostname) ? load : []))
       .sort((a, b) => a.underlayMtu - b.underlayMtu)
-    const isInOverlay = (hostname: string) =>
-      loads.get(hostname) !== undefined || speaksEvpn(snapshot, hostname)
     return (hostname) => {
       const load = loads.get(hostname) ?? (speaksEvpn(snapshot, hostname) ? transitLoad : undefined)
       if (!load) return { checked: 0, findings: [] }
-      const ports = [...listUnderlayPorts(snapshot, hostname, isInOverlay)].flatMap((name) =>
+      const ports = [...listUnderlayPorts(snapshot, hostname)].flatMap((name) =>
         snapshot.findRows(linkTable, hostname, 'interface', name),
       )
       return evaluateRows(ports, toInterfaceSubject, ({ row: { mtu } }) =>
@@ -98,21 +96,25 @@ function listJumboPorts(snapshot: CheckSnapshot, hostname: string) {
   return ports.slice(0, MAX_JUMBO_PORTS)
 }
 
+/** A VXLAN device alone proves nothing: a Kubernetes node that peers with a leaf has its own overlay. */
+function shareOverlay(snapshot: CheckSnapshot, hostname: string, peer: string): boolean {
+  if (speaksEvpn(snapshot, hostname) && speaksEvpn(snapshot, peer)) return true
+  return snapshot
+    .findRows(linkTable, hostname, 'type', 'vxlan')
+    .some(({ row: { vni } }) => vni && snapshot.findRows(linkTable, peer, 'vni', vni).length > 0)
+}
+
 /**
  * Lists the interfaces that carry tunnels: those that a VXLAN device is bound to, and those with a routing
  * adjacency to another node of the overlay. The routing tables would tell exactly, but are too large to read.
  */
-function listUnderlayPorts(
-  snapshot: CheckSnapshot,
-  hostname: string,
-  isInOverlay: (host: string) => boolean,
-) {
+function listUnderlayPorts(snapshot: CheckSnapshot, hostname: string) {
   const facingOverlay = new Set<unknown>()
-  for (const { row } of snapshot.rows(lldpTable, hostname) ?? []) {
-    const peer = snapshot.peers.resolveHost(row)
-    if (peer !== undefined && isInOverlay(peer))
-      facingOverlay.add(findLogicalPort(snapshot, hostname, String(row.interface))?.interface)
-  }
+  const neighbors = snapshot.rows(lldpTable, hostname) ?? []
+  for (const [peer, rows] of Map.groupBy(neighbors, ({ row }) => snapshot.peers.resolveHost(row)))
+    if (peer !== undefined && shareOverlay(snapshot, hostname, peer))
+      for (const { row } of rows)
+        facingOverlay.add(findLogicalPort(snapshot, hostname, String(row.interface))?.interface)
   const names = new Set<string>()
   const add = (link: Row | undefined, isKnownUnderlay: boolean) => {
     if (!link || link.type === 'loopback' || link.type === 'dummy') return

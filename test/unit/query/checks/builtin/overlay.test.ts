@@ -121,6 +121,16 @@ describe('the underlay MTU', () => {
     expect(await listFindings(withUplink(1550), 'mtu')).toEqual([])
   })
 
+  it('does not apply to a routed host that has an overlay of its own', async () => {
+    const network = withUplink(9000).node('server').routed('leaf1', 'swp1', 'server', 'eth1', { mtu: 1500 })
+    network.link('server', 'cilium_vxlan', { type: 'vxlan', mtu: 1500 })
+    network.put('bgp-details', 'leaf1', { vrf: 'default', peerName: 'swp1' })
+    network.put('bgp-details', 'server', { vrf: 'default', peerName: 'eth1' })
+    expect(await listFindings(network, 'mtu')).toEqual([])
+    for (const host of ['leaf1', 'server']) network.link(host, 'vni7', { type: 'vxlan', mtu: 1500, vni: 7 })
+    expect(await listFindings(network, 'mtu')).toHaveLength(2)
+  })
+
   it('must fit the jumbo frames of an attached host, unless the VXLAN device is smaller', async () => {
     const network = withUplink(9000).node('server').routed('leaf1', 'swp1', 'server', 'eth1', { mtu: 9000 })
     network.change('leaf1', 'swp1', { master: 'bridge' })
