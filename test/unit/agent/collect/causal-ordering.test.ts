@@ -1,7 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { CausalOrdering } from '../../../../src/agent/collect/causal-ordering.ts'
+import { createLinuxConfigTables } from '../../../../src/tables/linux/config/config.ts'
 import type { LinuxTableDefinition } from '../../../../src/tables/linux/core/linux-table.ts'
 import { linuxRouteTable } from '../../../../src/tables/linux/l3/route.ts'
+import { linuxBgpDetailsTable } from '../../../../src/tables/linux/routing/bgp.ts'
 import { createRowSink, sampleTable } from '../../../support/agent/helpers.ts'
 
 const link = sampleTable('link', ['ip'], ['link'])
@@ -11,7 +13,7 @@ const bgp: LinuxTableDefinition = {
 }
 
 /** Orders link and bgp. `state` controls whether a link change is pending or still queued in the kernel. */
-function createOrdering() {
+function createOrdering(tables = [link, bgp]) {
   const state = { isPending: false, isQueued: false, polled: [] as string[], emitted: [] as string[] }
   const scheduler = {
     hasPendingChanges: (table: LinuxTableDefinition) => table === link && state.isPending,
@@ -22,7 +24,7 @@ function createOrdering() {
   }
   const sink = createRowSink({ onRows: ({ name }) => state.emitted.push(name) })
   const netlink = { isListening: true, drain }
-  return { state, ordering: new CausalOrdering([link, bgp], { scheduler, netlink, sink }) }
+  return { state, ordering: new CausalOrdering(tables, { scheduler, netlink, sink }) }
 }
 const up = [{ name: 'swp1', size: 1 }]
 const down = [{ name: 'swp1', size: 0 }]
@@ -50,6 +52,13 @@ it('polls sessions only when the links have changed', () => {
   for (const rows of [up, up, down, down]) ordering.emit(link, rows)
   ordering.emit(bgp, up)
   expect(state.polled).toEqual(['link'])
+})
+
+it('polls the BGP details after an edit of the configuration', () => {
+  const config = createLinuxConfigTables()[0]!
+  const { state, ordering } = createOrdering([config, linuxBgpDetailsTable])
+  for (const line of ['a', 'a', 'b']) ordering.emit(config, [{ line }])
+  expect(state.polled).toEqual(['config'])
 })
 
 it.each([
