@@ -330,7 +330,8 @@ function computeNexthops(node: Node): ReadonlyMap<Node, string[]> {
     const next = new Map<Node, Set<string>>()
     for (const [reached, hops] of layer)
       for (const { node: peer } of reached.cables.values())
-        if (!nexthops.has(peer)) next.set(peer, next.get(peer)?.union(hops) ?? hops)
+        if (!nexthops.has(peer))
+          next.set(peer, next.has(peer) ? new Set([...next.get(peer)!, ...hops]) : hops)
     layer = next
   }
   return nexthops
