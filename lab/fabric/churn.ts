@@ -37,7 +37,7 @@ const [FIRST_OCTET, OCTETS] = [150, 100]
 
 /**
  * Changes a healthy fabric about once a second, and runs all checks after each change.
- * @param print receives the output of each check that fails
+ * @param print receives the output of each check that starts to fail
  */
 export async function churnFabric(
   fabric: FabricNetwork,
@@ -48,6 +48,7 @@ export async function churnFabric(
 ): Promise<{ readonly runs: number; readonly failures: number }> {
   const undo: (() => Promise<unknown>)[] = []
   let [runs, failures] = [0, 0]
+  let previous: readonly string[] = []
   for (const endsAt = performance.now() + durationMs; performance.now() < endsAt; runs++) {
     const [role, create] = random.pick(CHANGES)
     const node = random.pick(fabric.nodes.filter(({ name }) => name.startsWith(role)))
@@ -58,8 +59,9 @@ export async function churnFabric(
     await delay(random.between(0, CHANGE_INTERVAL_MS))
     const failed = await listFailedChecks(netq)
     if (failed.length > 0) failures++
-    for (const name of failed)
+    for (const name of failed.filter((check) => !previous.includes(check)))
       print(`check ${name} failed after "${begin}":\n${(await netq('check', name)).out}`)
+    previous = failed
   }
   for (const step of undo) await step()
   return { runs, failures }

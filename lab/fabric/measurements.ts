@@ -16,7 +16,7 @@ const print = (text: string) => process.stdout.write(`${text.replace(/^/gm, '   
 
 async function prepare(fabric: FabricNetwork, netq: Netq): Promise<OutageRunner> {
   const runner = new OutageRunner(fabric, netq, DEADLINE_MS)
-  await runner.prepare()
+  await runner.waitUntilHealthy()
   await waitForProbes(fabric.topology, netq)
   return runner
 }

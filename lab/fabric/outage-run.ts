@@ -45,16 +45,6 @@ export class OutageRunner {
     this.deadlineMs = deadlineMs
   }
 
-  async prepare(): Promise<void> {
-    // Otherwise a server answers ARP on its spare port, and the ping finds a way around a fault.
-    const script = 'echo 1 >/proc/sys/net/ipv4/conf/all/arp_ignore; ip neigh flush all'
-    for (const node of this.fabric.nodes)
-      await node.script(
-        node.name.startsWith('server') ? script : 'ip -4 neigh flush dev br10; ip -4 neigh flush dev br20; :',
-      )
-    await this.waitUntilHealthy()
-  }
-
   /** Rejects if the outage does not break the ping, or if the network or netq does not recover from it. */
   async run(outage: Outage): Promise<OutageResult> {
     const runOnNodes = (script: string) =>
@@ -107,7 +97,8 @@ export class OutageRunner {
     }
   }
 
-  private waitUntilHealthy(): Promise<void> {
+  /** Waits until the pings work and netq reports no failure. */
+  waitUntilHealthy(): Promise<void> {
     const isHealthy = async () => {
       await delay(POLL_INTERVAL_MS)
       await repairRouterMacs(this.fabric)

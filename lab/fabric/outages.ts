@@ -198,8 +198,16 @@ const KERNEL_L2: readonly Outage[] = [
     ) as [string, string],
     /mac .*10\.0\.0\.4/,
   ),
-  // The runner reinstalls the router MAC.
-  define('router-mac-lost', 'leaf01', ['ip neigh del 10.0.0.7 dev br4001', ':'], /10\.0\.0\.7/, EXTERNAL),
+  define(
+    'router-mac-wrong',
+    'leaf01',
+    [
+      'ip neigh replace 10.0.0.7 dev br4001 lladdr 02:00:00:00:be:ef nud permanent',
+      'ip neigh del 10.0.0.7 dev br4001',
+    ],
+    /10\.0\.0\.7/,
+    EXTERNAL,
+  ),
 ]
 
 const FILTERS: readonly Outage[] = [

@@ -27,7 +27,7 @@ function defineTests() {
   beforeAll(async () => {
     server.extras = ['netq-history']
     await watched.start(() => until('probes are on', () => turnProbesOn(netq).then(() => true)))
-    await runner.prepare()
+    await runner.waitUntilHealthy()
     await waitForProbes(fabric.topology, netq)
   }, 600_000)
   afterAll(() => watched.remove())
