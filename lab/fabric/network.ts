@@ -27,10 +27,11 @@ export interface ManagementNetwork {
  */
 const START_SCRIPT = `
 ip link set lo up
-# Answer ARP only on the interface that has the address. Otherwise a server answers on its spare port, and
-# every leaf answers for the anycast gateway with its own MAC address.
+# Use an address in ARP only on the interface that has it, as switches do. Otherwise a server answers on its
+# spare port, and a leaf claims the anycast gateway with its own MAC address.
 if [ ! -e /etc/lab/frr.conf ] || grep -q ' type macvlan ' /etc/lab/ip; then
   echo 1 >/proc/sys/net/ipv4/conf/all/arp_ignore
+  echo 2 >/proc/sys/net/ipv4/conf/all/arp_announce
 fi
 ip -batch /etc/lab/ip || exit
 # Add the gateway MAC to the bridge, as switches do. Otherwise frames for it are also flooded into the tunnel,
