@@ -2,12 +2,13 @@ import { formatFieldForEvent, formatVrfSuffix } from '../../tables/core/event-bu
 import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
 import { formatShortList, toFinding } from '../checks/engine/row-tests.ts'
 import type { CheckSnapshot } from '../checks/engine/snapshot.ts'
 import type { CheckTest, TestFinding } from '../checks/engine/types.ts'
 
 /** A check that includes `probeTest` must list these tables in its `reads`. */
-export const PROBE_TEST_TABLES: readonly Table[] = [probeTable, addressTable]
+export const PROBE_TEST_TABLES: readonly Table[] = [probeTable, addressTable, lldpTable]
 
 /** One interruption that is too short for `down` stays below this loss. */
 const FAILING_LOSS_PERCENT = 25
@@ -28,10 +29,11 @@ export const probeTest: CheckTest = {
     const failing = answered.filter((pair) => isFailingProbe(pair.row) && hasBothAddresses(pair, snapshot))
     const pairsByHost = groupByEndpoint(answered)
     const blamed = assignBlame(failing, pairsByHost)
+    const hostsBySwitch = moveBlameToSwitches(blamed, pairsByHost, snapshot)
     return (hostname) => {
       const checked = pairsByHost.get(hostname)?.filter((pair) => pair.hostname === hostname).length ?? 0
       const pairs = blamed.get(hostname)
-      if (pairs) return { checked, findings: [toFailure(hostname, pairs)] }
+      if (pairs) return { checked, findings: [toFailure(hostname, pairs, hostsBySwitch.get(hostname))] }
       // Without any row or collection failure, probes are off.
       const isOn =
         rows.length > 0 || snapshot.listUnreadableTables(hostname).some(({ table }) => table === 'probe')
@@ -97,7 +99,39 @@ function assignBlame(
   return blamed
 }
 
-function toFailure(culprit: string, pairs: readonly StoredRow[]): TestFinding {
+/**
+ * Moves the blame to a switch if it has several probing hosts attached and all of them are blamed.
+ * @returns the hosts behind each such switch
+ */
+function moveBlameToSwitches(
+  blamed: Map<string, StoredRow[]>,
+  pairsByHost: ReadonlyMap<string, readonly StoredRow[]>,
+  snapshot: CheckSnapshot,
+): ReadonlyMap<string, readonly string[]> {
+  const moved = new Map<string, readonly string[]>()
+  if (blamed.size < 2) return moved
+  const findSwitch = (host: string) => {
+    const source = pairsByHost.get(host)!.find((pair) => pair.hostname === host)?.row.source
+    const address = snapshot
+      .rows(addressTable, host)
+      ?.find(({ row }) => `${row.address}`.startsWith(`${source}/`))
+    const [neighbor, other] = address
+      ? snapshot.findRows(lldpTable, host, 'interface', address.row.interface)
+      : []
+    return neighbor && !other ? snapshot.peers.resolveHost(neighbor.row) : undefined
+  }
+  for (const [name, hosts] of Map.groupBy(pairsByHost.keys(), findSwitch)) {
+    if (name === undefined || hosts.length < 2 || !hosts.every((host) => blamed.has(host))) continue
+    const pairs = [name, ...hosts].flatMap((host) => blamed.get(host) ?? [])
+    for (const host of hosts) blamed.delete(host)
+    blamed.set(name, pairs)
+    moved.set(name, hosts.toSorted())
+  }
+  return moved
+}
+
+/** @param attached the failing hosts behind the culprit, if it is their switch */
+function toFailure(culprit: string, pairs: readonly StoredRow[], attached?: readonly string[]): TestFinding {
   const { row, agentTime: since } = pairs.reduce((first, next) =>
     next.agentTime < first.agentTime ? next : first,
   )
@@ -114,7 +148,9 @@ function toFailure(culprit: string, pairs: readonly StoredRow[]): TestFinding {
       pairs: String(pairs.length),
       example: `${format(row, 'source')} to ${format(row, 'target')}${formatVrfSuffix(format(row, 'vrf'))}`,
     },
-    reason: `probes ${problem} between this node and ${formatShortList([...new Set(peers)].sort())}`,
+    reason: attached
+      ? `probes ${problem} for all hosts behind this node: ${formatShortList(attached)}`
+      : `probes ${problem} between this node and ${formatShortList([...new Set(peers)].sort())}`,
     since,
   }
 }

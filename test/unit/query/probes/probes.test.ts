@@ -27,8 +27,9 @@ async function evaluate(
   probe: StoredRow[],
   address = NUMBERS.map((n) => toAddress(n)),
   agents: AgentRecord[] = NUMBERS.map((n) => agent(`h${n}`)),
+  lldp: StoredRow[] = [],
 ) {
-  const reader = new FakeReader(agents, { probe, address })
+  const reader = new FakeReader(agents, { probe, address, lldp })
   const evaluateHost = probeTest.createEvaluator(
     await CheckSnapshot.load(PROBE_TEST_TABLES, reader, agents, healthy, NOW),
   )
@@ -65,6 +66,17 @@ describe('the Probes test', () => {
 
   it('reports two culprits', async () => {
     expect((await evaluate(buildMesh(2, 4))).findings.map(({ hostname }) => hostname)).toEqual(['h2', 'h4'])
+  })
+
+  it('blames the switch only if all its hosts fail', async () => {
+    const agents = [...NUMBERS.map((n) => agent(`h${n}`)), agent('leaf')]
+    const blame = async (...attached: number[]) => {
+      const lldp = attached.map((n) => stored(`h${n}`, { interface: 'eth1', peerHostname: 'leaf' }))
+      const { findings } = await evaluate(buildMesh(2, 4), undefined, agents, lldp)
+      return findings.map(({ hostname, about }) => `${hostname} ${about.pairs}`)
+    }
+    expect(await blame(2, 4)).toEqual(['leaf 10'])
+    expect(await blame(1, 2, 4)).toEqual(['h2 6', 'h4 4'])
   })
 
   it('fails a host whose agent is silent too', async () => {
