@@ -68,6 +68,7 @@ export class FlowSolver {
   private readonly hops: HopCache
   readonly sources: readonly FlowEndpoint[]
   private readonly version: 4 | 6
+  private readonly allIndexes: readonly number[]
   private readonly states = new Map<string, State>()
   private readonly reverseRoutes = new Map<string, ReadonlyMap<ReverseRoute, SourceSet>>()
   private starts: readonly State[] | undefined
@@ -81,6 +82,7 @@ export class FlowSolver {
     this.hops = hops
     this.sources = sources
     this.version = version
+    this.allIndexes = [...sources.keys()]
   }
 
   /** @param only restricts the sources */
@@ -89,7 +91,7 @@ export class FlowSolver {
     const packet = { destination, source: undefined, ...(udpPort === undefined ? {} : { udpPort }) }
     this.starts ??= this.sources.map(({ hostname, vrf }) => this.getState({ hostname, vrf }))
     const outcome = { ends: new Map<FlowEnd, SourceSet>(), hostRouted: this.createSet() }
-    const indexes = [...this.sources.keys()].filter((i) => !only || only.has(i))
+    const indexes = only ? this.allIndexes.filter((i) => only.has(i)) : this.allIndexes
     // Rules can send different sources around a cycle in which none of them loops.
     if (!this.propagate(packet, indexes, outcome))
       for (const i of indexes) this.propagate(packet, [i], outcome)
@@ -100,17 +102,24 @@ export class FlowSolver {
   /** Returns false, and changes nothing, if the sources have to be followed one by one. */
   private propagate(packet: Packet, indexes: readonly number[], outcome: FlowOutcome): boolean {
     const order: State[] = []
-    const search = { packet, order, only: indexes.length === 1 ? indexes[0] : undefined, hasLoop: false }
+    const only = indexes.length === 1 ? indexes[0] : undefined
+    const search: Search = { packet, order, only, hasLoop: false, end: undefined, isUniform: true }
     const owners = new Set(this.network.findPortsByIp(packet.destination).map(({ hostname }) => hostname))
     this.pass++
     for (const i of indexes) this.visit(this.starts![i]!, search, owners, 0)
     if (search.hasLoop && search.only === undefined && order.some(({ classes }) => classes.length > 1))
       return false
-    for (const i of indexes) {
-      this.starts![i]!.arriving.add(i)
-      if (this.starts![i]!.hasHostRoute) outcome.hostRouted.add(i)
-    }
+    for (const i of indexes) if (this.starts![i]!.hasHostRoute) outcome.hostRouted.add(i)
     const ends = outcome.ends as Map<FlowEnd, SourceSet>
+    // In a healthy network all paths usually have the same end, and then no set has to flow.
+    if (search.isUniform && search.end && !search.hasLoop) {
+      const sources = ends.get(search.end) ?? this.createSet()
+      for (const i of indexes) sources.add(i)
+      ends.set(search.end, sources)
+      return true
+    }
+    for (const { arriving } of order) arriving.clear()
+    for (const i of indexes) this.starts![i]!.arriving.add(i)
     for (let i = order.length - 1; i >= 0; i--) {
       const { arriving, branches } = order[i]!
       for (const { members, edges } of branches) {
@@ -140,11 +149,13 @@ export class FlowSolver {
     if (state.pass === this.pass) return
     state.pass = this.pass
     state.isOnStack = true
-    state.arriving.clear()
     state.branches = this.decide(state, search, owners)
-    for (const branch of state.branches)
+    for (const branch of state.branches) {
+      search.isUniform &&= branch.edges.length > 0
       for (const edge of branch.edges) {
-        const { to } = edge
+        const { to, end, filter } = edge
+        search.end ??= end
+        if (filter || (end && end !== search.end)) search.isUniform = false
         if (!to || (to.pass === this.pass && !to.isOnStack)) continue
         if (!to.isOnStack && depth < MAX_TTL) {
           this.visit(to, search, owners, depth + 1)
@@ -155,6 +166,7 @@ export class FlowSolver {
         branch.edges = branch.edges.map((other) => (other === edge ? loop : other))
         search.hasLoop = true
       }
+    }
     state.isOnStack = false
     search.order.push(state)
   }
@@ -272,4 +284,7 @@ interface Search {
   /** Set if there is a single source. */
   readonly only: number | undefined
   hasLoop: boolean
+  /** The first end found, and whether every packet reaches it. */
+  end: FlowEnd | undefined
+  isUniform: boolean
 }

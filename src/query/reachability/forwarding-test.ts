@@ -2,7 +2,6 @@ import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import type { CheckTest } from '../checks/engine/types.ts'
 import { toUnknown, untraceableReasons } from '../trace/path-outcomes.ts'
-import { readThreadCpuMs } from '../trace/trace.ts'
 import { CulpritTally } from './culprits.ts'
 import { type FlowEndpoint, findEndpoints } from './endpoints.ts'
 import { judgeGateways } from './gateways.ts'
@@ -11,8 +10,8 @@ import { selectReachabilityRows, viewLoadedNetwork } from './load-rows.ts'
 import { judgeRouterPairs } from './router-pairs.ts'
 import { TunnelUnderlay } from './tunnel-underlay.ts'
 
-/** 1,000 routers need about a tenth of this. The destinations that remain are reported as unknown. */
-const MAX_CPU_MS = 15_000
+/** The destinations that remain are reported as unknown, before the whole query is canceled at 30 s. */
+const MAX_DURATION_MS = 10_000
 
 /** Computes, both ways, whether loopbacks, VTEPs, gateways and hosts reach each other. */
 export const forwardingTest: CheckTest = {
@@ -20,14 +19,14 @@ export const forwardingTest: CheckTest = {
   needs: [linkTable, addressTable],
   selectRows: selectReachabilityRows,
   createEvaluator(snapshot, hostnames = snapshot.hostnames) {
-    const deadlineMs = readThreadCpuMs() + MAX_CPU_MS
+    const deadlineMs = performance.now() + MAX_DURATION_MS
     const network = viewLoadedNetwork(snapshot)
     const { routers, hosts } = findEndpoints(snapshot, network)
     const vteps = routers.filter(({ vnis }) => vnis.length > 0)
     const { hops } = new TunnelUnderlay(network, vteps)
     const tally = new CulpritTally((hostname) => snapshot.hasAgent(hostname), vteps)
     const hasTimeFor = (destination: FlowEndpoint) => {
-      if (readThreadCpuMs() < deadlineMs) return true
+      if (performance.now() < deadlineMs) return true
       const { hostname } = destination
       const stop = toUnknown(untraceableReasons.create('not-read', { hostname }))
       tally.addPair({ hostname, stop }, destination, destination)

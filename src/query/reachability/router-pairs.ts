@@ -1,4 +1,5 @@
 import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
+import { routeTable } from '../../tables/l3/route.ts'
 import { bgpTable } from '../../tables/routing/bgp.ts'
 import type { CheckSnapshot } from '../checks/engine/snapshot.ts'
 import { getIpVersion, VXLAN_UDP_PORT } from '../trace/packet.ts'
@@ -8,6 +9,8 @@ import { type FlowOutcome, FlowSolver } from './flow-solver.ts'
 import { collectDelivered, type PairContext } from './pair-context.ts'
 import { SourceSet } from './source-set.ts'
 
+/** While BGP withdraws an address, two routers can briefly point at each other. */
+const CONVERGENCE_TIME_MS = 3000
 /** A loopback that this share of the other routers reach is meant to be reached by all. */
 const MIN_ADVERTISED_SHARE = 0.75
 
@@ -43,6 +46,7 @@ export function judgeRouterPairs(context: PairContext, all: readonly RouterEndpo
     sources,
     (source) => advertised.has(source) && !loopPrevented.has(source.hostname),
   )
+  const isConverging = createConvergenceTest(snapshot)
   const findTunnelPeers = createTunnelPeerLookup(sources)
   const hasProtocolRules = snapshot
     .allRows(ipRuleTable)
@@ -55,7 +59,8 @@ export function judgeRouterPairs(context: PairContext, all: readonly RouterEndpo
     const report = ({ ends }: FlowOutcome, expected: SourceSet, attempted: SourceSet) => {
       for (const [{ hostname, stop }, ended] of ends) {
         const needingRoute = twins.some((hostnames) => hostnames.has(hostname)) ? tunnelPeers : expected
-        const judged = stop && (isMissingRoute(stop) ? needingRoute : attempted)
+        const isWithdrawal = stop?.reason.code === 'routing-loop' && isConverging(hostname, destination.ip)
+        const judged = stop && (isMissingRoute(stop) || isWithdrawal ? needingRoute : attempted)
         if (judged)
           tally.add({ end: { hostname, stop }, destination, sources, members: ended.intersect(judged) })
       }
@@ -66,6 +71,19 @@ export function judgeRouterPairs(context: PairContext, all: readonly RouterEndpo
     else report(solver.solve(destination.ip, tunnelPeers, VXLAN_UDP_PORT), tunnelPeers, tunnelPeers)
     report(outcome, expected, outcome.hostRouted.subtract(own).addAll(expected))
     tally.countPairs(destination.hostname, routed.addAll(expected).addAll(tunnelPeers).size)
+  }
+}
+
+/** Returns a test of whether a node's host route for an address has only just changed. */
+function createConvergenceTest(snapshot: CheckSnapshot): (hostname: string, ip: string) => boolean {
+  const recent = new Map<string, ReadonlySet<string | undefined>>()
+  return (hostname, ip) => {
+    if (!recent.has(hostname)) {
+      const routes = snapshot.rows(routeTable, hostname) ?? []
+      const changed = routes.filter(({ agentTime }) => snapshot.at - agentTime < CONVERGENCE_TIME_MS)
+      recent.set(hostname, new Set(changed.map(({ row }) => String(row.prefix).split('/')[0])))
+    }
+    return recent.get(hostname)!.has(ip)
   }
 }
 

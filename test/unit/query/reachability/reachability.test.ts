@@ -112,6 +112,20 @@ describe('loopbacks and VTEPs', () => {
     expect((await check(network)).failed).toEqual([expect.stringMatching(/^spine1 1: .* blackhole route/)])
   })
 
+  it('tolerate a loop toward a further loopback only while its routes converge', async () => {
+    const withLoop = (ageMs: number) => {
+      const network = createFabric()
+        .address('leaf1', 'lo', '192.0.2.1/32')
+        .route('leaf2', '192.0.2.1/32', [`${linkLocal('spine1', 'swp2')}: swp51`])
+        .route('spine1', '192.0.2.1/32', [`${linkLocal('leaf2', 'swp51')}: swp2`])
+      for (const route of network.rows('route').filter(isRoute('192.0.2.1/32')))
+        Object.assign(route, { agentTime: NOW - ageMs })
+      return network
+    }
+    expect((await check(withLoop(100))).verdict).toBe('passed')
+    expect((await check(withLoop(5000))).verdict).toBe('failed')
+  })
+
   it('are unknown beyond a node with stale data', async () => {
     const { verdict, failed } = await check(createFabric().silent('spine1'))
     expect([verdict, failed]).toEqual(['unknown', []])
