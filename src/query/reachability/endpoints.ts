@@ -46,6 +46,13 @@ interface NodeAddress extends FlowEndpoint {
   readonly since: number
 }
 
+/** Each router may have a route to each endpoint. More cannot be read within the time limit of a query. */
+const MAX_ROUTES = 1_500_000
+
+export function hasTooManyRoutes({ routers, hosts }: Endpoints): boolean {
+  return new Set(routers.map(({ hostname }) => hostname)).size * (routers.length + hosts.length) > MAX_ROUTES
+}
+
 /** Finds the endpoints of the nodes with current data. */
 export function findEndpoints(snapshot: CheckSnapshot, network: NetworkSnapshot): Endpoints {
   const hostnames = snapshot.hostnames.toSorted(naturalCompare)

@@ -1,17 +1,18 @@
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
+import { toUnknownOutcome } from '../checks/engine/row-tests.ts'
 import type { CheckTest } from '../checks/engine/types.ts'
 import { toUnknown, untraceableReasons } from '../trace/path-outcomes.ts'
 import { CulpritTally } from './culprits.ts'
-import { type FlowEndpoint, findEndpoints } from './endpoints.ts'
+import { type FlowEndpoint, findEndpoints, hasTooManyRoutes } from './endpoints.ts'
 import { judgeGateways } from './gateways.ts'
 import { judgeHostPairs } from './host-pairs.ts'
 import { selectReachabilityRows, viewLoadedNetwork } from './load-rows.ts'
 import { judgeRouterPairs } from './router-pairs.ts'
 import { TunnelUnderlay } from './tunnel-underlay.ts'
 
-/** The destinations that remain are reported as unknown, before the whole query is canceled at 30 s. */
-const MAX_DURATION_MS = 10_000
+/** The destinations that remain are reported as unknown, before the whole query is canceled. */
+const MAX_DURATION_MS = 15_000
 
 /** Computes, both ways, whether loopbacks, VTEPs, gateways and hosts reach each other. */
 export const forwardingTest: CheckTest = {
@@ -22,6 +23,7 @@ export const forwardingTest: CheckTest = {
     const deadlineMs = performance.now() + MAX_DURATION_MS
     const network = viewLoadedNetwork(snapshot)
     const { routers, hosts } = findEndpoints(snapshot, network)
+    if (hasTooManyRoutes({ routers, hosts })) return () => toUnknownOutcome('the network has too many pairs')
     const vteps = routers.filter(({ vnis }) => vnis.length > 0)
     const { hops } = new TunnelUnderlay(network, vteps)
     const tally = new CulpritTally((hostname) => snapshot.hasAgent(hostname), vteps)

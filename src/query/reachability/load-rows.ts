@@ -9,7 +9,7 @@ import type { PartialTableLoader } from '../checks/engine/types.ts'
 import type { PortRef } from '../trace/network-tables.ts'
 import { createRouteFilter } from '../trace/route-filter.ts'
 import { NetworkSnapshot } from '../trace/snapshot.ts'
-import { findEndpoints } from './endpoints.ts'
+import { findEndpoints, hasTooManyRoutes } from './endpoints.ts'
 
 /** Returns a view of a snapshot to which `selectReachabilityRows` has added all the rows that are needed. */
 export function viewLoadedNetwork(snapshot: CheckSnapshot): NetworkSnapshot {
@@ -35,7 +35,7 @@ export const selectReachabilityRows: PartialTableLoader = async (small, loadRows
   const network = viewLoadedNetwork(small)
   const { routers, hosts } = findEndpoints(small, network)
   const ips = [...routers, ...hosts].map(({ ip }) => ip)
-  if (ips.length === 0) return small
+  if (ips.length === 0 || hasTooManyRoutes({ routers, hosts })) return small
   const routed = await loadRows(small, routeTable, small.hostnames, createRouteFilter(ips))
   const lists = [...routed.listValues(routeTable, 'nexthops')]
   const nextHops = [...new Set(lists.flatMap(toListItems))].flatMap((text) => parseNexthop(text) ?? [])

@@ -232,6 +232,16 @@ describe('hosts', () => {
   })
 })
 
+it('is unknown, without reading routes, on a network with too many pairs', async () => {
+  const network = new FakeNetwork()
+  for (let i = 0; i < 160; i++) {
+    network.node(`r${i}`)
+    for (let n = 0; n < 60; n++)
+      network.put('address', `r${i}`, { address: `10.0.${i}.${n}/32`, interface: 'lo', vrf: 'default' })
+  }
+  expect(await check(network)).toMatchObject({ verdict: 'unknown', judged: 0, failed: [] })
+})
+
 it('reads the large tables only by key, and only the FDB entries that it needs', async () => {
   const network = overlay().learned('leaf01', '02:00:00:00:be:ef', 'swp1')
   const reader = network.reader()
