@@ -8,6 +8,8 @@ import { checkSpecs } from './check-specs.ts'
 const levels = SEVERITIES.map((severity) => severity.toLowerCase())
 const eventTypes = EVENT_TYPES.map((type) => type.toLowerCase())
 
+const DIFF_OPTIONS = `[<hostname>] [${queryableTableTitles.join('|')}] [exclude <tables>] [aging] [json]`
+
 /**
  * The syntax and help text of the queries that do not belong to one table. Their handlers are in
  * query/service/registry.ts, which the CLI must not import.
@@ -56,7 +58,9 @@ export const builtinQueries = withNames({
     summary: 'Show interface counters and rates (default: last 5 minutes)',
   },
   diff: {
-    usage: `diff <text-time> [<text-endtime>] [<hostname>] [${queryableTableTitles.join('|')}] [exclude <tables>] [aging] [json]`,
+    usage: `diff <text-time> [<text-endtime>] ${DIFF_OPTIONS}`,
+    // Released OpenAPI documents require both times.
+    restUsage: `diff <text-time> <text-endtime> ${DIFF_OPTIONS}`,
     summary: 'Compare the network state at two times, or one time with now; exits with 1 if they differ',
     queryClass: 'past',
   },

@@ -64,7 +64,9 @@ export const isQuietValidation = ({ by, name }: Pick<ScheduledValidation, 'by' |
 
 /** Adds the built-in validations, except those that a user-defined one of the same name overrides. */
 export function withBuiltinValidations(custom: readonly ScheduledValidation[]): ScheduledValidation[] {
-  const builtIn = [...checkNames.map((name) => ({ ...BUILTIN, name, check: name, args: {} })), upkeep]
+  // Reachability reads all routes, so operators choose whether and how often it runs.
+  const hourly = checkNames.filter((name) => name !== 'reachability')
+  const builtIn = [...hourly.map((name) => ({ ...BUILTIN, name, check: name, args: {} })), upkeep]
   return [...custom, ...builtIn.filter(({ name }) => custom.every((validation) => validation.name !== name))]
 }
 

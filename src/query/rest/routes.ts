@@ -28,7 +28,8 @@ let cachedRoutes: ReadonlyMap<string, RestRoute> | undefined
 export function getRestRoutes(): ReadonlyMap<string, RestRoute> {
   if (cachedRoutes) return cachedRoutes
   const commands = [...queryHandlers.values()].flatMap(({ command }) => command ?? [])
-  const toParameters = ({ usage }: QuerySpec) => deriveRestParameters(`[<hostname>] ${usage}`, ['json'])
+  const toParameters = ({ usage, restUsage = usage }: QuerySpec) =>
+    deriveRestParameters(`[<hostname>] ${restUsage}`, ['json'])
   const routes = commands.map((command) => ({ ...command, parameters: toParameters(command.line) }))
   cachedRoutes = new Map(routes.map((route) => [route.line.name, route]))
   return cachedRoutes

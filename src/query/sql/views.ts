@@ -31,10 +31,13 @@ const toTypedFields = (table: Table, fields: readonly string[], suffixes = [''])
     fields.flatMap((field) => suffixes.map((suffix) => [field + suffix, getFieldType(table, field)])),
   )
 
+const listSqlFields = ({ fields, omittedFromSql = [] }: Table) =>
+  fields.filter((field) => !omittedFromSql.includes(field))
+
 function createStateView(table: Table): SqlView {
   return {
     name: table.name.replaceAll('-', '_'),
-    fields: { hostname: 'text', ...toTypedFields(table, table.fields), lastChanged: 'time' },
+    fields: { hostname: 'text', ...toTypedFields(table, listSqlFields(table)), lastChanged: 'time' },
     keys: listKeyFields(table),
     // The first query of a dual-stack table shows IPv4 only, but the view has both families.
     description: table.shows[0]?.summary.replace('IPv4', 'IP') ?? `Details for ${getTableTitle(table.name)}`,
@@ -45,7 +48,7 @@ function createStateView(table: Table): SqlView {
 /** In a change view, a field such as `state` becomes `stateBefore` and `stateAfter`. */
 function createChangeView(table: Table): SqlView {
   const { name } = createStateView(table)
-  const valueFields = table.fields.filter((field) => !table.keys.includes(field))
+  const valueFields = listSqlFields(table).filter((field) => !table.keys.includes(field))
   return {
     name: `${name}_changes`,
     fields: {

@@ -36,6 +36,8 @@ export interface QuerySpec {
   /** The usage line after `netq [<hostname>] `, e.g. `show lldp [<interface>] [count] [json]`. */
   readonly usage: string
   readonly summary: string
+  /** The usage line that the REST parameters derive from, if it differs. */
+  readonly restUsage?: string
   /** Defaults to `now`. Except in SQL, `around`, `changes`, `explain` and `against` imply `past`. */
   readonly queryClass?: QueryQueueClass
 }
@@ -139,6 +141,8 @@ export interface Table {
   readonly fields: readonly string[]
   /** The fields that are not strings, by type. Any field may be null. */
   readonly types?: Readonly<Partial<Record<Exclude<FieldType, 'text'>, readonly string[]>>>
+  /** Fields that SQL omits, because they would change the columns of a released `select *`. */
+  readonly omittedFromSql?: readonly string[]
   /** The fields that identify a row on its host. */
   readonly keys: readonly string[]
   /** Set if the table can have many rows. The agent sends its changes in slices, between other tables. */

@@ -11,6 +11,7 @@ const keys = ['interface', 'peerHostname', 'peerInterface']
 export const lldpTable: Table = {
   name: 'lldp',
   fields: [...keys, 'peerPortId', 'peerChassisId'],
+  omittedFromSql: ['peerPortId', 'peerChassisId'],
   keys,
   shows: [
     {

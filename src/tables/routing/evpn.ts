@@ -32,6 +32,7 @@ export const evpnTable: Table = {
     boolean: ['inKernel', 'advertiseAll', 'advertiseGateway'],
     list: ['exportRt', 'importRt', 'remoteVteps', 'duplicates', 'missingRouterMacs'],
   },
+  omittedFromSql: ['state', 'missingRouterMacs'],
   keys,
   shows: [
     {

@@ -31,9 +31,7 @@ describe('the public contract', () => {
   })
 
   it('has lost nothing', () => {
-    // A required parameter may become optional, but not the reverse.
-    const toOptional = (fact: string) => fact.replace(/^(parameter \S+ [\w-]+):/, '$1?:')
-    const broken = recorded.filter((fact) => !current.has(fact) && !current.has(toOptional(fact)))
+    const broken = recorded.filter((fact) => !current.has(fact))
     expect(broken, 'Programs rely on these facts. Restore them; add new names beside the old ones').toEqual(
       [],
     )
