@@ -92,7 +92,7 @@ it.each([
 })
 
 it.each([
-  ['diff', 'text-time=5m&hostname=leaf01&exclude=mac', { 'text-time': '5m', tables: 'mac' }],
+  ['diff', 'text-time=5m&text-endtime=now&hostname=leaf01&exclude=mac', { 'text-time': '5m', tables: 'mac' }],
   ['bgp', 'state=failed', { failed: true }],
   ['events', 'severity=error', { error: true }],
   ['check-all', 'explain=true', { explain: true }],
