@@ -7,6 +7,8 @@ const SLOWEST = [
   'cli/fuzz',
   'history/corruption',
   'lab/fabric',
+  'lab/demo',
+  'lab/outages',
   'backup/restore',
   'notifier/cluster',
   'server/interrupted-network',
