@@ -1,9 +1,7 @@
 import { expectSuccess } from '../cluster/form.ts'
-import type { CommandOutput } from '../cluster/run-cli.ts'
 import { until } from '../util/until.ts'
+import type { NetqRunner } from './compare.ts'
 import type { Topology } from './topology.ts'
-
-type Netq = (...words: string[]) => Promise<CommandOutput>
 
 interface ProbeRow {
   readonly hostname: string
@@ -18,17 +16,17 @@ const [PERIOD_MS, ASSIGNMENT_MS] = [3000, 18_000]
 const TIMEOUT_MS = 120_000
 
 /** Agents that start afterward probe at once; running ones do from their next heartbeat. */
-export async function turnProbesOn(netq: Netq): Promise<void> {
+export async function turnProbesOn(netq: NetqRunner): Promise<void> {
   await expectSuccess(netq('config', 'ts', 'set', 'probes', 'on'))
 }
 
-export async function readProbeRows(netq: Netq): Promise<ProbeRow[]> {
+export async function readProbeRows(netq: NetqRunner): Promise<ProbeRow[]> {
   const { out } = await netq('show', 'probes', 'json')
   return (JSON.parse(out) as { probe?: ProbeRow[] }).probe ?? []
 }
 
 /** Waits until the probe results have settled. A fault before a pair's first reply would leave it unknown. */
-export async function waitForProbes({ nodes }: Topology, netq: Netq): Promise<void> {
+export async function waitForProbes({ nodes }: Topology, netq: NetqRunner): Promise<void> {
   let [previous, changedAt] = ['', 0]
   const hasSettled = async () => {
     const rows = await readProbeRows(netq)

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import type { CommandOutput } from '../cluster/run-cli.ts'
 import type { Random } from '../faults/random.ts'
+import type { NetqRunner } from './compare.ts'
 import type { FabricNetwork } from './network.ts'
 import { listFailedChecks } from './outage-run.ts'
 
@@ -41,7 +41,7 @@ const [FIRST_OCTET, OCTETS] = [150, 100]
  */
 export async function churnFabric(
   fabric: FabricNetwork,
-  netq: (...words: string[]) => Promise<CommandOutput>,
+  netq: NetqRunner,
   random: Random,
   durationMs: number,
   print: (text: string) => void,

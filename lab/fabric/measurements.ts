@@ -1,20 +1,18 @@
 import { errorMessage } from '../../src/platform/log.ts'
-import type { CommandOutput } from '../cluster/run-cli.ts'
 import type { Random } from '../faults/random.ts'
 import { waitForProbes } from './agent-probes.ts'
 import { churnFabric } from './churn.ts'
+import type { NetqRunner } from './compare.ts'
 import type { FabricNetwork } from './network.ts'
 import { formatOutageResult, type OutageResult, OutageRunner } from './outage-run.ts'
 import { outages } from './outages.ts'
-
-type Netq = (...words: string[]) => Promise<CommandOutput>
 
 const DEADLINE_MS = 30_000
 const MIN_EXPLAINED_SHARE = 0.8
 
 const print = (text: string) => process.stdout.write(`${text.replace(/^/gm, '      ')}\n`)
 
-async function prepare(fabric: FabricNetwork, netq: Netq): Promise<OutageRunner> {
+async function prepare(fabric: FabricNetwork, netq: NetqRunner): Promise<OutageRunner> {
   const runner = new OutageRunner(fabric, netq, DEADLINE_MS)
   await runner.waitUntilHealthy()
   await waitForProbes(fabric.topology, netq)
@@ -24,7 +22,7 @@ async function prepare(fabric: FabricNetwork, netq: Netq): Promise<OutageRunner>
 /** Prints a line per outage. Rejects if `check all` or trace misses one, or if `explain` misses too many. */
 export async function measureOutages(
   fabric: FabricNetwork,
-  netq: Netq,
+  netq: NetqRunner,
   random: Random,
   count: number,
 ): Promise<void> {
@@ -56,7 +54,7 @@ export async function measureOutages(
 /** Rejects if any check fails on the healthy fabric. */
 export async function measureChurn(
   fabric: FabricNetwork,
-  netq: Netq,
+  netq: NetqRunner,
   random: Random,
   minutes: number,
 ): Promise<void> {

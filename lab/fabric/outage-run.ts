@@ -1,11 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { CommandOutput } from '../cluster/run-cli.ts'
 import { until } from '../util/until.ts'
+import type { NetqRunner } from './compare.ts'
 import type { FabricNetwork } from './network.ts'
 import { EXTERNAL, OTHER_SUBNET, OUTAGE_SOURCE, type Outage, SAME_SUBNET } from './outages.ts'
 import { repairRouterMacs } from './router-mac-repair.ts'
-
-type Netq = (...words: string[]) => Promise<CommandOutput>
 
 /** Times are in milliseconds since the fault, and undefined if the deadline passed. */
 export interface OutageResult {
@@ -24,7 +23,7 @@ const RECOVERY_TIMEOUT_MS = 90_000
 const EXPLAINED_ROWS = 3
 
 /** Returns the checks that fail. That of the cluster is left out: it depends on this machine's disk. */
-export async function listFailedChecks(netq: Netq): Promise<string[]> {
+export async function listFailedChecks(netq: NetqRunner): Promise<string[]> {
   const { out } = await netq('check', 'all', 'json')
   const { checks } = JSON.parse(out) as { checks: { check: string; verdict: string }[] }
   return checks
@@ -35,11 +34,11 @@ export async function listFailedChecks(netq: Netq): Promise<string[]> {
 /** Injects outages one at a time, with a real ping as the judge of each. */
 export class OutageRunner {
   private readonly fabric: FabricNetwork
-  private readonly netq: Netq
+  private readonly netq: NetqRunner
   private readonly deadlineMs: number
 
   /** @param deadlineMs the time that netq has to notice an outage */
-  constructor(fabric: FabricNetwork, netq: Netq, deadlineMs: number) {
+  constructor(fabric: FabricNetwork, netq: NetqRunner, deadlineMs: number) {
     this.fabric = fabric
     this.netq = netq
     this.deadlineMs = deadlineMs
