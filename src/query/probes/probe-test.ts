@@ -16,7 +16,7 @@ const FAILING_LOSS_PERCENT = 25
 const NEW_ADDRESS_GRACE_MS = 10_000
 
 /**
- * Fails the hosts that the failing pairs have in common. Pairs that never answered are not judged, and
+ * Fails the hosts that the failing pairs have in common. Pairs that never answered are not checked, and
  * neither are those with an address that was removed.
  */
 export const probeTest: CheckTest = {

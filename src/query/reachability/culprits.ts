@@ -28,7 +28,7 @@ export class CulpritTally {
     this.hasAgent = hasAgent
   }
 
-  /** Counts judged pairs, under the host of their destination. */
+  /** Counts checked pairs, under the host of their destination. */
   countPairs(hostname: string, pairs: number): void {
     this.checked.set(hostname, (this.checked.get(hostname) ?? 0) + pairs)
   }

@@ -35,7 +35,7 @@ export interface Endpoints {
   readonly hosts: readonly HostEndpoint[]
 }
 
-/** A further loopback address is judged once its routes have had time to spread. */
+/** A further loopback address is checked once its routes have had time to spread. */
 const SETTLING_TIME_MS = 10_000
 /** Bounds the work for a node with very many addresses. */
 const MAX_ADDRESSES_PER_NODE = 64

@@ -5,10 +5,10 @@ import type { CheckTest } from '../checks/engine/types.ts'
 import { toUnknown, untraceableReasons } from '../trace/path-outcomes.ts'
 import { CulpritTally } from './culprits.ts'
 import { type FlowEndpoint, findEndpoints, hasTooManyRoutes } from './endpoints.ts'
-import { judgeGateways } from './gateways.ts'
-import { judgeHostPairs } from './host-pairs.ts'
+import { evaluateGateways } from './gateways.ts'
+import { evaluateHostPairs } from './host-pairs.ts'
 import { selectReachabilityRows, viewLoadedNetwork } from './load-rows.ts'
-import { judgeRouterPairs } from './router-pairs.ts'
+import { evaluateRouterPairs } from './router-pairs.ts'
 import { TunnelUnderlay } from './tunnel-underlay.ts'
 
 /** The destinations that remain are reported as unknown, before the whole query is canceled. */
@@ -35,8 +35,8 @@ export const forwardingTest: CheckTest = {
       return false
     }
     const context = { snapshot, network, hops, tally, hasTimeFor }
-    for (const version of [4, 6] as const) judgeRouterPairs(context, routers, version)
-    judgeHostPairs(context, judgeGateways(context, hosts))
+    for (const version of [4, 6] as const) evaluateRouterPairs(context, routers, version)
+    evaluateHostPairs(context, evaluateGateways(context, hosts))
     return tally.createEvaluator(new Set(hostnames))
   },
 }

@@ -16,10 +16,10 @@ export interface AttachedHost extends HostEndpoint {
 }
 
 /**
- * Judges the path from each host to its gateways. A gateway without an agent, as on most management networks,
- * is not judged.
+ * Checks the path from each host to its gateways. A gateway without an agent, as on most management networks,
+ * is not checked.
  */
-export function judgeGateways(context: PairContext, hosts: readonly HostEndpoint[]): AttachedHost[] {
+export function evaluateGateways(context: PairContext, hosts: readonly HostEndpoint[]): AttachedHost[] {
   const { network } = context
   const nextHops = new Map(hosts.map((host) => [host, listGatewayHops(context, host)]))
   const isMonitored = (ip: string) => network.findPortsByIp(ip).length > 0
@@ -33,7 +33,7 @@ export function judgeGateways(context: PairContext, hosts: readonly HostEndpoint
   return hosts.flatMap((host) => {
     const gateways = nextHops
       .get(host)!
-      .flatMap((hop) => judgeGateway(context, host, hop, usualGateways.get(host.subnetText)))
+      .flatMap((hop) => evaluateGateway(context, host, hop, usualGateways.get(host.subnetText)))
     const owners = nextHops.get(host)!.flatMap(({ gateway = '' }) => network.findPortsByIp(gateway))
     const tenant = gateways[0]?.vrf ?? owners.map((port) => network.findInterface(port)?.vrf).find(Boolean)
     const isCabled = network.cabling
@@ -70,7 +70,7 @@ function listGatewayHops({ snapshot }: PairContext, host: HostEndpoint): Nexthop
  * Returns the gateways that a next hop reaches.
  * @param usual a monitored gateway that hosts in this subnet use
  */
-function judgeGateway(
+function evaluateGateway(
   context: PairContext,
   host: HostEndpoint,
   hop: Nexthop,

@@ -6,15 +6,15 @@ import type { AttachedHost } from './gateways.ts'
 import { collectDelivered, type PairContext } from './pair-context.ts'
 import { SourceSet } from './source-set.ts'
 
-/** Judges the paths from gateways to their hosts, and among the hosts of each VRF or unrouted subnet. */
-export function judgeHostPairs(context: PairContext, hosts: readonly AttachedHost[]): void {
+/** Checks the paths from gateways to their hosts, and among the hosts of each VRF or unrouted subnet. */
+export function evaluateHostPairs(context: PairContext, hosts: readonly AttachedHost[]): void {
   const tenantBySubnet = new Map(
     hosts.flatMap(({ subnetText, tenant }) => (tenant ? [[subnetText, tenant] as const] : [])),
   )
   const findTenant = ({ tenant, subnetText }: AttachedHost) =>
     tenant ?? tenantBySubnet.get(subnetText) ?? subnetText
   for (const group of Map.groupBy(hosts, (host) => `${host.subnet.version} ${findTenant(host)}`).values())
-    judgeTenant(context, group, findTenant(group[0]!))
+    evaluateTenant(context, group, findTenant(group[0]!))
 }
 
 const toKey = ({ hostname, vrf, ip }: FlowEndpoint) => `${hostname} ${vrf} ${ip}`
@@ -24,7 +24,7 @@ const toKey = ({ hostname, vrf, ip }: FlowEndpoint) => `${hostname} ${vrf} ${ip}
  * and a host may route only some subnets through the fabric. So between two subnets, a missing route or an
  * unknown path counts only if some pair works, or if the route is missing inside a named VRF.
  */
-function judgeTenant(context: PairContext, hosts: readonly AttachedHost[], tenant: string): void {
+function evaluateTenant(context: PairContext, hosts: readonly AttachedHost[], tenant: string): void {
   const { network, hops, tally } = context
   const gateways = hosts.flatMap((host) => host.gateways).filter(({ ip }) => !isLinkLocal(ip))
   const sources: readonly FlowEndpoint[] = [
@@ -62,7 +62,7 @@ function judgeTenant(context: PairContext, hosts: readonly AttachedHost[], tenan
   const hostnames = new Set(hosts.map(({ hostname }) => hostname))
   for (const { host, local, attempted, ends } of solved) {
     const expected = connected.get(host.subnetText)!.intersect(attempted).addAll(local)
-    const judged = expected.clone()
+    const checked = expected.clone()
     for (const [{ hostname, stop }, ended] of ends) {
       if (!stop) continue
       const isInNamedVrf = tenant !== 'default' && !hostnames.has(hostname)
@@ -70,9 +70,9 @@ function judgeTenant(context: PairContext, hosts: readonly AttachedHost[], tenan
       const members = ended.intersect(expected)
       if (isCertain) members.addAll(ended.subtract(strays.get(host.subnetText)!))
       tally.add({ end: { hostname, stop }, destination: host, sources, members })
-      judged.addAll(members)
+      checked.addAll(members)
     }
-    tally.countPairs(host.hostname, judged.size)
+    tally.countPairs(host.hostname, checked.size)
   }
 }
 

@@ -6,13 +6,13 @@ import type { FlowOutcome } from './flow-solver.ts'
 import type { HopCache } from './hop-cache.ts'
 import type { SourceSet } from './source-set.ts'
 
-/** What the judging of router pairs and of host pairs share. */
+/** What the checking of router pairs and of host pairs share. */
 export interface PairContext {
   readonly snapshot: CheckSnapshot
   readonly network: NetworkSnapshot
   readonly hops: HopCache
   readonly tally: CulpritTally
-  /** Returns false, and reports the destination as not judged, once the check has used up its time. */
+  /** Returns false, and reports the destination as not checked, once the check has used up its time. */
   hasTimeFor(destination: FlowEndpoint): boolean
 }
 

@@ -15,12 +15,16 @@ const CONVERGENCE_TIME_MS = 3000
 const MIN_ADVERTISED_SHARE = 0.75
 
 /**
- * Judges the paths between the loopbacks and VTEPs of one IP version. Not every loopback is meant to be
+ * Checks the paths between the loopbacks and VTEPs of one IP version. Not every loopback is meant to be
  * reachable from everywhere, so a missing route is a failure only between VTEPs that share a VNI, and between
  * routers whose loopbacks most others reach. Any other pair fails if the source has a host route for the
  * destination and the packet is dropped regardless.
  */
-export function judgeRouterPairs(context: PairContext, all: readonly RouterEndpoint[], version: 4 | 6): void {
+export function evaluateRouterPairs(
+  context: PairContext,
+  all: readonly RouterEndpoint[],
+  version: 4 | 6,
+): void {
   const { snapshot, network, hops, tally } = context
   const endpoints = all.filter(({ ip }) => getIpVersion(ip) === version)
   const sources = endpoints.filter(({ isPrimary, vnis }) => isPrimary || vnis.length > 0)
@@ -60,9 +64,9 @@ export function judgeRouterPairs(context: PairContext, all: readonly RouterEndpo
       for (const [{ hostname, stop }, ended] of ends) {
         const needingRoute = twins.some((hostnames) => hostnames.has(hostname)) ? tunnelPeers : expected
         const isWithdrawal = stop?.reason.code === 'routing-loop' && isConverging(hostname, destination.ip)
-        const judged = stop && (isMissingRoute(stop) || isWithdrawal ? needingRoute : attempted)
-        if (judged)
-          tally.add({ end: { hostname, stop }, destination, sources, members: ended.intersect(judged) })
+        const checked = stop && (isMissingRoute(stop) || isWithdrawal ? needingRoute : attempted)
+        if (checked)
+          tally.add({ end: { hostname, stop }, destination, sources, members: ended.intersect(checked) })
       }
     }
     const expected = advertised.has(destination) ? members.subtract(own) : solver.createSet()
