@@ -82,7 +82,9 @@ export async function startStore() {
       as,
       /** Returns netqd's store reader. */
       reader: async () => {
-        const redis = await as({ username: READER_USER, password: secrets.reader })
+        const login = { username: READER_USER, password: secrets.reader }
+        const redis = await connect({ path: paths.redisSocket, login })
+        open.push(redis)
         return new LocalStoreReader({ get: async () => ({ redis, keys: buildStoreKeys(secrets.prefix) }) })
       },
       /** Kills Redis. `start` runs a new one and returns an admin connection. */

@@ -23,6 +23,7 @@ import { readValidationResults } from '../settings/read.ts'
 import { scanWithIndex } from './indexed-scan.ts'
 import type { KeyIndex } from './key-index.ts'
 import { BoundedRowBuffer } from './row-buffer.ts'
+import { createRowParsers } from './row-cache.ts'
 import { toRowPages } from './row-pages.ts'
 import { parseUntrustedObject } from './stored-row.ts'
 import { measureTables, readTables, runPipelined, scanTables, type TableLocation } from './table-scan.ts'
@@ -98,8 +99,9 @@ export class LocalStoreReader implements StoreReader {
       indexed && this.keyIndex
         ? scanWithIndex(handle, this.keyIndex, indexed, hostnames, options)
         : scanTables(handle, listLocations(tables, hostnames), isWanted, options.ignoresKeys)
+    const getParser = createRowParsers()
     for await (const { hostname, table, entries } of pages)
-      yield* toRowPages(hostname, table, entries, others)
+      yield* toRowPages(hostname, table, entries, others, getParser(table))
   }
 
   async health(): Promise<StoreHealth> {

@@ -1,7 +1,7 @@
 import type { StoredRowText } from '../../model/protocol/batch.ts'
 import type { RowPage, ScanOptions } from '../../model/queries/store-reader.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
-import { parseStoredRow } from './stored-row.ts'
+import { parseRow, parseStoredRow } from './stored-row.ts'
 
 /** Parsing a page takes a few milliseconds. */
 const MAX_PAGE_ROWS = 2000
@@ -12,12 +12,13 @@ export function* toRowPages(
   table: string,
   entries: Iterable<readonly [key: string, stored: StoredRowText]>,
   { isWanted, isWantedText, onMissing }: ScanOptions,
+  parse = parseRow,
 ): Generator<RowPage> {
   let rows: StoredRow[] = []
   let keys: string[] = []
   for (const [key, stored] of entries) {
     if (isWanted?.(key, table) === false || isWantedText?.(stored.row, table) === false) continue
-    const row = parseStoredRow(hostname, stored)
+    const row = parseStoredRow(hostname, stored, parse)
     if (!row) {
       onMissing?.(hostname, 'no-row')
       continue

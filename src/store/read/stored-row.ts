@@ -8,8 +8,9 @@ import type { FieldValue, Row, StoredRow } from '../../tables/core/table.ts'
 export function parseStoredRow(
   hostname: string,
   { taken, changed, row: json }: StoredRowText,
+  parse = parseRow,
 ): StoredRow | undefined {
-  const row = parseRow(json)
+  const row = parse(json)
   return row && { hostname, serverTime: taken, agentTime: changed, row }
 }
 

@@ -1,5 +1,6 @@
 import type { RowGroup } from '../../model/queries/store-reader.ts'
 import { getFieldType, type IndexedTable, type Row } from '../../tables/core/table.ts'
+import { copyText } from '../../text/text-cache.ts'
 import { parseRow } from './stored-row.ts'
 import { hashValue, type ValueHash, ValueSet } from './value-set.ts'
 
@@ -131,6 +132,3 @@ export class TableIndex {
     return this.groups.length - 1
   }
 }
-
-/** A substring keeps its whole source alive, which here can be a log entry of a megabyte. */
-const copyText = (text: string): string => Buffer.from(text).toString()

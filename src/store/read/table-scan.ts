@@ -3,6 +3,7 @@ import { parseStoredRowText, type StoredRowText } from '../../model/protocol/bat
 import type { ScanOptions } from '../../model/queries/store-reader.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { scanHashPages } from '../client/paging.ts'
+import { ListReader, type StringList } from './list-reader.ts'
 
 /** Bounds memory use without adding significant round trips. */
 const MAX_PIPELINE_COMMANDS = 100
@@ -66,6 +67,11 @@ export async function measureTables(
   return locations.map((location, i) => ({ ...location, bytes: sizes[i] ?? 0 }))
 }
 
+/** A scan's connections. */
+interface ScanHandle extends StoreHandle {
+  readonly lists?: ListReader | undefined
+}
+
 /** Reads tables in the given order. Each is measured shortly before it is read. */
 export async function* scanTables(
   handle: StoreHandle,
@@ -74,62 +80,78 @@ export async function* scanTables(
   ignoresKeys = false,
 ): AsyncGenerator<StoredPage> {
   const measure = (i: number) => measureTables(handle, locations.slice(i, i + MAX_MEASURED_TABLES))
-  for (let i = 0, pending = measure(0); i < locations.length; i += MAX_MEASURED_TABLES) {
-    const sized = await pending
-    // This shares a round trip with the read. The caller may stop before it needs the reply.
-    pending = measure(i + MAX_MEASURED_TABLES)
-    pending.catch(() => {})
-    yield* readTables(handle, sized, isWanted, ignoresKeys)
+  // Callers that keep the keys would also keep the chunks of text that these are slices of.
+  const lists =
+    ignoresKeys && locations.length > MAX_MEASURED_TABLES ? ListReader.open(handle.redis) : undefined
+  try {
+    for (let i = 0, pending = measure(0); i < locations.length; i += MAX_MEASURED_TABLES) {
+      const sized = await pending
+      // This shares a round trip with the read. The caller may stop before it needs the reply.
+      pending = measure(i + MAX_MEASURED_TABLES)
+      pending.catch(() => {})
+      yield* readTables({ ...handle, lists }, sized, isWanted, ignoresKeys)
+    }
+  } finally {
+    lists?.close()
   }
 }
 
 /** Reads small tables whole, several at a time, and large ones in pages. */
 export async function* readTables(
-  handle: StoreHandle,
+  handle: ScanHandle,
   tables: readonly SizedTable[],
   isWanted?: ScanOptions['isWanted'],
   ignoresKeys = false,
 ): AsyncGenerator<StoredPage> {
-  const { redis, keys } = handle
-  const toKey = ({ table, hostname }: TableLocation) => keys.state(table, hostname)
-  for (const batch of groupByWeight(tables, ({ bytes }) => bytes, MAX_PIPELINE_BYTES)) {
-    const [first] = batch as [SizedTable]
-    if (isWanted && first.bytes <= MAX_LISTED_TABLE_BYTES) {
-      const keyLists = await runPipelined<TableLocation, string[]>(redis, batch, (pipeline, location) =>
-        pipeline.hkeys(toKey(location)),
-      )
-      const selections = batch.map((location, i) => ({
-        ...location,
-        rowKeys: keyLists[i]!.filter((key) => isWanted(key, location.table)),
-      }))
-      yield* fetchRows(handle, selections)
-      continue
-    }
-    // This blocks Redis for up to 7 ms at a time, but for less than half as long in total as paging does.
-    if (ignoresKeys && first.bytes <= MAX_LISTED_TABLE_BYTES) {
-      const valueLists = await runPipelined<TableLocation, string[]>(redis, batch, (pipeline, location) =>
-        pipeline.hvals(toKey(location)),
-      )
-      for (const [i, texts] of valueLists.entries())
-        yield { ...batch[i]!, entries: texts.map((text) => ['', parseStoredRowText(text)]) }
-      continue
-    }
-    if (first.bytes > MAX_PIPELINE_BYTES) {
-      for await (const page of scanHashPages(redis, toKey(first))) {
-        const wanted = isWanted ? page.filter(([key]) => isWanted(key, first.table)) : page
-        yield { ...first, entries: wanted.map(([key, text]) => [key, parseStoredRowText(text)]) }
-      }
-      continue
-    }
-    // In uppercase, ioredis returns the flat reply rather than an object.
-    const replies = await runPipelined<TableLocation, string[]>(redis, batch, (pipeline, location) =>
-      pipeline.call('HGETALL', toKey(location)),
-    )
-    for (const [i, flat] of replies.entries()) {
-      const toEntry = (_: unknown, n: number) => [flat[2 * n]!, parseStoredRowText(flat[2 * n + 1]!)] as const
-      yield { ...batch[i]!, entries: Array.from({ length: flat.length / 2 }, toEntry) }
-    }
+  const batches = groupByWeight(tables, ({ bytes }) => bytes, MAX_PIPELINE_BYTES)
+  const maxBytes = isWanted || ignoresKeys ? MAX_LISTED_TABLE_BYTES : MAX_PIPELINE_BYTES
+  const start = (batch: readonly SizedTable[] | undefined) => {
+    if (!batch || batch[0]!.bytes > maxBytes) return undefined
+    const pages = readWholeTables(handle, batch, isWanted, ignoresKeys)
+    pages.catch(() => {})
+    return pages
   }
+  // Redis reads the next batch while the caller parses this one.
+  let next = start(batches[0])
+  for (const [i, [first]] of batches.entries()) {
+    const pages = next
+    next = start(batches[i + 1])
+    if (pages) yield* await pages
+    else
+      for await (const page of scanHashPages(handle.redis, toKey(handle, first!))) {
+        const wanted = isWanted ? page.filter(([key]) => isWanted(key, first!.table)) : page
+        yield { ...first!, entries: wanted.map(([key, text]) => [key, parseStoredRowText(text)]) }
+      }
+  }
+}
+
+async function readWholeTables(
+  handle: ScanHandle,
+  batch: readonly TableLocation[],
+  isWanted: ScanOptions['isWanted'],
+  ignoresKeys: boolean,
+): Promise<StoredPage[]> {
+  // HVALS blocks Redis for up to 7 ms at a time, but for less than half as long in total as paging does.
+  // In uppercase, ioredis returns the flat reply of HGETALL rather than an object.
+  const command = isWanted ? 'HKEYS' : ignoresKeys ? 'HVALS' : 'HGETALL'
+  const commands = batch.map((location) => [command, toKey(handle, location)])
+  const replies = (await readLists(handle, commands)) as string[][]
+  if (isWanted) {
+    const selections = batch.map((location, i) => ({
+      ...location,
+      rowKeys: replies[i]!.filter((key) => isWanted(key, location.table)),
+    }))
+    const pages: StoredPage[] = []
+    for await (const page of fetchRows(handle, selections)) pages.push(page)
+    return pages
+  }
+  return replies.map((reply, i) => {
+    const toEntry = (_: unknown, n: number) => [reply[2 * n]!, parseStoredRowText(reply[2 * n + 1]!)] as const
+    const entries = ignoresKeys
+      ? reply.map((text) => ['', parseStoredRowText(text)] as const)
+      : Array.from({ length: reply.length / 2 }, toEntry)
+    return { ...batch[i]!, entries }
+  })
 }
 
 /** The keys of some rows of one table. */
@@ -139,7 +161,7 @@ export interface KeySelection extends TableLocation {
 
 /** Reads rows by key, in the given order. Rows that no longer exist are skipped. */
 export async function* fetchRows(
-  { redis, keys }: StoreHandle,
+  handle: ScanHandle,
   selections: readonly KeySelection[],
 ): AsyncGenerator<StoredPage> {
   const parts = selections.flatMap((selection) =>
@@ -149,18 +171,26 @@ export async function* fetchRows(
     })),
   )
   for (const batch of groupByWeight(parts, ({ rowKeys }) => rowKeys.length, MAX_FETCHED_ROWS)) {
-    const replies = await runPipelined<KeySelection, (string | null)[]>(
-      redis,
-      batch,
-      (pipeline, { table, hostname, rowKeys }) => pipeline.hmget(keys.state(table, hostname), ...rowKeys),
-    )
+    const commands = batch.map((part) => ['HMGET', toKey(handle, part), ...part.rowKeys])
+    const replies = await readLists(handle, commands)
     for (const [i, { hostname, table, rowKeys }] of batch.entries()) {
-      const entries = replies[i]!.flatMap((text, n) =>
-        text === null ? [] : [[rowKeys[n]!, parseStoredRowText(text)] as const],
-      )
+      const entries: [string, StoredRowText][] = []
+      replies[i]!.forEach((text, n) => {
+        if (text !== null) entries.push([rowKeys[n]!, parseStoredRowText(text)])
+      })
       yield { hostname, table, entries }
     }
   }
+}
+
+const toKey = ({ keys }: StoreHandle, { table, hostname }: TableLocation) => keys.state(table, hostname)
+
+function readLists({ redis, lists }: ScanHandle, commands: readonly string[][]): Promise<StringList[]> {
+  const readWithIoredis = () =>
+    runPipelined<string[], StringList>(redis, commands, (pipeline, [name, ...args]) =>
+      pipeline.call(name!, args),
+    )
+  return lists ? lists.call(commands).catch(readWithIoredis) : readWithIoredis()
 }
 
 /** Groups consecutive items up to a total weight. A heavier item gets its own group; weightless ones none. */

@@ -1,0 +1,31 @@
+/** These limits bound a cache to about 20 MB. */
+const MAX_ENTRIES = 20_000
+const MAX_TOTAL_CHARS = 4_000_000
+/** A cache that fills up with fewer hits per entry costs more than it saves. */
+const MIN_HITS_PER_ENTRY = 0.2
+
+/** A substring keeps its whole source alive, which can be a reply or a log entry of a megabyte. */
+export const copyText = (text: string): string => Buffer.from(text).toString()
+
+/** Caches a pure function of a text. A full cache starts over, or turns itself off if it had few hits. */
+export function memoizeText<T>(compute: (text: string) => T): (text: string) => T {
+  const results = new Map<string, T>()
+  let [chars, hits, isOn] = [0, 0, true]
+  return (text) => {
+    if (!isOn) return compute(text)
+    const cached = results.get(text)
+    if (cached !== undefined) {
+      hits++
+      return cached
+    }
+    if (results.size >= MAX_ENTRIES || chars > MAX_TOTAL_CHARS) {
+      isOn = hits >= MIN_HITS_PER_ENTRY * results.size
+      results.clear()
+      chars = hits = 0
+    }
+    const result = compute(text)
+    results.set(copyText(text), result)
+    chars += text.length
+    return result
+  }
+}
