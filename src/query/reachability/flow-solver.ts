@@ -26,12 +26,19 @@ interface State {
   /** The sources that the node's rules tell apart, each with a sample address. */
   readonly classes: readonly SourceClass[]
   readonly edgesByAction: Map<RouteAction, readonly Edge[]>
+  /** Finds the decision for a destination if it is the same for all sources, and leads to gateways. */
+  readonly findCommonDecision: ((destination: string) => Decision | undefined) | undefined
   /** The rest belongs to the current destination. */
   readonly arriving: SourceSet
   pass: number
   isOnStack: boolean
   branches: readonly Branch[]
   hasHostRoute: boolean
+}
+
+interface Decision {
+  readonly branches: readonly Branch[]
+  readonly hasHostRoute: boolean
 }
 
 interface SourceClass {
@@ -42,7 +49,7 @@ interface SourceClass {
 
 interface Branch {
   readonly members: SourceSet | undefined
-  edges: readonly Edge[]
+  readonly edges: readonly Edge[]
 }
 
 interface Edge {
@@ -54,6 +61,9 @@ interface Edge {
 }
 
 const toEndEdge = (end: FlowEnd): Edge => ({ to: undefined, end, filter: undefined })
+
+/** The edges of such a route do not depend on the destination. */
+const hasOnlyGateways = ({ nextHops }: RouteAction) => nextHops.every((hop) => hop?.gateway !== undefined)
 
 const ALL_SOURCES: readonly SourceClass[] = [{ sample: undefined }]
 /** No packet survives more routing decisions. */
@@ -163,7 +173,11 @@ export class FlowSolver {
         }
         const { hostname, vrf } = to.at
         const loop = toEndEdge({ hostname, stop: toDrop('routing-loop', { hostname, vrf }) })
-        branch.edges = branch.edges.map((other) => (other === edge ? loop : other))
+        // Other destinations share these branches.
+        state.branches = state.branches.map(({ members, edges }) => ({
+          members,
+          edges: edges.map((other) => (other === edge ? loop : other)),
+        }))
         search.hasLoop = true
       }
     }
@@ -171,10 +185,15 @@ export class FlowSolver {
     search.order.push(state)
   }
 
-  private decide(state: State, { packet, only }: Search, owners: ReadonlySet<string>): Branch[] {
+  private decide(state: State, { packet, only }: Search, owners: ReadonlySet<string>): readonly Branch[] {
     const { at, router, classes, final } = state
     state.hasHostRoute = false
     if (!router) return [{ members: undefined, edges: final }]
+    const common = owners.has(at.hostname) ? undefined : state.findCommonDecision!(packet.destination)
+    if (common) {
+      state.hasHostRoute = common.hasHostRoute
+      return common.branches
+    }
     const branches: Branch[] = []
     for (const { sample, members } of classes) {
       if (only !== undefined && members && !members.has(only)) continue
@@ -185,7 +204,7 @@ export class FlowSolver {
         action?.type === 'local' || (owners.has(at.hostname) && this.owns(at, packet.destination))
       if (isLocal) branches.push({ members, edges: final })
       else if ('action' in route) {
-        state.hasHostRoute ||= route.prefix.length === (this.version === 4 ? 32 : 128)
+        state.hasHostRoute ||= route.prefix.isHost
         branches.push({ members, edges: this.listEdges(state, route.action, packet.destination) })
       } else branches.push({ members, edges: [toEndEdge({ hostname: at.hostname, stop: route })] })
     }
@@ -203,7 +222,7 @@ export class FlowSolver {
     const edges = action.nextHops
       .flatMap((nextHop) => this.hops.resolve(at, nextHop, destination))
       .map((result): Edge => ('stop' in result ? toEndEdge(result) : this.createEdge(result, destination)))
-    if (action.nextHops.every((nextHop) => nextHop?.gateway !== undefined)) edgesByAction.set(action, edges)
+    if (hasOnlyGateways(action)) edgesByAction.set(action, edges)
     return edges
   }
 
@@ -239,12 +258,17 @@ export class FlowSolver {
       router && (router.dependsOnIngress(this.version) || !router.isForwarding(point, this.version))
     const at = { hostname, vrf, ingress: isSpecific ? point.ingress : undefined }
     const key = `${hostname} ${vrf} ${at.ingress ?? ''}`
-    const state = this.states.get(key) ?? {
+    const state: State = this.states.get(key) ?? {
       at,
       router,
       final: [toEndEdge(blocker ? { hostname, stop: toUnknown(blocker) } : { hostname })],
       classes: router ? this.classifySources(router) : ALL_SOURCES,
       edgesByAction: new Map(),
+      findCommonDecision: router?.createShortcut(at, this.version, (action, hasHostRoute, ip) =>
+        action.type === 'unicast' && hasOnlyGateways(action)
+          ? { hasHostRoute, branches: [{ members: undefined, edges: this.listEdges(state, action, ip) }] }
+          : undefined,
+      ),
       arriving: this.createSet(),
       pass: 0,
       isOnStack: false,

@@ -3,6 +3,7 @@ import { macTable } from '../../tables/l2/mac.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { type Nexthop, parseNexthop, routeTable } from '../../tables/l3/route.ts'
 import { linkTable } from '../../tables/link/link.ts'
+import { memoizeText } from '../../text/text-cache.ts'
 import { toListItems } from '../checks/engine/row-tests.ts'
 import type { CheckSnapshot } from '../checks/engine/snapshot.ts'
 import type { PartialTableLoader } from '../checks/engine/types.ts'
@@ -59,10 +60,10 @@ function createNeighborFilter(
   const gateways = new Set(nextHops.map((hop) => `${hop.gateway} ${hop.interface}`))
   const connected = new Set(nextHops.flatMap((hop) => (hop.gateway === undefined ? hop.interface : [])))
   const endpoints = new Set(ips)
-  return (key) => {
+  return memoizeText((key) => {
     const split = key.indexOf(' ')
     return gateways.has(key) || (connected.has(key.slice(split + 1)) && endpoints.has(key.slice(0, split)))
-  }
+  })
 }
 
 /** Lists the MAC addresses of the neighbors and owners of these addresses, except on routed links. */

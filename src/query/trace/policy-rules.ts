@@ -146,6 +146,26 @@ export function applyRules(
   return undefined
 }
 
+/** The selectors that depend only on where a packet is routed, and on its IP version. */
+const PLACE_FIELDS: readonly string[] = ['iif', 'oif', 'l3mdev']
+
+/**
+ * Lists the tables that every packet at a routing point is looked up in first. It stops at the first rule
+ * that does anything else, or that tells packets apart.
+ */
+export function listLeadingTables(rules: readonly PolicyRule[], input: RuleInput): string[] {
+  const tables: string[] = []
+  for (const rule of rules) {
+    const isPlaceRule = rule.selectors.every(({ field }) => PLACE_FIELDS.includes(field))
+    const isMatch = isPlaceRule ? matchRule(rule, input) : undefined
+    if (isMatch === false) continue
+    if (!isMatch || rule.action !== 'lookup' || rule.suppressedLength >= 0) break
+    if (rule.table !== L3MDEV_TABLE) tables.push(rule.table)
+    else if (input.at.vrf !== 'default') tables.push(input.at.vrf)
+  }
+  return tables
+}
+
 const getAction = (outcome: RuleOutcome) => (outcome && 'action' in outcome ? outcome.action : undefined)
 
 function applyAction(rule: PolicyRule, { packet, at, tables }: RuleInput): RuleOutcome {

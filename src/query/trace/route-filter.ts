@@ -1,5 +1,6 @@
 import { parseRouteKeyPrefix } from '../../tables/l3/route.ts'
 import { containsSubnet, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { copyText, memoizeText } from '../../text/text-cache.ts'
 
 /**
  * Returns a predicate that selects the route keys covering any of the addresses. Results are cached, because
@@ -8,12 +9,15 @@ import { containsSubnet, type IpPrefix, parsePrefix, toNetworkAddress } from '..
 export function createRouteFilter(ips: Iterable<string>): (key: string) => boolean {
   const wanted = [...ips].flatMap((ip) => parsePrefix(ip) ?? []).sort(compareAddresses)
   const cache = new Map<string, boolean>()
-  return (key) => {
+  return memoizeText((key) => {
     const text = parseRouteKeyPrefix(key)
-    const matches = cache.get(text) ?? coversAny(parsePrefix(text), wanted)
-    cache.set(text, matches)
+    let matches = cache.get(text)
+    if (matches === undefined) {
+      matches = coversAny(parsePrefix(text), wanted)
+      cache.set(copyText(text), matches)
+    }
     return matches
-  }
+  })
 }
 
 /** Binary-searches for the first address that is not below the prefix, and tests that one. */

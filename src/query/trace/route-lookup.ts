@@ -17,6 +17,8 @@ export interface RouteAction {
 export interface RoutePrefix extends IpPrefix {
   readonly id: number
   readonly text: string
+  /** True for a /32 or /128. */
+  readonly isHost: boolean
 }
 
 /** The route that the kernel selects for an address. */
@@ -31,13 +33,16 @@ export class PrefixRegistry {
   /** One prefix of each IP version and length, with all such prefixes by network address. */
   private readonly byLength = new Map<string, { sample: IpPrefix; networks: Map<bigint, RoutePrefix> }>()
   private readonly covering = new Map<string, readonly RoutePrefix[]>()
+  /** All nodes are asked for the same address in a row. */
+  private last: { readonly ip: string; readonly prefixes: readonly RoutePrefix[] } | undefined
 
   /** Returns undefined for text that is not a prefix, such as that of a source-specific route. */
   register(text: string): RoutePrefix | undefined {
     const known = this.byText.get(text)
     if (known || this.byText.has(text)) return known
     const parsed = parsePrefix(text)
-    const prefix = parsed && this.add({ ...parsed, id: this.byText.size, text })
+    const isHost = parsed?.length === (parsed?.version === 4 ? 32 : 128)
+    const prefix = parsed && this.add({ ...parsed, id: this.byText.size, text, isHost })
     this.byText.set(text, prefix)
     return prefix
   }
@@ -49,13 +54,17 @@ export class PrefixRegistry {
     if (!group.networks.has(network)) group.networks.set(network, prefix)
     this.byLength.set(key, group)
     this.covering.clear()
+    this.last = undefined
     return group.networks.get(network)!
   }
 
   /** Lists the prefixes that contain an address, longest first; none if it is not an address. */
   listCovering(ip: string): readonly RoutePrefix[] {
-    const cached = this.covering.get(ip)
-    if (cached) return cached
+    if (this.last?.ip !== ip) this.last = { ip, prefixes: this.covering.get(ip) ?? this.findCovering(ip) }
+    return this.last.prefixes
+  }
+
+  private findCovering(ip: string): readonly RoutePrefix[] {
     const address = parsePrefix(ip)
     const found = [...this.byLength.values()].flatMap(({ sample: { version, length }, networks }) =>
       address?.version === version ? (networks.get(toNetworkAddress({ ...address, length })) ?? []) : [],
@@ -68,6 +77,12 @@ export class PrefixRegistry {
 
 /** Maps a prefix ID to the position of its action. */
 type ActionIndex = Uint32Array | ReadonlyMap<number, number>
+
+const findPosition = (index: ActionIndex, { id }: RoutePrefix): number =>
+  (index instanceof Uint32Array ? index[id] : index.get(id)) ?? 0
+
+/** `ip` is the first address that was found to take the route. */
+export type RouteConverter<T> = (action: RouteAction, isHostRoute: boolean, ip: string) => T | undefined
 
 /** A table with at least this share of all prefixes is stored as an array, at 4 bytes per prefix. */
 const MIN_ARRAY_DENSITY = 1 / 8
@@ -99,11 +114,32 @@ export class RoutingTables {
     const index = this.tables.get(table)
     if (!index) return undefined
     for (const prefix of this.registry.listCovering(ip)) {
-      const action =
-        this.actions[(index instanceof Uint32Array ? index[prefix.id] : index.get(prefix.id)) ?? 0]
+      const action = this.actions[findPosition(index, prefix)]
       if (action) return action.type === 'throw' ? undefined : { prefix, action }
     }
     return undefined
+  }
+
+  /**
+   * Returns a function that looks in these tables in order, and converts the first route, even a `throw`.
+   * Each result of `convert` is reused, so that a million lookups allocate nothing.
+   */
+  createLookup<T>(tables: readonly string[], convert: RouteConverter<T>): (ip: string) => T | undefined {
+    const { registry, actions } = this
+    const indexes = tables.map((table) => this.tables.get(table)).filter((index) => index !== undefined)
+    const converted: (T | undefined)[] = []
+    return (ip) => {
+      const prefixes = registry.listCovering(ip)
+      for (const index of indexes)
+        for (const prefix of prefixes) {
+          const position = findPosition(index, prefix)
+          if (position === 0) continue
+          const slot = 2 * position + Number(prefix.isHost)
+          converted[slot] ??= convert(actions[position]!, prefix.isHost, ip)
+          return converted[slot]
+        }
+      return undefined
+    }
   }
 
   /** Returns a function from a row to the position of its action, or to 0 if the kernel skips the route. */

@@ -5,8 +5,15 @@ import type { NetworkTables } from './network-tables.ts'
 import { getIpVersion, type Packet, type RoutingPoint } from './packet.ts'
 import type { PathStop } from './path.ts'
 import { toDrop, toUnknown, untraceableReasons } from './path-outcomes.ts'
-import { applyRules, type PolicyRule, parseRules, type RuleOutcome, selectsOn } from './policy-rules.ts'
-import type { ResolvedRoute, RouteAction, RoutingTables } from './route-lookup.ts'
+import {
+  applyRules,
+  listLeadingTables,
+  type PolicyRule,
+  parseRules,
+  type RuleOutcome,
+  selectsOn,
+} from './policy-rules.ts'
+import type { ResolvedRoute, RouteAction, RouteConverter, RoutingTables } from './route-lookup.ts'
 
 /** What a node does with a reply to a packet; undefined if it has no route. */
 export type ReverseRoute = RouteAction | 'unknown' | undefined
@@ -56,6 +63,21 @@ export class Router {
     if ('discardedBy' in outcome) return toDrop('rule-discards', this.describeRule(outcome.discardedBy))
     const { undecidedBy } = outcome as { readonly undecidedBy: PolicyRule }
     return toUnknown(untraceableReasons.create('rule-unknown', this.describeRule(undecidedBy)))
+  }
+
+  /**
+   * Returns a shortcut for routing many destinations. If it finds a unicast route, `selectRoute` finds the
+   * same for every packet to that address. Any other result needs `selectRoute`.
+   */
+  createShortcut<T>(
+    at: RoutingPoint,
+    version: 4 | 6,
+    convert: RouteConverter<T>,
+  ): (ip: string) => T | undefined {
+    const { tables, mayMark } = this
+    const packet = { destination: version === 4 ? '0.0.0.0' : '::', source: undefined }
+    const leading = listLeadingTables(this.rules[version], { packet, at, tables, mayMark, isReverse: false })
+    return tables.createLookup(this.isForwarding(at, version) ? leading : [], convert)
   }
 
   /** False only if the node is known not to forward what it receives there. */

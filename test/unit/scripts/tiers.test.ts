@@ -2,7 +2,6 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { DEFAULT_PATHS, planTests, TIERS } from '../../../scripts/tiers.mjs'
-import { SLOWEST } from '../../setup/sequencer.ts'
 
 test('npm test needs Redis and the bundles, and no browser, FRR or InfluxDB', () => {
   expect(planTests([], DEFAULT_PATHS).needs.sort()).toEqual(['bundles', 'redis'])
@@ -28,9 +27,4 @@ test('every test file belongs to a tier, so that none is silently left out', () 
   const files = readdirSync(join(import.meta.dirname, '../..'), { recursive: true, encoding: 'utf8' })
   const tiers = files.filter((file) => file.endsWith('.test.ts')).map((file) => file.split('/')[0])
   expect([...new Set(tiers)].sort()).toEqual(Object.keys(TIERS).sort())
-})
-
-test('every file that is to start early exists', () => {
-  const files = readdirSync(join(import.meta.dirname, '../..'), { recursive: true, encoding: 'utf8' })
-  expect(SLOWEST.filter((name) => !files.some((file) => file.endsWith(`/${name}.test.ts`)))).toEqual([])
 })

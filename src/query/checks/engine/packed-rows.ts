@@ -34,6 +34,8 @@ export class RowPacker {
   /** Keeps the rows as objects, for tables that tests read many times. */
   share(rows: readonly StoredRow[]): HeldRows {
     this.bytes = ROW_BYTES * rows.length
+    // The VNIs of a leaf usually have the same remote VTEPs, and its ports the same VLANs.
+    const previous: Record<string, readonly string[]> = Object.create(null)
     const shared = rows.map((stored) => {
       let { row } = stored
       for (const field in row) {
@@ -41,8 +43,11 @@ export class RowPacker {
         this.bytes += POINTER_BYTES
         if (!Array.isArray(value) || !isWorthPooling(value)) this.bytes += measure(value)
         else {
-          row = { ...row, [field]: value.map((item) => this.shareString(item)) }
-          this.bytes += POINTER_BYTES * value.length
+          if (!isSameList(value, previous[field])) {
+            previous[field] = value.map((item) => this.shareString(item))
+            this.bytes += POINTER_BYTES * value.length
+          }
+          row = { ...row, [field]: previous[field]! }
         }
       }
       return row === stored.row ? stored : { ...stored, row }

@@ -258,7 +258,7 @@ it('reads the large tables only by key, and only the FDB entries that it needs',
 
 it('fails exactly when a trace between two VTEPs is dropped, under random faults', async () => {
   const leaf = fc.constantFrom(1, 2, 3, 4)
-  const fault = fc.record({ kind: fc.nat(5), spine: fc.constantFrom(1, 2), a: leaf, b: leaf })
+  const fault = fc.record({ kind: fc.nat(7), spine: fc.constantFrom(1, 2), a: leaf, b: leaf })
   await fc.assert(
     fc.asyncProperty(fc.array(fault, { maxLength: 3 }), async (faults) => {
       // Without loopbacks on the spines, the VTEPs are the only endpoints.
@@ -275,6 +275,12 @@ it('fails exactly when a trace between two VTEPs is dropped, under random faults
         if (kind === 3) network.rules(spine, [`from all to 10.0.0.${b} iif swp${a}`, 'blackhole'])
         if (kind === 4) network.drop('route', isRoute(`10.0.0.${b}/32`, spine))
         if (kind === 5) network.settings(`leaf${a}`, `swp5${s}`, { ipv4Forwarding: false, rpFilter: 1 })
+        if (kind === 6) network.rules(spine, [`from all iif swp${a}`, 'lookup 8'])
+        if (kind >= 6)
+          network.route(spine, `10.0.0.${b}/32`, towardA, {
+            vrf: 'table-8',
+            type: a < b ? 'unicast' : 'throw',
+          })
       }
       const verdicts = new Set<string>()
       for (const from of [1, 2, 3, 4])
