@@ -4,9 +4,8 @@ import { addressTable } from '../../tables/l3/address.ts'
 import { bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { formatIp, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { formatIp, type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import type { CheckSnapshot } from '../checks/engine/snapshot.ts'
-import { isLinkLocal } from '../trace/next-hop.ts'
 import type { NetworkSnapshot } from '../trace/snapshot.ts'
 
 /** An address of a node, as the source or the destination of packets. */

@@ -1,7 +1,6 @@
 import { type Nexthop, parseNexthop, routeTable } from '../../tables/l3/route.ts'
-import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
+import { containsSubnet, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
 import { toListItems } from '../checks/engine/row-tests.ts'
-import { isLinkLocal } from '../trace/next-hop.ts'
 import { getIpVersion } from '../trace/packet.ts'
 import { toDrop } from '../trace/path-outcomes.ts'
 import type { FlowEndpoint, HostEndpoint } from './endpoints.ts'

@@ -1,4 +1,4 @@
-import { isLinkLocal } from '../trace/next-hop.ts'
+import { isLinkLocal } from '../../text/net/ip.ts'
 import { isMissingRoute } from './culprits.ts'
 import type { FlowEndpoint } from './endpoints.ts'
 import { FlowSolver } from './flow-solver.ts'

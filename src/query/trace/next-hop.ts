@@ -1,5 +1,6 @@
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
+import { isLinkLocal } from '../../text/net/ip.ts'
 import { type L2DeliveredPath, L2Forwarder, type L2Stream } from './l2-forwarding.ts'
 import type { PortRef, TraceInterface } from './network-tables.ts'
 import { getLastHop, lowerLastHopMtu, type PartialPath, type PathStream, type TracePath } from './path.ts'
@@ -28,8 +29,6 @@ const UNCLAIMED_CODES: readonly string[] = ['mac-elsewhere', 'mac-nowhere']
 const MAX_OWNER_MACS = 4
 /** With this `arp_ignore`, an interface answers no request. */
 const ARP_IGNORE_ALL = 8
-
-export const isLinkLocal = (ip: string): boolean => /^(fe[89ab].:|169\.254\.)/i.test(ip)
 
 /** Carries a packet one L3 hop: resolves the next hop's MAC address, and switches the frame to its owner. */
 export class NextHopSender {

@@ -1,11 +1,10 @@
 import { macTable } from '../../tables/l2/mac.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
+import { isLinkLocal, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
 import { formatShortList } from '../checks/engine/row-tests.ts'
 import { findIngressPoints, type IngressPoint } from './agentless-source.ts'
-import { isLinkLocal } from './next-hop.ts'
 import { type PartialPath, startPath, type TracePath } from './path.ts'
 import {
   addPathWarning,

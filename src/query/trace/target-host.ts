@@ -1,7 +1,7 @@
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { isLinkLocal } from './next-hop.ts'
+import { isLinkLocal } from '../../text/net/ip.ts'
 import { getIpVersion } from './packet.ts'
 import { type UntraceableReason, untraceableReasons } from './path-outcomes.ts'
 import type { NetworkSnapshot } from './snapshot.ts'

@@ -98,3 +98,6 @@ function splitIpv6Groups(side: string): string[] {
     return [(bits >> 16n).toString(16), (bits & 0xffffn).toString(16)]
   })
 }
+
+/** True for an address, or a prefix that starts, in 169.254.0.0/16 or fe80::/10. */
+export const isLinkLocal = (ip: string): boolean => /^(fe[89ab][\da-f]:|169\.254\.)/i.test(ip)

@@ -4,6 +4,7 @@ import { clagTable } from '../../../tables/l2/clag.ts'
 import { addressTable as table } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
+import { isLinkLocal } from '../../../text/net/ip.ts'
 import { isCabledPort } from '../engine/link-pairs.ts'
 import { createIndexedRowTest } from '../engine/row-tests.ts'
 import type { CheckSnapshot } from '../engine/snapshot.ts'
@@ -14,7 +15,7 @@ const toBareAddress = (row: Row) => String(row.address).split('/')[0]!
 
 /** Link-local addresses, those behind Docker or libvirt NAT, and Kubernetes service addresses may repeat. */
 const isLocallyScoped = (row: Row) =>
-  /^(fe80:|169\.254\.)/.test(String(row.address)) ||
+  isLinkLocal(String(row.address)) ||
   /^(docker0|docker_gwbridge|kube-ipvs0|br-[\da-f]{12}|virbr\d+)$/.test(String(row.interface))
 
 const TUNNEL = 'tunnel'

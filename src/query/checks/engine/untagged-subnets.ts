@@ -1,7 +1,7 @@
 import type { FieldValue, Row } from '../../../tables/core/table.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
-import { containsSubnet, parsePrefix, toNetworkAddress } from '../../../text/net/ip.ts'
+import { containsSubnet, isLinkLocal, parsePrefix, toNetworkAddress } from '../../../text/net/ip.ts'
 import { createRowIndex } from './row-index.ts'
 import type { CheckSnapshot } from './snapshot.ts'
 
@@ -35,7 +35,7 @@ export function listUntaggedSubnets(snapshot: CheckSnapshot, hostname: string, p
     .filter((text) => {
       const prefix = parsePrefix(text)
       const isHostPrefix = prefix?.length === (version === 4 ? 32 : 128)
-      return prefix?.version === version && !isHostPrefix && !/^(169\.254\.|fe80:)/.test(text)
+      return prefix?.version === version && !isHostPrefix && !isLinkLocal(text)
     })
 }
 
