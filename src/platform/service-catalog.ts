@@ -10,6 +10,8 @@ interface ServiceDeclaration {
   readonly supervisedByCtsAuth?: true
   /** Command line of a third-party program (one not in src/cmd). `file` is a key of Paths. */
   readonly command?: readonly (string | { readonly file: `${'redis' | 'sentinel' | 'influx'}Config` })[]
+  /** Options of Node itself, for V8 settings that cannot be changed after startup. */
+  readonly nodeOptions?: readonly string[]
   /** A telemetry server works without this service. */
   readonly optional?: true
   /** As in NetQ, `netq-appliance` neither starts nor stops this service. */
@@ -35,7 +37,13 @@ export const SERVICE_CATALOG = {
     command: ['redis-server', { file: 'sentinelConfig' }, '--sentinel'],
   },
   'cts-auth': { package: 'netq-ts', unit: 'cts-auth', log: 'var/log/cts/cts-auth.log' },
-  netqd: { package: 'netq-agent', unit: 'netqd', log: 'var/log/netqd.log' },
+  netqd: {
+    package: 'netq-agent',
+    unit: 'netqd',
+    log: 'var/log/netqd.log',
+    // With V8's default, indexing large tables leaves the main thread with over 100 MB of young generation.
+    nodeOptions: ['--max-semi-space-size=16'],
+  },
   /** This is the process log. The notification log is `notifierLog` in paths.ts. */
   'netq-notifier': {
     package: 'netq-ts',

@@ -45,7 +45,8 @@ export function createChildProcessSupervisor(
   commandPrefix: readonly string[] = [],
 ): ServiceSupervisor {
   const toArgv = (name: ServiceName) => {
-    const { command = [process.execPath, join(BUNDLE_DIR, `${name}.js`)] } = getServiceDeclaration(name)
+    const { nodeOptions = [], command = [process.execPath, ...nodeOptions, join(BUNDLE_DIR, `${name}.js`)] } =
+      getServiceDeclaration(name)
     return command.map((arg) => (typeof arg === 'string' ? arg : paths[arg.file]))
   }
   const toPidFile = (name: ServiceName) => join(paths.pids, name)

@@ -18,11 +18,12 @@ const names = Object.keys(SERVICE_CATALOG) as ServiceName[]
 const ONE_SHOT_UNITS = ['cts-backup.service', 'netq-appliance.service']
 
 test.each(names)('%s has a unit that runs the declared command', (name) => {
-  const { unit, command, writesOwnLog } = getServiceDeclaration(name)
+  const { unit, command, nodeOptions = [], writesOwnLog } = getServiceDeclaration(name)
   const text = read('units', `${unit}.service`)
   const [started] = /^ExecStart=.*$/m.exec(text) ?? []
   const file = command?.find((word) => typeof word === 'object')?.file
-  const program = command ? resolvePaths('/')[file!] : `/usr/lib/netq/node /usr/lib/netq/${name}.js`
+  const script = ['/usr/lib/netq/node', ...nodeOptions, `/usr/lib/netq/${name}.js`].join(' ')
+  const program = command ? resolvePaths('/')[file!] : script
   expect(started).toContain(program)
   if (!writesOwnLog) expect(text).toMatch(new RegExp(`^SyslogIdentifier=${name}$`, 'm'))
 })
