@@ -1,11 +1,15 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
+import { isIPv6 } from 'node:net'
 import { LabCluster } from './cluster.ts'
+import { createNat, type NatKind } from './nat.ts'
 
-/** A host of the lab network. Names have at most 8 letters or digits; all addresses share one /24. */
+/** A host of the lab network. Names have at most 8 letters or digits; all addresses share one /24 or /64. */
 interface Host {
   readonly name: string
   readonly address: string
+  /** Puts the host's processes behind NAT. */
+  readonly nat?: NatKind | undefined
 }
 
 /** A partition points the neighbor entry at this MAC address, which no host has. */
@@ -73,14 +77,16 @@ export class LabNetwork {
     ip('netns', 'add', bridge)
     ip('-n', bridge, 'link', 'add', 'br0', 'type', 'bridge')
     ip('-n', bridge, 'link', 'set', 'br0', 'up')
-    for (const { name, address } of this.hosts) {
+    for (const { name, address, nat } of this.hosts) {
       const namespace = this.namespace(name)
       ip('netns', 'add', namespace)
       ip('link', 'add', 'eth0', 'netns', namespace, 'type', 'veth', 'peer', 'name', name, 'netns', bridge)
       ip('-n', bridge, 'link', 'set', name, 'master', 'br0', 'up')
-      ip('-n', namespace, 'addr', 'add', `${address}/24`, 'dev', 'eth0')
+      const prefix = isIPv6(address) ? [`${address}/64`, 'nodad'] : [`${address}/24`]
+      ip('-n', namespace, 'addr', 'add', ...prefix, 'dev', 'eth0')
       ip('-n', namespace, 'link', 'set', 'eth0', 'up')
       ip('-n', namespace, 'link', 'set', 'lo', 'up')
+      if (nat) createNat(nat, address, namespace, this.namespace(`${name}-in`))
     }
   }
 
@@ -105,7 +111,8 @@ export class LabNetwork {
   }
 
   namespacePath(address: string): string {
-    return `/run/netns/${this.namespace(this.host(address).name)}`
+    const { name, nat } = this.host(address)
+    return `/run/netns/${this.namespace(nat ? `${name}-in` : name)}`
   }
 
   /** Cuts both directions between two hosts. */
@@ -203,7 +210,8 @@ export class LabNetwork {
   }
 
   private get namespaces(): string[] {
-    return [...this.hosts.map((host) => host.name), 'bridge'].map((name) => this.namespace(name))
+    const names = this.hosts.flatMap(({ name, nat }) => (nat ? [`${name}-in`, name] : [name]))
+    return [...names, 'bridge'].map((name) => this.namespace(name))
   }
 
   private neighborArgs(at: string, verb: string, other: string): string[] {
@@ -228,6 +236,18 @@ export const ROGUE_ADDRESS = '10.99.1.66'
 /** The host of a replacement server. */
 export const SPARE_ADDRESS = '10.99.1.8'
 
+/** Variations of a namespaced cluster's network. */
+export interface NetworkLayout {
+  /** Uses only IPv6: 10.99.1.5 becomes fd99:1::5. */
+  readonly ipv6?: boolean
+  /** The NAT in front of each of the three servers. */
+  readonly nat?: readonly NatKind[]
+}
+
+/** Returns the address that a host of the lab network has in this layout. */
+export const toLayoutAddress = (address: string, { ipv6 }: NetworkLayout): string =>
+  ipv6 ? address.replace('10.99.1.', 'fd99:1::') : address
+
 /**
  * Creates a cluster on its own network, with further hosts for agents, a spare server and an attacker. Create
  * the network before starting the cluster, and remove it after stopping the cluster.
@@ -239,15 +259,21 @@ export function createNamespacedCluster(
   folder: string,
   program: string,
   environment?: (address: string) => NodeJS.ProcessEnv,
+  layout: NetworkLayout = {},
 ): { cluster: LabCluster; network: LabNetwork } {
-  const servers = [5, 6, 7].map((last, i) => ({ name: `ts0${i + 1}`, address: `10.99.1.${last}` }))
-  const network = new LabNetwork(prefix, [
+  const servers = [5, 6, 7].map((last, i) => ({
+    name: `ts0${i + 1}`,
+    address: `10.99.1.${last}`,
+    nat: layout.nat?.[i],
+  }))
+  const hosts = [
     ...servers,
     { name: 'ts04', address: SPARE_ADDRESS },
     { name: 'agents', address: AGENTS_ADDRESS },
     { name: 'rogue', address: ROGUE_ADDRESS },
-  ])
-  const addresses = servers.map(({ address }) => address)
+  ].map((host) => ({ ...host, address: toLayoutAddress(host.address, layout) }))
+  const network = new LabNetwork(prefix, hosts)
+  const addresses = hosts.slice(0, servers.length).map(({ address }) => address)
   const cluster = new LabCluster(
     folder,
     addresses,

@@ -34,6 +34,7 @@ import { DamagedFileError, quarantineFile } from '../platform/files.ts'
 import { errorMessage, type Logger } from '../platform/log.ts'
 import { loadPeerCredentialsReader } from '../platform/native/ffi.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
+import { listenOnServerAddress, type ServerAddresses } from '../platform/net/server-addresses.ts'
 import { listenOnGroupSocket, listenOnPublicSocket } from '../platform/net/unix-listen.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { requireSupportedFileFormats } from '../platform/versioned-files.ts'
@@ -71,12 +72,14 @@ import type { HealthSnapshot } from '../server/health/types.ts'
 import { PeerClient } from '../server/peers/client.ts'
 import { ClusterState } from '../server/peers/cluster-state.ts'
 import { listLocalAddresses, waitForLocalAddress } from '../server/peers/local-address.ts'
+import { PeerSources } from '../server/peers/peer-sources.ts'
 import { createPeerServer } from '../server/peers/server.ts'
 import { loadOrCreateTlsIdentity } from '../server/pki/identity.ts'
 import { ensureHttpsCertificate, ensureRedisCertificate } from '../server/pki/service-certificates.ts'
 import { ProbeAssigner } from '../server/probes/assigner.ts'
 import { ConnectionLimiter } from '../server/ratelimit/connection-limiter.ts'
 import { EnrolledAgentCounter } from '../server/ratelimit/enrolled-agent-counter.ts'
+import { HairpinRedirect } from '../server/ratelimit/hairpin-redirect.ts'
 import { NftablesRateLimiter } from '../server/ratelimit/nftables-rate-limiter.ts'
 import { ThrottledClients } from '../server/ratelimit/throttled-clients.ts'
 import { AdminConnections } from '../server/redis/admin-connections.ts'
@@ -119,13 +122,14 @@ export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
 }
 
 async function start(deps: ClusterDaemonDeps): Promise<void> {
-  const { paths, configuredAddress, log, systemd, shutdownHooks } = deps
+  const { paths, configuredAddress, bindAddress, log, systemd, shutdownHooks } = deps
   requireSupportedFileFormats(paths, 'cts-auth')
   const identity = loadOrCreateTlsIdentity(paths, log.warning)
   const httpsFingerprint = ensureHttpsCertificate(paths, identity, log.warning)
   const state = new ClusterState(paths)
   state.load(log.warning)
   const address = configuredAddress ?? (await waitForLocalAddress(state, log))
+  const addresses = { address, bindAddress }
   const self = address ?? '127.0.0.1'
   if (identity.isNew && state.desired)
     log.warning(
@@ -142,20 +146,27 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const services = createSupervisor(paths)
   const admin = readAdminPassword(paths) ?? (await resetAdminPassword(paths, services, log))
   const wakeController = () => controller.wakeUp()
-  const local = new AdminConnections(paths, address, () => executor.secrets, wakeController)
+  const local = new AdminConnections(paths, address, () => executor.secrets, wakeController, bindAddress)
   shutdownHooks.add('Redis admin connections', () => local.close())
   const candidates = () => controller.candidates()
-  const peers = address ? new PeerClient(identity, state, address, candidates, wakeController) : undefined
+  const peers = address
+    ? new PeerClient(identity, state, address, candidates, wakeController, bindAddress)
+    : undefined
   if (peers) shutdownHooks.add('peer connections', () => peers.close())
   const outdated = ensureRedisCertificate(paths, identity, log.warning)
     ? TLS_SERVICES
     : findOutdatedServices(paths)
   const shared = { services, local, state, peers, log }
-  const executor = new ActionExecutor({ ...shared, paths, address, secrets, admin, outdated })
+  const executor = new ActionExecutor({ ...shared, paths, ...addresses, secrets, admin, outdated })
   const { fingerprint, certificate } = identity
   const httpsField = httpsFingerprint ? { doorFingerprint: httpsFingerprint } : {}
   const observer = new ControlLoopObserver<ControlDecisionInput>()
-  const members = () => [self, ...(state.desired?.order ?? [])]
+  const peerSources = new PeerSources()
+  const members = () => [
+    ...peerSources.expand([self, ...(state.desired?.order ?? [])]),
+    // Behind NAT, this server's own connections come from an address that is not in the server list.
+    ...(bindAddress === undefined ? [] : listLocalAddresses()),
+  ]
   const connectionLimiter = new ConnectionLimiter(local, log)
   const agentCounter: EnrolledAgentCounter = new EnrolledAgentCounter({
     openStore: async () => ({ redis: await local.redisWithLongTimeout(), prefix: executor.secrets.prefix }),
@@ -163,7 +174,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   })
   const policer = new NftablesRateLimiter({
     paths,
-    address,
+    ...addresses,
     log,
     members,
     slowPrograms: () => connectionLimiter.slowPrograms,
@@ -272,6 +283,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
       controller.wakeUp()
     },
     candidates,
+    sources: peerSources,
     flush: (position) => flusher.flushLocal(position),
     stage: async (request) => {
       state.requireMember()
@@ -295,9 +307,9 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   })
   logThrottledClients(server.server, `port ${PEER_PORT}`, log, throttled.add)
   // Listen even without an address, so that a peer learns that this server has no server list yet.
-  await server.listen({ host: address ?? '0.0.0.0', port: PEER_PORT })
+  await listenOnServerAddress(addresses, (host) => server.listen({ host, port: PEER_PORT }))
   shutdownHooks.add('peer server', () => server.close())
-  await serveHealth(store, snapshot, address, throttled, deps)
+  await serveHealth(store, snapshot, addresses, throttled, deps)
   startLoop(deps, 'notifier settings sync', async () => {
     // While Redis is down there is nothing to compare, and the control loop reports the outage.
     const store = await notifierStore.store().catch(() => undefined)
@@ -319,6 +331,11 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     await policingLoop.stop()
     policer.stop()
   })
+  const hairpin = new HairpinRedirect(addresses, log)
+  shutdownHooks.add('hairpin redirect', () => hairpin.stop())
+  // Before the control loop, so that the first connections of a new Sentinel are redirected.
+  await hairpin.poll()
+  startLoop(deps, 'hairpin redirect check', () => hairpin.poll())
   controller.start()
   shutdownHooks.add('control loop', () => controller.stop())
   await systemd.ready()
@@ -400,7 +417,7 @@ async function readAgentSummary(store: StoreStatsReader): Promise<AgentHealthSum
 async function serveHealth(
   store: StoreStatsReader,
   snapshot: () => HealthSnapshot,
-  address: string | undefined,
+  addresses: ServerAddresses,
   throttled: ThrottledClients,
   { paths, log, shutdownHooks }: ClusterDaemonDeps,
 ): Promise<void> {
@@ -423,7 +440,7 @@ async function serveHealth(
   logThrottledClients(server.server, `port ${HEALTH_PORT}`, log, throttled.add)
   shutdownHooks.add('health server', () => server.close())
   try {
-    await server.listen({ host: address ?? '0.0.0.0', port: HEALTH_PORT })
+    await listenOnServerAddress(addresses, (host) => server.listen({ host, port: HEALTH_PORT }))
   } catch (error) {
     log.warning(
       `cannot open the health and metrics port (other functions are not affected): ${errorMessage(error)}`,

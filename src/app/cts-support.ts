@@ -2,24 +2,21 @@ import { hostname } from 'node:os'
 import { readSecrets } from '../config/secrets.ts'
 import { EXIT_STATUS } from '../model/messages/exit-status.ts'
 import { errorMessage } from '../platform/log.ts'
+import { readServerAddresses } from '../platform/net/server-addresses.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { createSupportArchive } from '../support/archive.ts'
 
 /**
  * `cts-support`: archives configuration, logs and state for a support case. Works with all daemons down.
- * @param address this server's address, if it has one yet
  * @returns the exit status
  */
-export async function runSupportCommand(
-  argv: readonly string[],
-  paths: InstallPaths,
-  address: string | undefined,
-): Promise<number> {
+export async function runSupportCommand(argv: readonly string[], paths: InstallPaths): Promise<number> {
   if (argv.length > 0) {
     process.stderr.write('Usage: cts-support\n')
     return EXIT_STATUS.failed
   }
   try {
+    const address = readAddress(paths)
     const source = { paths, address, secrets: readSecrets(paths) }
     const archive = await createSupportArchive(source, address ?? hostname())
     process.stdout.write(
@@ -29,5 +26,14 @@ export async function runSupportCommand(
   } catch (error) {
     process.stderr.write(`Cannot create the support archive: ${errorMessage(error)}\n`)
     return EXIT_STATUS.negative
+  }
+}
+
+/** An invalid address stops the daemons, which is when an archive is needed. */
+function readAddress(paths: InstallPaths): string | undefined {
+  try {
+    return readServerAddresses(paths).address
+  } catch {
+    return undefined
   }
 }

@@ -14,11 +14,11 @@ const REDIRECT_RETRY_MS = 5000
 /** netq-gui: the web console. It has no privileges of its own and forwards requests to netqd and cts-auth. */
 export class ConsoleDaemon extends Daemon {
   async start(): Promise<void> {
-    const { paths, address, log, systemd, shutdownHooks } = this.deps
+    const { paths, address, bindAddress, log, systemd, shutdownHooks } = this.deps
     const staticFiles = new StaticFiles(join(BUNDLE_DIR, 'web'))
     const sessions = new ConsoleSessionCache(paths)
-    const listener = createConsoleListener({ paths, sessions, staticFiles, log })
-    const httpsServer = new HttpsServer({ paths, address, port: CONSOLE_PORT, listener, log })
+    const listener = createConsoleListener({ paths, address, sessions, staticFiles, log })
+    const httpsServer = new HttpsServer({ paths, address, bindAddress, port: CONSOLE_PORT, listener, log })
     shutdownHooks.add('console HTTPS server', () => httpsServer.close())
     // Each port has its own retry loop, so a port in use blocks neither the other port nor startup.
     const feedWatchdog = () => systemd.alive()
@@ -29,7 +29,7 @@ export class ConsoleDaemon extends Daemon {
       redirectServer?.closeAllConnections()
     })
     startLoop(this.deps, 'HTTP redirect server', async () => {
-      redirectServer ??= await startConsoleRedirect(address)
+      redirectServer ??= await startConsoleRedirect({ address, bindAddress })
       return REDIRECT_RETRY_MS
     })
     await systemd.ready()

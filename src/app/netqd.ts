@@ -41,7 +41,7 @@ export class QueryDaemon extends Daemon {
   }
 
   async start(): Promise<void> {
-    const { paths, address, log, systemd, shutdownHooks } = this.deps
+    const { paths, address, bindAddress, log, systemd, shutdownHooks } = this.deps
     shutdownHooks.add('Redis connection', () => this.dispatcher.close())
     const shared = {
       show: (request: QueryRequest, queryClass: QueryQueueClass) => this.show(request, queryClass),
@@ -76,7 +76,7 @@ export class QueryDaemon extends Daemon {
       // Watches are not offered on the Unix socket: the console uses it, and cannot end a watch at logout.
       watches: new QueryWatchManager(),
     })
-    const httpsServer = createQueryHttpsServer({ paths, address, log }, listener, rest)
+    const httpsServer = createQueryHttpsServer({ paths, address, bindAddress, log }, listener, rest)
     shutdownHooks.add('HTTPS server', () => httpsServer.close())
     startLoop(this.deps, 'HTTPS server', () => httpsServer.reloadCertificate())
     startLoop(this.deps, 'self-check', async () => {

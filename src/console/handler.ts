@@ -1,4 +1,5 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import { getRemoteAddress } from '../http/connection-limiter.ts'
 import { sendReply, toErrorReply } from '../http/reply.ts'
 import { TokenBucket } from '../http/token-bucket.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../http/unexpected-error.ts'
@@ -9,6 +10,7 @@ import { readBodyText } from '../platform/net/body.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { toSafeJson } from '../text/format/json.ts'
 import { ensurePeriod } from '../text/format/plurals-and-periods.ts'
+import { normalizeIp } from '../text/net/ip.ts'
 import { VERSION } from '../version.ts'
 import { proxyToNetqd } from './api-proxy.ts'
 import { callCtsAuth } from './auth-client.ts'
@@ -38,6 +40,8 @@ const SECURITY_HEADERS = {
 }
 
 export interface ConsoleHandlerDeps {
+  /** This server's announced address, if it is configured. */
+  readonly address?: string | undefined
   readonly paths: InstallPaths
   readonly sessions: Pick<ConsoleSessionCache, 'logIn' | 'fetchAccount' | 'logOut'>
   readonly staticFiles: StaticFiles
@@ -104,7 +108,7 @@ class ConsoleHandler {
     if (isRest) return proxyToNetqd(paths, account.user, request, response)
     switch (path) {
       case '/console/session':
-        return sendJson(response, toSessionInfo(account, request))
+        return sendJson(response, toSessionInfo(account, request, this.deps.address))
       case '/console/completion': {
         const words = new URLSearchParams(query).getAll('word')
         const candidates = await this.commands.complete(words, { root: paths.root, session })
@@ -164,7 +168,7 @@ class ConsoleHandler {
     }
     log.info(`${user} logged in from ${address}`)
     response.setHeader('set-cookie', `${SESSION_COOKIE}=${result.session}; ${COOKIE_ATTRIBUTES}`)
-    sendJson(response, toSessionInfo(result, request))
+    sendJson(response, toSessionInfo(result, request, this.deps.address))
   }
 
   private async logOut(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -176,11 +180,15 @@ class ConsoleHandler {
   }
 }
 
-function toSessionInfo({ user, administers }: ConsoleAccount, { socket }: IncomingMessage): ConsoleSession {
-  return { user, administers, version: VERSION, server: socket.localAddress ?? '' }
+function toSessionInfo(
+  { user, administers }: ConsoleAccount,
+  { socket }: IncomingMessage,
+  address: string | undefined,
+): ConsoleSession {
+  return { user, administers, version: VERSION, server: address ?? normalizeIp(socket.localAddress ?? '') }
 }
 
-const getClientAddress = ({ socket }: IncomingMessage): string => socket.remoteAddress ?? ''
+const getClientAddress = ({ socket }: IncomingMessage): string => getRemoteAddress(socket)
 
 /** CSRF check. Browsers set these headers themselves, and pages cannot forge them. */
 function isSameOrigin({ headers }: IncomingMessage): boolean {

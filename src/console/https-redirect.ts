@@ -2,6 +2,8 @@ import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../http/connection-limiter.ts'
 import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../model/protocol/console-api.ts'
+import { listenOnServerAddress, type ServerAddresses } from '../platform/net/server-addresses.ts'
+import { formatUrlHost, normalizeIp } from '../text/net/ip.ts'
 
 const CONNECTION_LIMITS = {
   maxConnections: 64,
@@ -15,13 +17,14 @@ const REQUEST_TIMEOUT_MS = 5000
 const HOST_HEADER = /^([\w.-]+|\[[\da-fA-F:.]+\])(?::\d+)?$/
 
 /** Redirects all requests on NetQ's plain HTTP port to the HTTPS console. Rejects if the port is in use. */
-export async function startConsoleRedirect(address: string | undefined): Promise<Server> {
+export async function startConsoleRedirect(addresses: ServerAddresses): Promise<Server> {
   const limits = {
     requestTimeout: REQUEST_TIMEOUT_MS,
     connectionsCheckingInterval: SLOW_REQUEST_CHECK_INTERVAL_MS,
   }
   const server = createServer(limits, (request, response) => {
-    const [, host = request.socket.localAddress ?? ''] = HOST_HEADER.exec(request.headers.host ?? '') ?? []
+    const own = addresses.address ?? normalizeIp(request.socket.localAddress ?? '')
+    const [, host = formatUrlHost(own)] = HOST_HEADER.exec(request.headers.host ?? '') ?? []
     // Keep only a path, so that the request cannot redirect to another host.
     const path = (request.url ?? '').replace(/^[^/].*|^\/{2,}/, '/')
     const location = `https://${host}:${CONSOLE_PORT}${path}`
@@ -29,7 +32,8 @@ export async function startConsoleRedirect(address: string | undefined): Promise
   })
   limitConnections(server, CONNECTION_LIMITS)
   server.setTimeout(REQUEST_TIMEOUT_MS)
-  server.listen({ host: address ?? '0.0.0.0', port: CONSOLE_PLAIN_PORT })
-  await once(server, 'listening')
+  await listenOnServerAddress(addresses, (host) =>
+    once(server.listen({ host, port: CONSOLE_PLAIN_PORT }), 'listening'),
+  )
   return server
 }

@@ -51,7 +51,7 @@ export function limitConnections(server: Server, limits: ConnectionLimits): void
     requestsPerSecond,
     isTrusted = () => false,
   } = limits
-  const identifyClient = limits.identifyClient ?? (({ remoteAddress }: Socket) => remoteAddress)
+  const identifyClient = limits.identifyClient ?? ((socket: Socket) => getRemoteAddress(socket) || undefined)
   const connectRate = new TokenBucket(BURST_SECONDS * connectsPerClientPerSecond, connectsPerClientPerSecond)
   const anonymousRate = new AnonymousRateLimit(anonymousConnectsPerSecond)
   const requestRate = new TokenBucket(BURST_SECONDS * requestsPerSecond, requestsPerSecond)
@@ -183,11 +183,15 @@ export function limitConnectionsPerUser(
   limitConnections(server, { ...UNIX_SOCKET_LIMITS, requestsPerSecond, isTrusted, identifyClient })
 }
 
+/** Returns the client's address, or '' if it is gone. A dual-stack listener reports IPv4 as IPv4-mapped. */
+export const getRemoteAddress = ({ remoteAddress = '' }: Socket): string =>
+  remoteAddress.replace(/^::ffff:(?=[\d.]+$)/, '')
+
 const clientIds = new WeakMap<Socket, string>()
 
 /** Returns the ID under which the client of a connection is rate-limited and queued. */
 export const getClientId = (socket: Socket): string =>
-  clientIds.get(socket) ?? socket.remoteAddress ?? 'unknown'
+  clientIds.get(socket) ?? (getRemoteAddress(socket) || 'unknown')
 
 /** An open connection and its client. */
 interface Slot {

@@ -6,6 +6,7 @@ import { createProblem, PROBLEM_CONTENT_TYPE } from '../model/messages/problem.t
 import { readFileIfExists } from '../platform/files.ts'
 import type { Logger } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
+import { listenOnServerAddress, type ServerAddresses } from '../platform/net/server-addresses.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import {
   limitConnections,
@@ -25,10 +26,8 @@ const REQUEST_TIMEOUT_MS = 5000
 /** Time allowed to read a response, and to read the reply to a malformed request. */
 const [IDLE_SOCKET_TIMEOUT_MS, ERROR_LINGER_MS] = [60_000, 1000]
 
-export interface HttpsServerOptions {
+export interface HttpsServerOptions extends ServerAddresses {
   readonly paths: InstallPaths
-  /** The listen address, or undefined for all addresses. */
-  readonly address: string | undefined
   readonly port: number
   readonly listener: RequestListener
   readonly log: Logger
@@ -86,8 +85,8 @@ export class HttpsServer {
       callDaemon(this.options.paths.ctsAuthSocket, '/v1/crowded', { ip }).catch(() => {})
     })
     server.setTimeout(IDLE_SOCKET_TIMEOUT_MS)
-    server.listen({ host: this.options.address ?? '0.0.0.0', port: this.options.port })
-    await once(server, 'listening')
+    const { port } = this.options
+    await listenOnServerAddress(this.options, (host) => once(server.listen({ host, port }), 'listening'))
     return server
   }
 }

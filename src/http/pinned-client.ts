@@ -15,6 +15,7 @@ export interface PinnedRequest {
   readonly host: string
   readonly port: number
   readonly path: string
+  readonly headers?: Readonly<Record<string, string>>
   /** JSON body. The method is POST with a body, and GET without. */
   readonly body?: string | undefined
   /** Checks the SHA-256 of the server's self-signed certificate. If it throws, nothing is sent. */
@@ -46,7 +47,11 @@ export class PinnedHttpsClient {
       'content-type': 'application/json',
       'content-length': Buffer.byteLength(body ?? ''),
     }
-    const headers = { accept: PROBLEM_CONTENT_TYPE, ...(body === undefined ? {} : contentHeaders) }
+    const headers = {
+      ...options.headers,
+      accept: PROBLEM_CONTENT_TYPE,
+      ...(body === undefined ? {} : contentHeaders),
+    }
     const target = { host, port, path, agent: this.agent, headers }
     const outgoing = request({ ...target, method: body === undefined ? 'GET' : 'POST' })
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()

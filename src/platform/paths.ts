@@ -8,6 +8,8 @@ export function resolvePaths(root: string) {
     root,
     netqConfig: under('etc/netq/netq.yml'),
     netqConfigDir: under('etc/netq/config.d'),
+    /** NETQ_ADDRESS and NETQ_BIND_ADDRESS of a server. Written by the operator. */
+    serverDefaults: under('etc/default/netq-ts'),
     /** Custom checks. */
     checks: under('etc/netq/checks.d'),
     /** Configured and learned cluster state. Written and fsynced by cts-auth. */

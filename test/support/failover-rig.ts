@@ -1,11 +1,18 @@
 import { execFile } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { mkdtempSync, readFileSync } from 'node:fs'
+import { isIPv6 } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import { LabCluster } from '../../lab/cluster/cluster.ts'
-import { AGENTS_ADDRESS, createNamespacedCluster, type LabNetwork } from '../../lab/cluster/netns.ts'
+import {
+  AGENTS_ADDRESS,
+  createNamespacedCluster,
+  type LabNetwork,
+  type NetworkLayout,
+  toLayoutAddress,
+} from '../../lab/cluster/netns.ts'
 import type { CommandOutput } from '../../lab/cluster/run-cli.ts'
 import type { LabServer } from '../../lab/cluster/server.ts'
 import { removeFolder, runCleanups } from '../../lab/util/cleanup.ts'
@@ -45,10 +52,13 @@ export class FailoverRig {
   }
 
   /** Creates network namespaces for the servers. Needs root. */
-  static inNamespaces(): { rig: FailoverRig; network: LabNetwork } {
+  static inNamespaces(
+    layout: NetworkLayout = {},
+    environment?: (address: string) => NodeJS.ProcessEnv,
+  ): { rig: FailoverRig; network: LabNetwork } {
     const folder = mkdtempSync(join(tmpdir(), 't-'))
     const prefix = `nqt-${process.env.NETQ_TEST_RUN}-${randomUUID().slice(0, 4)}-`
-    const { cluster, network } = createNamespacedCluster(prefix, folder, program)
+    const { cluster, network } = createNamespacedCluster(prefix, folder, program, environment, layout)
     network.create()
     return { rig: new FailoverRig(folder, cluster, network), network }
   }
@@ -134,7 +144,10 @@ export class FailoverRig {
 
   private newLoad(made: Pick<LoadOptions, 'kind' | 'count' | 'replicas'>, servers: readonly string[]): Load {
     const options = { ...made, servers, folder: join(this.folder, 'load'), first: this.writers + 1 }
-    const load = new Load(options, this.network?.inside(AGENTS_ADDRESS))
+    const load = new Load(
+      options,
+      this.network?.inside(toLayoutAddress(AGENTS_ADDRESS, { ipv6: isIPv6(this.addresses[0]) })),
+    )
     this.writers += made.count
     this.loads.push(load)
     load.start()

@@ -40,7 +40,7 @@ const badRequest = {
   'not-this-server': defineMessage(
     { order: textListSchema, own: textListSchema },
     (f) =>
-      `None of ${f.order.join(', ')} is an address of this server (${f.own.join(', ')}). Nothing was changed. Run the command on one of the three listed servers`,
+      `None of ${f.order.join(', ')} is an address of this server (${f.own.join(', ')}). Nothing was changed. Run the command on one of the three listed servers. If this server is behind NAT or published ports, set NETQ_ADDRESS and NETQ_BIND_ADDRESS in /etc/default/netq-ts or in its container's environment, and restart it`,
   ),
   'bad-fingerprint': defineMessage(
     { fingerprint: safeTextSchema },

@@ -32,6 +32,10 @@ export const unreachableReasons = defineCatalog({
   'not-told': serverMessage(
     (f) => `its server list does not include ${f.server} yet; run netq config ts add server there too`,
   ),
+  'not-called-back': serverMessage(
+    (f) =>
+      `it has not yet reached ${f.server} on port 9001, which it must do to verify a server whose source address is translated (NAT)`,
+  ),
   /** A system or library error, verbatim. */
   failed: defineMessage({ problem: safeTextSchema }, (f) => f.problem),
   /** Verbatim text from a peer that sends no codes. */

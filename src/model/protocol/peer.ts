@@ -25,6 +25,8 @@ export const PEER_PORT = 9001
  * JSON. This is how a server learns that it was replaced, or that HA was turned off, while it was down.
  */
 export const MEMBERSHIPS_HEADER = 'x-netq-lists'
+/** Request header with the sender's announced address, which NAT may hide. Older releases omit it. */
+export const SENDER_HEADER = 'netq-sender'
 
 /** Single-line text from an event, which is displayed, logged and forwarded. */
 const line = z.string().max(8000)

@@ -1,14 +1,13 @@
 import { describeError, describeUnexpectedError, type Logger } from '../log.ts'
+import { readServerAddresses, type ServerAddresses } from '../net/server-addresses.ts'
 import { type InstallPaths, resolvePaths } from '../paths.ts'
 import { BackgroundLoop } from './background-loop.ts'
 import { createSystemdNotifier, type SystemdNotifier } from './sd-notify.ts'
 import { onStopSignal, ShutdownHooks } from './shutdown-hooks.ts'
 
 /** Dependencies that every daemon receives. */
-export interface DaemonDeps {
+export interface DaemonDeps extends ServerAddresses {
   readonly paths: InstallPaths
-  /** IP address of this server; undefined if it has none or it is not known yet. */
-  readonly address: string | undefined
   readonly log: Logger
   readonly systemd: SystemdNotifier
   /** Register the cleanup of every acquired resource here. */
@@ -45,10 +44,17 @@ export function startLoop(
 
 /** Runs a daemon until SIGTERM or SIGINT. If it fails to start, logs the reason and exits with status 1. */
 export function runDaemon(log: Logger, create: (deps: DaemonDeps) => Pick<Daemon, 'start' | 'stop'>): void {
-  const { NETQ_ROOT = '/', NETQ_ADDRESS: address } = process.env
+  const { NETQ_ROOT = '/' } = process.env
   const systemd = createSystemdNotifier()
   const paths = resolvePaths(NETQ_ROOT)
-  const daemon = create({ paths, address, log, systemd, shutdownHooks: new ShutdownHooks() })
+  let addresses: ServerAddresses
+  try {
+    addresses = readServerAddresses(paths)
+  } catch (error) {
+    log.error(`cannot start: ${describeError(error)}`)
+    process.exit(1)
+  }
+  const daemon = create({ paths, ...addresses, log, systemd, shutdownHooks: new ShutdownHooks() })
   // Node's own crash output has no journal priority, so the exception is also logged as an error.
   process.on('uncaughtExceptionMonitor', (error) => {
     log.error(`exiting on an uncaught exception: ${describeUnexpectedError(error)}`)

@@ -1,6 +1,7 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { InvalidParametersError } from '../../grammar/rest-parameters.ts'
+import { getRemoteAddress } from '../../http/connection-limiter.ts'
 import { abortResponse, type HttpReply, sendReply, toErrorReply, toProblemReply } from '../../http/reply.ts'
 import { TokenBucket } from '../../http/token-bucket.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
@@ -135,7 +136,7 @@ class RestHandler {
     const now = performance.now()
     if (now - this.lastAuthFailureLogAt > AUTH_FAILURE_LOG_INTERVAL_MS) {
       this.lastAuthFailureLogAt = now
-      const address = incoming.socket.remoteAddress
+      const address = getRemoteAddress(incoming.socket)
       this.deps.log.warning(`rejected a REST API request from ${address}: unknown API token`)
     }
     const headers = { 'www-authenticate': 'Bearer realm="netq", error="invalid_token"' }

@@ -10,7 +10,7 @@ export const routeByPath =
 
 /** Creates netqd's HTTPS server, which serves queries from nodes (RPC) and the REST API. */
 export function createQueryHttpsServer(
-  options: Pick<HttpsServerOptions, 'paths' | 'address' | 'log'>,
+  options: Pick<HttpsServerOptions, 'paths' | 'address' | 'bindAddress' | 'log'>,
   rpcListener: RequestListener,
   restListener: RequestListener,
 ): HttpsServer {

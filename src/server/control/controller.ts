@@ -88,7 +88,7 @@ export class ClusterController {
   constructor(deps: ControllerDeps) {
     this.deps = deps
     this.masterProbe = new MasterLossDetector({
-      localAddress: deps.local.address,
+      localAddress: deps.local.boundAddress,
       connect: (ip) => deps.executor.connectToPeerRedis(ip),
       onLost: (master, silentMs) => this.onMasterLost(master, silentMs),
     })

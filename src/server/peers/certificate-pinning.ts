@@ -20,12 +20,15 @@ export type ProposedServerSource = () => readonly string[]
  * Trust on first use, limited to addresses in this server's list: running `add server` here is the operator's
  * consent. A different certificate is rejected until an operator supplies its fingerprint
  * (server/api/cluster/trust-server.ts), so that no command ever trusts whichever host connected last.
+ * @param isAddressProven false if the peer only claims `ip`, as behind masquerading. Anyone can do that, so
+ *   its certificate is not pinned until this server has connected to `ip` itself.
  */
 export function verifyPeerCertificate(
   state: ClusterState,
   ip: string,
   fingerprint: string | undefined,
   candidates: ProposedServerSource,
+  isAddressProven = true,
 ): void {
   const { create } = unreachableReasons
   if (!fingerprint) throw new UntrustedPeerError(create('no-certificate', { server: ip }))
@@ -37,6 +40,8 @@ export function verifyPeerCertificate(
     const code = pinned === fingerprint && state.left ? 'cluster-ended' : 'not-told'
     throw new UntrustedPeerError(create(code, { server: ip }))
   }
+  if (pinned === undefined && !isAddressProven)
+    throw new UntrustedPeerError(create('not-called-back', { server: ip }))
   if (pinned === undefined) state.setPin(ip, fingerprint)
   else if (pinned !== fingerprint)
     throw new UntrustedPeerError(create('other-certificate', { server: ip, pinned, shown: fingerprint }))

@@ -20,6 +20,7 @@ import {
   peerResponseSchemas,
   type ReplicationPosition,
   type RestoreStagingPeerRequest,
+  SENDER_HEADER,
 } from '../../model/protocol/peer.ts'
 import { membershipListSchema } from '../../model/protocol/peer-report.ts'
 import {
@@ -30,6 +31,7 @@ import {
 } from '../../model/protocol/setting-writes.ts'
 import { parseJsonWithSchema } from '../../model/schemas.ts'
 import { errorMessage } from '../../platform/log.ts'
+import { getBoundAddress } from '../../platform/net/server-addresses.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { parseErrorResponse } from '../../text/parse/error-response.ts'
 import type { ServerTlsIdentity } from '../pki/identity.ts'
@@ -90,6 +92,7 @@ const REPORT_REQUEST = { path: '/v1/report', schema: peerResponseSchemas.report,
  * `report`, `probe` and `vote` return failures as results; the other methods reject.
  */
 export class PeerClient {
+  private readonly address: string
   private readonly state: ClusterState
   private readonly https: PinnedHttpsClient
   private readonly candidates: ProposedServerSource
@@ -109,13 +112,16 @@ export class PeerClient {
     address: string,
     candidates: ProposedServerSource,
     onLost: () => void = () => {},
+    bindAddress?: string,
   ) {
+    const localAddress = getBoundAddress({ address, bindAddress })
+    this.address = address
     this.state = state
     this.candidates = candidates
     this.onLost = onLost
     this.https = new PinnedHttpsClient({
       identity,
-      localAddress: address,
+      ...(localAddress === undefined ? {} : { localAddress }),
       connectMs: CONNECT_TIMEOUT_MS,
       maxKeepAliveSockets: MAX_IDLE_CONNECTIONS,
     })
@@ -332,6 +338,7 @@ export class PeerClient {
       host: ip,
       port: PEER_PORT,
       path,
+      headers: { [SENDER_HEADER]: this.address },
       body: body && JSON.stringify(body),
       verifyCertificate:
         verify ?? ((fingerprint) => verifyPeerCertificate(this.state, ip, fingerprint, this.candidates)),

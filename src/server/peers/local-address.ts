@@ -24,7 +24,7 @@ export async function waitForLocalAddress(
     const message = `none of ${known.join(', ')} is an address of this machine (${local.join(', ')})`
     if (performance.now() > deadline) {
       throw new Error(
-        `${message}. Nothing was changed. Restore the address, or replace this server by running netq config ts add server on another cluster member`,
+        `${message}. Nothing was changed. Restore the address, set NETQ_ADDRESS and NETQ_BIND_ADDRESS if the server is behind NAT, or replace this server by running netq config ts add server on another cluster member`,
       )
     }
     if (!hasWarned) log.warning(`${message} yet; waiting for the network`)

@@ -1,7 +1,12 @@
 import type { Server } from 'node:https'
+import { isIP } from 'node:net'
 import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify'
 import type { z } from 'zod'
-import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../../http/connection-limiter.ts'
+import {
+  getRemoteAddress,
+  limitConnections,
+  SLOW_REQUEST_CHECK_INTERVAL_MS,
+} from '../../http/connection-limiter.ts'
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
 import type { ServerReport } from '../../model/cluster/server-report.ts'
@@ -20,6 +25,7 @@ import {
   peerRequestSchemas,
   type ReplicationPosition,
   type RestoreStagingPeerRequest,
+  SENDER_HEADER,
 } from '../../model/protocol/peer.ts'
 import { encodeServerReport } from '../../model/protocol/peer-report.ts'
 import {
@@ -30,6 +36,7 @@ import {
 } from '../../model/protocol/setting-writes.ts'
 import type { Logger } from '../../platform/log.ts'
 import { getPeerFingerprint } from '../../platform/net/tls-connect.ts'
+import { normalizeIp } from '../../text/net/ip.ts'
 import type { ServerTlsIdentity } from '../pki/identity.ts'
 import {
   type ProposedServerSource,
@@ -37,6 +44,7 @@ import {
   verifyPeerCertificate,
 } from './certificate-pinning.ts'
 import type { ClusterState } from './cluster-state.ts'
+import { PeerSources } from './peer-sources.ts'
 
 const HANDSHAKE_TIMEOUT_MS = 5000
 const REQUEST_TIMEOUT_MS = 10_000
@@ -82,6 +90,7 @@ export interface PeerHandlers {
   /** Reads from the local netq-history. */
   readHistory(request: HistoryPeerRequest): Promise<object>
   candidates: ProposedServerSource
+  readonly sources?: PeerSources
   readonly log: Pick<Logger, 'error'>
 }
 
@@ -106,7 +115,9 @@ export function createPeerServer(
     connectionTimeout: IDLE_TIMEOUT_MS,
     forceCloseConnections: true,
   })
-  const isTrusted = (ip: string) => state.desired?.order.includes(ip) || handlers.candidates().includes(ip)
+  const { sources = new PeerSources() } = handlers
+  const isTrusted = (ip: string) =>
+    sources.expand([...(state.desired?.order ?? []), ...handlers.candidates()]).includes(ip)
   limitConnections(server.server, { ...CONNECTION_LIMITS, isTrusted })
   const requireMember = (ip: string) => {
     if (!state.desired?.order.includes(ip))
@@ -114,10 +125,12 @@ export function createPeerServer(
   }
   server.addHook('onRequest', async (request, reply) => {
     const fingerprint256 = getPeerFingerprint(request.raw.socket)
-    const lists = state.listsWithout(request.ip)
-    if (lists.length > 0 && fingerprint256 === state.pin(request.ip))
+    const [ip, source] = [getSender(request), getRemoteAddress(request.raw.socket)]
+    const lists = state.listsWithout(ip)
+    if (lists.length > 0 && fingerprint256 === state.pin(ip))
       reply.header(MEMBERSHIPS_HEADER, JSON.stringify(lists))
-    verifyPeerCertificate(state, request.ip, fingerprint256, handlers.candidates)
+    verifyPeerCertificate(state, ip, fingerprint256, handlers.candidates, ip === source)
+    sources.record(ip, source)
   })
   server.setErrorHandler(async (error, request, reply) => {
     const known = error instanceof UntrustedPeerError ? toUntrustedProblem(error) : errorToProblem(error)
@@ -135,20 +148,23 @@ export function createPeerServer(
   const post = <T>(
     path: string,
     schema: z.ZodType<T>,
-    handle: (body: T, request: FastifyRequest) => unknown,
+    handle: (body: T, sender: { ip: string; raw: FastifyRequest['raw'] }) => unknown,
     bodyLimit?: number,
   ) =>
     server.post(path, bodyLimit === undefined ? {} : { bodyLimit }, async (request) => {
       const body = validateRequest(schema, request.body, INVALID_REQUEST)
-      return (await handle(body, request)) ?? {}
+      return (await handle(body, { ip: getSender(request), raw: request.raw })) ?? {}
     })
   const schemas = peerRequestSchemas
   server.get('/v1/report', async () => encodeServerReport(await handlers.report()))
-  server.post('/v1/join', async (request) => ({ key: handlers.clusterKey(request.ip) }))
+  server.post('/v1/join', async (request) => ({ key: handlers.clusterKey(getSender(request)) }))
   post('/v1/vote', schemas.vote, ({ epoch }, { ip }) => ({ granted: handlers.vote(ip, epoch) }))
   post('/v1/cancel', schemas.cancel, ({ id }, { ip }) => handlers.cancel(id, ip))
-  server.post('/v1/failover', async ({ body, ip }) => {
-    await handlers.failover(ip, validateRequest(schemas.failover, body ?? {}, INVALID_REQUEST).epoch)
+  server.post('/v1/failover', async (request) => {
+    await handlers.failover(
+      getSender(request),
+      validateRequest(schemas.failover, request.body ?? {}, INVALID_REQUEST).epoch,
+    )
     return {}
   })
   post('/v1/take-over', schemas.takeOver, ({ offset }, { ip, raw }) =>
@@ -178,6 +194,12 @@ export function createPeerServer(
     return {}
   })
   return server as FastifyInstance<Server>
+}
+
+/** Returns the announced address of the requesting server. The `onRequest` hook authenticates it. */
+function getSender({ headers, raw }: FastifyRequest): string {
+  const claimed = headers[SENDER_HEADER]
+  return typeof claimed === 'string' && isIP(claimed) ? normalizeIp(claimed) : getRemoteAddress(raw.socket)
 }
 
 const toUntrustedProblem = ({ message, reason }: UntrustedPeerError): ProblemDetails =>

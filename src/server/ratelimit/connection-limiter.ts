@@ -96,7 +96,7 @@ export class ConnectionLimiter {
     if (performance.now() - state.kernelKillAt < KERNEL_KILL_INTERVAL_MS) return
     state.kernelKillAt = performance.now()
     const threshold = EVICTION_THRESHOLD * this.maxConnections
-    const killed = await killTopClientSockets(program, this.local.address, threshold)
+    const killed = await killTopClientSockets(program, this.local.boundAddress, threshold)
     if (!killed) return
     this.log.warning(
       `${killed.ip} exhausted the connection limit of the local ${REDIS_PROCESS_NAMES[program]}; closed its ${killed.connectionCount} connections at the kernel level`,

@@ -52,6 +52,8 @@ export const formatStorePorts = (...programs: readonly RedisProcess[]) =>
   programs.flatMap(listServicePorts).join(', ')
 
 const QUERY_PORTS = [CONSOLE_PLAIN_PORT, QUERY_HTTPS_PORT, HEALTH_PORT, CONSOLE_PORT]
+/** Every port that a server listens on. */
+export const SERVER_PORTS = [formatStorePorts('redis', 'sentinel'), PEER_PORT, ...QUERY_PORTS].join(', ')
 
 /** The sets that hold the state of each address's limits for the store. */
 const listMeterSets = (factor: number) =>
@@ -111,13 +113,12 @@ function buildUserChains(serviceUids: string): string[] {
  * Server addresses are exempt, and local users share those addresses. So each server limits its own users'
  * traffic to all servers, strictly, because agents run as root. Only root may connect to the peer port, and
  * only netq's services may send from netq's ports, so a user cannot take over a port during a restart.
- * @param address this server's address; undefined matches all local addresses
+ * @param address the bound address; undefined matches all local addresses
  * @param serviceUids comma-separated UIDs of netq's services
  */
 export function buildNftRuleset(table: string, address: string | undefined, serviceUids: string): string {
   const to = address === undefined ? '' : `ip daddr ${address} `
   const store = `tcp dport { ${formatStorePorts('redis', 'sentinel')} }`
-  const ports = [formatStorePorts('redis', 'sentinel'), PEER_PORT, ...QUERY_PORTS].join(', ')
   const input = [
     `${to}ip saddr != @exempt ${store} jump police`,
     `${to}ip saddr != @exempt tcp dport { ${PEER_PORT}, ${HEALTH_PORT} } jump asked_cts_auth`,
@@ -129,7 +130,7 @@ export function buildNftRuleset(table: string, address: string | undefined, serv
     `ip daddr @exempt tcp dport ${PEER_PORT} meta skuid != 0 drop`,
     ...(address === undefined
       ? []
-      : [`ip saddr ${address} tcp sport { ${ports} } meta skuid != { ${serviceUids} } drop`]),
+      : [`ip saddr ${address} tcp sport { ${SERVER_PORTS} } meta skuid != { ${serviceUids} } drop`]),
   ]
   const sets = (type: string, names: readonly string[], seconds: number) =>
     names.map((name) => `set ${name} { type ${type}; flags dynamic, timeout; timeout ${seconds}s; }`)

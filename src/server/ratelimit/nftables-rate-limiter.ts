@@ -1,4 +1,3 @@
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { isIPv4 } from 'node:net'
 import {
   type ClientThrottlingStatus,
@@ -7,8 +6,10 @@ import {
 } from '../../model/cluster/connection-stats.ts'
 import { readServiceAccount, readUserName } from '../../platform/accounts.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
+import { getBoundAddress, type ServerAddresses } from '../../platform/net/server-addresses.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { NftProcess } from './nft-process.ts'
 import {
   buildNftRuleset,
   formatStorePorts,
@@ -23,14 +24,12 @@ const POLL_INTERVAL_MS = 250
 const LIST_INTERVAL_MS = 2000
 /** Delay before the next attempt when nftables is unavailable. */
 const RETRY_INTERVAL_MS = 600_000
-const NFT_TIMEOUT_MS = 5000
 const LOOPBACK = '127.0.0.1'
 /** Minimum time between log lines about newly throttled sources; an attacker may have many addresses. */
 const LOG_INTERVAL_MS = 10_000
 
-interface RateLimiterDeps {
+interface RateLimiterDeps extends ServerAddresses {
   readonly paths: InstallPaths
-  readonly address: string | undefined
   readonly log: Logger
   /** Returns the servers' addresses, which are exempt. */
   members(): readonly string[]
@@ -121,7 +120,9 @@ export class NftablesRateLimiter {
     if (!this.nft?.running) {
       this.nft = new NftProcess(this.program)
       const uid = readServiceAccount(this.deps.paths)?.uid
-      this.nft.send(buildNftRuleset(this.table, this.deps.address, uid === undefined ? '0' : `0, ${uid}`))
+      this.nft.send(
+        buildNftRuleset(this.table, getBoundAddress(this.deps), uid === undefined ? '0' : `0, ${uid}`),
+      )
       this.written.clear()
     }
     this.writeSet(this.nft, 'exempt', [LOOPBACK, ...this.deps.members()])
@@ -169,61 +170,4 @@ interface NftSetListing {
   readonly nftables: readonly {
     readonly set?: { readonly elem?: { readonly elem: { readonly val: string | number } }[] }
   }[]
-}
-
-/** An interactive nft process. It exits when it is stopped or when its parent exits. */
-class NftProcess {
-  private readonly child: ChildProcessWithoutNullStreams
-  private readonly ended: Promise<never>
-  private output = ''
-  running = true
-
-  constructor(program: string) {
-    // nft saves a command history in $HOME, hence /dev/null.
-    const path = `${process.env.PATH}:/usr/sbin:/sbin`
-    this.child = spawn(program, ['--json', '--interactive'], { env: { PATH: path, HOME: '/dev/null' } })
-    // nft reports a failed command on standard error and keeps running, so any output there is a failure.
-    this.ended = new Promise((_, reject) => {
-      const end = (reason: string) => {
-        this.running = false
-        reject(new Error(reason))
-      }
-      this.child.stderr.setEncoding('utf8').on('data', (text: string) => end(text.split('\n')[0]!))
-      this.child.on('error', (error) => end(errorMessage(error)))
-      this.child.on('exit', () => end('nft exited'))
-    })
-    this.ended.catch(() => {})
-    this.child.stdin.on('error', () => {})
-    this.child.stdout.setEncoding('utf8').on('data', (text: string) => {
-      this.output += text
-    })
-  }
-
-  send(command: string): void {
-    this.child.stdin.write(`${command}\n`)
-  }
-
-  /** Sends a command and returns its one-line response. */
-  async request(command: string): Promise<string> {
-    this.output = ''
-    this.send(command)
-    const { stdout } = this.child
-    const response = new Promise<string>((resolve, reject) => {
-      const timer = setTimeout(() => reject(new Error('nft did not respond')), NFT_TIMEOUT_MS)
-      const onData = () => {
-        if (!this.output.endsWith('\n')) return
-        clearTimeout(timer)
-        stdout.off('data', onData)
-        resolve(this.output)
-      }
-      stdout.on('data', onData)
-    })
-    response.catch(() => {})
-    return Promise.race([response, this.ended])
-  }
-
-  end(): void {
-    this.running = false
-    this.child.stdin.end()
-  }
 }

@@ -1,5 +1,6 @@
 import type { Redis } from 'ioredis'
 import type { ClusterSecrets } from '../../config/secrets.ts'
+import { getBoundAddress } from '../../platform/net/server-addresses.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { connectAsAdmin } from '../../store/client/admin-connection.ts'
 import { LocalRedisConnection } from '../../store/client/local-connection.ts'
@@ -30,7 +31,10 @@ const LONG_TIMEOUTS = { commandMs: 30_000 }
 
 /** cts-auth's admin connections to the local Redis and Sentinel. */
 export class AdminConnections {
+  /** The announced address. */
   readonly address: string
+  /** The address that Redis and Sentinel are bound to; undefined for all. */
+  readonly boundAddress: string | undefined
   readonly paths: InstallPaths
   private readonly toRedis: LocalRedisConnection<ClusterSecrets>
   private readonly toRedisSlow: LocalRedisConnection<ClusterSecrets>
@@ -45,8 +49,10 @@ export class AdminConnections {
     address: string | undefined,
     secrets: () => ClusterSecrets,
     onRedisLost: () => void = () => {},
+    bindAddress?: string,
   ) {
     this.address = address ?? '127.0.0.1'
+    this.boundAddress = getBoundAddress({ address, bindAddress })
     this.paths = paths
     const createConnection = (service: 'redis' | 'sentinel', timeouts: { commandMs: number }) =>
       new LocalRedisConnection(secrets, (secrets) =>

@@ -3,6 +3,12 @@ import { lstatSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { type ClusterSecrets, deriveSecrets } from '../../config/secrets.ts'
 import { readFileIfExists, readIfRegularFile } from '../../platform/files.ts'
+import {
+  ALL_ADDRESSES,
+  getBoundAddress,
+  getListenAddress,
+  type ServerAddresses,
+} from '../../platform/net/server-addresses.ts'
 import { type InstallPaths, resolvePaths } from '../../platform/paths.ts'
 import { readUsableMemoryBytes } from '../../platform/usable-memory.ts'
 import {
@@ -85,9 +91,17 @@ const ACCEPT_QUEUE_LENGTH = 4096
 /** Twice the longest agent heartbeat interval. */
 const REDIS_IDLE_SECONDS = 600
 
-export interface RedisConfigParams {
-  /** Undefined for a standalone server without an address, which listens on all interfaces. */
-  readonly address: string | undefined
+/** Returns the `bind` and `bind-source-addr` settings. `-` makes IPv6 optional. */
+function formatBindSettings(
+  addresses: ServerAddresses,
+  listAddresses: (address: string) => readonly string[] = (address) => [address],
+): string[] {
+  const bound = getBoundAddress(addresses)
+  if (bound !== undefined) return [`bind ${listAddresses(bound).join(' ')}`, `bind-source-addr ${bound}`]
+  return [getListenAddress(addresses) === ALL_ADDRESSES ? 'bind * -::*' : 'bind *']
+}
+
+export interface RedisConfigParams extends ServerAddresses {
   /** Redis always starts as a replica; a master is promoted once it is up. */
   readonly follow: 'none' | { readonly ip: string }
   readonly member: boolean
@@ -121,8 +135,8 @@ function formatRedisSettings(
   const { address, follow } = options
   const lines = [
     ...formatPortSettings(REDIS_PORT, options.onlyTls, paths),
-    address ? `bind ${listBindAddresses(address).join(' ')}` : 'bind * -::*',
-    ...(address ? [`bind-source-addr ${address}`, `replica-announce-ip ${address}`] : []),
+    ...formatBindSettings(options, listBindAddresses),
+    ...(address ? [`replica-announce-ip ${address}`] : []),
     `replica-announce-port ${REDIS_PORT}`,
     // The default user is restricted by its ACL, not by its source address.
     'protected-mode no',
@@ -193,7 +207,7 @@ const SENTINEL_MAX_ARGUMENT_BYTES = 2 ** 20
 /** Legitimate clients send a command every second. */
 const SENTINEL_IDLE_SECONDS = 60
 
-export interface SentinelConfigParams {
+export interface SentinelConfigParams extends ServerAddresses {
   readonly address: string
   readonly order: readonly string[]
   readonly clusterId: string
@@ -232,8 +246,7 @@ function formatSentinelSettings(
   const name = SENTINEL_MASTER_NAME
   return `${[
     ...formatPortSettings(SENTINEL_PORT, options.onlyTls, paths),
-    `bind ${address}`,
-    `bind-source-addr ${address}`,
+    ...formatBindSettings(options),
     'protected-mode no',
     `unixsocket ${paths.sentinelSocket}`,
     'unixsocketperm 700',

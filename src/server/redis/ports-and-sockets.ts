@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import type { RedisProcess } from '../../model/cluster/connection-stats.ts'
 import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../store/client/constants.ts'
+import { formatEndpoint } from '../../text/net/ip.ts'
 
 const run = promisify(execFile)
 
@@ -20,7 +21,7 @@ export const listBindAddresses = (address: string): readonly string[] =>
  * than `threshold`. Used when the program has no free connection for CLIENT KILL. If the address is a peer's
  * (a user there is responsible), its replica and Sentinel reconnect and resume. Rejects without
  * INET_DIAG_DESTROY support or permission.
- * @param address this server's address; undefined matches all local addresses
+ * @param address the bound address; undefined matches all local addresses
  */
 export async function killTopClientSockets(
   program: RedisProcess,
@@ -28,9 +29,9 @@ export async function killTopClientSockets(
   threshold: number,
 ): Promise<{ readonly ip: string; readonly connectionCount: number } | undefined> {
   const ports = listServicePorts(program).flatMap((port) =>
-    (address === undefined ? [''] : listBindAddresses(address)).map(
-      (bindAddress) => `src ${bindAddress}:${port}`,
-    ),
+    address === undefined
+      ? [`sport = :${port}`]
+      : listBindAddresses(address).map((ip) => `src ${formatEndpoint(ip, port)}`),
   )
   const filter = ['--no-header', '--tcp', '--numeric', 'state', 'established', `( ${ports.join(' or ')} )`]
   const { stdout } = await run('ss', filter, { maxBuffer: 2 ** 24 })

@@ -101,3 +101,10 @@ function splitIpv6Groups(side: string): string[] {
 
 /** True for an address, or a prefix that starts, in 169.254.0.0/16 or fe80::/10. */
 export const isLinkLocal = (ip: string): boolean => /^(fe[89ab][\da-f]:|169\.254\.)/i.test(ip)
+
+/** Formats a host as in a URL: an IPv6 address gets brackets. */
+export const formatUrlHost = (host: string): string => (host.includes(':') ? `[${host}]` : host)
+
+/** Formats `10.0.0.5:6379` or `[2001:db8::5]:6379`. */
+export const formatEndpoint = (host: string, port: number | string): string =>
+  `${formatUrlHost(host)}:${port}`

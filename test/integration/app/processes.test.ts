@@ -26,7 +26,7 @@ afterEach(() => {
 
 test('invalid arguments print the usage and do nothing', async () => {
   expect(await runBackupCommand(['--now'], paths)).toBe(EXIT_STATUS.failed)
-  expect(await runSupportCommand(['all'], paths, undefined)).toBe(EXIT_STATUS.failed)
+  expect(await runSupportCommand(['all'], paths)).toBe(EXIT_STATUS.failed)
   expect(logged).toBe('Usage: cts-backup [--due]\nUsage: cts-support\n')
   expect(readdirSync(paths.root)).toEqual([])
 })
@@ -38,7 +38,7 @@ test('cts-backup fails on a host that is not a telemetry server, and logs why', 
 })
 
 test('cts-support creates an archive with no daemon running', async () => {
-  expect(await runSupportCommand([], paths, undefined)).toBe(EXIT_STATUS.success)
+  expect(await runSupportCommand([], paths)).toBe(EXIT_STATUS.success)
   expect(existsSync(logged.split('\n')[0]!)).toBe(true)
 })
 

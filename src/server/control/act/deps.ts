@@ -1,15 +1,15 @@
 import type { ClusterSecrets } from '../../../config/secrets.ts'
 import type { ServiceSupervisor } from '../../../platform/daemon/supervisor.ts'
 import type { Logger } from '../../../platform/log.ts'
+import type { ServerAddresses } from '../../../platform/net/server-addresses.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
 import type { AdminConnections } from '../../redis/admin-connections.ts'
 
 /** Dependencies of the code that executes control actions. */
-export interface ActionDeps {
+export interface ActionDeps extends ServerAddresses {
   readonly paths: InstallPaths
-  readonly address: string | undefined
   readonly services: ServiceSupervisor
   readonly local: AdminConnections
   readonly state: ClusterState

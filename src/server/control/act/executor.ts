@@ -3,6 +3,7 @@ import type { ClusterSecrets } from '../../../config/secrets.ts'
 import type { ProposalRejection } from '../../../model/cluster/server-report.ts'
 import { MASTER_CHANGE_CAUSES } from '../../../model/messages/failover-causes.ts'
 import { errorMessage } from '../../../platform/log.ts'
+import { getBoundAddress } from '../../../platform/net/server-addresses.ts'
 import { connectRedis } from '../../../store/client/connection.ts'
 import { LEGACY_ADMIN_USER, REDIS_PORT } from '../../../store/client/constants.ts'
 import { loadLuaLibrary } from '../../../store/client/lua-library.ts'
@@ -194,7 +195,7 @@ export class ActionExecutor {
 
   /** Opens an unauthenticated connection to a peer's Redis. */
   connectToPeerRedis(ip: string): Promise<Redis> {
-    const { address: localAddress } = this.deps
+    const localAddress = getBoundAddress(this.deps)
     const source = localAddress === undefined ? {} : { localAddress }
     const options = { ...PEER_REDIS_TIMEOUTS, ...source, ...getPeerTlsOptions(this.deps, ip) }
     return connectRedis({ host: ip, port: REDIS_PORT, name: 'master-probe', ...options })
@@ -253,7 +254,13 @@ export class ActionExecutor {
     await redis.config('SET', 'min-replicas-to-write', minReplicas, 'repl-ping-replica-period', 1)
     // A standalone server may have received its address after Redis started.
     if (address !== undefined)
-      await redis.config('SET', 'bind-source-addr', address, 'replica-announce-ip', address)
+      await redis.config(
+        'SET',
+        'bind-source-addr',
+        getBoundAddress(this.deps) ?? '',
+        'replica-announce-ip',
+        address,
+      )
     const { desired, left } = state
     // Agents follow this list. While a cluster is forming it is empty, so they keep their current list.
     const standaloneList = desired?.formed ? '' : (address ?? '')

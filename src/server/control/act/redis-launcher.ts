@@ -23,7 +23,7 @@ export class RedisLauncher {
   }
 
   async start(as: 'fenced' | { replicaOf: string }, onlyTls: boolean): Promise<void> {
-    const { paths, address, state, log } = this.deps
+    const { paths, address, bindAddress, state, log } = this.deps
     const now = performance.now()
     if (this.failedLoads >= MAX_IMMEDIATE_STARTS && now - this.startedAt < RESTART_BACKOFF_MS) {
       this.checkAofInBackground()
@@ -34,7 +34,7 @@ export class RedisLauncher {
     this.failedLoads++
     this.startedAt = now
     const follow: RedisConfigParams['follow'] = as === 'fenced' ? 'none' : { ip: as.replicaOf }
-    const options = { address, follow, member: state.desired?.formed === true, onlyTls }
+    const options = { address, bindAddress, follow, member: state.desired?.formed === true, onlyTls }
     ensureServiceLogFile(paths, paths.logs.redis)
     const limit = await this.deps.services.memoryLimit?.('redis')
     const config = formatRedisConfig(paths, this.deps.secrets(), this.deps.admin, options, limit)

@@ -34,10 +34,10 @@ export class SentinelLauncher {
 
   /** Restarts the Sentinel with a fresh configuration. Rejects if it does not respond. */
   private async restart(master: string, epoch: number): Promise<void> {
-    const { paths, admin, services, local, state, log } = this.deps
+    const { paths, bindAddress, admin, services, local, state, log } = this.deps
     const { order, clusterId } = state.desired!
     const address = requireAddressDependency(this.deps.address)
-    const options = { address, order, clusterId, master, onlyTls: isRedisTlsOnly(paths) }
+    const options = { address, bindAddress, order, clusterId, master, onlyTls: isRedisTlsOnly(paths) }
     const secrets = this.deps.secrets()
     await services.stop('sentinel')
     const previous = readIfRegularFile(paths.sentinelConfig)
