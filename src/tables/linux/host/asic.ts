@@ -50,27 +50,23 @@ export function detectAsic(devices: readonly string[]): Asic | undefined {
 }
 
 /**
- * Summarizes `/etc/cumulus/ports.conf` as, e.g., `48 x 10G & 6 x 40G`. A breakout port counts once. Returns
- * undefined if any line is unrecognized, because the totals would be wrong.
- * @param lines e.g. `1=100G`, `2=4x25G`, `3=40G/4` (one of four ganged ports), `4=disabled`
+ * Summarizes `/etc/cumulus/ports.conf` as, e.g., `48 x 10G & 6 x 40G`. A breakout port counts once. Since
+ * Cumulus Linux 5.4 the file has no speeds, which gives `30 unsplit & 1 split into 4 & 1 disabled`.
+ * @param lines e.g. `1=100G`, `2=4x25G`, `3=40G/4` (one of four ganged ports), `4=disabled`, `5=1x`, `6=4x`
  */
 export function summarizePorts(lines: readonly string[]): string | undefined {
-  const counts = new Map<string, number>()
-  for (const line of lines) {
-    const kind = parsePortSpeed(line)
-    if (kind === undefined) return undefined
-    counts.set(kind, (counts.get(kind) ?? 0) + 1)
-  }
-  if (counts.size === 0) return undefined
-  return [...counts]
-    .sort(([a], [b]) => naturalCompare(a, b))
-    .map(([kind, count]) => (kind === 'disabled' ? `${count} disabled` : `${count} x ${kind}`))
-    .join(' & ')
+  const settings = lines.flatMap((line) => /^\d+\s*=\s*([^\s#]*)/.exec(line)?.[1] ?? [])
+  const groups = [...Map.groupBy(settings, describePort)]
+  // Speeds come first, then the ports without one, then those that carry no traffic.
+  const rank = (kind: string) => ['x ', 'unsplit', 'split', ''].findIndex((start) => kind.startsWith(start))
+  groups.sort(([a], [b]) => rank(a) - rank(b) || naturalCompare(a, b))
+  return groups.map(([kind, ports]) => `${ports.length} ${kind}`).join(' & ') || undefined
 }
 
-function parsePortSpeed(line: string): string | undefined {
-  const setting = /^\d+\s*=\s*([^\s#]+)/.exec(line)?.[1]
-  if (setting === 'disabled') return setting
-  const [, lanes = '1', speed, gangSize = '1'] = /^(?:(\d+)x)?(\d+)G(?:\/(\d+))?$/.exec(setting ?? '') ?? []
-  return speed === undefined ? undefined : `${(Number(lanes) * Number(speed)) / Number(gangSize)}G`
+function describePort(setting: string): string {
+  if (setting === 'disabled' || setting === 'loopback') return setting
+  const split = /^([1-9]\d*)x$/.exec(setting)?.[1]
+  if (split !== undefined) return split === '1' ? 'unsplit' : `split into ${split}`
+  const [, lanes = '1', speed, gangSize = '1'] = /^(?:(\d+)x)?(\d+)G(?:\/([1-9]))?$/.exec(setting) ?? []
+  return speed === undefined ? 'unknown' : `x ${(Number(lanes) * Number(speed)) / Number(gangSize)}G`
 }

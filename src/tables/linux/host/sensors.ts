@@ -4,6 +4,7 @@ import type { Row } from '../../core/table.ts'
 import { sensorsTable } from '../../host/sensors.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
+import { parseSmonctl, smonctlSource } from './smonctl.ts'
 
 /** Reads sysfs directly, so that no vendor tool is needed. Old drivers keep their files in `device`. */
 const source = defineScriptSource(
@@ -20,8 +21,8 @@ grep -sH . "$@" power_supply/*/type power_supply/*/online power_supply/*/present
 )
 
 export const linuxSensorsTable = defineLinuxTable(sensorsTable, {
-  sources: [source],
-  parse: ([output]) => (output === undefined ? [] : parseSensors(output)),
+  sources: [source, smonctlSource],
+  parse: ([sysfs = '', smonctl]) => [...parseSensors(sysfs), ...parseSmonctl(smonctl)],
 })
 
 /** The sysfs attributes of one chip or power supply, keyed by file name, e.g. `temp1_input`. */

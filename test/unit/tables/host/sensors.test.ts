@@ -80,3 +80,26 @@ describe('sensors', () => {
     )
   })
 })
+
+/** The fixture is written from Cumulus Linux's documentation, not captured from a switch. */
+describe('smonctl', () => {
+  const smonctl = handwritten('smonctl-from-documentation')
+
+  it('adds the sensors of smond, and skips an entry without a name', () => {
+    expect(renderRows(sensorsTable.shows[0]!, linuxSensorsTable.parse(['', smonctl]))).toEqual([
+      'Fan1 | Fan Tray 1, Fan 1 | ok | min 2500 RPM, max 29000 RPM',
+      'Fan2 | Fan Tray 1, Fan 2 | bad | smond reports LOW',
+      'Fan3 | Fan Tray 2, Fan 1 | absent | smond reports ABSENT',
+      'PSU1 | PSU1 | ok | -',
+      'PSU2 | PSU2 | bad | smond reports BAD',
+      'PSU2Temp1 | PSU2 Temp Sensor | absent | smond reports UNKNOWN',
+      'Temp1 | Board Sensor near CPU | high | max 80 C, crit 85 C',
+      'Temp2 | - | crit | crit 85 C',
+    ])
+    expect(linuxSensorsTable.parse([output, smonctl])).toHaveLength(rows.length + 8)
+  })
+
+  it('throws on output that is not JSON', () => {
+    expect(() => linuxSensorsTable.parse([output, 'smond is not running'])).toThrow('"smonctl -j"')
+  })
+})
