@@ -247,7 +247,9 @@ export class TablePollGroup implements PollScheduler {
       const isAbsent = states.every((state) => state.status === 'absent')
       const rows = isAbsent ? [] : table.parse(outputs)
       ordering.emit(table, rows.slice(0, maxRows), () => table.dateChanges?.(outputs))
-      health.recordSuccess(table, startedAt, Math.max(0, rows.length - maxRows))
+      const gap = states.find((state) => state.gap !== undefined)?.gap
+      if (gap === undefined) health.recordSuccess(table, startedAt, Math.max(0, rows.length - maxRows))
+      else health.recordFailure(table, startedAt, gap)
     } catch (error) {
       this.handleFailure(table, startedAt, error)
     }

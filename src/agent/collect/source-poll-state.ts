@@ -25,6 +25,8 @@ export class SourcePollState {
   /** Times of the first and last pending trigger. */
   private due: { readonly first: number; readonly last: number } | undefined
   private isServingTrigger = false
+  /** Explains the part of the latest output that could not be read. */
+  gap: string | undefined
   /** Time of the extra poll that the latest output asked for. */
   repeatAt = Number.POSITIVE_INFINITY
   /** True once the source has been found since the agent started. */
@@ -38,9 +40,13 @@ export class SourcePollState {
     return this.due !== undefined
   }
 
-  /** True if there was a trigger that the output does not reflect yet. */
+  private get isOptional(): boolean {
+    return this.source.kind === 'exec' && this.source.isOptional === true
+  }
+
+  /** True if there was a trigger that the output does not reflect yet. No table waits for optional detail. */
   get hasPendingChanges(): boolean {
-    return this.isDue || this.isServingTrigger
+    return !this.isOptional && (this.isDue || this.isServingTrigger)
   }
 
   /** Earliest start of a triggered poll; infinity if none is due. */
@@ -75,6 +81,14 @@ export class SourcePollState {
   recordResult(result: SourceReadResult, log: ThrottledLog): void {
     this.isServingTrigger = false
     const program = getProgramName(this.source)
+    this.gap = result.kind === 'output' ? result.gap : undefined
+    if (this.gap !== undefined) log.warn(this.gap)
+    if (this.isOptional && result.kind !== 'output') {
+      if (result.kind === 'failed') log.warn(`${result.message}; its data is unknown`)
+      this.status = result.kind === 'absent' ? 'absent' : 'read'
+      this.output = undefined
+      return
+    }
     if (result.kind === 'absent') {
       // Absence means "no rows" only if the program was never there. It may vanish during a package upgrade
       // or by accident, while its earlier data is still valid.

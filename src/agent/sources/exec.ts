@@ -4,7 +4,8 @@ import { type ExecCommand, formatExecCommand } from '../../tables/core/source-de
 
 /** Result of reading a source once. */
 export type SourceReadResult =
-  | { readonly kind: 'output'; readonly text: string }
+  /** `gap` explains a part that could not be read. The rest is used, and the table counts as unreadable. */
+  | { readonly kind: 'output'; readonly text: string; readonly gap?: string }
   /** The program is not installed. A script reports a missing program with exit status 127. */
   | { readonly kind: 'absent' }
   | { readonly kind: 'failed'; readonly message: string }

@@ -73,6 +73,12 @@ export interface ExecSource extends PollSchedule, ExecCommand {
   readonly kind: 'exec'
   /** Files in /proc. While all are empty or missing, the output is empty and no process is started. */
   readonly requiresAnyOf?: readonly string[]
+  /** A program that the script needs. While it is not installed, no process is started. */
+  readonly requiresProgram?: string
+  /** The source only adds detail. If it fails, its output is undefined and its table is still collected. */
+  readonly isOptional?: true
+  /** The output may name a time daemon that its client cannot reach. The agent then queries it directly. */
+  readonly mayNameTimeDaemon?: true
 }
 
 /** Kernel settings, printed as `<path> = <value>`. */
@@ -162,8 +168,11 @@ export function defineSysctlSource(
   return { kind: 'sysctl', name, paths, triggers: [], ...schedule }
 }
 
-export function toVtyshCommand({ daemon, command }: FrrVtySource): ExecCommand {
-  return { argv: ['vtysh', ...(daemon === ALL_FRR_DAEMONS ? [] : ['-d', daemon]), '-c', command] }
+/** @param asic selects the FRR instance on multi-ASIC SONiC, whose vtysh needs `-n` as its first option */
+export function toVtyshCommand({ daemon, command }: FrrVtySource, asic?: number): ExecCommand {
+  const asicOption = asic === undefined ? [] : ['-n', String(asic)]
+  const daemonOption = daemon === ALL_FRR_DAEMONS ? [] : ['-d', daemon]
+  return { argv: ['vtysh', ...asicOption, ...daemonOption, '-c', command] }
 }
 
 /** Formats a command for messages: as it would be typed, or by its name if it is a script. */
