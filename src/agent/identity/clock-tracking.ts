@@ -11,11 +11,11 @@ export class NtpSyncState {
   /** Ignores tables other than ntp. */
   update({ name }: Table, rows: readonly Row[]): void {
     if (name !== 'ntp') return
-    const [row] = rows
+    const row = rows.find(({ ntpSync }) => ntpSync !== 'unknown')
     this.latest = row && { isSynchronized: row.ntpSync === 'yes', at: performance.now() }
   }
 
-  /** Undefined if no time daemon is installed or it has not been polled for two minutes. */
+  /** Undefined if no time daemon is installed, it does not respond, or the last poll is two minutes old. */
   get isSynchronized(): boolean | undefined {
     const { latest } = this
     return latest && performance.now() - latest.at < NTP_STATE_TTL_MS ? latest.isSynchronized : undefined

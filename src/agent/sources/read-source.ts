@@ -1,11 +1,13 @@
 import { existsSync } from 'node:fs'
 import { errorMessage } from '../../platform/log.ts'
+import { findExecutable } from '../../platform/native/spawn.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
-import type { TableSource, UnixHttpEndpoint } from '../../tables/core/source-definitions.ts'
-import { execCommand, MAX_OUTPUT_BYTES, type SourceReadResult } from './exec.ts'
+import type { ExecSource, TableSource, UnixHttpEndpoint } from '../../tables/core/source-definitions.ts'
+import { commandEnvironment, execCommand, MAX_OUTPUT_BYTES, type SourceReadResult } from './exec.ts'
 import { readVtySource } from './frr-vty.ts'
 import { readShortFile, readSysctls } from './sysctl.ts'
+import { appendTimeDaemonReply } from './time-daemon.ts'
 
 /**
  * Returns the body of a GET request whatever the status, because errors are JSON too. Never rejects. The
@@ -25,6 +27,19 @@ async function fetchFromSocket(endpoint: UnixHttpEndpoint, signal: AbortSignal):
   }
 }
 
+async function readExecSource(
+  source: ExecSource,
+  timeoutMs: number,
+  signal: AbortSignal,
+): Promise<SourceReadResult> {
+  const { requiresAnyOf, requiresProgram, mayNameTimeDaemon } = source
+  if (requiresAnyOf?.every((path) => !readShortFile(path))) return { kind: 'output', text: '' }
+  if (requiresProgram && !findExecutable(requiresProgram, commandEnvironment())) return { kind: 'absent' }
+  const result = await execCommand(source, timeoutMs, signal)
+  if (!mayNameTimeDaemon || result.kind !== 'output') return result
+  return { kind: 'output', text: await appendTimeDaemonReply(result.text, signal) }
+}
+
 /** Reads the whole output of a source once. Never rejects. */
 export async function readTableSource(
   source: TableSource,
@@ -33,8 +48,7 @@ export async function readTableSource(
 ): Promise<SourceReadResult> {
   if (source.kind === 'vty') return readVtySource(source, timeoutMs, signal)
   if (source.kind === 'sysctl') return { kind: 'output', text: readSysctls(source.paths) }
-  if (source.kind === 'exec' && source.requiresAnyOf?.every((path) => !readShortFile(path)))
-    return { kind: 'output', text: '' }
+  if (source.kind === 'exec') return readExecSource(source, timeoutMs, signal)
   if (source.kind !== 'socket') return execCommand(source, timeoutMs, signal)
   return fetchFromSocket(source, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))
 }

@@ -4,7 +4,10 @@ import { createEventBuilder, formatFieldForEvent, getFieldChange } from '../core
 import { COMMON_QUERY_USAGE } from '../core/filters.ts'
 import type { EventDraft, Table, TableChange } from '../core/table.ts'
 
-/** Clock synchronization state: one row per host, or none if no time daemon is installed. */
+/**
+ * Clock synchronization state: one row per host, or none if no time daemon is installed. `ntpSync` is `yes`,
+ * `no`, or `unknown` if the daemon runs but does not respond.
+ */
 export const ntpTable: Table = {
   name: 'ntp',
   fields: ['ntpApp', 'ntpSync', 'currentServer', 'stratum'],
@@ -32,11 +35,14 @@ function toEvent(change: TableChange): EventDraft | undefined {
   const previousServer = formatFieldForEvent(change.before, 'currentServer')
   const server = formatFieldForEvent(change.after, 'currentServer')
   const event = createEventBuilder('NTP', `NTP: ${truncatePrintable(change.hostname)}`, 'clock')
+  if (sync.to === 'unknown') return event('WARNING', `sync state is unknown: ${app} does not respond`)
+  const wasUnknown = sync.from === 'unknown'
   if (sync.to === 'yes') {
+    const from = wasUnknown ? 'unknown' : 'out of sync'
     const serverSuffix = server ? ` with ${server}` : ''
-    return event('INFO', `sync state changed from out of sync to in sync${serverSuffix} (${app})`, true)
+    return event('INFO', `sync state changed from ${from} to in sync${serverSuffix} (${app})`, true)
   }
-  const previous = `in sync${previousServer ? ` with ${previousServer}` : ''}`
+  const previous = wasUnknown ? 'unknown' : `in sync${previousServer ? ` with ${previousServer}` : ''}`
   const effect = 'the clock will drift, which skews the timestamps this host reports'
   return event('ERROR', `sync state changed from ${previous} to out of sync (${app}): ${effect}`)
 }

@@ -377,6 +377,18 @@ describe('services, sensors, NTP and ports', () => {
       clock,
       'INFO NTP: leaf01: sync state changed from out of sync to in sync with 192.0.2.1 (chrony) (recovery)',
     ],
+    [
+      'ntp',
+      clock,
+      { ...clock, ntpSync: 'unknown' },
+      'WARNING NTP: leaf01: sync state is unknown: chrony does not respond',
+    ],
+    [
+      'ntp',
+      { ...clock, ntpSync: 'unknown' },
+      clock,
+      'INFO NTP: leaf01: sync state changed from unknown to in sync with 192.0.2.1 (chrony) (recovery)',
+    ],
     ['ntp', clock, { ...clock, currentServer: '192.0.2.2', stratum: 2 }, undefined],
     [
       'port',

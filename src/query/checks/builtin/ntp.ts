@@ -23,9 +23,10 @@ export const ntpCheck: CheckDefinition = {
       createEvaluator: (snapshot) => (hostname) => {
         const rows = snapshot.rows(table, hostname) ?? []
         if (rows.length === 0) return toUnknownOutcome('no NTP daemon found')
-        return evaluateRows(rows, toSubject, ({ row }) =>
-          row.ntpSync === 'yes' ? undefined : 'the clock is not in sync',
-        )
+        return evaluateRows(rows, toSubject, ({ row }) => {
+          if (row.ntpSync === 'unknown') return { unknown: 'the time daemon runs but does not respond' }
+          return row.ntpSync === 'yes' ? undefined : 'the clock is not in sync'
+        })
       },
     },
   ],

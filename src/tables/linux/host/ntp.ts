@@ -1,13 +1,14 @@
 import { isIP } from 'node:net'
-import { defineScriptSource, POLL_EVERY_OTHER_CYCLE } from '../../core/source-definitions.ts'
+import { defineScriptSource, type ExecSource, POLL_EVERY_OTHER_CYCLE } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { ntpTable } from '../../host/ntp.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 
 /**
- * Queries the first time daemon that responds. If none does, it reports the first one installed, which should
- * have been running.
+ * Queries the first time daemon that responds. The clients reach only the default VRF, so for a daemon whose
+ * socket is bound to a VRF, or that runs but did not respond, the script prints `direct <daemon> [<vrf>]`.
+ * If none runs, it reports the first one installed, which should have been running.
  * Every daemon keeps reporting "in sync" long after losing its servers (chronyd until its error estimate
  * grows, timesyncd forever), so the script also prints when the clock was last set.
  * ntpq truncates IPv6 addresses unless it supports `-w`. `timedatectl show` is avoided because it would start
@@ -16,11 +17,24 @@ import { defineLinuxTable } from '../core/linux-table.ts'
 const script = `
 answer() { echo "$1"; printf '%s\\n' "$2"; exit 0; }
 has() { command -v "$1" >/dev/null; }
-has chronyc && out=$(chronyc -n -c tracking 2>/dev/null) && answer chrony "$out
+ask() { timeout --foreground 4 "$@" 2>/dev/null; }
+in_vrf() {
+  vrf=$(ss -4lun "sport = :$2" 2>/dev/null | sed -nE 's/.* (127\\.0\\.0\\.1|0\\.0\\.0\\.0|\\*)%([^ ]+):[0-9]+ .*/\\2/p;T;q')
+  [ -n "$vrf" ] && answer "direct $1 $vrf"
+}
+runs() { grep -qsE "^[0-9]+ \\($1\\) [^Z]" /proc/[0-9]*/stat; }
+if has chronyc; then
+  out=$(ask chronyc -n -c tracking) && answer chrony "$out
 now $(date +%s)"
-has ntpq && for how in -pnw -pn; do
-  out=$(ntpq $how 2>/dev/null) && [ -n "$out" ] && answer ntp "$out"
-done
+  in_vrf chrony 323
+fi
+if has ntpq; then
+  in_vrf ntp 123
+  for how in -pnw -pn; do
+    out=$(ask ntpq $how) && [ -n "$out" ] && answer ntp "$out"
+    [ $? = 124 ] && break
+  done
+fi
 if [ -d /run/systemd/timesync ]; then
   out=$(timedatectl show-timesync -p ServerAddress -p NTPMessage -p PollIntervalMaxUSec 2>/dev/null)
   set_at=$(stat -c %Y /run/systemd/timesync/synchronized 2>/dev/null) &&
@@ -28,10 +42,32 @@ if [ -d /run/systemd/timesync ]; then
 Age=$(($(date +%s) - set_at))"
   answer timesyncd "$out"
 fi
+has chronyc && runs chronyd && answer 'direct chrony'
+has ntpq && runs ntpd && answer 'direct ntp'
 has chronyc && answer chrony ''
 has ntpq && answer ntp ''
 echo none`
-const source = defineScriptSource('ntp', script, POLL_EVERY_OTHER_CYCLE)
+const source: ExecSource = {
+  ...defineScriptSource('ntp', script, POLL_EVERY_OTHER_CYCLE),
+  mayNameTimeDaemon: true,
+}
+
+/** Matches the script's request for a direct query, and captures the daemon and its VRF. */
+export const DIRECT_TIME_QUERY_PATTERN = /^direct (chrony|ntp)(?: (\S+))?\n/
+
+/** The result of a direct query, which the agent appends to the script's output as JSON. */
+export interface TimeDaemonReply {
+  /** The selected server or reference clock; null if there is none. */
+  readonly server: string | null
+  /** The stratum of this host. */
+  readonly stratum: number
+  /** From ntpd: the server's reference ID, and the bitmap of the last 8 polls. */
+  readonly refid?: string
+  readonly reach?: number
+  /** From chronyd: the time since the clock was set, and the interval between the last two updates. */
+  readonly ageSeconds?: number
+  readonly pollSeconds?: number
+}
 
 export const linuxNtpTable = defineLinuxTable(ntpTable, {
   sources: [source],
@@ -41,6 +77,8 @@ export const linuxNtpTable = defineLinuxTable(ntpTable, {
 function parseNtpStatus(output: string): Row[] {
   const [app = '', ...lines] = output.trim().split('\n')
   const text = lines.join('\n')
+  const direct = DIRECT_TIME_QUERY_PATTERN.exec(output)
+  if (direct) return [toDirectRow(direct[1]!, text)]
   if (app === 'none') return []
   if (app === 'chrony') return [toRow(app, parseChronyTracking(text))]
   if (app === 'ntp') return [toRow(app, parseNtpqPeers(text))]
@@ -61,6 +99,22 @@ function toRow(ntpApp: string, syncSource: SyncSource | undefined): Row {
     currentServer: syncSource?.server ?? null,
     stratum: syncSource?.stratum ?? null,
   }
+}
+
+/** @param text a `TimeDaemonReply`, or nothing if the daemon did not respond */
+function toDirectRow(ntpApp: string, text: string): Row {
+  if (text.trim() === '') return { ntpApp, ntpSync: 'unknown', currentServer: null, stratum: null }
+  const {
+    server,
+    stratum,
+    refid,
+    reach,
+    ageSeconds = 0,
+    pollSeconds = 0,
+  } = JSON.parse(text) as TimeDaemonReply
+  if (server === null || server.startsWith('127.127.1.') || refid === 'LOCL') return toRow(ntpApp, undefined)
+  const isSynchronized = reach !== 0 && isValidStratum(stratum) && !isStale(ageSeconds, pollSeconds)
+  return toRow(ntpApp, isSynchronized ? { server, stratum } : undefined)
 }
 
 /** The size of NTP's reachability register. A clock that missed this many polls is out of sync. */

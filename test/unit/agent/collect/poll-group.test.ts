@@ -1,9 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import type { TablePollGroup } from '../../../../src/agent/collect/poll-group.ts'
 import type { RowSink } from '../../../../src/agent/pipeline-interfaces.ts'
 import { execCommand } from '../../../../src/agent/sources/exec.ts'
+import { readTableSource } from '../../../../src/agent/sources/read-source.ts'
+import type { ExecSource } from '../../../../src/tables/core/source-definitions.ts'
 import type { LinuxTableDefinition } from '../../../../src/tables/linux/core/linux-table.ts'
 import { createTempDir, sampleTable } from '../../../support/agent/helpers.ts'
 import { createPollGroup } from '../../../support/agent/poll-group.ts'
@@ -52,6 +54,30 @@ it('reports rows dropped when events push a table over its limit', async () => {
   const { group, health } = await startGroup()
   group.enqueueEvents(['a', 'b', 'c'].map(added))
   await expect.poll(() => health.leftOut).toEqual({ route: 1 })
+})
+
+it('collects a table whose optional source fails, and makes no other table wait for that source', async () => {
+  const links = sampleTable('link', ['echo', 'swp1 1'])
+  const detail: ExecSource = {
+    kind: 'exec',
+    argv: ['false'],
+    triggers: [],
+    follows: 'link',
+    isOptional: true,
+  }
+  const detailed = { ...links, sources: [...links.sources, detail] }
+  const onRows = vi.fn()
+  const { group, health } = createPollGroup(detailed, { onRows })
+  group.pollAll()
+  await expect.poll(() => health.unreadable).toEqual({})
+  expect(onRows).toHaveBeenCalledWith(detailed, [{ name: 'swp1', size: 1 }])
+  group.pollDependents('link')
+  expect(group.hasPendingChanges(detailed)).toBe(false)
+})
+
+it('starts no script whose program is not installed', async () => {
+  const source: ExecSource = { kind: 'exec', argv: ['echo'], triggers: [], requiresProgram: 'netq-no-such' }
+  expect(await readTableSource(source, 60_000, new AbortController().signal)).toEqual({ kind: 'absent' })
 })
 
 it('a command finishes even if a descendant survives the kill and holds its output open', async () => {

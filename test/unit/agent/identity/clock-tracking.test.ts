@@ -29,6 +29,8 @@ it('58: the NTP sync flag agrees with `show ntp` until the data expires', () => 
   expect(clock.isSynchronized).toBeUndefined()
   clock.update(ntpTable, linuxNtpTable.parse(['none\n']))
   expect(clock.isSynchronized).toBeUndefined()
+  clock.update(ntpTable, linuxNtpTable.parse(['direct ntp mgmt\n']))
+  expect(clock.isSynchronized).toBeUndefined()
 })
 
 it('79: the start time follows a clock step', () => {

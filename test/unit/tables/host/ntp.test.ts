@@ -9,6 +9,9 @@ const render = (output: string, args = {}) =>
 const synchronized = `chrony\n${captured('chrony-sync.txt')}`
 const unsynchronized = `chrony\n${captured('chrony-unsync.txt')}`
 
+const direct = (daemon: string, reply: object) =>
+  `direct ${daemon}\n\n${JSON.stringify({ server: '192.0.2.1', stratum: 3, ...reply })}\n`
+
 describe('show ntp', () => {
   it.each([
     ['chronyd in sync', synchronized, 'yes | 10.9.1.2 | 3 | chrony'],
@@ -21,6 +24,14 @@ describe('show ntp', () => {
     ],
     ['ntpd', handwritten('ntpq.txt'), 'yes | 192.0.2.11 | 2 | ntp'],
     ['ntpd without a peer yet', handwritten('ntpq.txt').replace('*', ' '), 'no | - | - | ntp'],
+    ['ntpd in a VRF', direct('ntp mgmt', { refid: 'GPS', reach: 1 }), 'yes | 192.0.2.1 | 3 | ntp'],
+    ['ntpd in a VRF without a peer', direct('ntp mgmt', { server: null }), 'no | - | - | ntp'],
+    ['ntpd in a VRF that lost its peer', direct('ntp mgmt', { reach: 0 }), 'no | - | - | ntp'],
+    ['ntpd in a VRF on the local clock', direct('ntp mgmt', { refid: 'LOCL' }), 'no | - | - | ntp'],
+    ['chronyd in a VRF', direct('chrony mgmt', { ageSeconds: 60 }), 'yes | 192.0.2.1 | 3 | chrony'],
+    ['chronyd in a VRF, set long ago', direct('chrony mgmt', { ageSeconds: 9000 }), 'no | - | - | chrony'],
+    ['ntpd in a VRF without a response', 'direct ntp mgmt\n\n', 'unknown | - | - | ntp'],
+    ['chronyd without a response', 'direct chrony\n\n', 'unknown | - | - | chrony'],
     ['ntpd stopped', 'ntp\n', 'no | - | - | ntp'],
     [
       'timesyncd',
@@ -36,6 +47,8 @@ describe('show ntp', () => {
     expect(render(synchronized, { 'in-sync': true })).toHaveLength(1)
     expect(render(synchronized, { 'out-of-sync': true })).toEqual([])
     expect(render(unsynchronized, { 'out-of-sync': true })).toHaveLength(1)
+    for (const state of ['in-sync', 'out-of-sync'])
+      expect(render('direct ntp\n', { [state]: true })).toEqual([])
   })
 })
 
