@@ -1,16 +1,15 @@
-import { open, readdir } from 'node:fs/promises'
+import { readdir } from 'node:fs/promises'
 import { connect, type Socket } from 'node:net'
 import { basename, join } from 'node:path'
 import { errorMessage } from '../../platform/log.ts'
-import { findExecutable } from '../../platform/native/spawn.ts'
-import { ALL_FRR_DAEMONS, type FrrVtySource, toVtyshCommand } from '../../tables/core/source-definitions.ts'
+import { ALL_FRR_DAEMONS, type FrrVtySource } from '../../tables/core/source-definitions.ts'
 import {
   formatDaemonNotRunningLine,
   formatFrrDaemonHeader,
   formatFrrPathspaceHeader,
-  VTYSH_NO_DAEMON_PATTERN,
 } from '../../tables/linux/core/frr.ts'
-import { commandEnvironment, execCommand, MAX_OUTPUT_BYTES, type SourceReadResult } from './exec.ts'
+import { MAX_OUTPUT_BYTES, type SourceReadResult } from './exec.ts'
+import { readViaVtysh } from './vtysh-wrapper.ts'
 
 /** Holds the vty sockets of the FRR daemons. Each pathspace has a subdirectory. */
 export const FRR_RUN_DIR = '/run/frr'
@@ -49,39 +48,6 @@ export async function readVtySource(
     const daemon = source.daemon === ALL_FRR_DAEMONS ? 'an FRR daemon' : source.daemon
     return { kind: 'failed', message: `${daemon} failed to run "${source.command}": ${reason}` }
   }
-}
-
-/** A wrapper such as `docker exec` starts several processes per call, so a result is cached for 3 polls. */
-const VTYSH_CACHE_MS = 40_000
-const vtyshCache = new Map<string, { readonly at: number; readonly result: SourceReadResult }>()
-
-async function readViaVtysh(
-  source: FrrVtySource,
-  timeoutMs: number,
-  signal: AbortSignal,
-): Promise<SourceReadResult> {
-  const { daemon, command } = source
-  const noDaemonResult: SourceReadResult = { kind: 'output', text: formatDaemonNotRunningLine(daemon) }
-  const vtysh = await findScript('vtysh')
-  if (vtysh === undefined) return noDaemonResult
-  const key = [vtysh, daemon, command].join('\n')
-  const cached = vtyshCache.get(key)
-  if (cached && performance.now() - cached.at < VTYSH_CACHE_MS) return cached.result
-  const result = await execCommand(toVtyshCommand(source), timeoutMs, signal)
-  const isDaemonMissing = result.kind === 'failed' && VTYSH_NO_DAEMON_PATTERN.test(result.message)
-  const response = isDaemonMissing ? noDaemonResult : result
-  if (response.kind === 'output') vtyshCache.set(key, { at: performance.now(), result: response })
-  else vtyshCache.delete(key)
-  return response
-}
-
-/** Ignores binaries, because FRR's own vtysh would find no further daemons. */
-async function findScript(name: string): Promise<string | undefined> {
-  const path = findExecutable(name, commandEnvironment())
-  const file = path === undefined ? undefined : await open(path).catch(() => undefined)
-  if (!file) return undefined
-  const { buffer, bytesRead } = await file.read(Buffer.alloc(2), 0, 2).finally(() => file.close())
-  return buffer.toString('latin1', 0, bytesRead) === '#!' ? path : undefined
 }
 
 interface VtySocket {

@@ -25,6 +25,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     literals: ['/^(localhost\\d?(\\.localdomain\\d?|\\.local)?|debian|cumulus|linux|sonic|switch)$/i'],
   },
   'src/agent/probe/fping.ts': { why: 'fping', literals: ['*'] },
+  'src/agent/sources/vtysh-wrapper.ts': { why: "SONiC's vtysh, and Docker", literals: ['*'] },
   'src/query/trace/router.ts': { why: 'selectors of ip rule', literals: ['from all l3mdev set'] },
   'src/server/probes/endpoints.ts': { why: 'names of interfaces and VRFs', literals: ['*'] },
   'src/notifier/channels/classify-response.ts': { why: 'responses of receivers', literals: ['*'] },

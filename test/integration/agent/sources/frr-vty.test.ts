@@ -1,13 +1,17 @@
 import { execFileSync } from 'node:child_process'
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import type { SourceReadResult } from '../../../../src/agent/sources/exec.ts'
 import { readVtySource } from '../../../../src/agent/sources/frr-vty.ts'
 import { FrrDaemonWatch } from '../../../../src/agent/sources/frr-watch.ts'
+import * as sources from '../../../../src/agent/sources/read-source.ts'
 import { defineVtySource } from '../../../../src/tables/core/source-definitions.ts'
+import { FrrConfigParser, frrConfigSource } from '../../../../src/tables/linux/config/frr-config.ts'
 import { bgpSummarySource } from '../../../../src/tables/linux/routing/bgp.ts'
 import { skip } from '../../../setup/skip.ts'
 import { createTempDir } from '../../../support/agent/helpers.ts'
+import { createPollGroup } from '../../../support/agent/poll-group.ts'
 import { captured, getLinuxTable } from '../../../support/tables/fixtures.ts'
 import { until } from '../../../support/until.ts'
 
@@ -130,6 +134,72 @@ describe('a vtysh wrapper script', () => {
     const directory = process.env.PATH!.split(':')[0]!
     expect(await query(join(directory, 'no-frr-here'))).toEqual(first)
     expect(readFileSync(join(directory, 'asked'), 'utf8').trim().split('\n')).toHaveLength(1)
+  })
+
+  describe('on multi-ASIC SONiC', () => {
+    /** Like the real script, it needs `-n <asic>` first. ASICs 0 and 2 have the same sessions. */
+    const queryAsics = (asic1: string) =>
+      queryViaScript(
+        '[ "$1" = -n ] || { echo "Usage: $0 -n [0 to 2] [OPTION]... " >&2; exit 1; }',
+        `[ "$2" = 1 ] && { ${asic1}; }`,
+        'exec cat answer',
+      )
+    const getText = (result: SourceReadResult) => (result.kind === 'output' ? result.text : '')
+    const listVrfs = (result: SourceReadResult) =>
+      getLinuxTable('bgp')
+        .parse([getText(result)])
+        .map(({ vrf }) => vrf)
+    const sessions = getLinuxTable('bgp').parse([captured('bgp')])
+    const onAsics = (...asics: number[]) =>
+      asics.flatMap((asic) =>
+        sessions.map(({ vrf }) => (vrf === 'default' ? `asic${asic}` : `asic${asic}:${vrf}`)),
+      )
+    const queryAgain = (source = bgpSummarySource) =>
+      query(join(process.env.PATH!.split(':')[0]!, 'no-frr-here'), source)
+
+    afterEach(() => void vi.restoreAllMocks())
+
+    it('keeps the equal sessions of different ASICs apart', async () => {
+      const result = await queryAsics(':')
+      expect(result).not.toHaveProperty('gap')
+      expect(listVrfs(result)).toEqual(onAsics(0, 1, 2))
+      expect(sessions).not.toEqual([])
+    })
+
+    it("labels each ASIC's configuration", async () => {
+      await queryAsics('echo "router bgp 65001"; exit')
+      const lines = new FrrConfigParser().parse(getText(await queryAgain(frrConfigSource)))
+      expect(lines).toContainEqual({ context: ['pathspace asic1'], text: 'router bgp 65001' })
+    })
+
+    it.each([
+      ['Error response from daemon: container bgp1 is not running', 'the FRR container is not running'],
+      ['Exiting: failed to connect to any daemons.', 'bgpd is not running'],
+    ])('reports an ASIC that says "%s", and still reads the others', async (error, gap) => {
+      const result = await queryAsics(`echo "${error}" >&2; exit 1`)
+      expect(result).toMatchObject({ gap: `asic1: ${gap}` })
+      expect(listVrfs(result)).toEqual(onAsics(0, 2))
+    })
+
+    it('emits the rows of the other ASICs, and marks the table as unreadable', async () => {
+      const result = await queryAsics('echo "container bgp1 is not running" >&2; exit 1')
+      // The group would otherwise use this machine's FRR run directory.
+      vi.spyOn(sources, 'readTableSource').mockResolvedValue(result)
+      const onRows = vi.fn()
+      const { group, health } = createPollGroup(getLinuxTable('bgp'), { onRows })
+      group.pollAll()
+      await expect.poll(() => health.unreadable.bgp?.why).toBe('asic1: the FRR container is not running')
+      expect(onRows.mock.lastCall?.[1]).toHaveLength(2 * sessions.length)
+    })
+
+    it('keeps the sessions of an ASIC that fails for an unknown reason', async () => {
+      await queryAsics('[ -e asked ] && exit 3; : >asked')
+      const now = performance.now.bind(performance)
+      vi.spyOn(performance, 'now').mockImplementation(() => now() + 60_000)
+      const result = await queryAgain()
+      expect(result).toMatchObject({ gap: expect.stringMatching(/^asic1: .* exited with status 3$/) })
+      expect(listVrfs(result)).toEqual(onAsics(0, 1, 2))
+    })
   })
 
   it('distinguishes a stopped daemon from an unreachable container', async () => {
