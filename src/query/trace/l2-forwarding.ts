@@ -75,7 +75,8 @@ export class L2Forwarder {
       yield markUntraceable(path, untraceableReasons.create('no-interface', { hostname, interface: name }))
     else if (!device.isUp) yield markDropped(path, 'interface-down', { hostname, interface: name })
     else if ('end' in next) yield next
-    else if (device.type === 'openvswitch') yield markNotModeled(path, name, device.type)
+    else if (device.type === 'openvswitch' || device.type === 'team')
+      yield markNotModeled(path, name, device.type)
     else if (device.type === 'vlan' && device.parent !== null)
       yield* this.transmit(device.parent, Number(device.vlans[0]), frame, next)
     else if (device.type === 'macvlan' && device.parent !== null)

@@ -10,7 +10,7 @@ import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { packetFilterTable } from '../../tables/l3/packet-filter.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
 import { routeTable } from '../../tables/l3/route.ts'
-import { linkTable } from '../../tables/link/link.ts'
+import { isBondType, isUnknownTeam, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { toListItems } from '../checks/engine/row-tests.ts'
 import type { CheckSnapshot } from '../checks/engine/snapshot.ts'
@@ -317,10 +317,10 @@ const listHosts = (ports: readonly PortRef[]) => [...new Set(ports.map(({ hostna
 function toInterface(row: Row): TraceInterface {
   const active = toListItems(row.active)
   // Standby members of an active-backup bond are idle by design.
-  const isActiveBackup = row.mode === 'active-backup'
+  const isActiveBackup = row.mode === 'active-backup' || row.mode === 'activebackup'
   return {
     name: String(row.interface),
-    type: String(row.type),
+    type: isBondType(row.type) && !isUnknownTeam(row) ? 'bond' : String(row.type),
     isUp: row.state === 'up',
     vrf: stringOrNull(row.vrf) ?? 'default',
     mtu: numberOrNull(row.mtu),

@@ -16,14 +16,20 @@ const LINK_TYPES = [
 
 export const LINK_STATES: readonly string[] = ['up', 'down', 'testing', 'dormant']
 
+/** True for the link types that aggregate ports. SONiC's port channels are teams. */
+export const isBondType = (type: unknown): boolean => type === 'bond' || type === 'team'
+
+/** True for a team whose mode and active members are unknown, because teamd did not report them. */
+export const isUnknownTeam = (row: Row | undefined): boolean => row?.type === 'team' && row.mode == null
+
 const detailsColumn: Column = { header: 'Details', cell: ({ row }) => formatDetails(row) }
 const columns = toColumns('Hostname', 'Interface', 'Type', 'State', 'VRF', detailsColumn, 'Last Changed')
 
 /**
  * Interfaces of all kinds. `state` is the operational state and `adminState` the configured one. `kind` is
- * the kernel's link kind, or null for hardware. `lacp` applies to bond members, and `active` lists the
- * members of a bond that carry traffic. `vtep` is the local address of a VXLAN interface; `local` and
- * `remote` are the endpoints of other tunnels.
+ * the kernel's link kind, or null for hardware. `lacp` applies to members of a bond or team, and `active`
+ * lists the members that carry traffic. A team's `mode` and `active` are null while teamd does not respond.
+ * `vtep` is the local address of a VXLAN interface; `local` and `remote` are the endpoints of other tunnels.
  */
 export const linkTable: Table = {
   name: 'link',
@@ -64,13 +70,14 @@ function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   return ({ row }) =>
     name(row.interface) &&
     matchesFilter(state, row.state) &&
-    (matchesFilter(type, row.type) || row.kind === type)
+    (matchesFilter(type, row.type) || row.kind === type || (type === 'bond' && isBondType(row.type)))
 }
 
 function formatDetails(row: Row): string {
   const vlans = row.vlans as readonly string[]
   const members = row.members as readonly string[]
   const active = (row.active ?? members) as readonly string[]
+  const isDegraded = isBondType(row.kind) && active.length < members.length
   const isAccessPort = vlans.length === 1 && vlans[0] === String(row.pvid)
   const details: [string, unknown][] = [
     ['Admin', row.adminState === 'down' ? 'down' : null],
@@ -82,7 +89,7 @@ function formatDetails(row: Row): string {
     ['MAC', row.type === 'macvlan' ? row.macAddress : null],
     ['Mode', row.mode],
     ['Members', members.join(' ')],
-    ['Active', row.kind === 'bond' && active.length < members.length ? active.join(' ') || 'none' : null],
+    ['Active', isUnknownTeam(row) ? 'unknown' : isDegraded ? active.join(' ') || 'none' : null],
     ['Master', row.master],
     ['LACP', row.lacp],
     ['VTEP', row.vtep],
@@ -97,7 +104,7 @@ function formatDetails(row: Row): string {
 }
 
 /** Interface types whose disappearance is unexpected. Other types come and go with their users. */
-const PERMANENT_TYPES = new Set(['bond', 'eth', 'swp'])
+const PERMANENT_TYPES = new Set(['bond', 'eth', 'swp', 'team'])
 /** Virtual link kinds that behave like hardware: link aggregates and switch chip ports. */
 const HARDWARE_LIKE_KINDS = new Set(['bond', 'dsa', 'hsr', 'team'])
 /** Interface types that are created by configuration and are expected to stay up while they exist. */

@@ -28,7 +28,7 @@ const isDynamicRoute = ({ protocol }: Row) =>
     .split(' ')
     .every((name) => DYNAMIC_PROTOCOLS.has(name))
 /** These interfaces inherit or generate their MAC address. */
-const DERIVED_MAC_TYPES: readonly unknown[] = ['bridge', 'bond', 'vlan', 'vxlan']
+const DERIVED_MAC_TYPES: readonly unknown[] = ['bridge', 'bond', 'team', 'vlan', 'vxlan']
 
 const classifyLinkField = byField('configuration', {
   'admin state': ['adminState'],

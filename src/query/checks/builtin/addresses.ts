@@ -2,7 +2,7 @@ import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { Row, StoredRow } from '../../../tables/core/table.ts'
 import { clagTable } from '../../../tables/l2/clag.ts'
 import { addressTable as table } from '../../../tables/l3/address.ts'
-import { linkTable } from '../../../tables/link/link.ts'
+import { isBondType, linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import { isLinkLocal } from '../../../text/net/ip.ts'
 import { isCabledPort } from '../engine/link-pairs.ts'
@@ -45,7 +45,7 @@ function isHostAttachment(snapshot: CheckSnapshot, hostname: string, link: Row, 
   const isSwitch =
     snapshot.findRows(linkTable, hostname, 'type', 'vxlan').length > 0 &&
     link.type !== 'eth' &&
-    link.type !== 'bond'
+    !isBondType(link.type)
   if (isSwitch || link.type === 'macvlan' || snapshot.rows(clagTable, hostname)?.length) return false
   const isAttached = (port: Row | undefined, depth: number): boolean => {
     if (!port || depth > MAX_DEPTH) return false

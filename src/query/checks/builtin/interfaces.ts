@@ -1,6 +1,6 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { Table } from '../../../tables/core/table.ts'
-import { linkTable } from '../../../tables/link/link.ts'
+import { isUnknownTeam, linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import { physicalPortTable } from '../../../tables/link/port.ts'
 import {
@@ -45,9 +45,12 @@ export const interfacesCheck: CheckDefinition = {
       adminState === 'up' && state === 'down' ? 'no carrier' : undefined,
     ),
     // A member cabled to the wrong switch is up, and the other members keep its bond up.
-    createRowTest('LACP', PORTS, ({ state, lacp, master }) =>
-      state === 'up' && typeof lacp === 'string' && lacp !== 'up' ? `LACP on ${master}: ${lacp}` : undefined,
-    ),
+    createRowTest('LACP', PORTS, ({ state, lacp, master }, snapshot, hostname) => {
+      if (state !== 'up' || typeof master !== 'string') return undefined
+      if (typeof lacp === 'string') return lacp === 'up' ? undefined : `LACP on ${master}: ${lacp}`
+      const isUnknown = isUnknownTeam(snapshot.findLink(hostname, master))
+      return isUnknown ? { unknown: `teamd does not report the state of ${master}` } : undefined
+    }),
     oneWayLldpTest,
   ],
 }

@@ -60,7 +60,8 @@ export const unidentifiedLinkTest: CheckTest = {
         hasNeighbor(snapshot, hostname, row.interface) || hasNeighbor(snapshot, hostname, row.master)
       // A management port has no master, or is in a VRF.
       const isSwitchPort = ({ type, master }: Row) =>
-        type === 'swp' || ['bond', 'bridge'].includes(String(snapshot.findLink(hostname, master)?.type))
+        type === 'swp' ||
+        ['bond', 'team', 'bridge'].includes(String(snapshot.findLink(hostname, master)?.type))
       const ports = snapshot
         .rows(linkTable, hostname)!
         .filter(

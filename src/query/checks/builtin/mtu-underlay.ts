@@ -1,6 +1,6 @@
 import type { Row } from '../../../tables/core/table.ts'
 import { forwardingTable } from '../../../tables/l3/forwarding.ts'
-import { linkTable } from '../../../tables/link/link.ts'
+import { isBondType, linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import { bgpDetailsTable } from '../../../tables/routing/bgp.ts'
 import { ospfTable } from '../../../tables/routing/ospf.ts'
@@ -78,7 +78,7 @@ function findLargestLoad(snapshot: CheckSnapshot, hostname: string): TunnelLoad 
 function findLogicalPort(snapshot: CheckSnapshot, hostname: string, name: string): Row | undefined {
   const port = snapshot.findLink(hostname, name)
   const master = snapshot.findLink(hostname, port?.master)
-  return master?.type === 'bond' ? master : port
+  return master && isBondType(master.type) ? master : port
 }
 
 /** Lists the bridge ports behind which a host is known to send jumbo frames. */

@@ -1,5 +1,5 @@
 import type { Row, StoredRow, Table } from '../../../tables/core/table.ts'
-import { linkTable } from '../../../tables/link/link.ts'
+import { isBondType, linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import { toFinding } from './row-tests.ts'
 import type { CheckSnapshot } from './snapshot.ts'
@@ -29,7 +29,7 @@ export const toLinkSubject = (row: Row) => ({
 })
 
 /** True for physical ports and bonds. */
-export const isCabledPort = (row: Row) => ['bond', 'eth', 'swp'].includes(String(row.type))
+export const isCabledPort = (row: Row) => ['bond', 'team', 'eth', 'swp'].includes(String(row.type))
 
 /** Describes a comparison of the two ends of a link. */
 interface LinkComparison {
@@ -152,7 +152,7 @@ function findLinkEnd(
   const port = snapshot.findLink(hostname, name)
   if (!port) return undefined
   const master = snapshot.findLink(hostname, port.master)
-  const end = useBond && master?.type === 'bond' ? master : port
+  const end = useBond && master && isBondType(master.type) ? master : port
   const rows = snapshot.findRows(table, hostname, 'interface', end.interface)
   return rows.slice(0, MAX_ROWS_PER_INTERFACE).find(({ row }) => matches(row)) ?? NO_ROW
 }

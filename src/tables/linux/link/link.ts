@@ -12,19 +12,27 @@ import {
   type LinuxLink,
   parseInterfaces,
 } from './interface-source.ts'
+import { isLacpInSync } from './lacp.ts'
+import { getTeamLacpState, parseTeams, type TeamState, teamSource, toTeamFields } from './team.ts'
 
 /** Link kinds that are never treated as ports, whatever the interface is named. */
-const NON_PORT_KINDS = new Set(['bond', 'bridge', 'macvlan', 'vlan', 'vrf', 'vxlan'])
+const NON_PORT_KINDS = new Set(['bond', 'bridge', 'macvlan', 'team', 'vlan', 'vrf', 'vxlan'])
 /** Link kinds that have a VNI. */
 const OVERLAY_KINDS: readonly unknown[] = ['vxlan', 'geneve']
 
 export const linuxLinkTable = defineLinuxTable(linkTable, {
-  sources: [interfaceSource, bridgeVlanSource],
-  parse: ([interfaces, vlans]) =>
-    interfaces === undefined ? [] : toLinkRows(parseInterfaces(interfaces), parsePortVlans(vlans)),
+  sources: [interfaceSource, bridgeVlanSource, teamSource],
+  parse: ([interfaces, vlans, teams]) =>
+    interfaces === undefined
+      ? []
+      : toLinkRows(parseInterfaces(interfaces), parsePortVlans(vlans), parseTeams(teams)),
 })
 
-function toLinkRows(interfaces: readonly LinuxLink[], ports: ReadonlyMap<string, PortVlans>): Row[] {
+function toLinkRows(
+  interfaces: readonly LinuxLink[],
+  ports: ReadonlyMap<string, PortVlans>,
+  teams: ReadonlyMap<string, TeamState>,
+): Row[] {
   const vrf = createInterfaceVrfLookup(interfaces)
   const members = Map.groupBy(interfaces, ({ master }) => master || null)
   const isVlanAware = createVlanAwareLookup(interfaces)
@@ -61,6 +69,12 @@ function toLinkRows(interfaces: readonly LinuxLink[], ports: ReadonlyMap<string,
       local: device.kind === 'vxlan' ? null : getTunnelAddress(device.data, 'local', 'local6'),
       remote: getTunnelAddress(device.data, 'remote', 'remote6', 'group', 'group6'),
       learning: typeof device.data.learning === 'boolean' ? device.data.learning : null,
+      ...(device.kind === 'team' &&
+        toTeamFields(
+          teams.get(device.name),
+          memberNames.map((name) => byName.get(name)!),
+        )),
+      ...(teams.has(device.master ?? '') && { lacp: getTeamLacpState(teams.get(device.master!)!, device) }),
     }
   })
 }
@@ -86,8 +100,7 @@ function getLinkState({ operstate, flags }: LinuxLink): string {
   return operstate === 'TESTING' || operstate === 'DORMANT' ? operstate.toLowerCase() : 'down'
 }
 
-/** IEEE 802.3ad port state bits: Synchronization, Collecting and Distributing; and Defaulted. */
-const LACP_ACTIVE_BITS = 0x38
+/** The Defaulted bit of an IEEE 802.3ad port state. */
 const LACP_DEFAULTED_BIT = 0x40
 
 /**
@@ -104,7 +117,7 @@ function getLacpState(member: LinuxLink, bond: LinuxLink | undefined): string | 
   // A member with a different partner or speed waits in a separate aggregator.
   if (activeAggregator !== undefined && getNumber(member.port, 'ad_aggregator_id') !== activeAggregator)
     return 'not aggregated'
-  return (actor & partner & LACP_ACTIVE_BITS) === LACP_ACTIVE_BITS ? 'up' : 'not in sync'
+  return isLacpInSync(actor, partner) ? 'up' : 'not in sync'
 }
 
 /** Returns true if the member carries traffic. Without any LACP partner, the kernel still uses one member. */

@@ -350,6 +350,18 @@ describe('a server with a bond to two switches', () => {
     ])
   })
 
+  it('is followed if it is a team, unless its active members are unknown', async () => {
+    const team = pair().change('server01', 'bond0', { type: 'team', mode: 'lacp', active: ['eth2'] })
+    team.change('leaf02', 'bond1', { type: 'team', mode: 'lacp' })
+    const paths = () => tracePaths(team, '172.16.10.1', 'server01')
+    const path = '1  server01 -- server01:eth2 -- leaf02:br10'
+    expect(await paths()).toEqual([path, '', 'Warnings:', '  bond-part(server01, bond0, eth1)', 'exit 0'])
+    team.change('server01', 'bond0', { mode: 'activebackup' })
+    expect(await paths()).toEqual([path, 'exit 0'])
+    team.change('server01', 'bond0', { mode: null, active: null })
+    expect((await paths()).slice(1)).toEqual([expect.stringMatching(/incomplete: .*team/), 'exit 2'])
+  })
+
   it('is inferred from MAC addresses without LLDP, with a warning', async () => {
     const network = pair().drop('lldp', () => true)
     expect(await tracePaths(network, '172.16.10.101', 'leaf02')).toEqual([

@@ -140,8 +140,8 @@ describe('link checks', () => {
     expect((await check(pair(local, local), name)).exit).toBe(0)
   })
 
-  it('compares the VLANs of bonds instead of their members', async () => {
-    const [member, trunk] = [{ master: 'bond1' }, { type: 'bond', vlans: ['1', '10'], pvid: 1 }]
+  it.each(['bond', 'team'])('compares the VLANs of a %s instead of its members', async (type) => {
+    const [member, trunk] = [{ master: 'bond1' }, { type, vlans: ['1', '10'], pvid: 1 }]
     const reader = (remote: Partial<Row>) =>
       new FakeReader([agent('leaf01'), agent('leaf02')], {
         lldp: [cable('leaf01', 'swp1', 'leaf02', 'swp1')],
@@ -426,6 +426,13 @@ it('netq check ntp and sensors evaluate the reported states', async () => {
   expect((await json(reader, 'sensors')).failedNodes).toMatchObject([
     { sensor: 'fan1', reason: 'bad: min 2000 RPM' },
   ])
+})
+
+it('netq check ntp is unknown for a daemon that does not respond', async () => {
+  const reader = new FakeReader([agent('leaf01')], {
+    ntp: [stored('leaf01', { ntpApp: 'ntp', ntpSync: 'unknown' })],
+  })
+  expect(await json(reader, 'ntp')).toMatchObject({ verdict: 'unknown', failedNodes: [] })
 })
 
 it('adds up the counts of tests that cover different items', async () => {
