@@ -1,4 +1,5 @@
 import { formatTableSource, type JsonObject, type TableSource } from '../../core/source-definitions.ts'
+import { repairIproute4Routes } from './iproute4-routes.ts'
 import { getString, isJsonObject } from './json-getters.ts'
 import { parseLenientJson } from './lenient-json.ts'
 
@@ -36,7 +37,7 @@ export function parseJsonOutput(output: string, origin: OutputOrigin): unknown {
     // Fall back to the lenient parser, which is about ten times slower.
   }
   try {
-    return parseLenientJson(output)
+    return parseLenientJson(repairIproute4Routes(output))
   } catch {
     const sample = truncateOutputForError(output)
     throw unexpectedOutputError(origin, sample === '' ? 'empty output' : `expected JSON, got "${sample}"`)

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { captured, getLinuxTable } from '../../../support/tables/fixtures.ts'
 
-// Synthetic output for tool versions and states that the lab cannot produce.
+// Synthetic or separately captured output for tool versions and states that the lab cannot produce.
 
 const AT = 1_795_446_000
 const rows = (table: string, ...outputs: unknown[]) =>
@@ -81,5 +81,18 @@ test('BFD can have two sessions between the same addresses', () => {
 test('the stratum is null if timesyncd does not report one', () => {
   expect(getLinuxTable('ntp').parse(['timesyncd\nSynchronized \nAge=20\n'])).toMatchObject([
     { stratum: null },
+  ])
+})
+
+test('the multipath routes of iproute2 4.20, which are not JSON, equal those of 6.1', () => {
+  const [old, current] = ['4.20', '6.1'].map((version) => {
+    const outputs = [4, 6].map((family) => captured(`multipath-ipv${family}-iproute2-${version}.txt`))
+    return getLinuxTable('route').parse([...outputs, '[]'])
+  })
+  expect(old).toEqual(current)
+  expect(old?.find(({ prefix }) => prefix === '10.1.0.0/16')?.nexthops).toEqual([
+    '10.0.0.6: swp2',
+    '192.0.2.7: swp1 (weight 3)',
+    '198.51.100.7: swp3 (linkdown)',
   ])
 })
