@@ -11,7 +11,11 @@ const PACKAGES = [
   ...['redis-server', 'redis-sentinel', 'influxdb', 'nftables', 'rsyslog', 'logrotate'],
 ]
 /** Extra packages for User-mode Linux machines and their device and routing tests. */
-const KERNEL_PACKAGES = ['udev', 'kmod', 'frr', 'frr-pythontools', 'ethtool', 'lldpd', 'curl']
+const KERNEL_PACKAGES = [
+  ...['udev', 'kmod', 'frr', 'frr-pythontools', 'ethtool', 'lldpd', 'curl'],
+  // libedit2 is for chrony, which conflicts with ntpsec and is only unpacked.
+  ...['libteam-utils', 'ntpsec', 'libedit2'],
+]
 /** The user name in the NetQ HA guide. */
 export const OPERATOR = 'cumulus'
 

@@ -1,38 +1,24 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { ensureUmlImage, findUmlBlocker } from '../../lab/machines/uml/image.ts'
-import { UmlMachine } from '../../lab/machines/uml/machine.ts'
+import { describe, expect, it } from 'vitest'
+import { findUmlBlocker } from '../../lab/machines/uml/image.ts'
+import type { UmlMachine } from '../../lab/machines/uml/machine.ts'
 import { skip } from '../setup/skip.ts'
 import { expectHealthy } from '../support/ha-guide.ts'
-import { packageFile, readLoggedErrors, saveLogsOnFailure } from '../support/machines.ts'
+import { readLoggedErrors } from '../support/machines.ts'
+import { LONG_MS, useUmlServer, waitForOutput } from '../support/uml.ts'
 import { until } from '../support/until.ts'
 
-/** Processes start 6-15 times more slowly in User-mode Linux. */
-const LONG_MS = 120_000
 const blocker = findUmlBlocker()
-let folder = ''
 let machine: UmlMachine
 
 if (blocker !== undefined) it('packages on a User-mode Linux guest', () => skip(blocker))
 else describe('packages on a User-mode Linux guest', defineTests)
 
 function defineTests() {
-  beforeAll(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'k-'))
-    const image = ensureUmlImage([packageFile('netq-agent'), packageFile('netq-ts')])
-    const self = { name: 'ts01', address: '10.0.0.5' }
-    machine = new UmlMachine({ ...self, image, folder: join(folder, 'ts01'), hosts: [self] })
-    await machine.boot()
-  }, 600_000)
-
-  afterAll(() => {
-    machine?.remove()
-    rmSync(folder, { recursive: true, force: true })
+  useUmlServer((booted) => {
+    machine = booted
   })
-
-  saveLogsOnFailure(() => [machine])
 
   it('install in a chroot without /proc, and every unit runs', async () => {
     await expectHealthy([machine])
@@ -236,16 +222,5 @@ const DEVICES = [
   /^ts01 +vni4001 +vxlan +up +default +VNI: 4001, Master: br4001, VTEP: 10\.0\.0\.5, /m,
 ]
 
-/** Waits until a command's output has all these lines. */
-async function shows(what: string, words: readonly string[], lines: readonly RegExp[]): Promise<void> {
-  await until(
-    what,
-    async () => {
-      const { out, err } = await machine.system('netq', ...words)
-      const missing = lines.filter((line) => !line.test(out))
-      if (missing.length > 0) throw new Error(`no ${missing.join(', ')} in:\n${out}${err}`)
-      return true
-    },
-    LONG_MS,
-  )
-}
+const shows = (what: string, words: readonly string[], lines: readonly RegExp[]) =>
+  waitForOutput(machine, what, words, lines)

@@ -11,7 +11,7 @@ const MODULES = '/usr/lib/uml/modules'
 const SIZE = '3G'
 /** Debian's services would occupy netq's ports, and its timers cost CPU. */
 const DISABLED = [
-  ...['redis-server', 'redis-sentinel', 'influxdb', 'frr', 'lldpd', 'cron'],
+  ...['redis-server', 'redis-sentinel', 'influxdb', 'frr', 'lldpd', 'ntpsec', 'cron'],
   ...['apt-daily.timer', 'apt-daily-upgrade.timer', 'dpkg-db-backup.timer', 'e2scrub_all.timer'],
 ]
 
