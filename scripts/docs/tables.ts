@@ -16,8 +16,9 @@ import {
 const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   Interfaces: {
     link: `Interfaces of all kinds. \`state\` is the operational state and \`adminState\` the configured one.
-      \`kind\` is the kernel's link kind, or null for hardware. \`lacp\` applies to bond members, and \`active\`
-      lists the members of a bond that carry traffic. \`vtep\` is the local address of a VXLAN interface;
+      \`kind\` is the kernel's link kind, or null for hardware. \`lacp\` applies to members of a bond or team,
+      and \`active\` lists the members that carry traffic. A team's \`mode\` and \`active\` are null while
+      teamd does not respond. \`vtep\` is the local address of a VXLAN interface;
       \`local\` and \`remote\` are the endpoints of other tunnels.`,
     port: 'Physical ports. `module` is the transceiver type, `empty`, `RJ45`, or null if it is not reported.',
     probe: 'Results of the pings that agents send while [probes](../guides/probes.md) are on.',
@@ -81,7 +82,8 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       \`sysctl\`, \`nftables\`, \`iptables\` or \`tc\`. \`section\` is the enclosing context, and is empty at the
       top level. \`moves\` counts how often a filter rule was reordered since the agent started.`,
     config_order: 'The order of the configuration lines within their source. Join it to `config` on the key.',
-    ntp: 'Clock synchronization. A host without a time daemon has no row.',
+    ntp: `Clock synchronization. A host without a time daemon has no row. \`ntpSync\` is \`yes\`, \`no\`, or
+      \`unknown\` if the daemon runs but does not respond.`,
   },
   Containers: {
     docker_summary: 'The Docker version and the container counts of each host.',
