@@ -4,12 +4,40 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync, wr
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 
-const SUITE = 'bookworm'
-/** A minimal Debian with netq's dependencies, so that the packages install offline. */
-const PACKAGES = [
-  ...['systemd-sysv', 'dbus', 'iproute2', 'procps', 'sudo', 'adduser', 'openssl', 'ca-certificates'],
-  ...['redis-server', 'redis-sentinel', 'influxdb', 'nftables', 'rsyslog', 'logrotate'],
+const SYSTEM_PACKAGES = [
+  'systemd-sysv',
+  'dbus',
+  'iproute2',
+  'procps',
+  'sudo',
+  'adduser',
+  'openssl',
+  'ca-certificates',
 ]
+const NETQ_PACKAGES = ['nftables', 'rsyslog', 'logrotate']
+const REDIS_PACKAGES = ['redis-server', 'redis-sentinel', 'influxdb']
+
+interface SystemDefinition {
+  readonly suite: string
+  readonly extra: readonly string[]
+  /** Libraries that are also installed for arm64. */
+  readonly arm64?: readonly string[]
+}
+
+/** Minimal Debian systems with netq's dependencies, so that the packages install offline. */
+const SYSTEMS = {
+  'debian-11': { suite: 'bullseye', extra: ['frr', 'lldpd', 'ethtool'] },
+  'debian-12': { suite: 'bookworm', extra: REDIS_PACKAGES },
+  'debian-13': { suite: 'trixie', extra: [...REDIS_PACKAGES, 'frr', 'lldpd', 'ethtool'] },
+  'debian-13-valkey': { suite: 'trixie', extra: ['valkey-server', 'valkey-sentinel'] },
+  'debian-13-fabric': {
+    suite: 'trixie',
+    extra: ['redis-server', 'frr', 'lldpd', 'fping', 'iputils-ping', 'chrony'],
+  },
+  // Runs arm64 programs through an explicit qemu-aarch64, without binfmt_misc.
+  'debian-12-qemu': { suite: 'bookworm', extra: ['qemu-user'], arm64: ['libstdc++6', 'libsystemd0'] },
+} satisfies Record<string, SystemDefinition>
+export type SystemName = keyof typeof SYSTEMS
 /** Extra packages for User-mode Linux machines and their device and routing tests. */
 const KERNEL_PACKAGES = [
   ...['udev', 'kmod', 'frr', 'frr-pythontools', 'ethtool', 'lldpd', 'curl'],
@@ -39,21 +67,29 @@ export function ensureLabCache(): string {
 }
 
 /**
- * Returns the read-only root file system of all machines. debootstrap builds it once, in about a minute, into
+ * Returns the read-only root file system of a machine. debootstrap builds it once, in about a minute, into
  * the user's cache. Throws if that fails or times out.
  * @param kernel include the packages for User-mode Linux
  * @param timeoutS timeout of debootstrap; a slow mirror needs minutes
  */
-export function ensureBaseImage({ kernel = false, timeoutS = 600 } = {}): string {
-  const packages = [...PACKAGES, ...(kernel ? KERNEL_PACKAGES : [])]
-  const name = createHash('sha256').update(`2 ${SUITE} ${packages.join()}`).digest('hex').slice(0, 12)
-  const image = join(ensureLabCache(), `debian-${SUITE}-${name}`)
+export function ensureBaseImage({
+  system = 'debian-12' as SystemName,
+  kernel = false,
+  timeoutS = 600,
+} = {}): string {
+  const { suite, extra, arm64 = [] }: SystemDefinition = SYSTEMS[system]
+  const packages = [...SYSTEM_PACKAGES, ...extra, ...NETQ_PACKAGES, ...(kernel ? KERNEL_PACKAGES : [])]
+  const name = createHash('sha256')
+    .update(`2 ${suite} ${[...packages, ...arm64].join()}`)
+    .digest('hex')
+    .slice(0, 12)
+  const image = join(ensureLabCache(), `debian-${suite}-${name}`)
   if (existsSync(image)) return image
   const staging = `${image}.${process.pid}`
   try {
     const from = findMirror()
     process.stderr.write(`Building the base image from ${from}; this takes a few minutes, once\n`)
-    const argv = ['--variant=minbase', `--include=${packages.join()}`, SUITE, staging, from]
+    const argv = ['--variant=minbase', `--include=${packages.join()}`, suite, staging, from]
     // `timeout` also kills debootstrap's children.
     const timeoutArgs = ['--kill-after=10', String(timeoutS), 'debootstrap', ...argv]
     const run = spawnSync('timeout', timeoutArgs, { encoding: 'utf8' })
@@ -62,6 +98,7 @@ export function ensureBaseImage({ kernel = false, timeoutS = 600 } = {}): string
       const output = run.stdout.trim().split('\n').slice(-5).join('\n')
       throw new Error(`debootstrap could not build the base image from ${from}${suffix}:\n${output}`)
     }
+    if (arm64.length > 0) installArm64Libraries(staging, arm64, timeoutS)
     prepare(staging)
     // A concurrent run may have created it.
     if (!existsSync(image)) renameSync(staging, image)
@@ -69,6 +106,15 @@ export function ensureBaseImage({ kernel = false, timeoutS = 600 } = {}): string
     rmSync(staging, { recursive: true, force: true })
   }
   return image
+}
+
+function installArm64Libraries(image: string, names: readonly string[], timeoutS: number): void {
+  const script = 'dpkg --add-architecture arm64 && apt-get update && apt-get install --yes "$@"'
+  execFileSync('chroot', [image, 'sh', '-c', script, 'sh', ...names.map((name) => `${name}:arm64`)], {
+    env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive' },
+    stdio: 'pipe',
+    timeout: timeoutS * 1000,
+  })
 }
 
 function prepare(image: string): void {
@@ -86,7 +132,7 @@ function prepare(image: string): void {
 
 /** Returns the host's Debian mirror, or the default one. */
 function findMirror(): string {
-  const format = ['--format', '$(SITE)', 'Created-By: Packages', 'Origin: Debian', `Codename: ${SUITE}`]
+  const format = ['--format', '$(SITE)', 'Created-By: Packages', 'Origin: Debian', 'Label: Debian']
   const { stdout } = spawnSync('apt-get', ['indextargets', ...format], { encoding: 'utf8' })
   return stdout?.split('\n')[0]?.trim() || 'http://deb.debian.org/debian'
 }

@@ -22,19 +22,23 @@ export class MachineSet {
   /**
    * @param prefix see LabNetwork
    * @param folder directory of their disks
-   * @param base see ensureBaseImage
+   * @param base the image of hosts that name none; see ensureBaseImage
    */
   constructor(
     prefix: string,
     folder: string,
     base: string,
-    hosts: readonly { readonly name: string; readonly address: string }[] = GUIDE_HOSTS,
+    hosts: readonly {
+      readonly name: string
+      readonly address: string
+      readonly image?: string
+    }[] = GUIDE_HOSTS,
   ) {
     this.network = new LabNetwork(prefix, [...hosts, EXTERNAL_HOST])
     this.machines = hosts.map(
-      ({ name, address }) =>
+      ({ name, address, image = base }) =>
         new Machine({
-          ...{ name, address, base, hosts },
+          ...{ name, address, base: image, hosts },
           network: this.network.namespacePath(address),
           folder: join(folder, name),
         }),

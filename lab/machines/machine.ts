@@ -118,7 +118,10 @@ export class Machine implements CommandTarget {
       `${this.name} has booted`,
       async () => /^(running|degraded)/.test((await this.system('systemctl', 'is-system-running')).out),
       BOOT_TIMEOUT_MS,
-    )
+    ).catch((error: Error) => {
+      const output = readFileSync(join(this.options.folder, 'console'), 'utf8')
+      throw new Error(`${error.message}; its console ends with:\n${output.slice(-1000)}`)
+    })
   }
 
   type(user: string, command: string): Promise<CommandOutput> {
