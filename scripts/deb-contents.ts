@@ -30,10 +30,16 @@ const LIB = 'usr/lib/netq'
 export const packages = ['netq-agent', 'netq-ts'] as const
 export type Package = (typeof packages)[number]
 
+/**
+ * The epoch ranks every release above NVIDIA's package of the same name, netq-agent 4.x. As usual in Debian,
+ * file names omit it.
+ */
+export const toDebianVersion = (version: string): string => `1:${version}`
+
 const listServices = (name: Package) => filterServices((declared) => declared.package === name)
 /** All other programs of src/cmd belong to netq-ts. */
 const agentPrograms = ['netq.cjs', ...listServices('netq-agent').map((name) => `${name}.js`)]
-const agentUnits = listUnits(listServices('netq-agent'))
+export const agentUnits = listUnits(listServices('netq-agent'))
 
 function listUnits(names: readonly ServiceName[]): string[] {
   return names.map((name) => `${getServiceDeclaration(name).unit}.service`)
@@ -102,7 +108,7 @@ function stageCommon(name: Package, staging: string, { root, version, time }: Bu
   put(staging, `usr/share/lintian/overrides/${name}`, from('lintian-overrides'))
   put(staging, `usr/share/doc/${name}/copyright`, readFileSync(join(root, 'packaging/copyright')))
   const entry = [
-    `${name} (${version}) unstable; urgency=medium\n`,
+    `${name} (${toDebianVersion(version)}) unstable; urgency=medium\n`,
     '  * See CHANGELOG.md in this directory.\n',
     ` -- The netq maintainers <maintainers@netq.example.org>  ${time.toUTCString().replace('GMT', '+0000')}\n`,
   ]
@@ -115,7 +121,7 @@ function stageCommon(name: Package, staging: string, { root, version, time }: Bu
 }
 
 /** Expands `@hardened@` to the contents of hardened.conf. */
-function unitText(root: string, unit: string): string {
+export function unitText(root: string, unit: string): string {
   const read = (file: string) => readFileSync(join(root, 'packaging/units', file), 'utf8')
   return read(unit).replace('@hardened@\n', () => read('hardened.conf'))
 }
@@ -125,6 +131,7 @@ function stageAgent(staging: string, { root, version, cpu, cache, time }: Build)
   const from = (file: string) => readFileSync(join(root, 'packaging/netq-agent', file), 'utf8')
   put(staging, `${LIB}/node`, readFileSync(join(node, 'bin/node')), 0o755)
   put(staging, `${LIB}/package.json`, `${JSON.stringify({ name: 'netq', version, type: 'module' })}\n`)
+  put(staging, `${LIB}/replace-nvidia-netq`, from('replace-nvidia-netq'), 0o755)
   put(staging, 'usr/bin/netq', from('netq'), 0o755)
   put(staging, 'usr/share/doc/netq-agent/node-license.gz', gzip(readFileSync(join(node, 'LICENSE'))))
   put(staging, 'usr/share/netq/netq.yml', from('netq.yml'))
@@ -152,8 +159,8 @@ function stageServer(staging: string, { root, version }: Build): void {
   for (const name of ['cts-backup', 'cts-support']) {
     put(staging, `usr/sbin/${name}`, `#!/bin/sh\nexec /${LIB}/node /${LIB}/${name}.js "$@"\n`, 0o755)
   }
-  const stepDown = readFileSync(join(root, 'packaging/netq-ts/step-down'))
-  put(staging, `${LIB}/step-down`, stepDown, 0o755)
+  for (const name of ['step-down', 'store-engine'])
+    put(staging, `${LIB}/${name}`, readFileSync(join(root, 'packaging/netq-ts', name)), 0o755)
   for (const file of readdirSync(join(root, 'dist/web')))
     put(staging, `${LIB}/web/${file}`, readFileSync(join(root, 'dist/web', file)))
   const license = readFileSync(join(root, 'node_modules/preact/LICENSE'))

@@ -19,7 +19,8 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { expandServices, type Package, packages, stagePackage } from './deb-contents.ts'
+import { expandServices, type Package, packages, stagePackage, toDebianVersion } from './deb-contents.ts'
+import { listLibraryDependencies, readLinkerNeeds } from './deb-libraries.ts'
 import { step } from './progress.mjs'
 import { SetupError } from './setup-error.mjs'
 
@@ -91,8 +92,12 @@ function writeControl(
   const folder = join(staging, 'DEBIAN')
   const files = listFiles(staging)
   const size = files.reduce((sum, path) => sum + Math.ceil(lstatSync(join(staging, path)).size / 1024), 0)
+  const libraries = listLibraryDependencies(
+    files.map((path) => readLinkerNeeds(readFileSync(join(staging, path)))),
+  )
   const text = readFileSync(join(source, 'control'), 'utf8')
-    .replaceAll('@version@', version)
+    .replaceAll('@version@', toDebianVersion(version))
+    .replace('@libraries@, ', libraries.map((entry) => `${entry}, `).join(''))
     .replace('@arch@', arch)
     .replace('@size@', String(size))
   const sums = files
