@@ -9,6 +9,7 @@ import { errorMessage } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { filterServices } from '../platform/service-catalog.ts'
+import { findEngineProgram } from '../platform/store-engine.ts'
 import { connectAsAdmin } from '../store/client/admin-connection.ts'
 import { SENTINEL_MASTER_NAME } from '../store/client/constants.ts'
 import { connectAsReader } from '../store/client/local-connection.ts'
@@ -154,7 +155,12 @@ async function describeServices(paths: InstallPaths): Promise<string> {
 }
 
 async function describeVersions(): Promise<string> {
-  const commands = ['redis-server --version', 'influxd version', 'uname -a', 'cat /etc/os-release']
+  const commands = [
+    `${findEngineProgram('server')} --version`,
+    'influxd version',
+    'uname -a',
+    'cat /etc/os-release',
+  ]
   const outputs = commands.map((line) => {
     const [command = '', ...args] = line.split(' ')
     return run(command, ...args).catch((error: unknown) => `${line}: ${errorMessage(error)}\n`)

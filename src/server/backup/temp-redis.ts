@@ -19,6 +19,7 @@ import { hasSystemd } from '../../platform/daemon/systemd.ts'
 import { type FileOwner, openUntrustedFile } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { readLiveProcess } from '../../platform/process-identity.ts'
+import { findEngineProgram } from '../../platform/store-engine.ts'
 import { type AofEncoding, checkAofFile, readAofEncoding } from '../../store/aof/format.ts'
 import { connectRedis } from '../../store/client/connection.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
@@ -129,7 +130,7 @@ export class TempRedis {
     const argv = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value])
     this.chownToService([this.file])
     // Redis dies with this process, even after a SIGKILL.
-    const server = ['setpriv', '--pdeathsig', 'KILL', 'redis-server', ...argv]
+    const server = ['setpriv', '--pdeathsig', 'KILL', findEngineProgram('server'), ...argv]
     const [command = '', ...rest] = [...this.runAsPrefix, ...server]
     this.child = spawn(command, rest, { stdio: 'ignore' })
     this.child.once('error', () => this.end())

@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process'
 import { closeSync, readSync } from 'node:fs'
 import { join } from 'node:path'
 import { openUntrustedFile } from '../../platform/files.ts'
+import { findEngineProgram } from '../../platform/store-engine.ts'
 
 export const AOF_DIRECTORY = 'appendonlydir'
 export const AOF_MANIFEST = 'appendonly.aof.manifest'
@@ -75,7 +76,7 @@ export function checkAofFile(
   path: string,
   runAs: readonly string[],
 ): Promise<'valid' | 'corrupt' | 'unknown'> {
-  const checker = isValkeyRdb(path) ? 'redis-check-rdb' : 'redis-check-aof'
+  const checker = findEngineProgram(isValkeyRdb(path) ? 'check-rdb' : 'check-aof')
   const [command = '', ...args] = [...runAs, checker, path]
   return new Promise((resolve) => {
     execFile(command, args, { maxBuffer: MAX_CHECKER_OUTPUT_BYTES }, (error) => {
