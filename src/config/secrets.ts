@@ -1,6 +1,7 @@
 import { createHmac, randomBytes } from 'node:crypto'
 import { lstatSync } from 'node:fs'
 import { readServiceAccount } from '../platform/accounts.ts'
+import { formatServiceCommand } from '../platform/daemon/container.ts'
 import {
   DamagedFileError,
   quarantineFile,
@@ -126,7 +127,9 @@ export function readServiceSecrets(paths: InstallPaths): ServiceSecrets | undefi
   if (text === undefined) return undefined
   const secrets = parseServiceSecrets(text)
   if (!secrets)
-    throw new Error(`${paths.serviceSecrets} is corrupt; to regenerate it, run: systemctl restart cts-auth`)
+    throw new Error(
+      `${paths.serviceSecrets} is corrupt; to regenerate it, run: ${formatServiceCommand('restart', 'cts-auth')}`,
+    )
   return secrets
 }
 

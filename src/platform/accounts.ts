@@ -7,7 +7,7 @@ import type { InstallPaths } from './paths.ts'
 /** Members of this group have the same administrative rights as root. The packages create it. */
 const ADMIN_GROUP = 'netq'
 /** Unprivileged user and group of the server daemons that do not need root. The packages create them. */
-const SERVICE_USER = 'netqd'
+export const SERVICE_USER = 'netqd'
 
 /** Returns true for root and for members of the admin group. */
 export function isAdministrator(uid: number, groups: readonly number[], paths: InstallPaths): boolean {
@@ -56,6 +56,14 @@ export function removeAsServiceUser(paths: InstallPaths, directory: string): voi
   } catch {
     // Already removed.
   }
+}
+
+/** Resolves a user and a group name. Throws if either does not exist. */
+export function readOwner(user: string, group: string, paths: InstallPaths): FileOwner {
+  const [uid] = readAccountIds(user, paths.users) ?? []
+  const [gid] = readAccountIds(group, paths.groups) ?? []
+  if (uid === undefined || gid === undefined) throw new Error(`the account ${user}:${group} does not exist`)
+  return { uid, gid }
 }
 
 /** Falls back to `uid 1000` if the passwd file has no entry. */

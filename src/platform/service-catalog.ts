@@ -1,4 +1,7 @@
-/** A long-running service. Units, packages, paths, the support archive and the lab derive from this. */
+/**
+ * A long-running service. Packages, the container entry point, paths, the support archive and the lab derive
+ * from this, and a test keeps the systemd units in agreement with it.
+ */
 interface ServiceDeclaration {
   readonly package: 'netq-agent' | 'netq-ts'
   readonly unit: string
@@ -16,6 +19,18 @@ interface ServiceDeclaration {
   readonly optional?: true
   /** As in NetQ, `netq-appliance` neither starts nor stops this service. */
   readonly standalone?: true
+  /** The service runs as root, with this primary group. All others run as the service user. */
+  readonly rootGroup?: 'root' | 'netqd'
+  /** Default: 0022. */
+  readonly umask?: string
+  /** Modes of the directories that belong to the service's user, by absolute path. */
+  readonly directories?: Readonly<Record<string, number>>
+  /** The service is skipped if this program is not installed. */
+  readonly requires?: string
+  /** Time between SIGTERM and SIGKILL. */
+  readonly stopTimeoutS: number
+  /** The service is restarted if its work loop reports no progress for this long. */
+  readonly watchdogS?: number
 }
 
 /** All services in start order: each comes after its dependencies. */
@@ -27,6 +42,9 @@ export const SERVICE_CATALOG = {
     writesOwnLog: true,
     supervisedByCtsAuth: true,
     command: ['redis-server', { file: 'redisConfig' }],
+    umask: '0077',
+    directories: { '/run/cts/redis': 0o700 },
+    stopTimeoutS: 30,
   },
   sentinel: {
     package: 'netq-ts',
@@ -35,14 +53,28 @@ export const SERVICE_CATALOG = {
     writesOwnLog: true,
     supervisedByCtsAuth: true,
     command: ['redis-server', { file: 'sentinelConfig' }, '--sentinel'],
+    umask: '0077',
+    directories: { '/run/cts/sentinel': 0o700 },
+    stopTimeoutS: 10,
   },
-  'cts-auth': { package: 'netq-ts', unit: 'cts-auth', log: 'var/log/cts/cts-auth.log' },
+  'cts-auth': {
+    package: 'netq-ts',
+    unit: 'cts-auth',
+    log: 'var/log/cts/cts-auth.log',
+    rootGroup: 'netqd',
+    umask: '0027',
+    stopTimeoutS: 15,
+    watchdogS: 60,
+  },
   netqd: {
     package: 'netq-agent',
     unit: 'netqd',
     log: 'var/log/netqd.log',
     // With V8's default, indexing large tables leaves the main thread with over 100 MB of young generation.
     nodeOptions: ['--max-semi-space-size=16'],
+    directories: { '/var/lib/netq/netqd': 0o755 },
+    stopTimeoutS: 10,
+    watchdogS: 60,
   },
   /** This is the process log. The notification log is `notifierLog` in paths.ts. */
   'netq-notifier': {
@@ -50,12 +82,18 @@ export const SERVICE_CATALOG = {
     unit: 'netq-notifier',
     log: 'var/log/cts/netq-notifier.log',
     optional: true,
+    directories: { '/var/lib/cts/notifier': 0o755 },
+    stopTimeoutS: 10,
+    watchdogS: 60,
   },
   'netq-history': {
     package: 'netq-ts',
     unit: 'netq-history',
     log: 'var/log/cts/netq-history.log',
     optional: true,
+    directories: { '/var/lib/cts/history': 0o750 },
+    stopTimeoutS: 10,
+    watchdogS: 60,
   },
   'netq-influxdb': {
     package: 'netq-ts',
@@ -63,12 +101,19 @@ export const SERVICE_CATALOG = {
     log: 'var/log/cts/netq-influxdb.log',
     command: ['influxd', 'run', '-config', { file: 'influxConfig' }],
     optional: true,
+    directories: { '/var/lib/cts/influxdb': 0o700, '/run/cts/influxdb': 0o700 },
+    requires: '/usr/bin/influxd',
+    stopTimeoutS: 30,
   },
   'netq-stats-pushd': {
     package: 'netq-ts',
     unit: 'netq-stats-pushd',
     log: 'var/log/cts/netq-stats-pushd.log',
     optional: true,
+    directories: { '/var/lib/cts/influxdb': 0o700 },
+    requires: '/usr/bin/influxd',
+    stopTimeoutS: 10,
+    watchdogS: 60,
   },
   'netq-gui': {
     package: 'netq-ts',
@@ -76,8 +121,18 @@ export const SERVICE_CATALOG = {
     log: 'var/log/cts/netq-gui.log',
     optional: true,
     standalone: true,
+    stopTimeoutS: 10,
+    watchdogS: 60,
   },
-  'netq-agent': { package: 'netq-agent', unit: 'netq-agent', log: 'var/log/netq-agent.log' },
+  'netq-agent': {
+    package: 'netq-agent',
+    unit: 'netq-agent',
+    log: 'var/log/netq-agent.log',
+    rootGroup: 'root',
+    directories: { '/var/lib/netq': 0o755 },
+    stopTimeoutS: 10,
+    watchdogS: 120,
+  },
 } as const satisfies Record<string, ServiceDeclaration>
 
 export type ServiceName = keyof typeof SERVICE_CATALOG

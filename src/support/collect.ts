@@ -3,6 +3,7 @@ import { closeSync, fstatSync, readFileSync, readSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import type { ClusterSecrets } from '../config/secrets.ts'
+import { isInContainer } from '../platform/daemon/container.ts'
 import { createSupervisor } from '../platform/daemon/supervisor.ts'
 import { listDirectory, openUntrustedFile } from '../platform/files.ts'
 import { errorMessage } from '../platform/log.ts'
@@ -45,7 +46,7 @@ export async function collectSupportFiles(context: SupportContext): Promise<Supp
     capture('services.txt', () => describeServices(paths)),
     capture('versions.txt', describeVersions),
     capture('files.txt', () =>
-      run('ls', '-lR', paths.redisData, paths.archive, paths.backup, paths.olderBackups),
+      run('ls', '-lRH', paths.redisData, paths.archive, paths.backup, paths.olderBackups),
     ),
     capture('disk.txt', () =>
       run('df', '-h', '-i', paths.root).then(async (inodes) => (await run('df', '-h')) + inodes),
@@ -55,7 +56,11 @@ export async function collectSupportFiles(context: SupportContext): Promise<Supp
     capture('addresses.txt', () => run('ip', 'address')),
     capture('routes.txt', () => run('ip', 'route')),
     capture('sockets.txt', () => run('ss', '-tlnp')),
-    capture('units.txt', () => run('systemctl', 'status', '--no-pager', '--lines=20', 'netq*', 'cts*')),
+    capture('units.txt', () =>
+      isInContainer(paths)
+        ? run('netq-service', 'status')
+        : run('systemctl', 'status', '--no-pager', '--lines=20', 'netq*', 'cts*'),
+    ),
   ])
 }
 

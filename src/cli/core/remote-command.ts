@@ -3,6 +3,7 @@
 import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import { HTTP_RETRY_STATUS } from '../../model/messages/problem.ts'
 import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../model/protocol/local-api.ts'
+import { formatServiceCommand } from '../../platform/daemon/container.ts'
 import { formatDemoCommand } from '../../platform/install-location.ts'
 import { TruncatedResponseError } from '../../platform/net/unix-http-client.ts'
 import { resolvePaths } from '../../platform/paths.ts'
@@ -305,7 +306,7 @@ function formatUnreachableError(
   else if (noneRunning) {
     const alternative = targets.canStartDemo
       ? `start a local demo: ${formatDemoCommand(process.env)}`
-      : `start the service here: systemctl start ${daemon}`
+      : `start the service here: ${formatServiceCommand('start', daemon)}`
     lines.push(`Run this command on a telemetry server, or ${alternative}`)
   }
   return lines.join('\n')

@@ -336,8 +336,10 @@ const unavailable = {
     (f) => `${stripPeriod(f.problem)}. Nothing was changed`,
   ),
   failed: defineMessage({ problem: safeTextSchema }, (f) => f.problem),
-  'no-past': fixedMessage(
-    'This server has no history because netq-history has never run on it. To start it: sudo systemctl start netq-history',
+  'no-past': defineMessage(
+    { command: safeTextSchema.optional() },
+    ({ command = 'sudo systemctl start netq-history' }) =>
+      `This server has no history because netq-history has never run on it. To start it: ${command}`,
   ),
   'history-format-newer': defineMessage(
     { found: numberFactSchema, supported: numberFactSchema },
@@ -347,7 +349,7 @@ const unavailable = {
   'history-not-migrated': defineMessage(
     { found: numberFactSchema, supported: numberFactSchema },
     (f) =>
-      `The history on this server has format version ${f.found}, and netq-history has not finished migrating it to version ${f.supported}. Try again later, or query another server. For details: journalctl -u netq-history`,
+      `The history on this server has format version ${f.found}, and netq-history has not finished migrating it to version ${f.supported}. Try again later, or query another server. For details, see /var/log/cts/netq-history.log`,
   ),
 }
 

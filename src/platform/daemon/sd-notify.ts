@@ -1,6 +1,7 @@
+import { writeFileSync } from 'node:fs'
 import { loadSdNotify } from '../native/ffi.ts'
 
-/** Reports service state to systemd (sd_notify). Does nothing if systemd did not start the process. */
+/** Reports service state to systemd (sd_notify) or the container entry point, if one started the process. */
 export interface SystemdNotifier {
   /** Reports that the service is serving. Rejects only if the notification cannot be sent. */
   ready(): Promise<void>
@@ -21,6 +22,7 @@ export function createSystemdNotifier(
   env: NodeJS.ProcessEnv = process.env,
   loadNotify: () => Promise<(state: string) => void> = loadSdNotify,
 ): SystemdNotifier {
+  if (env.NETQ_HEARTBEAT_FILE) return createHeartbeatNotifier(env.NETQ_HEARTBEAT_FILE)
   if (!env.NOTIFY_SOCKET) return NOOP_NOTIFIER
   const pingIntervalMs = getWatchdogTimeoutMs(env) / 4
   let notify: (state: string) => void = () => {}
@@ -45,6 +47,32 @@ export function createSystemdNotifier(
       if (lines.length > 0) notify(lines.join('\n'))
     },
     stopping: () => notify('STOPPING=1'),
+  }
+}
+
+const HEARTBEAT_INTERVAL_MS = 5000
+
+/**
+ * Reports through a file, because the entry point is a Node program and cannot receive unix datagrams. The
+ * file is empty until the service is ready, and changes as long as it makes progress.
+ */
+function createHeartbeatNotifier(path: string): SystemdNotifier {
+  let nextBeatAt = Number.POSITIVE_INFINITY
+  const beat = () => {
+    nextBeatAt = performance.now() + HEARTBEAT_INTERVAL_MS
+    // Overwritten in place, so that a reader never finds it empty again.
+    writeFileSync(path, `${Math.round(nextBeatAt)}\n`, { flag: 'r+' })
+  }
+  return {
+    ready: async () => beat(),
+    alive: () => {
+      try {
+        if (performance.now() >= nextBeatAt) beat()
+      } catch {
+        // Like a lost datagram: the watchdog acts if the failure lasts.
+      }
+    },
+    stopping: () => {},
   }
 }
 

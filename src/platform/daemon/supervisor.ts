@@ -7,6 +7,7 @@ import { BUNDLE_DIR } from '../install-location.ts'
 import type { InstallPaths } from '../paths.ts'
 import { isProcessAlive, isProcessExiting, type ProcessIdentity, parseProcStat } from '../process-identity.ts'
 import { getServiceDeclaration, type ServiceName, type ServiceSupervisor } from '../service-catalog.ts'
+import { CONTAINER_PATHS, isInContainer, type LaunchSettings, prepareContainerLaunch } from './container.ts'
 import { createSystemdSupervisor, hasSystemd } from './systemd.ts'
 
 export { BUNDLE_DIR } from '../install-location.ts'
@@ -36,13 +37,16 @@ const COMPILE_CACHE_DIR = join(BUNDLE_DIR, '.compile-cache')
 
 /**
  * Runs services as detached child processes, tracked by pid files under `run/`. As with systemd, they outlive
- * the process that started them. Dead services are not restarted here; the cts-auth control loop does that.
+ * the process that started them. Dead services are not restarted here; the cts-auth control loop and the
+ * container entry point do that.
  * @param commandPrefix wrapper that enters the target environment and execs the command, e.g. `nsenter ...`
+ * @param prepareLaunch runs before each start; by default a service runs as the current user
  */
 export function createChildProcessSupervisor(
   paths: InstallPaths,
   environment: NodeJS.ProcessEnv = process.env,
   commandPrefix: readonly string[] = [],
+  prepareLaunch: (name: ServiceName) => Partial<LaunchSettings> = () => ({}),
 ): ServiceSupervisor {
   const toArgv = (name: ServiceName) => {
     const { nodeOptions = [], command = [process.execPath, ...nodeOptions, join(BUNDLE_DIR, `${name}.js`)] } =
@@ -90,16 +94,22 @@ export function createChildProcessSupervisor(
     try {
       // The child writes its own pid file before exec, so a crash cannot leave an untracked process.
       mkdirSync(paths.pids, { recursive: true })
+      const launch = prepareLaunch(name)
       const socket = socketPaths[name]
       if (socket !== undefined) mkdirSync(dirname(socket), { recursive: true, mode: 0o700 })
       // Redis and Sentinel rewrite their config files, which contain the cluster secrets.
-      const umask = name === 'redis' || name === 'sentinel' ? '077' : '022'
-      const launcher = ['sh', '-c', LAUNCH_SCRIPT, toPidFile(name), umask]
+      const umask = launch.umask ?? (name === 'redis' || name === 'sentinel' ? '077' : '022')
+      const launcher = ['sh', '-c', LAUNCH_SCRIPT, toPidFile(name), umask, ...(launch.userPrefix ?? [])]
       const [command = '', ...args] = [...commandPrefix, ...launcher, ...argv]
       const child = spawn(command, args, {
         detached: true,
         stdio: ['ignore', logFd, logFd],
-        env: { NODE_COMPILE_CACHE: COMPILE_CACHE_DIR, ...environment, NETQ_ROOT: paths.root },
+        env: {
+          NODE_COMPILE_CACHE: COMPILE_CACHE_DIR,
+          ...environment,
+          ...launch.environment,
+          NETQ_ROOT: paths.root,
+        },
         cwd: paths.root,
       })
       let failure: string | undefined
@@ -136,12 +146,21 @@ export function createChildProcessSupervisor(
 
 /** Uses systemd on an installed machine, and child processes under another root or in a container. */
 export function createSupervisor(paths: InstallPaths): ServiceSupervisor {
+  if (isInContainer(paths)) {
+    const prepareLaunch = (name: ServiceName) => prepareContainerLaunch(paths, name)
+    return createChildProcessSupervisor(
+      { ...paths, pids: CONTAINER_PATHS.pids },
+      process.env,
+      [],
+      prepareLaunch,
+    )
+  }
   return paths.root === '/' && hasSystemd() ? createSystemdSupervisor() : createChildProcessSupervisor(paths)
 }
 
 /** Lists the services that were started under this root and not stopped since, including crashed ones. */
 export function listStartedServices(paths: InstallPaths): ServiceName[] {
-  return listDirectory(paths.pids) as ServiceName[]
+  return listDirectory(isInContainer(paths) ? CONTAINER_PATHS.pids : paths.pids) as ServiceName[]
 }
 
 function signalProcess(target: ProcessIdentity, signal: NodeJS.Signals): void {

@@ -8,6 +8,7 @@ import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { queryWarnings } from '../../model/messages/query-warnings.ts'
 import type { StoreReader } from '../../model/queries/store-reader.ts'
 import { resolveLimits } from '../../model/settings/limits.ts'
+import { formatServiceCommand, isInContainer } from '../../platform/daemon/container.ts'
 import { FORMAT_VERSIONS, NewerFormatError } from '../../platform/storage-format.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { formatIsoSeconds, parseTime, parseTimeOfDay } from '../../text/parse/time.ts'
@@ -143,7 +144,7 @@ export class LocalHistory implements HistoryAccess {
   private openFile(): HistoryDb {
     const inode = statSync(this.path, { throwIfNoEntry: false })?.ino
     if (inode !== this.inode) this.close()
-    if (inode === undefined) throw new ApiError(apiErrors.create('no-past'))
+    if (inode === undefined) throw createNoHistoryError()
     try {
       // A newer netq-history may migrate the file in place while this connection is open.
       this.file?.sql.requireCurrentFormat()
@@ -157,9 +158,14 @@ export class LocalHistory implements HistoryAccess {
   }
 }
 
+function createNoHistoryError(): ApiError {
+  const hint = isInContainer() ? { command: formatServiceCommand('start', 'netq-history') } : {}
+  return new ApiError(apiErrors.create('no-past', hint))
+}
+
 function toFormatError(error: unknown): ApiError | undefined {
   if (!(error instanceof NewerFormatError || error instanceof OlderFormatError)) return undefined
-  if (error.found === 0) return new ApiError(apiErrors.create('no-past'))
+  if (error.found === 0) return createNoHistoryError()
   const code = error instanceof NewerFormatError ? 'history-format-newer' : 'history-not-migrated'
   return new ApiError(apiErrors.create(code, { found: error.found, supported: FORMAT_VERSIONS.history }))
 }

@@ -3,6 +3,7 @@ import { existsSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { readNetqConfig } from '../../config/netq-yml.ts'
 import type { BackupStatus } from '../../model/cluster/server-report.ts'
+import { buildContainerBackupCommand, isInContainer } from '../../platform/daemon/container.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import { hasSystemd } from '../../platform/daemon/systemd.ts'
 import { replaceFile } from '../../platform/files.ts'
@@ -32,11 +33,14 @@ export async function triggerBackup(paths: InstallPaths): Promise<boolean> {
   return succeeded && existsSync(getRequestPath(paths)) ? runBackup(paths) : succeeded
 }
 
+function buildBackupCommand(paths: InstallPaths): string[] {
+  if (isInContainer(paths)) return buildContainerBackupCommand(paths)
+  if (paths.root === '/' && hasSystemd()) return ['systemctl', 'start', 'cts-backup.service']
+  return [process.execPath, join(BUNDLE_DIR, 'cts-backup.js'), '--due']
+}
+
 function runBackup(paths: InstallPaths): Promise<boolean> {
-  const [command = '', ...rest] =
-    paths.root === '/' && hasSystemd()
-      ? ['systemctl', 'start', 'cts-backup.service']
-      : [process.execPath, join(BUNDLE_DIR, 'cts-backup.js'), '--due']
+  const [command = '', ...rest] = buildBackupCommand(paths)
   return new Promise((resolve, reject) => {
     const env = { ...process.env, NETQ_ROOT: paths.root }
     const child = spawn(command, rest, { env, stdio: 'ignore' })

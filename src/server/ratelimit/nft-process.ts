@@ -1,7 +1,17 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import { readFileIfExists } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
 
 const NFT_TIMEOUT_MS = 5000
+const CAP_NET_ADMIN = 12n
+/** Replaces nft's "you must be root", which misleads a user who is. */
+const NO_NET_ADMIN = 'the capability NET_ADMIN is missing (for a container: --cap-add NET_ADMIN)'
+
+function isRootWithoutNetAdmin(): boolean {
+  const [, effective] = /^CapEff:\s*(\w+)/m.exec(readFileIfExists('/proc/self/status') ?? '') ?? []
+  if (process.getuid?.() !== 0 || effective === undefined) return false
+  return ((BigInt(`0x${effective}`) >> CAP_NET_ADMIN) & 1n) === 0n
+}
 
 /** An interactive nft process. It exits when it is stopped or when its parent exits. */
 export class NftProcess {
@@ -20,7 +30,9 @@ export class NftProcess {
         this.running = false
         reject(new Error(reason))
       }
-      this.child.stderr.setEncoding('utf8').on('data', (text: string) => end(text.split('\n')[0]!))
+      this.child.stderr
+        .setEncoding('utf8')
+        .on('data', (text: string) => end(isRootWithoutNetAdmin() ? NO_NET_ADMIN : text.split('\n')[0]!))
       this.child.on('error', (error) => end(errorMessage(error)))
       this.child.on('exit', () => end('nft exited'))
     })

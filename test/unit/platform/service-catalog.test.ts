@@ -28,6 +28,33 @@ test.each(names)('%s has a unit that runs the declared command', (name) => {
   if (!writesOwnLog) expect(text).toMatch(new RegExp(`^SyslogIdentifier=${name}$`, 'm'))
 })
 
+test.each(names)('%s runs in a container as its unit says', (name) => {
+  const {
+    unit,
+    rootGroup,
+    umask,
+    directories = {},
+    requires,
+    stopTimeoutS,
+    watchdogS,
+  } = getServiceDeclaration(name)
+  const text = read('units', `${unit}.service`)
+  const get = (key: string) => new RegExp(`^${key}=(.*)$`, 'm').exec(text)?.[1]
+  const unitDirectories = Object.entries({ StateDirectory: '/var/lib', RuntimeDirectory: '/run' })
+    .filter(([key]) => get(key) !== undefined)
+    .map(([key, parent]) => [`${parent}/${get(key)}`, Number.parseInt(get(`${key}Mode`) ?? '0755', 8)])
+  expect(`${get('User') ?? 'root'}:${get('Group') ?? 'root'}`).toBe(
+    rootGroup ? `root:${rootGroup}` : 'netqd:netqd',
+  )
+  expect(Object.fromEntries(unitDirectories)).toEqual(directories)
+  expect(/^ConditionPathExists=(\/usr\/.*)$/m.exec(text)?.[1]).toBe(requires)
+  expect([get('UMask'), get('TimeoutStopSec'), get('WatchdogSec')]).toEqual([
+    umask,
+    `${stopTimeoutS}`,
+    watchdogS?.toString(),
+  ])
+})
+
 test('every service unit is declared in the catalog', () => {
   const units = readdirSync(join(packaging, 'units')).filter((file) => file.endsWith('.service'))
   expect(units.sort()).toEqual(

@@ -1,0 +1,34 @@
+import { chmodSync, cpSync, existsSync, mkdirSync, rmSync, symlinkSync } from 'node:fs'
+import { dirname, join, relative } from 'node:path'
+
+/** The mount point of the one volume that holds everything that must outlive the container. */
+export const VOLUME_DIR = '/data'
+
+/** Each of these is a symlink to the same path below VOLUME_DIR, so that the documented paths work. */
+const STATE_DIRECTORIES = [
+  ...['/etc/cts', '/etc/netq', '/var/lib/cts', '/var/lib/netq'],
+  ...['/var/log', '/var/backup', '/var/support'],
+]
+const CONFIG_DIR = '/etc/netq'
+/** The packages' configuration files, which fill a new volume. */
+const DEFAULT_CONFIG_DIR = '/usr/share/netq/etc'
+
+/** Replaces the state directories with symlinks into the volume. Runs once, when an image is built. */
+export function linkStateDirectories(): void {
+  if (existsSync(VOLUME_DIR)) throw new Error(`${VOLUME_DIR} exists already. Nothing was changed`)
+  cpSync(CONFIG_DIR, DEFAULT_CONFIG_DIR, { recursive: true })
+  for (const path of STATE_DIRECTORIES) {
+    rmSync(path, { recursive: true, force: true })
+    symlinkSync(relative(dirname(path), join(VOLUME_DIR, path)), path)
+  }
+  // apt-get fails without it, in an image that is derived from this one.
+  mkdirSync(join(VOLUME_DIR, 'var/log/apt'), { recursive: true })
+}
+
+/** Adds what is missing to the volume, which may be an empty directory of the host. */
+export function prepareVolume(): void {
+  // The service user must pass through it. The directories inside have their own permissions.
+  chmodSync(VOLUME_DIR, 0o755)
+  for (const path of STATE_DIRECTORIES) mkdirSync(join(VOLUME_DIR, path), { recursive: true })
+  cpSync(DEFAULT_CONFIG_DIR, join(VOLUME_DIR, CONFIG_DIR), { recursive: true, force: false })
+}

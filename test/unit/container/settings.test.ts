@@ -1,0 +1,29 @@
+import { expect, it } from 'vitest'
+import { listContainerServices, parseContainerSettings } from '../../../src/container/settings.ts'
+
+it('reads a list with spaces or commas, and ignores empty variables', () => {
+  const env = { NETQ_SERVERS: ' 10.0.0.5,10.0.0.6 10.0.0.7', NETQ_VRF: 'mgmt', NETQ_ENROLLMENT_TOKEN: '' }
+  expect(parseContainerSettings('agent', env)).toEqual({
+    role: 'agent',
+    servers: ['10.0.0.5', '10.0.0.6', '10.0.0.7'],
+    agentOptions: ['vrf', 'mgmt'],
+    timerMs: 300_000,
+  })
+})
+
+it.each([{ NETQ_SERVERS: '10.0.0.5' }, { NETQ_TIMER_SECONDS: '0' }])('rejects %j on a server', (env) => {
+  expect(() => parseContainerSettings('server', env)).toThrow(
+    new RegExp(`^${Object.keys(env)}: .*Nothing was changed`),
+  )
+})
+
+it('skips the statistics without InfluxDB, and runs only netqd and the agent on a node', () => {
+  expect(listContainerServices('server', () => false)).toEqual([
+    'cts-auth',
+    'netqd',
+    'netq-notifier',
+    'netq-history',
+    'netq-gui',
+  ])
+  expect(listContainerServices('agent')).toEqual(['netqd', 'netq-agent'])
+})
