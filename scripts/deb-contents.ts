@@ -38,7 +38,11 @@ export const toDebianVersion = (version: string): string => `1:${version}`
 
 const listServices = (name: Package) => filterServices((declared) => declared.package === name)
 /** All other programs of src/cmd belong to netq-ts. */
-const agentPrograms = ['netq.cjs', 'netq-container.js', ...listServices('netq-agent').map((name) => `${name}.js`)]
+const agentPrograms = [
+  'netq.cjs',
+  'netq-container.js',
+  ...listServices('netq-agent').map((name) => `${name}.js`),
+]
 export const agentUnits = listUnits(listServices('netq-agent'))
 
 function listUnits(names: readonly ServiceName[]): string[] {

@@ -71,11 +71,24 @@ const targets = {
   check: { needs: [], run: () => check(root) },
   build: { needs: ['bundles'], run: async () => 0 },
   docs: { needs: [], run: runs('scripts/docs/main.ts') },
+  images: { needs: ['bundles'], run: runs('scripts/images.ts') },
   deb: { needs: ['bundles'], run: runs('scripts/deb.ts') },
 }
 
 /** npm consumes these options silently if the `--` before them is missing. */
-const OPTIONS = ['check', 'fabric', 'fresh', 'start', 'minutes', 'seed', 'kernel', 'bare']
+const OPTIONS = [
+  'check',
+  'fabric',
+  'fresh',
+  'start',
+  'minutes',
+  'seed',
+  'kernel',
+  'bare',
+  'base',
+  'engine',
+  'with',
+]
 
 try {
   process.exitCode = await main(process.argv.slice(2))
@@ -135,6 +148,7 @@ async function setUp(needs) {
     await ensureSystem({
       extras: needs.includes('system'),
       machines: needs.includes('machines'),
+      docker: needs.includes('docker'),
       clocks: needs.includes('clocks'),
       fabric: needs.includes('fabric'),
     })

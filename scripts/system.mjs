@@ -67,6 +67,15 @@ const neededForMachines = [
 ]
 
 /**
+ * The container tests start engines of their own.
+ * @type {typeof needed}
+ */
+const neededForContainers = [
+  ['dockerd', 'docker.io'],
+  ['docker-compose', 'docker-compose'],
+]
+
+/**
  * Packages for User-mode Linux, which Debian builds for x86 only.
  * @param {string} arch
  * @returns {typeof needed}
@@ -136,7 +145,13 @@ export function planExtra({ has, root, freeSudo, offers }, [program, debianPacka
 }
 
 /** Installs missing programs, or throws a SetupError. Prints nothing if none is missing. */
-export async function ensureSystem({ extras = true, machines = false, clocks = false, fabric = false } = {}) {
+export async function ensureSystem({
+  extras = true,
+  machines = false,
+  docker = false,
+  clocks = false,
+  fabric = false,
+} = {}) {
   const probes = {
     has: isOnPath,
     root: process.getuid?.() === 0,
@@ -144,7 +159,13 @@ export async function ensureSystem({ extras = true, machines = false, clocks = f
     freeSudo: () => spawnSync('sudo', ['-n', 'true'], { stdio: 'ignore' }).status === 0,
   }
   // Only root can boot machines and create a fabric.
-  const more = probes.root ? [...(machines ? neededForMachines : []), ...(fabric ? neededForFabric : [])] : []
+  const more = probes.root
+    ? [
+        ...(machines ? neededForMachines : []),
+        ...(docker ? neededForContainers : []),
+        ...(fabric ? neededForFabric : []),
+      ]
+    : []
   const plan = planSystem(probes, [...needed, ...more])
   if (plan.act === 'refuse') throw new SetupError(plan.sentence)
   if (plan.act === 'install') await install(plan)
@@ -232,6 +253,7 @@ apt() { apt-get -q -o DPkg::Lock::Timeout=300 -o Acquire::Retries=1 -o Acquire::
 apt install --yes --no-install-recommends "$@" || exit
 for package; do
   case $package in redis-* | influxdb | frr | lldpd) systemctl disable "$package" 2>&1 || true ;; esac
+  case $package in docker.io) systemctl disable docker.service docker.socket containerd 2>&1 || true ;; esac
 done
 `
 

@@ -1,6 +1,8 @@
 /** The test tiers: one directory under test/ and one Vitest project each (docs/development/testing.md). */
 
-/** @typedef {'redis' | 'system' | 'machines' | 'clocks' | 'fabric' | 'bundles' | 'packages'} Need */
+/**
+ * @typedef {'redis' | 'system' | 'machines' | 'docker' | 'clocks' | 'fabric' | 'bundles' | 'packages'} Need
+ */
 
 /**
  * What each tier needs installed or built, in the order in which the tiers run.
@@ -27,9 +29,12 @@ export const DEFAULT_PATHS = ['test/unit/', 'test/integration/', 'test/cluster/s
 export function planTests(args, defaults) {
   const selected = args.some((arg) => findTier(arg) !== undefined) ? [...args] : [...defaults, ...args]
   const tiers = Object.keys(TIERS).filter((tier) => selected.some((arg) => findTier(arg) === tier))
+  // Vitest selects by prefix, so the whole tier includes the container tests.
+  const hasContainers = selected.some((arg) => /(^|\/)test\/machines(\/?$|\/containers)/.test(arg))
+  const needs = [...new Set(tiers.flatMap((tier) => TIERS[tier] ?? []))]
   return {
     args: [...tiers.map((tier) => `--project=${tier}`), ...selected],
-    needs: [...new Set(tiers.flatMap((tier) => TIERS[tier] ?? []))],
+    needs: hasContainers ? [...needs, 'docker'] : needs,
   }
 }
 

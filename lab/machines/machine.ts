@@ -37,6 +37,8 @@ export interface MachineOptions {
   readonly folder: string
   /** Entries for /etc/hosts. */
   readonly hosts: readonly { readonly name: string; readonly address: string }[]
+  /** Files and directories of the host to mount, as `<path>` or `<path>:<path in the machine>`. */
+  readonly binds?: readonly string[]
 }
 
 /** A boot takes 4 s on two idle cores. */
@@ -101,6 +103,7 @@ export class Machine implements CommandTarget {
     const argv = [
       ...['--quiet', '--boot', `--directory=${root}`, `--machine=${this.name}`, '--console=read-only'],
       ...[`--network-namespace-path=${network}`, '--resolv-conf=off', '--register=no', '--keep-unit'],
+      ...(this.options.binds ?? []).map((bind) => `--bind=${bind}`),
     ]
     const become = ['sh', '-c', BOOT_SCRIPT, 'sh', this.groups().join(' '), disk, root!, ...argv]
     const console = openSync(join(folder, 'console'), 'a')

@@ -28,3 +28,9 @@ test('every test file belongs to a tier, so that none is silently left out', () 
   const tiers = files.filter((file) => file.endsWith('.test.ts')).map((file) => file.split('/')[0])
   expect([...new Set(tiers)].sort()).toEqual(Object.keys(TIERS).sort())
 })
+
+test('installs Docker only for the container tests', () => {
+  const needsDocker = (path: string) => planTests([path], DEFAULT_PATHS).needs.includes('docker')
+  const paths = ['test/machines/', 'test/machines/containers.test.ts', 'test/machines/packages.test.ts']
+  expect(paths.map(needsDocker)).toEqual([true, true, false])
+})

@@ -1,0 +1,165 @@
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { type ContainerEngine, findEngineBlocker } from '../../lab/containers/engine.ts'
+import { findMachineBlocker } from '../../lab/machines/base-image.ts'
+import { skip } from '../setup/skip.ts'
+import {
+  CONTAINER_FILES,
+  Container,
+  ContainerLab,
+  expectSuccess,
+  printContainerLogsOnFailure,
+} from '../support/containers.ts'
+
+const TITLE = 'containers on one machine'
+const skipReason = findEngineBlocker() ?? findMachineBlocker()
+if (skipReason !== undefined) it(TITLE, () => skip(skipReason))
+else describe(TITLE, defineTests)
+
+function defineTests(): void {
+  let lab: ContainerLab
+  let engine: ContainerEngine
+
+  beforeAll(async () => {
+    lab = new ContainerLab(1)
+    await lab.start()
+    engine = lab.hosts[0]!.engine
+  }, 900_000)
+  afterAll(() => lab?.remove())
+  printContainerLogsOnFailure(() => lab)
+
+  const compose = (...args: string[]) =>
+    expectSuccess(engine.compose(join(CONTAINER_FILES, 'compose.one-machine.yml'), {}, ...args))
+  const getService = (name: string) => new Container(engine, `netq_${name}_1`)
+  const findPid = async (container: Container, service: string) =>
+    new RegExp(`^${service} +running, pid (\\d+)$`, 'm').exec(await container.run('netq-service status'))?.[1]
+
+  describe('of compose.one-machine.yml', () => {
+    afterAll(() => compose('down', '--volumes', '--timeout=0'))
+
+    it('come up as a formed cluster with an agent', async () => {
+      await compose('up', '--detach')
+      expect(await getService('ts02').waitForCluster()).toBe('10.77.0.5')
+      await getService('agent').waitForOutput('netq show agents', /^node01 +Fresh /m)
+      await getService('ts03').waitForOutput('netq config ts check; echo status $?', /status 0/)
+    })
+
+    it('record interface statistics after netq config restart agent', async () => {
+      const agent = getService('agent')
+      const pid = await findPid(agent, 'netq-agent')
+      const output = await agent.run('netq config add stats && netq config restart agent')
+      expect(output).toContain('Restarting netq-agent... Success!')
+      expect(await findPid(agent, 'netq-agent')).not.toBe(pid)
+      await getService('ts02').waitForOutput('netq node01 show interface-stats', /^node01 +eth0 /m, 120_000)
+    })
+
+    it('restart a service that dies, and reap it', async () => {
+      const server = getService('ts03')
+      await server.run('netq-service restart netq-notifier')
+      const pid = await findPid(server, 'netq-notifier')
+      await server.run(`kill -KILL ${pid}`)
+      await server.waitForOutput(
+        'netq-service status',
+        new RegExp(`^netq-notifier +running, pid (?!${pid}$)`, 'm'),
+      )
+      expect(await server.run(`test -e /proc/${pid} || echo reaped`)).toBe('reaped\n')
+    })
+
+    it('back up as the service user, and restore', async () => {
+      const server = getService('ts01')
+      await server.run('netq config ts backup')
+      expect(await server.run('find /var/log/backup/ /var/backup/ ! -user netqd')).toBe('')
+      await server.run('netq config ts add api-token later')
+      const { backups } = await server.query<{ backups: { name: string }[] }>('config ts show backups')
+      await server.run(`netq config ts restore ${backups[0]!.name} yes`)
+      await server.waitForCluster()
+      expect(await server.run('netq config ts show backups')).toMatch(/restore/i)
+      await server.waitForOutput('netq show agents', /^node01 +Fresh /m)
+    })
+
+    it('write a complete support archive', async () => {
+      const text = await getService('ts01').run('cts-support >/dev/null && tar -xOf /var/support/*')
+      expect(text).toMatch(/^netq-history +running, pid/m)
+      expect(text).toContain('netq-container[')
+      expect(text.match(/^Could not be collected.*/gm)).toBeNull()
+    })
+
+    it('keep a later server list through a restart', async () => {
+      const order = '10.77.0.6 10.77.0.5 10.77.0.7'
+      for (const name of ['ts01', 'ts02', 'ts03'])
+        await getService(name).run(`netq config ts add server ${order}`)
+      await compose('up', '--detach', '--force-recreate', 'ts01')
+      const server = getService('ts01')
+      await server.waitForOutput('netq-health', /^healthy/)
+      expect(await server.waitForCluster()).toBe('10.77.0.6')
+      expect(await server.readLogs()).not.toContain('NETQ_SERVERS')
+    })
+
+    it('judge only their own health', async () => {
+      const server = getService('ts03')
+      await expectSuccess(engine.docker('kill', getService('ts01').name, getService('ts02').name))
+      await server.waitForOutput('netq config ts check; echo status $?', /status 2/)
+      await server.run('netq-service stop netqd')
+      await server.waitForOutput('netq-health; echo status $?', /^netqd is stopped\nstatus 1/)
+      const { out, err } = await server.tryRun('netq show agents')
+      expect(out + err).toContain('netq-service start netqd')
+      await server.run('netq-service start netqd')
+      await server.waitForOutput('netq-health; echo status $?', /^healthy\nstatus 0/)
+    })
+  })
+
+  describe('of docker run', () => {
+    const run = (...args: string[]) => engine.docker('run', ...args)
+    const getServer = () => new Container(engine, 'single')
+
+    it('refuse an invalid server list', async () => {
+      const { err, status } = await run('--rm', '--env=NETQ_SERVERS=ts01 ts02 ts03', 'netq-server')
+      expect(err).toMatch(/NETQ_SERVERS: ts01 .*DNS names.* Nothing was changed/)
+      expect(status).toBe(1)
+    })
+
+    it('work without NET_ADMIN, and say what is missing', async () => {
+      const options = [
+        '--name=single',
+        '--volume=single:/data',
+        '--env=NETQ_TIMER_SECONDS=3',
+        '--publish=6379-6380:6379-6380',
+      ]
+      await expectSuccess(run('--detach', ...options, 'netq-server'))
+      await getServer().waitForOutput('netq-health', /^healthy/)
+      await getServer().waitForOutput('netq config ts show server 127.0.0.1', /NET_ADMIN/)
+    })
+
+    it('refuse a volume that is in use', async () => {
+      const { err, status } = await run('--rm', '--volume=single:/data', 'netq-server')
+      expect({ err, status }).toEqual({ err: expect.stringContaining('Another container'), status: 1 })
+    })
+
+    it("report the host's interfaces from the agent image", async () => {
+      const options = [
+        '--network=host',
+        '--hostname=host01',
+        '--cap-add=NET_ADMIN',
+        '--env=NETQ_SERVERS=10.0.0.5',
+      ]
+      await expectSuccess(run('--detach', ...options, 'netq-agent'))
+      await getServer().waitForOutput('netq host01 show ip addresses', /10\.0\.0\.5\/24/)
+    })
+
+    it('back up and rotate logs on a schedule', async () => {
+      const server = getServer()
+      await server.waitForOutput('netq config ts show backups json', /"name"/)
+      await server.run("sed -i 's/^daily$/size 1/; /^maxsize/d' /etc/netq-logrotate.conf")
+      await server.waitForOutput('ls /var/log/cts', /cts-auth\.log\.1/)
+      await server.run('netq config ts add api-token rotated')
+      await expect.poll(() => server.readLogs()).toMatch(/^cts-auth \| .*api-token/m)
+    })
+
+    it('have no package files in their layers', async () => {
+      expect(await getServer().run("find / -xdev -name '*.deb'")).toBe('')
+      expect(await expectSuccess(engine.docker('history', '--no-trunc', 'netq-server'))).not.toMatch(
+        /COPY|ADD/,
+      )
+    })
+  })
+}
