@@ -155,6 +155,8 @@ function parseChronyTracking(text: string): SyncSource | undefined {
  * a line of its own. `reach` is an octal bitmap of the last 8 polls.
  */
 function parseNtpqPeers(text: string): SyncSource | undefined {
+  // ntpd has no server, e.g. because no name could be resolved.
+  if (text.startsWith('No association ID')) return undefined
   if (text !== '' && !/^\s*remote\s+refid\s+st\s/m.test(text))
     throw unexpectedOutputError(source, `expected the ntpd peer list, got "${text.slice(0, 60)}"`)
   const peer = /^[*o](\S+)\s+(\S+)\s+(\d+)\s+\S+\s+\S+\s+\S+\s+(\d+)\s/m.exec(text)

@@ -71,9 +71,12 @@ function parsePorts(links: string, modules: string): Row[] {
   })
 }
 
+/** Some drivers report an unknown speed as -1 in an unsigned 16-bit or 32-bit field. */
+const UNKNOWN_SPEEDS = [2 ** 16 - 1, 2 ** 32 - 1]
+
 /** @param megabits the speed in Mbit/s; -1 or NaN without a link */
 function formatSpeed(megabits: number): string | null {
-  if (!(megabits > 0)) return null
+  if (!(megabits > 0) || UNKNOWN_SPEEDS.includes(megabits)) return null
   return megabits >= 1000 ? `${megabits / 1000}G` : `${megabits}M`
 }
 

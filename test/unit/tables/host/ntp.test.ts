@@ -32,6 +32,7 @@ describe('show ntp', () => {
     ['chronyd in a VRF, set long ago', direct('chrony mgmt', { ageSeconds: 9000 }), 'no | - | - | chrony'],
     ['ntpd in a VRF without a response', 'direct ntp mgmt\n\n', 'unknown | - | - | ntp'],
     ['chronyd without a response', 'direct chrony\n\n', 'unknown | - | - | chrony'],
+    ['ntpd without servers', "ntp\nNo association ID's returned\n", 'no | - | - | ntp'],
     ['ntpd stopped', 'ntp\n', 'no | - | - | ntp'],
     [
       'timesyncd',

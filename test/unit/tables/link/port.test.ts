@@ -18,6 +18,10 @@ describe('show interfaces physical', () => {
     ])
   })
 
+  it.each([-1, 65_535, 4_294_967_295])('shows no speed if the driver reports %i', (speed) => {
+    expect(linuxPortTable.parse([`swp1/carrier:1\nswp1/speed:${speed}\n`])).toMatchObject([{ speed: null }])
+  })
+
   it.each([
     [{ 'physical-port': 'swp2' }, ['swp2']],
     [{ empty: true }, ['swp10']],
