@@ -21,13 +21,21 @@ export interface VlanVniRange {
 
 /** Parses the output of `vlanTunnelSource`. */
 export function parseVlanVniRanges(output: string | undefined): VlanVniRange[] {
-  const ports = output?.trim() ? parseJsonObjects(output, vlanTunnelSource, ['ifname']) : []
+  const ports = output?.trim()
+    ? parseJsonObjects(repairIproute4Tunnels(output), vlanTunnelSource, ['ifname'])
+    : []
   return ports.flatMap((port) =>
     getObjectList(port, 'tunnels').map((tunnel) => {
       const [vlan = 0, vni = 0] = ['vlan', 'tunid'].map((field) => getNumber(tunnel, field))
       return { port: getString(port, 'ifname')!, vlan, vni, last: getNumber(tunnel, 'tunidEnd') ?? vni }
     }),
   )
+}
+
+/** iproute2 4.20 opens one array too many for each port, and aborts before it closes the list. */
+function repairIproute4Tunnels(output: string): string {
+  const repaired = output.replaceAll('"vlans":["tunnel":', '"tunnels":')
+  return repaired === output ? output : repaired.replace(/\}[[\]\s]*$/, '}]')
 }
 
 /** Returns the VLAN of a VNI on a device: null if it has none, undefined if the kernel has no map. */

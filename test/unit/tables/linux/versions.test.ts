@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { parseVlanVniRanges } from '../../../../src/tables/linux/l2/vni-map.ts'
 import { captured, getLinuxTable } from '../../../support/tables/fixtures.ts'
 
 // Synthetic or separately captured output for tool versions and states that the lab cannot produce.
@@ -94,5 +95,15 @@ test('the multipath routes of iproute2 4.20, which are not JSON, equal those of 
     '10.0.0.6: swp2',
     '192.0.2.7: swp1 (weight 3)',
     '198.51.100.7: swp3 (linkdown)',
+  ])
+})
+
+test('reads the VLAN-to-VNI map of iproute2 4.20, which is not JSON', () => {
+  // The final `[]` is the script's fallback after `bridge` has aborted.
+  const format = (tunnels: string) =>
+    `[{"ifname":"bridge","vlans":["tunnel":[]},{"ifname":"vxlan0","vlans":["tunnel":[${tunnels}]}[]\n`
+  expect(parseVlanVniRanges(format(''))).toEqual([])
+  expect(parseVlanVniRanges(format('{"vlan":10,"vlanEnd":11,"tunid":1010,"tunidEnd":1011}'))).toEqual([
+    { port: 'vxlan0', vlan: 10, vni: 1010, last: 1011 },
   ])
 })
