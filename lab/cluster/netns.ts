@@ -238,7 +238,7 @@ export const SPARE_ADDRESS = '10.99.1.8'
 
 /** Variations of a namespaced cluster's network. */
 export interface NetworkLayout {
-  /** Uses only IPv6: 10.99.1.5 becomes fd99:1::5. */
+  /** Uses only IPv6, with addresses long enough to exceed limits that were made for IPv4. */
   readonly ipv6?: boolean
   /** The NAT in front of each of the three servers. */
   readonly nat?: readonly NatKind[]
@@ -246,7 +246,7 @@ export interface NetworkLayout {
 
 /** Returns the address that a host of the lab network has in this layout. */
 export const toLayoutAddress = (address: string, { ipv6 }: NetworkLayout): string =>
-  ipv6 ? address.replace('10.99.1.', 'fd99:1::') : address
+  ipv6 ? address.replace('10.99.1.', 'fd99:aaaa:bbbb:cccc:dddd:eeee:0:') : address
 
 /**
  * Creates a cluster on its own network, with further hosts for agents, a spare server and an attacker. Create

@@ -51,7 +51,7 @@ export class LabServer {
     this.paths = resolvePaths(root)
     this.services = createChildProcessSupervisor(
       this.paths,
-      { ...process.env, ...environment, NETQ_ADDRESS: address },
+      { ...process.env, NETQ_ADDRESS: address, ...environment },
       inside,
     )
   }

@@ -83,7 +83,7 @@ import { HairpinRedirect } from '../server/ratelimit/hairpin-redirect.ts'
 import { NftablesRateLimiter } from '../server/ratelimit/nftables-rate-limiter.ts'
 import { ThrottledClients } from '../server/ratelimit/throttled-clients.ts'
 import { AdminConnections } from '../server/redis/admin-connections.ts'
-import { findOutdatedServices } from '../server/redis/config.ts'
+import { findOutdatedServices, MAX_REDIS_CONNECTIONS } from '../server/redis/config.ts'
 import { DiskFlusher } from '../server/redis/disk-flusher.ts'
 import { toInfluxEndpoint } from '../stats/influx/credentials.ts'
 import { InfluxStore } from '../stats/influx/store.ts'
@@ -167,7 +167,12 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     // Behind NAT, this server's own connections come from an address that is not in the server list.
     ...(bindAddress === undefined ? [] : listLocalAddresses()),
   ]
-  const connectionLimiter = new ConnectionLimiter(local, log)
+  const connectionLimiter = new ConnectionLimiter(
+    local,
+    log,
+    MAX_REDIS_CONNECTIONS,
+    () => agentCounter.counts,
+  )
   const agentCounter: EnrolledAgentCounter = new EnrolledAgentCounter({
     openStore: async () => ({ redis: await local.redisWithLongTimeout(), prefix: executor.secrets.prefix }),
     isThrottling: () => policer.policed.held.length > 0,

@@ -4,6 +4,7 @@ import type { z } from 'zod'
 import { readFileIfExists } from '../platform/files.ts'
 import type { LogLevel } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
+import { normalizeServerAddress } from '../text/net/ip.ts'
 import { parseDuration } from '../text/parse/time.ts'
 import { findServerListProblem } from './server-list-validation.ts'
 import { toUserCommands, type UserCommand, userCommandsSchema } from './user-commands.ts'
@@ -22,7 +23,7 @@ import {
 /** The merged settings of netq.yml and config.d, with defaults applied. */
 export interface NetqConfig {
   readonly agent: {
-    /** One IPv4 address, or the three addresses of a cluster. */
+    /** One IP address, or the three addresses of a cluster. */
     readonly servers: readonly string[]
     readonly port: number
     readonly vrf: string
@@ -91,7 +92,7 @@ export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
   const { interval = '5m', on = 'all', keep = 48, max_age = '7d' } = backup
   return {
     agent: {
-      servers: agent.servers ?? ['127.0.0.1'],
+      servers: agent.servers?.map(normalizeServerAddress) ?? ['127.0.0.1'],
       port: agent.port ?? 6379,
       vrf: agent.vrf ?? 'default',
       heartbeatSeconds: agent.heartbeat_seconds ?? 30,
@@ -144,7 +145,7 @@ export function netqFileSchema(zod: typeof z) {
   const isAtLeast = (minMs: number) => (value: string) => (parseDuration(value) ?? 0) >= minMs
   const isValidRetention = (days: number) => Number.isInteger(days) && days >= 1 && days <= 9999
   const levels = ['debug', 'info', 'warning', 'error'] as const satisfies LogLevel[]
-  const addresses = array(string(), '`servers` must be a list of IPv4 addresses')
+  const addresses = array(string(), '`servers` must be a list of IP addresses')
   return configFileSchema(zod, {
     'netq-agent': section('netq-agent', {
       servers: addresses.superRefine((servers, context) => {

@@ -1,7 +1,7 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import { ClientRateLimit } from '../http/client-rate-limit.ts'
 import { getRemoteAddress } from '../http/connection-limiter.ts'
 import { sendReply, toErrorReply } from '../http/reply.ts'
-import { TokenBucket } from '../http/token-bucket.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../http/unexpected-error.ts'
 import { createProblem, PROBLEM_CONTENT_TYPE } from '../model/messages/problem.ts'
 import type { ConsoleCompletion, ConsoleSession } from '../model/protocol/console-api.ts'
@@ -78,7 +78,7 @@ const NO_SESSION = [401, 'no-session', 'You are not logged in.'] as const
 class ConsoleHandler {
   private readonly deps: ConsoleHandlerDeps
   private readonly statusCache = new Map<string, { fetchedAt: number; result: Promise<object> }>()
-  private readonly loginRate = new TokenBucket(LOGIN_RATE.burst, LOGIN_RATE.perSecond)
+  private readonly loginRate = new ClientRateLimit(LOGIN_RATE.burst, LOGIN_RATE.perSecond)
   private readonly commands = new ConsoleCommandRunner()
 
   constructor(deps: ConsoleHandlerDeps) {

@@ -1,3 +1,4 @@
+import { ClientRateLimit } from '../http/client-rate-limit.ts'
 import { OverloadedError } from '../http/request-queue.ts'
 import { TokenBucket } from '../http/token-bucket.ts'
 import type { LoginSessionResponse, SessionLookupResponse } from '../model/protocol/login.ts'
@@ -26,7 +27,7 @@ export class ConsoleSessionCache {
   private readonly paths: InstallPaths
   private readonly cache = new Map<string, { readonly account: ConsoleAccount; readonly expiresAt: number }>()
   private readonly lookupRate = new TokenBucket(LOOKUP_RATE.burst, LOOKUP_RATE.perSecond)
-  private readonly addressRate = new TokenBucket(ADDRESS_RATE.burst, ADDRESS_RATE.perSecond)
+  private readonly addressRate = new ClientRateLimit(ADDRESS_RATE.burst, ADDRESS_RATE.perSecond)
 
   constructor(paths: InstallPaths) {
     this.paths = paths

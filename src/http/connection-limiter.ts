@@ -3,6 +3,7 @@ import type { Server, Socket } from 'node:net'
 import { createProblem, PROBLEM_CONTENT_TYPE } from '../model/messages/problem.ts'
 import type { Logger } from '../platform/log.ts'
 import type { PeerCredentials } from '../platform/native/ffi.ts'
+import { ClientRateLimit } from './client-rate-limit.ts'
 import { TokenBucket } from './token-bucket.ts'
 
 export interface ConnectionLimits {
@@ -52,15 +53,20 @@ export function limitConnections(server: Server, limits: ConnectionLimits): void
     isTrusted = () => false,
   } = limits
   const identifyClient = limits.identifyClient ?? ((socket: Socket) => getRemoteAddress(socket) || undefined)
-  const connectRate = new TokenBucket(BURST_SECONDS * connectsPerClientPerSecond, connectsPerClientPerSecond)
+  const connectRate = new ClientRateLimit(
+    BURST_SECONDS * connectsPerClientPerSecond,
+    connectsPerClientPerSecond,
+  )
   const anonymousRate = new AnonymousRateLimit(anonymousConnectsPerSecond)
-  const requestRate = new TokenBucket(BURST_SECONDS * requestsPerSecond, requestsPerSecond)
+  const requestRate = new ClientRateLimit(BURST_SECONDS * requestsPerSecond, requestsPerSecond)
   const slots = new ConnectionSlots()
   server.on('connection', (socket: Socket) => {
     const clientId = identifyClient(socket)
     const now = performance.now()
     const isWithinRate =
-      clientId !== undefined && !slots.isBanned(clientId, now) && connectRate.tryTake(clientId, now)
+      clientId !== undefined &&
+      !slots.isBanned(clientId, now) &&
+      connectRate.tryTake(clientId, now, isTrusted(clientId))
     const isAdmitted =
       isWithinRate &&
       (isTrusted(clientId) || anonymousRate.tryTake(clientId, now)) &&
@@ -126,7 +132,7 @@ export function logThrottledClients(
  * connect at most once a second, so that a host with many addresses cannot starve the others.
  */
 class AnonymousRateLimit {
-  private readonly slowClientRate = new TokenBucket(BURST_SECONDS, 1)
+  private readonly slowClientRate = new ClientRateLimit(BURST_SECONDS, 1)
   private readonly reservedRate: TokenBucket
   private readonly sharedRate: TokenBucket
 

@@ -8,9 +8,9 @@ export const counterSchema = z
   .int()
   .min(0)
   .max(2 ** 48)
-export const ipv4Schema = z.ipv4()
+export const ipSchema = z.union([z.ipv4(), z.ipv6()], 'Invalid IP address')
 export const idSchema = z.string().regex(/^[!-~]{1,100}$/)
-export const serverListSchema = z.array(ipv4Schema).max(3)
+export const serverListSchema = z.array(ipSchema).max(3)
 export const serverOrderSchema = serverListSchema.min(1)
 
 /** Schemas for message facts and peer data. Strings are sanitized, since they are printed on terminals. */

@@ -23,7 +23,8 @@ export async function createSupportArchive(context: SupportContext, name: string
     else redactor.learnFromText(text)
   }
   const time = new Date().toISOString().slice(0, 19).replace(/[-:]/g, '').replace('T', '_')
-  const title = `cts-support_${name}_${time}`
+  // tar and scp take a file name with a colon for a remote file.
+  const title = `cts-support_${name.replaceAll(':', '-')}_${time}`
   mkdirSync(paths.support, { recursive: true, mode: 0o750 })
   const tempDir = mkdtempSync(join(paths.support, '.making-'))
   try {

@@ -55,6 +55,7 @@ export async function collectSupportFiles(context: SupportContext): Promise<Supp
     capture('load.txt', () => run('uptime')),
     capture('addresses.txt', () => run('ip', 'address')),
     capture('routes.txt', () => run('ip', 'route')),
+    capture('routes-ipv6.txt', () => run('ip', '-6', 'route')),
     capture('sockets.txt', () => run('ss', '-tlnp')),
     capture('units.txt', () =>
       isInContainer(paths)
@@ -117,6 +118,7 @@ function listConfigFiles(paths: InstallPaths): string[] {
   return [
     paths.netqConfig,
     ...dropIns,
+    paths.serverDefaults,
     paths.clusterState,
     paths.redisConfig,
     paths.sentinelConfig,

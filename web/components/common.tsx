@@ -1,4 +1,5 @@
 import type { ComponentChildren } from 'preact'
+import { formatEndpoint } from '../../src/text/net/endpoint.ts'
 import { buildUrl, navigate } from '../lib/router.ts'
 
 const PEERS_STORAGE_KEY = 'netq-other-servers'
@@ -17,7 +18,9 @@ export function OfflineBanner({ reason }: { readonly reason: string }) {
       <WarningBanner messages={[reason]} level="bad" />
       {peers.map((server) => (
         <p key={server}>
-          <a href={`https://${server}:${port}${pathname}${search}`}>Open this page on {server}</a>
+          <a href={`https://${formatEndpoint(server, port)}${pathname}${search}`}>
+            Open this page on {server}
+          </a>
         </p>
       ))}
     </>

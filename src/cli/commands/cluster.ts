@@ -22,7 +22,9 @@ export const clusterCommands: AdminCommandSpecs = {
   'config ts add server <address>... [dry-run]': {
     displayUsage: ['config ts add server <ip-master> <ip-replica> <ip-replica> [dry-run]'],
     summary: 'Form a three-server cluster, change its master (listed first) or replace a server',
-    values: { address: { description: 'three IPv4 addresses, master first', completeFrom: 'servers' } },
+    values: {
+      address: { description: 'three IPv4 or three IPv6 addresses, master first', completeFrom: 'servers' },
+    },
     examples: ['netq config ts add server 10.0.0.5 10.0.0.6 10.0.0.7'],
     path: '/v1/servers',
     body: (args): AddServersRequest => ({

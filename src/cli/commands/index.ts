@@ -114,7 +114,7 @@ const nodeCommands: readonly CliCommand[] = [
     ],
     summary: 'Set the telemetry servers that this agent reports to',
     values: {
-      server: 'IPv4 address of a standalone server, or all three addresses of a cluster',
+      server: 'IP address of a standalone server, or all three addresses of a cluster',
       vrf: 'VRF name, up to 15 characters (default: the default VRF)',
       token: 'enrollment token, if required for new hosts',
     },

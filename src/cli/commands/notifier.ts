@@ -1,6 +1,7 @@
 import { FILTER_RULE_KEYS, SEVERITIES } from '../../model/events/notifications.ts'
 import type { NotifierConfigEdit } from '../../model/protocol/local-api.ts'
 import { EVENT_TYPES, type QueryArguments } from '../../tables/core/table.ts'
+import { formatEndpoint } from '../../text/net/endpoint.ts'
 import { parseDuration, parseIsoTime } from '../../text/parse/time.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 
@@ -49,7 +50,7 @@ function parseMailServer(word: string): { server: string; port?: number } {
 
 /** Formats the arguments as netq.yml expects them: `udp://10.0.0.9:514`. */
 function formatSyslogUrl({ ip, tcp, '1-65535': port = '514' }: QueryArguments): string {
-  return `${tcp ? 'tcp' : 'udp'}://${String(ip).includes(':') ? `[${ip}]` : ip}:${port}`
+  return `${tcp ? 'tcp' : 'udp'}://${formatEndpoint(String(ip), String(port))}`
 }
 
 export const notifierCommands: AdminCommandSpecs = {

@@ -4,7 +4,7 @@ import type { UnreachableReason } from '../messages/unreachable-reasons.ts'
 import {
   counterSchema,
   idSchema,
-  ipv4Schema,
+  ipSchema,
   lenientEnum,
   optionalField,
   type SchemaOutput,
@@ -52,7 +52,7 @@ const proposal = z.object({
   /** For a restore, the name of the backup. Its data is already staged, and `order` is unchanged. */
   restore: safeTextSchema.optional(),
   /** The server where the change was canceled. The master rejects it unless it is already applied. */
-  cancelled: ipv4Schema.optional(),
+  cancelled: ipSchema.optional(),
 })
 
 /** The reason that a proposal was not applied. */
@@ -179,7 +179,7 @@ const revokedSession = z.object({ id: z.string().max(100), until: z.number() })
 export const MAX_REVOKED_SESSIONS = 200
 
 const policingStatus = z.object({
-  held: z.array(ipv4Schema).max(MAX_THROTTLED_ADDRESSES),
+  held: z.array(z.union([ipSchema, z.cidrv6()])).max(MAX_THROTTLED_ADDRESSES),
   off: optionalField(safeTextSchema),
 } satisfies SchemaShape<ClientThrottlingStatus>)
 
@@ -191,7 +191,7 @@ const redisProcesses = z
 
 /** The fields of a report that are sent as they are. protocol/peer-report.ts encodes the others. */
 export const reportFieldsSchema = z.object({
-  ip: ipv4Schema,
+  ip: ipSchema,
   version: safeNameSchema,
   fingerprint: safeNameSchema,
   /** The certificate with that fingerprint, as PEM. Absent if the server's Redis does not support TLS. */
@@ -207,9 +207,9 @@ export const reportFieldsSchema = z.object({
    * Set for a while after a step-down request, so that other servers are preferred as master. `to` is the
    * target while the switchover is in progress.
    */
-  stepsDown: optionalField(z.object({ to: optionalField(ipv4Schema) })),
+  stepsDown: optionalField(z.object({ to: optionalField(ipSchema) })),
   /** Reachable joining servers that have the proposed list. A departing master cannot see them itself. */
-  greets: z.array(ipv4Schema).max(10),
+  greets: z.array(ipSchema).max(10),
   /** The cluster that `del server` dissolved on this server. */
   left: optionalField(membershipSchema),
   /** The highest epoch in which this server has voted. */

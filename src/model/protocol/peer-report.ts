@@ -32,9 +32,11 @@ export const serverReportSchema = reportFieldsSchema
     refusal: optionalField(refusal),
     reason: uncheckedField,
     ownAdmin: optionalField(z.boolean()),
+    policedWithIpv6: reportFieldsSchema.shape.policed,
   })
-  .transform(({ doing, reason, protocol, ownAdmin, ...rest }) => ({
+  .transform(({ doing, reason, protocol, ownAdmin, policedWithIpv6, ...rest }) => ({
     ...rest,
+    ...(policedWithIpv6 ? { policed: policedWithIpv6 } : {}),
     protocol: resolveProtocolVersion(protocol, ownAdmin === true),
     doing: decodeReason({ sentence: doing, reason }),
   })) satisfies z.ZodType<ServerReport>
@@ -45,10 +47,18 @@ export function encodeServerReport({ doing, refusal, ...rest }: ServerReport): o
     ...rest,
     // Protocol 2 servers treat a peer without `ownAdmin` as protocol 1.
     ...(rest.protocol >= PROTOCOL_VERSIONS.localAdministration ? { ownAdmin: true } : {}),
+    ...encodePolicing(rest.policed),
     doing: formatLegacyReason(doing),
     reason: doing,
     ...(refusal ? { refusal: encodeRefusal(refusal) } : {}),
   }
+}
+
+/** Versions without IPv6 support reject a whole report that has an IPv6 address in `policed`. */
+function encodePolicing(policed: ServerReport['policed']): object {
+  if (!policed?.held.some((ip) => ip.includes(':'))) return {}
+  const held = policed.held.filter((ip) => !ip.includes(':'))
+  return { policed: { ...policed, held }, policedWithIpv6: policed }
 }
 
 function encodeRefusal({ id, reason }: ProposalRejection): object {

@@ -4,7 +4,7 @@ import { type DeliveryRecord, type Event, SEVERITIES } from '../events/notificat
 import {
   counterSchema,
   idSchema,
-  ipv4Schema,
+  ipSchema,
   type SchemaShape,
   safeNameSchema,
   safeTextSchema,
@@ -133,11 +133,11 @@ export const peerRequestSchemas = {
   /** Build f0105f5 sends no epoch. */
   failover: z.object({ epoch: counterSchema.default(0) }),
   cancel: z.object({ id: idSchema }),
-  trust: z.object({ server: ipv4Schema, fingerprint: z.string().regex(FINGERPRINT_PATTERN) }),
+  trust: z.object({ server: ipSchema, fingerprint: z.string().regex(FINGERPRINT_PATTERN) }),
   takeOver: z.object({ offset: z.int().min(0) }),
   /** A point in Redis' replication stream. */
   flush: z.object({ replid: z.string().regex(/^[0-9a-f]{40}$/), offset: z.int().min(0) }),
-  renewSentinel: z.object({ master: ipv4Schema, epoch: counterSchema }),
+  renewSentinel: z.object({ master: ipSchema, epoch: counterSchema }),
   /** Staged binary data is encoded as latin1, one character per byte. */
   stage: z.union([
     z.object({ step: z.enum(RESTORE_STAGING_STEPS), id: idSchema }),

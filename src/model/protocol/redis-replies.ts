@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { ipv4Schema, safeNameSchema, serverListSchema } from '../schemas.ts'
+import { ipSchema, safeNameSchema, serverListSchema } from '../schemas.ts'
 import { resolveProtocolVersion } from './version.ts'
 
 /**
@@ -14,10 +14,10 @@ const sequenceNumber = z
   .transform(Number)
   .pipe(z.int())
 
-/** Space-separated addresses, or '' for none. */
+/** Space-separated addresses, or '' for none. An IPv6 address has up to 39 characters. */
 const addressList = z
   .string()
-  .max(100)
+  .max(3 * 40)
   .transform((text) => (text === '' ? [] : text.split(' ')))
   .pipe(serverListSchema)
 
@@ -42,10 +42,10 @@ export const redisRoleReplySchema = z
   .tuple([safeNameSchema], z.unknown())
   .transform(([role, follows, attached, linkState]) => ({
     role,
-    follows: ipv4Schema.safeParse(follows).data,
+    follows: ipSchema.safeParse(follows).data,
     isLinked: linkState === 'connected',
     replicas: Array.isArray(attached) ? attached.length : 0,
   }))
 
 /** The reply to SENTINEL GET-MASTER-ADDR-BY-NAME: the address and the port. */
-export const masterAddressReplySchema = z.tuple([ipv4Schema], z.unknown())
+export const masterAddressReplySchema = z.tuple([ipSchema], z.unknown())

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { isIP } from 'node:net'
 import type { z } from 'zod'
 import { isProgrammingError } from '../../platform/log.ts'
+import { formatEndpoint } from '../../text/net/endpoint.ts'
 import { createBatchingChannel, type DeliveryResult } from './adaptive-batcher.ts'
 import {
   formatEventTime,
@@ -98,11 +99,11 @@ class Mailer {
     } catch (error) {
       if (signal.aborted) return { outcome: 'retry', problem: `sending mail through ${server} was canceled` }
       if (timeout.aborted) {
-        const problem = `${server}:${port} did not accept the mail within ${timeoutMs / 1000} s`
+        const problem = `${formatEndpoint(server, port)} did not accept the mail within ${timeoutMs / 1000} s`
         return { outcome: 'retry', problem }
       }
       if (isProgrammingError(error)) throw error
-      return classifySmtpError(error, `${server}:${port}`)
+      return classifySmtpError(error, formatEndpoint(server, port))
     }
   }
 

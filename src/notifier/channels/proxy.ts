@@ -4,6 +4,7 @@ import { BlockList, isIP, type Socket } from 'node:net'
 import { unescape as percentDecode } from 'node:querystring'
 import { connect } from 'node:tls'
 import type { z } from 'zod'
+import { stripBrackets } from '../../text/net/endpoint.ts'
 import { singleLineTextSchema } from './integration-type.ts'
 
 /** The `proxy` setting: an HTTP proxy URL, or `none` to connect directly. */
@@ -90,14 +91,15 @@ export async function postViaProxy(post: ProxiedRequest): Promise<IncomingMessag
     })
   }
   const socket = await openTunnel(post)
-  const servername = isIP(url.hostname.replace(/^\[|\]$/g, '')) ? '' : url.hostname
+  const host = stripBrackets(url.hostname)
+  const servername = isIP(host) ? '' : host
   return awaitResponse(
     secureRequest(url, {
       method: 'POST',
       headers: { ...allHeaders, host: url.host },
       signal,
       // Do not set `agent`, not even to `false`, or Node opens its own connection.
-      createConnection: () => connect({ socket, servername, host: url.hostname }),
+      createConnection: () => connect({ socket, servername, host }),
     }),
     body,
   )
@@ -140,7 +142,7 @@ function awaitResponse(outgoing: ClientRequest, body: string): Promise<IncomingM
 }
 
 function requestFromProxy({ proxy, signal }: ProxiedRequest, method: string, path: string, headers: object) {
-  const address = { host: proxy.hostname.replace(/^\[|\]$/g, ''), port: Number(proxy.port || 80) }
+  const address = { host: stripBrackets(proxy.hostname), port: Number(proxy.port || 80) }
   const allHeaders = { ...headers, ...toAuthHeaders(proxy) }
   return request({ ...address, method, path, headers: allHeaders, agent: false, signal })
 }

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { BlockList, connect, isIP, type Socket } from 'node:net'
 import type { z } from 'zod'
 import { isProgrammingError } from '../../platform/log.ts'
+import { formatEndpoint, stripBrackets } from '../../text/net/endpoint.ts'
 import type { ChannelContext } from './integration-type.ts'
 import { encodeRfc5424Message } from './syslog-format.ts'
 import type { Channel, Notification, SendResult } from './types.ts'
@@ -34,12 +35,12 @@ export function syslogServerSchema({ string }: typeof z) {
 
 /** Formats the server as in netq.yml: `udp://10.0.0.9:514` or `tcp://[2001:db8::9]:601`. */
 export function formatSyslogUrl({ protocol, host, port }: SyslogServer): string {
-  return `${protocol}://${host.includes(':') ? `[${host}]` : host}:${port}`
+  return `${protocol}://${formatEndpoint(host, port)}`
 }
 
 function parseSyslogUrl(text: string): SyslogServer | undefined {
   const [, protocol, host = '', digits = ''] = /^(udp|tcp):\/\/(.+):(\d{1,5})$/.exec(text) ?? []
-  const bare = host.replace(/^\[(.*:.*)\]$/, '$1')
+  const bare = stripBrackets(host)
   const port = Number(digits)
   // An IPv6 address requires brackets, or its last group would be read as the port.
   const isAddress = isIP(bare) === 4 || (isIP(bare) === 6 && bare !== host)

@@ -8,6 +8,7 @@ const DEFAULT_VRF = 'default'
 
 /** From the Linux headers; identical on x86-64 and arm64. */
 const AF_INET = 2
+const AF_INET6 = 10
 const SOCK_STREAM = 1
 const SO_BINDTODEVICE = 25
 const ENODEV = 19
@@ -18,13 +19,13 @@ const LOOPBACK_SOCKADDR = Buffer.from([AF_INET, 0, 0, 0, 127, 0, 0, 1, 0, 0, 0, 
 let bindSocket: ((fd: number, address: Buffer, size: number) => number) | undefined
 
 /**
- * Starts an IPv4 TCP connection that uses only the routes of a VRF, like `ip vrf exec`. The socket must be
+ * Starts a TCP connection that uses only the routes of a VRF, like `ip vrf exec`. The socket must be
  * bound to the VRF device before it connects, which Node does not support. Needs no privileges since Linux
  * 5.7. Rejects if the VRF does not exist.
  */
 export async function connectInVrf(vrf: string, target: TcpSocketConnectOpts): Promise<Socket> {
   const { ffi, open, setOption } = await loadSocketCalls()
-  const fd = open(AF_INET, SOCK_STREAM)
+  const fd = open(target.host?.includes(':') ? AF_INET6 : AF_INET, SOCK_STREAM)
   if (fd < 0) throw new Error(`cannot open a socket (errno ${ffi.errno()})`)
   // `manualStart` (missing from the type definitions) prevents reads before the socket is connected.
   const socket = new Socket({ fd, manualStart: true } as { fd: number })

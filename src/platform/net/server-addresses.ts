@@ -1,7 +1,7 @@
 import { isIP, isIPv6 } from 'node:net'
 import { parseEnv } from 'node:util'
 import { toPrintable } from '../../text/format/table.ts'
-import { normalizeIp } from '../../text/net/ip.ts'
+import { normalizeServerAddress } from '../../text/net/ip.ts'
 import { readFileIfExists } from '../files.ts'
 import type { InstallPaths } from '../paths.ts'
 
@@ -31,8 +31,8 @@ export function readServerAddresses(paths: InstallPaths, env = process.env): Ser
   const read = (name: string) => {
     const text = env[name] || file[name]
     if (!text) return undefined
-    const address = text.replace(/^\[(.*:.*)\]$/, '$1')
-    if (isIP(address) && !address.includes('%')) return normalizeIp(address)
+    const address = normalizeServerAddress(text)
+    if (isIP(address) && !address.includes('%')) return address
     throw invalid(name, `must be an IP address without a port, prefix length or zone: ${toPrintable(text)}`)
   }
   const [address, bindAddress] = [read('NETQ_ADDRESS'), read('NETQ_BIND_ADDRESS')]

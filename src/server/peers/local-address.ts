@@ -32,9 +32,9 @@ export async function waitForLocalAddress(
   }
 }
 
-/** Returns this machine's IPv4 addresses. */
+/** Returns this machine's addresses, except for IPv6 link-local ones, which need a zone. */
 export function listLocalAddresses(): string[] {
   return Object.values(networkInterfaces()).flatMap((list) =>
-    (list ?? []).filter((a) => a.family === 'IPv4').map((a) => a.address),
+    (list ?? []).filter((a) => !a.scopeid).map((a) => a.address),
   )
 }

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { serverOrderSchema } from '../../model/schemas.ts'
+import { ipSchema, serverOrderSchema } from '../../model/schemas.ts'
 import { parseJsonObject } from '../../platform/versioned-files.ts'
 
 const schema = z.object({
@@ -14,7 +14,7 @@ const schema = z.object({
       base: z.number(),
       at: z.number(),
       restore: z.string().optional(),
-      cancelled: z.ipv4().optional(),
+      cancelled: ipSchema.optional(),
     })
     .optional(),
   /** The cluster that was dissolved on this server, kept to inform its former members. */

@@ -12,6 +12,7 @@ import type { AdminConnections } from '../redis/admin-connections.ts'
 import { MAX_REDIS_CONNECTIONS } from '../redis/config.ts'
 import {
   type ExcessClients,
+  groupBySubnet,
   parseAnonymousClients,
   type RedisClientInfo,
   selectExcessClients,
@@ -44,8 +45,16 @@ export class ConnectionLimiter {
   private readonly log: Logger
   private readonly states = { redis: new ProgramState(), sentinel: new ProgramState() }
   private readonly maxConnections: number
+  private readonly countAgents: () => ReadonlyMap<string, number>
 
-  constructor(local: AdminConnections, log: Logger, maxConnections = MAX_REDIS_CONNECTIONS) {
+  /** @param countAgents returns the number of enrolled agents by source address */
+  constructor(
+    local: AdminConnections,
+    log: Logger,
+    maxConnections = MAX_REDIS_CONNECTIONS,
+    countAgents: () => ReadonlyMap<string, number> = () => new Map(),
+  ) {
+    this.countAgents = countAgents
     this.maxConnections = maxConnections
     this.local = local
     this.log = log
@@ -118,7 +127,8 @@ export class ConnectionLimiter {
     const hasTooMany = connections > EVICTION_THRESHOLD * connectionsMax
     const usesTooMuchMemory = bytesMax > 0 && bytes > EVICTION_THRESHOLD * bytesMax
     if (!hasTooMany && !usesTooMuchMemory) return this.logRecovery(program)
-    const anonymous = parseAnonymousClients((await connection.call('CLIENT', 'LIST')) as string)
+    const list = (await connection.call('CLIENT', 'LIST')) as string
+    const anonymous = groupBySubnet(parseAnonymousClients(list), this.countAgents())
     // Authenticated clients are never closed, so they reduce the capacity left for anonymous ones.
     const capacity = Math.max(0, EVICTION_THRESHOLD * connectionsMax - (connections - anonymous.length))
     const excess = hasTooMany

@@ -9,6 +9,9 @@ const COUNT_INTERVAL_MS = { throttling: 2000, calm: 30_000 }
 /** An address keeps its count this long, so that its agents can all reconnect at once after an outage. */
 const COUNT_LIFETIME_MS = 600_000
 
+/** One agent is enough to exempt an IPv6 address from the limits of its /64. */
+const getMinAgents = (ip: string): number => (ip.includes(':') ? 1 : 2)
+
 export interface EnrolledAgentCounterDeps {
   /** Returns an admin connection to the local Redis, and the store's key prefix. */
   openStore(): Promise<{ readonly redis: Redis; readonly prefix: string }>
@@ -28,7 +31,7 @@ export class EnrolledAgentCounter {
     this.deps = deps
   }
 
-  /** The highest recent number of agents, for each address that has more than one. */
+  /** The highest recent number of agents, for each address that has enough to affect its limits. */
   get counts(): ReadonlyMap<string, number> {
     return new Map([...this.peaks].map(([ip, { agents }]) => [ip, agents]))
   }
@@ -43,7 +46,7 @@ export class EnrolledAgentCounter {
     const counts = await this.count().catch(() => new Map<string, number>())
     for (const [ip, { at }] of this.peaks) if (now - at > COUNT_LIFETIME_MS) this.peaks.delete(ip)
     for (const [ip, agents] of counts)
-      if (agents >= (this.peaks.get(ip)?.agents ?? 2)) this.peaks.set(ip, { agents, at: now })
+      if (agents >= (this.peaks.get(ip)?.agents ?? getMinAgents(ip))) this.peaks.set(ip, { agents, at: now })
     return POLL_INTERVAL_MS
   }
 
@@ -57,7 +60,7 @@ export class EnrolledAgentCounter {
       const names = new Set(sharing.map(({ name }) => name))
       // An agent counts for one address only.
       const hosts = [...names].flatMap((name) => (counted.has(name) ? [] : (parseConnectionName(name) ?? [])))
-      if (hosts.length < 2) continue
+      if (hosts.length < getMinAgents(ip)) continue
       const distinct = [...new Set(hosts)]
       const ids = await Promise.all(distinct.map((host) => redis.hget(keys.agent(host), 'id')))
       const expected = distinct.flatMap((host, i) => (ids[i] ? [formatConnectionName(host, ids[i])] : []))

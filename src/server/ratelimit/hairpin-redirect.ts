@@ -1,8 +1,7 @@
-import { isIPv6 } from 'node:net'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import { getBoundAddress, type ServerAddresses } from '../../platform/net/server-addresses.ts'
 import { NftProcess } from './nft-process.ts'
-import { SERVER_PORTS } from './nft-rules.ts'
+import { SERVER_PORTS, toNftFamily, toNftTableName } from './nft-rules.ts'
 
 const CHECK_INTERVAL_MS = 5000
 /** Delay before the next attempt when nftables is unavailable. */
@@ -32,8 +31,8 @@ export class HairpinRedirect {
     const bound = getBoundAddress(this.addresses)
     if (address === undefined || address === bound) return RETRY_INTERVAL_MS
     if (this.nft?.running) return CHECK_INTERVAL_MS
-    const family = isIPv6(address) ? 'ip6' : 'ip'
-    const table = `${family} netq_hairpin_${address.replaceAll(':', '.')}`
+    const family = toNftFamily(address)
+    const table = `${family} ${toNftTableName('netq_hairpin', address)}`
     const rule = `${family} daddr ${address} tcp dport { ${SERVER_PORTS} } ${bound ? `dnat to ${bound}` : 'redirect'}`
     try {
       this.stop()

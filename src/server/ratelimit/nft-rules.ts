@@ -2,6 +2,7 @@ import type { RedisProcess } from '../../model/cluster/connection-stats.ts'
 import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../model/protocol/console-api.ts'
 import { HEALTH_PORT, QUERY_HTTPS_PORT } from '../../model/protocol/local-api.ts'
 import { PEER_PORT } from '../../model/protocol/peer.ts'
+import { CLIENT_SUBNET_FACTOR } from '../../text/net/ip.ts'
 import { listServicePorts } from '../redis/ports-and-sockets.ts'
 
 /** Per-address limit for Redis and Sentinel: 10,000 changes of 200 bytes. */
@@ -45,6 +46,7 @@ const INVALID_UID = 2 ** 32 - 1
 /** The per-second limits for Redis and Sentinel, as text for log lines. */
 export const STORE_RATE_LIMIT_TEXT = {
   perAddress: `${STORE_MIB_PER_SECOND} MiB or ${CONNECTIONS_PER_SECOND} new connections`,
+  perSubnet: `${CLIENT_SUBNET_FACTOR * STORE_MIB_PER_SECOND} MiB or ${CLIENT_SUBNET_FACTOR * CONNECTIONS_PER_SECOND} new connections`,
   perUser: `${STRICT_KIB_PER_SECOND} KiB`,
 } as const
 
@@ -55,37 +57,86 @@ const QUERY_PORTS = [CONSOLE_PLAIN_PORT, QUERY_HTTPS_PORT, HEALTH_PORT, CONSOLE_
 /** Every port that a server listens on. */
 export const SERVER_PORTS = [formatStorePorts('redis', 'sentinel'), PEER_PORT, ...QUERY_PORTS].join(', ')
 
-/** The sets that hold the state of each address's limits for the store. */
-const listMeterSets = (factor: number) =>
-  ['opened', 'much', 'sent', 'sent_when_late'].map((name) => `${name}_${factor}`)
+/** An nftables address family, which is also the keyword of its header fields. */
+export type NftFamily = 'ip' | 'ip6'
 
-/** Builds the chain that limits an address's traffic to the store, with all limits times `factor`. */
-function buildStoreChain(factor: number): string {
-  const [opened, much, sent, sentWhenLate] = listMeterSets(factor)
+/** Returns the family of an address. */
+export const toNftFamily = (address: string): NftFamily => (address.includes(':') ? 'ip6' : 'ip')
+
+/** Returns a table name that is unique to this server, because servers in a lab share a kernel. */
+export const toNftTableName = (prefix: string, address: string | undefined): string =>
+  address === undefined ? prefix : `${prefix}_${address.replaceAll(':', '.')}`
+
+/** Who shares a limit, and how many times the basic limit they get. */
+interface Meter {
+  /** Suffix of the names of its chains and sets. */
+  readonly name: string
+  /** The expression that identifies a client. */
+  readonly key: string
+  readonly factor: number
+  /** Suffix of the sets `busy` and `held`. */
+  readonly scope: '' | '_subnet'
+}
+
+/** An IPv6 host can use any address of its /64, so addresses without an enrolled agent also share a limit. */
+const SUBNET_METER: Meter = {
+  name: 'subnet',
+  key: 'ip6 saddr & ffff:ffff:ffff:ffff::',
+  factor: CLIENT_SUBNET_FACTOR,
+  scope: '_subnet',
+}
+
+function listMeters(family: NftFamily): Meter[] {
+  const byAddress = [...SHARED_ADDRESS_FACTORS, 1].map(
+    (factor): Meter => ({ name: String(factor), key: `${family} saddr`, factor, scope: '' }),
+  )
+  return family === 'ip6' ? [...byAddress, SUBNET_METER] : byAddress
+}
+
+/** The sets that hold the state of each client's limits for the store. */
+const listMeterSets = (meter: Meter) =>
+  ['opened', 'much', 'sent', 'sent_when_late'].map((name) => `${name}_${meter.name}`)
+
+/** Builds the chain that limits a client's traffic to the store. */
+function buildStoreChain(meter: Meter): string {
+  const { name, key, factor, scope } = meter
+  const [opened, much, sent, sentWhenLate] = listMeterSets(meter)
   const over = (set: string | undefined, rate: string) =>
-    `update @${set} { ip saddr limit rate over ${rate} } update @held { ip saddr } drop`
+    `update @${set} { ${key} limit rate over ${rate} } update @held${scope} { ${key} } drop`
   const connections = `${factor * CONNECTIONS_PER_SECOND}/second burst ${factor * CONNECTION_BURST} packets`
   const rules = [
     `tcp flags & (syn | ack) == syn ${over(opened, connections)}`,
-    `update @${much} { ip saddr limit rate over ${factor * HEAVY_SENDER_KIB_PER_SECOND} kbytes/second } update @busy { ip saddr }`,
+    `update @${much} { ${key} limit rate over ${factor * HEAVY_SENDER_KIB_PER_SECOND} kbytes/second } update @busy${scope} { ${key} }`,
     over(sent, `${factor * STORE_MIB_PER_SECOND} mbytes/second`),
-    `tcp dport @late ip saddr @busy ${over(sentWhenLate, `${factor * STRICT_KIB_PER_SECOND} kbytes/second`)}`,
+    `tcp dport @late ${key} @busy${scope} ${over(sentWhenLate, `${factor * STRICT_KIB_PER_SECOND} kbytes/second`)}`,
   ]
-  return `chain police_${factor} { ${rules.join('; ')}; }`
+  return `chain police_${name} { ${rules.join('; ')}; }`
 }
 
-/** Builds the per-address chains for the store and for the HTTP ports. */
-function buildAddressChains(): string[] {
-  const shared = SHARED_ADDRESS_FACTORS.map(
-    (factor) => `ip saddr @${toSharedAddressSet(factor)} goto police_${factor}`,
-  )
+/**
+ * Builds the per-address chains for the store and for the HTTP ports. The limit of a /64 comes last, so that
+ * packets over the limit of one address cost its neighbors nothing.
+ */
+function buildAddressChains(family: NftFamily): string[] {
+  const ifUnknown = (statement: string) => (family === 'ip6' ? [`ip6 saddr != @enrolled ${statement}`] : [])
+  const police = [
+    ...SHARED_ADDRESS_FACTORS.map(
+      (factor) => `${family} saddr @${toSharedAddressSet(factor)} goto police_${factor}`,
+    ),
+    'jump police_1',
+    ...ifUnknown(`goto police_${SUBNET_METER.name}`),
+  ]
   // Not reported as throttled: a client that reads a large response quickly sends this many ACKs, and
   // tolerates losing some.
-  const queryChain = (chain: string, kibibytes: number) =>
-    `chain ${chain} { update @${chain} { ip saddr limit rate over ${kibibytes} kbytes/second } drop; }`
+  const over = (set: string, key: string, kibibytes: number) =>
+    `update @${set} { ${key} limit rate over ${kibibytes} kbytes/second } drop`
+  const queryChain = (chain: string, kibibytes: number) => {
+    const subnetRule = over(`${chain}_subnet`, SUBNET_METER.key, SUBNET_METER.factor * kibibytes)
+    return `chain ${chain} { ${[over(chain, `${family} saddr`, kibibytes), ...ifUnknown(subnetRule)].join('; ')}; }`
+  }
   return [
-    ...[...SHARED_ADDRESS_FACTORS, 1].map(buildStoreChain),
-    `chain police { ${shared.join('; ')}; goto police_1; }`,
+    ...listMeters(family).map(buildStoreChain),
+    `chain police { ${police.join('; ')}; }`,
     queryChain('asked', QUERY_KIB_PER_SECOND),
     queryChain('asked_cts_auth', CTS_AUTH_KIB_PER_SECOND),
   ]
@@ -116,44 +167,54 @@ function buildUserChains(serviceUids: string): string[] {
  * @param address the bound address; undefined matches all local addresses
  * @param serviceUids comma-separated UIDs of netq's services
  */
-export function buildNftRuleset(table: string, address: string | undefined, serviceUids: string): string {
-  const to = address === undefined ? '' : `ip daddr ${address} `
+export function buildNftRuleset(
+  family: NftFamily,
+  table: string,
+  address: string | undefined,
+  serviceUids: string,
+): string {
+  const to = address === undefined ? '' : `${family} daddr ${address} `
   const store = `tcp dport { ${formatStorePorts('redis', 'sentinel')} }`
   const input = [
-    `${to}ip saddr != @exempt ${store} jump police`,
-    `${to}ip saddr != @exempt tcp dport { ${PEER_PORT}, ${HEALTH_PORT} } jump asked_cts_auth`,
-    `${to}ip saddr != @exempt tcp dport { ${QUERY_PORTS.join(', ')} } jump asked`,
+    `${to}${family} saddr != @exempt ${store} jump police`,
+    `${to}${family} saddr != @exempt tcp dport { ${PEER_PORT}, ${HEALTH_PORT} } jump asked_cts_auth`,
+    `${to}${family} saddr != @exempt tcp dport { ${QUERY_PORTS.join(', ')} } jump asked`,
   ]
   const output = [
-    `ip daddr @exempt ${store} jump user_sent`,
-    `ip daddr @exempt tcp dport { ${QUERY_PORTS.join(', ')} } jump user_asked`,
-    `ip daddr @exempt tcp dport ${PEER_PORT} meta skuid != 0 drop`,
+    `${family} daddr @exempt ${store} jump user_sent`,
+    `${family} daddr @exempt tcp dport { ${QUERY_PORTS.join(', ')} } jump user_asked`,
+    `${family} daddr @exempt tcp dport ${PEER_PORT} meta skuid != 0 drop`,
     ...(address === undefined
       ? []
-      : [`ip saddr ${address} tcp sport { ${SERVER_PORTS} } meta skuid != { ${serviceUids} } drop`]),
+      : [`${family} saddr ${address} tcp sport { ${SERVER_PORTS} } meta skuid != { ${serviceUids} } drop`]),
   ]
   const sets = (type: string, names: readonly string[], seconds: number) =>
     names.map((name) => `set ${name} { type ${type}; flags dynamic, timeout; timeout ${seconds}s; }`)
   const hook = (name: string, statements: readonly string[]) =>
     `chain ${name} { type filter hook ${name} priority -5; policy accept; ${statements.join('; ')}; }`
+  const addressType = family === 'ip6' ? 'ipv6_addr' : 'ipv4_addr'
+  const withSubnets = (...names: string[]) =>
+    family === 'ip6' ? names.flatMap((name) => [name, `${name}_subnet`]) : names
   const statements = [
     'flags owner',
-    ...['exempt', ...SHARED_ADDRESS_FACTORS.map(toSharedAddressSet)].map(
-      (name) => `set ${name} { type ipv4_addr; }`,
-    ),
+    ...[
+      'exempt',
+      ...(family === 'ip6' ? ['enrolled'] : []),
+      ...SHARED_ADDRESS_FACTORS.map(toSharedAddressSet),
+    ].map((name) => `set ${name} { type ${addressType}; }`),
     `set late { type inet_service; timeout ${STRICT_RATE_LIMIT_SECONDS}s; }`,
     ...sets(
-      'ipv4_addr',
-      [...[...SHARED_ADDRESS_FACTORS, 1].flatMap(listMeterSets), 'asked', 'asked_cts_auth'],
+      addressType,
+      [...listMeters(family).flatMap(listMeterSets), ...withSubnets('asked', 'asked_cts_auth')],
       10,
     ),
     ...sets('uid', ['user_sent', 'user_asked'], 10),
-    ...sets('ipv4_addr', ['busy', 'held'], REPORT_PERIOD_SECONDS),
+    ...sets(addressType, withSubnets('busy', 'held'), REPORT_PERIOD_SECONDS),
     ...sets('uid', ['user_held'], REPORT_PERIOD_SECONDS),
-    ...buildAddressChains(),
+    ...buildAddressChains(family),
     ...buildUserChains(serviceUids),
     hook('input', input),
     hook('output', output),
   ]
-  return `table ip ${table} { ${statements.join('; ')}; }`
+  return `table ${family} ${table} { ${statements.join('; ')}; }`
 }

@@ -1,4 +1,5 @@
-import { isIPv4 } from 'node:net'
+import { existsSync } from 'node:fs'
+import { isIP } from 'node:net'
 import {
   type ClientThrottlingStatus,
   MAX_THROTTLED_ADDRESSES,
@@ -6,16 +7,23 @@ import {
 } from '../../model/cluster/connection-stats.ts'
 import { readServiceAccount, readUserName } from '../../platform/accounts.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
-import { getBoundAddress, type ServerAddresses } from '../../platform/net/server-addresses.ts'
+import {
+  getBoundAddress,
+  getListenAddress,
+  type ServerAddresses,
+} from '../../platform/net/server-addresses.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { NftProcess } from './nft-process.ts'
 import {
   buildNftRuleset,
   formatStorePorts,
+  type NftFamily,
   SHARED_ADDRESS_FACTORS,
   STORE_RATE_LIMIT_TEXT,
   STRICT_RATE_LIMIT_SECONDS,
+  toNftFamily,
+  toNftTableName,
   toSharedAddressSet,
 } from './nft-rules.ts'
 
@@ -24,7 +32,9 @@ const POLL_INTERVAL_MS = 250
 const LIST_INTERVAL_MS = 2000
 /** Delay before the next attempt when nftables is unavailable. */
 const RETRY_INTERVAL_MS = 600_000
-const LOOPBACK = '127.0.0.1'
+const LOOPBACK = { ip: '127.0.0.1', ip6: '::1' } as const
+/** Missing if the kernel has no IPv6. */
+const IPV6_INTERFACES_FILE = '/proc/net/if_inet6'
 /** Minimum time between log lines about newly throttled sources; an attacker may have many addresses. */
 const LOG_INTERVAL_MS = 10_000
 
@@ -47,6 +57,7 @@ interface RateLimiterDeps extends ServerAddresses {
 export class NftablesRateLimiter {
   private readonly deps: RateLimiterDeps
   private readonly table: string
+  private readonly families: readonly NftFamily[]
   private readonly program: string
   private nft: NftProcess | undefined
   /** The elements last written to each static set. */
@@ -60,7 +71,9 @@ export class NftablesRateLimiter {
   constructor(deps: RateLimiterDeps, program = 'nft') {
     this.deps = deps
     this.program = program
-    this.table = deps.address === undefined ? 'netq' : `netq_${deps.address}`
+    this.table = toNftTableName('netq', deps.address)
+    const hasIpv6 = toNftFamily(getListenAddress(deps)) === 'ip6' && existsSync(IPV6_INTERFACES_FILE)
+    this.families = hasIpv6 ? ['ip', 'ip6'] : ['ip']
   }
 
   /** The currently throttled addresses, or the reason why policing is off. */
@@ -104,7 +117,8 @@ export class NftablesRateLimiter {
     if (slowPrograms.length === 0 || performance.now() - this.strictAt < STRICT_RATE_LIMIT_SECONDS * 1000)
       return
     this.strictAt = performance.now()
-    this.nft?.send(`add element ip ${this.table} late { ${formatStorePorts(...slowPrograms)} }`)
+    for (const family of this.families)
+      this.nft?.send(`add element ${family} ${this.table} late { ${formatStorePorts(...slowPrograms)} }`)
   }
 
   /** Logs the sources that were not throttled at the previous poll. */
@@ -117,47 +131,61 @@ export class NftablesRateLimiter {
   }
 
   private async readThrottled(): Promise<readonly ThrottledSource[]> {
-    if (!this.nft?.running) {
-      this.nft = new NftProcess(this.program)
-      const uid = readServiceAccount(this.deps.paths)?.uid
-      this.nft.send(
-        buildNftRuleset(this.table, getBoundAddress(this.deps), uid === undefined ? '0' : `0, ${uid}`),
-      )
-      this.written.clear()
+    const nft = this.nft?.running ? this.nft : this.install()
+    const exempt = [...Object.values(LOOPBACK), ...this.deps.members()]
+    const counts = [...this.deps.countAgents()]
+    const listShared = (min: number) => counts.filter(([, agents]) => agents >= min).map(([ip]) => ip)
+    const sources: ThrottledSource[] = []
+    const add = (ip: string, name: string, limit: string) => sources.push({ ip, name, limit })
+    for (const family of this.families) {
+      this.writeSet(nft, family, 'exempt', exempt)
+      for (const factor of SHARED_ADDRESS_FACTORS)
+        this.writeSet(nft, family, toSharedAddressSet(factor), listShared(factor))
+      if (family === 'ip6') {
+        this.writeSet(nft, family, 'enrolled', listShared(1))
+        for (const network of await this.listSet(nft, family, 'held_subnet'))
+          add(`${network}/64`, `${network}/64`, STORE_RATE_LIMIT_TEXT.perSubnet)
+      }
+      for (const ip of await this.listSet(nft, family, 'held')) add(ip, ip, STORE_RATE_LIMIT_TEXT.perAddress)
+      for (const uid of await this.listSet(nft, family, 'user_held')) {
+        const name = `local user ${readUserName(Number(uid), this.deps.paths)}`
+        add(this.deps.address ?? LOOPBACK.ip, name, STORE_RATE_LIMIT_TEXT.perUser)
+      }
     }
-    this.writeSet(this.nft, 'exempt', [LOOPBACK, ...this.deps.members()])
-    const counts = [...this.deps.countAgents()].filter(([ip]) => isIPv4(ip))
-    for (const factor of SHARED_ADDRESS_FACTORS) {
-      const shared = counts.filter(([, agents]) => agents >= factor).map(([ip]) => ip)
-      this.writeSet(this.nft, toSharedAddressSet(factor), shared)
-    }
-    const addresses = (await this.listSet(this.nft, 'held')).map(String)
-    const users = await this.listSet(this.nft, 'user_held')
-    return [
-      ...addresses.map((ip) => ({ ip, name: ip, limit: STORE_RATE_LIMIT_TEXT.perAddress })),
-      ...users.map((uid) => ({
-        ip: this.deps.address ?? LOOPBACK,
-        name: `local user ${readUserName(Number(uid), this.deps.paths)}`,
-        limit: STORE_RATE_LIMIT_TEXT.perUser,
-      })),
-    ]
+    return sources
   }
 
-  private writeSet(nft: NftProcess, set: string, addresses: readonly string[]): void {
-    const elements = [...new Set(addresses)].sort().join(', ')
+  /** Starts nft with one table per address family. */
+  private install(): NftProcess {
+    this.nft = new NftProcess(this.program)
+    this.written.clear()
+    const uid = readServiceAccount(this.deps.paths)?.uid
+    const bound = getBoundAddress(this.deps)
+    for (const family of this.families) {
+      // A Redis on an IPv6 address also listens on 127.0.0.1.
+      const address = bound === undefined || toNftFamily(bound) === family ? bound : LOOPBACK[family]
+      this.nft.send(buildNftRuleset(family, this.table, address, uid === undefined ? '0' : `0, ${uid}`))
+    }
+    return this.nft
+  }
+
+  /** Replaces the elements of a set with those of the addresses that are of its family. */
+  private writeSet(nft: NftProcess, family: NftFamily, name: string, addresses: readonly string[]): void {
+    const valid = addresses.filter((ip) => isIP(ip) && !ip.includes('%') && toNftFamily(ip) === family)
+    const [set, elements] = [`${family} ${this.table} ${name}`, [...new Set(valid)].sort().join(', ')]
     if (elements === (this.written.get(set) ?? '')) return
-    const add = elements === '' ? '' : `; add element ip ${this.table} ${set} { ${elements} }`
-    nft.send(`flush set ip ${this.table} ${set}${add}`)
+    nft.send(`flush set ${set}${elements === '' ? '' : `; add element ${set} { ${elements} }`}`)
     this.written.set(set, elements)
   }
 
-  private async listSet(nft: NftProcess, set: string): Promise<readonly (string | number)[]> {
-    const { nftables } = JSON.parse(await nft.request(`list set ip ${this.table} ${set}`)) as NftSetListing
-    return nftables.flatMap((entry) => entry.set?.elem ?? []).map(({ elem }) => elem.val)
+  private async listSet(nft: NftProcess, family: NftFamily, name: string): Promise<readonly string[]> {
+    const listing = await nft.request(`list set ${family} ${this.table} ${name}`)
+    const { nftables } = JSON.parse(listing) as NftSetListing
+    return nftables.flatMap((entry) => entry.set?.elem ?? []).map(({ elem }) => String(elem.val))
   }
 }
 
-/** A throttled remote address, or a local user, who is reported under this server's address. */
+/** A throttled remote address or subnet, or a local user, who is reported under this server's address. */
 interface ThrottledSource {
   readonly ip: string
   readonly name: string

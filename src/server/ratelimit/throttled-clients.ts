@@ -1,6 +1,6 @@
-import { isIPv4 } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import { type ClientThrottlingStatus, MAX_THROTTLED_ADDRESSES } from '../../model/cluster/connection-stats.ts'
+import { ipSchema } from '../../model/schemas.ts'
 
 /** A listener reports an offender once a minute, so a persistent one is reported again before it expires. */
 const RETENTION_MS = 90_000
@@ -10,7 +10,7 @@ export class ThrottledClients {
   private entries: readonly { readonly ip: string; readonly at: number }[] = []
 
   readonly add = (ip: unknown): void => {
-    if (typeof ip === 'string' && isIPv4(ip))
+    if (typeof ip === 'string' && ipSchema.safeParse(ip).success)
       this.entries = [{ ip, at: performance.now() }, ...this.entries].slice(0, MAX_THROTTLED_ADDRESSES)
   }
 

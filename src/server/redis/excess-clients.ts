@@ -1,3 +1,6 @@
+import { stripBrackets } from '../../text/net/endpoint.ts'
+import { toClientSubnet } from '../../text/net/ip.ts'
+
 /** One entry of CLIENT LIST, from Redis or Sentinel. */
 export interface RedisClientInfo {
   readonly id: string
@@ -20,7 +23,7 @@ export function parseAnonymousClients(list: string): RedisClientInfo[] {
     const field = (name: string) => new RegExp(` ${name}=(\\S*)`).exec(line)?.[1] ?? ''
     if (field('user') !== 'default' || /[SMU]/.test(field('flags'))) continue
     const address = field('addr')
-    const ip = address.slice(0, address.lastIndexOf(':'))
+    const ip = stripBrackets(address.slice(0, address.lastIndexOf(':')))
     if (ip === '') continue
     const [, id = ''] = /^id=(\d+) /.exec(line) ?? []
     clients.push({
@@ -32,6 +35,19 @@ export function parseAnonymousClients(list: string): RedisClientInfo[] {
     })
   }
   return clients
+}
+
+/**
+ * Replaces each IPv6 address by its /64, so that a host with many addresses gets a single share.
+ * @param enrolled the addresses of enrolled agents, which keep their own share
+ */
+export function groupBySubnet(
+  clients: readonly RedisClientInfo[],
+  enrolled: Pick<ReadonlySet<string>, 'has'>,
+): RedisClientInfo[] {
+  return clients.map((client) =>
+    enrolled.has(client.ip) ? client : { ...client, ip: toClientSubnet(client.ip) ?? client.ip },
+  )
 }
 
 /** The connections to close for one source address. */

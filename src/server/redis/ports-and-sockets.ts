@@ -2,7 +2,8 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import type { RedisProcess } from '../../model/cluster/connection-stats.ts'
 import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../store/client/constants.ts'
-import { formatEndpoint } from '../../text/net/ip.ts'
+import { formatEndpoint, stripBrackets } from '../../text/net/endpoint.ts'
+import { toClientSubnet } from '../../text/net/ip.ts'
 
 const run = promisify(execFile)
 
@@ -13,14 +14,15 @@ export function listServicePorts(program: RedisProcess): readonly [number, numbe
 }
 
 /** Redis also binds the loopback address, so that local programs need not know the server's address. */
-export const listBindAddresses = (address: string): readonly string[] =>
-  address.startsWith('127.') ? [address] : [address, '127.0.0.1']
+export function listBindAddresses(address: string): readonly string[] {
+  if (address.startsWith('127.')) return [address]
+  return [...new Set([address, '127.0.0.1', ...(address.includes(':') ? ['::1'] : [])])]
+}
 
 /**
- * Has the kernel close all connections to the program from the address that holds the most, if it holds more
- * than `threshold`. Used when the program has no free connection for CLIENT KILL. If the address is a peer's
- * (a user there is responsible), its replica and Sentinel reconnect and resume. Rejects without
- * INET_DIAG_DESTROY support or permission.
+ * Has the kernel close all connections to the program from the IPv4 address or IPv6 /64 that holds the most,
+ * if it holds more than `threshold`. Used when the program has no free connection for CLIENT KILL. Peers and
+ * agents among them reconnect and resume. Rejects without INET_DIAG_DESTROY support or permission.
  * @param address the bound address; undefined matches all local addresses
  */
 export async function killTopClientSockets(
@@ -37,7 +39,8 @@ export async function killTopClientSockets(
   const { stdout } = await run('ss', filter, { maxBuffer: 2 ** 24 })
   const counts = new Map<string, number>()
   for (const line of stdout.split('\n')) {
-    const [, ip = ''] = /(\S+):\d+\s*$/.exec(line) ?? []
+    const [, host = ''] = /(\S+):\d+\s*$/.exec(line) ?? []
+    const ip = toClientSubnet(stripBrackets(host)) ?? host
     if (ip !== '') counts.set(ip, (counts.get(ip) ?? 0) + 1)
   }
   const [top] = [...counts].sort(([, a], [, b]) => b - a)

@@ -3,6 +3,7 @@ import { createSecureContext, type SecureContext, type TLSSocket } from 'node:tl
 import { AbstractConnector, Redis } from 'ioredis'
 import { connectInVrf } from '../../platform/native/vrf.ts'
 import { connectTls } from '../../platform/net/tls-connect.ts'
+import { formatEndpoint } from '../../text/net/endpoint.ts'
 
 type RedisEndpoint = { readonly host: string; readonly port: number } | { readonly path: string }
 
@@ -35,7 +36,7 @@ interface ConnectionSettings {
 export async function connectRedis(options: RedisConnectOptions): Promise<Redis> {
   const connectMs = options.connectMs ?? 500
   const commandMs = options.commandMs ?? 800
-  const endpoint = 'path' in options ? options.path : `${options.host}:${options.port}`
+  const endpoint = 'path' in options ? options.path : formatEndpoint(options.host, options.port)
   const redis = new Redis({
     ...('path' in options ? { path: options.path } : { host: options.host, port: options.port }),
     ...(options.login ?? {}),

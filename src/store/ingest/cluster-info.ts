@@ -1,4 +1,4 @@
-import { isIPv4 } from 'node:net'
+import { isIP } from 'node:net'
 import { type LuaFunctionReply, luaFunctionReplySchema } from '../../model/protocol/redis-replies.ts'
 import { validateWithSchema } from '../../model/schemas.ts'
 import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
@@ -62,5 +62,5 @@ function parseCertificatePins(pins: string): ReadonlyMap<string, string> {
   const pairs = tokens.flatMap((token, i) =>
     FINGERPRINT_PATTERN.test(token) ? [[tokens[i - 1] ?? '', token] as const] : [],
   )
-  return new Map(pairs.filter(([address]) => isIPv4(address)))
+  return new Map(pairs.filter(([address]) => isIP(address) !== 0))
 }

@@ -3,6 +3,7 @@ import type { Redis } from 'ioredis'
 import { REDIS_CERT_SUBJECT } from '../../model/cluster/connection-stats.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
+import { formatEndpoint } from '../../text/net/endpoint.ts'
 import { connectRedis, RedisConnectError, retryOnDisconnect } from '../client/connection.ts'
 import { toTlsPort } from '../client/constants.ts'
 
@@ -106,14 +107,14 @@ export function createAgentDialer(
       // An error reply also proves that the server speaks clear text.
       if ((error as Error).name !== 'ReplyError') {
         redis.disconnect()
-        const message = `${host}:${port} closes clear-text connections (${errorMessage(error)})`
+        const message = `${formatEndpoint(host, port)} closes clear-text connections (${errorMessage(error)})`
         throw new Error(message, { cause: error })
       }
     }
     return { redis, secure: false }
   }
   return async ({ host, port }) => {
-    const endpoint = `${host}:${port}`
+    const endpoint = formatEndpoint(host, port)
     // A Redis that is being promoted closes connections in progress, so retry. Falling back to TLS on its
     // clear-text port instead cost 0.8 s in a fifth of all failovers (measured).
     const connectOnTlsPort = () => retryOnDisconnect(() => connectTls(host, toTlsPort(port)))

@@ -1,6 +1,7 @@
 import { masterAddressReplySchema } from '../../model/protocol/redis-replies.ts'
 import { validateWithSchema } from '../../model/schemas.ts'
 import { errorMessage } from '../../platform/log.ts'
+import { formatEndpoint } from '../../text/net/endpoint.ts'
 import { SENTINEL_MASTER_NAME, SENTINEL_PORT } from '../client/constants.ts'
 import { type DialedConnection, dialPlaintext, REDIS_COMMAND_TIMEOUT_MS, type RedisDialer } from './dial.ts'
 import { RolePoller } from './role-poller.ts'
@@ -81,7 +82,7 @@ export class MasterFinder {
     const connection = ip === undefined ? undefined : await this.pool.take(ip, this.port)
     if (ip !== undefined) this.roles.reset()
     if (ip === undefined || !connection) {
-      if (ip !== undefined) log.record(ip, `${ip}:${this.port} closed the connection`)
+      if (ip !== undefined) log.record(ip, `${formatEndpoint(ip, this.port)} closed the connection`)
       throw new MasterNotFoundError(log.attempts)
     }
     this.searchStartedAt = undefined
@@ -122,7 +123,7 @@ export class MasterFinder {
   }
 
   private retainStandbys(): void {
-    this.pool.retain(this.servers.map((server) => `${server}:${this.port}`))
+    this.pool.retain(this.servers.map((server) => formatEndpoint(server, this.port)))
   }
 
   /**
@@ -195,7 +196,7 @@ export class MasterFinder {
   private logRole(ip: string, log: AttemptLog, isFound: boolean): void {
     const reply = this.roles.getLatest(ip)
     if (reply) log.record(ip, reply.why ?? 'no replica confirms it as the master')
-    else if (!isFound) log.record(ip, `${ip}:${this.port} has not responded yet`)
+    else if (!isFound) log.record(ip, `${formatEndpoint(ip, this.port)} has not responded yet`)
   }
 
   /** Picks the server to query when no Sentinel majority exists, at random if there are several. */
@@ -229,7 +230,7 @@ export class MasterFinder {
     const command = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', SENTINEL_MASTER_NAME] as const
     try {
       const reply = await this.pool.send(server, SENTINEL_PORT, ...command)
-      const sentinel = `${server}:${SENTINEL_PORT}`
+      const sentinel = formatEndpoint(server, SENTINEL_PORT)
       if (!reply) throw new Error(`${sentinel} is not monitoring a master`)
       const invalid = `${sentinel} returned an invalid master address`
       const [ip] = validateWithSchema(masterAddressReplySchema, reply, invalid)

@@ -1,4 +1,5 @@
 import { errorMessage } from '../../platform/log.ts'
+import { formatEndpoint } from '../../text/net/endpoint.ts'
 import type { DialedConnection, RedisDialer } from './dial.ts'
 
 /** A client's connections to the servers' Redis and Sentinel: one per endpoint, opened on demand. */
@@ -13,12 +14,12 @@ export class ServerConnectionPool {
 
   /** True if a connection to this endpoint is open or being opened. */
   has(host: string, port: number): boolean {
-    return this.connections.has(`${host}:${port}`)
+    return this.connections.has(formatEndpoint(host, port))
   }
 
   /** Sends a command. A failure closes the connection, and its message names the endpoint. */
   async send(host: string, port: number, name: string, ...args: string[]): Promise<unknown> {
-    const key = `${host}:${port}`
+    const key = formatEndpoint(host, port)
     if (this.isClosed) throw new Error(`${key} was not contacted: the search has ended`)
     const reused = this.connections.get(key)
     const connecting = reused ?? this.dial({ host, port })
@@ -42,7 +43,7 @@ export class ServerConnectionPool {
 
   /** Hands a connection over to the caller. Returns undefined if it has closed or is no longer trusted. */
   async take(host: string, port: number): Promise<DialedConnection | undefined> {
-    const key = `${host}:${port}`
+    const key = formatEndpoint(host, port)
     const connecting = this.connections.get(key)
     this.connections.delete(key)
     const connection = await connecting?.catch(() => undefined)
@@ -53,7 +54,7 @@ export class ServerConnectionPool {
 
   /** Takes a connection back for reuse, or closes it if it is busy or in clear text. */
   release(host: string, port: number, connection: DialedConnection): void {
-    const key = `${host}:${port}`
+    const key = formatEndpoint(host, port)
     const { redis, secure } = connection
     const isIdle = redis.status === 'ready' && redis.commandQueue.length === 0
     if (secure && isIdle && !this.isClosed && !this.connections.has(key))
@@ -62,7 +63,7 @@ export class ServerConnectionPool {
   }
 
   /**
-   * Keeps only the TLS connections to these endpoints (`<ip>:<port>`). Clear-text connections are cheap to
+   * Keeps only the TLS connections to these endpoints (see formatEndpoint). Clear-text connections are cheap to
    * reopen, and the server may offer TLS by then.
    */
   retain(endpoints: readonly string[]): void {

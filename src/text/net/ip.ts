@@ -1,4 +1,5 @@
 import { isIPv4, isIPv6, SocketAddress } from 'node:net'
+import { stripBrackets } from './endpoint.ts'
 
 /** An IP prefix, or an address as a full-length prefix. `bits` may have host bits set. */
 export interface IpPrefix {
@@ -27,7 +28,7 @@ export function parsePrefix(text: string): IpPrefix | undefined {
  * dual-stack servers log, become plain IPv4: `::ffff:10.0.0.1` becomes `10.0.0.1`.
  */
 export function normalizeIp(address: string): string {
-  if (!isIPv6(address)) return address
+  if (!address.includes(':') || !isIPv6(address)) return address
   const { address: canonical } = new SocketAddress({ address, family: 'ipv6' })
   return /^::ffff:([\d.]+)$/.exec(canonical)?.[1] ?? canonical
 }
@@ -102,9 +103,20 @@ function splitIpv6Groups(side: string): string[] {
 /** True for an address, or a prefix that starts, in 169.254.0.0/16 or fe80::/10. */
 export const isLinkLocal = (ip: string): boolean => /^(fe[89ab][\da-f]:|169\.254\.)/i.test(ip)
 
-/** Formats a host as in a URL: an IPv6 address gets brackets. */
-export const formatUrlHost = (host: string): string => (host.includes(':') ? `[${host}]` : host)
+/**
+ * Returns the canonical form of an address that a user entered, with or without brackets. Server addresses
+ * are compared as text, also with those that Redis reports. Anything but a plain address is returned as is.
+ */
+export function normalizeServerAddress(text: string): string {
+  const address = stripBrackets(text)
+  return address.includes(':') && isIPv6(address) && !address.includes('%') ? normalizeIp(address) : text
+}
 
-/** Formats `10.0.0.5:6379` or `[2001:db8::5]:6379`. */
-export const formatEndpoint = (host: string, port: number | string): string =>
-  `${formatUrlHost(host)}:${port}`
+/** The unknown clients in one IPv6 /64 together get this many times the limits of one client. */
+export const CLIENT_SUBNET_FACTOR = 4
+
+/** Returns the /64 of an IPv6 address, such as `2001:db8::/64`, or undefined for anything else. */
+export function toClientSubnet(address: string): string | undefined {
+  const prefix = address.includes(':') ? parsePrefix(`${address.split('%')[0]}/64`) : undefined
+  return prefix && `${formatIp({ ...prefix, bits: toNetworkAddress(prefix) })}/64`
+}

@@ -60,7 +60,7 @@ describe('formation', () => {
     await until('ts01 is ok', async () => (await showServers('ts01'))[0]!.endsWith(' ok'))
     const before = await showServers('ts01')
     for (const [args, message] of [
-      [['ts01', '127.0.0.6', '127.0.0.7'], /ts01 is not an IPv4 address\. You cannot use DNS names here/],
+      [['ts01', '127.0.0.6', '127.0.0.7'], /ts01 is not an IP address\. You cannot use DNS names here/],
       [['127.0.0.5', '127.0.0.5', '127.0.0.7'], /127\.0\.0\.5 is listed twice/],
       [['127.0.0.5', '127.0.0.6'], /2 addresses were given, but a cluster needs exactly three/],
       [['127.0.0.5', '127.0.0.6', '127.0.0.7', '127.0.0.8'], /4 addresses were given/],

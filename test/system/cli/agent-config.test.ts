@@ -113,10 +113,10 @@ describe('netq config add server', () => {
   })
 
   it.each([
-    [['ts01'], 'ts01 is not an IPv4 address. You cannot use DNS names here. Nothing was changed. '],
+    [['ts01'], 'ts01 is not an IP address. You cannot use DNS names here. Nothing was changed. '],
     [['10.0.0.5', '10.0.0.6'], '2 addresses were given, but an agent needs either one server or all three'],
     [['10.0.0.5', '10.0.0.5', '10.0.0.6'], '10.0.0.5 is listed twice'],
-    [['fe80::1'], 'fe80::1 is an IPv6 address; only IPv4 is supported here'],
+    [['fe80::1'], 'fe80::1 is a link-local address: use a global or unique local address'],
     [[...cluster, 'port', '6380'], 'a three-server cluster always uses port 6379. Nothing was changed.'],
     [['10.0.0.5', 'vrf', 'a/b'], '"a/b" is not a valid VRF name. Nothing was changed.'],
   ])('rejects %j', async (words, message) => {

@@ -101,7 +101,7 @@ describe('reading netq.yml', () => {
     )
     write(fragment('more.yml'), 'netq-agent:\n  heartbeat_seconds: soon\n  log_level: loud\n')
     expect(await readIssues()).toEqual([
-      `${paths.netqConfig}, line 3: \`servers\`: ts02 is not an IPv4 address. You cannot use DNS names here`,
+      `${paths.netqConfig}, line 3: \`servers\`: ts02 is not an IP address. You cannot use DNS names here`,
       `${paths.netqConfig}, line 6: \`port\` must be an integer from 1025 to 65535`,
       `${paths.netqConfig}, line 7: unknown key \`verf\` (valid keys: servers, port, vrf, heartbeat_seconds, log_level, hostname, stats, rows_per_table)`,
       `${paths.netqConfig}, line 8: unknown key \`netq-agnet\` (valid keys: netq-agent, netq-notifier, notifier-integrations, notifier-filters, notifier-silences, netq-stats, netq-backup, user-commands)`,
@@ -147,7 +147,7 @@ describe('reading netq.yml', () => {
     ['netq-agent:\n  port: 2000\n  port: 3000\n', 'line 3: not valid YAML (Map keys must be unique)'],
     ['- netq-agent\n', 'line 1: expected a section such as `netq-agent:`'],
     ['netq-agent: [1]\n', 'line 1: `netq-agent` must be a mapping of keys to values'],
-    ['netq-agent:\n  servers: 10.0.0.5\n', 'line 2: `servers` must be a list of IPv4 addresses'],
+    ['netq-agent:\n  servers: 10.0.0.5\n', 'line 2: `servers` must be a list of IP addresses'],
     ['netq-agent:\n  servers: [10.0.0.5, 7]\n', 'line 2:'],
     ['netq-agent:\n  port: 2000.5\n', 'line 2: `port` must be an integer from 1025 to 65535'],
     ['netq-agent:\n  hostname: "a b"\n', 'line 2: `hostname` may contain only letters, digits, dots, dashes'],

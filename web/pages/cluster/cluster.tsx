@@ -3,6 +3,7 @@ import type { ConsoleClusterStatus, ConsoleServerStatus } from '../../../src/mod
 import { CONSOLE_PORT } from '../../../src/model/protocol/console-api.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { formatBytes } from '../../../src/text/format/units.ts'
+import { formatEndpoint } from '../../../src/text/net/endpoint.ts'
 import { type AdminAction, AdminActionForm } from '../../components/action-form.tsx'
 import {
   HostLink,
@@ -166,7 +167,7 @@ function StaleSummary({ cluster, error, ageMs }: StaleSummaryProps) {
         <p>
           Try another server:{' '}
           {peers.map(({ server }) => (
-            <a key={server} href={`https://${server}:${CONSOLE_PORT}/cluster`}>
+            <a key={server} href={`https://${formatEndpoint(server, CONSOLE_PORT)}/cluster`}>
               {server}
             </a>
           ))}

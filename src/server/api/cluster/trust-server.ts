@@ -5,6 +5,7 @@ import { unreachableReasons } from '../../../model/messages/unreachable-reasons.
 import type { TrustServerRequest } from '../../../model/protocol/local-api.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { parseFingerprintPrefix } from '../../../text/net/fingerprint.ts'
+import { normalizeServerAddress } from '../../../text/net/ip.ts'
 import { PeerUnreachableError } from '../../peers/certificate-pinning.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
@@ -19,11 +20,12 @@ interface TrustTarget {
 /** Validates a `trust server` request. Throws ApiError if it is invalid. */
 export function parseTrustRequest(
   { self, controller, state, peers }: AdminCommandDeps,
-  { server, fingerprint }: TrustServerRequest,
+  { server: entered, fingerprint }: TrustServerRequest,
 ): TrustTarget {
+  const server = normalizeServerAddress(String(entered))
   const knownServers = [...(state.desired?.order ?? []), ...controller.candidates()]
   if (!peers || server === self || !knownServers.includes(server))
-    throw new ApiError(apiErrors.create('not-to-be-trusted', { server: String(server) }))
+    throw new ApiError(apiErrors.create('not-to-be-trusted', { server }))
   const fingerprintPrefix = parseFingerprintPrefix(String(fingerprint))
   if (fingerprintPrefix === undefined)
     throw new ApiError(apiErrors.create('bad-fingerprint', { fingerprint: String(fingerprint) }))

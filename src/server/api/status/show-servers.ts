@@ -6,6 +6,7 @@ import { parseStoredRole } from '../../../store/client/keys.ts'
 import { LocalStoreReader } from '../../../store/read/reader.ts'
 import { toPrintable } from '../../../text/format/table.ts'
 import { formatBytes } from '../../../text/format/units.ts'
+import { normalizeServerAddress } from '../../../text/net/ip.ts'
 import { buildServerDetail, toServerDetailJson } from '../../control/observe/server-detail.ts'
 import {
   buildServerStatusRows,
@@ -106,7 +107,8 @@ export async function renderServerStatus(
     const footers = formatPendingChanges(pending, now) + formatMemoryUsage(memory)
     return formatServerTable(rows, now) + waiting + footers
   }
-  const row = rows.find(({ server }) => server === request.address)
+  const address = normalizeServerAddress(String(request.address))
+  const row = rows.find(({ server }) => server === address)
   if (!row) {
     const servers = rows.map(({ server }) => server)
     throw new ApiError(apiErrors.create('no-server', { server: request.address, servers }))

@@ -8,6 +8,7 @@ import {
   SENTINEL_PORT,
   SENTINEL_USER,
 } from '../../../store/client/constants.ts'
+import { formatEndpoint } from '../../../text/net/endpoint.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { FENCED_MASTER_ADDRESS } from '../../redis/config.ts'
 import { moveDataToArchive } from '../../redis/data-directory.ts'
@@ -107,7 +108,9 @@ export class MembershipExecutor {
       const tls = getPeerTlsOptions(this.deps, host)
       const redis = await connectRedis({ host, port, login, ...DETACH_TIMEOUTS, ...tls })
       await redis.call(...command).finally(() => redis.disconnect())
-      this.deps.log.info(`detached ${host}:${port}: it was removed from the cluster but is still running`)
+      this.deps.log.info(
+        `detached ${formatEndpoint(host, port)}: it was removed from the cluster but is still running`,
+      )
     } catch {
       // The server is down, or no longer accepts this cluster's credentials.
     }

@@ -62,7 +62,7 @@ describe('selecting clients to close', () => {
     expect(parseAnonymousClients(list).map(({ id, ip }) => `${id} ${ip}`)).toEqual([
       '1 10.0.0.9',
       '4 10.0.0.6',
-      '6 [fd00::9]',
+      '6 fd00::9',
     ])
   })
 })
