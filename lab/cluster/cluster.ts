@@ -77,7 +77,7 @@ export class LabCluster {
 
   /** Runs `netq` in this process, on the named server or, without a name, on the node. */
   async netq(on: string | undefined, ...args: string[]): Promise<CommandOutput> {
-    if (on !== undefined && args[0] !== 'config') await this.getServer(on).ensureNetqd()
+    if (on !== undefined && on !== 'node' && args[0] !== 'config') await this.getServer(on).ensureNetqd()
     const argv = this.buildArgs(on, args)
     const result = await runNetqInProcess(argv, this.environment())
     transcript.recordCommand(['netq', ...argv], `${result.out}${result.err}-> ${result.status}`)

@@ -32,12 +32,12 @@ export function useSharedRig(): void {
 }
 
 /** Shares one cluster in network namespaces; skips the tests if namespaces are unavailable. */
-export function useSharedNamespacedRig(...options: Parameters<typeof FailoverRig.inNamespaces>): void {
+export function useSharedNamespacedRig(): void {
   const blocker = findNetworkBlocker()
   useSharedFixture({
     start: async () => {
       if (blocker !== undefined) skip(blocker)
-      ;({ rig, network } = FailoverRig.inNamespaces(...options))
+      ;({ rig, network } = FailoverRig.inNamespaces())
       await rig.form()
     },
     stop: async () => rig?.stop(),

@@ -11,6 +11,7 @@ import { until } from '../../support/until.ts'
 const CHILD = resolve(import.meta.dirname, 'vrf-child.ts')
 /** Both servers use this address, each in its own network. */
 const ADDRESS = '10.99.7.1'
+const IPV6_ADDRESS = 'fd99:7::1'
 
 const ip = (...args: string[]) => execFileSync('ip', args, { stdio: 'pipe' })
 
@@ -64,6 +65,7 @@ test('Redis and netqd connections use the configured VRF, and a missing VRF is r
     ip('-n', server, 'link', 'set', 'eth0', 'up')
     ip('-n', node, 'addr', 'add', '10.99.7.2/24', 'dev', `to-${name}`)
     ip('-n', node, 'link', 'set', `to-${name}`, 'up')
+    ip('-n', server, 'addr', 'add', `${IPV6_ADDRESS}/64`, 'dev', 'eth0', 'nodad')
     spawnIn(server, 'redis-server', '--port', String(REDIS_PORT), '--save', '', '--protected-mode', 'no')
     const netqd = spawnIn(server, process.execPath, CHILD, 'serve', name, join(directory, name))
     await once(netqd.stdout, 'data')
@@ -73,12 +75,16 @@ test('Redis and netqd connections use the configured VRF, and a missing VRF is r
     })
   }
   const vrf = makeVrf(node, 'to-mgmt')
-  const ask = (vrfName: string) => {
-    const argv = ['netns', 'exec', node, process.execPath, CHILD, 'ask', vrfName, ADDRESS, directory]
+  // Added last, because joining a VRF removes an interface's IPv6 addresses.
+  for (const device of ['to-plain', 'to-mgmt'])
+    ip('-n', node, 'addr', 'add', 'fd99:7::2/64', 'dev', device, 'nodad')
+  const ask = (vrfName: string, address = ADDRESS) => {
+    const argv = ['netns', 'exec', node, process.execPath, CHILD, 'ask', vrfName, address, directory]
     return JSON.parse(execFileSync('ip', argv, { encoding: 'utf8' })) as unknown
   }
   expect(ask('default')).toEqual(['plain', 'plain'])
   expect(ask(vrf)).toEqual(['mgmt', 'mgmt'])
+  expect(ask(vrf, IPV6_ADDRESS)).toEqual(['mgmt', 'mgmt'])
   const missing = 'cannot be reached: VRF nowhere does not exist on this node'
   expect(ask('nowhere')).toEqual([
     `${ADDRESS}:${REDIS_PORT} ${missing}`,

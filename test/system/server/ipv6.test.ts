@@ -62,7 +62,7 @@ test('forms a cluster from any spelling of the addresses, and finds a server by 
   const [, second] = rig.addresses
   const show = rig.cluster.netq('ts01', 'config', 'ts', 'show', 'server', second.toUpperCase())
   expect(await expectSuccess(show)).toMatch(/^Held back +-$/m)
-  expect(await expectSuccess(rig.add('ts01'))).toContain('HA mode is on')
+  expect(await expectSuccess(rig.add('ts01'))).toContain('The server list is already')
 })
 
 test("a node's agent reports, and its netqd relays queries", async () => {
@@ -74,10 +74,10 @@ test("a node's agent reports, and its netqd relays queries", async () => {
   onTestFinished(async () => void (await Promise.all([services.stop('netq-agent'), services.stop('netqd')])))
   await Promise.all([services.start('netq-agent'), services.start('netqd')])
   await until("the node's address is shown", async () => {
-    const out = await expectSuccess(cluster.netq(undefined, 'show', 'ipv6', 'addresses'))
+    const out = await expectSuccess(cluster.netq('node', 'show', 'ipv6', 'addresses'))
     return out.includes(`${NODE_ADDRESS}/64`)
   })
-  expect(await expectSuccess(cluster.netq(undefined, 'show', 'agents'))).toContain('Fresh')
+  expect(await expectSuccess(cluster.netq('node', 'show', 'agents'))).toContain('Fresh')
   // The pins of the replicas are published by the master.
   const pins = readFileSync(cluster.node.agentServers, 'utf8')
   for (const address of rig.addresses) expect(pins).toContain(`${address} `)
@@ -103,8 +103,8 @@ test('the console redirects to HTTPS, logs in, and links to the other servers', 
   await logIn(page, 'root', PASSWORD)
   const expected = rig.addresses.map((ip) => `${ip} ${ip === first ? 'master' : 'replica'} ok`)
   await expect.poll(() => readServerCards(page), { timeout: 60_000 }).toEqual(expected)
-  await page.locator(`a[href="https://[${second}]:${CONSOLE_PORT}/cluster"]`).waitFor()
-  await page.screenshot({ path: '/tmp/addr-console.png' })
+  await server.services.stop('netq-gui')
+  await page.locator(`a[href="https://[${second}]:${CONSOLE_PORT}/cluster"]`).first().waitFor()
   expect(readFileSync(server.paths.logs['netq-gui'], 'utf8')).toContain(`root logged in from ${NODE_ADDRESS}`)
   expect(errors).toEqual([])
 })
@@ -112,7 +112,7 @@ test('the console redirects to HTTPS, logs in, and links to the other servers', 
 test('creates a backup, and a support archive that tar can open by name', async () => {
   const { address, paths } = rig.cluster.getServer('ts01')
   await expectSuccess(rig.cluster.netq('ts01', 'config', 'ts', 'backup'))
-  expect(readdirSync(paths.backup)).toContainEqual(expect.stringMatching(/\.rdb$/))
+  expect(readdirSync(paths.backup)).toContainEqual(expect.stringMatching(/^appendonly\.aof_master_/))
   const argv = [...network.inside(address), process.execPath, join(BUNDLE_DIR, 'cts-support.js')]
   await expectSuccess(
     spawnCommand(argv, { ...process.env, NETQ_ROOT: paths.root, NETQ_ADDRESS: address }).done,

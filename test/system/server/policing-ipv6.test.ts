@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
@@ -27,7 +28,9 @@ let leave: (() => void) | undefined
 beforeEach(async () => {
   const blocker = findNetworkBlocker()
   if (blocker !== undefined) skip(blocker)
-  network = new LabNetwork(`nqt-${process.env.NETQ_TEST_RUN}-p6-`, [{ name: 'ts01', address: SERVER }])
+  network = new LabNetwork(`nqt-${process.env.NETQ_TEST_RUN}-${randomUUID().slice(0, 4)}-`, [
+    { name: 'ts01', address: SERVER },
+  ])
   network.create()
   leave = await enterNetworkNamespace(network.namespacePath(SERVER))
   const input = [...LAN, OUTSIDER].map((ip) => `address add ${ip}/128 dev lo nodad\n`).join('')

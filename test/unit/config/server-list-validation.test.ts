@@ -17,7 +17,26 @@ describe('validateServerList', () => {
     expect(validateServerList(['10.0.0.5'], 'agent')).toEqual({ addresses: ['10.0.0.5'] })
   })
 
+  it('returns IPv6 addresses in the spelling that Redis reports, and IPv4-mapped ones as IPv4', () => {
+    expect(validateServerList(['2001:DB8:0:0::5', '[2001:0db8::6]', '2001:db8::1:1:1:1:7'])).toEqual({
+      addresses: ['2001:db8::5', '2001:db8::6', '2001:db8:0:1:1:1:1:7'],
+    })
+    expect(validateServerList(['::ffff:10.0.0.5', '::FFFF:a00:6', '10.0.0.7'])).toEqual({
+      addresses: ['10.0.0.5', '10.0.0.6', '10.0.0.7'],
+    })
+  })
+
   it.each([
+    ['fd00::5 fd00::6 FD00:0::5', 'fd00::5 is listed twice'],
+    ['10.0.0.5 10.0.0.6 fd00::7', '10.0.0.5 is an IPv4 address and fd00::7 is an IPv6 address: all servers'],
+    ['fd00::5 fd00::6 fe80::7%eth0', 'fe80::7%eth0 is a link-local address'],
+    ['fd00::5 fd00::6 fd00::7%eth0', 'fd00::7%eth0 has a zone'],
+    ['fd00::5 fd00::6 FF02::1', 'ff02::1 is a multicast address'],
+    ['fd00::5 fd00::6 0::0', ':: is not a valid server address'],
+    ['fd00::5 fd00::6 ::ffff:224.0.0.1', '224.0.0.1 is a multicast address'],
+    ['fd00::5 fd00::6 [fd00::7]:6379', '[fd00::7]:6379 is not a plain IPv6 address: remove the port'],
+    ['fd00::5 fd00::6 fd00::7/64', 'fd00::7/64 is not a plain IPv6 address'],
+    ['fd00::5 fd00::6 fd00::7::1', 'fd00::7::1 is not a valid IPv6 address'],
     ['', '0 addresses were given, but a cluster needs exactly three: the master first, then both replicas.'],
     [
       '10.0.0.5',

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { LabServer } from '../../../../lab/cluster/server.ts'
 import { PROBLEM_CONTENT_TYPE } from '../../../../src/model/messages/problem.ts'
-import { PEER_PORT } from '../../../../src/model/protocol/peer.ts'
+import { PEER_PORT, SENDER_HEADER } from '../../../../src/model/protocol/peer.ts'
 import { encodeServerReport } from '../../../../src/model/protocol/peer-report.ts'
 import { callDaemon } from '../../../../src/platform/net/rpc-client.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
@@ -162,11 +162,21 @@ test('cts-auth sends 102 Processing at once while it waits for its peers', async
 })
 
 /** Sends a request as the rogue peer, and returns the status and message. */
-function sendAsRogue(path: string, body: string, accept = PROBLEM_CONTENT_TYPE): Promise<string> {
+function sendAsRogue(
+  path: string,
+  body: string,
+  accept = PROBLEM_CONTENT_TYPE,
+  { source = b, claim = '' } = {},
+): Promise<string> {
   return new Promise((resolve, reject) => {
     const { key, certificate: cert } = identity
-    const headers = { accept, 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) }
-    const options = { host: a, port: PEER_PORT, localAddress: b, method: 'POST', path, headers }
+    const headers = {
+      accept,
+      'content-type': 'application/json',
+      'content-length': Buffer.byteLength(body),
+      ...(claim ? { [SENDER_HEADER]: claim } : {}),
+    }
+    const options = { host: a, port: PEER_PORT, localAddress: source, method: 'POST', path, headers }
     const call = request({ ...options, key, cert, rejectUnauthorized: false, agent: false }, (response) => {
       let text = ''
       response.setEncoding('utf8').on('data', (chunk: string) => {
@@ -178,6 +188,15 @@ function sendAsRogue(path: string, body: string, accept = PROBLEM_CONTENT_TYPE):
     call.end(body)
   })
 }
+
+test('a claimed address counts only with the certificate that was pinned at that address', async () => {
+  const source = a.replace(/\d+$/, '99')
+  const sendAs = (claim: string) => sendAsRogue('/v1/hurry', '{}', PROBLEM_CONTENT_TYPE, { source, claim })
+  expect(await sendAs(b)).toMatch(/^200 /)
+  expect(await sendAs('')).toContain(`403 its server list does not include ${source}`)
+  // The third server has never responded, so it has no pin, and a claim must not create one.
+  for (const _ of [1, 2]) expect(await sendAs(c)).toContain(`403 it has not yet reached ${c} on port 9001`)
+})
 
 test.each<[title: string, path: string, body: string, expected: RegExp]>([
   ['a null vote', '/v1/vote', 'null', /^400 invalid peer request/],

@@ -5,6 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { createLog, type Logger } from '../../../../src/platform/log.ts'
 import { ConnectionLimiter } from '../../../../src/server/ratelimit/connection-limiter.ts'
 import {
+  groupBySubnet,
   parseAnonymousClients,
   type RedisClientInfo,
   selectExcessClients,
@@ -49,6 +50,20 @@ describe('selecting clients to close', () => {
     )
   })
 
+  test('a host with many addresses in a /64 gets one share, and the agents there keep theirs', () => {
+    const toClient = (ip: string) => ({ id: ip, ip, name: '', idleSeconds: 0, bytes: 1 })
+    const agents = Array.from({ length: 20 }, (_, i) => `fd00::a:${i}`)
+    const flood = Array.from({ length: 100 }, (_, i) => `fd00::f:${i}`)
+    const clients = groupBySubnet([...agents, ...flood].map(toClient), new Set(agents))
+    const excess = selectExcessClients(
+      clients,
+      50,
+      () => 1,
+      () => 0,
+    )
+    expect(excess.map(({ ip, toKill }) => `${ip} ${toKill.length}`)).toEqual(['fd00::/64 70'])
+  })
+
   test('authenticated and Unix socket clients are not anonymous', () => {
     const line = (id: number, rest: string) => `id=${id} ${rest} idle=7 tot-mem=20504`
     const list = [
@@ -70,7 +85,7 @@ describe('selecting clients to close', () => {
 describe('with a real Redis', () => {
   let store: Awaited<ReturnType<typeof startStore>>
   let limiter: ConnectionLimiter
-  let local: { address: string; redis: () => Promise<unknown>; sentinel: () => Promise<never> }
+  let local: { boundAddress: string; redis: () => Promise<unknown>; sentinel: () => Promise<never> }
   let logged: string[]
   let log: Logger
   let open: Socket[]
@@ -80,7 +95,7 @@ describe('with a real Redis', () => {
     logged = []
     open = []
     local = {
-      address: store.address,
+      boundAddress: store.address,
       redis: async () => store.admin,
       sentinel: () => Promise.reject(new Error('there is none')),
     }
