@@ -63,8 +63,8 @@ export class ServerConnectionPool {
   }
 
   /**
-   * Keeps only the TLS connections to these endpoints (see formatEndpoint). Clear-text connections are cheap to
-   * reopen, and the server may offer TLS by then.
+   * Keeps only the TLS connections to these endpoints (see formatEndpoint). Clear-text connections are
+   * cheap to reopen, and the server may offer TLS by then.
    */
   retain(endpoints: readonly string[]): void {
     for (const [key, connecting] of this.connections) {

@@ -103,6 +103,9 @@ test('the console redirects to HTTPS, logs in, and links to the other servers', 
   await logIn(page, 'root', PASSWORD)
   const expected = rig.addresses.map((ip) => `${ip} ${ip === first ? 'master' : 'replica'} ok`)
   await expect.poll(() => readServerCards(page), { timeout: 60_000 }).toEqual(expected)
+  const overflow =
+    '[...document.querySelectorAll("li.server")].map((card) => card.scrollWidth - card.clientWidth)'
+  expect(await page.evaluate(overflow)).toEqual([0, 0, 0])
   await server.services.stop('netq-gui')
   await page.locator(`a[href="https://[${second}]:${CONSOLE_PORT}/cluster"]`).first().waitFor()
   expect(readFileSync(server.paths.logs['netq-gui'], 'utf8')).toContain(`root logged in from ${NODE_ADDRESS}`)

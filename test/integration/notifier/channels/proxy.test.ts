@@ -1,8 +1,10 @@
 import { execFileSync } from 'node:child_process'
+import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer as createHttpServer, request } from 'node:http'
 import { createServer as createHttpsServer } from 'node:https'
 import { type AddressInfo, connect, type Server, type Socket } from 'node:net'
+import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createChannel, redactIntegration } from '../../../../src/notifier/channels/index.ts'
 import { selectProxy } from '../../../../src/notifier/channels/proxy.ts'
@@ -70,7 +72,7 @@ async function secureReceiver() {
     '-subj',
     '/CN=hooks.slack.example',
     '-addext',
-    'subjectAltName=DNS:hooks.slack.example',
+    'subjectAltName=DNS:hooks.slack.example,IP:2001:db8::9',
   ]
   const both = execFileSync('openssl', [...request, ...names, '-keyout', '-', '-out', '-'], {
     stdio: ['ignore', 'pipe', 'ignore'],
@@ -80,7 +82,7 @@ async function secureReceiver() {
     received.push(`${from.headers.host} ${from.url}`)
     from.resume().on('end', () => to.end('ok'))
   })
-  return { received, port: await listening(server) }
+  return { received, certificate: new X509Certificate(both).toString(), port: await listening(server) }
 }
 
 const slackAt = (webhook: string, proxy?: string) =>
@@ -108,6 +110,17 @@ describe('a receiver behind a proxy', () => {
     expect(await slack.send(notifications(2), neverAborted)).toEqual({ accepted: 2 })
     expect(hooks.received).toEqual(['hooks.slack.example /services/T'])
     expect(new Set(proxy.asked)).toEqual(new Set(['CONNECT hooks.slack.example:443']))
+  })
+
+  it('is verified by its IPv6 address', async () => {
+    const hooks = await secureReceiver()
+    const proxy = await proxyTo(() => hooks.port)
+    const trusted = getCACertificates()
+    onTestFinished(() => setDefaultCACertificates(trusted))
+    setDefaultCACertificates([hooks.certificate])
+    const slack = slackAt('https://[2001:db8::9]/services/T', proxy.address)
+    expect(await slack.send(notifications(1), neverAborted)).toEqual({ accepted: 1 })
+    expect(proxy.asked).toEqual(['CONNECT [2001:db8::9]:443'])
   })
 
   it('68: is reached over plain HTTP via the authenticated proxy in netq.yml', async () => {
