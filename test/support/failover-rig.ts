@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import { LabCluster } from '../../lab/cluster/cluster.ts'
+import { expectSuccess } from '../../lab/cluster/form.ts'
 import {
   AGENTS_ADDRESS,
   createNamespacedCluster,
@@ -76,6 +77,20 @@ export class FailoverRig {
     await this.cluster.start()
     await this.cluster.enableHa()
     await this.waitUntilHealthy()
+  }
+
+  /**
+   * Runs `add server` on started servers without NETQ_ADDRESS. Each cts-auth finds its address in the list
+   * and exits, and is started again as systemd would.
+   */
+  async formWithRestarts(addresses: readonly string[]): Promise<void> {
+    for (const { name, services } of this.cluster.servers) {
+      await this.cluster.waitUntilResponsive(name)
+      const adding = this.add(name, addresses)
+      await until(`cts-auth on ${name} exits`, async () => !(await services.running('cts-auth')))
+      await services.start('cts-auth')
+      await expectSuccess(adding)
+    }
   }
 
   /** Runs `netq config ts add server`; the default is the cluster's addresses in order. */

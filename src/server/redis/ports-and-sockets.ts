@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
+import type { Redis } from 'ioredis'
 import type { RedisProcess } from '../../model/cluster/connection-stats.ts'
 import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../store/client/constants.ts'
 import { formatEndpoint, stripBrackets } from '../../text/net/endpoint.ts'
@@ -17,6 +18,18 @@ export function listServicePorts(program: RedisProcess): readonly [number, numbe
 export function listBindAddresses(address: string): readonly string[] {
   if (address.startsWith('127.')) return [address]
   return [...new Set([address, '127.0.0.1', ...(address.includes(':') ? ['::1'] : [])])]
+}
+
+/**
+ * Rebinds a Redis that was started for another address, as when the master of a dissolved cluster forms a new
+ * one on another network. Its connections stay open.
+ * @param address the bound address; undefined changes nothing
+ */
+export async function followBoundAddress(redis: Redis, address: string | undefined): Promise<void> {
+  if (address === undefined) return
+  const [, current = ''] = (await redis.config('GET', 'bind')) as string[]
+  if (current.split(' ').some((entry) => entry === address || entry === '*')) return
+  await redis.config('SET', 'bind', listBindAddresses(address).join(' '))
 }
 
 /**

@@ -46,13 +46,7 @@ useSharedFixture({
       // As in the packages, no address is configured: cts-auth finds it in the server list, and restarts.
     ;({ rig, network } = FailoverRig.inNamespaces(LAYOUT, () => ({ NETQ_ADDRESS: '' })))
     await rig.cluster.start()
-    for (const { name, services } of rig.cluster.servers) {
-      await rig.cluster.waitUntilResponsive(name)
-      const adding = rig.add(name, respell(rig.addresses))
-      await until(`cts-auth on ${name} exits`, async () => !(await services.running('cts-auth')))
-      await services.start('cts-auth')
-      await expectSuccess(adding)
-    }
+    await rig.formWithRestarts(respell(rig.addresses))
   },
   stop: async () => rig?.stop(),
 })

@@ -10,6 +10,7 @@ import { loadLuaLibrary } from '../../../store/client/lua-library.ts'
 import { buildDefaultUserAcl, buildLegacyAdminAcl } from '../../redis/acl.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { hardLinkDataToArchive } from '../../redis/data-directory.ts'
+import { followBoundAddress } from '../../redis/ports-and-sockets.ts'
 import {
   announceMaster,
   forceSentinelFailover,
@@ -261,6 +262,7 @@ export class ActionExecutor {
         'replica-announce-ip',
         address,
       )
+    await followBoundAddress(redis, getBoundAddress(this.deps))
     const { desired, left } = state
     // Agents follow this list. While a cluster is forming it is empty, so they keep their current list.
     const standaloneList = desired?.formed ? '' : (address ?? '')
