@@ -55,6 +55,8 @@ export function runDaemon(log: Logger, create: (deps: DaemonDeps) => Pick<Daemon
     process.exit(1)
   }
   const daemon = create({ paths, ...addresses, log, systemd, shutdownHooks: new ShutdownHooks() })
+  // In a container, standard error is a file on the volume. A full disk must not end the daemon.
+  process.stderr.on('error', () => {})
   // Node's own crash output has no journal priority, so the exception is also logged as an error.
   process.on('uncaughtExceptionMonitor', (error) => {
     log.error(`exiting on an uncaught exception: ${describeUnexpectedError(error)}`)

@@ -56,3 +56,19 @@ it('omits the priority prefix if stderr is redirected away from the journal', ()
   expect(err).not.toContain('<')
   expect(err).toContain('ERROR: error message')
 })
+
+it('keeps a daemon running when its log file is on a full disk', () => {
+  const script = `
+    import { createLog } from '${module}/log.ts'
+    import { runDaemon } from '${module}/daemon/daemon.ts'
+    const log = createLog('ours')
+    const start = async () => { log.info('lost'); setTimeout(() => console.log('running'), 20) }
+    runDaemon(log, () => ({ start, stop: async () => {} }))`
+  const full = openSync('/dev/full', 'w')
+  onTestFinished(() => closeSync(full))
+  const { stdout, status } = spawnSync(process.execPath, ['--input-type=module', '--eval', script], {
+    stdio: ['ignore', 'pipe', full],
+    encoding: 'utf8',
+  })
+  expect({ stdout, status }).toEqual({ stdout: 'running\n', status: 0 })
+})
