@@ -19,8 +19,9 @@ import { expectHealthy, expectTable, readGuideSections, runGuideStep } from '../
 const SECTIONS = [
   'Enabling HA Mode',
   'Checking HA Mode Status',
-  'Restarting HA Mode Services',
+  // Before the restart, which would hand over: this section expects the first master.
   'Changing the Master Telemetry Server',
+  'Restarting HA Mode Services',
 ]
 const NEXT_VERSION = '99.0.0'
 
@@ -56,6 +57,7 @@ async function bootHost(
   writeFileSync(join(machine.root, 'etc/systemd/system/docker.service'), unit)
   // The lab's base image has these services, which would take the published ports.
   const script = `systemctl disable --now redis-server redis-sentinel influxdb && systemctl daemon-reload &&
+    systemctl reset-failed &&
     groupadd --non-unique --gid ${statSync(engine.socket).gid} docker && usermod --append --groups docker cumulus`
   await expectSuccess(machine.system('sh', '-c', script))
   return machine
@@ -145,6 +147,19 @@ function defineTests(): void {
         report: { version: NEXT_VERSION },
       })
     }
+    await lab.expectNothingLost()
+  })
+
+  it('have a working master without NET_ADMIN', async () => {
+    const machine = machines[0]!
+    await run(machine, "sudo sed -i 's/ NET_ADMIN,//' /etc/netq-server/compose.yml")
+    await run(machine, 'sudo systemctl restart netq-appliance.service')
+    await lab.waitForCluster()
+    for (const one of machines) await run(one, 'netq config ts add server 10.0.0.5 10.0.0.7 10.0.0.6')
+    expect((await lab.waitForCluster()).address).toBe('10.0.0.5')
+    expect(await run(machine, 'netq config ts show server 10.0.0.5')).toContain('NET_ADMIN is missing')
+    await lab.load.resume()
+    await lab.waitForWrites()
     await lab.expectNothingLost()
   })
 

@@ -1,4 +1,4 @@
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type ContainerEngine, findEngineBlocker } from '../../lab/containers/engine.ts'
 import { findMachineBlocker } from '../../lab/machines/base-image.ts'
@@ -69,11 +69,12 @@ function defineTests(): void {
       const server = getService('ts01')
       await server.run('netq config ts backup')
       expect(await server.run('find /var/log/backup/ /var/backup/ ! -user netqd')).toBe('')
-      await server.run('netq config ts add api-token later')
-      const { backups } = await server.query<{ backups: { name: string }[] }>('config ts show backups')
-      await server.run(`netq config ts restore ${backups[0]!.name} yes`)
+      const { backups } = await server.query<{ backups: { file: string }[] }>('config ts show backups')
+      await server.run(`netq config ts restore ${backups[0]!.file} yes`)
       await server.waitForCluster()
-      expect(await server.run('netq config ts show backups')).toMatch(/restore/i)
+      expect(await server.query('config ts show backups')).toMatchObject({
+        restored: { name: basename(backups[0]!.file) },
+      })
       await server.waitForOutput('netq show agents', /^node01 +Fresh /m)
     })
 
@@ -148,7 +149,7 @@ function defineTests(): void {
 
     it('back up and rotate logs on a schedule', async () => {
       const server = getServer()
-      await server.waitForOutput('netq config ts show backups json', /"name"/)
+      await server.waitForOutput('netq config ts show backups json', /"file"/)
       await server.run("sed -i 's/^daily$/size 1/; /^maxsize/d' /etc/netq-logrotate.conf")
       await server.waitForOutput('ls /var/log/cts', /cts-auth\.log\.1/)
       await server.run('netq config ts add api-token rotated')
