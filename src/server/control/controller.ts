@@ -147,9 +147,12 @@ export class ClusterController {
 
   /** Fetches the reports of all peers concurrently. */
   async pollPeers(): Promise<Map<string, PeerPollResult>> {
-    const all = new Set([...(this.deps.state.desired?.order ?? []), ...this.candidates()])
-    const addresses = [...all].filter((ip) => ip !== this.deps.self)
-    const seen = await Promise.all(addresses.map((ip) => this.deps.peers!.report(ip)))
+    const { self, state, peers } = this.deps
+    // A standalone server can have candidates before it has restarted with an address.
+    if (!peers) return new Map()
+    const all = new Set([...(state.desired?.order ?? []), ...this.candidates()])
+    const addresses = [...all].filter((ip) => ip !== self)
+    const seen = await Promise.all(addresses.map((ip) => peers.report(ip)))
     return new Map(addresses.map((ip, i) => [ip, seen[i]!]))
   }
 

@@ -158,3 +158,11 @@ test('records the outcome of a local proposal and drops the proposal', async () 
   expect(state.proposal).toBeUndefined()
   expect(logged).toContain(controllerReasons.format(reason))
 })
+
+test('polls no peers while the server has candidates but no address yet', async () => {
+  const unaddressed = new ClusterController({ local: {}, state } as unknown as ConstructorParameters<
+    typeof ClusterController
+  >[0])
+  vi.spyOn(unaddressed, 'candidates').mockReturnValue(ORDER)
+  expect(await unaddressed.pollPeers()).toEqual(new Map())
+})
