@@ -9,6 +9,7 @@ const SO_RCVBUFFORCE = 33
 const MSG_TRUNC = 0x20
 const ENOBUFS = 105
 const EINTR = 4
+const EAGAIN = 11
 
 /** Holds about 25,000 route changes. The kernel uses the memory only while messages are queued. */
 const DEFAULT_RECEIVE_BUFFER_BYTES = 32 << 20
@@ -27,7 +28,7 @@ export interface NetlinkListener {
   onMessage(bytes: Buffer): void
   /** All queued messages have been delivered. */
   onDrained(): void
-  /** The receive buffer overflowed, and messages since the last delivered one are lost. */
+  /** The receive buffer overflowed or a read failed, and messages since the last delivered one are lost. */
   onOverflow(): void
 }
 
@@ -79,6 +80,8 @@ export async function openNetlinkSocket(
       else if (length > 0) listener.onMessage(buffer.subarray(0, length))
       else if (length < 0 && ffi.errno() === ENOBUFS) listener.onOverflow()
       else if (length === 0 || ffi.errno() !== EINTR) {
+        // Any other error may have cost a message: qemu-user drops those that it cannot translate.
+        if (length < 0 && ffi.errno() !== EAGAIN) listener.onOverflow()
         listener.onDrained()
         return false
       }
