@@ -43,8 +43,8 @@ const routes = (version: 4 | 6): StateComparison => ({
   formatRow: ({ prefix, type, metric, nexthops }) =>
     `${type} ${prefix} metric ${metric}: ${[...(nexthops as string[])].sort()}`,
   nodeCommand: `ip -${version} -o route show table all`,
-  parseNodeOutput: (output) =>
-    splitLines(output).flatMap((line) => {
+  parseNodeOutput: (output) => {
+    const entries = splitLines(output).flatMap((line) => {
       const [, type = 'unicast', dst = ''] =
         /^(?:(local|blackhole|broadcast|anycast|multicast) )?(\S+)/.exec(line) ?? []
       if (['broadcast', 'anycast', 'multicast'].includes(type) || isLocalAddress(dst)) return []
@@ -57,10 +57,14 @@ const routes = (version: 4 | 6): StateComparison => ({
         const markers = flags.match(/dead|linkdown/g) ?? []
         return `${via ? `${via}: ` : ''}${dev}${markers.length > 0 ? ` (${markers.join(', ')})` : ''}`
       })
-      return [
-        `${type} ${prefix} metric ${/ metric (\d+)/.exec(line)?.[1] ?? 0}: ${type === 'blackhole' ? '' : nexthops.sort()}`,
-      ]
-    }),
+      const route = `${type} ${prefix} metric ${/ metric (\d+)/.exec(line)?.[1] ?? 0}`
+      return [{ route, nexthops: type === 'blackhole' ? [] : nexthops }]
+    })
+    // An unnumbered address has a local route on each of its interfaces. netq shows them as one row.
+    return [...Map.groupBy(entries, ({ route }) => route)].map(
+      ([route, same]) => `${route}: ${same.flatMap(({ nexthops }) => nexthops).sort()}`,
+    )
+  },
 })
 
 /** Add an entry here for each new table. */
@@ -179,7 +183,7 @@ export const comparisons: readonly StateComparison[] = [
   {
     query: 'show services',
     formatRow: ({ service, pid }) => `${service} ${pid}`,
-    nodeCommand: 'ps -C watchfrr,zebra,staticd,bgpd,ospfd,ospf6d,bfdd -o comm=,pid=',
+    nodeCommand: 'ps -C watchfrr,mgmtd,zebra,staticd,bgpd,ospfd,ospf6d,bfdd -o comm=,pid=',
     parseNodeOutput: extractGroups(/^(\S+) +(\d+)$/),
   },
 ]
