@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { LabNetwork } from '../cluster/netns.ts'
-import { Machine } from './machine.ts'
+import { Machine, type MachineOptions } from './machine.ts'
 
 /** The hosts of the NetQ HA guide: three telemetry servers, a replacement server and a switch. */
 export const GUIDE_HOSTS = [
@@ -14,6 +14,8 @@ export const GUIDE_HOSTS = [
 /** A bare namespace on the same network, for processes started from the host. */
 export const EXTERNAL_HOST = { name: 'outside', address: '10.0.0.30' } as const
 
+type Host = Pick<MachineOptions, 'name' | 'address' | 'netAdmin'> & Partial<Pick<MachineOptions, 'base'>>
+
 /** Machines on an isolated network. */
 export class MachineSet {
   readonly machines: readonly Machine[]
@@ -24,23 +26,14 @@ export class MachineSet {
    * @param folder directory of their disks
    * @param base the image of hosts that name none; see ensureBaseImage
    */
-  constructor(
-    prefix: string,
-    folder: string,
-    base: string,
-    hosts: readonly {
-      readonly name: string
-      readonly address: string
-      readonly image?: string
-    }[] = GUIDE_HOSTS,
-  ) {
+  constructor(prefix: string, folder: string, base: string, hosts: readonly Host[] = GUIDE_HOSTS) {
     this.network = new LabNetwork(prefix, [...hosts, EXTERNAL_HOST])
     this.machines = hosts.map(
-      ({ name, address, image = base }) =>
+      (host) =>
         new Machine({
-          ...{ name, address, base: image, hosts },
-          network: this.network.namespacePath(address),
-          folder: join(folder, name),
+          ...{ base, hosts, ...host },
+          network: this.network.namespacePath(host.address),
+          folder: join(folder, host.name),
         }),
     )
   }

@@ -33,6 +33,8 @@ export interface MachineOptions {
   readonly network: string
   /** See ensureBaseImage. */
   readonly base: string
+  /** Lets its services configure its network namespace. FRR does not start without this. */
+  readonly netAdmin?: boolean
   /** Directory of its overlay. */
   readonly folder: string
   /** Entries for /etc/hosts. */
@@ -97,13 +99,14 @@ export class Machine implements CommandTarget {
 
   /** Powers it on and waits until it has booted. */
   async boot(): Promise<void> {
-    const { base, folder, network } = this.options
+    const { base, folder, network, netAdmin } = this.options
     const [root, upper, work] = ['root', 'upper', 'work'].map((name) => join(folder, name))
     const disk = `lowerdir=${base},upperdir=${upper},workdir=${work}`
     const argv = [
       ...['--quiet', '--boot', `--directory=${root}`, `--machine=${this.name}`, '--console=read-only'],
       ...[`--network-namespace-path=${network}`, '--resolv-conf=off', '--register=no', '--keep-unit'],
       ...(this.options.binds ?? []).map((bind) => `--bind=${bind}`),
+      ...(netAdmin ? ['--capability=CAP_NET_ADMIN'] : []),
     ]
     const become = ['sh', '-c', BOOT_SCRIPT, 'sh', this.groups().join(' '), disk, root!, ...argv]
     const console = openSync(join(folder, 'console'), 'a')

@@ -27,7 +27,7 @@ function defineTests(installer: string, unitState: string) {
     folder = mkdtempSync(join(tmpdir(), 'm-'))
     const base = ensureBaseImage({ system: 'debian-11' })
     set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-${unitState}-`, folder, base, [
-      { name: 'switch', address: '10.0.0.20' },
+      { name: 'switch', address: '10.0.0.20', netAdmin: true },
     ])
     set.create()
     machine = set.getMachine('switch')

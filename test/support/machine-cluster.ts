@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { expect } from 'vitest'
 import { LabServer } from '../../lab/cluster/server.ts'
 import { ensureBaseImage } from '../../lab/machines/base-image.ts'
+import type { Machine } from '../../lab/machines/machine.ts'
 import { MachineSet } from '../../lab/machines/machine-set.ts'
 import { expectHealthy, expectTable } from './ha-guide.ts'
 import { Load } from './load.ts'
@@ -18,6 +19,8 @@ const HOSTS = [
 ]
 const SERVER_ADDRESSES = HOSTS.filter(({ name }) => SERVERS.includes(name)).map(({ address }) => address)
 
+let clusterCount = 0
+
 /**
  * Three booted servers and the node `switch`, installed from packages. Three more agents (`agent1` to
  * `agent3`) push numbered changes from outside the machines, so that every change can be accounted for.
@@ -27,10 +30,23 @@ export class MachineCluster {
   readonly load: Load
   private readonly packages: string | undefined
 
-  /** @param release the packages to install and the code of the pushing agents; default: this checkout */
-  constructor(directory: string, { packages, checkout }: Partial<ReleaseBuild> = {}) {
+  /**
+   * @param release the packages to install and the code of the pushing agents; default: this checkout
+   * @param images other systems than the default; see ensureBaseImage
+   */
+  constructor(
+    directory: string,
+    { packages, checkout }: Partial<ReleaseBuild> = {},
+    images?: { readonly server: string; readonly node: string },
+  ) {
     this.packages = packages
-    this.set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, directory, ensureBaseImage(), HOSTS)
+    const hosts = HOSTS.map((host) => ({
+      ...host,
+      ...(images && { base: SERVERS.includes(host.name) ? images.server : images.node, netAdmin: true }),
+    }))
+    // The guard of an earlier cluster would delete namespaces of the same name.
+    const prefix = `nqt-${process.env.NETQ_TEST_RUN}-${clusterCount++}-`
+    this.set = new MachineSet(prefix, directory, images?.server ?? ensureBaseImage(), hosts)
     const folder = join(directory, 'load')
     this.load = new Load(
       { kind: 'agent', count: 3, servers: SERVER_ADDRESSES, folder, checkout },
@@ -39,12 +55,14 @@ export class MachineCluster {
   }
 
   /** Boots and installs the machines, forms the cluster and starts the agents. */
-  async start(): Promise<void> {
+  async start(installNode = (node: Machine) => installOn(node, 'node', this.packages)): Promise<void> {
     this.set.create()
     await Promise.all(
       this.set.machines.map(async (machine) => {
         await machine.boot()
-        await installOn(machine, SERVERS.includes(machine.name) ? 'server' : 'node', this.packages)
+        await (SERVERS.includes(machine.name)
+          ? installOn(machine, 'server', this.packages)
+          : installNode(machine))
       }),
     )
     for (const name of SERVERS)

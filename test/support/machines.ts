@@ -4,10 +4,10 @@ import { afterEach, expect } from 'vitest'
 import type { CommandTarget, Machine } from '../../lab/machines/machine.ts'
 
 const folder = join(import.meta.dirname, '../../dist/deb')
-const arch = process.arch === 'arm64' ? 'arm64' : 'amd64'
+const hostArch: string = process.arch === 'arm64' ? 'arm64' : 'amd64'
 
 /** Returns the path of a package built by `npm run deb`, or of one in another directory. */
-export function packageFile(name: 'netq-agent' | 'netq-ts', built = folder): string {
+export function packageFile(name: 'netq-agent' | 'netq-ts', built = folder, arch = hostArch): string {
   const file = readdirSync(built).find((one) => one.startsWith(`${name}_`) && one.endsWith(`_${arch}.deb`))
   if (!file) throw new Error(`there is no package ${name} in ${built}: npm run deb`)
   return join(built, file)
