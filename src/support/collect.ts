@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { closeSync, fstatSync, readFileSync, readSync } from 'node:fs'
+import { closeSync, existsSync, fstatSync, readFileSync, readSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import type { ClusterSecrets } from '../config/secrets.ts'
@@ -118,7 +118,8 @@ function listConfigFiles(paths: InstallPaths): string[] {
   return [
     paths.netqConfig,
     ...dropIns,
-    paths.serverDefaults,
+    // Most servers have none.
+    ...[paths.serverDefaults].filter(existsSync),
     paths.clusterState,
     paths.redisConfig,
     paths.sentinelConfig,
