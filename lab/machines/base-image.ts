@@ -28,6 +28,11 @@ interface SystemDefinition {
 const SYSTEMS = {
   'debian-11': { suite: 'bullseye', extra: ['frr', 'lldpd', 'ethtool'] },
   'debian-12': { suite: 'bookworm', extra: REDIS_PACKAGES },
+  'debian-12-ansible': {
+    suite: 'bookworm',
+    // debootstrap does not resolve the virtual package through which Ansible needs cffi.
+    extra: [...REDIS_PACKAGES, 'ansible-core', 'python3-cffi-backend', 'openssh-server'],
+  },
   'debian-13': { suite: 'trixie', extra: [...REDIS_PACKAGES, 'frr', 'lldpd', 'ethtool'] },
   'debian-13-valkey': { suite: 'trixie', extra: ['valkey-server', 'valkey-sentinel'] },
   'debian-13-fabric': {

@@ -1,0 +1,63 @@
+- name: Read the group netq
+  ansible.builtin.command: getent group netq
+  register: netq_group
+  when: netq_administrators | length > 0
+  changed_when: false
+
+# Unlike the user module, gpasswd does not create a misspelled user.
+- name: Add the administrators to the group netq
+  ansible.builtin.command:
+    argv: [gpasswd, --add, "{{ item }}", netq]
+  loop: "{{ netq_administrators }}"
+  when: item not in netq_group.stdout.split(':')[-1].split(',')
+  changed_when: true
+
+- name: Read the agent's servers
+  ansible.builtin.command: netq config show server json
+  register: netq_before_connect
+  changed_when: false
+
+- name: Point the agent at the servers
+  vars:
+    netq_config: "{{ netq_before_connect.stdout | from_json }}"
+    netq_wanted: "{{ netq_addresses | sort }}"
+    netq_command: "{{ ['netq', 'config', 'add', 'server'] + netq_addresses }}"
+    netq_vrf_option: "{{ ['vrf', netq_vrf] if netq_vrf != 'default' else [] }}"
+    netq_token_option: "{{ ['token', netq_enrollment_token] if netq_enrollment_token else [] }}"
+  block:
+    - name: Configure the agent
+      ansible.builtin.command:
+        argv: "{{ netq_command + netq_vrf_option + netq_token_option }}"
+      register: netq_configured
+      when: >-
+        netq_config.servers | map(attribute='server') | sort != netq_wanted
+        or netq_config.servers[0].vrf != netq_vrf
+        or (netq_token_option | length > 0 and netq_config.agent.asks | default(false))
+      no_log: "{{ netq_enrollment_token | length > 0 }}"
+      changed_when: true
+
+    # An interrupted run may have configured the agent without restarting it.
+    - name: Restart the agent
+      ansible.builtin.command: netq config restart agent
+      when: >-
+        netq_configured is changed or not netq_config.agent.running
+        or netq_config.agent.configured | default(netq_wanted) | sort != netq_wanted
+      changed_when: true
+
+- name: Wait until the agent is connected
+  ansible.builtin.command: netq config show server json
+  register: netq_connection
+  until: >-
+    (netq_connection.stdout | from_json).agent.get('state') == 'connected'
+    or (netq_connection.stdout | from_json).agent.get('asks', false)
+  retries: "{{ netq_polls }}"
+  delay: "{{ netq_poll_seconds }}"
+  changed_when: false
+
+- name: Require that the master accepts the agent
+  ansible.builtin.assert:
+    that: (netq_connection.stdout | from_json).agent.state == 'connected'
+    fail_msg: >-
+      The agent is installed, but the cluster has not approved it yet. Set netq_enrollment_token, or run
+      netq config ts show enrollment on a server.
+    quiet: true
