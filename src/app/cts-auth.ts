@@ -180,6 +180,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const policer = new NftablesRateLimiter({
     paths,
     ...addresses,
+    servesQueriesEverywhere: configuredAddress === undefined && bindAddress === undefined,
     log,
     members,
     slowPrograms: () => connectionLimiter.slowPrograms,

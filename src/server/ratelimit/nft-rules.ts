@@ -164,21 +164,22 @@ function buildUserChains(serviceUids: string): string[] {
  * Server addresses are exempt, and local users share those addresses. So each server limits its own users'
  * traffic to all servers, strictly, because agents run as root. Only root may connect to the peer port, and
  * only netq's services may send from netq's ports, so a user cannot take over a port during a restart.
- * @param address the bound address; undefined matches all local addresses
+ * @param addresses the bound addresses; undefined matches all local addresses
  * @param serviceUids comma-separated UIDs of netq's services
  */
 export function buildNftRuleset(
   family: NftFamily,
   table: string,
-  address: string | undefined,
+  addresses: Readonly<Record<'store' | 'queries', string | undefined>>,
   serviceUids: string,
 ): string {
-  const to = address === undefined ? '' : `${family} daddr ${address} `
+  const address = addresses.store
+  const [to, toQueries] = [address, addresses.queries].map((ip) => (ip ? `${family} daddr ${ip} ` : ''))
   const store = `tcp dport { ${formatStorePorts('redis', 'sentinel')} }`
   const input = [
     `${to}${family} saddr != @exempt ${store} jump police`,
     `${to}${family} saddr != @exempt tcp dport { ${PEER_PORT}, ${HEALTH_PORT} } jump asked_cts_auth`,
-    `${to}${family} saddr != @exempt tcp dport { ${QUERY_PORTS.join(', ')} } jump asked`,
+    `${toQueries}${family} saddr != @exempt tcp dport { ${QUERY_PORTS.join(', ')} } jump asked`,
   ]
   const output = [
     `${family} daddr @exempt ${store} jump user_sent`,

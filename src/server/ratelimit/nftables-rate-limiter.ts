@@ -41,6 +41,8 @@ const LOG_INTERVAL_MS = 10_000
 interface RateLimiterDeps extends ServerAddresses {
   readonly paths: InstallPaths
   readonly log: Logger
+  /** True if netqd and the console listen on all addresses, because no address is configured. */
+  readonly servesQueriesEverywhere?: boolean
   /** Returns the servers' addresses, which are exempt. */
   members(): readonly string[]
   /** Returns the programs that currently respond slowly (see ConnectionLimiter). */
@@ -72,7 +74,8 @@ export class NftablesRateLimiter {
     this.deps = deps
     this.program = program
     this.table = toNftTableName('netq', deps.address)
-    const hasIpv6 = toNftFamily(getListenAddress(deps)) === 'ip6' && existsSync(IPV6_INTERFACES_FILE)
+    const listensOnIpv6 = deps.servesQueriesEverywhere || toNftFamily(getListenAddress(deps)) === 'ip6'
+    const hasIpv6 = listensOnIpv6 && existsSync(IPV6_INTERFACES_FILE)
     this.families = hasIpv6 ? ['ip', 'ip6'] : ['ip']
   }
 
@@ -164,7 +167,8 @@ export class NftablesRateLimiter {
     for (const family of this.families) {
       // A Redis on an IPv6 address also listens on 127.0.0.1.
       const address = bound === undefined || toNftFamily(bound) === family ? bound : LOOPBACK[family]
-      this.nft.send(buildNftRuleset(family, this.table, address, uid === undefined ? '0' : `0, ${uid}`))
+      const addresses = { store: address, queries: this.deps.servesQueriesEverywhere ? undefined : address }
+      this.nft.send(buildNftRuleset(family, this.table, addresses, uid === undefined ? '0' : `0, ${uid}`))
     }
     return this.nft
   }

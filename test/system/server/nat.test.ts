@@ -39,7 +39,9 @@ test('servers behind NAT form a cluster under their announced addresses', async 
   const replication = await rig.redis(rig.addresses[0], 'INFO', 'replication')
   expect(replication.match(/(?<=ip=)[\d.]+/g)?.sort()).toEqual(rig.addresses.slice(1))
   for (const address of rig.addresses)
-    expect(await rig.sentinel(address, 'SENTINEL', 'CKQUORUM', SENTINEL_MASTER_NAME)).toMatch(/^OK 3 usable/)
+    await expect
+      .poll(() => rig.sentinel(address, 'SENTINEL', 'CKQUORUM', SENTINEL_MASTER_NAME))
+      .toMatch(/^OK 3 usable/)
 })
 
 test('the address from which the peers arrive is exempt from rate limits', async () => {

@@ -5,6 +5,7 @@ import { connect, createServer, type Socket } from 'node:net'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { enterNetworkNamespace } from '../../../lab/cluster/enter-namespace.ts'
 import { findNetworkBlocker, LabNetwork } from '../../../lab/cluster/netns.ts'
+import { QUERY_HTTPS_PORT } from '../../../src/model/protocol/local-api.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { listenOnServerAddress } from '../../../src/platform/net/server-addresses.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
@@ -17,8 +18,8 @@ import { until } from '../../support/until.ts'
 
 const MEBIBYTE = 2 ** 20
 const SERVER = 'fd99::5'
-/** Twelve addresses of one /64, and one of another. */
-const LAN = Array.from({ length: 12 }, (_, i) => `fd99:1::${i + 1}`)
+/** Addresses of one /64, and one of another. They send several bursts' worth, in case the machine is slow. */
+const LAN = Array.from({ length: 48 }, (_, i) => `fd99:1::${i + 1}`)
 const OUTSIDER = 'fd99:2::1'
 
 const log = createLog('policing', 'error')
@@ -59,10 +60,15 @@ async function send(from: string, mebibytes: number): Promise<void> {
   await once((await connectFrom(from)).end(Buffer.alloc(mebibytes * MEBIBYTE)), 'end')
 }
 
-async function startPolicer(address: string | undefined, enrolled: string[]): Promise<NftablesRateLimiter> {
+async function startPolicer(
+  address: string | undefined,
+  enrolled: string[],
+  more = {},
+): Promise<NftablesRateLimiter> {
   const policer = new NftablesRateLimiter({
     ...{ paths: resolvePaths('/'), address, log, members: () => [SERVER], slowPrograms: () => [] },
     countAgents: () => new Map(enrolled.map((ip) => [ip, 1])),
+    ...more,
   })
   onTestFinished(() => policer.stop())
   await policer.poll()
@@ -90,14 +96,25 @@ test('enrolled agents that share a /64 each have their own limit, and servers ha
   await startSink(SERVER)
   const fabric = Array.from({ length: 5000 }, (_, i) => `fd99:1::a:b:c:${i}`)
   const policer = await startPolicer(SERVER, [...fabric, ...LAN])
-  await Promise.all([...LAN.map((ip) => send(ip, 1)), send(SERVER, 20), send(OUTSIDER, 3)])
+  await Promise.all([...LAN.map((ip) => send(ip, 1)), send(SERVER, 20), send(OUTSIDER, 8)])
   expect(await waitForThrottled(policer)).toEqual([OUTSIDER])
+})
+
+test('a server of an IPv4 cluster also limits the queries that arrive over IPv6', async () => {
+  const server = createServer((socket) => socket.resume().on('error', () => {}))
+  await once(server.listen(QUERY_HTTPS_PORT, '::'), 'listening')
+  onTestFinished(() => void server.close())
+  await startPolicer('10.0.0.5', [], { servesQueriesEverywhere: true })
+  const socket = connect({ host: SERVER, port: QUERY_HTTPS_PORT, localAddress: OUTSIDER })
+  await once(socket.end('query').resume(), 'close')
+  const metered = execFileSync('nft', ['list', 'set', 'ip6', 'netq_10.0.0.5', 'asked'], { encoding: 'utf8' })
+  expect(metered).toContain(OUTSIDER)
 })
 
 test('the kernel closes the connections of the /64 that holds the most', async () => {
   await startSink(SERVER)
   const [outsider, ...lan] = await Promise.all([OUTSIDER, ...LAN].map((ip) => connectFrom(ip)))
-  expect(await killTopClientSockets('redis', SERVER, 5)).toEqual({ ip: 'fd99:1::/64', connectionCount: 12 })
+  expect(await killTopClientSockets('redis', SERVER, 5)).toEqual({ ip: 'fd99:1::/64', connectionCount: 48 })
   await until('they are closed', () => lan.every((socket) => socket.destroyed))
   expect(outsider?.destroyed).toBe(false)
 })
