@@ -111,7 +111,7 @@ class ContainerDaemon extends Daemon<DaemonDeps & { readonly role: ContainerRole
     await monitor.poll(0)
     this.repeat('supervision', POLL_INTERVAL_MS, () => monitor.poll(POLL_INTERVAL_MS))
     this.repeat('log output', POLL_INTERVAL_MS, () => logs.poll())
-    this.repeat('health check', HEALTH_INTERVAL_MS, () => this.judgeHealth(monitor, settings))
+    this.repeat('health check', HEALTH_INTERVAL_MS, () => this.checkHealth(monitor, settings))
     this.startTimer('log rotation', LOGROTATE, settings.timerMs)
     if (role === 'server') this.startServerLoops(settings)
   }
@@ -146,7 +146,7 @@ class ContainerDaemon extends Daemon<DaemonDeps & { readonly role: ContainerRole
     })
   }
 
-  private async judgeHealth(monitor: ServiceMonitor, settings: ContainerSettings): Promise<void> {
+  private async checkHealth(monitor: ServiceMonitor, settings: ContainerSettings): Promise<void> {
     const { paths, role } = this.deps
     const isStoreDown = role === 'server' && !(await isLocalStoreUp(getBoundAddress(this.deps)))
     writeHealthVerdict(CONTAINER_PATHS.health, [

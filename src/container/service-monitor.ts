@@ -26,7 +26,7 @@ interface Observation {
   readonly unchangedMs: number
 }
 
-/** Restarts services that exit or hang. Redis and Sentinel are left to cts-auth. */
+/** Restarts services that exit or hang. Redis and Sentinel are only observed: cts-auth restarts them. */
 export class ServiceMonitor {
   private readonly deps: ServiceMonitorDeps
   private observations = new Map<ServiceName, Observation>()
@@ -39,7 +39,7 @@ export class ServiceMonitor {
   async poll(intervalMs: number): Promise<void> {
     const { services, listStarted, readHeartbeat, log } = this.deps
     const observations = new Map<ServiceName, Observation>()
-    for (const name of listStarted().filter((one) => !getServiceDeclaration(one).supervisedByCtsAuth)) {
+    for (const name of listStarted()) {
       const [pid, heartbeat] = [(await services.running(name))?.pid, readHeartbeat(name)]
       const last = this.observations.get(name)
       const isUnchanged = last !== undefined && last.pid === pid && last.heartbeat === heartbeat
@@ -68,7 +68,8 @@ export class ServiceMonitor {
   /** Returns true if the service was started or restarted. */
   private async recover(name: ServiceName, { pid, unchangedMs }: Observation): Promise<boolean> {
     const { services, log } = this.deps
-    const { watchdogS = Number.POSITIVE_INFINITY } = getServiceDeclaration(name)
+    const { watchdogS = Number.POSITIVE_INFINITY, supervisedByCtsAuth } = getServiceDeclaration(name)
+    if (supervisedByCtsAuth) return false
     if (unchangedMs < (pid === undefined ? RESTART_DELAY_MS : 1000 * watchdogS)) return false
     if (pid === undefined) log.warning(`${name} has exited; starting it again`)
     else {

@@ -60,9 +60,14 @@ export class Container {
 
   /** Waits until this server shows three servers that are ok, and returns the master's address. */
   async waitForCluster(): Promise<string> {
-    await this.waitForOutput('netq config ts show server', /(?:^\S+ +(?:master|replica) .* ok .*\n){3}/m)
-    const { servers } = await this.query<{ servers: Record<string, string>[] }>('config ts show server')
-    return servers.find(({ role }) => role === 'master')!.server!
+    let master: string | undefined
+    await until('three servers are ok', async () => {
+      const { out, err } = await this.tryRun('netq config ts show server')
+      master = /^(\S+) +master /m.exec(out)?.[1]
+      if (master && /(?:^\S+ +(?:master|replica) .* ok .*\n){3}/m.test(out)) return true
+      throw new Error(out + err)
+    })
+    return master!
   }
 
   async inspect(field: string): Promise<string> {

@@ -24,10 +24,10 @@ function createMonitor(started: Partial<Record<ServiceName, number | undefined>>
   return { monitor, heartbeats, actions, pass }
 }
 
-it('starts a crashed service after a second, and leaves Redis to cts-auth', async () => {
-  const { monitor, actions, pass } = createMonitor({ netqd: undefined, redis: undefined })
+it('starts a crashed service after a second, and leaves Sentinel to cts-auth', async () => {
+  const { monitor, actions, pass } = createMonitor({ netqd: undefined, sentinel: undefined })
   await pass(1)
-  expect([actions, monitor.listProblems()]).toEqual([[], ['netqd has exited']])
+  expect([actions, monitor.listProblems()]).toEqual([[], ['netqd has exited', 'sentinel has exited']])
   await pass(1)
   expect(actions).toEqual(['start netqd'])
 })
