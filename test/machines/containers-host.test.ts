@@ -84,6 +84,11 @@ function defineTests(): void {
     expect({ err, status }).toEqual({ err: 'ts01 is not an IP address. Nothing was changed.\n', status: 1 })
   })
 
+  it('refuse an IPv6 address', async () => {
+    const { err, status } = await machines[0]!.type('cumulus', 'sudo /opt/container/install-host fd00::5')
+    expect({ err, status }).toEqual({ err: expect.stringContaining('has only IPv4'), status: 1 })
+  })
+
   it('start a server each', async () => {
     for (const [i, { address, variables }] of lab.hosts.entries()) {
       const install = `sudo env NETQ_DATA=${variables.NETQ_DATA} /opt/container/install-host ${address}`
@@ -119,6 +124,14 @@ function defineTests(): void {
     expect(await read('/var/log/netqd.log')).toContain('started')
     expect(await read('/var/log/cts/cts-docker-compose.log')).toMatch(/netq-ts +Stopped/)
     expect(await read('/var/log/cts/cts-dockerd.log')).toContain('API listen on')
+    expect(await run(machines[0]!, 'sudo readlink /var/log/cts/cts-dockerd.log')).toMatch(
+      /^\/var\/log\/netq-server\//,
+    )
+    await run(
+      machines[0]!,
+      'sudo docker exec netq-ts logrotate --force --state /dev/null /etc/netq-logrotate.conf',
+    )
+    await run(machines[0]!, 'sudo logrotate --force /etc/logrotate.d/netq-server && sudo cts-support')
     await run(machines[0]!, 'cts-backup')
     expect(await read('/var/log/cts/cts-backup.log')).toContain('cts-backup[')
   })
