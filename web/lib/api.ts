@@ -1,6 +1,7 @@
 import { createContext } from 'preact'
 import { useContext, useEffect, useState } from 'preact/hooks'
 import type { ConsoleSession } from '../../src/model/protocol/console-api.ts'
+import { queueIfHistorical } from './history-queue.ts'
 import { useLocation } from './router.ts'
 
 const NO_SESSION: ConsoleSession = { user: '', administers: false, server: '', version: '' }
@@ -31,16 +32,18 @@ export const setLogoutHandler = (handler: () => void) => {
 }
 
 /** Fetches JSON from this server. Throws FetchError. */
-export async function fetchConsoleJson<T>(
+export function fetchConsoleJson<T>(
   path: string,
   init: RequestInit = {},
   timeoutMs = DEFAULT_TIMEOUT_MS,
 ): Promise<T> {
-  const response = await fetchOrThrow(path, { ...init, signal: AbortSignal.timeout(timeoutMs) })
-  const data = await response.json().catch(() => undefined)
-  if (data === undefined)
-    throw new FetchError(response.status, `${location.host} returned an invalid response.`)
-  return data as T
+  return queueIfHistorical(path, async () => {
+    const response = await fetchOrThrow(path, { ...init, signal: AbortSignal.timeout(timeoutMs) })
+    const data = await response.json().catch(() => undefined)
+    if (data === undefined)
+      throw new FetchError(response.status, `${location.host} returned an invalid response.`)
+    return data as T
+  })
 }
 
 /** Returns a successful response, whose body may still be streaming. Throws FetchError. */

@@ -96,6 +96,24 @@ it('shows the topology at an earlier time', async () => {
   expect(await page.getByText('rotten').count()).toBe(0)
 })
 
+it.each(['/topology?around=30m', '/node?hostname=leaf01&around=30m'])(
+  'stays within the limit of pending history queries on %s',
+  async (path) => {
+    const page = await visit('/terminal')
+    synthetic.queryDelayMs = 100
+    onTestFinished(() => {
+      synthetic.queryDelayMs = 0
+    })
+    const problems: Promise<{ code: string }>[] = []
+    page.on('response', (response) => {
+      if (response.status() >= 400) problems.push(response.json())
+    })
+    await page.goto(path, { waitUntil: 'networkidle' })
+    expect((await Promise.all(problems)).filter(({ code }) => code === 'busy')).toEqual([])
+    await page.getByText('PAST: state as of 2026-11-23T14:30:00Z (source: ts01).').first().waitFor()
+  },
+)
+
 it('draws links that differ from the blueprint', async () => {
   const cable = ['leaf02', 'swp51', 'spine02', 'swp7'] as const
   synthetic.extraSources = { blueprint: async () => [cable] }

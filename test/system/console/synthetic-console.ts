@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { createServer, type RequestListener, type Server } from 'node:http'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { buildLeafSpine, type FabricSizes, listNeighbors, type Node } from '../../../lab/fabric/topology.ts'
 import { createConsoleListener } from '../../../src/console/handler.ts'
 import { StaticFiles } from '../../../src/console/static-files.ts'
@@ -40,6 +41,8 @@ export class SyntheticConsole {
   extraSources: Parameters<typeof show>[6] = {}
   /** A separate network for traces, if set. */
   traceNetwork: StoreReader | undefined
+  /** Added to each query, so that the queries of a page are pending together, as on a large network. */
+  queryDelayMs = 0
   readonly address = `http://${freshAddresses()[0]}:9443`
   readonly directory = mkdtempSync(join(tmpdir(), 'console-'))
   private readonly servers: Server[] = []
@@ -93,6 +96,7 @@ export class SyntheticConsole {
   }
 
   private async show(request: QueryRequest) {
+    if (this.queryDelayMs > 0) await delay(this.queryDelayMs)
     const { history: past } = this.fixture
     const at = parseAroundTime(request, NOW) ?? NOW
     const [suppressions, servers] = [undefined, undefined]
