@@ -248,4 +248,6 @@ export type PeerPollResult = (
 ) & {
   /** The peer sent a newer server list for this server's cluster. */
   readonly newer?: ClusterMembership
+  /** The peer has not responded yet, and this is the result of an earlier poll, which may be of any age. */
+  readonly isStale?: true
 }

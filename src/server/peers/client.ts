@@ -129,7 +129,7 @@ export class PeerClient {
 
   /**
    * Fetches a peer's report. A peer that failed the previous poll does not delay the caller: its request
-   * continues in the background, and the previous result is returned meanwhile.
+   * continues in the background, and the previous result is returned meanwhile, marked as stale.
    */
   async report(ip: string): Promise<PeerPollResult> {
     const previous = this.silent.get(ip)
@@ -138,7 +138,8 @@ export class PeerClient {
     this.inFlight.set(ip, pending)
     void pending.finally(() => this.inFlight.delete(ip))
     const isLost = performance.now() - (this.lostAt.get(ip) ?? Number.NEGATIVE_INFINITY) < PEER_TIMEOUT_MS
-    return isLost ? previous : Promise.race([pending, delay(SILENT_PEER_WAIT_MS, previous)])
+    const stale: PeerPollResult = { ...previous, isStale: true }
+    return isLost ? previous : Promise.race([pending, delay(SILENT_PEER_WAIT_MS, stale)])
   }
 
   /** Stops waiting for a peer whose machine is known to be unreachable, so that it delays no failover. */

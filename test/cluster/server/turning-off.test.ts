@@ -24,7 +24,11 @@ afterEach(() => cluster.end())
 
 const turnOff = (on: string) => cluster.netq(on, 'config', 'ts', 'del', 'server', 'yes')
 
-async function signal(server: LabServer, name: 'redis' | 'sentinel', kind: 'SIGSTOP' | 'SIGCONT') {
+async function signal(
+  server: LabServer,
+  name: 'redis' | 'sentinel' | 'cts-auth',
+  kind: 'SIGSTOP' | 'SIGCONT',
+) {
   process.kill((await server.services.running(name))!.pid, kind)
 }
 
@@ -147,6 +151,27 @@ describe('turning HA off', () => {
       master: a,
       order: `${a} ${b} ${c}`,
     })
+  })
+
+  test('and on again waits for a slow server that was down when HA was turned off', async () => {
+    const three = cluster.getServer('ts03')
+    await three.kill()
+    expect((await turnOff('ts01')).status).toBe(0)
+    await cluster.waitUntilStandalone('ts02')
+    await cluster.addServers('ts01')
+    await three.start()
+    await cluster.waitUntilStandalone('ts03')
+    await cluster.addServers('ts03')
+    // The last that ts02 saw of ts03 is a refused connection.
+    await signal(three, 'cts-auth', 'SIGSTOP')
+    const result = cluster.addServers('ts02')
+    const log = cluster.getServer('ts02').paths.logs['cts-auth']
+    const logged = readFileSync(log, 'utf8').length
+    await until('ts02 has waited for ts03', () =>
+      readFileSync(log, 'utf8').includes('did not respond', logged),
+    )
+    await signal(three, 'cts-auth', 'SIGCONT')
+    expect((await result).out).toContain(`HA mode is on: ${a} is the master`)
   })
 
   test('makes a member that was down standalone, even if a new cluster was formed meanwhile', async () => {

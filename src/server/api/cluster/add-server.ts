@@ -177,11 +177,12 @@ async function trackFormation(
 ): Promise<number> {
   const { self, controller } = deps
   const { emit } = progress
-  const isInGracePeriod = createDeadlineCheck(ABSENT_GRACE_MS)
+  let isInGracePeriod = createDeadlineCheck(ABSENT_GRACE_MS)
   const exitStatus = await awaitChangeOutcome(controller, undefined, progress, (poll) => {
-    // A slow server may already have the list, so do not send the operator there yet.
-    const finalStatus =
-      isInGracePeriod() && hasSlowPeer(poll) ? undefined : reportFormation(deps, order, poll, emit)
+    // A slow server may already have the list, so send the operator there only if it stays slow.
+    const isSlow = hasSlowPeer(poll)
+    if (!isSlow) isInGracePeriod = createDeadlineCheck(ABSENT_GRACE_MS)
+    const finalStatus = isSlow && isInGracePeriod() ? undefined : reportFormation(deps, order, poll, emit)
     if (finalStatus === undefined)
       progress.remindIfQuiet((elapsed) =>
         progressSteps.create('doing', { server: self, reason: controller.activity, ...elapsed }),
@@ -196,8 +197,12 @@ async function trackFormation(
   return EXIT_STATUS.indeterminate
 }
 
+/** True if a peer gave no response to this poll, not even a refusal. */
 const hasSlowPeer = ({ peers }: ClusterPollResult) =>
-  [...peers.values()].some((probe) => 'unreachable' in probe && probe.unreachable.code === 'no-answer')
+  [...peers.values()].some(
+    (probe) =>
+      'unreachable' in probe && (probe.isStale || ['no-answer', 'hung-up'].includes(probe.unreachable.code)),
+  )
 
 /** Reports the state of a forming cluster. Returns the exit status if the command is finished. */
 function reportFormation(

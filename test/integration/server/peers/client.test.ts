@@ -159,6 +159,18 @@ test('waits for a peer that rejected the last request like for any responsive pe
   expect(JSON.stringify(await client.report(b))).not.toContain('who are you')
 })
 
+test('marks the result of an earlier poll as stale while the peer has not responded', async () => {
+  await start()
+  // This server leaves its cluster while the poll is connecting, and later gets the list again.
+  const polled = client.report(b)
+  state.leave()
+  const earlier = await polled
+  expect(earlier).toEqual({ unreachable: unreachableReasons.create('not-told', { server: b }) })
+  state.setDesired({ order, clusterId: '', generation: 0, formed: false })
+  respond = () => {}
+  expect(await client.report(b)).toEqual({ ...earlier, isStale: true })
+})
+
 test('learns of a newer membership even from a rejected request', async () => {
   await start()
   const lists = JSON.stringify([{ clusterId: 'x', generation: 7, order: [a, c] }])

@@ -107,6 +107,32 @@ describe('forming a cluster', () => {
     expect(command.exit).toBeDefined()
   })
 
+  const slowResults: Record<string, PeerPollResult> = {
+    'a timeout': { unreachable: unreachableReasons.create('no-answer', { server: C, ms: 1200 }) },
+    'a closed connection': { unreachable: unreachableReasons.create('hung-up', { server: C }) },
+    'the result of an earlier poll': {
+      unreachable: unreachableReasons.create('cluster-ended', { server: C }),
+      isStale: true,
+    },
+  }
+  test.each(Object.entries(slowResults))('does not take %s for a missing list', async (_, result) => {
+    const setSlow = (isSlow: boolean) => {
+      reports = (isSlow ? [A, B] : ORDER).map((ip) => configuredServer(ip, ORDER))
+      unreachablePeers = isSlow ? { [C]: result } : {}
+    }
+    setSlow(true)
+    const command = startCommand(formation)
+    await advance(1000)
+    setSlow(false)
+    await advance(6000)
+    setSlow(true)
+    await advance(1000)
+    setSlow(false)
+    reports = healthy(A)(A)
+    await advance(1000)
+    expect(command.lines.at(-1)).toContain('HA mode is on')
+  })
+
   test('fails if a server has a different list or an untrusted certificate', async () => {
     reports = [configuredServer(A, ORDER), configuredServer(B, [B, A, D])]
     const other = startCommand(formation)
