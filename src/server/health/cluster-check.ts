@@ -4,7 +4,7 @@ import { evaluateProbe, getFreshObservation, type ProbeResult, probeMasterWritab
 import type { ClusterObservation, HealthSnapshot } from './types.ts'
 
 interface WriteAvailability extends ProbeResult {
-  /** False if an unreachable server might be accepting writes. */
+  /** False if an unreachable server or an unresponsive Redis might be accepting writes. */
   readonly known: boolean
   readonly master?: string
 }
@@ -55,6 +55,10 @@ function checkWrites(observation: ClusterObservation, now: number): WriteAvailab
 }
 
 function reportNoMaster({ reports, servers }: ClusterObservation): WriteAvailability {
-  const known = servers.every(({ server }) => reports.has(server))
+  // A Redis that missed a status check may still be the master: the delay can be in its cts-auth.
+  const known = servers.every(({ server, role }) => {
+    const report = reports.get(server)
+    return report !== undefined && (report.redisProblem === undefined || role === 'replica')
+  })
   return { ok: false, known, reason: healthReasons.create(known ? 'no-master' : 'no-master-seen') }
 }

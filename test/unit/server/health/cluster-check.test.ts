@@ -127,6 +127,21 @@ test('reports no writes if all servers respond and none is master', () => {
   expect([checked.exit, checked.writesTaken, checked.reasons[0]?.code]).toEqual([2, false, 'no-master'])
 })
 
+test.each([
+  ['master', 'not known'],
+  ['unknown', 'not known'],
+  ['replica', 'no writes'],
+])('without a master, an unresponsive Redis in the role %s gives "%s"', (role, state) => {
+  const snapshot = healthSnapshot(replica)
+  const reports = new Map(snapshot.observation!.reports).set(B, { redisProblem: 'timed out' })
+  const servers = [
+    { server: A, role: 'replica', master: B, status: decodeServerStatus({ status: 'ok' }) },
+    { server: B, role, master: B, status: decodeServerStatus({ status: 'Redis does not answer' }) },
+  ]
+  const observation = { ...snapshot.observation!, reports, servers }
+  expect(checkClusterHealth({ ...snapshot, observation })).toMatchObject({ state, exit: 2 })
+})
+
 test('an unreachable cts-auth is not healthy', () => {
   const reason = { code: 'unanswered', facts: {}, sentence: 'cts-auth is not running' }
   expect(formatClusterHealth(createUnknownHealth(reason), false)).toBe('not known: cts-auth is not running\n')
