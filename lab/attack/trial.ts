@@ -1,4 +1,5 @@
 import { readSecrets } from '../../src/config/secrets.ts'
+import type { ClusterHealth } from '../../src/model/cluster/health.ts'
 import { parseEntryTime } from '../../src/model/protocol/entry-id.ts'
 import { REDIS_PORT } from '../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
@@ -10,6 +11,7 @@ import { until } from '../util/until.ts'
 import type { WriteRecorder } from '../verify/recorder.ts'
 import { type AttackName, isLocalUserAttack } from './kinds/index.ts'
 import { withLowMemory } from './low-memory.ts'
+import { listMasterChanges, readMasterTerm } from './master-changes.ts'
 import { type ConnectionCounts, startAttack } from './spawn.ts'
 
 export interface AttackResult {
@@ -18,7 +20,7 @@ export interface AttackResult {
   readonly gapMs: number
   /** Longest time in which no new connection succeeded. */
   readonly refusedMs: number
-  /** Each new master that was observed. */
+  /** Each new master, and `-` for a time without one. */
   readonly masterChanges: readonly string[]
   /** Peak client memory of the master's Redis and Sentinel. */
   readonly redisBytes: number
@@ -67,6 +69,7 @@ async function measureAttack(
 ): Promise<AttackResult> {
   const master = await cluster.master()
   const replicas = cluster.addresses.filter((ip) => ip !== master.address)
+  const termBefore = await readMasterTerm(master)
   const startedAt = Date.now()
   const target = { servers: [master.address, ...replicas], agents: history.hosts, from, ms }
   const dropPrivileges = [
@@ -82,8 +85,7 @@ async function measureAttack(
   const ended = attacker.finished.finally(() => {
     finished = true
   })
-  const masterChanges: string[] = []
-  const healthMessages = new Set<string>()
+  const samples: ClusterHealth[] = []
   const peakBytes = { redis: 0, sentinel: 0 }
   const sampleMemory = async (service: 'redis' | 'sentinel') => {
     // Uses the product's short timeouts: a long wait here would miss health messages.
@@ -116,10 +118,7 @@ async function measureAttack(
   while (!finished) {
     await Promise.all([sampleMemory('redis').catch(() => {}), sampleMemory('sentinel').catch(() => {})])
     const { out } = await cluster.netq(master.name, 'config', 'ts', 'check', 'json')
-    const checked = JSON.parse(out) as { master: string | null; reasons: { sentence: string }[] }
-    for (const { sentence } of checked.reasons) healthMessages.add(sentence)
-    const seen = checked.master ?? '-'
-    if (seen !== (masterChanges.at(-1) ?? master.address)) masterChanges.push(seen)
+    samples.push(JSON.parse(out) as ClusterHealth)
     await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS))
   }
   const end = Date.now()
@@ -137,11 +136,11 @@ async function measureAttack(
     attack,
     gapMs: history.longestGap(startedAt, now),
     refusedMs: Math.round(refusedMs),
-    masterChanges,
+    masterChanges: listMasterChanges(termBefore, samples, await readMasterTerm(master)),
     redisBytes: peakBytes.redis,
     sentinelBytes: peakBytes.sentinel,
     recoveredMs: now - end,
-    healthMessages: [...healthMessages],
+    healthMessages: [...new Set(samples.flatMap(({ reasons }) => reasons.map(({ sentence }) => sentence)))],
     connections,
     ...storeStats,
   }
