@@ -52,6 +52,8 @@ export default defineConfig({
         testTimeout: 240_000,
         hookTimeout: 240_000,
         expect: { poll: { timeout: 60_000 } },
+        // By default a message shows 40 characters of each value, and CI's summary has only the message.
+        chaiConfig: { truncateThreshold: 2000 },
         maxWorkers: WORKERS[tier],
         // A process per file would spend 0.35 s of CPU on loading the same modules again.
         isolate: tier === 'machines',

@@ -1,14 +1,16 @@
 /**
- * `node tally.mjs (<Vitest results.json> <exit status>)...` prints `N passed, N failed, N skipped`. Failures
- * are listed just before it, because often only the end of a long log is kept.
+ * `node tally.mjs (<Vitest results.json> <exit status>)...` prints `N passed, N failed, N skipped`. The
+ * slowest files and the failures are listed just before it, because often only the end of a long log is kept.
  */
 import { readFileSync } from 'node:fs'
+import { relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { stripVTControlCharacters } from 'node:util'
 
 /**
  * @typedef {{ status: string, title?: string, failureMessages?: readonly string[] }} TestResult
- * @typedef {{ status: string, name?: string, message?: string, assertionResults: readonly TestResult[] }}
- * FileResult
+ * @typedef {{ status: string, name?: string, message?: string, startTime?: number, endTime?: number,
+ * assertionResults: readonly TestResult[] }} FileResult
  * @param {{ testResults: readonly FileResult[] } | undefined} results undefined if Vitest wrote none
  * @param {number} status vitest's exit status
  * @returns {string[]} the lines to print, the tally last. A failed run never shows `0 failed`.
@@ -49,7 +51,8 @@ export function mergeTallies(tallies) {
   ]
 }
 
-const MAX_SHOWN = { failures: 10, characters: 500 }
+/** The messages share `characters`, so that the whole summary fits into the last 10 KB of a log. */
+const MAX_SHOWN = { failures: 10, characters: 6000, slowFiles: 10 }
 
 /**
  * Lists the first failure of each file; later ones are usually its consequences.
@@ -58,13 +61,39 @@ const MAX_SHOWN = { failures: 10, characters: 500 }
  */
 export function firstFailures(results) {
   const failed = (results?.testResults ?? []).filter(({ status }) => status === 'failed')
-  return failed.slice(0, MAX_SHOWN.failures).map(({ name = '', message = '', assertionResults }) => {
+  const shown = failed.slice(0, MAX_SHOWN.failures)
+  return shown.map(({ name = '', message = '', assertionResults }) => {
     const test = assertionResults.find(({ status }) => status === 'failed')
     const text = test?.failureMessages?.[0] ?? message
     const [, line = ''] = /\.test\.ts(:\d+)/.exec(text) ?? []
-    const [why = ''] = text.split(/\n(?:---|\s+at) /)
-    return `Failed: ${name}${line} ${test?.title ?? '(outside of its tests)'}\n  ${why.slice(0, MAX_SHOWN.characters)}`
+    // The transcript's heading ends the message; the rule of a table does not.
+    const [why = ''] = stripVTControlCharacters(text).split(/\n(?:--- \w|\s+at )/)
+    const heading = `Failed: ${relative('.', name)}${line} ${test?.title ?? '(outside of its tests)'}`
+    return `${heading}\n  ${shorten(why, MAX_SHOWN.characters / shown.length)}`
   })
+}
+
+/**
+ * Cuts out the middle, because an assertion ends with the expected value.
+ * @param {string} text
+ * @param {number} maxLength
+ */
+function shorten(text, maxLength) {
+  const half = Math.floor(maxLength / 2)
+  return text.length <= maxLength ? text : `${text.slice(0, half)} [...] ${text.slice(-half)}`
+}
+
+/**
+ * Lists the files that took longest from the start of their first test to the end of their last.
+ * @param {{ testResults: readonly FileResult[] }} results
+ * @returns {string[]}
+ */
+export function listSlowestFiles({ testResults }) {
+  return testResults
+    .map(({ name = '', startTime = 0, endTime = 0 }) => ({ name, ms: endTime - startTime }))
+    .sort((a, b) => b.ms - a.ms)
+    .slice(0, MAX_SHOWN.slowFiles)
+    .map(({ name, ms }) => `Slow: ${Math.round(ms / 1000)} s ${relative('.', name)}`)
 }
 
 /** @param {string} file */
@@ -80,6 +109,7 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const words = process.argv.slice(2)
   const runs = words.flatMap((file, index) => (index % 2 === 0 ? [[file, words[index + 1] ?? '']] : []))
   const tallies = runs.map(([file = '', status = '']) => tally(readResults(file), Number(status)))
-  const failures = runs.flatMap(([file = '']) => firstFailures(readResults(file)))
-  for (const line of [...failures, ...mergeTallies(tallies)]) console.log(line)
+  const all = { testResults: runs.flatMap(([file = '']) => readResults(file)?.testResults ?? []) }
+  for (const line of [...listSlowestFiles(all), ...firstFailures(all), ...mergeTallies(tallies)])
+    console.log(line)
 }

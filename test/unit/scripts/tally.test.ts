@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { firstFailures, mergeTallies, tally } from '../../../scripts/tally.mjs'
+import { firstFailures, listSlowestFiles, mergeTallies, tally } from '../../../scripts/tally.mjs'
 
 const file = (status: string, ...tests: string[]) => ({
   status,
@@ -53,4 +53,27 @@ it('names the first failure of each file, with its line and without its transcri
     'Failed: a.test.ts:17 the cause\n  Error: not within 60000 ms',
     'Failed: b.test.ts (outside of its tests)\n  no cluster',
   ])
+})
+
+it('keeps a long message whole, and both ends of each if many files fail', () => {
+  const message = `expected\n--- ---\n${'x'.repeat(3000)} to contain y`
+  const failed = { ...file('failed'), name: 'a.test.ts', message }
+  expect(firstFailures({ testResults: [failed] })[0]).toContain(message)
+  const lines = firstFailures({ testResults: Array(30).fill(failed) })
+  expect(lines.join('\n').length).toBeLessThan(7000)
+  for (const line of lines) expect(line).toMatch(/ expected\n.* \[\.\.\.\] x+ to contain y$/s)
+})
+
+it('gets the compared values in the message of an assertion', () => {
+  const value = 'x'.repeat(500)
+  expect(() => expect([value]).toEqual([])).toThrow(value)
+})
+
+it('lists the ten slowest files', () => {
+  const testResults = Array.from({ length: 12 }, (_, i) => ({
+    ...file('passed'),
+    ...{ name: `${i}.test.ts`, startTime: 5000, endTime: 5000 + i * 1000 },
+  }))
+  const lines = listSlowestFiles({ testResults })
+  expect([lines.length, lines[0], lines.at(-1)]).toEqual([10, 'Slow: 11 s 11.test.ts', 'Slow: 2 s 2.test.ts'])
 })
