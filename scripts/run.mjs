@@ -69,6 +69,15 @@ const targets = {
   'lab fabric': { needs: ['system', 'fabric', 'bundles'], run: runs('dist/fabric.js') },
   faults: { needs: ['system', 'clocks', 'bundles'], run: runs('dist/faults.js') },
   check: { needs: [], run: () => check(root) },
+  // .ci/run starts these two early, beside other stages.
+  setup: { needs: ['system', 'clocks', 'machines', 'docker', 'bundles'], run: async () => 0 },
+  'setup caches': {
+    needs: [],
+    async run() {
+      for (const name of Object.keys(ENGINE_PACKAGES)) await ensureEngine(root, name)
+      return runs('test/setup/fill-caches.ts')([])
+    },
+  },
   build: { needs: ['bundles'], run: async () => 0 },
   docs: { needs: [], run: runs('scripts/docs/main.ts') },
   images: { needs: ['bundles'], run: runs('scripts/images.ts') },

@@ -8,10 +8,14 @@ import { VERSION } from '../../src/version.ts'
 import { skip } from '../setup/skip.ts'
 import { MachineCluster, SERVERS } from '../support/machine-cluster.ts'
 import { packageFile, saveLogsOnFailure } from '../support/machines.ts'
-import { buildRelease } from '../support/release.ts'
+import { buildRelease, PREVIOUS_RELEASE_COMMIT } from '../support/release.ts'
 import { until } from '../support/until.ts'
 
-const PREVIOUS = { commit: '4e69027', version: '0.1.0', protocol: PROTOCOL_VERSIONS.localAdministration }
+const PREVIOUS = {
+  commit: PREVIOUS_RELEASE_COMMIT,
+  version: '0.1.0',
+  protocol: PROTOCOL_VERSIONS.localAdministration,
+}
 const CURRENT = { version: VERSION, protocol: PROTOCOL_VERSION }
 /** Three agents push 40 interfaces each. */
 const PUSHED_INTERFACES = 120

@@ -5,6 +5,9 @@ import { ensureLabCache } from '../../lab/machines/base-image.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
+/** The release that the rolling upgrade starts from. */
+export const PREVIOUS_RELEASE_COMMIT = '4e69027'
+
 /** An earlier release, built with its own scripts and locked dependencies. */
 export interface ReleaseBuild {
   /** Its source tree, with `node_modules`. */

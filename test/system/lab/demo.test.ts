@@ -16,7 +16,7 @@ const checkout = join(import.meta.dirname, '../../..')
 /** Copies the files that the demo needs. */
 function clone(): string {
   const [from, to] = [checkout, mkdtempSync(join(tmpdir(), 'd-'))]
-  const filter = (path: string) => !['deb', '.compile-cache'].includes(basename(path))
+  const filter = (path: string) => !['deb', 'engines', '.compile-cache'].includes(basename(path))
   for (const name of ['dist', 'bin', 'package.json'])
     cpSync(join(from, name), join(to, name), { recursive: true, filter })
   symlinkSync(join(from, 'node_modules'), join(to, 'node_modules'))
