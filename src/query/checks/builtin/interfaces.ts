@@ -49,7 +49,9 @@ export const interfacesCheck: CheckDefinition = {
       if (state !== 'up' || typeof master !== 'string') return undefined
       if (typeof lacp === 'string') return lacp === 'up' ? undefined : `LACP on ${master}: ${lacp}`
       const isUnknown = isUnknownTeam(snapshot.findLink(hostname, master))
-      return isUnknown ? { unknown: `teamd does not report the state of ${master}` } : undefined
+      return isUnknown
+        ? { unknown: `teamd does not report the state of ${master}, or the agent is older than 0.2.0` }
+        : undefined
     }),
     oneWayLldpTest,
   ],
