@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -113,10 +113,12 @@ function defineTests(): void {
 
   saveLogsOnFailure(() => cluster.set.machines)
 
-  it('refuses two servers, a DNS name and a missing package, and changes nothing', async () => {
+  it('refuses two servers, a DNS name, a missing package and an unreachable server, and changes nothing', async () => {
     await expectRefusal(/has 2 hosts/, {}, { inventory: INVENTORY.replace(/^ts02.*/m, '') })
     await expectRefusal(/no IP address for ts03/, {}, { inventory: INVENTORY.replace(/ netq_address.*/, '') })
     await expectRefusal(/has no netq-agent_9\.9\.9_/, { netq_version: '9.9.9' })
+    const inventory = INVENTORY.replace('ts02 ', 'ts02 ansible_port=1 ')
+    await expectRefusal(/ts02 failed or is unreachable/, {}, { inventory })
   })
 
   it('installs the previous release and forms a cluster, and a second run changes nothing', async () => {
@@ -145,6 +147,15 @@ function defineTests(): void {
       { options: '--limit ts01' },
     )
     await on('ts03').system('systemctl', 'start', 'netq-appliance')
+  })
+
+  it('stops at the first server whose installation fails', async () => {
+    mkdirSync(inCheckout('broken'))
+    for (const file of readdirSync(inCheckout('dist/deb')))
+      writeFileSync(inCheckout(`broken/${file}`), 'broken')
+    const { changed, output } = await play({ netq_package_dir: '/srv/netq/broken' })
+    expect(output).toMatch(/fatal: \[ts0.\].*apt-get/)
+    expect(Object.values(changed).filter(Boolean), output).toHaveLength(1)
   })
 
   it('upgrades the replicas, the master and then the node, and loses nothing', async () => {

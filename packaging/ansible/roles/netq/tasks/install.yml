@@ -33,7 +33,8 @@
           apt-get install --yes --option=DPkg::Lock::Timeout={{ netq_timeout_seconds }}
           --option=DPkg::Options::=--force-confdef --option=DPkg::Options::=--force-confold
       changed_when: true
-  always:
+
+    # Not in an `always` section, which would keep a failure from stopping the other servers.
     - name: Remove the copies
       ansible.builtin.file:
         path: /var/cache/netq-install

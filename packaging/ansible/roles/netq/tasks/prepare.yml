@@ -71,3 +71,14 @@
   when: not netq_is_current
   any_errors_fatal: true
   changed_when: ansible_check_mode
+
+- name: Require every server of this run
+  vars:
+    netq_lost: "{{ netq_server_hosts | intersect(ansible_play_hosts_all) | difference(ansible_play_hosts) }}"
+  ansible.builtin.assert:
+    that: netq_lost | length == 0
+    fail_msg: >-
+      {{ netq_lost | join(', ') }} failed or is unreachable. Nothing was changed. Repair it, or leave the
+      servers out with --limit.
+    quiet: true
+  run_once: true
