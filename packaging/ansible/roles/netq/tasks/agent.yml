@@ -32,7 +32,7 @@
       when: >-
         netq_config.servers | map(attribute='server') | sort != netq_wanted
         or netq_config.servers[0].vrf != netq_vrf
-        or (netq_token_option | length > 0 and netq_config.agent.asks | default(false))
+        or (netq_token_option | length > 0 and netq_config.agent.get('state') == 'refused')
       no_log: "{{ netq_enrollment_token | length > 0 }}"
       changed_when: true
 
@@ -47,9 +47,7 @@
 - name: Wait until the agent is connected
   ansible.builtin.command: netq config show server json
   register: netq_connection
-  until: >-
-    (netq_connection.stdout | from_json).agent.get('state') == 'connected'
-    or (netq_connection.stdout | from_json).agent.get('asks', false)
+  until: (netq_connection.stdout | from_json).agent.get('state') in ['connected', 'refused']
   retries: "{{ netq_polls }}"
   delay: "{{ netq_poll_seconds }}"
   changed_when: false
@@ -58,6 +56,6 @@
   ansible.builtin.assert:
     that: (netq_connection.stdout | from_json).agent.state == 'connected'
     fail_msg: >-
-      The agent is installed, but the cluster has not approved it yet. Set netq_enrollment_token, or run
-      netq config ts show enrollment on a server.
+      The agent is installed, but the master rejects it or has not approved it yet:
+      {{ (netq_connection.stdout | from_json).agent.sentence }}
     quiet: true
