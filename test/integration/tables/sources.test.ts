@@ -10,7 +10,7 @@ import { captured, caseFixture, getLinuxTable, handwritten } from '../../support
 
 /** Standard Debian tools that the scripts need. A directory of fake programs contains nothing else. */
 const standard = Object.fromEntries(
-  ['date', 'sed', 'stat'].map((name) => [name, `exec /usr/bin/${name} "$@"`]),
+  ['date', 'sed', 'stat', 'timeout'].map((name) => [name, `exec /usr/bin/${name} "$@"`]),
 )
 
 /**
@@ -34,8 +34,9 @@ function runSources(
 }
 
 function collectRows(...run: Parameters<typeof runSources>) {
-  const outputs = runSources(...run).map(({ stdout, status }) => {
-    // Status 127 means not installed, which the agent passes to the parser as undefined.
+  const outputs = runSources(...run).map(({ stdout, status, error }) => {
+    // ENOENT and status 127 mean not installed, which the agent passes to the parser as undefined.
+    if (error?.code === 'ENOENT') return undefined
     expect([0, 127]).toContain(status)
     return status === 0 ? stdout.toString() : undefined
   })
@@ -86,6 +87,8 @@ describe('LLDP neighbors', () => {
 
 describe('NTP', () => {
   const chronyc = printing(captured('chrony-sync.txt').trim())
+  // The time at which the captured chronyd last set the clock.
+  const date = `echo ${Number.parseInt(captured('chrony-sync.txt').split(',')[3], 10)}`
   const ntpq = printing(
     handwritten('ntpq.txt')
       .replace(/^ntp\n/, '')
@@ -94,19 +97,20 @@ describe('NTP', () => {
   const dead = 'echo "506 Cannot talk to daemon" >&2; exit 1'
 
   it.each([
-    ['chrony', { chronyc }, { ntpApp: 'chrony', ntpSync: 'yes' }],
+    ['chrony', { chronyc, date }, { ntpApp: 'chrony', ntpSync: 'yes' }],
+    ['chrony, which last set the clock long ago', { chronyc }, { ntpApp: 'chrony', ntpSync: 'no' }],
     ['ntpd, with a chrony that does not run', { chronyc: dead, ntpq }, { ntpApp: 'ntp', ntpSync: 'yes' }],
     ['chrony, which does not run', { chronyc: dead }, { ntpApp: 'chrony', ntpSync: 'no' }],
     ['ntpd, which does not run', { ntpq: 'exit 0' }, { ntpApp: 'ntp', ntpSync: 'no' }],
   ])('detects %s', (_, programs, row) => {
-    expect(collectRows('ntp', programs as Record<string, string>)).toMatchObject([row])
+    expect(collectRows('ntp', { ...standard, ...programs })).toMatchObject([row])
   })
 
   it('52: requests untruncated addresses if ntpq supports that', () => {
     const wide = `case $1 in -pnw) ;; *) exit 1 ;; esac\n${ntpq}`
     const old = `case $1 in -pn) ;; *) echo "unknown option" >&2; exit 1 ;; esac\n${ntpq}`
-    expect(collectRows('ntp', { ntpq: wide })).toMatchObject([{ ntpSync: 'yes' }])
-    expect(collectRows('ntp', { ntpq: old })).toMatchObject([{ ntpSync: 'yes' }])
+    expect(collectRows('ntp', { ...standard, ntpq: wide })).toMatchObject([{ ntpSync: 'yes' }])
+    expect(collectRows('ntp', { ...standard, ntpq: old })).toMatchObject([{ ntpSync: 'yes' }])
   })
 
   it.each([
