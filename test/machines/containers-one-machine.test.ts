@@ -96,7 +96,7 @@ function defineTests(): void {
       expect(await server.readLogs()).not.toContain('NETQ_SERVERS')
     })
 
-    it('judge only their own health', async () => {
+    it('report only their own health', async () => {
       const server = getService('ts03')
       await expectSuccess(engine.docker('kill', getService('ts01').name, getService('ts02').name))
       await server.waitForOutput('netq config ts check; echo status $?', /status 2/)
