@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { z } from 'zod'
 import { PinnedServerCertificates } from '../../http/pinned-certificates.ts'
 import { readFileIfExists, replaceFile } from '../../platform/files.ts'
@@ -78,9 +79,13 @@ export class PersistentAgentState {
     return this.stored.cluster !== ''
   }
 
-  /** Returns none for a default hostname: the first unnamed ZTP switch would lock out all later ones. */
+  /**
+   * Returns none for a default hostname: the first unnamed ZTP switch would lock out all later ones. A node
+   * with an enrollment token is the exception, because the servers accept a token only with a secret.
+   */
   credentials(): AgentCredentials {
-    return isDefaultHostname(this.options.host) ? {} : this.secret.credentials()
+    const { host, paths } = this.options
+    return isDefaultHostname(host) && !existsSync(paths.agentToken) ? {} : this.secret.credentials()
   }
 
   /** Adopts the server list and certificates that a store reports. Throws for a foreign cluster. */

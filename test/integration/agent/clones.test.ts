@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync } from 'node:fs'
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Agent } from '../../../src/agent/agent.ts'
@@ -6,6 +6,7 @@ import { readFileIfExists } from '../../../src/platform/files.ts'
 import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
+import { hashEnrollmentToken } from '../../../src/store/settings/tokens.ts'
 import { createTempDir, recordingLog, sampleTable } from '../../support/agent/helpers.ts'
 import { startStore } from '../../support/redis.ts'
 
@@ -91,6 +92,18 @@ test('does not reserve a default hostname for any agent', async () => {
   await store.admin.hset(keys.agent('localhost'), 'seen', Date.now() - 100_000)
   startAgent('two', 'localhost', 'swp2')
   await expect.poll(() => readPorts('localhost'), FAST_POLL).toEqual(['swp2'])
+})
+
+test('enrolls a node that has a default hostname with its token', async () => {
+  const keys = buildStoreKeys(store.secrets.prefix)
+  await store.admin.hset(keys.enrolment, 'choice', 'token')
+  onTestFinished(() => store.admin.del(keys.enrolment))
+  await store.admin.hset(keys.enrolmentTokens, hashEnrollmentToken('enrol_x'), '{}')
+  const paths = resolvePaths(createTempDir())
+  mkdirSync(dirname(paths.agentToken), { recursive: true })
+  writeFileSync(paths.agentToken, 'enrol_x\n')
+  startAgent('one', 'cumulus', 'swp1', paths)
+  await expect.poll(() => readPorts('cumulus'), FAST_POLL).toEqual(['swp1'])
 })
 
 test('76: two indistinguishable agents displace each other, and both log a warning', async () => {
