@@ -1,7 +1,8 @@
 import { realpathSync, statSync } from 'node:fs'
-import { readFileIfExists, replaceFile } from '../platform/files.ts'
+import { replaceFile } from '../platform/files.ts'
 import type { LogLevel } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
+import { readUserTextIfExists } from './text-decoding.ts'
 import { ConfigError, parseYamlFile } from './yaml-validation.ts'
 
 /** The servers that an agent reports to. An omitted key is reset to its default. */
@@ -41,7 +42,7 @@ async function writeAgentKeys(
   values: Readonly<Record<string, unknown>>,
 ): Promise<boolean> {
   const path = paths.netqConfig
-  const text = readFileIfExists(path)
+  const text = readUserTextIfExists(path)
   const { document } = await parseYamlFile(path, text ?? '')
   const { isMap } = await import('yaml')
   const existing = document.get(AGENT_SECTION)

@@ -1,12 +1,12 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import type { z } from 'zod'
-import { readFileIfExists } from '../platform/files.ts'
 import type { LogLevel } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { normalizeServerAddress } from '../text/net/ip.ts'
 import { parseDuration } from '../text/parse/time.ts'
 import { findServerListProblem } from './server-list-validation.ts'
+import { readUserTextIfExists } from './text-decoding.ts'
 import { toUserCommands, type UserCommand, userCommandsSchema } from './user-commands.ts'
 import {
   ConfigError,
@@ -71,7 +71,7 @@ export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
   const backup: Section<'netq-backup'> = {}
   let userCommands: readonly UserCommand[] = []
   for (const path of listConfigFiles(paths)) {
-    const text = readFileIfExists(path)
+    const text = readUserTextIfExists(path)
     if (text === undefined) continue
     const parsed = await parseYamlFile(path, text).catch((error: unknown) => {
       if (!(error instanceof ConfigError)) throw error

@@ -134,11 +134,16 @@ class NotAFileError extends DamagedFileError {
 
 /** Returns undefined if the file does not exist. Throws on other errors. */
 export function readFileIfExists(path: string): string | undefined {
+  return readBytesIfExists(path)?.toString('utf8')
+}
+
+/** Like readFileIfExists, but does not decode the content. */
+export function readBytesIfExists(path: string): Buffer | undefined {
   try {
     // Without O_NONBLOCK, a FIFO at this path would block forever.
     return useAndClose(openSync(path, O_RDONLY | O_NONBLOCK), (fd) => {
       if (!fstatSync(fd).isFile()) throw new NotAFileError(path)
-      return readFileSync(fd, 'utf8')
+      return readFileSync(fd)
     })
   } catch (error) {
     if (NOT_FOUND_CODES.includes((error as NodeJS.ErrnoException).code)) return undefined

@@ -2,8 +2,9 @@ import { execFileSync } from 'node:child_process'
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { listConfigFiles } from '../config/netq-yml.ts'
+import { readUserTextIfExists } from '../config/text-decoding.ts'
 import { parseYamlFile } from '../config/yaml-validation.ts'
-import { commitTempFile, readFileIfExists } from '../platform/files.ts'
+import { commitTempFile } from '../platform/files.ts'
 import { collectSupportFiles, type SupportContext } from './collect.ts'
 import { SecretRedactor } from './redact.ts'
 
@@ -17,7 +18,7 @@ export async function createSupportArchive(context: SupportContext, name: string
   const { paths } = context
   const redactor = new SecretRedactor(context.secrets)
   for (const path of listConfigFiles(paths)) {
-    const text = readFileIfExists(path) ?? ''
+    const text = readUserTextIfExists(path) ?? ''
     const parsed = await parseYamlFile(path, text).catch(() => undefined)
     if (parsed) redactor.learnFrom(parsed.value)
     else redactor.learnFromText(text)

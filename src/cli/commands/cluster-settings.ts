@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { decodeUserText } from '../../config/text-decoding.ts'
 import { UserError } from '../../model/messages/exit-status.ts'
 import { checkNames } from '../../model/queries/check-specs.ts'
 import { SAVED_TRACE_USAGE, TRACE_ARGUMENT_NAMES, TRACE_CHECK } from '../../model/settings/saved-trace.ts'
@@ -147,7 +148,7 @@ export const settingCommands: AdminCommandSpecs = {
 
 function readUserFile(path: string): string {
   try {
-    return readFileSync(path, 'utf8')
+    return decodeUserText(readFileSync(path))
   } catch (error) {
     throw new UserError(`cannot read ${path} (${errorMessage(error)}). Nothing was changed.`)
   }

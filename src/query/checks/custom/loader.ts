@@ -1,5 +1,6 @@
 import { readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import { readUserTextIfExists } from '../../../config/text-decoding.ts'
 import {
   ConfigError,
   type ConfigIssue,
@@ -11,7 +12,6 @@ import {
 } from '../../../config/yaml-validation.ts'
 import type { CustomCheck } from '../../../model/settings/custom-check.ts'
 import { SETTING_NAME_PATTERN } from '../../../model/settings/named-setting.ts'
-import { readFileIfExists } from '../../../platform/files.ts'
 import { findTable, tables } from '../../../tables/index.ts'
 import { formatConditionValue, validateFilterCondition } from '../../../text/parse/filter-condition.ts'
 import { customCheckFieldsByView } from '../../sql/views.ts'
@@ -37,7 +37,7 @@ export class CustomCheckLoader {
   /** Returns no checks if the directory is missing. Rejects with the errors of all files combined. */
   async load(): Promise<CustomCheck[]> {
     const paths = listCheckFiles(this.directory)
-    const texts = paths.slice(0, MAX_CHECKS).map((path) => readFileIfExists(path) ?? '')
+    const texts = paths.slice(0, MAX_CHECKS).map((path) => readUserTextIfExists(path) ?? '')
     const key = JSON.stringify([paths, texts])
     if (this.cache?.key !== key) this.cache = { key, load: parseChecks(this.directory, paths, texts) }
     return this.cache.load
