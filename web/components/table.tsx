@@ -10,6 +10,8 @@ export interface TableCell {
   readonly level?: StatusLevel
   /** The text is a hostname, and links to its node page. */
   readonly isHost?: boolean
+  /** The text is a placeholder for a missing value, and is not exported. */
+  readonly isEmpty?: boolean
 }
 
 /** Builds the cells of a row on demand, because few of 50,000 rows are ever displayed. */

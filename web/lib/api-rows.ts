@@ -1,3 +1,4 @@
+import { formatCsv } from '../../src/text/format/csv.ts'
 import { formatAge } from '../../src/text/format/duration.ts'
 import { formatIsoSeconds } from '../../src/text/parse/time.ts'
 import type { StatusLevel } from '../components/common.tsx'
@@ -109,6 +110,7 @@ export function toLazyRows(
       sortKey: typeof value === 'number' ? value : text,
       ...(level ? { level } : {}),
       isHost,
+      isEmpty: isEmpty(value),
     }
   }
   return rows.map(
@@ -118,18 +120,11 @@ export function toLazyRows(
   )
 }
 
-/** Guards against CSV injection: names come from the network, and spreadsheets evaluate formulas. */
-const isFormula = (text: string) => /^[=+@\t\r-]/.test(text) && Number.isNaN(Number(text))
-
 /** Formats rows as RFC 4180 CSV, with ISO 8601 timestamps. */
 export function formatTableCsv(headers: readonly string[], rows: readonly LazyTableRow[]): string {
-  const quote = (text: string) => `"${(isFormula(text) ? `'${text}` : text).replaceAll('"', '""')}"`
-  const cells = rows.map((row) => headers.map((_, i) => row(i)))
-  const lines = [
-    headers.map(quote),
-    ...cells.map((row) => row.map(({ text, title }) => quote(title ?? (text === EMPTY_CELL ? '' : text)))),
-  ]
-  return lines.map((line) => `${line.join()}\r\n`).join('')
+  const toCsvCell = ({ text, title, isEmpty }: TableCell) => (isEmpty ? null : (title ?? text))
+  const cells = rows.map((row) => headers.map((_, i) => toCsvCell(row(i))))
+  return formatCsv(headers, cells, { lineEnd: '\r\n', quotesEveryCell: true })
 }
 
 export function downloadFile(name: string, type: string, text: string): void {

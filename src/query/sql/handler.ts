@@ -4,7 +4,8 @@ import { builtinQueries } from '../../model/queries/specs.ts'
 import type { SqlColumn } from '../../model/queries/sql-column.ts'
 import { formatCell } from '../../tables/core/columns.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
-import { toPrintable, truncatePrintable } from '../../text/format/table.ts'
+import { formatCsv } from '../../text/format/csv.ts'
+import { replaceUnprintable, truncatePrintable } from '../../text/format/table.ts'
 import { defineQuery, renderResultTable } from '../core/handler.ts'
 import { createArraySchema, createEnumSchema, createObjectSchema, stringSchema } from '../core/json-schema.ts'
 import type { ResultTable } from '../core/result-table.ts'
@@ -41,7 +42,7 @@ export const sqlHandler = defineQuery(builtinQueries.query, SQL_SCHEMA, async (p
   const { health, unreadable } = loadSummary!
   warnings.push(...loadSummary!.warnings)
   if (result.isTruncated) warnings.push(queryWarnings.create('query-cut', { rows: result.rows.length }))
-  if (params.args.csv === true) return { text: formatCsv(result), warnings }
+  if (params.args.csv === true) return { text: formatResultCsv(result), warnings }
   const columns = describeColumns(result)
   const resultTable = buildSqlTable(result, columns)
   const rendered = renderResultTable(resultTable, params, warnings, { health, at, unreadable })
@@ -88,9 +89,12 @@ function dedupeColumnNames(columns: readonly string[]): string[] {
   })
 }
 
-/** Follows RFC 4180, except that lines end with LF. */
-function formatCsv({ columns, rows }: SqlResult): string {
-  const quoteCell = (cell: string) => (/[",]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)
-  const lines = [columns, ...rows.map((row) => row.map(formatCell))]
-  return lines.map((cells) => `${cells.map((cell) => quoteCell(toPrintable(cell))).join(',')}\n`).join('')
+function formatResultCsv({ columns, rows }: SqlResult): string {
+  const cells = rows.map((row) => row.map((cell) => (typeof cell === 'string' ? toTerminalText(cell) : cell)))
+  return formatCsv(columns.map(toTerminalText), cells, { lineEnd: '\n', quotesEveryCell: false })
+}
+
+/** Keeps tabs and line breaks. Other control characters, and a lone CR, could drive the terminal. */
+function toTerminalText(text: string): string {
+  return text.replace(/[^\t\r\n -~]+|\r(?!\n)/g, (run) => replaceUnprintable(run, () => '?'))
 }

@@ -167,6 +167,14 @@ it('falls back to NetQL and reports the translation', async () => {
   await expect(runQuery('SELECT upd8_rx FROM BgpSession')).rejects.toThrow('no such column: upd8_rx')
 })
 
+it('writes CSV in which text stays text and numbers stay numbers', async () => {
+  const sql = `select '=== uplink, do not touch ===' as "=a", -5 as n, null as z,
+    'a' || char(10) || 'b' || char(27, 13) as lines`
+  expect((await runQuery(sql, { csv: true })).body).toBe(
+    `'=a,n,z,lines\n"'=== uplink, do not touch ===",-5,,"a\nb??"\n`,
+  )
+})
+
 it('warns about truncation in CSV output too', async () => {
   const { warnings } = await runQuery("select 1 union all select printf('%.*c', 34000000, 'x')", {
     csv: true,
