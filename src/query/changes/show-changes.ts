@@ -1,19 +1,19 @@
 import { builtinQueries } from '../../model/queries/specs.ts'
-import { getTableTitle, selectTables } from '../../tables/index.ts'
+import { tables as allTables, getTableTitle, selectTables } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { defineQuery, renderResultTable } from '../core/handler.ts'
 import { stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { classifyLayer } from './causes/layers.ts'
 import { formatRowName, summarizeChange, TEXT_ACTIONS } from './change-summary.ts'
 import { type ParsedChange, readChanges } from './history-range-scan.ts'
-import { changeJsonFields, toChangeJson, toDbStateLabel } from './table-changes.ts'
+import { describeChangeFields, toChangeJson, toDbStateLabel } from './table-changes.ts'
 
 export const changeSummaryFields = {
   hostname: stringSchema,
   table: stringSchema,
   what: stringSchema,
   change: stringSchema,
-  ...changeJsonFields,
+  ...describeChangeFields(),
 }
 
 const CHANGES_SCHEMA = { name: 'changes', fields: { ...changeSummaryFields, lastChanged: timestampSchema } }

@@ -9,6 +9,7 @@ import {
 import { createEnumSchema, type ResultSchema } from '../core/json-schema.ts'
 import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
 import { type ResultTable, renderCell } from '../core/result-table.ts'
+import { describeTableFields } from '../core/row-schema.ts'
 import { formatFieldChanges, formatValueChange, isCompoundValue } from './field-diff.ts'
 import { type HistoryScanResult, type ParsedChange, readChanges } from './history-range-scan.ts'
 
@@ -109,11 +110,15 @@ export function toChangeJson(change: ParsedChange): Record<string, unknown> {
   }
 }
 
-const rowSchema = { type: ['object', 'null'], description: 'the complete row; null if it did not exist' }
-
-/** The schema of the JSON fields that a change has in addition to its key fields. */
-export const changeJsonFields: ResultSchema['fields'] = {
-  dbState: createEnumSchema(...DB_STATES),
-  before: rowSchema,
-  after: rowSchema,
+/**
+ * Describes the JSON fields that a change has in addition to its key fields.
+ * @param table omitted if the change can be to any table
+ */
+export function describeChangeFields(table?: Table): ResultSchema['fields'] {
+  const row = {
+    type: ['object', 'null'],
+    description: 'the complete row; null if it did not exist',
+    ...(table ? { properties: describeTableFields([table]) } : { $ref: '#/components/schemas/AnyRow' }),
+  }
+  return { dbState: createEnumSchema(...DB_STATES), before: row, after: row }
 }

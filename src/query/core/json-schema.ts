@@ -26,13 +26,10 @@ export const nullableTimestampSchema: JsonSchema = {
 export const createEnumSchema = (...values: string[]): JsonSchema => ({ type: 'string', enum: values })
 export const createObjectSchema = (properties: object): JsonSchema => ({ type: 'object', properties })
 export const createArraySchema = (items: JsonSchema): JsonSchema => ({ type: 'array', items })
-/** The value of a table field, as collected by an agent. */
-export const fieldValueSchema: JsonSchema = {
-  type: ['string', 'number', 'boolean', 'array', 'null'],
-  items: stringSchema,
-}
+/** An object whose keys depend on its context. Generators type a bare `object` as empty. */
+export const openObjectSchema: JsonSchema = { type: 'object', additionalProperties: true }
 /** A catalog message (see model/messages/catalog.ts): its code, details and text. */
 export const messageJsonSchema: JsonSchema = {
   type: 'object',
-  properties: { code: stringSchema, facts: { type: 'object' }, sentence: stringSchema },
+  properties: { code: stringSchema, facts: openObjectSchema, sentence: stringSchema },
 }

@@ -5,11 +5,12 @@ import { getTableTitle } from '../../tables/index.ts'
 import { isTableCurrent } from './collection-warnings.ts'
 import {
   booleanSchema,
-  fieldValueSchema,
+  nullableStringSchema,
   type ResultSchema,
   stringSchema,
   timestampSchema,
 } from './json-schema.ts'
+import { describeTableFields } from './row-schema.ts'
 
 /** A tabular query result that can be rendered as text or JSON. */
 export interface ResultTable {
@@ -76,21 +77,34 @@ const listJoinedFields = (spec: ColumnSpec) => [
   ...(spec.derived?.fields ?? []),
 ]
 
+/** Describes the fields that joins, `derived` and computed columns add to a table's own. */
+function describeAddedFields(table: Table, spec: ColumnSpec) {
+  const derived = (spec.derived?.fields ?? []).map((field) => [field, nullableStringSchema])
+  const columns = listDerivedColumns(table, spec).map(([name]) => [name, stringSchema])
+  return {
+    joined: { ...describeTableFields(spec.joins ?? []), ...Object.fromEntries(derived) },
+    computed: Object.fromEntries(columns),
+  } as Record<'joined' | 'computed', ResultSchema['fields']>
+}
+
 /** Describes the records that `toRowJson` produces. */
 export function buildResultSchema(table: Table, spec: TableQuerySpec): ResultSchema {
-  const stored = [...listJoinedFields(spec), ...table.fields].map((field) => [field, fieldValueSchema])
-  const extra = listDerivedColumns(table, spec).map(([name]) => [name, stringSchema])
+  const { joined, computed } = describeAddedFields(table, spec)
   const viewFields = Object.entries(spec.views ?? {}).flatMap(([keyword, view]) => {
-    const names = [...listJoinedFields(view), ...listDerivedColumns(table, view).map(([name]) => name)]
-    return names.map((name) => [name, { ...fieldValueSchema, description: `Only with \`${keyword}\`` }])
+    const added = describeAddedFields(table, view)
+    return Object.entries({ ...added.joined, ...added.computed }).map(([name, schema]) => [
+      name,
+      { ...schema, description: `Only with \`${keyword}\`` },
+    ])
   })
   return {
     name: table.title ?? table.name,
     fields: {
       hostname: stringSchema,
       ...Object.fromEntries(viewFields),
-      ...Object.fromEntries(stored),
-      ...Object.fromEntries(extra),
+      ...joined,
+      ...describeTableFields([table]),
+      ...computed,
       lastChanged: timestampSchema,
       current: { ...booleanSchema, description: 'false if the row may be stale; omitted otherwise' },
     },

@@ -2,6 +2,7 @@ import { parseRangePlaceholder } from '../../grammar/placeholder-types.ts'
 import type { RestParameter } from '../../grammar/rest-parameters.ts'
 import { PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
 import { MAX_PAGE_ROWS } from '../../model/protocol/local-api.ts'
+import { tables } from '../../tables/index.ts'
 import { VERSION } from '../../version.ts'
 import { unreadableTableSchema } from '../core/collection-warnings.ts'
 import {
@@ -10,9 +11,11 @@ import {
   messageJsonSchema,
   nullableNumberSchema,
   numberSchema,
+  openObjectSchema,
   type ResultSchema,
   stringSchema,
 } from '../core/json-schema.ts'
+import { describeTableFields } from '../core/row-schema.ts'
 import { DEFAULT_PAGE_ROWS, getRestRoutes, REST_PATH_PREFIX, type RestRoute } from './routes.ts'
 
 /** Error responses that all endpoints share, by status. */
@@ -63,7 +66,16 @@ export function buildOpenApiDocument(): object {
           description: 'To create a token, run on a telemetry server: netq config ts add api-token <name>',
         },
       },
-      schemas: { Note: messageJsonSchema, Problem: problemComponent, Unreadable: unreadableComponent },
+      schemas: {
+        Note: messageJsonSchema,
+        Problem: problemComponent,
+        Unreadable: unreadableComponent,
+        AnyRow: {
+          description: 'A row of the table that the change names.',
+          type: ['object', 'null'],
+          properties: describeTableFields(tables),
+        },
+      },
       responses: Object.fromEntries(
         Object.entries(PROBLEM_DESCRIPTIONS).map(([status, description]) => [
           `Problem${status}`,
@@ -148,7 +160,7 @@ function buildResponseSchema({ name, fields, extraFields = {} }: ResultSchema, i
         items: { $ref: '#/components/schemas/Note' },
         description: 'warnings about the freshness or completeness of the result; omitted if there are none',
       },
-      [name]: { type: 'array', items: { type: 'object', properties: fields } },
+      [name]: { type: 'array', items: buildRecordSchema(fields) },
       count: { ...numberSchema, description: `number of matching records; replaces ${name} when count=true` },
       ...extraFields,
       truncatedResult: booleanSchema,
@@ -162,6 +174,13 @@ function buildResponseSchema({ name, fields, extraFields = {} }: ResultSchema, i
     },
     required: ['truncatedResult'],
   }
+}
+
+/** A SQL result declares no fields. Its `columns` has their names and types. */
+function buildRecordSchema(fields: ResultSchema['fields']): JsonSchema {
+  if (Object.keys(fields).length > 0) return { type: 'object', properties: fields }
+  const value = { type: ['string', 'number', 'boolean', 'array', 'null'], items: stringSchema }
+  return { type: 'object', additionalProperties: value }
 }
 
 const unreadableComponent: JsonSchema = {
@@ -179,7 +198,7 @@ const problemComponent: JsonSchema = {
     status: { type: 'integer' },
     code: stringSchema,
     detail: stringSchema,
-    facts: { type: 'object' },
+    facts: openObjectSchema,
   },
   required: ['type', 'title', 'status', 'code', 'detail'],
 }

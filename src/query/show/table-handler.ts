@@ -2,7 +2,7 @@ import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { applyQueryView, type StoredRow, type Table, type TableQuerySpec } from '../../tables/core/table.ts'
 import { toPrintable } from '../../text/format/table.ts'
-import { type ChangeFilter, changeJsonFields, queryTableChanges } from '../changes/table-changes.ts'
+import { type ChangeFilter, describeChangeFields, queryTableChanges } from '../changes/table-changes.ts'
 import type { QueryHandler, QueryParams } from '../core/handler.ts'
 import { buildResultSchema } from '../core/result-table.ts'
 import type { RowFilter } from './row-selector.ts'
@@ -11,7 +11,7 @@ import { queryTableRows } from './table-rows.ts'
 /** Creates the handler for one `show` query of a table. */
 export function createTableHandler(table: Table, spec: TableQuerySpec): QueryHandler {
   const { name, fields } = buildResultSchema(table, spec)
-  const changeFields = Object.entries(changeJsonFields).map(([field, schema]) => {
+  const changeFields = Object.entries(describeChangeFields(table)).map(([field, schema]) => {
     const description = `Only with \`changes\`${schema.description ? `: ${schema.description}` : ''}`
     return [field, { ...schema, description }]
   })

@@ -163,7 +163,7 @@ function describeRecords(): ResultSchema {
     hostname: stringSchema,
     ...Object.fromEntries(Object.keys(EMPTY_HOP).map((field) => [field, toSchema(field)])),
   }
-  return {
+  const oneWay = {
     name: 'paths',
     fields: {
       id: numberSchema,
@@ -198,7 +198,11 @@ function describeRecords(): ResultSchema {
           ...{ lossPercent: nullableNumberSchema, rttMs: nullableNumberSchema, lastChanged: timestampSchema },
         },
       },
-      back: { type: 'object', description: 'Only with `bidir`: the return trace, in the same format' },
     },
   }
+  const paths = { type: 'array', items: { type: 'object', properties: oneWay.fields } }
+  const { asOf: _, ...summary } = oneWay.extraFields
+  const description = 'Only with `bidir`: the return trace, in the same format'
+  const back = { type: 'object', description, properties: { ...summary, paths } }
+  return { ...oneWay, extraFields: { ...oneWay.extraFields, back } }
 }

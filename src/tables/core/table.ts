@@ -74,7 +74,7 @@ export interface TableQuerySpec extends QuerySpec {
   readonly joins?: readonly Table[]
   /** Orders the rows of a host, after any join, instead of their key. Compared in natural order. */
   sortKey?(row: Row): string
-  /** Fields computed from the rows of all hosts, such as a neighbor's hostname. Filters cannot use them. */
+  /** Text fields computed from all hosts' rows, such as a neighbor's hostname. Filters cannot use them. */
   readonly derived?: {
     readonly fields: readonly string[]
     compute(allRows: readonly StoredRow[]): (stored: StoredRow) => Row

@@ -14,8 +14,9 @@ export async function listQueryFacts(): Promise<string[]> {
   const { paths, components } = buildOpenApiDocument() as OpenApiDocument
   return [
     ...Object.entries(paths).flatMap(([path, { get }]) => describeOperation(path, get)),
+    // AnyRow repeats the fields of all tables.
     ...Object.entries(components.schemas).flatMap(([name, schema]) =>
-      describeSchema(`schema ${name} `, schema),
+      name === 'AnyRow' ? [] : describeSchema(`schema ${name} `, schema),
     ),
     ...sqlViews.flatMap(({ name, fields }) =>
       Object.entries(fields).map(([field, type]) => `sql ${name}.${field}: ${type}`),
@@ -39,16 +40,15 @@ function describeOperation(path: string, { parameters, responses }: OpenApiOpera
 }
 
 function describeSchema(path: string, schema: OpenApiSchema): string[] {
-  const types = [schema.$ref?.split('/').at(-1) ?? schema.type].flat()
+  const types = [schema.type ?? schema.$ref?.split('/').at(-1)].flat()
   const unit = schema.description?.includes(EPOCH_SECONDS_DESCRIPTION) ? ', epoch seconds' : ''
-  // A field of a table has every type in OpenAPI. Its `sql` fact has the exact one.
-  if (types.length > 3) return [`${path}: field`]
   return [
     `${path.trimEnd()}: ${types.join(' or ')}${unit}`,
     ...(schema.enum ?? []).map((value) => `${path}: "${value}"`),
     ...(schema.items ? describeSchema(`${path}[]`, schema.items) : []),
-    ...Object.entries(schema.properties ?? {}).flatMap(([key, item]) =>
-      describeSchema(`${path}.${key}`, item),
+    // The rows before and after a change repeat the fields of their tables.
+    ...Object.entries(/\[\]\.(before|after)$/.test(path) ? {} : (schema.properties ?? {})).flatMap(
+      ([key, item]) => describeSchema(`${path}.${key}`, item),
     ),
   ]
 }

@@ -1,14 +1,17 @@
 import { once } from 'node:events'
+import { basename } from 'node:path'
 import { type TLSSocket, connect as tlsConnect } from 'node:tls'
 import { Validator } from '@seriousme/openapi-schema-validator'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import type { OpenApiDocument, OpenApiSchema } from '../../../../scripts/docs/rest-api.ts'
 import type { HttpReply } from '../../../../src/http/reply.ts'
 import type { DeliveryRecord } from '../../../../src/model/events/notifications.ts'
 import { QUERY_HTTPS_PORT, type QueryRequest } from '../../../../src/model/protocol/local-api.ts'
 import { buildOpenApiDocument } from '../../../../src/query/rest/openapi.ts'
 import { getRestRoutes } from '../../../../src/query/rest/routes.ts'
 import { queryHandlers } from '../../../../src/query/service/registry.ts'
+import { getFieldType, type Table } from '../../../../src/tables/core/table.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { linkTable } from '../../../../src/tables/link/link.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
@@ -39,8 +42,15 @@ const sent: DeliveryRecord = {
 }
 const fieldValues = { type: 'swp', vlans: ['10'], ports: ['swp1 10'], svis: ['10'], duplicates: ['10.0.0.1'] }
 /** Builds a synthetic row. Each table gets its recorded rows, plus one of these per address family. */
-const buildRow = (fields: readonly string[], family: Readonly<Record<string, string>>) =>
-  Object.fromEntries(fields.map((field) => [field, { ...fieldValues, ...family }[field] ?? `a ${field}`]))
+const buildRow = (table: Table, family: Readonly<Record<string, string>>) =>
+  Object.fromEntries(
+    table.fields.map((field) => {
+      const type = getFieldType(table, field)
+      const sample = { text: `a ${field}`, integer: 1, boolean: true, list: [`a ${field}`] }[type]
+      const value = { ...fieldValues, ...family }[field]
+      return [field, typeof value === typeof sample ? value! : sample]
+    }),
+  )
 const rows = Object.fromEntries(
   tables.map((table) => [
     table.name,
@@ -48,12 +58,9 @@ const rows = Object.fromEntries(
       ...readAllFixtureRows(table).map((row) => stored('leaf01', row)),
       stored(
         'leaf01',
-        buildRow(table.fields, { address: '10.0.0.1/24', prefix: '10.0.0.0/24', ipAddress: '10.0.0.1' }),
+        buildRow(table, { address: '10.0.0.1/24', prefix: '10.0.0.0/24', ipAddress: '10.0.0.1' }),
       ),
-      stored(
-        'leaf01',
-        buildRow(table.fields, { address: 'fd00::1/64', prefix: 'fd00::/64', ipAddress: 'fd00::1' }),
-      ),
+      stored('leaf01', buildRow(table, { address: 'fd00::1/64', prefix: 'fd00::/64', ipAddress: 'fd00::1' })),
     ],
   ]),
 )
@@ -172,6 +179,33 @@ describe('the OpenAPI document', () => {
     })
   })
 
+  it('gives every field a usable type', () => {
+    const listUntyped = (path: string, schema: OpenApiSchema): string[] => {
+      if (schema.$ref) return []
+      const types = [schema.type ?? []].flat().filter((type) => type !== 'null')
+      // In changes across tables, a field has the types of all tables that declare it.
+      const maxTypes = path.startsWith('AnyRow.') ? 3 : 1
+      const isUsable =
+        types.length > 0 &&
+        types.length <= maxTypes &&
+        (!types.includes('array') || schema.items) &&
+        (!types.includes('object') || schema.properties || 'additionalProperties' in schema)
+      return [
+        ...(isUsable ? [] : [path]),
+        ...(schema.items ? listUntyped(`${path}[]`, schema.items) : []),
+        ...Object.entries(schema.properties ?? {}).flatMap(([key, item]) =>
+          listUntyped(`${path}.${key}`, item),
+        ),
+      ]
+    }
+    const { paths, components } = buildOpenApiDocument() as OpenApiDocument
+    const responses = Object.entries(paths).flatMap(([path, { get }]) =>
+      Object.values(get.responses[200].content).map(({ schema }) => [basename(path), schema] as const),
+    )
+    const schemas = [...responses, ...Object.entries(components.schemas)]
+    expect(schemas.flatMap(([name, schema]) => listUntyped(name, schema))).toEqual([])
+  })
+
   it.each(storeQueries)('describes the response of %s', async (question) => {
     const document = buildOpenApiDocument() as {
       components: object
@@ -186,6 +220,13 @@ describe('the OpenAPI document', () => {
     const { query = '' } = requiredArgs[question] ?? {}
     const { parameters } = getRestRoutes().get(question)!
     const counts = parameters.list.some(({ name }) => name === 'count')
+    // Keywords select other fields: those of a view, of a change, or of the return path.
+    const keywords = parameters.list.filter(({ values, choices }) => values.length + choices.length === 0)
+    for (const { name } of keywords) {
+      const { status, body } = await get(`${question}${query}${query === '' ? '?' : '&'}${name}=true`)
+      if (name === 'changes' || name === 'bidir') expect(status, body).toBe(200)
+      if (status === 200) expect(valid(JSON.parse(body)), JSON.stringify(valid.errors)).toBe(true)
+    }
     for (const extraParam of counts ? ['', 'count=true'] : ['']) {
       const { body } = await get(
         [question + query, extraParam].filter(Boolean).join(query === '' ? '?' : '&'),
