@@ -16,8 +16,8 @@ interface MasterSearchDeps {
   readonly port: number
   readonly dial: RedisDialer
   readonly signal: AbortSignal
-  /** Called after each attempt that failed. */
-  onFailure(error: unknown): void
+  /** Called after each attempt that failed. Returns an additional delay in milliseconds, or 0. */
+  onFailure(error: unknown): number
 }
 
 /** Searches for the master of an agent's current servers, with backoff, until it finds one. */
@@ -28,6 +28,7 @@ export class MasterSearch {
   private fallback: MasterFinder | undefined
   private outageStartedAt = performance.now()
   private foundAt: number | undefined
+  private extraDelayMs = 0
 
   constructor(deps: MasterSearchDeps) {
     this.deps = deps
@@ -82,7 +83,7 @@ export class MasterSearch {
     finder.find().then(
       (master) => (signal.aborted ? master.redis.disconnect() : resolve(master)),
       (error: unknown) => {
-        if (isReported && !signal.aborted) onFailure(error)
+        if (isReported && !signal.aborted) this.extraDelayMs = onFailure(error)
         resolve(undefined)
       },
     )
@@ -109,7 +110,9 @@ export class MasterSearch {
     const outageMs = performance.now() - this.outageStartedAt
     const delayMs = Math.max(MIN_RETRY_DELAY_MS, outageMs * RETRY_DELAY_FRACTION, attemptMs)
     const options = { signal: this.deps.signal }
-    await delay(withJitter(Math.min(MAX_RETRY_DELAY_MS, delayMs)), undefined, options).catch(() => {})
+    const totalMs = withJitter(Math.min(MAX_RETRY_DELAY_MS, delayMs)) + this.extraDelayMs
+    this.extraDelayMs = 0
+    await delay(totalMs, undefined, options).catch(() => {})
   }
 }
 

@@ -14,6 +14,7 @@ import {
   BatchRejectedError,
   HostnameConflictError,
   IngestSession,
+  RequestRefusedError,
   RestoreInProgressError,
   RetryLaterError,
 } from '../../store/ingest/session.ts'
@@ -24,6 +25,7 @@ import { ThrottledLog } from '../throttled-log.ts'
 import { AckTracker } from './ack-tracker.ts'
 import { BacklogPacer } from './backlog-pacer.ts'
 import { MAX_RETRY_DELAY_MS, MasterSearch, withJitter } from './master-search.ts'
+import { RefusalBackoff } from './refusal-backoff.ts'
 import { StallWatch } from './stall-watch.ts'
 import { PushStatusReporter } from './status-reporter.ts'
 
@@ -62,10 +64,10 @@ interface PusherDeps {
  * The push stage: delivers the spool to the master.
  *
  * It is `searching` until a master accepts the hostname, then `connected` until anything fails. It is
- * `refused` while another agent owns the hostname or the store throttles this one. On each connection, the
- * spool is reconciled with the store's last applied batch, and everything after that is sent again. A batch
- * is acknowledged once the master has applied it and a replica confirms it. It leaves the spool once it is
- * on the servers' disks (ack-tracker.ts).
+ * `refused` while another agent owns the hostname, or the store throttles or refuses this one. On each
+ * connection, the spool is reconciled with the store's last applied batch, and everything after that is sent
+ * again. A batch is acknowledged once the master has applied it and a replica confirms it. It leaves the
+ * spool once it is on the servers' disks (ack-tracker.ts).
  *
  * Deadlines use performance.now(), so that stepping the wall clock back cannot suspend heartbeats.
  */
@@ -78,6 +80,7 @@ export class Pusher {
   private readonly acks: AckTracker
   private readonly status: PushStatusReporter
   private readonly bugLog: ThrottledLog
+  private readonly refusals = new RefusalBackoff()
   private readonly abortController = new AbortController()
   private running: Promise<void> = Promise.resolve()
   private highestSentSeq = 0
@@ -162,16 +165,32 @@ export class Pusher {
       this.status.report('refused', message, tried)
       return withJitter(error.waitMs)
     }
+    if (error instanceof RestoreInProgressError) {
+      this.status.report('refused', message, tried)
+      return withJitter(MAX_RETRY_DELAY_MS)
+    }
+    if (error instanceof RequestRefusedError || error instanceof BatchRejectedError) {
+      this.status.report('refused', message, tried)
+      return this.refusals.recordRefusal()
+    }
+    this.refusals.reset()
     this.logIfUnexpected(error)
     this.status.report('searching', `lost the connection to the master ${ip}: ${message}`, tried)
-    return error instanceof RestoreInProgressError ? withJitter(MAX_RETRY_DELAY_MS) : 0
+    return 0
   }
 
-  private reportSearchFailure(error: unknown): void {
+  /** Returns the additional delay before the next attempt, in milliseconds. */
+  private reportSearchFailure(error: unknown): number {
     this.logIfUnexpected(error)
     const tried = error instanceof MasterNotFoundError ? error.tried : {}
+    if (error instanceof MasterNotFoundError && error.isDenied) {
+      this.status.report('refused', `the servers deny access: ${error.message}`, tried)
+      return this.refusals.recordRefusal()
+    }
+    this.refusals.reset()
     const lost = this.status.current?.state === 'searching' ? this.status.current.tried : {}
     this.status.report('searching', `no writable server: ${errorMessage(error)}`, { ...lost, ...tried })
+    return 0
   }
 
   /** Verifies the cluster and reconciles the spool. Nothing is sent unless this succeeds. */
@@ -182,11 +201,13 @@ export class Pusher {
     state.update(info)
     const { ready, needsFullSync, message } = outbox.spool.reconcile(info.lastAppliedSeq)
     if (!ready) throw new Error(message)
+    if (info.lastAppliedSeq > this.acks.acknowledgedSeq) this.refusals.reset()
     this.acks.resetTo(info)
-    if (needsFullSync) listener.requestFullSync()
+    if (needsFullSync && !this.refusals.hasScheduledFullSync) listener.requestFullSync()
     // The search ends before a silent server's query fails, so its last failure is kept.
     const { [master.ip]: _, ...earlier } = this.status.current?.tried ?? {}
-    this.status.reportConnected(master, { ...earlier, ...master.tried })
+    // A refusal lasts until the store accepts data. It may accept every hello and refuse every push.
+    if (!this.refusals.isRefused) this.status.reportConnected(master, { ...earlier, ...master.tried })
     listener.onAcknowledged(info.lastAppliedSeq, session.ip)
   }
 
@@ -203,6 +224,7 @@ export class Pusher {
     let canUpgradeToTls = false
     const pacer = new BacklogPacer()
     let nextPush = 0
+    let isHeartbeatRefused = false
     while (!this.isStopped && !canUpgradeToTls) {
       if (master.redis.status !== 'ready') throw new Error('the connection was closed')
       const now = performance.now()
@@ -214,15 +236,23 @@ export class Pusher {
         lastHeartbeat = now
         // An idle agent learns about server changes only from this response.
         const request = session.sendHeartbeat(Date.now(), heartbeat.getAgentInfo(), probes?.assignmentVersion)
-        const info = await this.stallWatch.waitForReply(request, master.ip)
-        if (info.probeAssignment) probes?.onAssignment(info.probeAssignment)
-        if (probes?.isOn) nextHeartbeat = Math.min(nextHeartbeat, now + PROBING_HEARTBEAT_INTERVAL_MS)
-        pacer.recordReply(0, performance.now() - now)
-        state.update(info)
-        this.acks.record(info)
-        if (this.throttledUntil !== undefined) this.status.recordResponse()
-        else this.status.reportConnected(master, this.status.current?.tried ?? master.tried)
+        const info = await this.stallWatch.waitForReply(request, master.ip).catch((error: unknown) => {
+          if (!(error instanceof RequestRefusedError)) throw error
+          // Batches do not depend on heartbeats, so they keep flowing.
+          this.status.report('refused', error.message, toFailedAttempt(master.ip, error))
+        })
+        isHeartbeatRefused = !info
+        if (info) {
+          if (info.probeAssignment) probes?.onAssignment(info.probeAssignment)
+          if (probes?.isOn) nextHeartbeat = Math.min(nextHeartbeat, now + PROBING_HEARTBEAT_INTERVAL_MS)
+          pacer.recordReply(0, performance.now() - now)
+          state.update(info)
+          this.acks.record(info)
+          if (this.throttledUntil !== undefined || this.refusals.isRefused) this.status.recordResponse()
+          else this.status.reportConnected(master, this.listOtherAttempts(master))
+        }
       }
+      if (this.refusals.takeFullSync()) listener.requestFullSync()
       if (now >= nextProbe || probedServers !== state.servers.join()) {
         nextProbe = now + PROBE_INTERVAL_MS
         probedServers = state.servers.join()
@@ -250,10 +280,12 @@ export class Pusher {
       if (batches.length > 0) {
         const sentAt = performance.now()
         await this.push(session, master, batches)
+        if (this.throttledUntil === undefined && !isHeartbeatRefused) this.endRefusal(master)
         const bytes = batches.reduce((sum, { payload }) => sum + payload.length, 0)
         nextPush = performance.now() + pacer.recordReply(bytes, performance.now() - sentAt)
         continue
       }
+      if (!isHeartbeatRefused) this.endRefusal(master)
       listener.onCaughtUp()
       // A recovered table is reported only after its rows, so that stale rows never look current.
       if (outbox.isHeartbeatRequested)
@@ -294,9 +326,20 @@ export class Pusher {
       // The batch would be rejected forever and block all later ones.
       this.options.log.error(`${errorMessage(error)}; recording a gap and resending the full state`)
       outbox.spool.replaceWithGap(error.seq, `rejected: ${error.reason}`)
-      listener.requestFullSync()
-      throw new Error('a batch was rejected', { cause: error })
+      this.refusals.scheduleFullSync()
+      throw error
     }
+  }
+
+  private endRefusal(master: MasterConnection): void {
+    if (!this.refusals.isRefused) return
+    this.refusals.reset()
+    this.status.reportConnected(master, master.tried)
+  }
+
+  private listOtherAttempts(master: MasterConnection): DiscoveryAttempts {
+    const { [master.ip]: _, ...others } = this.status.current?.tried ?? master.tried
+    return others
   }
 
   /** Updates the status of the other servers. Returns true if all of them follow this master. */

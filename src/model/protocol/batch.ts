@@ -29,6 +29,8 @@ type PerOp<Op, Rest> = Op extends string ? { readonly op: Op } & Rest : never
 
 /** The longest row key that the store accepts. */
 export const MAX_ROW_KEY_BYTES = 1024
+/** The largest payload that the store accepts. */
+export const MAX_BATCH_PAYLOAD_BYTES = 1024 * 1024
 /**
  * Limits of a batch that an agent builds. The store accepts twice as many lines, and 1 MiB. A longer line
  * gets its own batch.

@@ -37,15 +37,18 @@ export function parseStoreProtocolVersion([, , , , feature, , , declared]: LuaFu
   return resolveProtocolVersion(Number(declared), feature === 'push')
 }
 
+/** An address, or a hostname as Sentinel reports it with `announce-hostnames`. */
+const hostSchema = z.union([ipSchema, z.string().regex(/^\w[\w.-]{0,253}$/)], 'Invalid address or hostname')
+
 /** The reply to ROLE: the replica count of a master, or the master of a replica and its link state. */
 export const redisRoleReplySchema = z
   .tuple([safeNameSchema], z.unknown())
   .transform(([role, follows, attached, linkState]) => ({
     role,
-    follows: ipSchema.safeParse(follows).data,
+    follows: hostSchema.safeParse(follows).data,
     isLinked: linkState === 'connected',
     replicas: Array.isArray(attached) ? attached.length : 0,
   }))
 
-/** The reply to SENTINEL GET-MASTER-ADDR-BY-NAME: the address and the port. */
-export const masterAddressReplySchema = z.tuple([ipSchema], z.unknown())
+/** The reply to SENTINEL GET-MASTER-ADDR-BY-NAME: the host and the port. */
+export const masterAddressReplySchema = z.tuple([hostSchema], z.unknown())

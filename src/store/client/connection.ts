@@ -196,6 +196,13 @@ function isDisconnectError(error: Error & { code?: string }): boolean {
   return code === 'ECONNRESET' || code === 'EPIPE' || /^Connection is closed|^Stream isn't/.test(message)
 }
 
+/** Checks whether Redis denied access, by its ACL or its protected mode, in this error or in a cause. */
+export function isAccessDenied(error: unknown): boolean {
+  if (!(error instanceof Error)) return false
+  if (error.name !== 'ReplyError') return isAccessDenied(error.cause)
+  return /^(NOAUTH|NOPERM|WRONGPASS|DENIED) /.test(error.message)
+}
+
 function describeConnectError(error: Error & { code?: string }): string {
   if (isConnectionRefused(error)) return 'refused the connection (not running)'
   if (error.code === 'EHOSTUNREACH' || error.code === 'ENETUNREACH')

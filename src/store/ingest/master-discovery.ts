@@ -6,6 +6,7 @@ import { SENTINEL_MASTER_NAME, SENTINEL_PORT } from '../client/constants.ts'
 import { type DialedConnection, dialPlaintext, REDIS_COMMAND_TIMEOUT_MS, type RedisDialer } from './dial.ts'
 import { RolePoller } from './role-poller.ts'
 import { ServerConnectionPool } from './server-connections.ts'
+import { ServerNameResolver } from './server-names.ts'
 
 /** The latest result per server address: a message without a period, and its time in ms since the epoch. */
 export type DiscoveryAttempts = Readonly<Record<string, { readonly why: string; readonly at: number }>>
@@ -13,10 +14,13 @@ export type DiscoveryAttempts = Readonly<Record<string, { readonly why: string; 
 /** No master was found. `tried` has the reason for each server. */
 export class MasterNotFoundError extends Error {
   readonly tried: DiscoveryAttempts
-  constructor(tried: DiscoveryAttempts) {
+  /** True if a server denies this client access, and none reports its role. */
+  readonly isDenied: boolean
+  constructor(tried: DiscoveryAttempts, isDenied: boolean) {
     const reasons = Object.entries(tried).map(([ip, { why }]) => `${ip}: ${why}`)
     super(reasons.join('; '))
     this.tried = tried
+    this.isDenied = isDenied
   }
 }
 
@@ -51,6 +55,7 @@ export class MasterFinder {
   private readonly allowStandalone: () => boolean
   private readonly pool: ServerConnectionPool
   private readonly roles: RolePoller
+  private readonly names: ServerNameResolver
   private searchStartedAt: number | undefined
 
   /**
@@ -68,7 +73,8 @@ export class MasterFinder {
     this.allowStandalone = allowStandalone
     this.port = port
     this.pool = new ServerConnectionPool(dial)
-    this.roles = new RolePoller(this.pool, port)
+    this.names = new ServerNameResolver(servers)
+    this.roles = new RolePoller(this.pool, port, this.names)
   }
 
   /** Makes one attempt. The caller owns the connection. Rejects with MasterNotFoundError. */
@@ -83,7 +89,10 @@ export class MasterFinder {
     if (ip !== undefined) this.roles.reset()
     if (ip === undefined || !connection) {
       if (ip !== undefined) log.record(ip, `${formatEndpoint(ip, this.port)} closed the connection`)
-      throw new MasterNotFoundError(log.attempts)
+      const denying = this.servers.filter((server) => this.roles.get(server)?.isDenied)
+      for (const server of denying) this.logRole(server, log, false)
+      const hasRole = this.servers.some((server) => this.roles.get(server)?.role !== undefined)
+      throw new MasterNotFoundError(log.attempts, denying.length > 0 && !hasRole)
     }
     this.searchStartedAt = undefined
     this.retainStandbys()
@@ -211,32 +220,46 @@ export class MasterFinder {
     const votes = new Map<string, number>()
     return new Promise((resolve) => {
       let outstanding = this.servers.length
+      let noSentinelAnswered = true
       for (const server of this.servers) {
-        void this.querySentinel(server, log).then((ip) => {
+        void this.querySentinel(server, log).then((reply) => {
+          if (reply) noSentinelAnswered = false
+          const ip = reply?.ip
           if (ip !== undefined) {
             const count = (votes.get(ip) ?? 0) + 1
             votes.set(ip, count)
             if (count >= majority) resolve({ ip, noSentinelAnswered: false })
           }
           outstanding -= 1
-          if (outstanding === 0) resolve({ noSentinelAnswered: votes.size === 0 })
+          if (outstanding === 0) resolve({ noSentinelAnswered })
         })
       }
     })
   }
 
-  /** Returns the master that a server's Sentinel reports, and records the result or the failure. */
-  private async querySentinel(server: string, log: AttemptLog): Promise<string | undefined> {
+  /**
+   * Returns the master that a server's Sentinel reports, and records the result or the failure. It has no
+   * `ip` if its name does not resolve, as when DNS is in another VRF. The servers' roles then decide.
+   */
+  private async querySentinel(server: string, log: AttemptLog): Promise<{ ip?: string } | undefined> {
     const command = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', SENTINEL_MASTER_NAME] as const
     try {
       const reply = await this.pool.send(server, SENTINEL_PORT, ...command)
       const sentinel = formatEndpoint(server, SENTINEL_PORT)
       if (!reply) throw new Error(`${sentinel} is not monitoring a master`)
       const invalid = `${sentinel} returned an invalid master address`
-      const [ip] = validateWithSchema(masterAddressReplySchema, reply, invalid)
+      const [host] = validateWithSchema(masterAddressReplySchema, reply, invalid)
+      const ip = await this.names.resolve(host)
+      if (ip === undefined) {
+        log.record(
+          server,
+          `its Sentinel reports ${host} as the master, and this node cannot resolve that name`,
+        )
+        return {}
+      }
       if (ip === server) log.record(server, 'its Sentinel reports it as the master')
       else log.record(server, `not the master; its Sentinel reports ${ip} as the master`)
-      return ip
+      return { ip }
     } catch (error) {
       log.record(server, `Sentinel at ${errorMessage(error)}`)
       return undefined

@@ -1,7 +1,9 @@
 import { redisRoleReplySchema } from '../../model/protocol/redis-replies.ts'
 import { validateWithSchema } from '../../model/schemas.ts'
 import { errorMessage } from '../../platform/log.ts'
+import { isAccessDenied } from '../client/connection.ts'
 import type { ServerConnectionPool } from './server-connections.ts'
+import type { ServerNameResolver } from './server-names.ts'
 
 /** A server's reply to ROLE, or the failure to get one. */
 export interface ServerRole {
@@ -11,6 +13,8 @@ export interface ServerRole {
   readonly why?: string
   /** True if the query timed out, as it does when the server is overloaded. */
   readonly isTimeout?: boolean
+  /** True if the server denies this client access. */
+  readonly isDenied?: boolean
   /** The master that a replica follows, and whether it receives that master's writes. */
   readonly follows?: string | undefined
   readonly isLinked?: boolean
@@ -31,10 +35,12 @@ const INVALID_ROLE = 'sent an invalid ROLE reply'
 export class RolePoller {
   private readonly pool: ServerConnectionPool
   private readonly port: number
+  private readonly names: ServerNameResolver
   private pending = new Map<string, { readonly done: Promise<void>; readonly startedAt: number }>()
   private replies = new Map<string, { readonly role: ServerRole; readonly at: number }>()
 
-  constructor(pool: ServerConnectionPool, port: number) {
+  constructor(pool: ServerConnectionPool, port: number, names: ServerNameResolver) {
+    this.names = names
     this.pool = pool
     this.port = port
   }
@@ -99,10 +105,14 @@ export class RolePoller {
       if (role === 'master') return { role, replicas }
       if (role !== 'slave') return { why: `is a ${role}, not the master` }
       const why = `not the master; it ${isLinked ? `replicates from ${follows}` : 'has no link to a master'}`
-      return { role: 'replica', why, follows, isLinked }
+      return { role: 'replica', why, follows: follows && (await this.names.resolve(follows)), isLinked }
     } catch (error) {
       const { cause } = error as { cause?: NodeJS.ErrnoException }
-      return { why: errorMessage(error), isTimeout: cause?.code === 'ETIMEDOUT' }
+      return {
+        why: errorMessage(error),
+        isTimeout: cause?.code === 'ETIMEDOUT',
+        isDenied: isAccessDenied(error),
+      }
     }
   }
 }

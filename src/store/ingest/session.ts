@@ -2,11 +2,12 @@ import { randomUUID } from 'node:crypto'
 import type { Redis } from 'ioredis'
 import { parseQuotaReason, quotaReasons } from '../../model/messages/quota-reasons.ts'
 import { explainWriteRejection } from '../../model/messages/write-errors.ts'
-import type { Batch } from '../../model/protocol/batch.ts'
+import { type Batch, MAX_BATCH_PAYLOAD_BYTES } from '../../model/protocol/batch.ts'
 import { PROBES_OFF } from '../../model/protocol/probe-assignment.ts'
 import { type LuaFunctionReply, parseStoreProtocolVersion } from '../../model/protocol/redis-replies.ts'
 import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
 import type { AgentReportedInfo } from '../../model/queries/store-reader.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
 import { MAX_REPLICA_LAG_S } from '../client/replication.ts'
 import {
   type ClusterInfo,
@@ -25,6 +26,9 @@ export class BatchRejectedError extends Error {
     this.reason = reason
   }
 }
+
+/** The master refused a request for a reason that a failover does not remove, such as its ACL. */
+export class RequestRefusedError extends Error {}
 
 /** The store is restoring a backup. That takes a while, so an immediate retry is pointless. */
 export class RestoreInProgressError extends Error {}
@@ -61,6 +65,7 @@ const REPLICA_ACK_TIMEOUT_MS = MAX_REPLICA_LAG_S * 1000
 
 /** A master whose memory is full prunes once a second. */
 const OUT_OF_MEMORY_RETRY_MS = 500
+const MAX_REASON_LENGTH = 300
 /** Caps the retry delay that a server can request. */
 const MAX_RETRY_DELAY_MS = 60_000
 
@@ -116,15 +121,18 @@ export class IngestSession {
    * @param resentUpTo batches up to this sequence number were already sent on another connection
    */
   async push(batches: readonly Batch[], resentUpTo: number): Promise<ClusterInfo> {
-    const calls =
-      this.protocol >= PROTOCOL_VERSIONS.localAdministration
-        ? [this.buildPushCall(batches, resentUpTo)]
-        : batches.map((batch) => this.buildLegacyApplyCall(batch, resentUpTo))
+    // Redis drops the connection on a much larger argument, so the store could not reject it by number.
+    const oversized = batches.find(({ payload }) => Buffer.byteLength(payload) > MAX_BATCH_PAYLOAD_BYTES)
+    if (oversized) throw new BatchRejectedError(oversized.seq, 'the batch is larger than 1 MiB')
+    const hasPush = this.protocol >= PROTOCOL_VERSIONS.localAdministration
+    const calls = hasPush
+      ? [this.buildPushCall(batches, resentUpTo)]
+      : batches.map((batch) => this.buildLegacyApplyCall(batch, resentUpTo))
     const replies = await this.runPipeline(calls, this.highAvailability ? 1 : 0)
-    const replicas = this.highAvailability ? Number(replies.pop()) : 0
+    const replicas = this.highAvailability ? replies.pop() : 0
     let cluster: ClusterInfo | undefined
     for (const [i, reply] of replies.entries()) {
-      const parsed = parseFunctionReply(reply, batches[i])
+      const parsed = parseFunctionReply(reply, hasPush ? undefined : batches[i])
       if (parsed[0] === 'REFUSED') throw toRejectionError(parsed, batches)
       cluster = parseClusterInfo(parsed)
       if (parsed[0] === 'GAP') {
@@ -143,7 +151,7 @@ export class IngestSession {
 
   /** @param probeVersion the version of the agent's probe assignment; undefined if it cannot probe */
   async sendHeartbeat(now: number, info: AgentReportedInfo, probeVersion?: string): Promise<HeartbeatReply> {
-    const heartbeat = ['netq_beat', this.host, this.id, String(now), JSON.stringify(info)]
+    const heartbeat = ['netq_beat', this.host, this.id, String(now), encodeAgentInfo(info)]
     if (probeVersion !== undefined) heartbeat.push(probeVersion, this.redis.stream?.localAddress ?? '-')
     const [reply] = await this.runPipeline([heartbeat])
     const parsed = parseFunctionReply(reply)
@@ -181,13 +189,23 @@ export class IngestSession {
   }
 
   private async waitForReplica(): Promise<void> {
-    this.requireReplicaAck(Number(await this.redis.call('WAIT', 1, REPLICA_ACK_TIMEOUT_MS)))
+    this.requireReplicaAck(
+      await this.redis.call('WAIT', 1, REPLICA_ACK_TIMEOUT_MS).catch((error: unknown) => error),
+    )
   }
 
-  private requireReplicaAck(replicas: number): void {
-    if (this.highAvailability && !(replicas >= 1))
+  private requireReplicaAck(reply: unknown): void {
+    if (reply instanceof Error) throw toSessionError(reply)
+    if (this.highAvailability && !(Number(reply) >= 1))
       throw new Error(`no replica of ${this.ip} acknowledged the write within ${REPLICA_ACK_TIMEOUT_MS} ms`)
   }
+}
+
+/** The store's JSON check rejects DEL and unpaired surrogates, which a program's error text may contain. */
+function encodeAgentInfo(info: AgentReportedInfo): string {
+  return JSON.stringify(info, (_, value: unknown) =>
+    typeof value === 'string' ? value.toWellFormed().replaceAll('\x7f', '?') : value,
+  )
 }
 
 /**
@@ -197,7 +215,7 @@ export class IngestSession {
 function parseFunctionReply(reply: unknown, batch?: Batch): LuaFunctionReply {
   if (!(reply instanceof Error)) return validateLuaFunctionReply(reply)
   const { message } = reply
-  if (batch && /REFUSED/.test(message))
+  if (batch && /\bREFUSED /.test(message))
     throw new BatchRejectedError(batch.seq, message.replace(/^.*REFUSED /, ''))
   if (/NAMEINUSE|FOREIGN/.test(message))
     throw new HostnameConflictError(message.replace(/^.*(NAMEINUSE|FOREIGN) /, ''))
@@ -208,7 +226,7 @@ function parseFunctionReply(reply: unknown, batch?: Batch): LuaFunctionReply {
   if (code !== undefined) throw new RetryLaterError(describeQuota(code, Number(limit)), delayMs)
   if (message.startsWith('OOM'))
     throw new RetryLaterError('the master is rejecting updates: its memory is full', OUT_OF_MEMORY_RETRY_MS)
-  throw new Error(describeRedisError(message), { cause: reply })
+  throw toSessionError(reply)
 }
 
 /** Converts the REFUSED reply of netq_push, which names one of the submitted batches, to an error. */
@@ -226,12 +244,18 @@ function describeQuota(code: string, limit: number): string {
   return `the servers are rejecting updates from this host: ${reason}`
 }
 
-/** Translates Redis' built-in error replies for operators. */
-function describeRedisError(message: string): string {
-  if (message.startsWith('READONLY')) return 'the server is now a replica'
+/** Translates an error for operators. An error reply is a refusal, unless it is part of a failover. */
+function toSessionError(cause: Error): Error {
+  const { name, message } = cause
+  if (message.startsWith('READONLY')) return new Error('the server is now a replica', { cause })
   const reason = explainWriteRejection(message)
-  if (reason !== undefined) return `the master is rejecting writes: ${reason}`
+  if (reason !== undefined) return new Error(`the master is rejecting writes: ${reason}`, { cause })
+  const isFailover = /^(LOADING|MASTERDOWN|UNBLOCKED|BUSY) |^ERR WAIT /.test(message)
+  if (name !== 'ReplyError' || isFailover) return new Error(message, { cause })
   if (/Function not found/.test(message))
-    return 'the master is not ready yet (its Redis functions are not loaded)'
-  return message
+    return new RequestRefusedError('the master is not ready yet (its Redis functions are not loaded)', {
+      cause,
+    })
+  const detail = truncatePrintable(message.replace(/^REFUSED /, ''), MAX_REASON_LENGTH)
+  return new RequestRefusedError(`the master refuses this agent's requests: ${detail}`, { cause })
 }

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { PersistentAgentState } from '../../../../src/agent/identity/agent-state.ts'
 import type { DeliveryListener, HeartbeatSource } from '../../../../src/agent/pipeline-interfaces.ts'
@@ -9,8 +10,10 @@ import {
   type RawStreamEntry,
 } from '../../../../src/model/protocol/batch.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
+import { buildDefaultUserAcl } from '../../../../src/server/redis/acl.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
+import { loadLuaLibrary } from '../../../../src/store/client/lua-library.ts'
 import { createTempDir, LARGE_SPOOL, recordingLog } from '../../../support/agent/helpers.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
@@ -21,7 +24,7 @@ beforeAll(async () => {
 })
 afterAll(() => store.stop())
 
-function createPusher(host: string, beforeHeartbeat: () => void = () => {}) {
+function createPusher(host: string, beforeHeartbeat: () => object | undefined = () => undefined) {
   const paths = resolvePaths(createTempDir())
   const log = recordingLog()
   const outbox = new BatchOutbox(paths.spool, LARGE_SPOOL.capBytes, log)
@@ -36,9 +39,9 @@ function createPusher(host: string, beforeHeartbeat: () => void = () => {}) {
   }
   const heartbeat: HeartbeatSource = {
     getAgentInfo: () => {
-      beforeHeartbeat()
+      const extra = beforeHeartbeat()
       const queued = { spooledBatches: spool.count, spooledBytes: spool.bytes }
-      return { version: '1', systemStart: 0, agentStart: 0, heartbeatMs: 1000, ...queued }
+      return { version: '1', systemStart: 0, agentStart: 0, heartbeatMs: 1000, ...queued, ...extra }
     },
   }
   const state = new PersistentAgentState({ paths, host, servers: [store.address!], log })
@@ -54,7 +57,16 @@ function createPusher(host: string, beforeHeartbeat: () => void = () => {}) {
     outbox.append(payload)
   const waitForAcks = () =>
     until('all batches are acknowledged', () => seen.acknowledged === spool.last && spool.last > 0)
-  return { pusher, seen, log, change, waitForAcks }
+  const readStatus = () => JSON.parse(readFileSync(paths.agentStatus, 'utf8'))
+  const waitForState = (state: string) => until(`the agent is ${state}`, () => readStatus().state === state)
+  /** Checks that the status file and the log both give the reason. */
+  const expectRefusal = async (reason: RegExp) => {
+    await waitForState('refused')
+    expect(readStatus().tried[store.address!].why).toMatch(reason)
+    expect(log.lines.join('\n')).toMatch(reason)
+    expect(log.lines.join('\n')).not.toMatch(/no writable server|lost the connection/)
+  }
+  return { pusher, seen, log, change, waitForAcks, waitForState, expectRefusal }
 }
 
 /** Returns the payloads of a host's batches in the store's log. */
@@ -98,10 +110,71 @@ test('replaces a rejected batch with a gap and continues with the next one', asy
   expect(lines.slice(1).join('\n')).toMatch(/^G\t2\t2\trejected: .*\nP\tport\tb\t/)
 })
 
+test.each([
+  ['an ACL without FCALL', 'ACL SETUSER default -fcall', /NOPERM.*fcall/],
+  ['an ACL without ROLE', 'ACL SETUSER default -role', /NOPERM.*role/],
+  ['an ACL that fails inside a function', 'ACL SETUSER default -smembers', /refuses.*(can't run|permission)/],
+  ['a password', 'ACL SETUSER default >secret', /NOAUTH|rejected the credentials/],
+  ['missing functions', 'FUNCTION FLUSH', /functions are not loaded/],
+  ['full memory', 'CONFIG SET maxmemory 1', /memory is full/],
+])('reports %s as a refusal, and delivers everything afterward', async (name, command, reason) => {
+  const host = name.toLowerCase().replaceAll(' ', '-')
+  const { pusher, log, change, waitForAcks, waitForState, expectRefusal } = createPusher(host)
+  const [, maxMemory] = (await store.admin.config('GET', 'maxmemory')) as string[]
+  const repair = async () => {
+    await store.admin.config('SET', 'maxmemory', maxMemory!)
+    await store.admin.call('ACL', 'SETUSER', 'default', ...buildDefaultUserAcl(store.secrets))
+    await loadLuaLibrary(store.admin, store.secrets.prefix)
+  }
+  onTestFinished(repair)
+  await store.admin.call(...(command.split(' ') as [string, ...string[]]))
+  change('a')
+  pusher.start()
+  await expectRefusal(reason)
+  await repair()
+  await waitForAcks()
+  await waitForState('connected')
+  expect(await readLoggedPayloads(host)).toEqual([batchLineEncoders.put('port', 'a', '{"size":1}')])
+  expect(log.lines.join('\n')).not.toMatch(/gap/)
+})
+
+test('reports an invalid hostname as a refusal', async () => {
+  const { pusher, expectRefusal } = createPusher('leaf/01')
+  pusher.start()
+  await expectRefusal(/refuses this agent's requests: invalid hostname/)
+})
+
+test('delivers batches while its heartbeats are refused', async () => {
+  let version = 'x'.repeat(5000)
+  const { pusher, change, waitForAcks, waitForState, expectRefusal } = createPusher('leaf04', () => ({
+    version,
+  }))
+  change('a')
+  pusher.start()
+  await waitForAcks()
+  await expectRefusal(/malformed heartbeat/)
+  // The store would refuse these characters too.
+  version = 'cut \ud83d \x7f'
+  await waitForState('connected')
+})
+
+test('skips batches that are too large for Redis or of an unknown format, with one full sync', async () => {
+  const { pusher, seen, change, waitForAcks } = createPusher('leaf05')
+  change('', batchLineEncoders.put('port', 'big', `{"text":"${'x'.repeat(3_000_000)}"}`))
+  for (let i = 0; i < 2; i++) change('', 'Z\tport\ta')
+  change('b')
+  pusher.start()
+  await waitForAcks()
+  const logged = (await readLoggedPayloads('leaf05')).join('\n')
+  expect(logged).toMatch(/^G\t1\t.*larger than 1 MiB.*\nP\tport\tb\t/s)
+  expect(seen.fullSyncs).toBe(1)
+})
+
 test('logs a bug once with its stack and keeps delivering', async () => {
   let failures = 2
   const { pusher, log, change, waitForAcks } = createPusher('leaf03', () => {
     if (failures-- > 0) throw new TypeError('simulated bug')
+    return undefined
   })
   change('a')
   pusher.start()

@@ -1,4 +1,5 @@
-import { expect, onTestFinished, test } from 'vitest'
+import dns from 'node:dns'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../../src/store/client/constants.ts'
 import { dialPlaintext } from '../../../../src/store/ingest/dial.ts'
 import { MasterFinder } from '../../../../src/store/ingest/master-discovery.ts'
@@ -71,10 +72,10 @@ test('names an unresponsive endpoint only once in the error', async () => {
   expect(tried[a]?.why).toBe(`${a}:${REDIS_PORT} did not respond within 0.8 s`)
 })
 
-test('reports invalid Redis and Sentinel replies, and never connects to a hostname', async () => {
+test('reports invalid Redis and Sentinel replies', async () => {
   const [a, b, c] = freshAddresses()
   const finder = new MasterFinder([a, b, c], REDIS_PORT)
-  await startFakeRedis(a, SENTINEL_PORT, encodeReply(['evil.example.net', '6379']))
+  await startFakeRedis(a, SENTINEL_PORT, encodeReply(['not a\x1b[2J host', '6379']))
   await startFakeRedis(b, SENTINEL_PORT, encodeReply(1))
   expect((await finder.checkOtherServers(c)).agree).toBe(false)
   const { tried: attempts } = await finder.find().catch((error) => error)
@@ -88,6 +89,30 @@ test('reports invalid Redis and Sentinel replies, and never connects to a hostna
     const found = new MasterFinder([standalone], REDIS_PORT).find()
     await expect(found).rejects.toThrow(`${standalone}: sent an invalid ROLE reply (`)
   }
+})
+
+test('reports a hostname that does not resolve, never dials it, and lets the roles decide', async () => {
+  const lookup = vi.spyOn(dns.promises, 'lookup').mockRejectedValue(new Error('ENOTFOUND'))
+  onTestFinished(() => lookup.mockRestore())
+  const [a, b, c] = freshAddresses()
+  for (const server of [a, b, c])
+    await startFakeRedis(server, SENTINEL_PORT, encodeReply(['ts02.invalid', String(REDIS_PORT)]))
+  // A former member claims to be the master too, but has no replica.
+  await startFakeRedis(a, REDIS_PORT, encodeReply(['master', 0, []]))
+  const dialed = new Set<string>()
+  const dial: typeof dialPlaintext = (endpoint) => {
+    dialed.add(endpoint.host)
+    return dialPlaintext(endpoint)
+  }
+  const finder = new MasterFinder([a, b, c], REDIS_PORT, dial, () => true)
+  onTestFinished(() => finder.close())
+  await expect(finder.find()).rejects.toThrow('ts02.invalid as the master, and this node cannot resolve')
+  await startFakeRedis(b, REDIS_PORT, encodeReply(['master', 0, [[c, String(REDIS_PORT), '0']]]))
+  const { ip, redis } = await finder.find()
+  redis.disconnect()
+  expect(ip).toBe(b)
+  expect([...dialed].sort()).toEqual([a, b, c].sort())
+  expect(lookup).toHaveBeenCalledTimes(1)
 })
 
 test('finds a promoted replica while the reported master is unresponsive', async () => {
