@@ -1,5 +1,5 @@
 import { builtinQueries } from '../../model/queries/specs.ts'
-import { tables as allTables, getTableTitle, selectTables } from '../../tables/index.ts'
+import { getTableTitle, selectTables } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { defineQuery, renderResultTable } from '../core/handler.ts'
 import { stringSchema, timestampSchema } from '../core/json-schema.ts'

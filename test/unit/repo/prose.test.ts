@@ -67,7 +67,10 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
       "/^Connection is closed|^Stream isn't/",
     ],
   },
-  'src/store/ingest/session.ts': { why: 'Redis', literals: ['/Function not found/'] },
+  'src/store/ingest/session.ts': {
+    why: 'Redis',
+    literals: ['/Function not found/', '/^(LOADING|MASTERDOWN|UNBLOCKED|BUSY) |^ERR WAIT /'],
+  },
   'src/support/collect.ts': { why: 'file names', literals: ['/^(cts|netq)[\\w-]*\\.log(\\.1)?$/'] },
   'src/support/redact.ts': { why: 'configuration keys', literals: ['*'] },
 }
