@@ -20,7 +20,7 @@ import type { paths } from './api.d.ts'
 const headers = { authorization: 'Bearer netq_${'a'.repeat(43)}' }
 const client = createClient<paths>({ baseUrl: 'BASE_URL', headers })
 const { data } = await client.GET('/api/v1/interfaces', { params: { query: { hostname: 'leaf01' } } })
-const links = data!.interfaces!
+const links = data!.link!
 const mtu: number = Math.max(...links.map((link) => link.mtu ?? 0))
 const members: string[] = links.flatMap((link) => link.members ?? [])
 const state: string | null | undefined = links[0]!.after?.state ?? links[0]!.state

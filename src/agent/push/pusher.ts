@@ -166,7 +166,7 @@ export class Pusher {
       return withJitter(error.waitMs)
     }
     if (error instanceof RestoreInProgressError) {
-      this.status.report('refused', message, tried)
+      this.status.report('searching', `the master ${ip} is not writable: ${message}`, tried)
       return withJitter(MAX_RETRY_DELAY_MS)
     }
     if (error instanceof RequestRefusedError || error instanceof BatchRejectedError) {
