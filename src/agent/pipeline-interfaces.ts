@@ -18,7 +18,7 @@ export interface RowSource {
   stop(): Promise<void>
   /** Tables that cannot be collected, by name. Absent if the source does not track this. */
   readonly unreadable?: Readonly<Record<string, CollectionFailure>>
-  /** Number of rows over the row limit, per table. */
+  /** Number of rows that are over the row limit or malformed, per table. */
   readonly leftOut?: Readonly<Record<string, number>>
   /** Absent if the source cannot probe. */
   readonly probes?: ProbeAssignmentListener
@@ -39,6 +39,8 @@ export interface RowSink {
   readonly onRows: (table: Table, rows: readonly Row[]) => void
   /** Precedes `onRows` if some of the rows are known to have changed earlier. */
   backdate?(table: Table, rows: readonly Row[], ages: ChangeAges): void
+  /** Precedes each snapshot, with the reasons for the malformed entries that it lacks. */
+  onSkipped?(table: Table, entries: ReadonlySet<string>): void
   /** Receives a large snapshot in slices, so that it does not block other work. */
   beginSnapshot(table: Table): { add(rows: readonly Row[]): void; end(): void }
   /** Replaces the rows `before` with the rows `after`. Other rows are unaffected. */

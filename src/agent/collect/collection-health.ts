@@ -17,7 +17,7 @@ interface TableHealth {
   lastSuccessAt?: number
   /** Start of the first failed poll since then, and the reason for the latest failure. */
   failing?: { readonly since: number; readonly reason: string }
-  /** Rows over the row limit. */
+  /** Rows that are over the row limit or malformed. */
   droppedRows?: number
 }
 
@@ -60,7 +60,7 @@ export class CollectionHealth {
     if (previous?.reason !== reason) this.onChange()
   }
 
-  /** Number of rows over the row limit, per table. */
+  /** Number of rows that are over the row limit or malformed, per table. */
   get leftOut(): Readonly<Record<string, number>> {
     const overLimit = [...this.tables].filter(([, { droppedRows }]) => droppedRows)
     return Object.fromEntries(overLimit.map(([name, { droppedRows }]) => [getTableTitle(name), droppedRows!]))

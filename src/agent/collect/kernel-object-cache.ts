@@ -8,6 +8,7 @@ import type {
 import type { Row } from '../../tables/core/table.ts'
 import { JsonArrayStream } from '../../tables/linux/core/json-stream.ts'
 import type { LinuxTableDefinition } from '../../tables/linux/core/linux-table.ts'
+import { trackSkippedEntries } from '../../tables/linux/core/skipped-entries.ts'
 import type { RowSink } from '../pipeline-interfaces.ts'
 import type { CommandOutputSink, SourceReadResult } from '../sources/exec.ts'
 
@@ -27,6 +28,8 @@ export class KernelObjectCache {
   private readonly objectsByKind = new Map<KernelObjectKind, ObjectsByName>()
   /** Number of objects over the limit. */
   private readonly droppedByKind = new Map<KernelObjectKind, number>()
+  /** The malformed entries of each dump, and of the other sources. */
+  private readonly skippedBySource = new Map<KernelObjectKind | 'context', ReadonlySet<string>>()
   private toRows: ((name: string, items: readonly JsonObject[]) => Row[]) | undefined
 
   /** @param maxNames limit on stored object names; the host's own objects are exempt */
@@ -40,6 +43,10 @@ export class KernelObjectCache {
     return [...this.droppedByKind.values()].reduce((sum, n) => sum + n, 0)
   }
 
+  get skipped(): ReadonlySet<string> {
+    return new Set([...this.skippedBySource.values()].flatMap((entries) => [...entries]))
+  }
+
   /** Replaces a source's objects with the dump that `run` streams. A failed dump changes nothing. */
   async dump(
     source: NetlinkSource,
@@ -49,6 +56,7 @@ export class KernelObjectCache {
     const stream = new JsonArrayStream(source)
     const previous = this.objectsByKind.get(kind)
     const objects: ObjectsByName = new Map()
+    const skipped = new Set<string>()
     let dropped = 0
     // Objects that share a name are joined once, at the end: a port's MAC address may appear in 4,000 VLANs.
     const sharedNames = new Map<string, string[]>()
@@ -68,19 +76,23 @@ export class KernelObjectCache {
       else dropped++
     }
     const result = await run({
-      write: (bytes) => stream.push(bytes).forEach(addItem),
-      end: () => stream.end(),
+      write: (bytes) => trackSkippedEntries(skipped, () => stream.push(bytes)).forEach(addItem),
+      end: () => trackSkippedEntries(skipped, () => stream.end()).forEach(addItem),
     })
     if (result.kind === 'failed') return result
     for (const [name, texts] of sharedNames) store(name, `[${texts.join()}]`)
     this.objectsByKind.set(kind, objects)
     this.droppedByKind.set(kind, dropped)
+    this.skippedBySource.set(kind, skipped)
     return result
   }
 
   /** Emits all rows. `outputs` has the output of each of the table's other sources, by source index. */
   async emitSnapshot(outputs: readonly (string | undefined)[], signal: AbortSignal): Promise<void> {
-    const toRows = this.table.incremental!.createRowBuilder(outputs, [])
+    const skipped = new Set<string>()
+    const toRows = trackSkippedEntries(skipped, () => this.table.incremental!.createRowBuilder(outputs, []))
+    this.skippedBySource.set('context', skipped)
+    this.sink.onSkipped?.(this.table, this.skipped)
     const snapshot = this.sink.beginSnapshot(this.table)
     for (const objects of this.objectsByKind.values()) {
       let rows: Row[] = []

@@ -1,6 +1,8 @@
 import { describeError, errorMessage } from '../../platform/log.ts'
 import type { KernelEvent, TableSource } from '../../tables/core/source-definitions.ts'
 import type { LinuxTableDefinition } from '../../tables/linux/core/linux-table.ts'
+import { trackSkippedEntries } from '../../tables/linux/core/skipped-entries.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import type { RowSink } from '../pipeline-interfaces.ts'
 import { execCommand } from '../sources/exec.ts'
 import { type NetlinkEventQueue, POLL_TRIGGER_BY_OBJECT_KIND } from '../sources/netlink-monitor.ts'
@@ -241,18 +243,32 @@ export class TablePollGroup implements PollScheduler {
       const outputs = states.map((state) => state.output)
       if (this.incremental) {
         await this.incremental.emitSnapshot(outputs, this.abortController.signal)
-        health.recordSuccess(table, startedAt, this.incremental.droppedCount)
+        const { droppedCount, skipped } = this.incremental
+        this.logSkipped(table, skipped)
+        health.recordSuccess(table, startedAt, droppedCount + skipped.size)
         return
       }
       const isAbsent = states.every((state) => state.status === 'absent')
-      const rows = isAbsent ? [] : table.parse(outputs)
+      const skipped = new Set<string>()
+      const rows = isAbsent ? [] : trackSkippedEntries(skipped, () => table.parse(outputs))
+      this.logSkipped(table, skipped)
+      this.options.sink.onSkipped?.(table, skipped)
       ordering.emit(table, rows.slice(0, maxRows), () => table.dateChanges?.(outputs))
       const gap = states.find((state) => state.gap !== undefined)?.gap
-      if (gap === undefined) health.recordSuccess(table, startedAt, Math.max(0, rows.length - maxRows))
+      if (gap === undefined)
+        health.recordSuccess(table, startedAt, Math.max(0, rows.length - maxRows) + skipped.size)
       else health.recordFailure(table, startedAt, gap)
     } catch (error) {
       this.handleFailure(table, startedAt, error)
     }
+  }
+
+  private logSkipped({ name }: LinuxTableDefinition, skipped: ReadonlySet<string>): void {
+    const [first] = skipped
+    if (first)
+      this.options.log.warn(
+        `table ${name} is incomplete; skipped ${pluralize(skipped.size, 'row')}: ${first}`,
+      )
   }
 
   private handleFailure(table: LinuxTableDefinition, startedAt: number, error: unknown): void {
@@ -285,7 +301,7 @@ export class TablePollGroup implements PollScheduler {
     if (this.abortController.signal.aborted) return
     try {
       const needsDump = incremental.applyEvents(events)
-      this.options.health.recordDropped(table, incremental.droppedCount)
+      this.options.health.recordDropped(table, incremental.droppedCount + incremental.skipped.size)
       if (needsDump.size > 0)
         this.resync(new Set([...needsDump].map((kind) => POLL_TRIGGER_BY_OBJECT_KIND[kind])))
     } catch (error) {

@@ -30,6 +30,10 @@ export class BatchWriter implements RowSink, DeliveryListener {
    * stale rows would look current. `lastSeq` is the batch that completes the table, once it is spooled.
    */
   private readonly recovering = new Map<string, { readonly failure: CollectionFailure; lastSeq?: number }>()
+  /** The malformed entries that the next snapshot of a table lacks. */
+  private readonly skippedByTable = new Map<string, ReadonlySet<string>>()
+  /** The tables with rows that the differ rejects. */
+  private readonly incompleteTables = new Set<string>()
   private source: RowSource | undefined
 
   constructor(outbox: BatchOutbox, log: Logger, observer: PipelineObserver = {}) {
@@ -59,8 +63,12 @@ export class BatchWriter implements RowSink, DeliveryListener {
       this.write(table, this.differ.diffRows(table, [], changed), ageMs)
   }
 
+  onSkipped(table: Table, entries: ReadonlySet<string>): void {
+    this.skippedByTable.set(table.name, entries)
+  }
+
   beginSnapshot(table: Table): ReturnType<RowSink['beginSnapshot']> {
-    const { add, full, changes } = this.differ.beginSnapshot(table)
+    const { add, full, changes } = this.differ.beginSnapshot(table, this.skippedByTable.get(table.name))
     return { add, end: () => this.write(table, this.fullSyncTables.delete(table.name) ? full() : changes()) }
   }
 
@@ -120,7 +128,12 @@ export class BatchWriter implements RowSink, DeliveryListener {
   > {
     const { spool } = this.outbox
     const { isSynchronized } = this.ntp
-    const { unreadable, leftOut = {} } = this.source ?? {}
+    const { unreadable } = this.source ?? {}
+    const leftOut = { ...this.source?.leftOut }
+    for (const name of this.incompleteTables) {
+      const title = getTableTitle(name)
+      leftOut[title] = (leftOut[title] ?? 0) + this.differ.listRejected(name).length
+    }
     const recovering: Record<string, CollectionFailure> = {}
     for (const [name, { failure }] of this.recovering) recovering[getTableTitle(name)] = failure
     return {
@@ -133,11 +146,20 @@ export class BatchWriter implements RowSink, DeliveryListener {
   }
 
   private write({ name, isLarge }: Table, payloads: readonly string[], ageMs = 0): void {
+    this.reportRejectedRows(name)
     if (payloads.length === 0) return
     const failure = this.source?.unreadable?.[getTableTitle(name)]
     if (failure) this.recovering.set(name, { failure })
     if (isLarge) this.backlog.add(name, payloads)
     else for (const payload of payloads) this.append(payload, ageMs)
+  }
+
+  private reportRejectedRows(name: string): void {
+    const [reason] = this.differ.listRejected(name)
+    if (reason !== undefined) this.log.warn(`table ${name} is incomplete; ${reason}`)
+    if (this.incompleteTables.has(name) === (reason !== undefined)) return
+    if (!this.incompleteTables.delete(name)) this.incompleteTables.add(name)
+    this.onHealthChange()
   }
 
   private append(payload: string, ageMs = 0): void {

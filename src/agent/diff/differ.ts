@@ -1,15 +1,26 @@
 import { BatchPayloadBuilder, batchLineEncoders, MAX_ROW_KEY_BYTES } from '../../model/protocol/batch.ts'
+import { errorMessage } from '../../platform/log.ts'
 import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
+import { SkippedRowKeeper } from './skipped-rows.ts'
 
 /**
  * Turns table snapshots into batch payloads (model/protocol/batch.ts). Stores only the JSON text of each
  * key's latest row, about 250 bytes per route.
  *
- * For duplicate keys, the last row wins. Methods throw, leaving the stored table unchanged, if a row does not
- * have exactly the declared fields.
+ * For duplicate keys, the last row wins. A row that is too large for the store, or does not have exactly the
+ * declared fields, is rejected: its previous version stays, and the other rows are sent.
  */
 export class RowDiffer {
   private readonly rowsByTable = new Map<string, Map<string, string>>()
+
+  private readonly keepers = new Map<string, SkippedRowKeeper>()
+  /** The reason for each rejected row, by table and key. */
+  private readonly rejectedByTable = new Map<string, Map<string, string>>()
+
+  /** Returns the reason for each of a table's rows that is rejected at present. */
+  listRejected(tableName: string): string[] {
+    return [...(this.rejectedByTable.get(tableName)?.values() ?? [])]
+  }
 
   /** Names of the tables seen so far. */
   tables(): string[] {
@@ -30,11 +41,25 @@ export class RowDiffer {
     return snapshot.changes()
   }
 
-  /** Starts a snapshot that arrives in slices. Nothing is stored until `full` or `changes` is called. */
-  beginSnapshot(table: Table): { add(rows: readonly Row[]): void; full(): string[]; changes(): string[] } {
+  /**
+   * Starts a snapshot that arrives in slices. Nothing is stored until `full` or `changes` is called.
+   * @param skipped the malformed entries that the parser left out
+   */
+  beginSnapshot(
+    table: Table,
+    skipped: ReadonlySet<string> = new Set(),
+  ): { add(rows: readonly Row[]): void; full(): string[]; changes(): string[] } {
     const previous = this.rowsByTable.get(table.name)
     const current = new Map<string, string>()
+    const rejected = new Map<string, string>()
+    const complete = () => {
+      const keeper = this.keepers.get(table.name) ?? new SkippedRowKeeper()
+      keeper.restore(skipped, previous ?? new Map(), current)
+      this.keepers.set(table.name, keeper)
+      this.rejectedByTable.set(table.name, rejected)
+    }
     const full = () => {
+      complete()
       this.rowsByTable.set(table.name, current)
       const lines = new BatchPayloadBuilder()
       lines.add(batchLineEncoders.beginSync(table.name))
@@ -45,16 +70,17 @@ export class RowDiffer {
     return {
       add: (rows) => {
         for (const row of rows) {
-          const key = toValidKey(table, row)
-          const text = serializeRow(table, row)
-          // Reuse the stored string, so that the new one is garbage collected early.
+          const key = formatRowKey(table, row)
           const previousText = previous?.get(key)
-          current.set(key, previousText === text ? previousText : text)
+          const text = encodeRow(table, key, row, rejected) ?? previousText
+          // Reuse the stored string, so that the new one is garbage collected early.
+          if (text !== undefined) current.set(key, previousText === text ? previousText : text)
         }
       },
       full,
       changes: () => {
         if (!previous) return full()
+        complete()
         const lines = new BatchPayloadBuilder()
         for (const key of previous.keys())
           if (!current.has(key)) lines.add(batchLineEncoders.delete(table.name, key))
@@ -75,9 +101,17 @@ export class RowDiffer {
   diffRows(table: Table, before: readonly Row[], after: readonly Row[]): string[] {
     const storedRows = this.rowsByTable.get(table.name)
     if (!storedRows) return []
-    const current = new Map(after.map((row) => [toValidKey(table, row), serializeRow(table, row)]))
+    const rejected = this.rejectedByTable.get(table.name)!
+    const previousKeys = new Set(before.map((row) => formatRowKey(table, row)))
+    for (const key of previousKeys) rejected.delete(key)
+    const current = new Map<string, string>()
+    for (const row of after) {
+      const key = formatRowKey(table, row)
+      const text = encodeRow(table, key, row, rejected) ?? storedRows.get(key)
+      if (text !== undefined) current.set(key, text)
+    }
     const lines = new BatchPayloadBuilder()
-    for (const key of new Set(before.map((row) => formatRowKey(table, row)))) {
+    for (const key of previousKeys) {
       if (!current.has(key) && storedRows.delete(key)) lines.add(batchLineEncoders.delete(table.name, key))
     }
     for (const [key, text] of current) {
@@ -103,15 +137,25 @@ function isWithinTolerance({ tolerances }: Table, previousText: string, text: st
   })
 }
 
-const invalidRowError = (table: Table, problem: string) =>
-  new Error(`a row of table ${table.name} has ${problem}; the table was not updated`)
+/** The store accepts a batch of 1 MiB, which must also hold the row's key and table name. */
+const MAX_ROW_BYTES = 2 ** 20 - 2 * MAX_ROW_KEY_BYTES
 
-function toValidKey(table: Table, row: Row): string {
-  const key = formatRowKey(table, row)
-  // A character takes at most three bytes.
-  if (key === '' || (3 * key.length > MAX_ROW_KEY_BYTES && Buffer.byteLength(key) > MAX_ROW_KEY_BYTES))
-    throw invalidRowError(table, `a key of ${key.length} characters, which is not a valid key length`)
-  return key
+/** A character takes at most three bytes, so most texts need not be measured. */
+const isLongerThan = (text: string, maxBytes: number) =>
+  3 * text.length > maxBytes && Buffer.byteLength(text) > maxBytes
+
+/** Returns the JSON text of a row, or adds the reason to `rejected` if the store would not accept it. */
+function encodeRow(table: Table, key: string, row: Row, rejected: Map<string, string>): string | undefined {
+  try {
+    if (key === '' || isLongerThan(key, MAX_ROW_KEY_BYTES))
+      throw new Error(`a key of ${key.length} characters, which is not a valid key length`)
+    const text = serializeRow(table, row)
+    if (isLongerThan(text, MAX_ROW_BYTES)) throw new Error('more than the 1 MiB that the store accepts')
+    return text
+  } catch (error) {
+    rejected.set(key, `the row "${key.slice(0, 60)}" has ${errorMessage(error)}`)
+    return undefined
+  }
 }
 
 /** The result is safe in a batch line, because JSON escapes tabs and newlines. */
@@ -119,10 +163,9 @@ function serializeRow(table: Table, row: Row): string {
   const { fields } = table
   if (hasFieldsInOrder(row, fields)) return JSON.stringify(row)
   const invalid = fields.find((field) => !isSerializable(row[field]))
-  if (invalid !== undefined)
-    throw invalidRowError(table, `a missing or invalid ${invalid}: ${JSON.stringify(row)}`)
+  if (invalid !== undefined) throw new Error(`a missing or invalid ${invalid}`)
   const undeclared = Object.keys(row).find((field) => !fields.includes(field))
-  if (undeclared !== undefined) throw invalidRowError(table, `the undeclared field ${undeclared}`)
+  if (undeclared !== undefined) throw new Error(`the undeclared field ${undeclared}`)
   return JSON.stringify(Object.fromEntries(fields.map((field) => [field, row[field]])))
 }
 

@@ -49,6 +49,7 @@ export class LocalNetwork {
         sink.onRows(table, rows)
         if (isFollowed(table)) this.replace(table, addRows(new Map(), table, rows))
       },
+      onSkipped: (table, entries) => sink.onSkipped?.(table, entries),
       beginSnapshot: (table) => {
         const snapshot = sink.beginSnapshot(table)
         if (!isFollowed(table)) return snapshot

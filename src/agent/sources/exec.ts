@@ -118,6 +118,9 @@ async function collectResult(
   if (succeeded) return { kind: 'output', text: Buffer.concat(output).toString() }
   if (killReason === undefined && status === EXIT_NOT_FOUND && command.scriptName !== undefined)
     return { kind: 'absent' }
+  const hasExited = killReason === undefined && killedBy === undefined
+  const text = hasExited ? command.toEmptyOutput?.(Buffer.concat(output).toString(), stderrText) : undefined
+  if (text !== undefined) return { kind: 'output', text }
   // Strip the timestamp that lldpcli prints, so that repeated errors are recognized as identical.
   const [firstLine = ''] = stderrText.trim().split('\n')
   const detail = firstLine.replace(/^\d{4}-\d\d-\d\dT\S+\s+/, '')

@@ -1,24 +1,54 @@
 import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { listDirectory, readFileIfExists } from '../../platform/files.ts'
-
-/** Later directories override earlier ones. */
-const IPROUTE_CONFIG_DIRS = ['usr/lib/iproute2', 'usr/share/iproute2', 'etc/iproute2']
+import {
+  BUILTIN_ROUTE_TABLES,
+  IPROUTE_CONFIG_DIRS,
+  parseIprouteNames,
+} from '../../tables/linux/l3/route-tables.ts'
 
 /** Names that are compiled into `ip`. */
 const BUILTIN_PROTOCOLS = {
   ...{ redirect: 1, kernel: 2, boot: 3, static: 4, ra: 9, zebra: 11, bird: 12, dhcp: 16 },
   ...{ bgp: 186, isis: 187, ospf: 188, rip: 189, eigrp: 192 },
 }
-const BUILTIN_TABLES = { default: 253, main: 254, local: 255 }
 
-/** Reads the names of routing protocols and tables, as `ip` prints them on this machine. */
-export function readIprouteNames(root = '/'): Record<'protocols' | 'tables', ReadonlyMap<number, string>> {
+/** Limits how often a flood of events makes the agent read the files. */
+const MAX_NAME_AGE_MS = 1000
+
+type IprouteNames = Record<'protocols' | 'tables', ReadonlyMap<number, string>>
+
+/**
+ * The names of routing protocols and tables, as `ip` prints them on this machine. They change while the agent
+ * runs: ifupdown2 names the table of each VRF that it creates.
+ */
+export class IprouteNameCache {
+  names: IprouteNames
+  private readonly root: string
+  private readAt = performance.now()
+
+  constructor(root = '/') {
+    this.root = root
+    this.names = readIprouteNames(root)
+  }
+
+  /** Reads the files again if that is due. Returns true if a name has changed. */
+  refresh(now = performance.now()): boolean {
+    if (now - this.readAt < MAX_NAME_AGE_MS) return false
+    const previous = this.names
+    this.names = readIprouteNames(this.root)
+    this.readAt = now
+    return !isDeepStrictEqual(previous, this.names)
+  }
+}
+
+function readIprouteNames(root: string): IprouteNames {
   const read = (builtin: Readonly<Record<string, number>>, file: string) =>
     new Map([
       ...Object.entries(builtin).map(([name, id]) => [id, name] as const),
       ...readNameFiles(root, file),
     ])
-  return { protocols: read(BUILTIN_PROTOCOLS, 'rt_protos'), tables: read(BUILTIN_TABLES, 'rt_tables') }
+  return { protocols: read(BUILTIN_PROTOCOLS, 'rt_protos'), tables: read(BUILTIN_ROUTE_TABLES, 'rt_tables') }
 }
 
 function readNameFiles(root: string, name: string): [number, string][] {
@@ -27,10 +57,5 @@ function readNameFiles(root: string, name: string): [number, string][] {
     const dropIns = listDirectory(dropInDir).filter((file) => file.endsWith('.conf'))
     return [join(root, directory, name), ...dropIns.sort().map((file) => join(dropInDir, file))]
   })
-  return files.flatMap((file) =>
-    (readFileIfExists(file) ?? '').split('\n').flatMap((line): [number, string][] => {
-      const [number, text] = line.trim().split(/\s+/)
-      return text === undefined || !/^(\d+|0x[\da-f]+)$/i.test(number!) ? [] : [[Number(number), text]]
-    }),
-  )
+  return files.flatMap((file) => parseIprouteNames(readFileIfExists(file) ?? ''))
 }

@@ -7,7 +7,7 @@ import {
   openNetlinkSocket,
 } from '../../platform/native/netlink.ts'
 import type { KernelEvent, KernelObjectKind, TableSource } from '../../tables/core/source-definitions.ts'
-import { readIprouteNames } from './iproute-names.ts'
+import { IprouteNameCache } from './iproute-names.ts'
 import { decodeNetlinkMessages, hasRulesetChange } from './netlink-decode.ts'
 
 /** rtnetlink groups by trigger. Each entry gets its own socket, so a route flood cannot drop link events. */
@@ -152,12 +152,17 @@ export class NetlinkMonitor implements NetlinkEventQueue {
     groups: readonly number[],
     interfaces: InterfaceNameCache,
   ): Promise<NetlinkSocket> {
-    const { protocols, tables } = readIprouteNames()
+    const iproute = new IprouteNameCache()
+    const getNames = () => {
+      // The dumped routes and rules have the previous names, so events would no longer match them.
+      if (iproute.refresh()) changed.add('link').add('rule')
+      return iproute.names
+    }
     const resolver = {
       interface: (index: number) => interfaces.lookUp(index),
       // `ip` has two names for protocol 0.
-      protocol: (id: number) => (id === 0 ? undefined : (protocols.get(id) ?? String(id))),
-      table: (id: number) => tables.get(id) ?? String(id),
+      protocol: (id: number) => (id === 0 ? undefined : (getNames().protocols.get(id) ?? String(id))),
+      table: (id: number) => getNames().tables.get(id) ?? String(id),
     }
     let changed = new Set<string>()
     let missed = new Set<string>()

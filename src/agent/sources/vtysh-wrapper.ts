@@ -2,6 +2,8 @@ import { open } from 'node:fs/promises'
 import { findExecutable } from '../../platform/native/spawn.ts'
 import { ALL_FRR_DAEMONS, type FrrVtySource, toVtyshCommand } from '../../tables/core/source-definitions.ts'
 import {
+  FRR_NOTHING_CONFIGURED_PATTERN,
+  FRR_UNKNOWN_COMMAND_PATTERN,
   formatDaemonNotRunningLine,
   formatFrrDaemonHeader,
   formatFrrPathspaceHeader,
@@ -85,11 +87,21 @@ async function runCached(
   const key = toCacheKey(vtysh, source, asic)
   const cached = responses.get(key)
   if (cached && performance.now() - cached.at < CACHE_MS) return { kind: 'output', text: cached.text }
-  let result = await execCommand(toVtyshCommand(source, asic), timeoutMs, signal)
+  const command = {
+    ...toVtyshCommand(source, asic),
+    ...(source.command.endsWith(' json') && { toEmptyOutput }),
+  }
+  let result = await execCommand(command, timeoutMs, signal)
   if (result.kind === 'failed' && VTYSH_NO_DAEMON_PATTERN.test(result.message))
     result = { kind: 'output', text: formatDaemonNotRunningLine(source.daemon) }
   if (result.kind === 'output') responses.set(key, { at: performance.now(), text: result.text })
   return result
+}
+
+/** vtysh exits with 1 after these responses. The parser judges them, as it does those from a vty socket. */
+function toEmptyOutput(stdout: string): string | undefined {
+  const rest = stdout.replace(FRR_NOTHING_CONFIGURED_PATTERN, '').replace(FRR_UNKNOWN_COMMAND_PATTERN, '')
+  return stdout.trim() !== '' && rest.trim() === '' ? stdout : undefined
 }
 
 /** Ignores binaries, because FRR's own vtysh would find no further daemons. */

@@ -210,7 +210,7 @@ export const queryWarnings = defineCatalog({
   'left-out': defineMessage(
     hostSample({ table: safeNameSchema, rows: numberFactSchema }),
     (f) =>
-      `INCOMPLETE: rows not collected on ${formatHosts(f, ({ table, rows }) => `${rows} in ${toPrintable(table)}`)}. The limit is \`rows_per_table\` in the node's netq.yml.`,
+      `INCOMPLETE: rows not collected on ${formatHosts(f, ({ table, rows }) => `${rows} in ${toPrintable(table)}`)}. The limit is \`rows_per_table\` in the node's netq.yml. The agent's log names any malformed or oversized rows.`,
   ),
   /** A second agent claims the hostname of an enrolled host. */
   'name-asked-for': defineMessage(

@@ -18,6 +18,8 @@ export interface ExecCommand {
   readonly argv: readonly string[]
   /** Names a shell script in messages, and makes its exit status 127 mean "not installed". */
   readonly scriptName?: string
+  /** Recognizes an error exit that only means "nothing here", and returns the output to use for it. */
+  readonly toEmptyOutput?: (stdout: string, stderr: string) => string | undefined
 }
 
 /** A long-running command that prints something whenever its daemon's state changes. */

@@ -7,6 +7,12 @@ export const formatDaemonNotRunningLine = (daemon: string) => `no ${daemon}\n`
 /** Matches the error that vtysh prints when the daemon is not running. */
 export const VTYSH_NO_DAEMON_PATTERN = /failed to connect to any daemons/
 
+/** Matches the lines in which a daemon says, in plain text, that it has nothing to show. */
+export const FRR_NOTHING_CONFIGURED_PATTERN =
+  /^(?:% ?)?(?:(?:default )?(?:BGP|OSPF(?:v3|6)?) instance not found|No BGP (?:process is configured|neighbors found)|OSPF(?:v3|6)? (?:is not (?:enabled|running|configured)|Routing Process not enabled)|EVPN (?:is )?not enabled)\b.*$/gim
+/** Matches the response of an FRR version that lacks a command. */
+export const FRR_UNKNOWN_COMMAND_PATTERN = /^%.*(?:unknown|incomplete) command.*$/gim
+
 /** Precedes the response of a daemon that runs in a pathspace. */
 export const formatFrrPathspaceHeader = (pathspace: string) => `pathspace ${pathspace}\n`
 
@@ -25,7 +31,7 @@ export interface FrrResponse {
 
 /**
  * Splits the output into JSON documents: one per pathspace, per ospfd instance and, for ospf6d, per VRF. A
- * daemon that is not running or prints nothing contributes none. Throws on invalid JSON.
+ * daemon that is not running or has nothing to show contributes none. Throws on invalid JSON.
  */
 export function parseFrrResponses(output: string | undefined, source: TableSource): FrrResponse[] {
   const [defaultText = '', ...sections] = (output ?? '').split(/^pathspace (\S+)$/m)
@@ -34,6 +40,7 @@ export function parseFrrResponses(output: string | undefined, source: TableSourc
   )
   return [{ pathspace: undefined, text: defaultText }, ...pathspaces].flatMap(({ pathspace, text }) =>
     text
+      .replace(FRR_NOTHING_CONFIGURED_PATTERN, '')
       .split(/^no \S+$|(?<=^[}\]])\s*\n(?=[{[])/m)
       .filter((document) => document.trim() !== '')
       .map((document) => toResponse(pathspace, parseJsonOutput(document, source))),
@@ -42,7 +49,7 @@ export function parseFrrResponses(output: string | undefined, source: TableSourc
 
 /** Like `parseFrrResponses`, but an FRR version that lacks the command yields no response. */
 export function parseOptionalFrrResponses(output: string | undefined, source: TableSource): FrrResponse[] {
-  return parseFrrResponses(output?.replace(/^%.*(unknown|incomplete) command.*$/gim, ''), source)
+  return parseFrrResponses(output?.replace(FRR_UNKNOWN_COMMAND_PATTERN, ''), source)
 }
 
 function toResponse(pathspace: string | undefined, value: unknown): FrrResponse {

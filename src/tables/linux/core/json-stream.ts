@@ -1,5 +1,6 @@
 import type { JsonObject, NetlinkSource } from '../../core/source-definitions.ts'
-import { parseJsonObjects } from './json.ts'
+import { listJsonEntries, toValidObject, unexpectedOutputError } from './json.ts'
+import { reportSkippedEntry } from './skipped-entries.ts'
 
 const QUOTE = 0x22
 const BACKSLASH = 0x5c
@@ -17,6 +18,8 @@ export class JsonArrayStream {
   private depth = 0
   private inString = false
   private hasObjects = false
+  private hasValidObjects = false
+  private firstError: Error | undefined
 
   constructor(source: NetlinkSource) {
     this.source = source
@@ -27,7 +30,7 @@ export class JsonArrayStream {
     const bytes = this.pending.length === 0 ? chunk : Buffer.concat([this.pending, chunk])
     const end = this.findLastObjectEnd(bytes)
     if (end === 0) {
-      if (bytes.length > MAX_OBJECT_BYTES) this.parse(bytes.toString('utf8', 0, 1000))
+      if (bytes.length > MAX_OBJECT_BYTES) throw unexpectedOutputError(this.source, 'an object never ends')
       this.pending = Buffer.from(bytes)
       return []
     }
@@ -39,16 +42,29 @@ export class JsonArrayStream {
     return this.parse(`[${text}]`)
   }
 
-  /** Signals the end of the output. Throws if it was truncated or was not an array. */
-  end(): void {
+  /**
+   * Signals the end of the output, and returns the objects that a stray quote hid from the scanner. Throws if
+   * the output was truncated, was not an array, or had only bad objects.
+   */
+  end(): JsonObject[] {
     const rest = this.pending.toString()
-    // No object was seen: the output is empty, an empty array, or invalid.
-    if (!this.hasObjects) this.parse(rest)
-    else if (rest.trim() !== ']') this.parse(`[${rest}`)
+    const items = this.parse(this.hasObjects ? `[${rest.replace(/^\s*,/, '')}` : rest)
+    if (this.firstError && !this.hasValidObjects) throw this.firstError
+    return items
   }
 
   private parse(text: string): JsonObject[] {
-    return parseJsonObjects(text, this.source, this.source.requiredFields)
+    const items: JsonObject[] = []
+    for (const entry of listJsonEntries(text, this.source)) {
+      try {
+        items.push(toValidObject(entry, this.source, this.source.requiredFields))
+        this.hasValidObjects = true
+      } catch (error) {
+        this.firstError ??= error as Error
+        reportSkippedEntry(error as Error)
+      }
+    }
+    return items
   }
 
   /** Returns the offset after the last complete object, or 0 if there is none. */

@@ -3,6 +3,7 @@ import type { Row } from '../../core/table.ts'
 import { containerdTable } from '../../host/containerd.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
+import { parseEachEntry } from '../core/skipped-entries.ts'
 
 /**
  * Uses `ctr`, which ships with containerd, because the socket speaks gRPC. Skips the `moby` namespace, which
@@ -29,11 +30,7 @@ done`,
 
 export const linuxContainerdTable = defineLinuxTable(containerdTable, {
   sources: [source],
-  parse: ([output = '']) =>
-    output
-      .split(/^(?=# )/m)
-      .filter(Boolean)
-      .flatMap(parseNamespace),
+  parse: ([output = '']) => parseEachEntry(output.split(/^(?=# )/m).filter(Boolean), parseNamespace).flat(),
 })
 
 /** Parses one namespace section: its name, its container list and its task list. */

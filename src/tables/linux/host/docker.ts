@@ -42,7 +42,8 @@ const infoSource = dockerSource('/info')
 
 /** Parses a Docker list response. The list is empty if Docker is stopped or not installed. */
 function parseList(output: string | undefined, source: TableSource, requiredField: string): JsonObject[] {
-  return output ? parseJsonObjects(output, source, [requiredField]) : []
+  // Go encodes an empty list that was never allocated as null.
+  return output && output.trim() !== 'null' ? parseJsonObjects(output, source, [requiredField]) : []
 }
 
 const parseNetworks = (output: string | undefined) => parseList(output, networkSource, 'Name')
@@ -119,7 +120,7 @@ const serviceTable = defineLinuxTable(dockerServiceTable, {
   sources: [serviceSource],
   parse([services]) {
     if (!services || isNotManagerResponse(services)) return []
-    return parseJsonObjects(services, serviceSource, ['ID']).map((item) => {
+    return parseList(services, serviceSource, 'ID').map((item) => {
       const spec = getObject(item, 'Spec')
       const status = getObject(item, 'ServiceStatus')
       const [mode = null] = Object.keys(getObject(spec, 'Mode'))

@@ -3,6 +3,7 @@ import type { Table } from '../../core/table.ts'
 import * as inventory from '../../host/inventory.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable, type LinuxTableDefinition } from '../core/linux-table.ts'
+import { dropFillerText } from '../core/placeholders.ts'
 import { detectAsic, summarizePorts } from './asic.ts'
 
 /**
@@ -35,7 +36,7 @@ fi
 /** Polled only once an hour, because reading a switch's EEPROM over its slow bus takes a second. */
 const hardwareSource = defineScriptSource(
   'hardware',
-  `cd /sys/class/dmi/id 2>/dev/null && grep -s . sys_vendor product_name product_version product_sku \
+  `cd /sys/class/dmi/id 2>/dev/null && grep -as . sys_vendor product_name product_version product_sku \
   product_serial | sed 's/^/dmi /'
 [ -r /proc/device-tree/model ] && tr '\\0' '\\n' < /proc/device-tree/model | sed 's/^/model /'
 PATH=$PATH:/usr/cumulus/bin
@@ -50,7 +51,7 @@ sed -n 's/^MemTotal:/total &/p' /proc/meminfo
 function parseSections(output: string, sectionNames: readonly string[]): SectionLines {
   const byName = new Map(sectionNames.map((name) => [name, [] as string[]]))
   for (const line of output.split('\n').filter((text) => text !== '')) {
-    const [, name = '', rest = ''] = /^(\S+) ?(.*)$/.exec(line) ?? []
+    const [, name = '', rest = ''] = /^(\S+) ?(.*)$/s.exec(line) ?? []
     const lines = byName.get(name)
     if (!lines) throw unexpectedOutputError('inventory', `unknown line "${line.slice(0, 60)}"`)
     lines.push(rest)
@@ -92,16 +93,7 @@ function parseKeyValues(lines: readonly string[], separator = '='): (name: strin
       return at < 0 ? [] : [[line.slice(0, at).trim(), value.replace(/^(["'])(.*)\1$/, '$2')] as const]
     }),
   )
-  return (name) => dropPlaceholder(values.get(name))
-}
-
-/** Matches the filler text that board and memory vendors put in unset fields. */
-const PLACEHOLDER_VALUE =
-  /^(to be filled .*|default string|not (specified|provided|available|applicable)|unknown|none|n\/a|system (manufacturer|product name|version|serial number|sku)|[0x.\s-]*)$/i
-
-function dropPlaceholder(text: string | undefined): string | undefined {
-  const trimmed = text?.trim()
-  return trimmed === undefined || PLACEHOLDER_VALUE.test(trimmed) ? undefined : trimmed
+  return (name) => dropFillerText(values.get(name))
 }
 
 const os = collectComponent(inventory.osTable, software, (lines) =>
@@ -112,7 +104,7 @@ const os = collectComponent(inventory.osTable, software, (lines) =>
 function parseOs(lines: SectionLines): { name?: string | undefined; version?: string | undefined } {
   const [sonic] = lines('sonic')
   if (sonic !== undefined)
-    return { name: 'SONiC', version: dropPlaceholder(sonic.replace(/^['"]|['"]$/g, '')) }
+    return { name: 'SONiC', version: dropFillerText(sonic.replace(/^['"]|['"]$/g, '')) }
   const setting = parseKeyValues(lines('os'))
   const version = setting('VERSION_ID')
   const [debian = ''] = lines('debian')
@@ -147,7 +139,7 @@ function parseDisk(line: string) {
   const value = (name: string) => {
     const text = new RegExp(`\\b${name}="([^"]*)"`).exec(line)?.[1]
     // lsblk escapes special characters, e.g. as \x20.
-    return dropPlaceholder(
+    return dropFillerText(
       text?.replace(/\\x([\da-f]{2})/g, (_, code: string) => String.fromCharCode(parseInt(code, 16))),
     )
   }
@@ -199,7 +191,7 @@ function parseMemoryModules(lines: readonly string[]) {
         name: `${slot || 'DIMM'}${count > 1 ? ` #${count}` : ''}`,
         type: value('Type'),
         size,
-        speed: value('Speed'),
+        speed: /^(0|65535) /.test(value('Speed') ?? '') ? undefined : value('Speed'),
         vendor: value('Manufacturer'),
         serialNo: value('Serial Number'),
       }
@@ -215,13 +207,13 @@ function parseBoard(lines: SectionLines) {
   const eeprom = new Map(
     lines('eeprom').flatMap((line) => {
       const [, code = '', text = ''] = /\s(0x2[\da-f])\s+\d+\s+(.*)$/i.exec(line) ?? []
-      return [[code.toLowerCase(), dropPlaceholder(text)] as const]
+      return [[code.toLowerCase(), dropFillerText(text)] as const]
     }),
   )
   const dmi = parseKeyValues(lines('dmi'), ':')
   return {
     vendor: eeprom.get('0x2d') ?? eeprom.get('0x2b') ?? dmi('sys_vendor'),
-    model: eeprom.get('0x21') ?? dmi('product_name') ?? dropPlaceholder(lines('model')[0]),
+    model: eeprom.get('0x21') ?? dmi('product_name') ?? dropFillerText(lines('model')[0]),
     baseMac: eeprom.get('0x24'),
     serialNo: eeprom.get('0x23') ?? dmi('product_serial'),
     partNo: eeprom.get('0x22') ?? dmi('product_sku'),

@@ -126,9 +126,9 @@ function isStale(age: number, pollSeconds: number): boolean {
   return age > Math.max(MIN_STALE_AGE_SECONDS, MAX_MISSED_POLLS * pollSeconds)
 }
 
-/** Stratum 16 means unsynchronized. */
+/** Stratum 16 means unsynchronized, and is 0 in a packet. */
 function isValidStratum(stratum: number): boolean {
-  return Number.isInteger(stratum) && stratum < 16
+  return Number.isInteger(stratum) && stratum > 0 && stratum < 16
 }
 
 /**
@@ -156,7 +156,7 @@ function parseChronyTracking(text: string): SyncSource | undefined {
  */
 function parseNtpqPeers(text: string): SyncSource | undefined {
   // ntpd has no server, e.g. because no name could be resolved.
-  if (text.startsWith('No association ID')) return undefined
+  if (/^(server=\S+ )?No association ID/im.test(text)) return undefined
   if (text !== '' && !/^\s*remote\s+refid\s+st\s/m.test(text))
     throw unexpectedOutputError(source, `expected the ntpd peer list, got "${text.slice(0, 60)}"`)
   const peer = /^[*o](\S+)\s+(\S+)\s+(\d+)\s+\S+\s+\S+\s+\S+\s+(\d+)\s/m.exec(text)
@@ -182,7 +182,9 @@ function parseTimesyncd(text: string): SyncSource | undefined {
   const age = Number(/^Age=(-?\d+)$/m.exec(text)?.[1] ?? 0)
   const poll = parseTimeSpan(/^PollIntervalMaxUSec=(.*)$/m.exec(text)?.[1] ?? '') || 2048
   if (!text.startsWith('Synchronized ') || isStale(age, poll)) return undefined
-  return { server: server ?? 'unknown', stratum: stratum === undefined ? null : Number(stratum) + 1 }
+  const hostStratum = Number(stratum) > 0 ? Number(stratum) + 1 : null
+  if (hostStratum !== null && !isValidStratum(hostStratum)) return undefined
+  return { server: server ?? 'unknown', stratum: hostStratum }
 }
 
 /** Converts a systemd time span such as `34min 8s` to seconds. */

@@ -4,6 +4,15 @@ import type { Row } from '../../core/table.ts'
 import { sensorsTable } from '../../host/sensors.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
+import { parseEachEntry } from '../core/skipped-entries.ts'
+import {
+  classifySensorDevice,
+  isRealFanLimit,
+  isRealFanSpeed,
+  isRealTemperature,
+  isRealTemperatureLimit,
+  type SensorDevice,
+} from './sensor-devices.ts'
 import { parseSmonctl, smonctlSource } from './smonctl.ts'
 
 /** Reads sysfs directly, so that no vendor tool is needed. Old drivers keep their files in `device`. */
@@ -11,11 +20,14 @@ const source = defineScriptSource(
   'sensors',
   `cd /sys/class 2>/dev/null || exit 0
 set --
+exists() { [ -e "$1" ]; }
 for chip in hwmon/hwmon*; do
-  [ -e $chip/name ] || [ ! -e $chip/device/name ] || chip=$chip/device
-  set -- "$@" $chip/name $chip/temp*_* $chip/fan*_* $chip/in1_* $chip/in*_*alarm $chip/curr*_*alarm $chip/power*_*alarm
+  name=$chip/name
+  [ -e $name ] || name=$chip/device/name
+  exists $chip/*_input || ! exists $chip/device/*_input || chip=$chip/device
+  set -- "$@" $name $chip/temp*_* $chip/fan*_* $chip/in1_* $chip/in*_*alarm $chip/curr*_*alarm $chip/power*_*alarm
 done
-grep -sH . "$@" power_supply/*/type power_supply/*/online power_supply/*/present power_supply/*/health
+grep -asH . "$@" power_supply/*/type power_supply/*/online power_supply/*/present power_supply/*/health
 [ $? -le 2 ]`,
   POLL_EVERY_OTHER_CYCLE,
 )
@@ -30,12 +42,13 @@ type SysfsValues = ReadonlyMap<string, string>
 
 function parseSensors(output: string): Row[] {
   const devices = new Map<string, Map<string, string>>()
-  for (const line of output.split('\n').filter((text) => text !== '')) {
-    const match = /^((?:hwmon|power_supply)\/[^/]+)\/(?:device\/)?(\w+):(.*)$/.exec(line)
+  const lines = output.split('\n').filter((text) => text !== '')
+  parseEachEntry(lines, (line) => {
+    const match = /^((?:hwmon|power_supply)\/[^/]+)\/(?:device\/)?(\w+):(.*)$/s.exec(line)
     if (!match) throw unexpectedOutputError(source, `expected a sensor value, got "${line.slice(0, 60)}"`)
     const values = devices.get(match[1]!) ?? new Map<string, string>()
     devices.set(match[1]!, values.set(match[2]!, match[3]!.trim()))
-  }
+  })
   const chipCounts = new Map<string, number>()
   return [...devices]
     .sort(([a], [b]) => a.length - b.length || compareStrings(a, b))
@@ -51,19 +64,42 @@ function parseSensors(output: string): Row[] {
 }
 
 function toChipRows(chip: string, values: SysfsValues): Row[] {
-  const sensors = [...values.keys()].map((file) => /^((?:temp|fan)\d+)_/.exec(file)?.[1])
-  // Skip disabled sensors.
-  const enabled = sensors.filter((sensor) => sensor !== undefined && values.get(`${sensor}_enable`) !== '0')
-  const rows = [...new Set(enabled as string[])].map((sensor): Row => {
+  const device = classifySensorDevice(chip)
+  const sensors = [...values.keys()].flatMap((file) => /^((?:temp|fan)\d+)_/.exec(file)?.[1] ?? [])
+  const rows = [...new Set(sensors)].flatMap((sensor): Row[] => {
     const number = (attribute: string) => getInteger(values, `${sensor}_${attribute}`)
+    if (number('enable') === 0 || isEmptyCage(chip, number)) return []
     const type = sensor.startsWith('fan') ? 'fan' : 'temp'
-    const { state, message } = type === 'fan' ? evaluateFan(number) : evaluateTemperature(number)
+    const { state, message } = type === 'fan' ? evaluateFan(number) : evaluateTemperature(number, device)
     const description = values.get(`${sensor}_label`) ?? null
-    return { type, name: `${chip}-${sensor}`, description, state, message }
+    return [{ type, name: `${chip}-${sensor}`, description, state, message }]
   })
-  // PMBus power supplies label their input voltage `vin`.
-  if (values.get('in1_label') === 'vin') rows.push(toPmbusSupplyRow(chip, values))
+  if (isPowerSupply(device, values)) rows.push(toPmbusSupplyRow(chip, values))
   return rows
+}
+
+/** mlxsw lists a sensor for each cage. All its values are 0 without a module that has a thermometer. */
+function isEmptyCage(chip: string, attribute: AttributeReader): boolean {
+  return (
+    chip.startsWith('mlxsw') &&
+    ['input', 'crit', 'emergency'].every((name) => attribute(name) === 0) &&
+    attribute('fault') !== 1
+  )
+}
+
+/** A supply is fed by the mains or by 48 V, and a regulator by a lower voltage. */
+const MIN_SUPPLY_MILLIVOLTS = 36_000
+
+/** Every PMBus device labels its input `vin`. With an unknown driver, a fan or the voltage decides. */
+function isPowerSupply(device: SensorDevice, values: SysfsValues): boolean {
+  const hasInput = values.get('in1_label') === 'vin'
+  if (device === 'supply') return hasInput || values.has('in1_input')
+  if (device !== 'other' || !hasInput) return false
+  const input = getInteger(values, 'in1_input') ?? 0
+  // Without a reading it may be a supply that has failed, which must not be hidden.
+  return (
+    input <= 0 || input >= MIN_SUPPLY_MILLIVOLTS || [...values.keys()].some((file) => file.startsWith('fan'))
+  )
 }
 
 type AttributeReader = (attribute: string) => number | undefined
@@ -73,10 +109,17 @@ interface SensorState {
   readonly message: string | null
 }
 
-function evaluateTemperature(attribute: AttributeReader): SensorState {
+function evaluateTemperature(attribute: AttributeReader, device: SensorDevice): SensorState {
   const input = attribute('input')
-  const [max, crit, emergency] = ['max', 'crit', 'emergency'].map((name) => toLimit(attribute(name)))
-  const isOn = (...alarms: string[]) => alarms.some((alarm) => attribute(alarm) === 1)
+  const [max, crit, emergency] = ['max', 'crit', 'emergency']
+    .map(attribute)
+    .map((limit) => (limit !== undefined && isRealTemperatureLimit(limit / 1000, device) ? limit : undefined))
+  // A chip compares with a limit of 0 or less like any other, so its alarm is always on.
+  const isAlwaysOn = (alarm: string) =>
+    alarm === 'alarm'
+      ? (attribute('max') ?? 1) <= 0 && crit === undefined
+      : /^(max|crit|emergency)_/.test(alarm) && (attribute(alarm.replace('_alarm', '')) ?? 1) <= 0
+  const isOn = (...alarms: string[]) => alarms.some((alarm) => attribute(alarm) === 1 && !isAlwaysOn(alarm))
   const limits = [
     ...(max === undefined ? [] : [`max ${max / 1000} C`]),
     ...(crit === undefined ? [] : [`crit ${crit / 1000} C`]),
@@ -84,6 +127,8 @@ function evaluateTemperature(attribute: AttributeReader): SensorState {
   const message = limits || null
   if (attribute('fault') === 1) return { state: 'bad', message: 'the sensor reports a fault' }
   if (input === undefined) return { state: 'absent', message: 'the sensor cannot be read' }
+  if (!isRealTemperature(input / 1000, device))
+    return { state: 'absent', message: 'the sensor has no valid reading' }
   if (isOn('crit_alarm', 'emergency_alarm') || isOver(input, crit) || isOver(input, emergency))
     return { state: 'crit', message }
   if (isOn('max_alarm') || isOver(input, max)) return { state: 'high', message }
@@ -93,24 +138,19 @@ function evaluateTemperature(attribute: AttributeReader): SensorState {
   return { state: 'ok', message }
 }
 
-const MAX_LIMIT_MILLIDEGREES = 1_000_000
-
-/** Many drivers report an unset limit as 0, and NVMe drives as 65,535 K. */
-function toLimit(value: number | undefined): number | undefined {
-  return value !== undefined && value > 0 && value < MAX_LIMIT_MILLIDEGREES ? value : undefined
-}
-
 function isOver(input: number, limit: number | undefined): boolean {
   return limit !== undefined && input >= limit
 }
 
 function evaluateFan(attribute: AttributeReader): SensorState {
-  const [input, min] = ['input', 'min'].map(attribute)
+  const [input, limit] = ['input', 'min'].map(attribute)
+  const min = limit !== undefined && isRealFanLimit(limit) ? limit : undefined
   const message = min === undefined ? null : `min ${min} RPM`
   if (attribute('fault') === 1) return { state: 'bad', message: 'the fan reports a fault' }
   if (input === undefined) return { state: 'absent', message: 'the fan cannot be read' }
-  // A stopped fan without a minimum speed is not a fault: many fans stop when the system is cool.
   const alarm = ['alarm', 'min_alarm', 'max_alarm'].some((name) => attribute(name) === 1)
+  if (!alarm && !isRealFanSpeed(input)) return { state: 'absent', message: 'the fan has no valid reading' }
+  // A stopped fan without a minimum speed is not a fault: many fans stop when the system is cool.
   if (alarm || (min !== undefined && input < min)) return { state: 'bad', message }
   return { state: 'ok', message }
 }

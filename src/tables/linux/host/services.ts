@@ -4,6 +4,7 @@ import { servicesTable } from '../../host/services.ts'
 import { parseJsonOutput, truncateOutputForError, unexpectedOutputError } from '../core/json.ts'
 import { getNumber, getObject, getObjectList, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
+import { parseEachEntry } from '../core/skipped-entries.ts'
 
 /** The units that matter to network operators. Units that a host does not have are skipped. */
 const WATCHED_UNITS = [
@@ -120,13 +121,12 @@ function parseUserCommands(output: string): Row[] {
 }
 
 function parseSystemdUnits(output: string): Row[] {
-  const blocks = output.split(/\n{2,}/).filter((block) => block.trim() !== '')
+  const blocks = output.split(/\n{2,}/).filter((block) => block.trim() !== '' && !/^BootTime=/m.test(block))
   const boot = Number(/^BootTime=(\d+)$/m.exec(output)?.[1] ?? 0)
-  return blocks.flatMap((block) => {
+  return parseEachEntry(blocks, (block): Row | Row[] => {
     const values = new Map(
       block.split('\n').map((line) => [line.split('=')[0], line.slice(line.indexOf('=') + 1)]),
     )
-    if (values.has('BootTime')) return []
     const property = (name: string) => values.get(name)?.trim() ?? ''
     const id = /^([^@]+)(?:@(.*))?\.service$/.exec(property('Id'))
     if (!id || property('ActiveState') === '')
@@ -150,7 +150,7 @@ function parseSystemdUnits(output: string): Row[] {
       status: getUnitStatus(property, enabled && (instance || !isStartedOnDemand(property))),
       since: active ? getStartTime(property, boot) : null,
     }
-  })
+  }).flat()
 }
 
 /** Returns a property of a unit, or '' if it is not set. */
@@ -211,7 +211,8 @@ function parseFrrDaemons(output: string): Row[] {
   const configured = new Map<string, boolean>()
   const instances = new Map<string, string[]>()
   let boot = 0
-  for (const line of output.split('\n').filter((text) => text !== '')) {
+  const lines = output.split('\n').filter((text) => text !== '')
+  parseEachEntry(lines, (line) => {
     const number = /^(pid|start) (\S+) (\d+)$/.exec(line)
     const file = /^since \/\S*?\bfrr\/(\S+)\.pid (\d+)$/.exec(line)
     const instanceList = /^([\w/.-]+)_instances=(\S*)/.exec(line)
@@ -222,7 +223,7 @@ function parseFrrDaemons(output: string): Row[] {
     else if (daemon?.[1] === 'BootTime') boot = Number(daemon[2])
     else if (daemon) configured.set(daemon[1]!, /^"?yes/.test(daemon[2]!))
     else throw unexpectedOutputError(frrSource, `expected a daemon entry, got "${line.slice(0, 60)}"`)
-  }
+  })
   const multiInstance = new Set([...files.keys()].map(stripInstance))
   const wanted = [...configured].flatMap(([name, isEnabled]) => {
     if (!isEnabled) return []

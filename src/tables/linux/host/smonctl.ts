@@ -2,6 +2,7 @@ import { defineExecSource, type JsonObject } from '../../core/source-definitions
 import type { Row } from '../../core/table.ts'
 import { parseJsonObjects } from '../core/json.ts'
 import { getString } from '../core/json-getters.ts'
+import { isRealFanLimit, isRealTemperatureLimit } from './sensor-devices.ts'
 
 /**
  * The sensors of Cumulus Linux's smond, which knows the platform's thresholds and reads the presence of fans
@@ -46,8 +47,10 @@ export function parseSmonctl(output: string | undefined): Row[] {
 
 /** smond's own `msg` is not used, because it contains the reading and would change on every poll. */
 function formatLimits(type: string, sensor: JsonObject): string | null {
+  const isSet = (value: number) =>
+    type === 'fan' ? isRealFanLimit(value) : isRealTemperatureLimit(value, 'other')
   const format = (limit: string, unit: string) =>
-    Number(sensor[limit]) > 0 ? `${limit} ${Number(sensor[limit])} ${unit}` : []
+    isSet(Number(sensor[limit])) ? `${limit} ${Number(sensor[limit])} ${unit}` : []
   if (type === 'psu') return null
   const [limits, unit] = type === 'fan' ? [['min', 'max'], 'RPM'] : [['max', 'crit'], 'C']
   return limits.flatMap((limit) => format(limit, unit)).join(', ') || null

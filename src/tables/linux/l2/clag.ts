@@ -5,6 +5,7 @@ import { clagTable } from '../../l2/clag.ts'
 import { parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
 import { getObject, getString, isJsonObject } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
+import { dropUnsetAddress } from '../core/placeholders.ts'
 
 /**
  * Prints the clagd status, then bond members and LLDP neighbors. clagd knows its peer only by IP address, so
@@ -47,18 +48,19 @@ function parseClagStatus(output: string): Row[] {
   const portsWhere = (matches: (state: string | undefined) => boolean) =>
     ports.filter(({ state }) => matches(state))
   const peerInterface = getString(status, 'peerIf') ?? null
+  const getAddress = (field: string) => dropUnsetAddress(getString(status, field))
   return [
     {
       sysMac,
       role: getString(status, 'ourRole') ?? null,
       state: status.peerAlive === true ? 'up' : 'down',
-      peer: findLldpPeer(peerInterface?.split('.')[0], lines) ?? getString(status, 'peerIp') ?? null,
+      peer: findLldpPeer(peerInterface?.split('.')[0], lines) ?? getAddress('peerIp'),
       peerRole: getString(status, 'peerRole') ?? null,
       peerInterface,
-      peerIp: getString(status, 'peerIp') ?? null,
-      backup: getString(status, 'backupIp') ? (status.backupActive === true ? 'up' : 'down') : null,
-      backupIp: getString(status, 'backupIp') || null,
-      anycastIp: getString(status, 'vxlanAnycast') ?? null,
+      peerIp: getAddress('peerIp'),
+      backup: getAddress('backupIp') ? (status.backupActive === true ? 'up' : 'down') : null,
+      backupIp: getAddress('backupIp'),
+      anycastIp: getAddress('vxlanAnycast'),
       dual: portsWhere((state) => state === 'dual').map(({ name }) => name),
       single: portsWhere((state) => state === 'single').map(({ name }) => name),
       down: portsWhere((state) => state !== 'dual' && state !== 'single').map(({ name, state }) =>

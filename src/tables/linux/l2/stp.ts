@@ -84,7 +84,7 @@ function getMstpdNumber(tree: JsonObject = {}, field: string): number | null {
 /** Normalizes `8000.2:0:0:0:0:1` (kernel) and `8.000.02:00:...` (mstpd) to `8000.02:00:00:00:00:01`. */
 function normalizeBridgeId(text: string | undefined): string | null {
   const match = /^([\da-f])\.?([\da-f]{3})\.([\da-f:]+)$/i.exec(text ?? '')
-  if (!match) return null
+  if (!match || /^[0.:]+$/.test(match[0])) return null
   const address = match[3]!.split(':').map((byte) => byte.padStart(2, '0'))
   return `${match[1]}${match[2]}.${address.join(':')}`.toLowerCase()
 }

@@ -5,6 +5,7 @@ import { vxlanTable } from '../../l2/vxlan.ts'
 import { parseJsonObjects, unexpectedOutputError } from '../core/json.ts'
 import { getNumber, getObjectList, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
+import { dropUnsetAddress } from '../core/placeholders.ts'
 import { bridgeVlanSource, parsePortVlans } from '../link/bridge-vlans.ts'
 import {
   createVlanAwareLookup,
@@ -51,7 +52,7 @@ function toVxlanRows(interfaces: LinuxLink[], { vlans, tunnels, flooding }: Vxla
         vni,
         interface: name,
         protocol: getProtocol(device),
-        vtepIp: getString(data, 'local') ?? getString(data, 'local6') ?? null,
+        vtepIp: dropUnsetAddress(getString(data, 'local') ?? getString(data, 'local6')),
         vlan,
         replicationList: [...new Set([...getStaticRemotes(device), ...floodTargets(vni)])].sort(
           naturalCompare,
@@ -76,7 +77,9 @@ function expandRange({ vni, last, vlan }: { vni: number; last: number; vlan: num
 
 /** Returns the remote VTEP or multicast group configured on the device. */
 function getStaticRemotes({ data }: LinuxLink): string[] {
-  return ['remote', 'remote6', 'group', 'group6'].flatMap((field) => getString(data, field) ?? [])
+  return ['remote', 'remote6', 'group', 'group6'].flatMap(
+    (field) => dropUnsetAddress(getString(data, field)) ?? [],
+  )
 }
 
 function getProtocol({ data, port, masterKind }: LinuxLink): string {

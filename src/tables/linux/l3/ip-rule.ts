@@ -4,23 +4,37 @@ import { ipRuleTable } from '../../l3/ip-rule.ts'
 import { parseJsonObjects } from '../core/json.ts'
 import { getNumber, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
+import { parseInterfaces } from '../link/interface-source.ts'
+import { createRouteTableLookup, defineTableNameSource } from './route-tables.ts'
+
+/** The errors of a kernel that was booted without IPv6, or built without policy routing. */
+const NO_RULES_PATTERN = /(family|operation) not supported/i
 
 /** Netlink reports every rule change, so the periodic poll only catches missed events. */
-const sources: readonly TableSource[] = ([4, 6] as const).map((version) =>
-  defineExecSource(['ip', `-${version}`, '-d', '-j', 'rule', 'show'], {
+const ruleSources: readonly TableSource[] = ([4, 6] as const).map((version) => ({
+  ...defineExecSource(['ip', `-${version}`, '-d', '-j', 'rule', 'show'], {
     triggers: ['rule'],
     isEventDriven: true,
   }),
-)
+  toEmptyOutput: (_, stderr) => (NO_RULES_PATTERN.test(stderr) ? '[]' : undefined),
+}))
+/** Not `interfaceSource`, because tables that share a source wait for each other. */
+const vrfSource = defineExecSource(['ip', '-d', '-j', 'link', 'show', 'type', 'vrf'], {
+  triggers: ['link'],
+  isEventDriven: true,
+})
 
 export const linuxIpRuleTable = defineLinuxTable(ipRuleTable, {
-  sources,
-  parse: (outputs) =>
-    outputs.flatMap((output, i) =>
-      output === undefined
-        ? []
-        : parseJsonObjects(output, sources[i]!, ['src']).map((item) => toRuleRow(item, i === 0 ? 4 : 6)),
-    ),
+  sources: [...ruleSources, vrfSource, defineTableNameSource('rule table names', ['rule', 'link'])],
+  parse: ([ipv4, ipv6, vrfs, tableNames]) => {
+    const findTable = createRouteTableLookup(parseInterfaces(vrfs?.trim() || '[]'), tableNames)
+    return [ipv4, ipv6].flatMap((output = '[]', i) =>
+      parseJsonObjects(output, ruleSources[i]!, ['src']).map((item) => {
+        const table = getString(item, 'table')
+        return toRuleRow(table ? { ...item, table: findTable(table).name } : item, i === 0 ? 4 : 6)
+      }),
+    )
+  },
 })
 
 function toRuleRow(item: JsonObject, version: 4 | 6): Row {

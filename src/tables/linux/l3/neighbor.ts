@@ -3,6 +3,7 @@ import type { Row } from '../../core/table.ts'
 import { neighborTable } from '../../l3/neighbor.ts'
 import { getString, getStringList } from '../core/json-getters.ts'
 import { defineIncrementalTable, type IncrementalTableSpec } from '../core/linux-table.ts'
+import { dropUnsetAddress } from '../core/placeholders.ts'
 import {
   createInterfaceVrfLookup,
   interfaceSource,
@@ -38,13 +39,13 @@ export const linuxNeighborTable = defineIncrementalTable(neighborTable, incremen
 function toNeighborRows(item: JsonObject, vrf: (name: string) => string): Row[] {
   const ipAddress = getString(item, 'dst')!
   const dev = getString(item, 'dev')!
-  const macAddress = getString(item, 'lladdr')
+  const macAddress = dropUnsetAddress(getString(item, 'lladdr'))
   const states = getStringList(item, 'state')
   const remote = 'extern_learn' in item
   // FAILED and INCOMPLETE entries can keep an old address. Multicast and loopback entries are NOARP. On an
   // NHRP tunnel, the link-layer address is an IP address.
   const isResolved =
-    macAddress !== undefined &&
+    macAddress !== null &&
     isMacAddress(macAddress) &&
     !states.some((state) => state === 'FAILED' || state === 'INCOMPLETE')
   if (!isResolved || (states.includes('NOARP') && !remote)) return []

@@ -4,8 +4,9 @@ import type { Row } from '../../core/table.ts'
 import { DISCARD_ROUTE_LABELS, isLoopbackOrLinkLocal, routeTable } from '../../l3/route.ts'
 import { getNumber, getObject, getObjectList, getString, getStringList } from '../core/json-getters.ts'
 import { defineIncrementalTable, type IncrementalTableSpec } from '../core/linux-table.ts'
-import { createRouteTableVrfLookup, interfaceSource, parseInterfaces } from '../link/interface-source.ts'
+import { interfaceSource, parseInterfaces } from '../link/interface-source.ts'
 import { expandNexthopGroup, indexNexthops, type NexthopObjects, nexthopSource } from './nexthops.ts'
+import { createRouteTableLookup, defineTableNameSource } from './route-tables.ts'
 
 // Dump each family separately, because `table all` otherwise includes MPLS and other non-IP routes. The
 // kernel sends no event for IPv4 routes removed with their link or address, so those changes trigger a dump.
@@ -16,7 +17,13 @@ const routeSource = (version: 4 | 6): TableSource => ({
   objectKind: `ipv${version}-route`,
   requiredFields: ['dst'],
 })
-const sources: readonly TableSource[] = [routeSource(4), routeSource(6), interfaceSource, nexthopSource]
+const sources: readonly TableSource[] = [
+  routeSource(4),
+  routeSource(6),
+  interfaceSource,
+  nexthopSource,
+  defineTableNameSource('route table names', ['link', 'address']),
+]
 
 /** Route types that the kernel creates automatically for every address. */
 const IGNORED_TYPES = new Set(['broadcast', 'multicast', 'anycast'])
@@ -31,8 +38,10 @@ const incremental: IncrementalTableSpec = {
   },
   isEssential: (item) => getString(item, 'protocol') === 'kernel' || getString(item, 'dst') === 'default',
   applyEvent: applyRouteEvent,
-  createRowBuilder: ([, , interfaces, nexthops], allRoutes) => {
-    const vrf = createRouteTableVrfLookup(parseInterfaces(interfaces ?? '[]'))
+  createRowBuilder: ([, , interfaces, nexthops, tableNames], allRoutes) => {
+    const findTable = createRouteTableLookup(parseInterfaces(interfaces ?? '[]'), tableNames)
+    // The prefix keeps the routes of a policy routing table out of the default VRF.
+    const vrf = (table: string) => findTable(table).vrf ?? `table-${findTable(table).name}`
     const objects = indexNexthops(allRoutes, nexthops)
     return (prefix, items) => mergeRows(items.map((item) => toRouteRow(item, { prefix, vrf, objects })))
   },

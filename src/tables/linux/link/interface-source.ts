@@ -1,6 +1,7 @@
 import { defineExecSource, type JsonObject } from '../../core/source-definitions.ts'
 import { parseJsonObjects } from '../core/json.ts'
 import { getNumber, getObject, getObjectList, getString, getStringList } from '../core/json-getters.ts'
+import { dropUnsetAddress } from '../core/placeholders.ts'
 
 /** Lists interfaces and addresses. All tables share this source, which keeps them consistent. */
 export const interfaceSource = defineExecSource(['ip', '-d', '-j', 'addr', 'show'], {
@@ -41,7 +42,7 @@ export function parseInterfaces(output: string): LinuxLink[] {
       flags: getStringList(item, 'flags'),
       operstate: getString(item, 'operstate') ?? 'UNKNOWN',
       mtu: getNumber(item, 'mtu') ?? null,
-      macAddress: linkType === 'ether' ? (getString(item, 'address') ?? null) : null,
+      macAddress: linkType === 'ether' ? dropUnsetAddress(getString(item, 'address')) : null,
       master: getString(item, 'master') ?? null,
       masterKind: getString(info, 'info_slave_kind'),
       parent: getString(item, 'link') ?? null,
@@ -72,21 +73,6 @@ export function createInterfaceVrfLookup(interfaces: readonly LinuxLink[]): (nam
     else if (masterKind === 'vrf' && master) vrfs.set(name, master)
   }
   return (name) => vrfs.get(name) ?? 'default'
-}
-
-/**
- * Creates a lookup from an `ip route` table name to its VRF. ifupdown2 names the table after the VRF; other
- * tools leave the number. A policy routing table maps to `table-<name>`, to keep its routes out of the
- * default VRF.
- */
-export function createRouteTableVrfLookup(interfaces: readonly LinuxLink[]): (table: string) => string {
-  const vrfs = new Map(['main', 'local'].map((table) => [table, 'default']))
-  for (const { name, kind, data } of interfaces) {
-    if (kind !== 'vrf') continue
-    vrfs.set(name, name)
-    vrfs.set(String(data.table), name)
-  }
-  return (table) => vrfs.get(table) ?? `table-${table}`
 }
 
 /** Accepts Ethernet (6-byte) and InfiniBand (20-byte) addresses in the kernel's notation. */

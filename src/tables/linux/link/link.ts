@@ -4,6 +4,7 @@ import type { Row } from '../../core/table.ts'
 import { isPhysicalPortName, linkTable } from '../../link/link.ts'
 import { getNumber, getObject, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
+import { dropUnsetAddress } from '../core/placeholders.ts'
 import { bridgeVlanSource, type PortVlans, parsePortVlans } from './bridge-vlans.ts'
 import {
   createInterfaceVrfLookup,
@@ -82,7 +83,7 @@ function toLinkRows(
 /** Returns the tunnel address in the first of `fields` that is set, or null for `any`. */
 function getTunnelAddress(data: JsonObject, ...fields: readonly string[]): string | null {
   const address = fields.map((field) => getString(data, field)).find((text) => text !== undefined)
-  return address === undefined || address === 'any' ? null : address
+  return dropUnsetAddress(address)
 }
 
 /** Returns the link kind, except for interfaces named like ports, which are virtual inside a container. */

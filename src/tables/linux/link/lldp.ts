@@ -4,6 +4,7 @@ import { lldpTable } from '../../link/lldp.ts'
 import { parseJsonOutput, truncateOutputForError, unexpectedOutputError } from '../core/json.ts'
 import { getString, isJsonObject } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
+import { parseEachEntry } from '../core/skipped-entries.ts'
 
 /**
  * Uses `json0`, the format that lldpd documents as stable. lldpcli before 0.9.8 does not support it and
@@ -33,23 +34,39 @@ export const linuxLldpTable = defineLinuxTable(lldpTable, {
 })
 
 function parseLldpNeighbors(output: string): Row[] {
-  const response = parseJsonOutput(output, LABEL)
-  if (!isJsonObject(response) || !('lldp' in response))
+  const response = parseLldpJson(output)
+  if (!isJsonObject(response) || !('lldp' in response || Object.keys(response).length === 0))
     throw unexpectedOutputError(LABEL, 'missing the "lldp" key')
   const interfaces = toObjects(response.lldp).flatMap((part) => toNamedObjects(part.interface, 'port'))
-  const rows = interfaces.flatMap((neighbor) => {
+  return parseEachEntry(interfaces, (neighbor) => {
     const name = toText(neighbor.name)
     const chassis = toNamedObjects(neighbor.chassis, 'id')[0] ?? {}
     // The system name is optional in LLDP; the chassis ID is mandatory.
     const peerName = toText(chassis.name) || toText(chassis.id)
-    if (name === '' || peerName === '') return []
+    if (name === '' || peerName === '') {
+      const sample = truncateOutputForError(JSON.stringify(neighbor))
+      throw unexpectedOutputError(LABEL, `missing the name or chassis in ${sample}`)
+    }
     const port = toObject(neighbor.port)
     const ids = { peerPortId: toText(port.id) || null, peerChassisId: toText(chassis.id) || null }
-    return [{ interface: name, peerHostname: peerName, peerInterface: getPeerInterface(port), ...ids }]
+    return { interface: name, peerHostname: peerName, peerInterface: getPeerInterface(port), ...ids }
   })
-  if (rows.length > 0 || interfaces.length === 0) return rows
-  const sample = truncateOutputForError(JSON.stringify(interfaces[0]))
-  throw unexpectedOutputError(LABEL, `missing the name or chassis in ${sample}`)
+}
+
+/** Matches one neighbor by its indentation, which holds even if its text breaks the JSON. */
+const NEIGHBOR_BLOCK = /^( +)\{\n +"name": ".*?\n\1\}/gms
+
+/** Leaves out the neighbors that are invalid JSON. Their text comes from other devices. */
+function parseLldpJson(output: string): unknown {
+  try {
+    return parseJsonOutput(output, LABEL)
+  } catch (error) {
+    const blocks = output.match(NEIGHBOR_BLOCK)
+    if (!blocks) throw error
+    // Throws if the output is truncated.
+    parseJsonOutput(output.replace(NEIGHBOR_BLOCK, '{}'), LABEL)
+    return { lldp: { interface: parseEachEntry(blocks, (block) => parseJsonOutput(block, LABEL)) } }
+  }
 }
 
 /**
@@ -86,5 +103,7 @@ function toNamedObjects(value: unknown, markerField: string): JsonObject[] {
 /** Accepts `"text"`, `{"value": "text"}`, or a list of either, whose first element is used. */
 function toText(field: unknown): string {
   const first: unknown = Array.isArray(field) ? field[0] : field
-  return typeof first === 'string' ? first : (getString(toObject(first), 'value') ?? '')
+  const text = typeof first === 'string' ? first : (getString(toObject(first), 'value') ?? '')
+  // Old versions print this for an optional TLV that the neighbor did not send.
+  return text === 'Not received' ? '' : text
 }

@@ -3,6 +3,8 @@ import type { Row } from '../../core/table.ts'
 import { physicalPortTable } from '../../link/port.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
+import { dropFillerText } from '../core/placeholders.ts'
+import { parseEachEntry } from '../core/skipped-entries.ts'
 
 /**
  * Lists interfaces backed by hardware. Carrier and speed are unreadable while a port is admin down, hence
@@ -44,12 +46,12 @@ export const linuxPortTable = defineLinuxTable(physicalPortTable, {
 function parsePorts(links: string, modules: string): Row[] {
   const moduleInfo = parseModules(modules)
   const ports = new Map<string, Map<string, string>>()
-  for (const line of splitLines(links)) {
+  parseEachEntry(splitLines(links), (line) => {
     const match = /^([^/\s]+)\/(operstate|carrier|speed):(.*)$/.exec(line)
     if (!match) throw unexpectedOutputError(linkSource, `expected a port state, got "${line.slice(0, 60)}"`)
     const values = ports.get(match[1]!) ?? new Map<string, string>()
     ports.set(match[1]!, values.set(match[2]!, match[3]!))
-  }
+  })
   return [...ports].map(([name, values]) => {
     const up = values.get('carrier') === '1'
     const { silent, ...reported } = moduleInfo.get(name) ?? {}
@@ -105,12 +107,15 @@ function recordModuleField(moduleInfo: Record<string, string>, name: string, val
   }
   const field = fields[name]
   if (field !== undefined) {
-    if (value !== '') moduleInfo[field] = value
+    if (dropFillerText(value)) moduleInfo[field] = value
   } else if (name === 'Auto-negotiation') moduleInfo.autoneg = value
   else if (name === 'Port') {
     if (/twisted pair/i.test(value)) moduleInfo.module ??= 'RJ45'
-  } else if (name === 'Identifier') moduleInfo.module = parseIdentifier(value)
-  else if (name === 'Connector') moduleInfo.connector = parseIdentifier(value)
+  } else if (name === 'Identifier' || name === 'Connector') {
+    // Code 0x00 is "unspecified", and 0xff is what a blank EEPROM reads.
+    if (!/^0x(00|ff)\b/.test(value))
+      moduleInfo[name === 'Connector' ? 'connector' : 'module'] = parseIdentifier(value)
+  }
   // A module lists several types, and the first is the primary one.
   else if (name === 'Transceiver type') moduleInfo.transceiver ??= value
   // There is one line per fiber type, and most are 0.

@@ -2,9 +2,11 @@ import { defineVtySource, type JsonObject, POLL_AFTER_LINK_CHANGE } from '../../
 import type { Row } from '../../core/table.ts'
 import { bfdTable } from '../../routing/bfd.ts'
 import { parseFrrResponses } from '../core/frr.ts'
-import { unexpectedOutputError } from '../core/json.ts'
-import { getNumber, getString, isJsonObject } from '../core/json-getters.ts'
+import { toValidObject, unexpectedOutputError } from '../core/json.ts'
+import { getNumber, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
+import { dropUnsetAddress } from '../core/placeholders.ts'
+import { parseEachEntry } from '../core/skipped-entries.ts'
 
 const source = defineVtySource('bfdd', 'show bfd peers json', POLL_AFTER_LINK_CHANGE)
 
@@ -14,10 +16,10 @@ export const linuxBfdTable = defineLinuxTable(bfdTable, {
     parseFrrResponses(output, source).flatMap((response) => {
       if (!Array.isArray(response.value))
         throw unexpectedOutputError(source, 'expected a JSON array of peers')
-      return response.value.filter(isJsonObject).flatMap((item) => {
-        const peer = getString(item, 'peer')
+      return parseEachEntry(response.value, (entry) => {
+        const item = toValidObject(entry, source, ['peer'])
         const vrf = response.qualifyVrf(getString(item, 'vrf') ?? 'default')
-        return peer ? [{ vrf, ...toSessionRow(peer, item) }] : []
+        return { vrf, ...toSessionRow(getString(item, 'peer')!, item) }
       })
     }),
 })
@@ -30,7 +32,7 @@ function toSessionRow(peer: string, item: JsonObject): Row {
   const multiplier = number('remote-detect-multiplier')
   return {
     interface: getString(item, 'interface') ?? null,
-    localAddress: getString(item, 'local') ?? null,
+    localAddress: dropUnsetAddress(getString(item, 'local')),
     peer,
     state,
     diagnostic: getDiagnostic(item, 'diagnostic'),

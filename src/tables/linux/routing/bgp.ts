@@ -23,6 +23,7 @@ import {
   isJsonObject,
 } from '../core/json-getters.ts'
 import { type ChangeAges, defineLinuxTable } from '../core/linux-table.ts'
+import { dropUnsetAddress } from '../core/placeholders.ts'
 
 const schedule = { ...POLL_AFTER_BGP_CHANGE, ...POLL_AFTER_CONFIG_CHANGE }
 
@@ -98,10 +99,10 @@ function getResetReason(peer: JsonObject): string | undefined {
     .join(': ')
 }
 
-/** With `bgp as-notation dot`, FRR prints AS numbers as strings, e.g. `1.10` for 65546. */
+/** With `bgp as-notation dot`, FRR prints AS numbers as strings, e.g. `1.10` for 65546. AS 0 is unknown. */
 function getAsn(item: JsonObject, field: string): number | undefined {
   const [, high, low] = /^(?:(\d+)\.)?(\d+)$/.exec(getString(item, field) ?? '') ?? []
-  return getNumber(item, field) ?? (low === undefined ? undefined : Number(high ?? 0) * 65536 + Number(low))
+  return (getNumber(item, field) ?? Number(high ?? 0) * 65536 + Number(low ?? 0)) || undefined
 }
 
 interface VrfSummary {
@@ -254,11 +255,7 @@ function restoreDays(sinceReset: number | null, up: number): number | null {
 
 const toSeconds = (ms: number | undefined) => (ms === undefined ? null : Math.round(ms / 1000))
 
-/** Returns null for FRR's placeholders for an unknown address. */
-function getAddress(peer: JsonObject, field: string): string | null {
-  const text = getString(peer, field)
-  return text === undefined || /^(unknown|0\.0\.0\.0|\(unspec\))$/i.test(text) ? null : text
-}
+const getAddress = (peer: JsonObject, field: string) => dropUnsetAddress(getString(peer, field))
 
 /** Returns the address families with a flag matching `direction`, e.g. `advertisedAndReceived`. */
 function getFamilies(capabilities: unknown, direction: RegExp): string[] | null {

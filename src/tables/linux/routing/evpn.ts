@@ -19,6 +19,8 @@ import {
   isJsonObject,
 } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
+import { dropUnsetAddress } from '../core/placeholders.ts'
+import { reportSkippedEntry } from '../core/skipped-entries.ts'
 import { parseUnresolvedNexthops, unresolvedNexthopSource } from './router-macs.ts'
 
 /** zebra installs a flood list entry for each remote VTEP. */
@@ -48,6 +50,8 @@ export const linuxEvpnTable = defineLinuxTable(evpnTable, {
       if (!Array.isArray(entries)) throw unexpectedOutputError(zebraSource, 'expected a JSON array of VNIs')
       return entries.filter(isJsonObject).flatMap((item) => {
         const vni = getNumber(item, 'vni')
+        if (vni === undefined && Object.keys(item).length > 0)
+          reportSkippedEntry(unexpectedOutputError(zebraSource, 'missing "vni" in an entry'))
         return vni === undefined ? [] : [{ daemon, vni, response, item }]
       })
     })
@@ -73,7 +77,7 @@ export const linuxEvpnTable = defineLinuxTable(evpnTable, {
 function toVniRow(response: FrrResponse, item: JsonObject, bgpVni: BgpVni | undefined): Row {
   const { item: bgpItem, advertiseAll } = bgpVni ?? { item: {}, advertiseAll: null }
   const firstValue = (...fields: string[]) =>
-    fields.map((field) => dropPlaceholder(getString(item, field))).find(Boolean) ?? null
+    fields.map((field) => dropUnsetAddress(getString(item, field))).find(Boolean) ?? null
   const vrf = firstValue('vrf', 'tenantVrf')
   // bgpd says `True` for every L3 VNI, so trust it only if zebra reports no `vxlanIntf` field at all.
   const isReportedByBgp = item.vxlanIntf === undefined && getString(bgpItem, 'inKernel') === 'True'
@@ -82,15 +86,14 @@ function toVniRow(response: FrrResponse, item: JsonObject, bgpVni: BgpVni | unde
     vrf: vrf === null ? null : response.qualifyVrf(vrf),
     interface: firstValue('vxlanInterface', 'vxlanIntf'),
     svi: firstValue('sviInterface', 'sviIntf'),
-    vtepIp:
-      firstValue('vtepIp', 'localVtepIp') ?? dropPlaceholder(getString(bgpItem, 'originatorIp')) ?? null,
+    vtepIp: firstValue('vtepIp', 'localVtepIp') ?? dropUnsetAddress(getString(bgpItem, 'originatorIp')),
     inKernel: firstValue('vxlanInterface', 'vxlanIntf') !== null || isReportedByBgp,
     rd: getString(bgpItem, 'rd') ?? null,
     exportRt: getRouteTargets(bgpItem, 'exportRTs', 'exportRts'),
     importRt: getRouteTargets(bgpItem, 'importRTs', 'importRts'),
     remoteVteps: getRemoteVteps(item),
-    multicastGroup: dropPlaceholder(getString(item, 'mcastGroup')) ?? null,
-    routerMac: dropPlaceholder(getString(item, 'routerMac')) ?? null,
+    multicastGroup: dropUnsetAddress(getString(item, 'mcastGroup')),
+    routerMac: dropUnsetAddress(getString(item, 'routerMac')),
     advertiseAll,
     advertiseGateway: parseFlag(getString(item, 'advertiseGatewayMacip')),
   }
@@ -106,13 +109,6 @@ function getRemoteVteps(item: JsonObject): string[] {
 
 const getRouteTargets = (item: JsonObject, ...fields: string[]) =>
   fields.flatMap((field) => getStringList(item, field)).sort()
-
-/** Maps FRR's placeholders for an unset address or name to undefined. */
-function dropPlaceholder(text: string | undefined): string | undefined {
-  return text === undefined || /^(0\.0\.0\.0|00:00:00:00:00:00|none|n\/a|unknown)?$/i.test(text)
-    ? undefined
-    : text
-}
 
 function parseFlag(text: string | undefined): boolean | null {
   return text === undefined ? null : /^(yes|enabled|true)$/i.test(text)

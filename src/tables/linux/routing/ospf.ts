@@ -19,6 +19,7 @@ import {
   isJsonObject,
 } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
+import { dropUnsetAddress } from '../core/placeholders.ts'
 
 const schedule = { ...POLL_AFTER_LINK_CHANGE, ...POLL_AFTER_CONFIG_CHANGE }
 
@@ -56,10 +57,10 @@ function parseOspfv2Interfaces(interfaces: string | undefined, neighbors: string
           type: normalizeNetworkType(getString(item, 'networkType')),
           up: item.ifUp !== false && item.ifDown !== true,
           passive: item.timerPassiveIface === true,
-          routerId: getString(item, 'routerId') ?? null,
-          address: getString(item, 'ipAddress') ?? null,
+          routerId: dropUnsetAddress(getString(item, 'routerId')),
+          address: dropUnsetAddress(getString(item, 'ipAddress')),
           cost: getNumber(item, 'cost') ?? null,
-          mtu: getNumber(item, 'mtuBytes') ?? null,
+          mtu: getNumber(item, 'mtuBytes') || null,
           ...getOspfv2Timers(item),
           ...correctOtherSubnet(
             item,
@@ -117,7 +118,7 @@ function parseOspfv3Interfaces(interfaces: string | undefined, neighbors: string
           routerId: null,
           address: getLinkLocalAddress(item),
           cost: getNumber(item, 'cost') ?? null,
-          mtu: getNumber(item, 'interfaceMtu') ?? null,
+          mtu: getNumber(item, 'interfaceMtu') || null,
           hello: getNumber(item, 'timerIntervalsConfigHello') ?? null,
           dead: getNumber(item, 'timerIntervalsConfigDead') ?? null,
         }),

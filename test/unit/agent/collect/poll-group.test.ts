@@ -6,6 +6,8 @@ import type { RowSink } from '../../../../src/agent/pipeline-interfaces.ts'
 import { execCommand } from '../../../../src/agent/sources/exec.ts'
 import { readTableSource } from '../../../../src/agent/sources/read-source.ts'
 import type { ExecSource } from '../../../../src/tables/core/source-definitions.ts'
+import type { Row } from '../../../../src/tables/core/table.ts'
+import { parseJsonObjects } from '../../../../src/tables/linux/core/json.ts'
 import type { LinuxTableDefinition } from '../../../../src/tables/linux/core/linux-table.ts'
 import { createTempDir, sampleTable } from '../../../support/agent/helpers.ts'
 import { createPollGroup } from '../../../support/agent/poll-group.ts'
@@ -73,6 +75,27 @@ it('collects a table whose optional source fails, and makes no other table wait 
   expect(onRows).toHaveBeenCalledWith(detailed, [{ name: 'swp1', size: 1 }])
   group.pollDependents('link')
   expect(group.hasPendingChanges(detailed)).toBe(false)
+})
+
+it.each(['streamed', 'parsed whole'])('reports a malformed entry of a table that is %s', async (mode) => {
+  const argv = ['echo', '[{"dst":"a"},{"dst":"b" oops},{"dst":"c"}]']
+  const streamed = { ...table, sources: [{ ...table.sources[0]!, argv }] }
+  const whole: LinuxTableDefinition = {
+    ...sampleTable('route', argv),
+    parse: ([output]) => parseJsonObjects(output!, 'ip', ['dst']).map(({ dst }) => ({ name: String(dst) })),
+  }
+  const names: unknown[] = []
+  const add = (rows: readonly Row[]) => void names.push(...rows.map(({ name }) => name))
+  const onSkipped = vi.fn()
+  const { group, health } = createPollGroup(mode === 'streamed' ? streamed : whole, {
+    onSkipped,
+    onRows: (_, rows) => add(rows),
+    beginSnapshot: () => ({ add, end: () => {} }),
+  })
+  group.pollAll()
+  await expect.poll(() => health.unreadable).toEqual({})
+  expect([names, health.leftOut]).toEqual([['a', 'c'], { route: 1 }])
+  expect([...onSkipped.mock.calls[0]![1]]).toEqual([expect.stringContaining('"b" oops')])
 })
 
 it('starts no script whose program is not installed', async () => {

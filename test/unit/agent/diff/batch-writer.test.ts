@@ -24,6 +24,30 @@ function createWriter(capBytes = 1 << 20) {
   return { outbox, writer, source, payloads }
 }
 
+it('reports an oversized row as left out until it fits again', () => {
+  const { writer } = createWriter()
+  writer.onRows(table, [...rows(1), { name: 'swp2', size: 'x'.repeat(2 ** 20) }])
+  expect(writer.getHealth().leftOut).toEqual({ port: 1 })
+  writer.onRows(table, rows(1))
+  expect(writer.getHealth().leftOut).toBeUndefined()
+})
+
+it('keeps the row of a malformed entry, and still deletes other rows', () => {
+  const { writer, payloads } = createWriter()
+  const poll = (names: string[], ...skipped: string[]) => {
+    writer.onSkipped(table, new Set(skipped))
+    writer.onRows(
+      table,
+      names.map((name) => ({ name, size: 1 })),
+    )
+    return payloads.splice(0)
+  }
+  poll(['a', 'b', 'c'])
+  expect(poll(['a', 'c'], 'b is invalid')).toEqual([])
+  expect(poll(['a'], 'b is invalid')).toEqual(['D\tport\tc'])
+  expect(poll(['a'])).toEqual(['D\tport\tb'])
+})
+
 it('spools only changes, and the whole table after a full sync request', () => {
   const { writer, source, payloads } = createWriter()
   for (const size of [1, 1, 2]) writer.onRows(table, rows(size))

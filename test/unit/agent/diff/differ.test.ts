@@ -47,18 +47,20 @@ it('splits a large snapshot at 500 lines and 256 KB, with the end line in the la
 })
 
 it.each([
-  [
-    { name: 'a' },
-    'a row of table port has a missing or invalid size: {"name":"a"}; the table was not updated',
-  ],
+  [{ name: 'a' }, 'the row "a" has a missing or invalid size'],
+  [{ name: 'a', size: 'x'.repeat(2 ** 20) }, 'has more than the 1 MiB'],
   [{ name: 'a', size: Number.NaN }, 'has a missing or invalid size'],
   [{ name: 'a', size: 1, speed: 2 }, 'has the undeclared field speed'],
   [{ name: '', size: 1 }, 'has a key of 0 characters'],
-])('rejects the row %j and keeps the stored rows', (bad, message) => {
+])('rejects bad row %#, keeps its stored version and sends the other rows', (bad, message) => {
   const differ = new RowDiffer()
   differ.full(table, [row('a', 1)])
-  expect(() => differ.changes(table, [row('z', 1), bad as unknown as Row])).toThrow(message)
-  expect(differ.changes(table, [row('a', 1)])).toEqual([])
+  const rows = [row('z', 1), ...(bad.name === 'a' ? [] : [row('a', 1)]), bad as unknown as Row]
+  expect(differ.changes(table, rows)).toEqual(['P\tport\tz\t{"name":"z","size":1}'])
+  expect(differ.diffRows(table, [bad as unknown as Row], [bad as unknown as Row])).toEqual([])
+  expect(differ.listRejected('port')).toEqual([expect.stringContaining(message)])
+  expect(differ.changes(table, [row('a', 1), row('z', 1)])).toEqual([])
+  expect(differ.listRejected('port')).toEqual([])
 })
 
 it('for arbitrary names, lines are well formed and replaying them reproduces the rows', () => {
