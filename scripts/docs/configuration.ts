@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { netqFileSchema, readNetqConfig } from '../../src/config/netq-yml.ts'
+import { LEGACY_SECTIONS } from '../../src/config/yaml-validation.ts'
 import { parseNotifierSections } from '../../src/notifier/config/parse.ts'
 import { notifierFileSchema } from '../../src/notifier/config/schema.ts'
 import { resolvePaths } from '../../src/platform/paths.ts'
@@ -36,7 +37,8 @@ export async function renderConfigurationPage(): Promise<string> {
     'Configuration reference',
     prose(`netq reads \`/etc/netq/netq.yml\`, and then \`/etc/netq/config.d/*.yml\` in name order. A later file
       overrides an earlier one key by key. Every file and every section is optional. An unknown key or an
-      invalid value is an error, which is reported with its file and line.
+      invalid value is an error, which is reported with its file and line. [YAML files](yaml.md) describes the
+      accepted spellings, and how a \`netq.yml\` of NVIDIA NetQ is read.
 
       The \`netq config\` [commands](cli.md) edit the agent and notifier sections for you. Cluster membership,
       limits, history retention and tokens are not in these files: set them with \`netq config ts\`.
@@ -71,7 +73,8 @@ function renderSection(
  * entries, except for the `type` of an integration: `notifier-integrations.slack.tag`.
  */
 function listParserKeys(): Map<string, z.ZodType> {
-  return new Map([netqFileSchema(z), notifierFileSchema(z)].flatMap((schema) => listKeys(schema, '')))
+  const keys = [netqFileSchema(z), notifierFileSchema(z)].flatMap((schema) => listKeys(schema, ''))
+  return new Map(keys.filter(([key]) => !LEGACY_SECTIONS.includes(key)))
 }
 
 function listKeys(wrapped: z.ZodType, prefix: string): [string, z.ZodType][] {

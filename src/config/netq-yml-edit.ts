@@ -2,6 +2,7 @@ import { realpathSync, statSync } from 'node:fs'
 import { replaceFile } from '../platform/files.ts'
 import type { LogLevel } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
+import { LEGACY_SERVER_KEYS } from './legacy-netq-yml.ts'
 import { readUserTextIfExists } from './text-decoding.ts'
 import { ConfigError, parseYamlFile } from './yaml-validation.ts'
 
@@ -18,7 +19,7 @@ export function writeAgentServers(
   paths: InstallPaths,
   { servers, port, vrf }: AgentServers,
 ): Promise<boolean> {
-  return writeAgentKeys(paths, { servers, port, vrf })
+  return writeAgentKeys(paths, { servers, port, vrf }, LEGACY_SERVER_KEYS)
 }
 
 /** Enables or disables the sampling of interface counters. */
@@ -34,28 +35,29 @@ export function writeAgentLogLevel(paths: InstallPaths, level: LogLevel | undefi
 /**
  * Sets keys of the agent section in netq.yml, or removes those that are undefined. Preserves everything else,
  * including comments, and replaces the file atomically.
+ * @param obsolete the paths of keys that the new values replace
  * @returns true if the file changed
  * @throws ConfigError for invalid YAML, or a file system error; the file is then unchanged
  */
 async function writeAgentKeys(
   paths: InstallPaths,
   values: Readonly<Record<string, unknown>>,
+  obsolete: readonly (readonly string[])[] = [],
 ): Promise<boolean> {
   const path = paths.netqConfig
   const text = readUserTextIfExists(path)
-  const { document } = await parseYamlFile(path, text ?? '')
-  const { isMap } = await import('yaml')
-  const existing = document.get(AGENT_SECTION)
-  if (existing === undefined || existing === null) {
-    if (Object.values(values).every((value) => value === undefined)) return false
-    document.set(AGENT_SECTION, document.createNode({}))
-  } else if (!isMap(existing))
+  const { document, value } = await parseYamlFile(path, text ?? '')
+  const { YamlEditor } = await import('./yaml/editing.ts')
+  const editor = new YamlEditor(document)
+  const existing = value[AGENT_SECTION] ?? undefined
+  if (existing !== undefined && (typeof existing !== 'object' || Array.isArray(existing)))
     throw new ConfigError([{ path, message: `\`${AGENT_SECTION}\` must be a mapping of keys to values` }])
-  for (const [key, value] of Object.entries(values)) {
-    if (value !== undefined) document.setIn([AGENT_SECTION, key], document.createNode(value))
-    else document.deleteIn([AGENT_SECTION, key])
-  }
-  const updated = document.toString({ lineWidth: 0 })
+  const needsSection = existing !== undefined || Object.values(values).some((item) => item !== undefined)
+  if (!needsSection && !obsolete.some((keys) => document.hasIn(keys))) return false
+  if (needsSection && !editor.isSelfContained(AGENT_SECTION)) editor.set([AGENT_SECTION], existing ?? {})
+  for (const keys of obsolete) editor.set(keys, undefined)
+  for (const [key, item] of Object.entries(values)) editor.set([AGENT_SECTION, key], item)
+  const updated = editor.toString()
   if (updated === text) return false
   if (text === undefined) replaceFile(path, updated)
   else replaceFile(realpathSync(path), updated, statSync(path).mode & 0o777)

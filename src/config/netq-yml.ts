@@ -1,13 +1,15 @@
-import { readdirSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { z } from 'zod'
+import { listDirectory } from '../platform/files.ts'
 import type { LogLevel } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { normalizeServerAddress } from '../text/net/ip.ts'
 import { parseDuration } from '../text/parse/time.ts'
+import { omitLegacyServer, readLegacyServers } from './legacy-netq-yml.ts'
 import { findServerListProblem } from './server-list-validation.ts'
-import { readUserTextIfExists } from './text-decoding.ts'
+import { normalizeSpaces, readUserTextIfExists } from './text-decoding.ts'
 import { toUserCommands, type UserCommand, userCommandsSchema } from './user-commands.ts'
+import { listYamlFiles } from './yaml-files.ts'
 import {
   ConfigError,
   type ConfigIssue,
@@ -73,14 +75,16 @@ export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
   for (const path of listConfigFiles(paths)) {
     const text = readUserTextIfExists(path)
     if (text === undefined) continue
-    const parsed = await parseYamlFile(path, text).catch((error: unknown) => {
+    const read = await readConfigFile(path, text, schema, z).catch((error: unknown) => {
       if (!(error instanceof ConfigError)) throw error
       issues.push(...error.issues)
     })
-    if (!parsed) continue
-    const result = schema.safeParse(parsed.value)
+    if (!read) continue
+    const { parsed, legacy } = read
+    issues.push(...legacy.issues)
+    const result = schema.safeParse(omitLegacyServer(parsed))
     if (result.success) {
-      Object.assign(agent, result.data['netq-agent'])
+      Object.assign(agent, legacy.keys, result.data['netq-agent'])
       Object.assign(stats, result.data['netq-stats'])
       Object.assign(backup, result.data['netq-backup'])
       const commands = result.data['user-commands']
@@ -107,15 +111,22 @@ export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
   }
 }
 
-/** Lists the config files in order of increasing precedence. */
+async function readConfigFile(path: string, text: string, schema: z.ZodType, zod: typeof z) {
+  const parsed = await parseYamlFile(path, text, schema)
+  return { parsed, legacy: readLegacyServers(parsed, zod, serverSchemas(zod)) }
+}
+
+/** Lists the config files in order of increasing precedence. netq.yml overrides a netq.yaml next to it. */
 export function listConfigFiles({ netqConfig, netqConfigDir }: InstallPaths): string[] {
-  try {
-    const names = readdirSync(netqConfigDir).filter((name) => name.endsWith('.yml') && !name.startsWith('.'))
-    return [netqConfig, ...names.sort().map((name) => join(netqConfigDir, name))]
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [netqConfig]
-    throw error
-  }
+  const directory = dirname(netqConfig)
+  const variants = listDirectory(directory).filter(
+    (name) => /^netq\.ya?ml$/i.test(name) && name !== 'netq.yml',
+  )
+  return [
+    ...variants.sort().map((name) => join(directory, name)),
+    netqConfig,
+    ...listYamlFiles(netqConfigDir),
+  ]
 }
 
 function findMisplacedSections(file: ParsedYamlFile, netqConfig: string): ConfigIssue[] {
@@ -133,27 +144,18 @@ type Section<Name extends keyof ConfigFile> = NonNullable<ConfigFile[Name]>
 
 /** The schema of one config file. It accepts the notifier's sections unchecked. */
 export function netqFileSchema(zod: typeof z) {
-  const { string, array, number, literal, boolean } = zod
+  const { string, literal, boolean } = zod
   const section = <Shape extends z.core.$ZodLooseShape>(name: string, shape: Shape) =>
     strictMappingSchema(zod, shape, `\`${name}\` must be a mapping of keys to values`).partial().nullish()
-  const integer = (key: string, min: number, max: number) => {
-    const message = `\`${key}\` must be an integer from ${min} to ${max}`
-    return number(message).int(message).min(min, message).max(max, message)
-  }
+  const integer = (key: string, min: number, max: number) => integerSchema(zod, key, min, max)
   const text = (message: string, isValid: (value: string) => boolean) =>
     string(message).refine(isValid, message)
   const isAtLeast = (minMs: number) => (value: string) => (parseDuration(value) ?? 0) >= minMs
   const isValidRetention = (days: number) => Number.isInteger(days) && days >= 1 && days <= 9999
   const levels = ['debug', 'info', 'warning', 'error'] as const satisfies LogLevel[]
-  const addresses = array(string(), '`servers` must be a list of IP addresses')
   return configFileSchema(zod, {
     'netq-agent': section('netq-agent', {
-      servers: addresses.superRefine((servers, context) => {
-        const problem = findServerListProblem(servers, 'agent')
-        if (problem) context.addIssue({ code: 'custom', message: `\`servers\`: ${problem}` })
-      }),
-      port: integer('port', 1025, 65535),
-      vrf: text('`vrf` must be the name of a VRF', (name) => VRF_NAME_PATTERN.test(name)),
+      ...serverSchemas(zod),
       heartbeat_seconds: integer('heartbeat_seconds', 1, 300),
       log_level: literal(levels, `\`log_level\` must be one of ${levels.join(', ')}`),
       hostname: string('`hostname` must be a string').regex(
@@ -180,6 +182,28 @@ export function netqFileSchema(zod: typeof z) {
     }),
     'user-commands': userCommandsSchema(zod).nullish(),
   })
+}
+
+function serverSchemas(zod: typeof z) {
+  const { string, array } = zod
+  const addresses = array(string(), '`servers` must be a list of IP addresses')
+  const vrfRule = '`vrf` must be the name of a VRF'
+  return {
+    servers: addresses.superRefine((servers, context) => {
+      const problem = findServerListProblem(servers, 'agent')
+      if (problem) context.addIssue({ code: 'custom', message: `\`servers\`: ${problem}` })
+    }),
+    port: integerSchema(zod, 'port', 1025, 65535),
+    vrf: string(vrfRule).refine(
+      (name) => VRF_NAME_PATTERN.test(name) && normalizeSpaces(name) === name,
+      vrfRule,
+    ),
+  }
+}
+
+function integerSchema({ number }: typeof z, key: string, min: number, max: number) {
+  const message = `\`${key}\` must be an integer from ${min} to ${max}`
+  return number(message).int(message).min(min, message).max(max, message)
 }
 
 /** The kernel's rule for interface names, which also applies to VRFs. */

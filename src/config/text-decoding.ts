@@ -63,3 +63,15 @@ function decodeUtf8OrWindows1252(bytes: Buffer): string {
     return line.replace(/[\x80-\x9f]/g, (char) => WINDOWS_1252_EXTRAS[char.charCodeAt(0) - 0x80]!)
   })
 }
+
+/**
+ * Repairs shell or SQL text that was copied from a document: pairs of curly quotes and typographic spaces
+ * become plain ones, except within straight quotes.
+ */
+export function straightenCode(code: string): string {
+  const parts = /('[^']*'|"[^"]*")|(?<!\w)“([^“”"]*)”|(?<!\w)‘([^‘’']*)’|[^ -~]/gu
+  return code.replace(parts, (part, straight?: string, double?: string, single?: string) => {
+    if (double !== undefined) return `"${double}"`
+    return single !== undefined ? `'${single}'` : (straight ?? normalizeSpaces(part))
+  })
+}

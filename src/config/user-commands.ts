@@ -1,4 +1,5 @@
 import type { z } from 'zod'
+import { straightenCode } from './text-decoding.ts'
 import { strictMappingSchema } from './yaml-validation.ts'
 
 /** An operator-defined command that the agent runs periodically and reports as a service. */
@@ -76,7 +77,7 @@ export function toUserCommands(
 
 /** As in the NetQ manual, a list with a single string is a shell command line, not a literal argument. */
 function toCommandLine(command: string | readonly string[]): string {
-  if (typeof command === 'string') return command
-  if (command.length === 1) return command[0]!
+  if (typeof command === 'string') return straightenCode(command)
+  if (command.length === 1) return straightenCode(command[0]!)
   return command.map((arg) => `'${arg.replaceAll("'", `'\\''`)}'`).join(' ')
 }

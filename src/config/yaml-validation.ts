@@ -1,5 +1,7 @@
-import type { Document, LineCounter } from 'yaml'
+import type { Document } from 'yaml'
 import type { z } from 'zod'
+import { normalizeSpaces } from './text-decoding.ts'
+import type { YamlProblem, YamlSyntax } from './yaml/parser.ts'
 
 const NOTIFIER_SECTIONS = [
   'netq-notifier',
@@ -14,14 +16,20 @@ export type NotifierSection = (typeof NOTIFIER_SECTIONS)[number]
 export const isNotifierSection = (name: string): name is NotifierSection =>
   NOTIFIER_SECTIONS.some((known) => known === name)
 
+/** Sections of NetQ's own netq.yml. legacy-netq-yml.ts reads, ignores or rejects them. */
+export const LEGACY_SECTIONS: readonly string[] = ['backend', 'docker', 'netqd', 'netq-cli', 'netq-commands']
+
 /** Schema of a config file that validates the given sections and accepts the other known ones unchecked. */
 export function configFileSchema<Shape extends z.core.$ZodLooseShape>(zod: typeof z, validated: Shape) {
   const names = ['netq-agent', ...NOTIFIER_SECTIONS, 'netq-stats', 'netq-backup', 'user-commands']
-  const known = Object.fromEntries(names.map((name) => [name, zod.unknown().optional()]))
+  const known = Object.fromEntries(
+    [...names, ...LEGACY_SECTIONS].map((name) => [name, zod.unknown().optional()]),
+  )
   return strictMappingSchema(
     zod,
     { ...known, ...validated } as Shape,
     'expected sections such as `netq-agent:`',
+    names,
   )
 }
 
@@ -53,31 +61,45 @@ function formatIssue({ path, line, message }: ConfigIssue): string {
 }
 
 /** A config file that is parsed but not yet validated. */
-export interface ParsedYamlFile {
+export interface ParsedYamlFile extends YamlSyntax {
   readonly path: string
-  readonly document: Document.Parsed
-  readonly lines: LineCounter
   /** The document as plain values; {} for an empty file. */
   readonly value: Record<string, unknown>
+  /** Returns the values with the types that another schema wants. Throws like parseYamlFile. */
+  readAs(schema: z.ZodType): Record<string, unknown>
 }
 
-/** @throws ConfigError if the text is not valid YAML or not a mapping of sections */
-export async function parseYamlFile(path: string, text: string): Promise<ParsedYamlFile> {
-  const { isMap, LineCounter, parseDocument } = await import('yaml')
-  const lines = new LineCounter()
-  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false })
-  const issueAt = (offset: number, message: string) => createIssueAtOffset(path, lines, offset, message)
-  const issues = document.errors.map(({ pos, message }) => issueAt(pos[0], `not valid YAML (${message})`))
-  if (issues.length > 0) throw new ConfigError(issues)
-  if (document.contents !== null && !isMap(document.contents))
-    throw new ConfigError([issueAt(document.range[0], 'expected a section such as `netq-agent:`')])
-  try {
-    return { path, document, lines, value: document.toJS() ?? {} }
-  } catch (error) {
-    // An unresolved alias, or alias expansion beyond the library's limit.
-    throw new ConfigError([issueAt(0, `not valid YAML (${(error as Error).message})`)], { cause: error })
+/**
+ * Parses a YAML or JSON file that a user wrote.
+ * @param schema decides the type of each scalar (see yaml/values.ts). The caller still has to validate.
+ * @throws ConfigError if the text is not valid YAML or not a mapping
+ */
+export async function parseYamlFile(path: string, text: string, schema?: z.ZodType): Promise<ParsedYamlFile> {
+  const [{ parseYamlSyntax }, { YamlValueReader }] = await Promise.all([
+    import('./yaml/parser.ts'),
+    import('./yaml/values.ts'),
+  ])
+  const { problems, ...syntax } = parseYamlSyntax(text)
+  const { document } = syntax
+  const throwIfAny = (found: readonly YamlProblem[]) => {
+    const issues = found.map(({ offset, message }) =>
+      createIssueAtOffset({ path, ...syntax }, offset, message),
+    )
+    if (issues.length > 0) throw new ConfigError(issues)
   }
+  const readAs = (wanted?: z.ZodType) => {
+    const reader = new YamlValueReader(document)
+    const value = reader.read(document.contents, wanted) ?? {}
+    throwIfAny(reader.problems)
+    if (typeof value !== 'object' || Array.isArray(value))
+      throwIfAny([{ offset: document.range[0], message: NOT_A_MAPPING }])
+    return value as Record<string, unknown>
+  }
+  throwIfAny(problems)
+  return { path, ...syntax, value: readAs(schema), readAs }
 }
+
+const NOT_A_MAPPING = 'expected a section such as `netq-agent:`, or other keys with values, at the top level'
 
 /** Creates an issue located at the given key or list entry. */
 export function createConfigIssue(
@@ -85,7 +107,7 @@ export function createConfigIssue(
   keys: readonly PropertyKey[],
   message: string,
 ): ConfigIssue {
-  return createIssueAtOffset(file.path, file.lines, findKeyOffset(file.document, keys), message)
+  return createIssueAtOffset(file, findKeyOffset(file.document, keys), message)
 }
 
 /**
@@ -103,8 +125,9 @@ export function strictMappingSchema<Shape extends z.core.$ZodLooseShape>(
   { strictObject }: typeof z,
   shape: Shape,
   typeMessage: string,
+  listedKeys: readonly string[] = Object.keys(shape),
 ): z.ZodObject<Shape, z.core.$strict> {
-  const known = `valid keys: ${Object.keys(shape).join(', ')}`
+  const known = `valid keys: ${listedKeys.join(', ')}`
   return strictObject(shape, { error: ({ code }) => (code === 'unrecognized_keys' ? known : typeMessage) })
 }
 
@@ -124,6 +147,19 @@ function findKeyOffset(document: Document.Parsed, path: readonly PropertyKey[]):
   return offset
 }
 
-function createIssueAtOffset(path: string, lines: LineCounter, offset: number, message: string): ConfigIssue {
-  return { path, line: Math.max(1, lines.linePos(offset).line), message }
+/** Names a character of the line that looks like ASCII or like nothing, because it is the likely cause. */
+function createIssueAtOffset(
+  { path, lines, source }: YamlSyntax & { path: string },
+  offset: number,
+  message: string,
+): ConfigIssue {
+  const line = Math.max(1, lines.linePos(offset).line)
+  const text = source.slice(lines.lineStarts[line - 1], lines.lineStarts[line]).replace(/\s#.*/, '')
+  const char = text
+    .match(/[^ -~]/g)
+    ?.find((other) => /[‐-―−‘-„]/.test(other) || normalizeSpaces(other) !== other)
+  if (char === undefined) return { path, line, message }
+  const kind = /[‐-―−‘-„]/.test(char) ? 'a typographic dash or quote' : 'a no-break or invisible space'
+  const code = char.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')
+  return { path, line, message: `${message}. The line contains ${kind} (U+${code}): retype it` }
 }

@@ -3,6 +3,7 @@ import { closeSync, existsSync, fstatSync, readFileSync, readSync } from 'node:f
 import { basename, dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import type { ClusterSecrets } from '../config/secrets.ts'
+import { decodeUserText } from '../config/text-decoding.ts'
 import { isInContainer } from '../platform/daemon/container.ts'
 import { createSupervisor } from '../platform/daemon/supervisor.ts'
 import { listDirectory, openUntrustedFile } from '../platform/files.ts'
@@ -36,7 +37,9 @@ export interface SupportContext {
 export async function collectSupportFiles(context: SupportContext): Promise<SupportFile[]> {
   const { paths } = context
   const readConfig = (path: string) =>
-    [paths.redisConfig, paths.sentinelConfig].includes(path) ? readTail(path) : readFileSync(path, 'utf8')
+    [paths.redisConfig, paths.sentinelConfig].includes(path)
+      ? readTail(path)
+      : decodeUserText(readFileSync(path))
   const captureFile = (directory: string, path: string, read: (path: string) => string) =>
     capture(`${directory}/${relativeToRoot(paths, path)}`, () => read(path))
   return Promise.all([

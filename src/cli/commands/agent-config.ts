@@ -279,7 +279,9 @@ async function reportEffectiveServers(
       `VRF ${agent.vrf} does not exist on this node. netq-agent and netqd cannot reach any server until it is created.\n`,
     )
   if (isEffective) return EXIT_STATUS.success
-  const overrides = listConfigFiles(paths).slice(1).join(', ')
+  const overrides = listConfigFiles(paths)
+    .filter((path) => path !== paths.netqConfig)
+    .join(', ')
   return fail(io, `The setting in ${paths.netqConfig} is overridden by ${overrides}. Change it there.`)
 }
 

@@ -16,7 +16,7 @@ export interface CustomSqlCheck extends CustomCheckBase {
 export interface CustomTableCheck extends CustomCheckBase {
   /** The table's name in the store. */
   readonly table: string
-  /** A hostname or glob. */
+  /** Hostnames or globs, separated by commas. */
   readonly hosts: string
   /**
    * Conditions by field (text/parse/filter-condition.ts), of which any one must match. `where` selects rows,

@@ -73,7 +73,7 @@ function severitySchema({ string }: typeof z) {
 /** A required single-line string of up to 1,000 characters. */
 export function singleLineTextSchema({ string }: typeof z, key: string, minLength = 1) {
   const lengthHint = minLength > 1 ? ` of at least ${minLength} characters` : ''
-  const message = `\`${key}\` is required and must be a string${lengthHint} (quote it if it is all digits)`
+  const message = `\`${key}\` is required and must be a string${lengthHint}`
   return string(message)
     .min(minLength, message)
     .max(1000, `\`${key}\` must be at most 1000 characters`)

@@ -9,6 +9,7 @@ import {
   toConfigIssues,
 } from '../../config/yaml-validation.ts'
 import type { LogLevel } from '../../platform/log.ts'
+import { parseIsoTime } from '../../text/parse/time.ts'
 import { applyDefaultProxy, type Integration } from '../channels/index.ts'
 import type { SyslogServer } from '../channels/syslog.ts'
 import type { FilterRule, NotifierConfigFile } from './schema.ts'
@@ -52,15 +53,33 @@ export async function parseNotifierSections(
   text: string,
   path: string,
 ): Promise<{ sections: NotifierSections; settings: NotifierSettings }> {
-  const [{ z }, { notifierFileSchema }] = await Promise.all([import('zod'), import('./schema.ts')])
-  const file = await parseYamlFile(path, text)
-  const result = notifierFileSchema(z).safeParse(file.value)
+  const { file, schema } = await parseNotifierFile(path, text)
+  const result = schema.safeParse(file.value)
   const schemaErrors = (result.error?.issues ?? []).flatMap((issue) => toConfigIssues(issue, file))
   const errors = [...schemaErrors, ...validateNames(file)]
   if (!result.success || errors.length > 0)
     throw new ConfigError(errors.sort((a, b) => (a.line ?? 0) - (b.line ?? 0)))
-  const sections = Object.entries(file.value).filter(([name]) => isNotifierSection(name))
-  return { sections: Object.fromEntries(sections), settings: toSettings(result.data) }
+  return { sections: toStoredSections(file), settings: toSettings(result.data) }
+}
+
+async function parseNotifierFile(path: string, text: string) {
+  const [{ z }, { notifierFileSchema }] = await Promise.all([import('zod'), import('./schema.ts')])
+  const schema = notifierFileSchema(z)
+  return { file: await parseYamlFile(path, text, schema), schema }
+}
+
+const STRICT_ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/
+
+/** Values have the types and spellings that every release accepts, because older servers read the store. */
+function toStoredSections(file: ParsedYamlFile): NotifierSections {
+  const sections = structuredClone(Object.entries(file.value).filter(([name]) => isNotifierSection(name)))
+  const value = Object.fromEntries(sections)
+  for (const [, silence] of getEntries({ ...file, value }, 'notifier-silences')) {
+    const until = String(silence.until)
+    const time = STRICT_ISO_TIME.test(until) ? undefined : parseIsoTime(until)
+    if (time !== undefined) silence.until = new Date(time).toISOString().replace('.000Z', 'Z')
+  }
+  return value
 }
 
 /**
@@ -68,7 +87,10 @@ export async function parseNotifierSections(
  * sections and unchanged ones keep their comments. Throws if the text is not valid YAML.
  */
 export async function replaceNotifierSections(text: string, sections: NotifierSections): Promise<string> {
-  const { document, value } = await parseYamlFile('netq.yml', text)
+  const { file } = await parseNotifierFile('netq.yml', text)
+  const value = toStoredSections(file)
+  const { YamlEditor } = await import('../../config/yaml/editing.ts')
+  const editor = new YamlEditor(file.document)
   const { isDeepStrictEqual } = await import('node:util')
   const names = [...Object.keys(value), ...Object.keys(sections)].filter(isNotifierSection)
   let changed = false
@@ -76,11 +98,9 @@ export async function replaceNotifierSections(text: string, sections: NotifierSe
     const wanted = sections[name]
     if (name in value && name in sections && isDeepStrictEqual(value[name], wanted)) continue
     changed = true
-    if (wanted === undefined) document.delete(name)
-    else document.set(name, document.createNode(wanted))
+    editor.set([name], wanted)
   }
-  // Write an empty rule in its familiar form, `rule:`.
-  return changed ? document.toString({ lineWidth: 0, nullStr: '' }) : text
+  return changed ? editor.toString() : text
 }
 
 function toSettings(file: NotifierConfigFile): NotifierSettings {

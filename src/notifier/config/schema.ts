@@ -55,7 +55,7 @@ export type NotifierConfigFile = z.infer<ReturnType<typeof notifierFileSchema>>
 
 function ruleSchema(zod: typeof z) {
   const value = (key: keyof FilterRule) => {
-    const message = `\`${key}\` must be a regular expression (quote it if it is all digits)`
+    const message = `\`${key}\` must be a regular expression`
     return zod
       .string(message)
       .max(1000, `\`${key}\` must be at most 1000 characters`)

@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto'
 import { chmodSync, chownSync, realpathSync, statSync } from 'node:fs'
+import { readUserTextIfExists } from '../../config/text-decoding.ts'
 import { ConfigError } from '../../config/yaml-validation.ts'
 import { readServiceAccount } from '../../platform/accounts.ts'
-import { readFileIfExists, replaceFile } from '../../platform/files.ts'
+import { readBytesIfExists, readFileIfExists, replaceFile } from '../../platform/files.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { listReceivers } from '../channels/index.ts'
@@ -115,7 +116,7 @@ export class NotifierSettingsSync {
 
   private readLocalState(): LocalState {
     try {
-      return { agreed: this.readSyncedDigest(), file: readFileIfExists(this.paths.netqConfig) ?? '' }
+      return { agreed: this.readSyncedDigest(), file: readUserTextIfExists(this.paths.netqConfig) ?? '' }
     } catch (problem) {
       return { problem }
     }
@@ -162,7 +163,7 @@ export class NotifierSettingsSync {
 
   private async write(shared: string): Promise<void> {
     const path = this.paths.netqConfig
-    const text = readFileIfExists(path)
+    const text = readUserTextIfExists(path)
     const sections = (shared === '' ? {} : JSON.parse(shared)) as NotifierSections
     const updated = await replaceNotifierSections(text ?? '', sections)
     const target = text === undefined ? path : realpathSync(path)
@@ -184,7 +185,7 @@ export class NotifierSettingsSync {
   private saveConflictingFile(): void {
     const { netqConfig } = this.paths
     const backupPath = `${netqConfig}.${new Date().toISOString().slice(0, 19).replace(/[-:]/g, '')}`
-    replaceFile(backupPath, readFileIfExists(netqConfig) ?? '', 0o600)
+    replaceFile(backupPath, readBytesIfExists(netqConfig) ?? '', 0o600)
     this.log.warning(
       `${netqConfig} conflicts with a notifier change made on another server; using that change and saving this file as ${backupPath}`,
     )

@@ -142,12 +142,12 @@ describe('reading netq.yml', () => {
   })
 
   it.each([
-    ['a: *b\n', 'line 1: not valid YAML (Unresolved alias'],
+    ['a: &a 1\nb: *b\n', 'line 2: no anchor &b is defined above'],
     ['netq-agent:\n  servers: [10.0.0.5\n', 'line 3: not valid YAML'],
     ['netq-agent:\n  port: 2000\n  port: 3000\n', 'line 3: not valid YAML (Map keys must be unique)'],
     ['- netq-agent\n', 'line 1: expected a section such as `netq-agent:`'],
     ['netq-agent: [1]\n', 'line 1: `netq-agent` must be a mapping of keys to values'],
-    ['netq-agent:\n  servers: 10.0.0.5\n', 'line 2: `servers` must be a list of IP addresses'],
+    ['netq-agent:\n  servers: {a: 10.0.0.5}\n', 'line 2: `servers` must be a list of IP addresses'],
     ['netq-agent:\n  servers: [10.0.0.5, 7]\n', 'line 2:'],
     ['netq-agent:\n  port: 2000.5\n', 'line 2: `port` must be an integer from 1025 to 65535'],
     ['netq-agent:\n  hostname: "a b"\n', 'line 2: `hostname` may contain only letters, digits, dots, dashes'],

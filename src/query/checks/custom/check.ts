@@ -13,6 +13,7 @@ import {
   NODE_SUMMARY_COUNTERS,
   type TestFinding,
 } from '../engine/types.ts'
+import { splitHostPatterns } from './conditions.ts'
 import { createSqlTest } from './sql-check.ts'
 
 /** Per check. A wrong rule about routes can fail on millions of rows. */
@@ -43,7 +44,8 @@ export const allCustomChecks: CheckDefinition = {
 }
 
 function createTableTest({ name, hosts, where, must, atLeast, message }: CustomTableCheck, table: Table) {
-  const isHost = createHostMatcher(hosts)
+  const hostMatchers = splitHostPatterns(hosts).map(createHostMatcher)
+  const isHost = (hostname: string) => hostMatchers.some((matches) => matches(hostname))
   const [evaluateWhere, evaluateMust] = [compileConditions(where), compileConditions(must)]
   const checkRow = ({ row, agentTime }: StoredRow): TestFinding | [] => {
     const { verdict, field = '' } = evaluateMust(row)

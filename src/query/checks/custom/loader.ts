@@ -1,6 +1,6 @@
-import { readdirSync } from 'node:fs'
-import { basename, join } from 'node:path'
-import { readUserTextIfExists } from '../../../config/text-decoding.ts'
+import { basename } from 'node:path'
+import { readUserTextIfExists, straightenCode } from '../../../config/text-decoding.ts'
+import { listYamlFiles, YAML_EXTENSION_PATTERN } from '../../../config/yaml-files.ts'
 import {
   ConfigError,
   type ConfigIssue,
@@ -13,12 +13,14 @@ import {
 import type { CustomCheck } from '../../../model/settings/custom-check.ts'
 import { SETTING_NAME_PATTERN } from '../../../model/settings/named-setting.ts'
 import { findTable, tables } from '../../../tables/index.ts'
-import { formatConditionValue, validateFilterCondition } from '../../../text/parse/filter-condition.ts'
+import { formatConditionValue } from '../../../text/parse/filter-condition.ts'
 import { customCheckFieldsByView } from '../../sql/views.ts'
+import { parseWrittenCondition, splitHostPatterns } from './conditions.ts'
 
 const MAX_CHECKS = 100
 /** Bounds the single request in which a server distributes all its checks. */
 const MAX_SQL_CHARS = 4000
+const MAX_HOSTS_CHARS = 2000
 const NAME_RULE = 'the check name must be at most 64 letters, digits, dots, dashes or underscores'
 
 /**
@@ -36,7 +38,7 @@ export class CustomCheckLoader {
 
   /** Returns no checks if the directory is missing. Rejects with the errors of all files combined. */
   async load(): Promise<CustomCheck[]> {
-    const paths = listCheckFiles(this.directory)
+    const paths = listYamlFiles(this.directory)
     const texts = paths.slice(0, MAX_CHECKS).map((path) => readUserTextIfExists(path) ?? '')
     const key = JSON.stringify([paths, texts])
     if (this.cache?.key !== key) this.cache = { key, load: parseChecks(this.directory, paths, texts) }
@@ -61,21 +63,13 @@ async function parseChecks(directory: string, paths: string[], texts: string[]):
   return checks
 }
 
-function listCheckFiles(directory: string): string[] {
-  try {
-    const names = readdirSync(directory).filter((name) => /^[^.].*\.ya?ml$/.test(name))
-    return names.sort().map((name) => join(directory, name))
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return []
-    throw error
-  }
-}
-
 async function parseCheck(path: string, text: string): Promise<CustomCheck> {
-  const name = basename(path).replace(/\.ya?ml$/, '')
-  const file = await parseYamlFile(path, text)
-  const isQuery = Object.hasOwn(file.value, 'query')
-  const parsed = (await loadSchemas())[isQuery ? 'sqlCheck' : 'tableCheck'].safeParse(file.value)
+  const name = basename(path).replace(YAML_EXTENSION_PATTERN, '')
+  const untyped = await parseYamlFile(path, text)
+  const isQuery = Object.hasOwn(untyped.value, 'query')
+  const schema = (await loadSchemas())[isQuery ? 'sqlCheck' : 'tableCheck']
+  const file = { ...untyped, value: untyped.readAs(schema) }
+  const parsed = schema.safeParse(file.value)
   const errors = [
     ...(SETTING_NAME_PATTERN.test(name) ? [] : [{ path, message: NAME_RULE }]),
     ...(parsed.success ? [] : parsed.error.issues.flatMap((issue) => toConfigIssues(issue, file))),
@@ -91,30 +85,47 @@ async function parseCheck(path: string, text: string): Promise<CustomCheck> {
 async function loadSchemas() {
   const { z } = await import('zod')
   const conditionRule = 'a condition must be a string, a number, or a list of those'
-  const scalar = z.union([z.string(), z.number(), z.boolean()], conditionRule)
-  const condition = z.union([scalar, z.array(scalar).min(1)], conditionRule).transform((value, context) => {
-    const texts = (Array.isArray(value) ? value : [value]).map((item) => formatConditionValue(item).trim())
-    for (const item of texts) {
-      const problem = validateFilterCondition(item)
-      if (problem) context.addIssue({ code: 'custom', message: `the condition \`${item}\` ${problem}` })
-    }
-    return texts
-  })
+  const scalar = z.union([z.string(), z.boolean()], conditionRule)
+  const condition = z.union([scalar, z.array(scalar).min(1)], conditionRule).transform((value, context) =>
+    [value]
+      .flat()
+      .map(formatConditionValue)
+      .flatMap((item) => {
+        const result = parseWrittenCondition(item)
+        if ('conditions' in result) return result.conditions
+        context.addIssue({ code: 'custom', message: `the condition \`${item.trim()}\` ${result.problem}` })
+        return []
+      }),
+  )
   const conditions = (key: string) =>
     z.record(z.string(), condition, `\`${key}\` must map columns to conditions, such as state: up`)
   const messageRule = '`message` must describe the failure in one line of at most 200 characters'
-  const message = z.string(messageRule).regex(/^[^\0-\x1f\x7f]{1,200}$/, messageRule)
+  const message = z
+    .string(messageRule)
+    .trim()
+    .regex(/^[^\0-\x1f\x7f]{1,200}$/, messageRule)
   const queryRule = `\`query\` must be SQL of at most ${MAX_SQL_CHARS} characters`
-  const query = z.string(queryRule).max(MAX_SQL_CHARS, queryRule)
+  const query = z.string(queryRule).max(MAX_SQL_CHARS, queryRule).transform(straightenCode)
   const sqlRule = 'an SQL check must be a map with the keys query and message'
   const sqlCheck = strictMappingSchema(z, { query, message }, sqlRule)
-  const hostsRule = '`hosts` must be a hostname or a glob pattern, such as leaf*'
+  const hostsRule =
+    '`hosts` must be hostnames or glob patterns, such as leaf* or [leaf01, spine0?], without negation'
+  const isHostPattern = (pattern: string) => pattern.length <= 253 && !/[{}|()$]|^[!^]|^not$/i.test(pattern)
+  const hosts = z
+    .union([z.string(), z.array(z.string())], hostsRule)
+    .transform((value) => [value].flat().flatMap(splitHostPatterns))
+    .refine((patterns) => patterns.length > 0 && patterns.every(isHostPattern), hostsRule)
+    .transform((patterns) => patterns.join(','))
+    .refine(
+      (joined) => joined.length <= MAX_HOSTS_CHARS,
+      `\`hosts\` must be at most ${MAX_HOSTS_CHARS} characters`,
+    )
   const countRule = '`at_least` must be a non-negative integer'
   const tableCheck = strictMappingSchema(
     z,
     {
       table: z.string('`table` must name the table to check, such as link'),
-      hosts: z.string(hostsRule).min(1).max(253).default('*'),
+      hosts: hosts.default('*'),
       where: conditions('where').default({}),
       must: conditions('must').default({}),
       at_least: z.int(countRule).min(0, countRule).default(0),
@@ -133,7 +144,10 @@ async function validateSql(file: ParsedYamlFile): Promise<ConfigIssue[]> {
   if (typeof sql !== 'string' || sql.length > MAX_SQL_CHARS) return []
   const { listSelectedColumns } = await import('../../sql/engine.ts')
   try {
-    if (listSelectedColumns({ sql, views: customCheckFieldsByView }).includes('hostname')) return []
+    if (
+      listSelectedColumns({ sql: straightenCode(sql), views: customCheckFieldsByView }).includes('hostname')
+    )
+      return []
     const message = 'the query must select a `hostname` column that names the failing host'
     return [createConfigIssue(file, ['query'], message)]
   } catch (error) {

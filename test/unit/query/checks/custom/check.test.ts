@@ -58,6 +58,58 @@ it('evaluates the conditions of a file and reports its message', async () => {
   ])
 })
 
+it.each<[string, passes: Row[string], fails: Row[string]]>([
+  ['mtu: != 1500', 9216, 1500],
+  ["mtu: '!=1500'", 9216, 1500],
+  ['mtu: ! 1500', 9216, 1500],
+  ['mtu: <> 1500', 9216, 1500],
+  ['mtu: == 1500', 1500, 9216],
+  ['mtu: > 1500', 9216, 1500],
+  ['mtu: >5', 6, 5],
+  ['mtu: >= 9000', 9000, 1500],
+  ['mtu: “≥ 9000”', 9000, 1500],
+  ['mtu: 9216.0', 9216, 1500],
+  ['state: !down', 'up', 'down'],
+  ['state: not "down"', 'up', 'down'],
+  ['state: up, testing', 'testing', 'down'],
+  ['state: *ing', 'testing', 'down'],
+  ['state: [ut]*', 'up', 'down'],
+  ['master: 010', '010', '10'],
+  ['master: 1.10', '1.10', '1.1'],
+  ['master: == a ==', '== a ==', 'a'],
+  ['master: to spine01, port 1', 'to spine01, port 1', 'port 1'],
+  ['master: false', false, true],
+  ["master: 'On'", true, false],
+])('reads the condition %s', async (condition, passes, fails) => {
+  const column = condition.split(':')[0]!
+  const rows = [link('leaf01', 'br7', { [column]: passes }), link('leaf02', 'br7', { [column]: fails })]
+  for (const must of [`\n  ${condition}`, ...(/, |: \[/.test(condition) ? [] : [` {${condition}}`])]) {
+    write('one.yml', `table: link\nmust:${must}\nmessage: it is wrong\n`)
+    expect(await check(rows)).toMatchObject({ failedNodes: [{ hostname: 'leaf02' }], unknownNodes: [] })
+  }
+})
+
+it.each(['leaf01, leaf02', '[leaf01, leaf02]', 'leaf01 leaf02', '“leaf*”', '*f0[1,2]'])(
+  'reads the hosts %s',
+  async (hosts) => {
+    write('ONE.YML', `table: link\nhosts: ${hosts}\nat_least: '2'\nmessage: link #2: missing # why\n`)
+    const { failedNodes } = await check(['leaf01', 'leaf02', 'spine01'].map((host) => link(host, 'swp1')))
+    const reason = 'link #2: missing (1 of 2)'
+    expect(failedNodes).toMatchObject(['leaf01', 'leaf02'].map((hostname) => ({ hostname, reason })))
+  },
+)
+
+it.each([
+  ['must: {state: =~ up}', 'write a glob'],
+  ['must: {mtu: not > 1500}', 'write the opposite comparison'],
+  ["must: {mtu: '>= 1500, < 9000'}", 'has a comma and an operator'],
+  ["must: {state: '!= down, testing'}", 'has a comma and an operator'],
+  ['hosts: !leaf01', 'without negation'],
+])('rejects %s', async (line, error) => {
+  write('one.yml', `table: link\n${line}\nat_least: 1\nmessage: it is wrong\n`)
+  await expect(new CustomCheckLoader(directory).load()).rejects.toThrow(new RegExp(`line 2: .*${error}`))
+})
+
 it.each<[string, string, Row, 'passed' | 'failed' | 'unknown']>([
   ['one of several words', 'state: [up, testing]', { state: 'testing' }, 'passed'],
   ['a negated word', 'state: not down', { state: 'down' }, 'failed'],

@@ -1,0 +1,98 @@
+import {
+  type Document,
+  isScalar,
+  LineCounter,
+  parseAllDocuments,
+  parseDocument,
+  visit,
+  type YAMLError,
+} from 'yaml'
+import { normalizeLineEnds, normalizeSpaces } from '../text-decoding.ts'
+import { FOREIGN_TAG, quoteAmbiguousText } from './quoting.ts'
+
+/** An error at an offset in the parsed source. */
+export interface YamlProblem {
+  readonly offset: number
+  readonly message: string
+}
+
+export interface YamlSyntax {
+  /** The text that was parsed. It has the lines of the file, with plain spaces and added quotes. */
+  readonly source: string
+  readonly document: Document.Parsed
+  readonly lines: LineCounter
+}
+
+/** Parses the single document of a file. */
+export function parseYamlSyntax(text: string): YamlSyntax & { problems: YamlProblem[] } {
+  const { source, unquotedAt } = prepareSource(normalizeLineEnds(text))
+  const lines = new LineCounter()
+  const all = parseAllDocuments(source, { lineCounter: lines, prettyErrors: false })
+  const [document = parseDocument(source), second] = all.length > 1 ? all.filter(hasContent) : all
+  const syntax = { source, document, lines }
+  const fail = (offset: number, message: string) => ({ ...syntax, problems: [{ offset, message }] })
+  if (source.includes('\0'))
+    return fail(
+      source.indexOf('\0'),
+      'the file has NUL bytes: it is binary or partly UTF-16. Save it as UTF-8',
+    )
+  if (unquotedAt !== undefined)
+    return fail(unquotedAt, 'too many values have curly quotes or need quotes: put them in straight quotes')
+  if (document.errors.length > 0) return { ...syntax, problems: explainErrors(document.errors, source) }
+  if (second)
+    return fail(second.range[0], 'a second YAML document starts here: remove the `---`, or use two files')
+  return { ...syntax, problems: findForeignTags(document) }
+}
+
+function prepareSource(text: string): ReturnType<typeof quoteAmbiguousText> {
+  if (isJson(text)) return { source: text }
+  // Quoted text keeps its characters, because it may be a password.
+  const quotedOrNot = /((?<!\w)(?:"(?:[^"\\\n]|\\.)*"|'[^'\n]*'))|[^"']+/g
+  return quoteAmbiguousText(text.replace(quotedOrNot, (part, quoted) => quoted ?? normalizeSpaces(part)))
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text)
+    return true
+  } catch {
+    return false
+  }
+}
+
+export function hasContent({ contents }: Document.Parsed): boolean {
+  return contents !== null && !(isScalar(contents) && contents.value === null)
+}
+
+function findForeignTags(document: Document.Parsed): YamlProblem[] {
+  const problems: YamlProblem[] = []
+  visit(document, {
+    Value(_, { tag, range }) {
+      if (!FOREIGN_TAG.test(`${tag} `)) return
+      const message = `the tag ${tag} is not supported: write the value itself, in quotes if it starts with !`
+      problems.push({ offset: range![0], message })
+    },
+  })
+  return problems
+}
+
+/** Reports one error per line. A tab is reported alone, because it causes errors in other lines. */
+function explainErrors(errors: readonly YAMLError[], source: string): YamlProblem[] {
+  const tab = /^ *\t[ \t]*[^\s#]/m.exec(source)
+  if (tab && !/^\s*[[{]/.test(source) && errors.some(({ code }) => code !== 'DUPLICATE_KEY'))
+    return [{ offset: tab.index, message: 'not valid YAML (the line is indented with a tab): use spaces' }]
+  const byLine = Map.groupBy(errors, ({ pos }) => source.lastIndexOf('\n', pos[0] - 1) + 1)
+  return [...byLine].map(([lineStart, [error]]) => {
+    const advice = suggestFix(error!, source.slice(lineStart).split('\n', 1)[0]!)
+    return { offset: error!.pos[0], message: `not valid YAML (${error!.message}): ${advice}` }
+  })
+}
+
+function suggestFix({ code }: YAMLError, line: string): string {
+  if (code === 'DUPLICATE_KEY') return 'this key is already set above; merge the two, or remove one'
+  if (code === 'BAD_DQ_ESCAPE') return 'put text with a backslash in single quotes'
+  if (/^[\s-]*[\w-]+:[^\s:]/.test(line)) return 'put a space after the colon'
+  if (/^\s*[\w-]+\s*=/.test(line)) return 'write `key: value`, not `key = value`'
+  if (/^\s*(\/\/|;)/.test(line)) return 'start a comment with #'
+  return 'check the indentation, brackets and quotes. If the value is text, put all of it in single quotes'
+}

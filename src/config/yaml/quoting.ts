@@ -1,0 +1,181 @@
+import { CST, Lexer } from 'yaml'
+
+/** A place in the source at which a key, a value or a list item begins. */
+interface NodeStart {
+  readonly offset: number
+  /** The text from there to the end of the line. */
+  readonly rest: string
+  /** The enclosing flow collection, `[` or `{`. */
+  readonly flow: string | undefined
+  /** The key before it on the same line, if it is a value. */
+  readonly key: string | undefined
+  readonly isListItem: boolean
+  readonly isPlain: boolean
+}
+
+/** The length of a span of source, and the text that it stands for. */
+type TextSpan = readonly [length: number, text: string]
+
+/** Each repair scans the text again. What remains beyond this limit is reported as a syntax error. */
+const MAX_RESCANNED_CHARS = 2_000_000
+
+/**
+ * Quotes the values that are meant as text but that YAML reads as syntax, such as `!= 1500` (a tag), `> 1500`
+ * (a block scalar) or `*-leaf` (an alias), and replaces curly quotes. Line numbers do not change.
+ * @returns the new source, and the offset of a value that is still not quoted if the limit was reached
+ */
+export function quoteAmbiguousText(original: string): { source: string; unquotedAt?: number } {
+  let source = original
+  for (let rescanned = 0; ; ) {
+    const found = findAmbiguousText(source)
+    if (!found) return { source }
+    const [offset, [length, text]] = found
+    rescanned += offset
+    if (rescanned > MAX_RESCANNED_CHARS) return { source, unquotedAt: offset }
+    source = source.slice(0, offset) + JSON.stringify(text) + source.slice(offset + length)
+  }
+}
+
+function findAmbiguousText(source: string): [offset: number, TextSpan] | undefined {
+  const anchors = new Set<string>()
+  for (const start of listNodeStarts(source)) {
+    const anchor = /^&([^\s,[\]{}]+)/.exec(start.rest)?.[1]
+    if (anchor) anchors.add(anchor)
+    const span = readCurlyQuoted(start) ?? readShellTest(start) ?? readUnquoted(start, source, anchors)
+    if (span) return [start.offset, span]
+  }
+  return undefined
+}
+
+const NODE_START_TOKENS =
+  /^(scalar|alias|anchor|tag|block-scalar-header|flow-(seq|map)-start|.*-quoted-scalar)$/
+const LAYOUT_TOKENS = /^(space|newline|comment)$/
+/** Bounds the work on a file that is one long line. */
+const MAX_VALUE_CHARS = 4096
+
+function* listNodeStarts(source: string): Generator<NodeStart> {
+  const flows: string[] = []
+  let [offset, previous, lastScalar, isPlain, isSameLine] = [0, '', '', false, false]
+  for (const token of new Lexer().lex(source)) {
+    const type: string = isPlain ? 'scalar' : (CST.tokenType(token) ?? '')
+    if (!isPlain && (token === CST.SCALAR || token === CST.DOCUMENT || token === CST.FLOW_END)) {
+      isPlain = token === CST.SCALAR
+      if (token === CST.FLOW_END) flows.length = 0
+      continue
+    }
+    if (NODE_START_TOKENS.test(type) && token !== '' && previous !== 'block-scalar-header') {
+      const rest = source.slice(offset, offset + MAX_VALUE_CHARS).split('\n', 1)[0]!
+      const key = previous === 'map-value-ind' && isSameLine ? lastScalar : undefined
+      const isListItem = previous === 'seq-item-ind' || flows.at(-1) === '['
+      if (rest.length < MAX_VALUE_CHARS) yield { offset, rest, flow: flows.at(-1), key, isListItem, isPlain }
+    }
+    if (/^flow-.*-start$/.test(type)) flows.push(token)
+    if (/^flow-.*-end$/.test(type)) flows.pop()
+    if (type.endsWith('scalar')) lastScalar = token.replace(/["']/g, '')
+    if (type === 'newline') isSameLine = false
+    if (!LAYOUT_TOKENS.test(type)) [previous, isSameLine] = [type, true]
+    offset += token.length
+    isPlain = false
+  }
+}
+
+/** An editor may have replaced only one of the two quotes. */
+const CURLY_QUOTED = /^(?:[“”„]([^“”„]*?)[“”"]|"([^"“”]*)[“”](?!.*")|[‘’‚]([^‘]*?)[‘’']|'([^'‘’]*)’(?!.*'))/
+const CURLY_QUOTED_BEFORE = {
+  flow: new RegExp(String.raw`${CURLY_QUOTED.source}(?=\s*([,:\]}]|$)|\s+#)`),
+  value: new RegExp(String.raw`${CURLY_QUOTED.source}(?=\s*$|\s+#)`),
+  key: new RegExp(String.raw`${CURLY_QUOTED.source}(?=\s*$|\s+#|\s*:(\s|$))`),
+}
+
+function readCurlyQuoted({ rest, flow, key }: NodeStart): TextSpan | undefined {
+  const match = CURLY_QUOTED_BEFORE[flow ? 'flow' : key === undefined ? 'key' : 'value'].exec(rest)
+  if (!match) return undefined
+  const doubleQuoted = match[1] ?? match[2]
+  if (doubleQuoted === undefined) return [match[0].length, (match[3] ?? match[4]!).replace(/''|’’/g, "'")]
+  try {
+    return [match[0].length, JSON.parse(`"${doubleQuoted}"`)]
+  } catch {
+    return [match[0].length, doubleQuoted]
+  }
+}
+
+/** The arguments of `test`. No program's name looks like their beginning. */
+const TEST_ARGUMENTS =
+  /^(! +)?(-[a-zA-Z] |("[^"]*"|\$\(.*\)|`.*`|\$\S+|\d+) +-(eq|ne|[lg][te]) |("[^"]*"|\$\(.*\)|[^\s,'"]+) +[!=]?= )/
+
+/** `command: [ -e /run/x ]` is the shell's test, not a list. */
+function readShellTest({ rest, key, flow }: NodeStart): TextSpan | undefined {
+  if (key !== 'command' || !rest.startsWith('[')) return undefined
+  const value = readToEndOfValue(rest, flow)
+  const inner = /^\[([^[].*)\]$/.exec(value)?.[1]?.trim()
+  if (inner === undefined || findClosingBracket(value) < value.length - 1) return undefined
+  return TEST_ARGUMENTS.test(inner) ? [value.length, `[ ${inner} ]`] : undefined
+}
+
+/** YAML's own tags, those that Python writes, and those of other tools, which the parser rejects. */
+const INTENDED_TAG = /^(!!(str|int|float|bool|null|map|seq|python\/\S+)|!<.*>)(\s|$)/
+export const FOREIGN_TAG = /^!(vault|secret|include|env|env_var)(?=\s)/i
+
+function readUnquoted(start: NodeStart, source: string, anchors: ReadonlySet<string>): TextSpan | undefined {
+  const { rest, flow, key, isListItem, isPlain } = start
+  if (/^["'&{]/.test(rest)) return undefined
+  // In `message: fan #2 failed`, the number is not a comment.
+  if (key === 'message' && isPlain && !flow && /^[^#]* #\d/.test(rest)) {
+    const message = rest.replace(/\s+#(?!\d).*|\s+$/, '')
+    return [message.length, message]
+  }
+  const value = readToEndOfValue(rest, flow)
+  const isText = (): boolean => {
+    if (value.startsWith('!')) return !INTENDED_TAG.test(value) && !FOREIGN_TAG.test(value)
+    // In a file with anchors, an unknown name is more likely a typo than a glob.
+    if (value.startsWith('*'))
+      return !anchors.has(value.slice(1)) && !(anchors.size > 0 && /^\*\w[\w-]*$/.test(value))
+    if (/^[|>]/.test(value)) return flow !== undefined || !isBlockScalarHeader(value, source, start.offset)
+    if (key === undefined && !isListItem) return false
+    if (value.startsWith('[')) return !flow && hasTextAfterBrackets(value, key)
+    if (/^[@`%]|^[\da-f:]*::$/i.test(value)) return true
+    const hasColon = /:(\s|$)/.test(value)
+    return flow ? !hasColon && /[[{]/.test(value) : hasColon && key !== undefined
+  }
+  return isText() ? [value.length, value] : undefined
+}
+
+/** Returns the unquoted value at the start of `rest`, without a comment. */
+function readToEndOfValue(rest: string, flow: string | undefined): string {
+  const line = rest.replace(/\s#.*/, '')
+  let depth = 0
+  for (const { 0: char, index } of flow ? line.matchAll(/[,[\]{}]/g) : []) {
+    if (char === '[' || char === '{') depth++
+    else if (depth === 0) return line.slice(0, index).trimEnd()
+    else if (char !== ',') depth--
+  }
+  return line.trimEnd()
+}
+
+/** `>5` is a valid header, but it is a comparison unless an indented block follows. */
+function isBlockScalarHeader(value: string, source: string, offset: number): boolean {
+  if (/^[|>][+-]?$/.test(value)) return true
+  if (!/^[|>]([+-]?[1-9]|[1-9][+-])$/.test(value)) return false
+  const keyColumn = source.slice(source.lastIndexOf('\n', offset) + 1).search(/[^ -]/)
+  const nextIndent = /\n( *)[^\s#]/.exec(source.slice(offset))?.[1] ?? ''
+  return nextIndent.length > keyColumn || (nextIndent.length === keyColumn && source[offset - 2] === '-')
+}
+
+/** As in the glob `[ab]*`, or in `[ -e /run/x ] && echo ok`. */
+function hasTextAfterBrackets(value: string, key: string | undefined): boolean {
+  const close = findClosingBracket(value)
+  if (key !== 'command' && value.slice(0, close).includes(', ')) return false
+  return /^\s*[^\s,\]#:]|^:\S/.test(value.slice(close + 1))
+}
+
+/** Returns the index of the bracket that closes the first one, or the length of the text. */
+function findClosingBracket(value: string): number {
+  let depth = 0
+  for (const { 0: token, index } of value.matchAll(
+    /(?<!\w)(?:"(?:[^"\\]|\\.)*(?:"|$)|'[^']*(?:'|$))|[[\]]/g,
+  )) {
+    if (token === '[') depth++
+    if (token === ']' && --depth === 0) return index
+  }
+  return value.length
+}

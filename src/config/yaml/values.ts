@@ -1,0 +1,144 @@
+import { type Document, isAlias, isMap, isScalar, isSeq, type Node, type Scalar, type YAMLMap } from 'yaml'
+import type { z } from 'zod'
+import { parseBooleanWord } from '../../text/parse/boolean-word.ts'
+import type { YamlProblem } from './parser.ts'
+
+type Schema = z.core.$ZodType
+type Definition = z.core.$ZodTypes['_zod']['def']
+
+/** Stops an alias that contains itself, and aliases that multiply. */
+const MAX_ALIAS_EXPANSIONS = 500
+const MERGE_KEY = '<<'
+
+/**
+ * Converts a document to plain values. The schema decides the type of each scalar, not its spelling: `010` is
+ * text for a name, and `"60"` is a number for a period. What does not fit is left for the schema to reject.
+ */
+export class YamlValueReader {
+  readonly problems: YamlProblem[] = []
+  private readonly document: Document.Parsed
+  private expansions = 0
+
+  constructor(document: Document.Parsed) {
+    this.document = document
+  }
+
+  read(written: unknown, schema: Schema | undefined): unknown {
+    const node = this.resolve(written)
+    const accepted = listAlternatives(schema)
+    if (isScalar(node)) return this.readScalar(node, accepted)
+    if (isMap(node)) return this.readMapping(node, accepted)
+    if (!isSeq(node)) return null
+    const [list, tuple] = [findType(accepted, 'array'), findType(accepted, 'tuple')]
+    return node.items.map((item, i) => this.read(item, list?.element ?? tuple?.items[i]))
+  }
+
+  private resolve(node: unknown): unknown {
+    if (!isAlias(node)) return node
+    if (++this.expansions === MAX_ALIAS_EXPANSIONS)
+      this.report(node, 'too many aliases, or an alias that contains itself: write the values out')
+    if (this.expansions >= MAX_ALIAS_EXPANSIONS) return null
+    const advice = `no anchor &${node.source} is defined above: correct the name, or quote the value`
+    return node.resolve(this.document) ?? this.report(node, advice)
+  }
+
+  private readMapping(node: YAMLMap, accepted: readonly Definition[]): Record<string, unknown> {
+    const entries = this.listEntries(node)
+    const objects = accepted.filter((definition) => definition.type === 'object')
+    // A union of mappings is told apart by a literal, such as the `type` of an integration.
+    const matchesLiterals = ({ shape }: (typeof objects)[number]) =>
+      [...entries].some(([key, value]) => {
+        const literal = Object.hasOwn(shape, key) && shape[key]!._zod.def.type === 'literal'
+        return literal && findLiteral(listAlternatives(shape[key]), String(this.resolve(value))) !== undefined
+      })
+    const shape = (objects.find(matchesLiterals) ?? objects[0])?.shape ?? {}
+    const otherKeys = findType(accepted, 'record')?.valueType
+    return Object.fromEntries(
+      [...entries].map(([key, value]) => [
+        key,
+        this.read(value, Object.hasOwn(shape, key) ? shape[key] : otherKeys),
+      ]),
+    )
+  }
+
+  /** Applies merge keys: the mapping's own keys win, then those of earlier merged mappings. */
+  private listEntries(node: YAMLMap): Map<string, unknown> {
+    const toKey = (key: unknown) => (isScalar(key) ? toSourceText(key) : String(key))
+    const entries = new Map(node.items.map(({ key, value }) => [toKey(this.resolve(key)), value]))
+    if (!entries.has(MERGE_KEY)) return entries
+    const merged = this.resolve(entries.get(MERGE_KEY))
+    entries.delete(MERGE_KEY)
+    for (const base of isSeq(merged) ? merged.items.map((item) => this.resolve(item)) : [merged]) {
+      if (!isMap(base))
+        this.report(node, '`<<` must name a mapping that has an anchor above, as in `<<: *base`')
+      else for (const [key, value] of this.listEntries(base)) if (!entries.has(key)) entries.set(key, value)
+    }
+    return entries
+  }
+
+  private readScalar(node: Scalar, accepted: readonly Definition[]): unknown {
+    const { value } = node
+    const text = toSourceText(node)
+    const wants = (type: Definition['type']) => findType(accepted, type) !== undefined
+    if (value === null) return wants('string') && !wants('nullable') ? this.readMissingText(node) : null
+    if (typeof value === 'boolean' && wants('boolean')) return value
+    if (wants('string')) return text
+    const literal = findLiteral(accepted, text)
+    if (literal !== undefined) return literal
+    if (wants('boolean')) return parseBooleanWord(text) ?? text
+    if (wants('number')) return typeof value === 'number' ? value : (parseNumber(text) ?? text)
+    const element = findType(accepted, 'array')?.element
+    if (findType(listAlternatives(element), 'string'))
+      return text.split(/[\s,;]+/).filter((word) => word !== '')
+    if ((wants('object') || wants('record')) && /^[\w-]+:\S/.test(text))
+      return this.report(node, 'put a space after the colon, as in `key: value`')
+    return typeof value === 'number' && String(value) !== text ? text : value
+  }
+
+  private readMissingText(node: Scalar): string | null {
+    const { source, anchor, comment } = node
+    if (source)
+      return this.report(node, `${source} means no value: remove the key, or write '${source}' for text`)
+    if (anchor) return `&${anchor}`
+    if (!/^[^\s#]/.test(comment ?? '')) return null
+    return this.report(node, 'the value is empty, because # starts a comment: put the value in quotes')
+  }
+
+  private report(node: Node, message: string): null {
+    this.problems.push({ offset: node.range?.[0] ?? 0, message })
+    return null
+  }
+}
+
+/** In double quotes, `\b` is a backspace to YAML, but its author means a word boundary. */
+function toSourceText({ value, source }: Scalar): string {
+  return (source ?? String(value)).replaceAll('\b', '\\b')
+}
+
+/** Lists what a schema accepts as input, through its wrappers and unions. */
+function listAlternatives(schema: Schema | undefined): Definition[] {
+  if (!schema) return []
+  const definition = (schema as z.core.$ZodTypes)._zod.def
+  if (definition.type === 'union') return definition.options.flatMap(listAlternatives)
+  if (definition.type === 'pipe') return listAlternatives(definition.in)
+  return [definition, ...('innerType' in definition ? listAlternatives(definition.innerType) : [])]
+}
+
+function findType<Type extends Definition['type']>(accepted: readonly Definition[], type: Type) {
+  return accepted.find(
+    (definition): definition is Extract<Definition, { type: Type }> => definition.type === type,
+  )
+}
+
+/** Keywords are case-insensitive. */
+function findLiteral(accepted: readonly Definition[], text: string): unknown {
+  return findType(accepted, 'literal')?.values.find(
+    (value) => String(value).toLowerCase() === text.toLowerCase(),
+  )
+}
+
+/** Accepts thousands separators, as in 100,000 and 100_000. */
+function parseNumber(text: string): number | undefined {
+  const isNumber = /^([+-]?\d+(\.\d+)?(e\+?\d+)?|0x[\da-f]+|\d{1,3}([,_ ]\d{3})+)$/i.test(text.trim())
+  return isNumber ? Number(text.replace(/[,_ ]/g, '')) : undefined
+}

@@ -1,0 +1,58 @@
+import { normalizeSpaces } from '../../../config/text-decoding.ts'
+import { validateFilterCondition } from '../../../text/parse/filter-condition.ts'
+
+/** Splits at separators outside a glob's brackets. */
+const LIST_SEPARATOR = /\s*,\s*(?![^[]*\])/
+const HOST_SEPARATOR = /[\s,;]+(?![^[]*\])/
+const OPERATOR_PATTERN = /^(not\s|[<>])/
+
+/** Splits the `hosts` of a check into hostnames and globs. */
+export function splitHostPatterns(hosts: string): string[] {
+  return normalizeSpaces(hosts)
+    .split(HOST_SEPARATOR)
+    .filter((pattern) => pattern !== '')
+    .map(stripQuotes)
+}
+
+/**
+ * Translates a condition as people write it to the stored form (text/parse/filter-condition.ts), which every
+ * release evaluates. Any one of the resulting conditions must match.
+ */
+export function parseWrittenCondition(written: string): { conditions: string[] } | { problem: string } {
+  const text = normalizeSpaces(written).trim()
+  if (/^[=!]?~\s|^[=!]~/.test(text))
+    return { problem: 'uses a regular expression: write a glob, such as swp*' }
+  const condition = normalizeOperator(text)
+  const items = text.split(LIST_SEPARATOR).map(normalizeOperator)
+  if (items.length > 1 && items.some((item) => OPERATOR_PATTERN.test(item)) && !isNegatedPhrase(items))
+    return {
+      problem: 'has a comma and an operator: write [a, b] if any one must hold, or two checks if both must',
+    }
+  if (/^not\s+[<>]=?\s*-?\d/.test(condition))
+    return { problem: 'negates a comparison: write the opposite comparison' }
+  const problem = validateFilterCondition(condition)
+  if (problem) return { problem }
+  // The whole text still matches, because a value may contain commas.
+  const isList = items.length > 1 && items.every((item) => /^\S+$/.test(item))
+  return { conditions: isList ? [...items.map(stripQuotes), condition] : [condition] }
+}
+
+/** As in `not to spine01, port 1`, which excludes one description. */
+const isNegatedPhrase = ([first, ...others]: readonly string[]) =>
+  first!.startsWith('not ') &&
+  !others.some((item) => OPERATOR_PATTERN.test(item)) &&
+  [first!.slice(4), ...others].some((item) => item.includes(' '))
+
+/** Leaves decorations such as `== uplink ==` and `!!! reserved` alone: descriptions have them. */
+function normalizeOperator(text: string): string {
+  const negated = /^(?:!==?|!(?!!)|<>|≠|not\s|NOT\s)\s*(.*)$/s.exec(text)?.[1]
+  if (negated !== undefined) return `not ${stripQuotes(negated)}`.trim()
+  const equal = /^==?\s*([^=<>*\s](?:.*[^=])?)$/s.exec(text)?.[1]
+  if (equal !== undefined && !/^=[a-z]/i.test(text)) return stripQuotes(equal)
+  return text
+    .replace(/^(≥|=>)(?=\s*-?\d)/, '>=')
+    .replace(/^(≤|=<)(?=\s*-?\d)/, '<=')
+    .replace(/^([<>]=?\s*)["'“‘](.*)["'”’]$/, '$1$2')
+}
+
+const stripQuotes = (text: string) => text.replace(/^["'“‘](.+)["'”’]$/s, '$1')
