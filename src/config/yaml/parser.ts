@@ -8,7 +8,7 @@ import {
   type YAMLError,
 } from 'yaml'
 import { normalizeLineEnds, normalizeSpaces } from '../text-decoding.ts'
-import { FOREIGN_TAG, quoteAmbiguousText } from './quoting.ts'
+import { quoteAmbiguousText } from './quoting.ts'
 
 /** An error at an offset in the parsed source. */
 export interface YamlProblem {
@@ -68,7 +68,7 @@ function findForeignTags(document: Document.Parsed): YamlProblem[] {
   const problems: YamlProblem[] = []
   visit(document, {
     Value(_, { tag, range }) {
-      if (!FOREIGN_TAG.test(`${tag} `)) return
+      if (!tag?.startsWith('!')) return
       const message = `the tag ${tag} is not supported: write the value itself, in quotes if it starts with !`
       problems.push({ offset: range![0], message })
     },

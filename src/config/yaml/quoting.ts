@@ -114,7 +114,7 @@ function readShellTest({ rest, key, flow }: NodeStart): TextSpan | undefined {
 
 /** YAML's own tags, those that Python writes, and those of other tools, which the parser rejects. */
 const INTENDED_TAG = /^(!!(str|int|float|bool|null|map|seq|python\/\S+)|!<.*>)(\s|$)/
-export const FOREIGN_TAG = /^!(vault|secret|include|env|env_var)(?=\s)/i
+const FOREIGN_TAG = /^!(vault|secret|include|env|env_var)(?=\s)/i
 
 function readUnquoted(start: NodeStart, source: string, anchors: ReadonlySet<string>): TextSpan | undefined {
   const { rest, flow, key, isListItem, isPlain } = start

@@ -65,21 +65,29 @@ export async function parseNotifierSections(
 async function parseNotifierFile(path: string, text: string) {
   const [{ z }, { notifierFileSchema }] = await Promise.all([import('zod'), import('./schema.ts')])
   const schema = notifierFileSchema(z)
-  return { file: await parseYamlFile(path, text, schema), schema }
+  const file = await parseYamlFile(path, text, schema)
+  normalizeSpellings(file)
+  return { file, schema }
 }
 
 const STRICT_ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/
 
-/** Values have the types and spellings that every release accepts, because older servers read the store. */
-function toStoredSections(file: ParsedYamlFile): NotifierSections {
-  const sections = structuredClone(Object.entries(file.value).filter(([name]) => isNotifierSection(name)))
-  const value = Object.fromEntries(sections)
-  for (const [, silence] of getEntries({ ...file, value }, 'notifier-silences')) {
+/** Rewrites values in place to spellings that every release accepts, because older servers read the store. */
+function normalizeSpellings(file: ParsedYamlFile): void {
+  for (const [, silence] of getEntries(file, 'notifier-silences')) {
     const until = String(silence.until)
     const time = STRICT_ISO_TIME.test(until) ? undefined : parseIsoTime(until)
     if (time !== undefined) silence.until = new Date(time).toISOString().replace('.000Z', 'Z')
   }
-  return value
+  // NetQ's sample file has `severity: INFO,`. It also allowed debug, which like INFO sends everything.
+  for (const [, integration] of getEntries(file, 'notifier-integrations')) {
+    if (typeof integration.severity === 'string')
+      integration.severity = integration.severity.replace(/,$/, '').replace(/^debug$/i, 'INFO')
+  }
+}
+
+function toStoredSections({ value }: ParsedYamlFile): NotifierSections {
+  return Object.fromEntries(Object.entries(value).filter(([name]) => isNotifierSection(name)))
 }
 
 /**

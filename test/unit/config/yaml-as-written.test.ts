@@ -196,6 +196,13 @@ it('keeps the spelling of numbers without a schema, so that a support archive fi
 })
 
 describe("NetQ's own netq.yml", () => {
+  it.each(['INFO,', 'debug'])('stores the severity %s as INFO', async (severity) => {
+    const text = `notifier-integrations:\n- name: pd\n  type: pagerduty\n  api_integration_key: 0123\n  severity: ${severity}`
+    expect((await parseNotifierSections(text, 'netq.yml')).sections).toMatchObject({
+      'notifier-integrations': [{ severity: 'INFO', api_integration_key: '0123' }],
+    })
+  })
+
   it.each<[string, object]>([
     [
       'backend:\n  port: 6379\n  server: 10.0.0.5\n  vrf: default\n',
