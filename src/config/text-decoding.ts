@@ -28,12 +28,14 @@ export function normalizeLineEnds(text: string): string {
 
 /**
  * Replaces no-break and typographic spaces with plain ones, and removes invisible characters. Both come with
- * text that is copied from a web page or a word processor. Line numbers do not change.
+ * text that is copied from a web page or a word processor. Line numbers do not change. Joiners stay
+ * between other characters than ASCII, because emoji and some scripts need them.
  */
 export function normalizeSpaces(text: string): string {
   return text
     .replace(/[\u00a0\u1680\u2000-\u200a\u202f\u205f\u3000]/g, ' ')
-    .replace(/[\u00ad\u200b-\u200f\u202a-\u202e\u2060\u2066-\u2069\ufeff]/g, '')
+    .replace(/[\u00ad\u200b\u200e\u200f\u202a-\u202e\u2060\u2066-\u2069\ufeff]/g, '')
+    .replace(/(?<![^\0-\x7f])(\u200c|\u200d)+|(\u200c|\u200d)+(?![^\0-\x7f])/g, '')
 }
 
 const SAMPLE_BYTES = 512

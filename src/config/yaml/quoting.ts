@@ -154,11 +154,11 @@ function readToEndOfValue(rest: string, flow: string | undefined): string {
 
 /** `>5` is a valid header, but it is a comparison unless an indented block follows. */
 function isBlockScalarHeader(value: string, source: string, offset: number): boolean {
-  if (/^[|>][+-]?$/.test(value)) return true
-  if (!/^[|>]([+-]?[1-9]|[1-9][+-])$/.test(value)) return false
+  if (!/^[|>]([+-]?[1-9]?|[1-9][+-])$/.test(value)) return false
+  if (!/^>.?\d$/.test(value)) return true
   const keyColumn = source.slice(source.lastIndexOf('\n', offset) + 1).search(/[^ -]/)
   const nextIndent = /\n( *)[^\s#]/.exec(source.slice(offset))?.[1] ?? ''
-  return nextIndent.length > keyColumn || (nextIndent.length === keyColumn && source[offset - 2] === '-')
+  return nextIndent.length > (source[offset - 2] === '-' ? keyColumn - 2 : keyColumn)
 }
 
 /** As in the glob `[ab]*`, or in `[ -e /run/x ] && echo ok`. */

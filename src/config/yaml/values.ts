@@ -81,7 +81,6 @@ export class YamlValueReader {
     const text = toSourceText(node)
     const wants = (type: Definition['type']) => findType(accepted, type) !== undefined
     if (value === null) return wants('string') && !wants('nullable') ? this.readMissingText(node) : null
-    if (typeof value === 'boolean' && wants('boolean')) return value
     if (wants('string')) return text
     const literal = findLiteral(accepted, text)
     if (literal !== undefined) return literal

@@ -1,4 +1,3 @@
-import { parseBooleanWord } from './boolean-word.ts'
 import { compileGlob } from './glob.ts'
 
 const COMPARISON_PATTERN = /^(<=|>=|<|>)\s*(-?\d+(?:\.\d+)?)$/
@@ -22,15 +21,11 @@ export function compileFilterCondition(condition: string): (value: unknown) => b
     return (value) => (typeof value === 'number' ? compare(value, operator, Number(limit)) : undefined)
   }
   const isNegated = condition.startsWith('not ')
-  const pattern = isNegated ? condition.slice(4).trim() : condition
-  const matchesText = compileGlob(pattern)
-  // The column decides the type: `010` is 10 for a number and 010 for a name, and `on` is true for a flag.
-  const typed = parseBooleanWord(pattern) ?? Number(pattern)
-  const matches = (item: unknown) => item === typed || matchesText(formatConditionValue(item))
+  const matches = compileGlob(isNegated ? condition.slice(4).trim() : condition)
   return (value) => {
     if (value === null || value === undefined) return undefined
     const items = Array.isArray(value) ? value : [value]
-    return items.some(matches) !== isNegated
+    return items.some((item) => matches(formatConditionValue(item))) !== isNegated
   }
 }
 

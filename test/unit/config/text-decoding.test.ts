@@ -29,4 +29,5 @@ describe('decodeUserText', () => {
 
 it('normalizeSpaces replaces no-break spaces and removes invisible characters', () => {
   expect(normalizeSpaces('a\u00a0b\u200b\u202fc\n')).toBe('a b c\n')
+  expect(normalizeSpaces('a\u200d 👩\u200d💻')).toBe('a 👩\u200d💻')
 })

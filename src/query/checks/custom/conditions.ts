@@ -1,10 +1,15 @@
 import { normalizeSpaces } from '../../../config/text-decoding.ts'
-import { validateFilterCondition } from '../../../text/parse/filter-condition.ts'
+import type { FieldType } from '../../../tables/core/table.ts'
+import { parseBooleanWord } from '../../../text/parse/boolean-word.ts'
+import { formatConditionValue, validateFilterCondition } from '../../../text/parse/filter-condition.ts'
+import { isGlobPattern } from '../../../text/parse/glob.ts'
 
 /** Splits at separators outside a glob's brackets. */
 const LIST_SEPARATOR = /\s*,\s*(?![^[]*\])/
 const HOST_SEPARATOR = /[\s,;]+(?![^[]*\])/
 const OPERATOR_PATTERN = /^(not\s|[<>])/
+
+type ParsedCondition = { conditions: string[] } | { problem: string }
 
 /** Splits the `hosts` of a check into hostnames and globs. */
 export function splitHostPatterns(hosts: string): string[] {
@@ -18,7 +23,7 @@ export function splitHostPatterns(hosts: string): string[] {
  * Translates a condition as people write it to the stored form (text/parse/filter-condition.ts), which every
  * release evaluates. Any one of the resulting conditions must match.
  */
-export function parseWrittenCondition(written: string): { conditions: string[] } | { problem: string } {
+export function parseWrittenCondition(written: string, type: FieldType): ParsedCondition {
   const text = normalizeSpaces(written).trim()
   if (/^[=!]?~\s|^[=!]~/.test(text))
     return { problem: 'uses a regular expression: write a glob, such as swp*' }
@@ -32,9 +37,23 @@ export function parseWrittenCondition(written: string): { conditions: string[] }
     return { problem: 'negates a comparison: write the opposite comparison' }
   const problem = validateFilterCondition(condition)
   if (problem) return { problem }
-  // The whole text still matches, because a value may contain commas.
   const isList = items.length > 1 && items.every((item) => /^\S+$/.test(item))
-  return { conditions: isList ? [...items.map(stripQuotes), condition] : [condition] }
+  const conditions = isList ? items.map(stripQuotes) : [condition]
+  if (type === 'integer' || type === 'boolean') return toTypedConditions(conditions, type)
+  // The whole text still matches, because a value may contain commas.
+  return { conditions: isList ? [...conditions, condition] : conditions }
+}
+
+/** Spells numbers and booleans as rows show them, because conditions are matched as text. */
+function toTypedConditions(written: readonly string[], type: 'integer' | 'boolean'): ParsedCondition {
+  const conditions = written.map((condition) => {
+    if (/^[<>]/.test(condition) || isGlobPattern(condition)) return condition
+    const [, negation = '', operand = ''] = /^(not )?(.*)$/s.exec(condition)!
+    const value = type === 'boolean' ? parseBooleanWord(operand) : Number(operand)
+    return value === undefined || Number.isNaN(value) ? undefined : negation + formatConditionValue(value)
+  })
+  if (conditions.every((condition) => condition !== undefined)) return { conditions }
+  return { problem: `needs ${type === 'boolean' ? 'true or false' : 'a number'} for this column` }
 }
 
 /** As in `not to spine01, port 1`, which excludes one description. */

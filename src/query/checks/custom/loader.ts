@@ -12,8 +12,8 @@ import {
 } from '../../../config/yaml-validation.ts'
 import type { CustomCheck } from '../../../model/settings/custom-check.ts'
 import { SETTING_NAME_PATTERN } from '../../../model/settings/named-setting.ts'
+import { getFieldType, type Table } from '../../../tables/core/table.ts'
 import { findTable, tables } from '../../../tables/index.ts'
-import { formatConditionValue } from '../../../text/parse/filter-condition.ts'
 import { customCheckFieldsByView } from '../../sql/views.ts'
 import { parseWrittenCondition, splitHostPatterns } from './conditions.ts'
 
@@ -67,7 +67,9 @@ async function parseCheck(path: string, text: string): Promise<CustomCheck> {
   const name = basename(path).replace(YAML_EXTENSION_PATTERN, '')
   const untyped = await parseYamlFile(path, text)
   const isQuery = Object.hasOwn(untyped.value, 'query')
-  const schema = (await loadSchemas())[isQuery ? 'sqlCheck' : 'tableCheck']
+  const schema = (await loadSchemas(findTable(String(untyped.value.table))))[
+    isQuery ? 'sqlCheck' : 'tableCheck'
+  ]
   const file = { ...untyped, value: untyped.readAs(schema) }
   const parsed = schema.safeParse(file.value)
   const errors = [
@@ -82,23 +84,29 @@ async function parseCheck(path: string, text: string): Promise<CustomCheck> {
   return { name, table, hosts, where, must, atLeast, message }
 }
 
-async function loadSchemas() {
+async function loadSchemas(table: Table | undefined) {
   const { z } = await import('zod')
   const conditionRule = 'a condition must be a string, a number, or a list of those'
-  const scalar = z.union([z.string(), z.boolean()], conditionRule)
-  const condition = z.union([scalar, z.array(scalar).min(1)], conditionRule).transform((value, context) =>
-    [value]
-      .flat()
-      .map(formatConditionValue)
-      .flatMap((item) => {
-        const result = parseWrittenCondition(item)
-        if ('conditions' in result) return result.conditions
-        context.addIssue({ code: 'custom', message: `the condition \`${item.trim()}\` ${result.problem}` })
-        return []
-      }),
-  )
+  const text = z.string(conditionRule)
+  const condition = z.union([text, z.array(text).min(1)], conditionRule)
   const conditions = (key: string) =>
-    z.record(z.string(), condition, `\`${key}\` must map columns to conditions, such as state: up`)
+    z
+      .record(z.string(), condition, `\`${key}\` must map columns to conditions, such as state: up`)
+      .transform((written, context) => {
+        const parse = (column: string, item: string) => {
+          const result = parseWrittenCondition(item, table ? getFieldType(table, column) : 'text')
+          if ('conditions' in result) return result.conditions
+          const message = `the condition \`${item.trim()}\` ${result.problem}`
+          context.addIssue({ code: 'custom', path: [column], message })
+          return []
+        }
+        return Object.fromEntries(
+          Object.entries(written).map(([column, items]) => [
+            column,
+            [items].flat().flatMap((item) => parse(column, item)),
+          ]),
+        )
+      })
   const messageRule = '`message` must describe the failure in one line of at most 200 characters'
   const message = z
     .string(messageRule)

@@ -74,12 +74,14 @@ it.each<[string, passes: Row[string], fails: Row[string]]>([
   ['state: up, testing', 'testing', 'down'],
   ['state: *ing', 'testing', 'down'],
   ['state: [ut]*', 'up', 'down'],
+  ['master: true', 'true', 'yes'],
+  ['mtu: 1500, 9216', 1500, 9000],
   ['master: 010', '010', '10'],
   ['master: 1.10', '1.10', '1.1'],
   ['master: == a ==', '== a ==', 'a'],
   ['master: to spine01, port 1', 'to spine01, port 1', 'port 1'],
-  ['master: false', false, true],
-  ["master: 'On'", true, false],
+  ['learning: false', false, true],
+  ["learning: 'On'", true, false],
 ])('reads the condition %s', async (condition, passes, fails) => {
   const column = condition.split(':')[0]!
   const rows = [link('leaf01', 'br7', { [column]: passes }), link('leaf02', 'br7', { [column]: fails })]
@@ -104,6 +106,7 @@ it.each([
   ['must: {mtu: not > 1500}', 'write the opposite comparison'],
   ["must: {mtu: '>= 1500, < 9000'}", 'has a comma and an operator'],
   ["must: {state: '!= down, testing'}", 'has a comma and an operator'],
+  ['must: {mtu: != 9k}', 'needs a number'],
   ['hosts: !leaf01', 'without negation'],
 ])('rejects %s', async (line, error) => {
   write('one.yml', `table: link\n${line}\nat_least: 1\nmessage: it is wrong\n`)
