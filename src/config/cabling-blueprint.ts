@@ -1,98 +1,84 @@
 import type { ExpectedCable } from '../text/net/expected-cable.ts'
-import {
-  ConfigError,
-  type ConfigIssue,
-  createConfigIssue,
-  parseYamlFile,
-  strictMappingSchema,
-  toConfigIssues,
-} from './yaml-validation.ts'
+import { normalizeHostname } from '../text/net/hostname.ts'
+import { parseDotLinks } from './blueprint/dot.ts'
+import { normalizeJson, parseJsonLinks } from './blueprint/json.ts'
+import { EXAMPLE_EDGE, type LocatedLink, type ParsedLinks, quoteSource } from './blueprint/links.ts'
+import { normalizeLineEnds, normalizeSpaces } from './text-decoding.ts'
+import { ConfigError, type ConfigIssue } from './yaml-validation.ts'
 
-const NAME = String.raw`(?:"([^"]+)"|([\w.-]+))`
-const EXAMPLE = '"leaf01":"swp51" -- "spine01":"swp1"'
-const ENDPOINT = String.raw`${NAME}\s*:\s*${NAME}`
-const EDGE = new RegExp(`^${ENDPOINT}\\s*--\\s*${ENDPOINT}$`)
-/** DOT statements that are ignored: the graph header, nodes and attributes. */
-const NON_EDGE_STATEMENT = new RegExp(`^((strict\\s+)?graph(\\s+${NAME})?|${NAME}|\\w+\\s*=.*)$`)
+const MAX_LISTED_ISSUES = 50
+/** The longest name that LLDP can carry. */
+const MAX_LLDP_NAME_CHARS = 255
+
+export interface CablingBlueprint {
+  readonly cables: readonly ExpectedCable[]
+  /** The number of ports that the file declares as unconnected, or as leaving the simulation. */
+  readonly skippedPorts: number
+}
 
 /**
  * Parses the expected topology: a DOT graph with edges such as `"leaf01":"swp51" -- "spine01":"swp1"`, or
- * JSON whose `links` are pairs of {node, interface}.
- * @throws ConfigError with all issues
+ * JSON whose `links` are pairs of {node, interface}. A large file takes seconds, so a daemon calls this in a
+ * worker thread.
+ * @throws ConfigError with the issues
  */
-export async function parseCablingBlueprint(path: string, text: string): Promise<ExpectedCable[]> {
-  const parsed = text.trimStart().startsWith('{') ? await parseJson(path, text) : parseDot(path, text)
-  const issues = [...parsed.issues, ...findDuplicateEndpoints(parsed.cables)]
-  if (issues.length > 0) throw new ConfigError(issues)
-  if (parsed.cables.length === 0)
-    throw new ConfigError([{ path, message: `the file defines no links; expected edges such as ${EXAMPLE}` }])
-  return parsed.cables.map(({ cable }) => cable)
+export async function parseCablingBlueprint(path: string, text: string): Promise<CablingBlueprint> {
+  const { links, issues, skippedPorts } = await parseLinks(path, text)
+  const cables = mergeLinks(links, issues)
+  if (issues.length > 0) throw new ConfigError(limitIssues(path, issues))
+  if (cables.length === 0) {
+    const message = `the file defines no links; expected edges such as ${EXAMPLE_EDGE}`
+    throw new ConfigError([{ path, message }])
+  }
+  return { cables, skippedPorts }
 }
 
-interface ParsedLinks {
-  readonly cables: readonly LocatedLink[]
-  readonly issues: readonly ConfigIssue[]
+async function parseLinks(path: string, source: string): Promise<ParsedLinks> {
+  const text = normalizeSpaces(normalizeLineEnds(source))
+  const json = normalizeJson(text)
+  if (!json.trimStart().startsWith('{')) return parseDotLinks(path, text)
+  const parsed = await parseJsonLinks(path, json)
+  return typeof parsed === 'string' ? parseLinks(`${path} (content)`, parsed) : parsed
 }
 
-interface LocatedLink {
-  readonly cable: ExpectedCable
-  /** Creates an issue at this link's position in the file. */
-  toIssue(message: string): ConfigIssue
-}
-
-function parseDot(path: string, text: string): ParsedLinks {
-  const cables: LocatedLink[] = []
-  const issues: ConfigIssue[] = []
-  // Blank out attributes and comments, but keep their newlines so that line numbers stay correct.
-  const stripped = text.replace(/\/\*[\s\S]*?\*\/|(\/\/|^\s*#).*|\[[^\]]*\]/gm, (match) =>
-    match.replace(/[^\n]/g, ' '),
-  )
-  for (const [i, line] of stripped.split('\n').entries()) {
-    const toIssue = (message: string): ConfigIssue => ({ path, line: i + 1, message })
-    for (const statement of line.split(/[;{}]/).map((part) => part.trim())) {
-      const names = EDGE.exec(statement)
-        ?.slice(1)
-        .filter((name) => name !== undefined)
-      if (names) cables.push({ cable: names as unknown as ExpectedCable, toIssue })
-      else if (statement !== '' && !NON_EDGE_STATEMENT.test(statement))
-        issues.push(toIssue(`\`${statement}\` is not a valid link; expected an edge such as ${EXAMPLE}`))
+/** Keeps one of each cable that is listed twice, from either end. A port may have only one cable. */
+function mergeLinks(links: readonly LocatedLink[], issues: ConfigIssue[]): ExpectedCable[] {
+  const merged: LocatedLink[] = []
+  const byEnd = new Map<string, { readonly index: number; readonly farEnd: string }>()
+  for (const link of links) {
+    const [node, port, peer, peerPort, options] = link.cable
+    const invalid = [node, port, peer, peerPort].find(
+      (name) => name.length > MAX_LLDP_NAME_CHARS || /\p{Cc}/u.test(name),
+    )
+    if (invalid !== undefined) {
+      const rule = `at most ${MAX_LLDP_NAME_CHARS} characters, and no control characters`
+      issues.push(link.toIssue(`${quoteSource(invalid)} is not a valid name; use ${rule}`))
+      continue
+    }
+    const [near, far] = [`${normalizeHostname(node)} ${port}`, `${normalizeHostname(peer)} ${peerPort}`]
+    const earlier = byEnd.get(near) ?? byEnd.get(far)
+    if (near === far) issues.push(link.toIssue(`${near} is linked to itself; correct one end`))
+    else if (!earlier) {
+      const index = merged.push(link) - 1
+      byEnd.set(near, { index, farEnd: far }).set(far, { index, farEnd: near })
+    } else {
+      const first = merged[earlier.index]!
+      const report = (cause: string) =>
+        issues.push(link.toIssue(`${cause} (see line ${first.toIssue('').line}); correct or remove one`))
+      if (byEnd.get(near)?.farEnd !== far)
+        report(`${byEnd.has(near) ? near : far} is used by more than one link`)
+      else if (link.hasOwnOptions && !first.hasOwnOptions) merged[earlier.index] = link
+      else if (link.hasOwnOptions && options !== first.cable[4])
+        report(`the link of ${near} is listed twice with different LLDP options`)
     }
   }
-  return { cables, issues }
+  return merged.map(({ cable }) => cable)
 }
 
-async function parseJson(path: string, text: string): Promise<ParsedLinks> {
-  const { z } = await import('zod')
-  const file = await parseYamlFile(path, text)
-  const name = (key: string) => z.string(`\`${key}\` must be a name`).min(1, `\`${key}\` must be a name`)
-  const endpointKeys = { node: name('node'), interface: name('interface') }
-  const endpoint = strictMappingSchema(z, endpointKeys, 'a link endpoint must be {node, interface}')
-  const link = z.tuple([endpoint, endpoint], 'a link must be a pair of endpoints')
-  const links = z.array(link, '`links` must be a list of pairs')
-  const content = z.object({ links }, '`content` must contain `links`')
-  const isWrapped = 'content' in file.value
-  const result = isWrapped ? z.object({ content }).safeParse(file.value) : content.safeParse(file.value)
-  if (!result.success)
-    return { cables: [], issues: result.error.issues.flatMap((issue) => toConfigIssues(issue, file)) }
-  const pairs = 'content' in result.data ? result.data.content.links : result.data.links
-  const keyPath = isWrapped ? ['content', 'links'] : ['links']
-  return {
-    issues: [],
-    cables: pairs.map(([local, remote], i) => ({
-      cable: [local.node, local.interface, remote.node, remote.interface],
-      toIssue: (message) => createConfigIssue(file, [...keyPath, i], message),
-    })),
-  }
-}
-
-/** An interface may appear in only one link. */
-function findDuplicateEndpoints(cables: readonly LocatedLink[]): ConfigIssue[] {
-  const seen = new Set<string>()
-  return cables.flatMap(({ cable: [node, port, peer, peerPort], toIssue }) =>
-    [`${node} ${port}`, `${peer} ${peerPort}`].flatMap((endpoint) => {
-      if (seen.has(endpoint)) return [toIssue(`${endpoint} is used by more than one link`)]
-      seen.add(endpoint)
-      return []
-    }),
-  )
+function limitIssues(path: string, issues: readonly ConfigIssue[]): ConfigIssue[] {
+  // A mistake in a default attribute is found at each edge.
+  const unique = [...new Map(issues.map((issue) => [`${issue.line} ${issue.message}`, issue])).values()]
+  const listed = unique.sort((a, b) => (a.line ?? 0) - (b.line ?? 0)).slice(0, MAX_LISTED_ISSUES)
+  const omitted = unique.length - listed.length
+  return omitted === 0 ? listed : [...listed, { path, message: `and ${omitted} more` }]
 }

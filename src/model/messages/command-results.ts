@@ -92,6 +92,10 @@ export const commandResults = defineCatalog({
     (f) =>
       `Saved the blueprint with ${pluralize(f.cables, 'link')}. To compare it with the actual cabling: netq check topology`,
   ),
+  'blueprint-ports-skipped': defineMessage(
+    { ports: numberFactSchema },
+    (f) => `Skipped ${pluralize(f.ports, 'port')} that the file marks as unconnected or outbound.`,
+  ),
   'blueprint-deleted': fixedMessage('Deleted the blueprint.'),
   'validation-deleted': defineMessage(named, (f) => `Deleted validation ${f.name}.`),
 

@@ -7,11 +7,12 @@ const keys = ['interface', 'peerHostname', 'peerInterface']
 /**
  * LLDP neighbors, as reported by lldpd. `peerInterface` is the port ID if that is a name, and otherwise the
  * port description. `peerPortId` and `peerChassisId` are the IDs as advertised, often MAC addresses.
+ * `peerPortDescription` is empty if the neighbor advertises none, and missing from older agents.
  */
 export const lldpTable: Table = {
   name: 'lldp',
-  fields: [...keys, 'peerPortId', 'peerChassisId'],
-  omittedFromSql: ['peerPortId', 'peerChassisId'],
+  fields: [...keys, 'peerPortId', 'peerChassisId', 'peerPortDescription'],
+  omittedFromSql: ['peerPortId', 'peerChassisId', 'peerPortDescription'],
   keys,
   shows: [
     {

@@ -11,6 +11,12 @@ function listShorterNames(name: string): string[] {
   return labels.slice(1).map((_, i) => labels.slice(0, -1 - i).join('.'))
 }
 
+/** Returns the first label of a hostname. */
+export function stripDomain(hostname: string): string {
+  const name = normalizeHostname(hostname)
+  return listShorterNames(name).at(-1) ?? name
+}
+
 /** True if the names are equal, or one is the other plus a domain. Two different full names are two hosts. */
 export function mayBeSameHost(first: string, second: string): boolean {
   const [a, b] = [normalizeHostname(first), normalizeHostname(second)]

@@ -73,7 +73,7 @@ describe('LLDP neighbors', () => {
   const old = `case $2 in json) ${json} ;; *) ${text}\nesac`
 
   it('22: fall back to the short JSON format with an old lldpcli', () => {
-    const ids = { peerPortId: 'swp1', peerChassisId: null }
+    const ids = { peerPortId: 'swp1', peerChassisId: null, peerPortDescription: '' }
     const row = { interface: 'swp1', peerHostname: 'spine01', peerInterface: 'swp1', ...ids }
     expect(collectRows('lldp', { lldpcli: old })).toEqual([row])
   })

@@ -1,5 +1,5 @@
 import type { FastifyInstance } from 'fastify'
-import { parseCablingBlueprint } from '../../../config/cabling-blueprint.ts'
+import type { CablingBlueprint } from '../../../config/cabling-blueprint.ts'
 import { ConfigError } from '../../../config/yaml-validation.ts'
 import { commandResults } from '../../../model/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
@@ -22,6 +22,7 @@ import {
   replyWithCommandResults,
   writeSetting,
 } from '../core/forward-to-master.ts'
+import { parseBlueprintInWorker } from './blueprint-worker.ts'
 
 /** How often the custom checks directory is read. */
 const POLL_INTERVAL_MS = 5000
@@ -34,12 +35,14 @@ export function registerCheckInputRoutes(
 ): void {
   const bodyLimit = 2 * MAX_CHECK_INPUT_CHARS
   server.post<{ Body: AddBlueprintRequest }>('/v1/blueprint/add', { bodyLimit }, async (request, reply) => {
-    const cables = await parseBlueprintRequest(request.body ?? {})
+    const { cables, skippedPorts } = await parseBlueprintRequest(request.body ?? {})
     const text = JSON.stringify(cables)
     if (text.length > MAX_CHECK_INPUT_CHARS) throw new ApiError(apiErrors.create('large-blueprint'))
     await writeSetting(deps, 'named', { do: 'set-basis', name: BLUEPRINT_FIELD, text })
     const result = commandResults.create('blueprint-added', { cables: cables.length })
-    return replyWithCommandResults(reply, request.body, result)
+    const skipped =
+      skippedPorts > 0 ? [commandResults.create('blueprint-ports-skipped', { ports: skippedPorts })] : []
+    return replyWithCommandResults(reply, request.body, result, ...skipped)
   })
   server.post<{ Body: JsonFlagRequest }>('/v1/blueprint/delete', async (request, reply) => {
     await writeSetting(deps, 'named', { do: 'set-basis', name: BLUEPRINT_FIELD, text: '' })
@@ -105,26 +108,28 @@ export class CustomCheckPublisher {
   }
 }
 
-async function parseBlueprintRequest({ file, text }: AddBlueprintRequest): Promise<ExpectedCable[]> {
+async function parseBlueprintRequest({ file, text }: AddBlueprintRequest): Promise<CablingBlueprint> {
   if (typeof text !== 'string') throw new ApiError(apiErrors.create('file-missing'))
   try {
-    return await parseCablingBlueprint(typeof file === 'string' ? file : 'the blueprint', text)
+    return await parseBlueprintInWorker(typeof file === 'string' ? file : 'the blueprint', text)
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
     throw new ApiError(apiErrors.create('mistakes', { mistakes: error.lines }), { cause: error })
   }
 }
 
-const toLinkJson = ([node, port, peer, peerPort]: ExpectedCable) => [
-  { node, interface: port },
+const toLinkJson = ([node, port, peer, peerPort, options]: ExpectedCable) => [
+  { node, interface: port, ...(options && { ptm: options }) },
   { node: peer, interface: peerPort },
 ]
 
 function formatBlueprint(cables: readonly ExpectedCable[]): string {
   if (cables.length === 0)
     return 'No blueprint is configured. To add one, run: netq config ts add blueprint <file>\n'
-  const rows = cables.map((cable) => [...cable])
-  return formatTable(['Hostname', 'Interface', 'Peer Hostname', 'Peer Interface'], rows)
+  const heads = ['Hostname', 'Interface', 'Peer Hostname', 'Peer Interface']
+  if (cables.some(([, , , , options]) => options)) heads.push('PTM Options')
+  const rows = cables.map((cable) => heads.map((_, i) => cable[i] ?? ''))
+  return formatTable(heads, rows)
 }
 
 function formatCustomChecks(checks: readonly CustomCheck[]): string {

@@ -49,7 +49,8 @@ function parseLldpNeighbors(output: string): Row[] {
     }
     const port = toObject(neighbor.port)
     const ids = { peerPortId: toText(port.id) || null, peerChassisId: toText(chassis.id) || null }
-    return { interface: name, peerHostname: peerName, peerInterface: getPeerInterface(port), ...ids }
+    const peer = { peerHostname: peerName, peerInterface: getPeerInterface(port), ...ids }
+    return { interface: name, ...peer, peerPortDescription: toText(port.descr) }
   })
 }
 

@@ -141,6 +141,7 @@ describe('LLDP', () => {
         peerHostname: '02:00:00:00:00:01',
         peerInterface: 'swp3',
         peerPortId: 'swp3',
+        peerPortDescription: 'to the rack',
         peerChassisId: '02:00:00:00:00:01',
       },
     ])

@@ -1,0 +1,77 @@
+import { z } from 'zod'
+import { createExpectedCable } from '../../text/net/expected-cable.ts'
+import { createConfigIssue, parseYamlFile, toConfigIssues } from '../yaml-validation.ts'
+import { type ParsedLinks, quoteSource } from './links.ts'
+import { parsePtmOptions } from './ptm-options.ts'
+
+/** Air's names for the far end of a port that has no cable. */
+const NO_CABLE = /^(?:unconnected|outbound|exit)$/i
+const STRING_OR_COMMENT =
+  /"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|[“”„]([^"“”\n]*)["“”]|(\/\*[\s\S]*?\*\/|(?<![^\s,[\]{}])(?:\/\/|#).*)/g
+
+function nameSchema(key: string) {
+  const message = `\`${key}\` must be a name`
+  return z.preprocess(
+    (value) => (Number.isInteger(value) ? String(value) : value),
+    z.string(message).trim().min(1, message),
+  )
+}
+
+/** Air adds keys such as `mac` and `network_pci`, which describe the virtual machine. */
+const endpointSchema = z.object(
+  {
+    node: nameSchema('node'),
+    interface: nameSchema('interface'),
+    ptm: z.string('`ptm` must be text, such as "match_type=portdescr"').optional(),
+  },
+  {
+    error: ({ input }) =>
+      `a link endpoint must be {node, interface}, "unconnected", "outbound" or "exit", not ${quoteSource(JSON.stringify(input) ?? '')}`,
+  },
+)
+const endSchema = z.preprocess(
+  (value) => (typeof value === 'string' && NO_CABLE.test(value.trim()) ? undefined : value),
+  endpointSchema.optional(),
+)
+const linkSchema = z
+  .array(endSchema, 'a link must be a pair of endpoints')
+  .length(2, 'a link must be a pair of endpoints')
+const contentSchema = z.object(
+  { links: z.array(linkSchema, '`links` must be a list of pairs') },
+  '`content` must contain `links`',
+)
+
+/** Blanks out comments and straightens curly quotes. Line numbers do not change. */
+export function normalizeJson(text: string): string {
+  return text.replace(
+    STRING_OR_COMMENT,
+    (match, curly?: string, comment?: string) =>
+      comment?.replace(/[^\n]/g, ' ') ?? (curly === undefined ? match : `"${curly}"`),
+  )
+}
+
+/**
+ * Reads JSON whose `links` are pairs of {node, interface}, at the top level or under `content`.
+ * @returns the text of `content` if that is a string, as in a request to Air's import API
+ */
+export async function parseJsonLinks(path: string, text: string): Promise<ParsedLinks | string> {
+  const file = await parseYamlFile(path, text)
+  const { content } = file.value
+  if (typeof content === 'string') return content
+  const keyPath = content === undefined ? [] : ['content']
+  const parsed = contentSchema.safeParse(content === undefined ? file.value : content)
+  const result: ParsedLinks = { links: [], issues: [], skippedPorts: 0 }
+  for (const issue of parsed.error?.issues ?? [])
+    result.issues.push(...toConfigIssues({ ...issue, path: [...keyPath, ...issue.path] }, file))
+  for (const [i, [local, remote]] of (parsed.data?.links ?? []).entries()) {
+    const toIssue = (message: string) => createConfigIssue(file, [...keyPath, 'links', i], message)
+    const options = parsePtmOptions(`${local?.ptm ?? ''},${remote?.ptm ?? ''}`)
+    if (!local || !remote) result.skippedPorts++
+    else if (typeof options === 'string') result.issues.push(toIssue(options))
+    else {
+      const cable = createExpectedCable([local.node, local.interface, remote.node, remote.interface], options)
+      result.links.push({ cable, hasOwnOptions: Object.keys(options).length > 0, toIssue })
+    }
+  }
+  return result
+}
