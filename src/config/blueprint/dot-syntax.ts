@@ -4,6 +4,8 @@ import { type DotToken, isSymbol, quoteLineAt } from './dot-tokens.ts'
 import { EXAMPLE_EDGE } from './links.ts'
 
 const MAX_NESTING_DEPTH = 32
+const GRAPH_KEYWORDS = ['graph', 'digraph', 'subgraph']
+const DEFAULTS_KEYWORDS = ['graph', 'node', 'edge']
 const isId = (token: DotToken | undefined) => token !== undefined && token.kind !== 'symbol'
 const toKeyword = (token: DotToken | undefined) => (token?.kind === 'word' ? token.value.toLowerCase() : '')
 
@@ -83,11 +85,11 @@ function toCanonicalParts(
     const token = tokens[i]!
     const keyword = isSymbol(tokens[i - 1], ':') || isSymbol(tokens[i - 1], '=') ? '' : toKeyword(token)
     const hasName = isId(tokens[i + 1]) && isAhead(2, '{')
-    if (keyword === 'strict' && /^(di)?graph$/.test(toKeyword(tokens[i + 1]))) continue
-    if (/^(di|sub)?graph$/.test(keyword) && (hasName || isAhead(1, '{'))) {
+    if (keyword === 'strict' && GRAPH_KEYWORDS.includes(toKeyword(tokens[i + 1]))) continue
+    if (GRAPH_KEYWORDS.includes(keyword) && (hasName || isAhead(1, '{'))) {
       emit(`subgraph "${i}" `)
       if (hasName) i++
-    } else if (/^(graph|node|edge)$/.test(keyword) && isAhead(1, '[')) emit(`${keyword} `)
+    } else if (DEFAULTS_KEYWORDS.includes(keyword) && isAhead(1, '[')) emit(`${keyword} `)
     else if (isId(token)) {
       emit(`"${i}"${isAhead(1, ':') || isAhead(1, '=') ? '' : ' '}`)
       // The reader takes further parts of a port, such as a compass point, from the tokens.

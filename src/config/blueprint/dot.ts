@@ -17,7 +17,7 @@ import { parsePtmOptions } from './ptm-options.ts'
 /** Where a drawn edge touches its node. */
 const COMPASS_SUFFIX = /:(?:[ns][ew]?|[ewc_])$/
 /** Air's names for the far end of a port that has no cable. */
-const NO_CABLE = /^(?:unconnected|outbound)$/i
+const NO_CABLE = ['unconnected', 'outbound']
 
 /** Attribute values by lowercase name. */
 type Attributes = ReadonlyMap<string, DotToken>
@@ -141,7 +141,7 @@ class DotReader {
         return refuse(`has another port in ${name}; remove one of the two`)
       end.port ||= port
     }
-    if (ends.some(({ node, port }) => NO_CABLE.test(port || node))) {
+    if (ends.some(({ node, port }) => NO_CABLE.includes((port || node).toLowerCase()))) {
       this.result.skippedPorts++
       return undefined
     }

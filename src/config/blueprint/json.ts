@@ -5,7 +5,7 @@ import { type ParsedLinks, quoteSource } from './links.ts'
 import { parsePtmOptions } from './ptm-options.ts'
 
 /** Air's names for the far end of a port that has no cable. */
-const NO_CABLE = /^(?:unconnected|outbound|exit)$/i
+const NO_CABLE = ['unconnected', 'outbound', 'exit']
 const STRING_OR_COMMENT =
   /"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|[“”„]([^"“”\n]*)["“”]|(\/\*[\s\S]*?\*\/|(?<![^\s,[\]{}])(?:\/\/|#).*)/g
 
@@ -30,7 +30,7 @@ const endpointSchema = z.object(
   },
 )
 const endSchema = z.preprocess(
-  (value) => (typeof value === 'string' && NO_CABLE.test(value.trim()) ? undefined : value),
+  (value) => (typeof value === 'string' && NO_CABLE.includes(value.trim().toLowerCase()) ? undefined : value),
   endpointSchema.optional(),
 )
 const linkSchema = z
