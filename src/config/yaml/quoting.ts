@@ -119,9 +119,9 @@ const FOREIGN_TAG = /^!(vault|secret|include|env|env_var)(?=\s)/i
 function readUnquoted(start: NodeStart, source: string, anchors: ReadonlySet<string>): TextSpan | undefined {
   const { rest, flow, key, isListItem, isPlain } = start
   if (/^["'&{]/.test(rest)) return undefined
-  // In `message: fan #2 failed`, the number is not a comment.
-  if (key === 'message' && isPlain && !flow && /^[^#]* #\d/.test(rest)) {
-    const message = rest.replace(/\s+#(?!\d).*|\s+$/, '')
+  // In `message: fan #2 failed`, the number is not a comment. A year or a ticket number is.
+  if (key === 'message' && isPlain && !flow && /^[^#]*\S #\d\d?\b/.test(rest)) {
+    const message = rest.replace(/\s+#(?!\d\d?\b).*|\s+$/, '')
     return [message.length, message]
   }
   const value = readToEndOfValue(rest, flow)

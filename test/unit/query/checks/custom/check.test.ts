@@ -94,7 +94,7 @@ it.each<[string, passes: Row[string], fails: Row[string]]>([
 it.each(['leaf01, leaf02', '[leaf01, leaf02]', 'leaf01 leaf02', '“leaf*”', '*f0[1,2]'])(
   'reads the hosts %s',
   async (hosts) => {
-    write('ONE.YML', `table: link\nhosts: ${hosts}\nat_least: '2'\nmessage: link #2: missing # why\n`)
+    write('ONE.YML', `table: link\nhosts: ${hosts}\nat_least: '2'\nmessage: link #2: missing #4711\n`)
     const { failedNodes } = await check(['leaf01', 'leaf02', 'spine01'].map((host) => link(host, 'swp1')))
     const reason = 'link #2: missing (1 of 2)'
     expect(failedNodes).toMatchObject(['leaf01', 'leaf02'].map((hostname) => ({ hostname, reason })))
