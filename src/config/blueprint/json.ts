@@ -11,10 +11,7 @@ const STRING_OR_COMMENT =
 
 function nameSchema(key: string) {
   const message = `\`${key}\` must be a name`
-  return z.preprocess(
-    (value) => (Number.isInteger(value) ? String(value) : value),
-    z.string(message).trim().min(1, message),
-  )
+  return z.string(message).trim().min(1, message)
 }
 
 /** Air adds keys such as `mac` and `network_pci`, which describe the virtual machine. */
@@ -40,6 +37,8 @@ const contentSchema = z.object(
   { links: z.array(linkSchema, '`links` must be a list of pairs') },
   '`content` must contain `links`',
 )
+/** Tells the loader which values are text. It cannot look into the preprocessing of `endSchema`. */
+const loaderSchema = z.object({ links: z.array(z.array(z.union([endpointSchema, z.string()]))) })
 
 /** Blanks out comments and straightens curly quotes. Line numbers do not change. */
 export function normalizeJson(text: string): string {
@@ -59,7 +58,12 @@ export async function parseJsonLinks(path: string, text: string): Promise<Parsed
   const { content } = file.value
   if (typeof content === 'string') return content
   const keyPath = content === undefined ? [] : ['content']
-  const parsed = contentSchema.safeParse(content === undefined ? file.value : content)
+  // With the schema, an unquoted port such as 1.10 keeps its spelling.
+  const parsed = contentSchema.safeParse(
+    content === undefined
+      ? file.readAs(loaderSchema)
+      : file.readAs(z.object({ content: loaderSchema })).content,
+  )
   const result: ParsedLinks = { links: [], issues: [], skippedPorts: 0 }
   for (const issue of parsed.error?.issues ?? [])
     result.issues.push(...toConfigIssues({ ...issue, path: [...keyPath, ...issue.path] }, file))

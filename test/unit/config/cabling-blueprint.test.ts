@@ -187,9 +187,9 @@ it.each([
 
 it('reads DOT, numeric ports and options from JSON, and refuses an unknown kind of end', async () => {
   expect(await listCables('{"format": "DOT", "content": "graph { a:1 -- b:1 }"}')).toEqual(['a 1 b 1'])
-  const link = (end: string) => `{"links": [\n[{"node": "a", "interface": 1}, ${end}]]}`
+  const link = (end: string) => `{"links": [\n[{"node": 7, "interface": 1.10}, ${end}]]}`
   const end = '{"node": "b", "interface": "x", "ptm": "match_type=portdescr"}'
-  expect(await listCables(link(end))).toEqual(['a 1 b x match_type=portdescr'])
+  expect(await listCables(link(end))).toEqual(['7 1.10 b x match_type=portdescr'])
   expect(await readIssues(link('"b:1"'))).toEqual([expect.stringMatching(/line 2: a link endpoint must be/)])
 })
 
