@@ -8,6 +8,7 @@ import { type CommandIo, printResult, printThrownError } from './core/io.ts'
 import { runWithPager } from './core/pager.ts'
 import { RootRequiredError, rerunWithSudo } from './core/sudo.ts'
 import { getTargetByName, readCliTargets } from './core/target-servers.ts'
+import { formatZoneWarning } from './core/time-arguments.ts'
 import { COMPLETE_SUBCOMMAND, completeCommandLine } from './parse/completion.ts'
 import { printContextHelp } from './parse/help.ts'
 import { detectJsonFlag, parseCommandOrReport, parseGlobalOptions } from './parse/parse.ts'
@@ -35,6 +36,8 @@ export async function runCommandLine(
     if (!parsed) return EXIT_STATUS.failed
     const { command, args } = parsed
     parsedArgs = args
+    const zoneWarning = formatZoneWarning(args, Date.now())
+    if (zoneWarning) await io.err(zoneWarning)
     const targets = readCliTargets(env)
     if (on !== undefined) getTargetByName(targets, on)
     const runOnce = async (output: CommandIo) => {

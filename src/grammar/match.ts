@@ -1,6 +1,6 @@
 import type { QueryArguments } from '../tables/core/table.ts'
 import type { GrammarNode, UsageGrammar } from './grammar.ts'
-import { findPlaceholderType, isPlainWord } from './placeholder-types.ts'
+import { findPlaceholderType, isLeftToPrefix, isPlainWord } from './placeholder-types.ts'
 
 /** One valid interpretation of the words. */
 export interface UsageInterpretation {
@@ -20,6 +20,8 @@ export interface UsageMatch {
   readonly expectedValues: readonly string[]
   /** The value types that the word at that position failed to match. */
   readonly typeErrors: readonly string[]
+  /** The value at that position and why it is invalid, if its type can tell. */
+  readonly nearMiss?: { readonly text: string; readonly problem: string } | undefined
 }
 
 interface MatchState extends UsageInterpretation {
@@ -33,6 +35,9 @@ const MIN_ABBREVIATION_CHARS: ReadonlyMap<string, number> = new Map([
   ['probes', 2],
   ['del', 3],
 ])
+
+/** Enough for `Sat Dec 26 2026 06:00:00 GMT+0100` and the longer forms of `date`. */
+const MAX_VALUE_WORDS = 8
 
 export const isAbbreviation = (typed: string, word: string): boolean =>
   word.startsWith(typed) && typed.length >= (MIN_ABBREVIATION_CHARS.get(word) ?? 1)
@@ -53,6 +58,7 @@ export function matchUsage(
   let expected = new Set<string>()
   let values = new Set<string>()
   let typeErrors = new Set<string>()
+  let nearMiss: UsageMatch['nearMiss']
 
   function recordProgress(position: number): boolean {
     if (position > consumed) {
@@ -60,6 +66,7 @@ export function matchUsage(
       expected = new Set()
       values = new Set()
       typeErrors = new Set()
+      nearMiss = undefined
     }
     return position === consumed
   }
@@ -98,21 +105,33 @@ export function matchUsage(
     } else if (recordProgress(state.position)) expected.add(word)
   }
 
+  /** Takes the longest run of words that forms one value, so that no part of it becomes another argument. */
+  function takeValueWords(name: string, { position, words: before }: MatchState): readonly string[] {
+    const joins = findPlaceholderType(name)?.joins
+    const run = words.slice(position, position + (joins ? MAX_VALUE_WORDS : 1))
+    while (run.length > 1 && !joins?.(run, before)) run.pop()
+    return run
+  }
+
   function walkValue(name: string, variadic: boolean, state: MatchState, next: Continuation): void {
-    const typed = words[state.position]
+    const run = takeValueWords(name, state)
+    const typed = run.length === 0 ? undefined : run.join(' ')
     const typeError = typed === undefined ? '' : validateValue(name, typed, state)
     if (typed === undefined || typeError !== undefined) {
       if (!recordProgress(state.position)) return
       values.add(`<${name}>`)
-      if (typeError) typeErrors.add(typeError)
+      if (!typeError || typed === undefined) return
+      typeErrors.add(typeError)
+      const problem = findPlaceholderType(name)?.explain?.(typed)
+      if (problem) nearMiss = { text: typed, problem }
       return
     }
     const previous = state.args[name]
     const value = variadic && typeof previous === 'string' ? `${previous} ${typed}` : typed
     const after: MatchState = {
-      position: state.position + 1,
+      position: state.position + run.length,
       args: { ...state.args, [name]: value },
-      words: [...state.words, typed],
+      words: [...state.words, ...run],
       abbreviated: state.abbreviated,
     }
     if (variadic) walkValue(name, variadic, after, next)
@@ -125,11 +144,11 @@ export function matchUsage(
     const type = findPlaceholderType(name)
     if (isCommandPrefix([...commandWords, typed])) return ''
     if (grammar.keywords.has(typed) && !type?.acceptsKeywords) return ''
+    if (isLeftToPrefix(name, typed, grammar.values)) return ''
     if (type) return type.accepts(typed) ? undefined : type.expected
     if (!isPlainWord(typed)) return ''
-    return grammar.typedValues.some((name) => findPlaceholderType(name)?.resembles?.test(typed))
-      ? ''
-      : undefined
+    const others = grammar.typedValues.map((other) => findPlaceholderType(other)!)
+    return others.some((other) => other.resembles?.test(typed) || other.accepts(typed)) ? '' : undefined
   }
 
   walk(grammar.root, { position: 0, args: {}, words: [], abbreviated: 0 }, (state) => {
@@ -143,5 +162,6 @@ export function matchUsage(
     expectedKeywords: [...expected],
     expectedValues: [...values],
     typeErrors: [...typeErrors],
+    nearMiss,
   }
 }

@@ -3,13 +3,22 @@ import { queryableTableTitles } from '../tables/index.ts'
 import { PROBE_STATES } from '../tables/l3/probe.ts'
 import { LINK_STATES } from '../tables/link/link.ts'
 import { parseFingerprintPrefix } from '../text/net/fingerprint.ts'
-import { parsePrefix } from '../text/net/ip.ts'
+import {
+  explainInvalidIp,
+  parseTypedHostAddress,
+  parseTypedHostIp,
+  parseTypedIp,
+  parseTypedMac,
+  parseTypedPrefix,
+} from '../text/net/typed-address.ts'
 import {
   DURATION_EXAMPLES,
   isSnapshotName,
   parseDuration,
-  parseIsoTime,
+  parseEndTime,
   parseTime,
+  readTime,
+  readTimeWords,
   TIME_FORMAT_EXAMPLES,
   TIME_OR_SNAPSHOT_EXAMPLES,
 } from '../text/parse/time.ts'
@@ -50,32 +59,61 @@ export interface PlaceholderType {
   readonly resembles?: RegExp
   /** Set if the value may equal a keyword of the command. A keyword of its own must precede it. */
   readonly acceptsKeywords?: true
+  /** Returns the canonical spelling of a valid value, or undefined to keep it as typed. */
+  normalize?(word: string): string | undefined
+  /** Returns the cause and the fix if an invalid value is a near miss, without a trailing period. */
+  explain?(word: string): string | undefined
+  /**
+   * Returns true if several unquoted words form one value, valid or not.
+   * @param before the preceding words of the command
+   */
+  joins?(words: readonly string[], before: readonly string[]): boolean
 }
 
 const ADDRESS_LIKE = /^(\d+\.[\d.]*|[\da-f.]*:[\da-f:.]*)(\/[\d.]*)?$/i
+
+const isPlainHostname = (word: string) => /^\w[\w.-]*$/.test(word) && !ADDRESS_LIKE.test(word)
 
 const hostType: PlaceholderType = {
   accepts: (word) => /^[\w.*?[\]!-]+$/.test(word) && isPlainWord(word),
   expected: 'a hostname',
 }
 const macType: PlaceholderType = {
-  accepts: (word) => /^[\da-f]{2}(:[\da-f]{2}){5}$/i.test(word),
+  accepts: (word) => parseTypedMac(word) !== undefined,
+  normalize: parseTypedMac,
   expected: 'a MAC address such as 00:02:00:00:00:11',
   resembles: /^[\da-f]{1,4}([:.-][\da-f]{1,4}){2,5}$/i,
 }
 const timeType: PlaceholderType = {
-  accepts: (word) => parseTime(word, 0) !== undefined,
+  accepts: (word) => parseTime(word, Date.now()) !== undefined,
+  explain: (word) => readTime(word, Date.now())?.problem,
+  joins(words, before) {
+    // `diff 1h 30m` compares two times.
+    if (before.includes('diff') && words.every((word) => timeType.accepts(word) && /[a-z]$/i.test(word)))
+      return false
+    return readTimeWords(words.join(' '), Date.now()) !== undefined
+  },
   expected: `a time: ${TIME_FORMAT_EXAMPLES}`,
 }
 const timeOrSnapshotType: PlaceholderType = {
+  ...timeType,
   accepts: (word) => timeType.accepts(word) || isSnapshotName(word),
   expected: `a time: ${TIME_OR_SNAPSHOT_EXAMPLES}`,
 }
 
 const VALUE_TYPES: Readonly<Record<string, PlaceholderType>> = {
-  ip: { accepts: (word) => isIP(word) !== 0, expected: 'an IP address', resembles: ADDRESS_LIKE },
+  ip: {
+    accepts: (word) => parseTypedHostIp(word) !== undefined,
+    normalize: parseTypedHostIp,
+    explain: explainInvalidIp,
+    expected: 'an IP address',
+    resembles: ADDRESS_LIKE,
+  },
   'ip/prefixlen': {
-    accepts: (word) => word.includes('/') && parsePrefix(word) !== undefined,
+    accepts: (word) => parseTypedIp(word)?.length !== undefined,
+    normalize: parseTypedPrefix,
+    explain: explainInvalidIp,
+    joins: (words) => /^[\d.]+ \d+(\.\d+){3}$/.test(words.join(' ')),
     expected: 'an IP prefix such as 10.0.0.0/24',
     resembles: ADDRESS_LIKE,
   },
@@ -88,11 +126,13 @@ const VALUE_TYPES: Readonly<Record<string, PlaceholderType>> = {
   'text-time': timeOrSnapshotType,
   'text-endtime': timeOrSnapshotType,
   end: {
-    accepts: (word) => parseIsoTime(word) !== undefined,
+    ...timeType,
+    accepts: (word) => parseEndTime(word, Date.now()) !== undefined,
     expected: 'a future time such as 2026-11-23T18:00:00Z',
   },
   span: {
     accepts: (word) => parseDuration(word) !== undefined,
+    joins: (words) => parseDuration(words.join(' ')) !== undefined,
     expected: `a duration: ${DURATION_EXAMPLES}`,
   },
   retention: {
@@ -114,7 +154,12 @@ const VALUE_TYPES: Readonly<Record<string, PlaceholderType>> = {
     expected: 'a quoted SQL statement such as "select * from bgp"',
   },
   addresses: {
-    accepts: (word) => word.split(',').every((item) => isIP(item) !== 0 || macType.accepts(item)),
+    accepts: (word) => word.split(',').every((item) => parseTypedHostAddress(item) !== undefined),
+    // The result repeats each address, so the spellings that every server accepts are kept.
+    normalize: (word) =>
+      word.replace(/[^,]+/g, (item) =>
+        isIP(item) !== 0 || /^(\w\w:){5}\w\w$/.test(item) ? item : (parseTypedHostAddress(item) ?? item),
+      ),
     expected: 'a comma-separated list of IP or MAC addresses',
     resembles: ADDRESS_LIKE,
   },
@@ -122,10 +167,12 @@ const VALUE_TYPES: Readonly<Record<string, PlaceholderType>> = {
     accepts: (word) => /^\d{1,2}(-\d{1,2})?(,\d{1,2}(-\d{1,2})?)*$/.test(word),
     expected: 'a list of test numbers such as 0,2-4',
   },
-  target: { accepts: (word) => /^\w[\w.-]*$/.test(word) && !ADDRESS_LIKE.test(word), expected: 'a hostname' },
+  target: { accepts: isPlainHostname, expected: 'a hostname' },
   source: {
-    accepts: (word) =>
-      isIP(word) !== 0 || macType.accepts(word) || (/^\w[\w.-]*$/.test(word) && !ADDRESS_LIKE.test(word)),
+    accepts: (word) => parseTypedHostAddress(word) !== undefined || isPlainHostname(word),
+    // A container's hostname is 12 hex digits, so only the server can tell it from a MAC address.
+    normalize: (word) => (isPlainHostname(word) ? undefined : parseTypedHostAddress(word)),
+    explain: explainInvalidIp,
     expected: 'a hostname, IP address or MAC address',
   },
 }
@@ -213,6 +260,10 @@ export function findPlaceholderType(name: string): PlaceholderType | undefined {
     expected: `a number from ${low} to ${high}`,
   }
 }
+
+/** Returns true if the text is for `<ip/prefixlen>`, in a command that takes either that or `<ip>`. */
+export const isLeftToPrefix = (name: string, text: string, valueNames: readonly string[]): boolean =>
+  name === 'ip' && valueNames.includes('ip/prefixlen') && parseTypedIp(text)?.length !== undefined
 
 /** Rejects empty words and words that look like options, which no command takes as a value. */
 export function isPlainWord(word: string): boolean {

@@ -1,8 +1,10 @@
 import { compileUsage, type GrammarNode } from './grammar.ts'
 import { matchUsage, type UsageInterpretation } from './match.ts'
+import { normalizeArguments } from './normalize-arguments.ts'
 import {
   findPlaceholderHelp,
   findPlaceholderType,
+  isLeftToPrefix,
   isPlainWord,
   parseRangePlaceholder,
 } from './placeholder-types.ts'
@@ -65,7 +67,7 @@ export function deriveRestParameters(
       const { words, args } = toCommandLine(slots, input)
       for (const word of fixedWords) args[word] = true
       const { parses } = matchUsage(grammar, [...words, ...fixedWords], () => false)
-      if (parses.some((parse) => haveSameEntries(parse.args, args))) return args
+      if (parses.some((parse) => haveSameEntries(parse.args, args))) return normalizeArguments(grammar, args)
       throw new InvalidParametersError(`Invalid combination of parameters. Usage: \`${usage}\`.`)
     },
   }
@@ -160,6 +162,8 @@ function findValueError({ values, choices }: RestParameter, text: string): strin
   if (values.length === 0) return ['true', 'false'].includes(text) ? undefined : 'be true or false'
   if (values.some((value) => findPlaceholderType(value)?.accepts(text) ?? isPlainWord(text))) return undefined
   const expected = values.flatMap((value) => findPlaceholderType(value)?.expected ?? [])
+  const problem = values.map((value) => findPlaceholderType(value)?.explain?.(text)).find(Boolean)
+  if (problem) return `be valid: ${problem}`
   return expected.length > 0 ? `be ${expected.join(' or ')}` : 'not be empty or start with a dash'
 }
 
@@ -168,6 +172,7 @@ function toCommandLine(slots: readonly Slot[], input: ReadonlyMap<string, string
   const words: string[] = []
   const args: Record<string, string | true> = {}
   const used = new Set<string>()
+  const valueNames = slots.flatMap(({ value }) => value ?? [])
   for (const { parameter, words: slotWords, value, choices } of slots) {
     const text = parameter === undefined ? undefined : input.get(parameter)
     if (parameter !== undefined) {
@@ -177,7 +182,7 @@ function toCommandLine(slots: readonly Slot[], input: ReadonlyMap<string, string
       if (
         value !== undefined &&
         !choices?.includes(text) &&
-        !(findPlaceholderType(value)?.accepts(text) ?? true)
+        (isLeftToPrefix(value, text, valueNames) || !(findPlaceholderType(value)?.accepts(text) ?? true))
       )
         continue
       used.add(parameter)

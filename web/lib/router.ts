@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import { formatIsoSeconds, parseTime } from '../../src/text/parse/time.ts'
+import { formatIsoSeconds, isSnapshotName, parseTime } from '../../src/text/parse/time.ts'
 
 /** URL parameter for the selected time, in the format of `netq ... around <text-time>`. */
 const TIME_PARAM = 'around'
@@ -72,5 +72,5 @@ export function useLocation(): PageLocation {
 export function toAbsoluteTime(value: string): string {
   const text = value.trim()
   const time = parseTime(text, Date.now())
-  return time === undefined ? text : formatIsoSeconds(time)
+  return time === undefined || isSnapshotName(text) ? text : formatIsoSeconds(time)
 }

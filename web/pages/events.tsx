@@ -1,4 +1,5 @@
 import { useMemo } from 'preact/hooks'
+import { compileTextSearch } from '../../src/text/net/typed-address.ts'
 import { formatIsoSeconds, parseDuration, parseTime } from '../../src/text/parse/time.ts'
 import {
   HostLink,
@@ -39,8 +40,8 @@ export function EventsPage() {
     query && timeWarning === undefined ? buildUrl('/api/v1/events', params, '') : undefined,
   )
   const events = useMemo(() => {
-    const needle = find.toLowerCase()
-    const matches = ({ hostname, message }: ApiRow) => `${hostname} ${message}`.toLowerCase().includes(needle)
+    const isFound = compileTextSearch(find)
+    const matches = ({ hostname, message }: ApiRow) => isFound(`${hostname} ${message}`.toLowerCase())
     return data ? getResponseRows(data, 'events').filter(matches) : []
   }, [data, find])
   const until = useMemo(() => parseTime(around ?? 'now', Date.now()) ?? 0, [data, around])

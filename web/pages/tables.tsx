@@ -1,4 +1,5 @@
 import { useMemo } from 'preact/hooks'
+import { compileTextSearch } from '../../src/text/net/typed-address.ts'
 import { formatIsoSeconds } from '../../src/text/parse/time.ts'
 import { LoadingIndicator, PageLink, WarningBanner } from '../components/common.tsx'
 import { DataTable, humanizeField } from '../components/table.tsx'
@@ -188,8 +189,8 @@ function ResultTable({ query, response, find, sort, columns, onChange }: ResultT
     [headers, rows, isFiltering],
   )
   const matching = useMemo(() => {
-    const value = find.toLowerCase()
-    return texts ? rows.filter((_, i) => texts[i]!.includes(value)) : rows
+    const matches = compileTextSearch(find)
+    return texts ? rows.filter((_, i) => matches(texts[i]!)) : rows
   }, [rows, texts, find])
   const file = `${query.name}-${formatIsoSeconds(Date.now()).replaceAll(':', '')}`
   return (

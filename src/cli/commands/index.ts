@@ -5,6 +5,7 @@ import { TRACE_CHECK } from '../../model/settings/saved-trace.ts'
 import type { QuerySpec, Table } from '../../tables/core/table.ts'
 import { type CliCommand, type CommandHandler, toAdminCommands } from '../core/command.ts'
 import { printResult } from '../core/io.ts'
+import { toPortableTimes } from '../core/time-arguments.ts'
 import { replaceKeywords } from '../parse/aliases.ts'
 import { COMPLETION_SCRIPTS } from '../parse/completion.ts'
 import { EXAMPLE_USAGE, printExample } from '../parse/examples.ts'
@@ -70,7 +71,7 @@ function toTraceResultsCommand(keyword: string, { name, usage }: QuerySpec, summ
     queryName: name,
     request: (args) => ({
       path: '/v1/show',
-      body: { question: name, args: { ...args, check: TRACE_CHECK } },
+      body: { question: name, args: { ...toPortableTimes(args, Date.now()), check: TRACE_CHECK } },
     }),
   }
 }
@@ -90,7 +91,8 @@ function toQueryCommand(spec: QuerySpec): CliCommand {
     summary,
     handledBy: 'netqd',
     queryName: question,
-    request({ hostname, ...args }) {
+    request({ hostname, ...typed }) {
+      const args = toPortableTimes(typed, Date.now())
       const body: QueryRequest = { question, ...(typeof hostname === 'string' ? { hostname } : {}), args }
       return { path: '/v1/show', body }
     },

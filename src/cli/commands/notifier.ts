@@ -2,7 +2,7 @@ import { FILTER_RULE_KEYS, SEVERITIES } from '../../model/events/notifications.t
 import type { NotifierConfigEdit } from '../../model/protocol/local-api.ts'
 import { EVENT_TYPES, type QueryArguments } from '../../tables/core/table.ts'
 import { formatEndpoint } from '../../text/net/endpoint.ts'
-import { parseDuration, parseIsoTime } from '../../text/parse/time.ts'
+import { parseDuration, parseEndTime } from '../../text/parse/time.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 
 const ADD = 'config ts add notifier'
@@ -131,7 +131,7 @@ export const notifierCommands: AdminCommandSpecs = {
     ...edit(({ key, value, span, end }) => ({
       do: 'add-silence',
       rule: [String(key), String(value)],
-      ...(span ? { forMs: parseDuration(String(span))! } : { until: parseIsoTime(String(end))! }),
+      ...(span ? { forMs: parseDuration(String(span))! } : { until: parseEndTime(String(end), Date.now())! }),
     })),
   },
   [`${ADD} loglevel (${LOG_LEVELS.join('|')})`]: {

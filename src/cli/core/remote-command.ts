@@ -14,6 +14,7 @@ import type { CliCommand, CommandContext } from './command.ts'
 import { DaemonConnectError, type DaemonResponse, postToDaemon } from './http-client.ts'
 import { type CommandIo, NOT_CONFIRMED_ERROR, printCommandError } from './io.ts'
 import { type CliTarget, formatTargetName, getTargetByName } from './target-servers.ts'
+import { resolveRejectedTimes } from './time-arguments.ts'
 
 /**
  * Avoids printing a plan twice. After confirmation the daemon is called again and repeats its plan; only
@@ -168,6 +169,10 @@ async function sendCommand(
       return printResponse(response, io, command, formatTargetName(target))
     }
     const apiError = await readErrorResponse(response)
+    if (apiError.code === 'no-time') {
+      const resolved = resolveRejectedTimes(args, (apiError.facts as { word?: unknown }).word, Date.now())
+      if (resolved) return sendCommand(command, resolved, context)
+    }
     if (!command.onUnreachable && (response.status < 500 || servers.length === 1)) {
       const exit = response.exit ?? (response.status < 500 ? EXIT_STATUS.negative : EXIT_STATUS.failed)
       return printCommandError(io, args, { ...apiError, sentence: ensurePeriod(apiError.sentence) }, exit)

@@ -1,4 +1,5 @@
 import { isAbbreviation, matchUsage, type UsageInterpretation, type UsageMatch } from '../../grammar/match.ts'
+import { normalizeArguments } from '../../grammar/normalize-arguments.ts'
 import { findPlaceholderType } from '../../grammar/placeholder-types.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { toPrintable } from '../../text/format/table.ts'
@@ -12,6 +13,7 @@ import {
 } from '../core/command.ts'
 import { containsAlias, spellWithAliases, toCanonicalArgs, toCanonicalCommand } from './aliases.ts'
 import { findNearestWord, measureCommandEditDistance, suggestOmittedWords, suggestWord } from './suggest.ts'
+import { listVendorReadings } from './vendor-spellings.ts'
 
 type Commands = readonly CliCommand[]
 type Words = readonly string[]
@@ -37,7 +39,23 @@ const MAX_USAGE_LINES = 6
 
 /** Matches words (without `netq`) to a command. Exact keywords take precedence over abbreviations. */
 export function findCommand(commands: Commands, words: Words): CommandMatch {
-  return matchCommand(commands, words) ?? diagnoseUnknown(selectSpelling(commands, words), words)
+  const found = matchCommand(commands, words)
+  if (found && 'command' in found) return found
+  return (
+    matchVendorReading(commands, words) ?? found ?? diagnoseUnknown(selectSpelling(commands, words), words)
+  )
+}
+
+/** Matches a habit from another CLI, such as `show ip bgp summary`. */
+function matchVendorReading(commands: Commands, words: Words): CommandMatch | undefined {
+  for (const reading of listVendorReadings(words)) {
+    const found = matchCommand(commands, reading)
+    if (!found || !('command' in found)) continue
+    // In `show services status bad`, `status` is netq's own keyword, and the error is in its value.
+    const { keywords } = getCommandGrammar(found.command)
+    if (words.every((word) => reading.includes(word) || !keywords.has(word))) return found
+  }
+  return undefined
 }
 
 const hasAliases = ({ aliases }: CliCommand) => aliases !== undefined
@@ -75,7 +93,8 @@ function matchSpelling(
   if (best.length === 0) return undefined
   const { command, parse } = best[0]!
   const ambiguity = findAmbiguity(commands, words, best)
-  return ambiguity ?? { command: toCanonicalCommand(command), args: toCanonicalArgs(command, parse.args) }
+  const args = toCanonicalArgs(command, normalizeArguments(getCommandGrammar(command), parse.args))
+  return ambiguity ?? { command: toCanonicalCommand(command), args }
 }
 
 /** Lists the keywords that may follow the words, which may be abbreviated. */
@@ -242,6 +261,8 @@ function describeMismatch(commands: Commands, words: Words, matches: readonly Us
   if (typed === undefined) {
     return `${quoteWordsForError(words)} is incomplete${next.length > 0 ? `: expected ${joinAlternatives(next)}` : ''}.`
   }
+  const nearMiss = matches.find((match) => match.nearMiss)?.nearMiss
+  if (nearMiss) return `cannot use ${quoteWordsForError([nearMiss.text])}: ${nearMiss.problem}.`
   const suggestion = suggestWord(typed, keywords)
   const typeErrors = unique((match) => match.typeErrors)
   if (typeErrors.length > 0)

@@ -13,6 +13,16 @@ import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from '.
 import { UserError } from './exit-status.ts'
 import { HTTP_RETRY_STATUS } from './problem.ts'
 
+const NAME_RULE =
+  'must be 1 to 64 letters, digits, dots, dashes or underscores, starting with a letter or digit'
+
+/** Defines an error whose code covers several causes. `problem` names any but the usual one. */
+const defineInvalidSetting = (subject: string, usualCause: string) =>
+  defineMessage(
+    { problem: safeTextSchema.optional() },
+    (f) => `${f.problem ? `Invalid ${subject}. ${f.problem}` : usualCause}. Nothing was changed.`,
+  )
+
 const listHint = (plural: string, keyword: string) =>
   `Nothing was changed. To list the ${plural}: netq config ts show ${keyword}`
 const unknownSetting = (noun: string, plural: string, keyword: string) =>
@@ -81,22 +91,16 @@ const badRequest = {
   'bad-token-name': fixedMessage(
     'A token name must be 1 to 64 letters, digits, dots, dashes or underscores, starting with a letter or digit. Nothing was changed.',
   ),
-  'bad-suppression': fixedMessage(
-    'A suppression name must be 1 to 64 letters, digits, dots, dashes or underscores. Nothing was changed.',
-  ),
-  'bad-validation': fixedMessage(
-    'A validation name must be 1 to 64 letters, digits, dots, dashes or underscores. Nothing was changed.',
-  ),
+  'bad-suppression': defineInvalidSetting('suppression', `A suppression name ${NAME_RULE}`),
+  'bad-validation': defineInvalidSetting('validation', `A validation name ${NAME_RULE}`),
   'incomplete-trace': fixedMessage(
     'A scheduled trace needs a destination and a source. Nothing was changed. For the syntax, run: netq help add trace',
   ),
-  'often-validation': fixedMessage(
-    'The validation interval must be at least one minute. Nothing was changed.',
-  ),
+  'often-validation': defineInvalidSetting('interval', 'The validation interval must be at least one minute'),
   'bad-moment-name': fixedMessage(
     'A snapshot name must be 1 to 64 letters, digits, dots, dashes or underscores, must start with a letter, and cannot be `now`. Nothing was changed.',
   ),
-  'bad-moment': fixedMessage('The snapshot time cannot be in the future. Nothing was changed.'),
+  'bad-moment': defineInvalidSetting('snapshot time', 'The snapshot time cannot be in the future'),
   'no-limit': defineMessage(
     { known: textListSchema },
     (f) => `Unknown limit. Nothing was changed. Valid limits: ${f.known.map(toLimitCliName).join(', ')}`,
@@ -128,8 +132,9 @@ const badRequest = {
     (f) => `Unknown table ${f.table}. Nothing was compared. Available tables: ${f.known.join(', ')}`,
   ),
   'no-time': defineMessage(
-    { word: safeTextSchema },
-    (f) => `Invalid time "${f.word}". Expected ${TIME_OR_SNAPSHOT_EXAMPLES}`,
+    { word: safeTextSchema, problem: safeTextSchema.optional() },
+    (f) =>
+      `Invalid time "${f.word}"${f.problem ? `: ${f.problem}` : `. Expected ${TIME_OR_SNAPSHOT_EXAMPLES}`}`,
   ),
   'times-to-come': defineMessage(
     { now: safeTextSchema },

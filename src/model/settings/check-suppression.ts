@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { formatAge } from '../../text/format/duration.ts'
 import { toPrintable } from '../../text/format/table.ts'
-import { compileGlob } from '../../text/parse/glob.ts'
+import { compileAddressGlob } from '../../text/net/typed-address.ts'
 import { isFullRegexMatch, validateRegex } from '../../text/parse/regex.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { commandResults } from '../messages/command-results.ts'
@@ -37,7 +37,9 @@ export function compileFailureMatcher(about: string): (columns: Readonly<Record<
   const [, expression] = /^\/(.+)\/$/s.exec(pattern) ?? []
   const problem = expression && validateRegex(expression)
   if (problem) throw new Error(`${pattern} ${problem}`)
-  const matches = expression ? (text: string) => isFullRegexMatch(expression, text) : compileGlob(pattern)
+  const matches = expression
+    ? (text: string) => isFullRegexMatch(expression, text)
+    : compileAddressGlob(pattern)
   return (columns) =>
     column === undefined ? Object.values(columns).some(matches) : matches(columns[column] ?? '')
 }
@@ -47,7 +49,17 @@ interface SuppressionRequest extends Pick<CheckSuppression, 'check' | 'tests' | 
   readonly forMs?: number
 }
 
-const patternSchema = z.string().max(253)
+const MAX_PATTERN_CHARS = 253
+const patternSchema = z.string().max(MAX_PATTERN_CHARS)
+
+function findRequestProblem(patterns: Readonly<Record<string, unknown>>, forMs?: number): string | undefined {
+  for (const [field, text] of Object.entries(patterns)) {
+    if (text !== undefined && !patternSchema.safeParse(text).success)
+      return `The value of \`${field}\` must be text of at most ${MAX_PATTERN_CHARS} characters`
+  }
+  if (forMs === undefined || (Number.isSafeInteger(forMs) && forMs > 0)) return undefined
+  return 'The duration of a suppression must be a positive whole number of milliseconds'
+}
 
 const formatExpiry = ({ until }: CheckSuppression) =>
   until === undefined ? 'the failure changes' : formatIsoSeconds(until)
@@ -74,11 +86,9 @@ export const suppressionSetting: NamedSettingDefinition<CheckSuppression> = {
   parseRequest(base, { check, tests, hostname, about, forMs }: SuppressionRequest) {
     if (!checkNames.some((name) => name === check))
       throw new ApiError(apiErrors.create('no-check', { check: String(check), known: checkNames }))
-    const isValid =
-      SETTING_NAME_PATTERN.test(base.name) &&
-      [tests, hostname, about].every((text) => text === undefined || patternSchema.safeParse(text).success) &&
-      (forMs === undefined || (Number.isSafeInteger(forMs) && forMs > 0))
-    if (!isValid) throw new ApiError(apiErrors.create('bad-suppression'))
+    if (!SETTING_NAME_PATTERN.test(base.name)) throw new ApiError(apiErrors.create('bad-suppression'))
+    const problem = findRequestProblem({ tests, hostname, about }, forMs)
+    if (problem) throw new ApiError(apiErrors.create('bad-suppression', { problem }))
     try {
       compileFailureMatcher(about ?? '')
     } catch (error) {

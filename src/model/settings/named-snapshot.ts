@@ -21,8 +21,11 @@ export const snapshotSetting: NamedSettingDefinition<NamedSnapshot> = {
   codes: { taken: 'moment-taken', full: 'many-moments', unknown: 'no-moment', deleted: 'moment-deleted' },
   parseRequest(base, { time = base.created }: { time?: unknown }) {
     if (!isSnapshotName(base.name)) throw new ApiError(apiErrors.create('bad-moment-name'))
-    if (!Number.isInteger(time) || Number(time) > base.created)
-      throw new ApiError(apiErrors.create('bad-moment'))
+    if (!Number.isInteger(time)) {
+      const problem = 'The snapshot time must be a whole number of milliseconds since the epoch'
+      throw new ApiError(apiErrors.create('bad-moment', { problem }))
+    }
+    if (Number(time) > base.created) throw new ApiError(apiErrors.create('bad-moment'))
     return { ...base, time: Number(time) }
   },
   describeAdded: ({ name, time }) => commandResults.create('moment-named', { name, time }),

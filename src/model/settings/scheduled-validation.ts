@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { formatDuration } from '../../text/format/duration.ts'
+import { toPrintable } from '../../text/format/table.ts'
 import { commandResults } from '../messages/command-results.ts'
 import { ApiError, apiErrors } from '../messages/errors.ts'
 import { checkNames } from '../queries/check-specs.ts'
@@ -90,7 +91,19 @@ type ValidationRequest = Pick<ScheduledValidation, 'check' | 'every'> &
   Partial<Pick<ScheduledValidation, 'args'>>
 
 const ARGUMENT_NAMES = ['include', 'exclude', 'tests', 'hostnames']
-const argumentSchema = z.union([z.literal(true), z.string().max(1000)])
+const MAX_VALUE_CHARS = 1000
+const argumentSchema = z.union([z.literal(true), z.string().max(MAX_VALUE_CHARS)])
+
+function findArgumentProblem(args: unknown, names: readonly string[]): string | undefined {
+  if (args === null || typeof args !== 'object') return 'The arguments of a validation must be an object'
+  for (const [name, value] of Object.entries(args)) {
+    if (!names.includes(name))
+      return `Unknown argument \`${toPrintable(name.slice(0, 40))}\`. Valid arguments: ${names.join(', ')}`
+    if (!argumentSchema.safeParse(value).success)
+      return `The value of \`${name}\` must be text of at most ${MAX_VALUE_CHARS} characters`
+  }
+  return undefined
+}
 
 /** Formats the check's arguments as they were typed: `include 0,2 hostnames leaf*`. */
 const formatArguments = ({ check, args }: ScheduledValidation) =>
@@ -127,15 +140,13 @@ export const validationSetting: NamedSettingDefinition<ScheduledValidation> = {
     const names = isTrace ? TRACE_ARGUMENT_NAMES : ARGUMENT_NAMES
     if (!isTrace && !checkNames.some((name) => name === check))
       throw new ApiError(apiErrors.create('no-check', { check: String(check), known: checkNames }))
-    if (!(every >= MIN_VALIDATION_INTERVAL_MS)) throw new ApiError(apiErrors.create('often-validation'))
-    const isValid =
-      SETTING_NAME_PATTERN.test(base.name) &&
-      Number.isSafeInteger(every) &&
-      args !== null &&
-      Object.entries(args).every(
-        ([name, value]) => names.includes(name) && argumentSchema.safeParse(value).success,
-      )
-    if (!isValid) throw new ApiError(apiErrors.create('bad-validation'))
+    const problem = Number.isSafeInteger(every)
+      ? findArgumentProblem(args, names)
+      : 'The validation interval must be a whole number of milliseconds'
+    if (!(every >= MIN_VALIDATION_INTERVAL_MS))
+      throw new ApiError(apiErrors.create('often-validation', typeof every === 'number' ? {} : { problem }))
+    if (!SETTING_NAME_PATTERN.test(base.name)) throw new ApiError(apiErrors.create('bad-validation'))
+    if (problem) throw new ApiError(apiErrors.create('bad-validation', { problem }))
     if (isTrace && !hasTraceEndpoints(args)) throw new ApiError(apiErrors.create('incomplete-trace'))
     return { ...base, check, every, args }
   },

@@ -11,10 +11,8 @@ import { resolveLimits } from '../../model/settings/limits.ts'
 import { formatServiceCommand, isInContainer } from '../../platform/daemon/container.ts'
 import { FORMAT_VERSIONS, NewerFormatError } from '../../platform/storage-format.ts'
 import { toPrintable } from '../../text/format/table.ts'
-import { formatIsoSeconds, parseTime, parseTimeOfDay } from '../../text/parse/time.ts'
+import { findRangeReference, formatIsoSeconds, readTime } from '../../text/parse/time.ts'
 import type { AvailableHistoryRange, HistoryAccess, HistoryDiskUsage, QueryParams } from './handler.ts'
-
-const HALF_DAY_MS = 12 * 3_600_000
 
 /** Parses `around <text-time>` to ms since the epoch. Returns undefined for a live query. */
 export function parseAroundTime({ args }: QueryParams, now: number): number | undefined {
@@ -32,9 +30,10 @@ export function parseAgainstTime({ args }: QueryParams, at: number): number {
 }
 
 function requireTime(input: unknown, now: number): number {
-  const time = parseTime(String(input), now)
-  if (time !== undefined) return time
-  throw new ApiError(apiErrors.create('no-time', { word: toPrintable(String(input)) }))
+  const { ms, problem } = readTime(String(input), now) ?? {}
+  if (ms !== undefined) return ms
+  const word = toPrintable(String(input))
+  throw new ApiError(apiErrors.create('no-time', { word, ...(problem && { problem }) }))
 }
 
 /**
@@ -45,12 +44,8 @@ function requireTime(input: unknown, now: number): number {
 export function parseTimeRange({ args }: QueryParams, now: number): HistoryRange | undefined {
   const inputs = [args['text-time'], args['text-endtime']]
   if (args.around === true || inputs.every((input) => input === undefined)) return undefined
-  const times = inputs.map((input) => requireTime(input, now))
-  // At 14:30, `between 14:00 and 15:00` means today, although the latest 15:00 was yesterday.
-  if (inputs.every((input) => parseTimeOfDay(String(input), now) !== undefined)) {
-    const latest = Math.max(...times)
-    for (const [i, input] of inputs.entries()) times[i] = requireTime(input, latest + HALF_DAY_MS)
-  }
+  const reference = findRangeReference(inputs.map(String), now)
+  const times = inputs.map((input) => requireTime(input, reference))
   const [from, to] = [Math.min(...times), Math.max(...times)]
   if (from > now) throw new ApiError(apiErrors.create('times-to-come', { now: formatIsoSeconds(now) }))
   if (from === to) throw new ApiError(apiErrors.create('same-times'))

@@ -5,7 +5,7 @@ import type { StoredRow } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { normalizeIp } from '../../text/net/ip.ts'
+import { parseTypedHostAddress } from '../../text/net/typed-address.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
 import { buildAgentWarnings } from '../core/agent-warnings.ts'
 import { MissingRowTracker } from '../core/collection-warnings.ts'
@@ -41,7 +41,7 @@ export const resolveAddressHandler = defineQuery(
     const rowsByAddress = Map.groupBy(candidateRows, getRowAddress)
     const inputs = new Set((getStringArgument(params.args, 'addresses') ?? '').split(','))
     const owners = [...inputs].flatMap((address) =>
-      (rowsByAddress.get(normalizeIp(address.toLowerCase())) ?? []).map(({ hostname, row }) => {
+      (rowsByAddress.get(parseTypedHostAddress(address) ?? address) ?? []).map(({ hostname, row }) => {
         return { address, hostname, interface: String(row.interface), vrf: String(row.vrf) }
       }),
     )

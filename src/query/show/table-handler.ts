@@ -7,6 +7,7 @@ import type { QueryHandler, QueryParams } from '../core/handler.ts'
 import { buildResultSchema } from '../core/result-table.ts'
 import type { RowFilter } from './row-selector.ts'
 import { queryTableRows } from './table-rows.ts'
+import { resolveViewArguments } from './view-arguments.ts'
 
 /** Creates the handler for one `show` query of a table. */
 export function createTableHandler(table: Table, spec: TableQuerySpec): QueryHandler {
@@ -19,7 +20,8 @@ export function createTableHandler(table: Table, spec: TableQuerySpec): QueryHan
   return {
     name: spec.name,
     command: { line: spec, records, isPaged: true },
-    async execute(params, sources, at) {
+    async execute(typed, sources, at) {
+      const params = await resolveViewArguments({ table, spec }, typed, sources.store)
       const { args, page } = params
       const matches = createRowFilter(spec, params)
       const view = applyQueryView(spec, args)

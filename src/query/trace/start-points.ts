@@ -2,6 +2,7 @@ import { macTable } from '../../tables/l2/mac.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { isLinkLocal, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
+import { parseTypedHostIp, parseTypedMac } from '../../text/net/typed-address.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
 import { formatShortList } from '../checks/engine/row-tests.ts'
 import { findIngressPoints, type IngressPoint } from './agentless-source.ts'
@@ -35,8 +36,9 @@ export function resolveTraceSource(
   from: string,
   version?: 4 | 6,
 ): string | TracePath {
-  if (!/^(..:){5}..$/.test(from) || parsePrefix(from)) return from
-  const { hostnames, ips } = network.findByMac(from.toLowerCase())
+  const mac = parseTypedMac(from)
+  if (mac === undefined || network.resolveHost(from) !== undefined) return parseTypedHostIp(from) ?? from
+  const { hostnames, ips } = network.findByMac(mac)
   const usableIps = ips.filter((ip) => parsePrefix(ip)?.version === (version ?? 4) && !isLinkLocal(ip))
   const isNode = usableIps.length === 0 || (version === undefined && hostnames.length === 1)
   const senders = [...(isNode ? hostnames : usableIps)].sort(naturalCompare)

@@ -1,5 +1,5 @@
-import { type IpPrefix, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
-import { compileGlob } from '../../text/parse/glob.ts'
+import { type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
+import { compileAddressGlob, parseTypedMac, parseTypedPrefix } from '../../text/net/typed-address.ts'
 import type { QueryArguments, Table, TableQuerySpec } from './table.ts'
 
 /** The usage fragment for the arguments that every table query accepts. */
@@ -15,11 +15,11 @@ export function getStringArgument(args: QueryArguments, name: string): string | 
 /** Longer names skip glob matching, whose cost grows with the length: an agent can push any name. */
 const MAX_MATCHED_NAME_CHARS = 1000
 
-/** Creates a predicate for an exact name or a glob. It accepts everything if the argument is absent. */
+/** Creates a predicate for a name, address or glob. It accepts everything if the argument is absent. */
 export function createNameFilter(args: QueryArguments, argument: string): (name: unknown) => boolean {
   const pattern = getStringArgument(args, argument)
   if (pattern === undefined) return () => true
-  const matches = compileGlob(pattern)
+  const matches = compileAddressGlob(pattern)
   return (name) =>
     name === pattern || (typeof name === 'string' && name.length <= MAX_MATCHED_NAME_CHARS && matches(name))
 }
@@ -82,7 +82,7 @@ export function filterByName(argument: string, field: string): NonNullable<Table
 export function parsePrefixArgument(args: QueryArguments, version: 4 | 6): IpPrefix | undefined {
   const text = getStringArgument(args, 'ip') ?? getStringArgument(args, 'ip/prefixlen')
   if (text === undefined) return undefined
-  const prefix = parsePrefix(normalizeIp(text))
+  const prefix = parsePrefix(parseTypedPrefix(text) ?? '')
   if (!prefix) throw new Error(`invalid IPv${version} address or prefix "${text}"`)
   if (prefix.version !== version) {
     const family = prefix.version === 4 ? 'ip' : 'ipv6'
@@ -93,10 +93,11 @@ export function parsePrefixArgument(args: QueryArguments, version: 4 | 6): IpPre
 
 /** Returns the `<mac>` argument in lowercase, as the kernel prints it. Throws if it is invalid. */
 export function parseMacArgument(args: QueryArguments): string | undefined {
-  const text = getStringArgument(args, 'mac')?.toLowerCase()
-  if (text !== undefined && !/^[\da-f]{2}(:[\da-f]{2}){5}$/.test(text))
+  const text = getStringArgument(args, 'mac')
+  const mac = parseTypedMac(text ?? '')
+  if (text !== undefined && mac === undefined)
     throw new Error(`invalid MAC address "${text}": expected a value such as 44:38:39:00:00:5d`)
-  return text
+  return mac
 }
 
 /** Parses the `<1-4096>` argument of `vlan`. Throws if it is invalid. */

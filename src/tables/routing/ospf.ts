@@ -1,4 +1,5 @@
 import { truncatePrintable } from '../../text/format/table.ts'
+import { parseTypedHostIp } from '../../text/net/typed-address.ts'
 import { toColumns } from '../core/columns.ts'
 import {
   createEventBuilder,
@@ -54,9 +55,12 @@ const getOspfVersion = ({ daemon }: Row) => (String(daemon).endsWith('ospf6d') ?
 
 function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const name = createNameFilter(args, 'remote-interface')
+  const isAddress = parseTypedHostIp(getStringArgument(args, 'remote-interface') ?? '') !== undefined
   const text = getStringArgument(args, 'area-id')
   const area = text === undefined ? undefined : parseAreaArgument(text)
-  return ({ row }) => name(row.interface) && matchesFilter(area, row.area)
+  // Other CLIs select a neighbor by its router ID or address.
+  const isNeighbor = (row: Row) => [row.neighbors, row.neighborAddresses].flat().some(name)
+  return ({ row }) => (name(row.interface) || (isAddress && isNeighbor(row))) && matchesFilter(area, row.area)
 }
 
 /** Accepts dotted or decimal notation: 1 is 0.0.0.1. */

@@ -1,4 +1,4 @@
-import { compileGlob } from './glob.ts'
+import { compileAddressGlob } from '../net/typed-address.ts'
 
 const COMPARISON_PATTERN = /^(<=|>=|<|>)\s*(-?\d+(?:\.\d+)?)$/
 
@@ -21,7 +21,7 @@ export function compileFilterCondition(condition: string): (value: unknown) => b
     return (value) => (typeof value === 'number' ? compare(value, operator, Number(limit)) : undefined)
   }
   const isNegated = condition.startsWith('not ')
-  const matches = compileGlob(isNegated ? condition.slice(4).trim() : condition)
+  const matches = compileAddressGlob(isNegated ? condition.slice(4).trim() : condition)
   return (value) => {
     if (value === null || value === undefined) return undefined
     const items = Array.isArray(value) ? value : [value]

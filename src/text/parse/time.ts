@@ -1,5 +1,7 @@
 /** Parsing and formatting of the times and durations that operators type. */
 
+import { readTimestamp, type TimeReading } from './timestamp.ts'
+
 const UNIT_MS: Readonly<Record<string, number>> = {
   s: 1000,
   m: 60_000,
@@ -16,66 +18,125 @@ export const DURATION_EXAMPLES = '90s, 30m, 2h, 1d12h or 1w'
 export const TIME_FORMAT_EXAMPLES = `now, a relative time (${DURATION_EXAMPLES}), or a timestamp such as 2026-11-23T15:00:00Z`
 export const TIME_OR_SNAPSHOT_EXAMPLES = `now, a relative time (${DURATION_EXAMPLES}), a timestamp such as 2026-11-23T15:00:00Z, or a snapshot name`
 
-/** Returns true for a valid snapshot name. No such name can also be parsed as a time. */
+/** Returns true for a valid snapshot name. A snapshot takes precedence over a word such as `yesterday`. */
 export const isSnapshotName = (text: string) => /^[A-Za-z][\w.-]{0,63}$/.test(text) && text !== 'now'
 
 /** 100 years, which keeps every relative time within the range of a Date. */
 const MAX_DURATION_MS = 100 * 365.25 * UNIT_MS.d!
 
-/** Parses a duration such as `90s` or `1d12h` to ms. Returns undefined if invalid, zero or too long. */
-export function parseDuration(text: string): number | undefined {
-  if (!/^(\d{1,9}[smhdw])+$/.test(text)) return undefined
-  const terms = text.match(/\d+[smhdw]/g) ?? []
-  const ms = terms.reduce((sum, term) => sum + Number(term.slice(0, -1)) * UNIT_MS[term.slice(-1)]!, 0)
-  return ms > 0 && ms <= MAX_DURATION_MS ? ms : undefined
+const MAX_TIME_CHARS = 100
+const DURATION_TERM =
+  /(\d{1,9}(?:\.\d{1,9})?|an?(?= )) ?(s(?:ec(?:ond)?s?)?|m(?:in(?:ute)?s?)?|h(?:(?:ou)?rs?)?|d(?:ays?)?|w(?:(?:ee)?ks?)?)(?![a-z])(?:(?:,? |:)(?=\d))?/gy
+
+/** Removes what copying adds: case, typographic spaces and minus signs, and the punctuation of a log line. */
+const tidyTime = (text: string) =>
+  text
+    .replace(/\s+/g, ' ')
+    .replaceAll('\u2212', '-')
+    .replace(/^[ *["']+|[ :,\]"']+$/g, '')
+    .toLowerCase()
+
+function sumDuration(input: string): number | undefined {
+  // `1M` is a month in Grafana and systemd.
+  if (input.length > MAX_TIME_CHARS || /^[^HT]*\d ?M\b/.test(input)) return undefined
+  const text = tidyTime(input).replace(/^p((?:\d+[wd])*)(?:t(.+))?$/, '$1$2')
+  const terms = [...text.matchAll(DURATION_TERM)]
+  if (text === '' || terms.map(([term]) => term).join('') !== text) return undefined
+  const toMs = ([, count = '', unit = '']: RegExpMatchArray) =>
+    (count.startsWith('a') ? 1 : Number(count)) * UNIT_MS[unit[0]!]!
+  const ms = Math.round(terms.reduce((sum, term) => sum + toMs(term), 0))
+  return ms <= MAX_DURATION_MS ? ms : undefined
 }
 
-// A space may replace the `T`, as in logs and `show history`.
-const ISO_TIME_PATTERN = /^\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d{1,9})?)?(Z|[+-]\d\d:?\d\d)?)?$/
+/**
+ * Parses a duration such as `90s`, `1d12h`, `1.5h`, `5 minutes` or `PT5M` to ms. Returns undefined if it is
+ * invalid, zero or too long.
+ */
+export const parseDuration = (text: string): number | undefined => sumDuration(text) || undefined
+
+/** Parses `5m`, `-5m`, `5 minutes ago` or Grafana's `now-5m` to the ms before now. */
+function parseAge(input: string): number | undefined {
+  const text = input.trim()
+  if (/^now$/i.test(text)) return 0
+  if (/^yesterday$/i.test(text)) return UNIT_MS.d
+  return sumDuration(text.replace(/^(now ?)?[-\u2212] ?|\sago$/i, ''))
+}
+
+/** Reads a time whose words are exactly as typed. Returns undefined if it does not have the shape of one. */
+export function readTimeWords(input: string, now: number): TimeReading | undefined {
+  if (input.length > MAX_TIME_CHARS) return undefined
+  const ageMs = parseAge(input)
+  if (ageMs !== undefined) return { ms: now - ageMs }
+  const text = tidyTime(input)
+  const ms = parseEpoch(text)
+  return ms === undefined ? readTimestamp(text === 'today' ? 'today 0:00' : text, now) : { ms }
+}
+
+/** Like readTimeWords, but also restores the `+` of an offset, which a URL turns into a space. */
+export function readTime(text: string, now: number): TimeReading | undefined {
+  if (text.length > MAX_TIME_CHARS) return undefined
+  const restored = text.replace(/(\d{4}.*(?:\d|UTC|GMT)) +(\d\d(?::?\d\d)?)$/, '$1+$2')
+  return readTimeWords(text, now) ?? readTimeWords(restored, now)
+}
 
 /**
- * Parses an ISO 8601 time to ms since the epoch. Returns undefined if it is invalid, such as February 30. The
- * default zone is UTC, as in all output, and a date without a time means midnight.
+ * Parses `now`, a relative time, a time of day, a timestamp or an epoch time to ms since the epoch. Returns
+ * undefined if the text is invalid or ambiguous.
  */
+export const parseTime = (text: string, now: number): number | undefined => readTime(text, now)?.ms
+
+/** Parses a time that does not depend on the current time, such as ISO 8601, to ms since the epoch. */
 export function parseIsoTime(text: string): number | undefined {
-  const match = ISO_TIME_PATTERN.exec(text)
-  if (!match) return undefined
-  const [, time, , , zone] = match
-  const normalized = text.replace(' ', 'T')
-  const ms = Date.parse(time !== undefined && zone === undefined ? `${normalized}Z` : normalized)
-  // Date.parse silently rolls February 30 over into March.
-  const day = text.slice(0, 10)
-  const exists = new Date(`${day}T00:00:00Z`).toJSON()?.slice(0, 10) === day
-  return Number.isNaN(ms) || !exists ? undefined : ms
+  const ms = parseTime(text, 0)
+  return ms === parseTime(text, MAX_DURATION_MS) ? ms : undefined
 }
 
-/** Parses a UTC time of day, such as `14:05` or `14:05:30`, to its latest occurrence up to `now`. */
-export function parseTimeOfDay(text: string, now: number): number | undefined {
-  const [, hours, minutes, seconds = 0] = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?Z?$/.exec(text) ?? []
-  if (hours === undefined) return undefined
-  const msIntoDay = Date.UTC(1970, 0, 1, Number(hours), Number(minutes), Number(seconds))
-  return Math.floor((now - msIntoDay) / UNIT_MS.d!) * UNIT_MS.d! + msIntoDay
+/** Parses the end of a period that starts now. An omitted date or year is the next one that fits. */
+export function parseEndTime(text: string, now: number): number | undefined {
+  const reading = parseAge(text) === undefined ? readTime(text, now) : undefined
+  if (reading?.ms === undefined || !reading.omits) return reading?.ms
+  return parseTime(text, now + (reading.omits === 'date' ? 1 : 363) * UNIT_MS.d!)
+}
+
+/** Returns true for a time without a date, such as `14:05`. */
+function isTimeOfDay(text: string, now: number): boolean {
+  const reading = readTime(text, now)
+  return reading?.ms !== undefined && reading.omits === 'date'
 }
 
 /**
- * Parses `now`, a relative time (`90s`, `1d12h`), a time of day, an ISO 8601 time or an epoch time to ms
- * since the epoch. Returns undefined if the text is invalid.
+ * Returns the time against which both ends of a range are parsed. At 14:30, `between 14:00 and 15:00` means
+ * today, although the latest 15:00 was yesterday.
  */
-export function parseTime(text: string, now: number): number | undefined {
-  if (text === 'now' || /^0+[smhdw]$/.test(text)) return now
-  const durationMs = parseDuration(text)
-  return durationMs === undefined
-    ? (parseIsoTime(text) ?? parseTimeOfDay(text, now) ?? parseEpoch(text))
-    : now - durationMs
+export function findRangeReference(ends: readonly string[], now: number): number {
+  if (!ends.every((end) => isTimeOfDay(end, now))) return now
+  return Math.max(...ends.map((end) => parseTime(end, now)!)) + UNIT_MS.d! / 2
 }
 
 /**
- * Accepts seconds (`date +%s`, JSON output) or milliseconds (Grafana), from 2001 on. A shorter number is
- * rejected, because it is probably a duration without a unit.
+ * Rewrites a time in a spelling that servers of every release accept. A relative time stays relative, so that
+ * the server's clock applies.
+ */
+export function toPortableTime(text: string, now: number): string {
+  if (/^(now|(\d+[smhdw])+|\d{10}|\d{13}|[\d-]{10}T[\d:.]{5,}Z)$/.test(text)) return text
+  const ageMs = parseAge(text)
+  if (ageMs !== undefined) {
+    const seconds = Math.round(ageMs / 1000)
+    return `${Math.floor(seconds / 86_400)}d${seconds % 86_400}s`
+  }
+  const ms = parseTime(text, now)
+  return ms === undefined ? text : new Date(ms).toISOString()
+}
+
+/**
+ * Accepts seconds (`date +%s`, JSON output), milliseconds (Grafana), microseconds (the journal) or
+ * nanoseconds, from 2001 on. A shorter number needs `@`, because it is probably a duration without a unit.
  */
 function parseEpoch(text: string): number | undefined {
-  if (/^[1-9]\d{12}$/.test(text)) return Number(text)
-  return /^[1-9]\d{9}(\.\d{1,9})?$/.test(text) ? Math.round(Number(text) * 1000) : undefined
+  const [, ms] = /^@?([1-9]\d{12})(\d{3}){0,2}$/.exec(text) ?? []
+  if (ms !== undefined) return Number(ms)
+  if (!/^(@\d{1,10}|[1-9]\d{9})([.,]\d{1,9})?$/.test(text)) return undefined
+  return Math.round(Number(text.replace('@', '').replace(',', '.')) * 1000)
 }
 
 const cachedDay = { begin: Number.NaN, text: '' }

@@ -169,7 +169,7 @@ spine01     swp1         0 bit/s     20 bit/s   0           75          0       
 
   it('rejects invalid time ranges', async () => {
     const between = (from: string, to: string) => runQuery({ 'text-time': from, 'text-endtime': to })
-    await expect(between('now', 'yesterday')).rejects.toThrow(/^Invalid time "yesterday"\. Expected now, /)
+    await expect(between('now', 'soon')).rejects.toThrow(/^Invalid time "soon"\. Expected now, /)
     await expect(between('5000w', 'now')).rejects.toThrow(/about \d+ samples from 3 interfaces/)
     await expect(between('9998-01-01', '9998-01-02')).rejects.toThrow(
       /^Invalid time range: both times are in the future \(the server time is \S+Z\)$/,

@@ -20,6 +20,9 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/query/rest/handler.ts': { why: 'HTTP', literals: ['/^Bearer +(\\S+) *$/i'] },
   'src/platform/net/unix-http-client.ts': { why: 'HTTP', literals: ['/chunked/i'] },
   'src/cli/main.ts': { why: 'command syntax', literals: ['/^(config show|help|example) /'] },
+  'src/cli/parse/vendor-spellings.ts': { why: "other CLIs' command syntax", literals: ['*'] },
+  'src/grammar/view-words.ts': { why: "other CLIs' keywords", literals: ['*'] },
+  'src/query/show/view-arguments.ts': { why: "other CLIs' keywords", literals: ['*'] },
   'src/agent/hostname-watcher.ts': {
     why: 'default hostnames',
     literals: ['/^(localhost\\d?(\\.localdomain\\d?|\\.local)?|debian|cumulus|linux|sonic|switch)$/i'],

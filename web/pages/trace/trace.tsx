@@ -1,4 +1,5 @@
 import { useMemo, useRef } from 'preact/hooks'
+import { parseTypedMac } from '../../../src/text/net/typed-address.ts'
 import {
   LoadingIndicator,
   PageLink,
@@ -31,7 +32,6 @@ const FIELDS = [
   { name: 'vlan', label: 'VLAN (MAC only)', hint: '', required: false },
   { name: 'vrf', label: 'VRF', hint: 'default', required: false },
 ] as const
-const MAC = /^([\da-f]{2}:){5}[\da-f]{2}$/i
 const ADDRESS = /^[\d./]+$|:/
 
 interface TraceResponse extends ApiResponse {
@@ -45,7 +45,9 @@ export function TracePage() {
   const { path, search, around } = useLocation()
   const { from = '', to = '', vlan = '', vrf = '' } = Object.fromEntries(search)
   const named = ADDRESS.test(to) ? { ip: to } : { target: to }
-  const params = { ...(MAC.test(to) ? { mac: to, vlan } : named), from, vrf, bidir: 'true' }
+  // Without a VLAN, 12 hex digits are a container's hostname.
+  const isMac = parseTypedMac(to) !== undefined && (vlan !== '' || /\W/.test(to))
+  const params = { ...(isMac ? { mac: to, vlan } : named), from, vrf, bidir: 'true' }
   const hasInput = from !== '' && to !== ''
   const { data, error, loading } = useFetch<TraceResponse>(
     hasInput ? buildUrl('/api/v1/trace', params, around ?? '') : undefined,

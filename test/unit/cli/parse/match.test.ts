@@ -98,8 +98,8 @@ describe('usage errors', () => {
       '`10.0.0.256` is not an IP address or an IP prefix such as 10.0.0.0/24.',
     ],
     [
-      'show ip addresses 10.0.0.1/255.255.255.0',
-      '`10.0.0.1/255.255.255.0` is not an IP address or an IP prefix such as 10.0.0.0/24.',
+      'show ip addresses 10.0.0.1/255.0.255.0',
+      'cannot use `10.0.0.1/255.0.255.0`: 255.0.255.0 is not a netmask. Use a prefix length, such as /24.',
     ],
     ['show macs 00:02:00:00:11', '`00:02:00:00:11` is not a MAC address such as 00:02:00:00:00:11.'],
     ['show agents --json', 'unexpected `--json` after `show agents`. Did you mean `json`?'],
