@@ -4,6 +4,7 @@ import type { LogLevel } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { LEGACY_SERVER_KEYS } from './legacy-netq-yml.ts'
 import { readUserTextIfExists } from './text-decoding.ts'
+import { YamlEditor } from './yaml/editing.ts'
 import { ConfigError, parseYamlFile } from './yaml-validation.ts'
 
 /** The servers that an agent reports to. An omitted key is reset to its default. */
@@ -47,7 +48,6 @@ async function writeAgentKeys(
   const path = paths.netqConfig
   const text = readUserTextIfExists(path)
   const { document, value } = await parseYamlFile(path, text ?? '')
-  const { YamlEditor } = await import('./yaml/editing.ts')
   const editor = new YamlEditor(document)
   const existing = value[AGENT_SECTION] ?? undefined
   if (existing !== undefined && (typeof existing !== 'object' || Array.isArray(existing)))

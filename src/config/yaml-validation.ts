@@ -1,7 +1,9 @@
 import type { Document } from 'yaml'
 import type { z } from 'zod'
 import { normalizeSpaces } from './text-decoding.ts'
-import type { YamlProblem, YamlSyntax } from './yaml/parser.ts'
+import { loadYaml } from './yaml/library.ts'
+import { parseYamlSyntax, type YamlProblem, type YamlSyntax } from './yaml/parser.ts'
+import { YamlValueReader } from './yaml/values.ts'
 
 const NOTIFIER_SECTIONS = [
   'netq-notifier',
@@ -75,10 +77,7 @@ export interface ParsedYamlFile extends YamlSyntax {
  * @throws ConfigError if the text is not valid YAML or not a mapping
  */
 export async function parseYamlFile(path: string, text: string, schema?: z.ZodType): Promise<ParsedYamlFile> {
-  const [{ parseYamlSyntax }, { YamlValueReader }] = await Promise.all([
-    import('./yaml/parser.ts'),
-    import('./yaml/values.ts'),
-  ])
+  await loadYaml()
   const { problems, ...syntax } = parseYamlSyntax(text)
   const { document } = syntax
   const throwIfAny = (found: readonly YamlProblem[]) => {

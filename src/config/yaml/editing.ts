@@ -1,4 +1,5 @@
-import { type Document, isAlias, isCollection, isNode, type Node, Scalar, type ScalarTag, visit } from 'yaml'
+import type { Document, Node, ScalarTag } from 'yaml'
+import { yaml } from './library.ts'
 import { hasContent } from './parser.ts'
 
 /** Writes a scalar as it was spelled. The library would write `010` as `10`, and `1e3` as `1e+3`. */
@@ -34,13 +35,13 @@ export class YamlEditor {
   /** Returns true if a key of this top-level section can be changed in place. */
   isSelfContained(section: string): boolean {
     const node = this.document.get(section, true)
-    return isCollection(node) && !node.has('<<') && !node.anchor
+    return yaml.isCollection(node) && !node.has('<<') && !node.anchor
   }
 
   toString(): string {
     const copy = this.document.clone()
     copy.schema.tags = [...copy.schema.tags, VERBATIM_TAG]
-    visit(copy, {
+    yaml.visit(copy, {
       Scalar(_, node) {
         if (typeof node.value === 'number' && node.source && !node.tag) node.value = Symbol(node.source)
       },
@@ -52,9 +53,10 @@ export class YamlEditor {
   /** Quotes text that the reader would change if it were plain (see quoting.ts). */
   private createNode(value: unknown): Node {
     const node = this.document.createNode(value, { aliasDuplicateObjects: false })
-    visit(node, {
+    yaml.visit(node, {
       Scalar(_, scalar) {
-        if (typeof scalar.value === 'string' && /[^ -~]/.test(scalar.value)) scalar.type = Scalar.QUOTE_DOUBLE
+        if (typeof scalar.value === 'string' && /[^ -~]/.test(scalar.value))
+          scalar.type = yaml.Scalar.QUOTE_DOUBLE
       },
     })
     return node
@@ -62,11 +64,11 @@ export class YamlEditor {
 
   /** Replaces the aliases that refer into a node with copies, because the node is about to go. */
   private expandAliasesOf(removed: unknown): void {
-    if (!isNode(removed)) return
+    if (!yaml.isNode(removed)) return
     const targets = new Set<unknown>()
-    visit(removed, { Value: (_, node) => void targets.add(node) })
-    visit(this.document, (_, node) => {
-      const target = isAlias(node) ? node.resolve(this.document) : undefined
+    yaml.visit(removed, { Value: (_, node) => void targets.add(node) })
+    yaml.visit(this.document, (_, node) => {
+      const target = yaml.isAlias(node) ? node.resolve(this.document) : undefined
       if (!target || !targets.has(target)) return undefined
       return Object.assign(target.clone() as Node, { anchor: undefined })
     })

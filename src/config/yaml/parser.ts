@@ -1,13 +1,6 @@
-import {
-  type Document,
-  isScalar,
-  LineCounter,
-  parseAllDocuments,
-  parseDocument,
-  visit,
-  type YAMLError,
-} from 'yaml'
+import type { Document, LineCounter, YAMLError } from 'yaml'
 import { normalizeLineEnds, normalizeSpaces } from '../text-decoding.ts'
+import { yaml } from './library.ts'
 import { quoteAmbiguousText } from './quoting.ts'
 
 /** An error at an offset in the parsed source. */
@@ -26,9 +19,9 @@ export interface YamlSyntax {
 /** Parses the single document of a file. */
 export function parseYamlSyntax(text: string): YamlSyntax & { problems: YamlProblem[] } {
   const { source, unquotedAt } = prepareSource(normalizeLineEnds(text))
-  const lines = new LineCounter()
-  const all = parseAllDocuments(source, { lineCounter: lines, prettyErrors: false })
-  const [document = parseDocument(source), second] = all.length > 1 ? all.filter(hasContent) : all
+  const lines = new yaml.LineCounter()
+  const all = yaml.parseAllDocuments(source, { lineCounter: lines, prettyErrors: false })
+  const [document = yaml.parseDocument(source), second] = all.length > 1 ? all.filter(hasContent) : all
   const syntax = { source, document, lines }
   const fail = (offset: number, message: string) => ({ ...syntax, problems: [{ offset, message }] })
   if (source.includes('\0'))
@@ -61,12 +54,12 @@ function isJson(text: string): boolean {
 }
 
 export function hasContent({ contents }: Document.Parsed): boolean {
-  return contents !== null && !(isScalar(contents) && contents.value === null)
+  return contents !== null && !(yaml.isScalar(contents) && contents.value === null)
 }
 
 function findForeignTags(document: Document.Parsed): YamlProblem[] {
   const problems: YamlProblem[] = []
-  visit(document, {
+  yaml.visit(document, {
     Value(_, { tag, range }) {
       if (!tag?.startsWith('!')) return
       const message = `the tag ${tag} is not supported: write the value itself, in quotes if it starts with !`

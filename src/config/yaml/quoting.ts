@@ -1,4 +1,4 @@
-import { CST, Lexer } from 'yaml'
+import { yaml } from './library.ts'
 
 /** A place in the source at which a key, a value or a list item begins. */
 interface NodeStart {
@@ -56,11 +56,14 @@ const MAX_VALUE_CHARS = 4096
 function* listNodeStarts(source: string): Generator<NodeStart> {
   const flows: string[] = []
   let [offset, previous, lastScalar, isPlain, isSameLine] = [0, '', '', false, false]
-  for (const token of new Lexer().lex(source)) {
-    const type: string = isPlain ? 'scalar' : (CST.tokenType(token) ?? '')
-    if (!isPlain && (token === CST.SCALAR || token === CST.DOCUMENT || token === CST.FLOW_END)) {
-      isPlain = token === CST.SCALAR
-      if (token === CST.FLOW_END) flows.length = 0
+  for (const token of new yaml.Lexer().lex(source)) {
+    const type: string = isPlain ? 'scalar' : (yaml.CST.tokenType(token) ?? '')
+    if (
+      !isPlain &&
+      (token === yaml.CST.SCALAR || token === yaml.CST.DOCUMENT || token === yaml.CST.FLOW_END)
+    ) {
+      isPlain = token === yaml.CST.SCALAR
+      if (token === yaml.CST.FLOW_END) flows.length = 0
       continue
     }
     if (NODE_START_TOKENS.test(type) && token !== '' && previous !== 'block-scalar-header') {

@@ -1,6 +1,7 @@
-import { type Document, isAlias, isMap, isScalar, isSeq, type Node, type Scalar, type YAMLMap } from 'yaml'
+import type { Document, Node, Scalar, YAMLMap } from 'yaml'
 import type { z } from 'zod'
 import { parseBooleanWord } from '../../text/parse/boolean-word.ts'
+import { yaml } from './library.ts'
 import type { YamlProblem } from './parser.ts'
 
 type Schema = z.core.$ZodType
@@ -26,15 +27,15 @@ export class YamlValueReader {
   read(written: unknown, schema: Schema | undefined): unknown {
     const node = this.resolve(written)
     const accepted = listAlternatives(schema)
-    if (isScalar(node)) return this.readScalar(node, accepted)
-    if (isMap(node)) return this.readMapping(node, accepted)
-    if (!isSeq(node)) return null
+    if (yaml.isScalar(node)) return this.readScalar(node, accepted)
+    if (yaml.isMap(node)) return this.readMapping(node, accepted)
+    if (!yaml.isSeq(node)) return null
     const [list, tuple] = [findType(accepted, 'array'), findType(accepted, 'tuple')]
     return node.items.map((item, i) => this.read(item, list?.element ?? tuple?.items[i]))
   }
 
   private resolve(node: unknown): unknown {
-    if (!isAlias(node)) return node
+    if (!yaml.isAlias(node)) return node
     if (++this.expansions === MAX_ALIAS_EXPANSIONS)
       this.report(node, 'too many aliases, or an alias that contains itself: write the values out')
     if (this.expansions >= MAX_ALIAS_EXPANSIONS) return null
@@ -63,13 +64,13 @@ export class YamlValueReader {
 
   /** Applies merge keys: the mapping's own keys win, then those of earlier merged mappings. */
   private listEntries(node: YAMLMap): Map<string, unknown> {
-    const toKey = (key: unknown) => (isScalar(key) ? toSourceText(key) : String(key))
+    const toKey = (key: unknown) => (yaml.isScalar(key) ? toSourceText(key) : String(key))
     const entries = new Map(node.items.map(({ key, value }) => [toKey(this.resolve(key)), value]))
     if (!entries.has(MERGE_KEY)) return entries
     const merged = this.resolve(entries.get(MERGE_KEY))
     entries.delete(MERGE_KEY)
-    for (const base of isSeq(merged) ? merged.items.map((item) => this.resolve(item)) : [merged]) {
-      if (!isMap(base))
+    for (const base of yaml.isSeq(merged) ? merged.items.map((item) => this.resolve(item)) : [merged]) {
+      if (!yaml.isMap(base))
         this.report(node, '`<<` must name a mapping that has an anchor above, as in `<<: *base`')
       else for (const [key, value] of this.listEntries(base)) if (!entries.has(key)) entries.set(key, value)
     }

@@ -1,3 +1,4 @@
+import { YamlEditor } from '../../config/yaml/editing.ts'
 import {
   ConfigError,
   type ConfigIssue,
@@ -97,7 +98,6 @@ function toStoredSections({ value }: ParsedYamlFile): NotifierSections {
 export async function replaceNotifierSections(text: string, sections: NotifierSections): Promise<string> {
   const { file } = await parseNotifierFile('netq.yml', text)
   const value = toStoredSections(file)
-  const { YamlEditor } = await import('../../config/yaml/editing.ts')
   const editor = new YamlEditor(file.document)
   const { isDeepStrictEqual } = await import('node:util')
   const names = [...Object.keys(value), ...Object.keys(sections)].filter(isNotifierSection)
