@@ -186,7 +186,10 @@ export function netqFileSchema(zod: typeof z) {
 
 function serverSchemas(zod: typeof z) {
   const { string, array } = zod
-  const addresses = array(string(), '`servers` must be a list of IP addresses')
+  // One item may hold several addresses, as in `[a b c]`.
+  const addresses = array(string(), '`servers` must be a list of IP addresses').overwrite((items) =>
+    items.flatMap((item) => (typeof item === 'string' ? (item.match(/[^\s,;]+/g) ?? item) : item)),
+  )
   const vrfRule = '`vrf` must be the name of a VRF'
   return {
     servers: addresses.superRefine((servers, context) => {

@@ -104,7 +104,7 @@ function readCurlyQuoted({ rest, flow, key }: NodeStart): TextSpan | undefined {
 
 /** The arguments of `test`. No program's name looks like their beginning. */
 const TEST_ARGUMENTS =
-  /^(! +)?(-[a-zA-Z] |("[^"]*"|\$\(.*\)|`.*`|\$\S+|\d+) +-(eq|ne|[lg][te]) |("[^"]*"|\$\(.*\)|[^\s,'"]+) +[!=]?= )/
+  /^! +"?\$|^(! +)?(-[a-zA-Z] |("[^"]*"|[^\s,'"]+) +-(nt|ot|ef) |("[^"]*"|\$\(.*\)|`.*`|\$\S+|\d+) +-(eq|ne|[lg][te]) |("[^"]*"|\$\(.*\)|[^\s,'"]+) +[!=]?= )/
 
 /** `command: [ -e /run/x ]` is the shell's test, not a list. */
 function readShellTest({ rest, key, flow }: NodeStart): TextSpan | undefined {
@@ -122,8 +122,9 @@ const FOREIGN_TAG = /^!(vault|secret|include|env|env_var)(?=\s)/i
 function readUnquoted(start: NodeStart, source: string, anchors: ReadonlySet<string>): TextSpan | undefined {
   const { rest, flow, key, isListItem, isPlain } = start
   if (/^["'&{]/.test(rest)) return undefined
-  // In `message: fan #2 failed`, the number is not a comment. A year or a ticket number is.
-  if (key === 'message' && isPlain && !flow && /^[^#]*\S #\d\d?\b/.test(rest)) {
+  // In `message: fan #2 failed`, the number is text. A year, a ticket number, or a number that follows a
+  // pattern such as `.*down.*` starts a comment.
+  if (key === 'message' && isPlain && !flow && /^[^#*^$|\\]*\w #\d\d?\b/.test(rest)) {
     const message = rest.replace(/\s+#(?!\d\d?\b).*|\s+$/, '')
     return [message.length, message]
   }

@@ -41,6 +41,8 @@ describe('netq.yml', () => {
     ["stats: 'ON'", { stats: true }],
     ['stats: off', { stats: false }],
     ['log_level: DEBUG', { logLevel: 'debug' }],
+    ['servers: [10.0.0.5 10.0.0.6 10.0.0.7]', { servers: THREE }],
+    ['servers:\n  - 10.0.0.5, 10.0.0.6, 10.0.0.7', { servers: THREE }],
     ['servers: 10.0.0.5', { servers: ['10.0.0.5'] }],
     ['servers: 10.0.0.5, 10.0.0.6,10.0.0.7', { servers: THREE }],
     ['servers: [“10.0.0.5”, “10.0.0.6”, ‘10.0.0.7’]', { servers: THREE }],
@@ -245,4 +247,26 @@ describe("NetQ's own netq.yml", () => {
       expect(readFileSync(paths.netqConfig, 'utf8')).not.toContain('10.0.0.9')
     }
   })
+})
+
+it.each([
+  ['.*down.* #2 requested by the NOC', '.*down.*'],
+  ['^link down #1 priority', '^link down'],
+  ['fan #2 failed', 'fan #2 failed'],
+])('reads the message rule %s', async (written, message) => {
+  const text = `notifier-filters:\n- name: a\n  rule:\n    message: ${written}\n  output: [ALL]\n`
+  const { sections } = await parseNotifierSections(text, 'netq.yml')
+  expect(sections).toMatchObject({ 'notifier-filters': [{ rule: { message } }] })
+})
+
+it.each(['[ /run/a -nt /run/b ]', '[ ! "$(pidof bgpd)" ]'])('reads the shell test %s', async (command) => {
+  const text = `user-commands:\n- service: a\n  commands:\n  - period: 60\n    key: b\n    command: ${command}\n`
+  expect((await load(text)).userCommands).toMatchObject([{ command }])
+})
+
+it('starts the agent with notifier rules of NetQ 1.4, which only the notifier rejects', async () => {
+  const filters = 'notifier-filters:\n- name: a\n  rule: {peer_name: swp1}\n  action:\n  output: [ALL]\n'
+  const text = `backend: {server: 10.0.0.5}\n${filters}`
+  expect((await load(text)).agent.servers).toEqual(['10.0.0.5'])
+  await expect(parseNotifierSections(text, 'netq.yml')).rejects.toThrow(/line 4: unknown key `peer_name`/)
 })
