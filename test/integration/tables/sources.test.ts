@@ -197,3 +197,16 @@ describe('nftables', () => {
     expect(run(programs)).toMatchObject({ status, stdout })
   })
 })
+
+it.each(['name', 'device/name'])('reads the sensors in hwmonN/device, with the name in %s', (nameFile) => {
+  const root = mkdtempSync(join(tmpdir(), 'sysfs-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  mkdirSync(join(root, 'hwmon/hwmon0/device'), { recursive: true })
+  const files = { [nameFile]: 'lm75', 'device/temp1_input': '90000', 'device/temp1_max': '80000' }
+  for (const [file, value] of Object.entries(files))
+    writeFileSync(join(root, 'hwmon/hwmon0', file), `${value}\n`)
+  const [sysfs] = runSources('sensors', { grep: 'exec /bin/grep "$@"' }, { '/sys/class': root })
+  expect(getLinuxTable('sensors').parse([sysfs!.stdout.toString()])).toMatchObject([
+    { name: 'lm75-temp1', state: 'high' },
+  ])
+})

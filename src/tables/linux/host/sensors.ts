@@ -89,16 +89,22 @@ function isEmptyCage(chip: string, attribute: AttributeReader): boolean {
 
 /** A supply is fed by the mains or by 48 V, and a regulator by a lower voltage. */
 const MIN_SUPPLY_MILLIVOLTS = 36_000
+/** No regulator runs on less. A supply without power often reads a residual voltage. */
+const MIN_REGULATOR_MILLIVOLTS = 2500
 
 /** Every PMBus device labels its input `vin`. With an unknown driver, a fan or the voltage decides. */
 function isPowerSupply(device: SensorDevice, values: SysfsValues): boolean {
   const hasInput = values.get('in1_label') === 'vin'
   if (device === 'supply') return hasInput || values.has('in1_input')
   if (device !== 'other' || !hasInput) return false
-  const input = getInteger(values, 'in1_input') ?? 0
-  // Without a reading it may be a supply that has failed, which must not be hidden.
+  const getMillivolts = (attribute: string) => getInteger(values, `in1_${attribute}`) ?? 0
+  // A supply that loses its input must not vanish as if it were a regulator.
+  if (getMillivolts('input') < MIN_REGULATOR_MILLIVOLTS) return true
   return (
-    input <= 0 || input >= MIN_SUPPLY_MILLIVOLTS || [...values.keys()].some((file) => file.startsWith('fan'))
+    ['input', 'min', 'lcrit', 'rated_min'].some((name) => getMillivolts(name) >= MIN_SUPPLY_MILLIVOLTS) ||
+    [...values].some(
+      ([file, value]) => file.startsWith('fan') || (LOW_INPUT_ALARM.test(file) && value === '1'),
+    )
   )
 }
 
@@ -155,6 +161,7 @@ function evaluateFan(attribute: AttributeReader): SensorState {
   return { state: 'ok', message }
 }
 
+const LOW_INPUT_ALARM = /^in1_(lcrit|min)_alarm$/
 const SUPPLY_ALARM = /^(in|curr|power)\d+_(\w+_)?alarm$/
 
 function toSupplyRow(name: string, state: string, message: string | null): Row {
@@ -165,7 +172,9 @@ function toPmbusSupplyRow(chip: string, values: SysfsValues): Row {
   const input = getInteger(values, 'in1_input')
   const alarms = [...values.keys()].filter((file) => SUPPLY_ALARM.test(file) && values.get(file) === '1')
   if (input === undefined) return toSupplyRow(chip, 'absent', 'the supply cannot be read')
-  if (input <= 0 || alarms.some((file) => /^in1_(lcrit|min)_alarm$/.test(file)))
+  // Some drivers of supplies report an output, or another unit, as an unlabeled `in1`.
+  const minInput = values.get('in1_label') === 'vin' ? MIN_REGULATOR_MILLIVOLTS : 1
+  if (input < minInput || alarms.some((file) => LOW_INPUT_ALARM.test(file)))
     return toSupplyRow(chip, 'bad', 'no or too little voltage comes in')
   if (alarms.length > 0) return toSupplyRow(chip, 'bad', `it reports ${alarms.join(', ')}`)
   return toSupplyRow(chip, 'ok', null)

@@ -86,6 +86,44 @@ describe('values that mean unknown', () => {
     expect(parseFields('neighbor', [neighbors, links])).toEqual([])
   })
 
+  it.each(['0.0.0.0', '::'])('the local address %s of a BFD session', (local) => {
+    const output = json([{ peer: '192.0.2.1', local, status: 'down' }])
+    expect(parseFields('bfd', [output], 'peer', 'localAddress')).toEqual(['192.0.2.1 | null'])
+  })
+
+  it('the unset addresses of clagd', () => {
+    const status = { sysMac: '44:38:39:ff:00:01', peerIp: '0.0.0.0', backupIp: '0.0.0.0', vxlanAnycast: '' }
+    expect(
+      parseFields('clag', [json({ status })], 'peer', 'peerIp', 'backup', 'backupIp', 'anycastIp'),
+    ).toEqual(['null | null | null | null | null'])
+  })
+
+  it('an all-zero bridge ID', () => {
+    const links = json([{ ifname: 'br0', linkinfo: { info_kind: 'bridge', info_data: { stp_state: 2 } } }])
+    const trees = json([
+      { bridge: 'br0', 'bridge-id': '0.000.02:00:00:00:00:01', 'designated-root': '0.000.00:00:00:00:00:00' },
+    ])
+    expect(parseFields('stp', [links, trees], 'bridgeId', 'rootId')).toEqual([
+      '0000.02:00:00:00:00:01 | null',
+    ])
+  })
+
+  it('the unset addresses of a VTEP', () => {
+    const info_data = { id: 10, local: '0.0.0.0', remote: 'any' }
+    const links = json([{ ifname: 'vni10', linkinfo: { info_kind: 'vxlan', info_data } }])
+    expect(getLinuxTable('vxlan').parse([links])).toMatchObject([
+      { vni: 10, vtepIp: null, replicationList: [] },
+    ])
+  })
+
+  it('the unset limits of smonctl', () => {
+    const sensors = json([
+      { name: 'Temp1', type: 'temp', state: 'OK', max: 85, crit: 65261.85 },
+      { name: 'Fan1', type: 'fan', state: 'OK', min: 2500, max: 65535 },
+    ])
+    expect(parseFields('sensors', ['', sensors], 'message')).toEqual(['min 2500 RPM', 'max 85 C'])
+  })
+
   it('stratum 16 from timesyncd', () => {
     const output = 'timesyncd\nSynchronized ServerAddress=192.0.2.1\nNTPMessage={ Stratum=16 }\nAge=1\n'
     expect(parseFields('ntp', [output], 'ntpSync', 'stratum')).toEqual(['no | null'])
@@ -99,6 +137,12 @@ describe('the device of a sensor', () => {
     ['pmbus', 'in1_label:vin in1_input:12000', []],
     ['pmbus', 'in1_label:vin in1_input:230000', ['psu | ok']],
     ['pmbus', 'in1_label:vin in1_input:0', ['psu | bad']],
+    ['pmbus', 'in1_label:vin in1_input:48000', ['psu | ok']],
+    ['pmbus', 'in1_label:vin', ['psu | absent']],
+    ['pmbus', 'in1_label:vin in1_input:1250', ['psu | bad']],
+    ['pmbus', 'in1_label:vin in1_input:21000 in1_lcrit_alarm:1', ['psu | bad']],
+    ['pmbus', 'in1_label:vin in1_input:21000 in1_min:85000 in1_alarm:1', ['psu | bad']],
+    ['pmbus', 'in1_label:vin in1_input:12000 in1_min:10000 in1_min_alarm:0', []],
     ['ym2651', 'in1_input:0', ['psu | bad']],
     ['mlxsw', 'temp2_input:0 temp2_crit:0 temp2_emergency:0', []],
   ])('%s with %s', (name, files, expected) => {
@@ -126,6 +170,12 @@ describe('one bad entry', () => {
     ['lldp', lldp(neighbor('a', ''), neighbor('b', 'spine01')), 'interface', ['b']],
     ['bfd', json([{ status: 'down' }, { peer: '192.0.2.1' }]), 'peer', ['192.0.2.1']],
     ['sensors', chip('lm75', 'temp1_label:a\nb temp1_input:30000'), 'name', ['lm75-temp1']],
+    [
+      'containerd',
+      '# bad\nnoise\n# k8s.io\nCONTAINER IMAGE RUNTIME\nweb nginx runc\nTASK PID STATUS\nweb 7 RUNNING\n',
+      'name',
+      ['web'],
+    ],
     ['port', 'swp1/carrier:1\nnoise\n', 'interface', ['swp1']],
     [
       'services',
