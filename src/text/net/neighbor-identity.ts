@@ -1,4 +1,5 @@
 import { normalizeHostname } from './hostname.ts'
+import { parseTypedMac } from './typed-address.ts'
 
 /** The longest DNS name. It bounds the work on a name that a neighbor advertises. */
 const MAX_NAME_CHARS = 253
@@ -85,14 +86,9 @@ export class HostResolver {
   }
 }
 
-/** Returns a MAC address in the kernel's notation; undefined for any other text. */
+/** Reads a name or ID as a MAC address. Without separators it is a name, such as a container's hostname. */
 export function parseMacAddress(text: unknown): string | undefined {
-  if (typeof text !== 'string') return undefined
-  if (!/^(?:[\da-f]{2}(?:[:-][\da-f]{2}){5}|[\da-f]{4}(?:\.[\da-f]{4}){2})$/i.test(text)) return undefined
-  return text
-    .toLowerCase()
-    .replace(/[:.-]/g, '')
-    .replace(/..(?!$)/g, '$&:')
+  return typeof text === 'string' && /\w\W\w/.test(text) ? parseTypedMac(text) : undefined
 }
 
 /** Splits `Gi0/1` into `gi` and `0/1`. The number is empty if the text is not shaped like a port name. */

@@ -77,14 +77,21 @@ export function parseTypedHostIp(text: string): string | undefined {
 }
 
 function isNetwork({ address, length }: TypedIp): boolean {
-  const isV6 = address.includes(':')
   // Both addresses of a /31 or /127 are hosts.
-  if (length === undefined || length >= (isV6 ? 127 : 31)) return false
+  if (length === undefined || length >= (address.includes(':') ? 127 : 31)) return false
+  return clearHostBits(address, length) === address
+}
+
+function clearHostBits(address: string, length: number): string {
+  const isV6 = address.includes(':')
   const [head = [], tail = []] = address.split('::').map((side) => side.match(/\w+/g) ?? [])
   const groups = isV6 ? [...head, ...Array<string>(8 - head.length - tail.length).fill('0'), ...tail] : head
   const [radix, width] = isV6 ? [16, 16] : [10, 8]
-  const bits = groups.map((group) => Number.parseInt(group, radix).toString(2).padStart(width, '0'))
-  return !bits.join('').includes('1', length)
+  const cleared = groups.map((group, i) => {
+    const hostBits = Math.min(width, Math.max(0, (i + 1) * width - length))
+    return ((Number.parseInt(group, radix) >> hostBits) << hostBits).toString(radix)
+  })
+  return isV6 ? toCanonicalIpv6(cleared.join(':'))! : cleared.join('.')
 }
 
 /** Returns the IP or MAC address of one host. */
@@ -105,9 +112,14 @@ export function explainInvalidIp(text: string): string | undefined {
 
 const toCanonicalAddress = (text: string) => parseTypedPrefix(text) ?? parseTypedMac(text)
 
-/** Returns the canonical forms that text may stand for: `10.0.0.1/24` is also the host `10.0.0.1`. */
+/** Returns the canonical forms that text may stand for: `10.0.0.1/24` is also `10.0.0.1` and `10.0.0.0/24`. */
 function listCanonicalForms(text: string): string[] {
-  return [...new Set([toCanonicalAddress(text), parseTypedHostIp(text)])].flatMap((form) => form ?? [])
+  const ip = parseTypedIp(text)
+  const network =
+    ip?.length === undefined ? undefined : `${clearHostBits(ip.address, ip.length)}/${ip.length}`
+  return [...new Set([toCanonicalAddress(text), parseTypedHostIp(text), network])].flatMap(
+    (form) => form ?? [],
+  )
 }
 
 /** Compiles a glob that, if it is an address, also matches every other spelling of that address. */
