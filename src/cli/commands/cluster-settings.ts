@@ -4,6 +4,7 @@ import { UserError } from '../../model/messages/exit-status.ts'
 import { checkNames } from '../../model/queries/check-specs.ts'
 import { SAVED_TRACE_USAGE, TRACE_ARGUMENT_NAMES, TRACE_CHECK } from '../../model/settings/saved-trace.ts'
 import { errorMessage } from '../../platform/log.ts'
+import { MAX_BLUEPRINT_UPLOAD_BYTES } from '../../text/net/expected-cable.ts'
 import { parseDuration, parseTime } from '../../text/parse/time.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 
@@ -136,7 +137,7 @@ export const settingCommands: AdminCommandSpecs = {
     examples: ['netq config ts add blueprint topology.dot'],
     readsFile: true,
     path: '/v1/blueprint/add',
-    body: ({ file }) => ({ file, text: readUserFile(String(file)) }),
+    body: ({ file }) => ({ file, text: readBlueprintFile(String(file)) }),
   },
   'config ts show blueprint': { summary: 'Show the expected cabling', path: '/v1/blueprint/show' },
   'config ts del blueprint': { summary: 'Delete the expected cabling', path: '/v1/blueprint/delete' },
@@ -144,6 +145,19 @@ export const settingCommands: AdminCommandSpecs = {
     summary: 'List the custom checks, and any errors in their files on this server',
     path: '/v1/checks/show',
   },
+}
+
+/** Leaves room for the request's flags. */
+const REQUEST_FLAGS_BYTES = 100
+
+function readBlueprintFile(file: string): string {
+  const text = readUserFile(file)
+  const bytes = Buffer.byteLength(JSON.stringify({ file, text })) + REQUEST_FLAGS_BYTES
+  if (bytes <= MAX_BLUEPRINT_UPLOAD_BYTES) return text
+  throw new UserError(
+    `${file} exceeds the upload limit of ${MAX_BLUEPRINT_UPLOAD_BYTES / 1e6} MB. Nothing was changed. ` +
+      'Remove everything but the links from the file.',
+  )
 }
 
 function readUserFile(path: string): string {

@@ -38,3 +38,6 @@ export function createExpectedCable(
 export function readCableOptions([, , , , options]: ExpectedCable): CableOptions {
   return options ? Object.fromEntries(options.split(',').map((option) => option.split('='))) : {}
 }
+
+/** The size limit of the request that uploads a blueprint file. */
+export const MAX_BLUEPRINT_UPLOAD_BYTES = 2_000_000

@@ -14,7 +14,7 @@ import {
   readCustomChecks,
 } from '../../../store/settings/read.ts'
 import { formatTable } from '../../../text/format/table.ts'
-import type { ExpectedCable } from '../../../text/net/expected-cable.ts'
+import { type ExpectedCable, MAX_BLUEPRINT_UPLOAD_BYTES } from '../../../text/net/expected-cable.ts'
 import {
   type MasterForwardDeps,
   openLocalStore,
@@ -33,7 +33,7 @@ export function registerCheckInputRoutes(
   deps: MasterForwardDeps,
   publisher: CustomCheckPublisher,
 ): void {
-  const bodyLimit = 2 * MAX_CHECK_INPUT_CHARS
+  const bodyLimit = MAX_BLUEPRINT_UPLOAD_BYTES
   server.post<{ Body: AddBlueprintRequest }>('/v1/blueprint/add', { bodyLimit }, async (request, reply) => {
     const { cables, skippedPorts } = await parseBlueprintRequest(request.body ?? {})
     const text = JSON.stringify(cables)
