@@ -112,7 +112,7 @@ export function explainInvalidIp(text: string): string | undefined {
 
 const toCanonicalAddress = (text: string) => parseTypedPrefix(text) ?? parseTypedMac(text)
 
-/** Returns the canonical forms that text may stand for: `10.0.0.1/24` is also `10.0.0.1` and `10.0.0.0/24`. */
+/** Returns the canonical readings of text: `10.0.0.1/24` is also `10.0.0.1` and `10.0.0.0/24`. */
 function listCanonicalForms(text: string): string[] {
   const ip = parseTypedIp(text)
   const network =
