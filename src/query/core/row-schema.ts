@@ -22,7 +22,12 @@ export function describeTableFields(tables: readonly Table[]): Record<string, Js
   return Object.fromEntries(
     [...typesByField].map(([field, types]) => [
       field,
-      { type: [...types, 'null'], ...(types.has('array') && { items: stringSchema }) },
+      {
+        type: [...types, 'null'],
+        ...(types.has('array') && { items: stringSchema }),
+        // Generators default to 32 bits, which a 4-byte AS number overflows.
+        ...(types.has('integer') && { format: 'int64' }),
+      },
     ]),
   )
 }

@@ -215,7 +215,10 @@ describe('the OpenAPI document', () => {
       >
     }
     const { schema } = document.paths[`/api/v1/${question}`]!.get.responses[200]!.content['application/json']!
-    const ajv = new Ajv2020({ strict: false })
+    const ajv = new Ajv2020({
+      strict: false,
+      formats: { int64: { type: 'number', validate: Number.isInteger } },
+    })
     const valid = ajv.compile({ ...schema, components: document.components })
     const { query = '' } = requiredArgs[question] ?? {}
     const { parameters } = getRestRoutes().get(question)!
