@@ -57,6 +57,8 @@ export interface DeliveryListener {
   onCaughtUp(): void
   /** The store's state of this node is unreliable, so every table must be sent again. */
   requestFullSync(): void
+  /** The store lacks a rejected batch, and the full sync that repairs this has to wait. */
+  onFullSyncDeferred(): void
 }
 
 export interface HeartbeatSource {

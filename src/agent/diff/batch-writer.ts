@@ -34,6 +34,7 @@ export class BatchWriter implements RowSink, DeliveryListener {
   private readonly skippedByTable = new Map<string, ReadonlySet<string>>()
   /** The tables with rows that the differ rejects. */
   private readonly incompleteTables = new Set<string>()
+  private isFullSyncDeferred = false
   private source: RowSource | undefined
 
   constructor(outbox: BatchOutbox, log: Logger, observer: PipelineObserver = {}) {
@@ -116,7 +117,19 @@ export class BatchWriter implements RowSink, DeliveryListener {
     this.completeRecoveries(this.outbox.spool.last)
   }
 
+  /** Reports every table as unreadable until it is resent, because the store may have missed any change. */
+  onFullSyncDeferred(): void {
+    if (this.isFullSyncDeferred) return
+    this.isFullSyncDeferred = true
+    const now = Date.now()
+    const failure = { since: now, read: now, why: 'the servers rejected an update' }
+    for (const name of this.differ.tables())
+      if (!this.recovering.has(name)) this.recovering.set(name, { failure })
+    this.onHealthChange()
+  }
+
   requestFullSync(): void {
+    this.isFullSyncDeferred = false
     for (const name of this.differ.tables()) this.fullSyncTables.add(name)
     this.source?.readAll()
   }
@@ -172,7 +185,10 @@ export class BatchWriter implements RowSink, DeliveryListener {
     const { outbox, fullSyncTables, backlog } = this
     for (const [name, recovery] of this.recovering) {
       const hasUnspooledRows =
-        outbox.hasLostBatches || fullSyncTables.has(name) || backlog.tables.includes(name)
+        this.isFullSyncDeferred ||
+        outbox.hasLostBatches ||
+        fullSyncTables.has(name) ||
+        backlog.tables.includes(name)
       if (hasUnspooledRows) delete recovery.lastSeq
       else recovery.lastSeq = Math.min(recovery.lastSeq ?? Infinity, outbox.spool.last)
       if (deliveredSeq < (recovery.lastSeq ?? Infinity)) continue

@@ -253,6 +253,7 @@ export class Pusher {
         }
       }
       if (this.refusals.takeFullSync()) listener.requestFullSync()
+      else if (this.refusals.hasScheduledFullSync) listener.onFullSyncDeferred()
       if (now >= nextProbe || probedServers !== state.servers.join()) {
         nextProbe = now + PROBE_INTERVAL_MS
         probedServers = state.servers.join()

@@ -29,9 +29,10 @@ function createPusher(host: string, beforeHeartbeat: () => object | undefined = 
   const log = recordingLog()
   const outbox = new BatchOutbox(paths.spool, LARGE_SPOOL.capBytes, log)
   const { spool } = outbox
-  const seen = { acknowledged: 0, fullSyncs: 0 }
+  const seen = { acknowledged: 0, fullSyncs: 0, deferrals: 0 }
   const listener: DeliveryListener = {
     requestFullSync: () => void seen.fullSyncs++,
+    onFullSyncDeferred: () => void seen.deferrals++,
     onCaughtUp: () => {},
     onAcknowledged: (seq) => {
       seen.acknowledged = seq
@@ -168,6 +169,7 @@ test('skips batches that are too large for Redis or of an unknown format, with o
   const logged = (await readLoggedPayloads('leaf05')).join('\n')
   expect(logged).toMatch(/^G\t1\t.*larger than 1 MiB.*\nP\tport\tb\t/s)
   expect(seen.fullSyncs).toBe(1)
+  expect(seen.deferrals).toBeGreaterThan(0)
 })
 
 test('logs a bug once with its stack and keeps delivering', async () => {

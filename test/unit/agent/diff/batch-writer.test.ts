@@ -96,3 +96,21 @@ it('writes a backdated row once, with its own time', () => {
   writer.onRows(table, rows(2))
   expect(append.mock.calls).toEqual([[payloads[1], 9000]])
 })
+
+it('reports its tables as unreadable from a deferred full sync until that is delivered', () => {
+  const { outbox, writer } = createWriter()
+  const deliver = () => {
+    writer.onAcknowledged(outbox.spool.last, '192.0.2.1')
+    return writer.getHealth().unreadable
+  }
+  const rejected = { port: { why: 'the servers rejected an update' } }
+  writer.onRows(table, rows(1))
+  writer.onFullSyncDeferred()
+  expect(outbox.isHeartbeatRequested).toBe(true)
+  writer.onRows(table, rows(2))
+  expect(deliver()).toMatchObject(rejected)
+  writer.requestFullSync()
+  expect(deliver()).toMatchObject(rejected)
+  writer.onRows(table, rows(2))
+  expect(deliver()).toEqual({})
+})
