@@ -1,3 +1,4 @@
+import { isIPv4, isIPv6 } from 'node:net'
 import type { QueryArguments } from '../tables/core/table.ts'
 import { parseTypedHostIp, parseTypedIp } from '../text/net/typed-address.ts'
 import type { UsageGrammar } from './grammar.ts'
@@ -16,6 +17,14 @@ export function normalizeArguments(
     const normalize = PEER_VALUES.includes(name) ? parseTypedHostIp : findPlaceholderType(name)?.normalize
     result[name] = typeof value === 'string' ? (normalize?.(value) ?? value) : true
   }
+  // In an IPv6 table, an IPv4-mapped address does not stand for the IPv4 address.
+  if (
+    grammar.prefixes.some((prefix) => prefix.endsWith('ipv6')) &&
+    typeof args.ip === 'string' &&
+    isIPv6(args.ip) &&
+    isIPv4(String(result.ip))
+  )
+    result.ip = args.ip
   const zone = parseTypedIp(String(args.ip ?? args['ip/prefixlen'] ?? ''))?.zone
   if (zone === undefined) return result
   // A query selects the zone's interface. An address to connect to needs its zone.

@@ -82,7 +82,8 @@ export function filterByName(argument: string, field: string): NonNullable<Table
 export function parsePrefixArgument(args: QueryArguments, version: 4 | 6): IpPrefix | undefined {
   const text = getStringArgument(args, 'ip') ?? getStringArgument(args, 'ip/prefixlen')
   if (text === undefined) return undefined
-  const prefix = parsePrefix(parseTypedPrefix(text) ?? '')
+  // `parseTypedPrefix` would turn an IPv4-mapped address into IPv4.
+  const prefix = (version === 6 && parsePrefix(text)) || parsePrefix(parseTypedPrefix(text) ?? '')
   if (!prefix) throw new Error(`invalid IPv${version} address or prefix "${text}"`)
   if (prefix.version !== version) {
     const family = prefix.version === 4 ? 'ip' : 'ipv6'

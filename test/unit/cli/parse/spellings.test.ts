@@ -5,6 +5,7 @@ import { findCommand } from '../../../../src/cli/parse/match.ts'
 import type { QueryRequest } from '../../../../src/model/protocol/local-api.ts'
 import { compileFailureMatcher } from '../../../../src/model/settings/check-suppression.ts'
 import { getRestRoutes, parseRestParams } from '../../../../src/query/rest/routes.ts'
+import { parsePrefixArgument } from '../../../../src/tables/core/filters.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { compileTextSearch } from '../../../../src/text/net/typed-address.ts'
 import { compileFilterCondition } from '../../../../src/text/parse/filter-condition.ts'
@@ -158,4 +159,11 @@ it.each([
 it('names the command for interface counters', async () => {
   const request = send('show interfaces counters') as QueryRequest
   await expect(show(request, reader, NOW)).rejects.toThrow('netq show interface-stats')
+})
+
+it('looks up an IPv4-mapped address as IPv6 in an IPv6 table', () => {
+  const ip = '::ffff:10.0.0.1'
+  expect(send(`show ipv6 routes ${ip}`)).toMatchObject({ args: { ip } })
+  expect(send(`show ip routes ${ip}`)).toMatchObject({ args: { ip: '10.0.0.1' } })
+  expect(parsePrefixArgument({ ip }, 6)).toMatchObject({ version: 6, length: 128 })
 })
