@@ -122,9 +122,10 @@ const FOREIGN_TAG = /^!(vault|secret|include|env|env_var)(?=\s)/i
 function readUnquoted(start: NodeStart, source: string, anchors: ReadonlySet<string>): TextSpan | undefined {
   const { rest, flow, key, isListItem, isPlain } = start
   if (/^["'&{]/.test(rest)) return undefined
-  // In `message: fan #2 failed`, the number is text. A year, a ticket number, or a number that follows a
-  // pattern such as `.*down.*` starts a comment.
-  if (key === 'message' && isPlain && !flow && /^[^#*^$|\\]*\w #\d\d?\b/.test(rest)) {
+  // In a check's `message: fan #2 failed`, the number is text; a year or a ticket number starts a comment.
+  // The nested `message` of a notifier rule is a pattern, which a comment must not change.
+  const isCheckMessage = key === 'message' && /\S/.test(source[source.lastIndexOf('\n', start.offset) + 1]!)
+  if (isCheckMessage && isPlain && !flow && /^[^#]*\w #\d\d?\b/.test(rest)) {
     const message = rest.replace(/\s+#(?!\d\d?\b).*|\s+$/, '')
     return [message.length, message]
   }

@@ -252,7 +252,7 @@ describe("NetQ's own netq.yml", () => {
 it.each([
   ['.*down.* #2 requested by the NOC', '.*down.*'],
   ['^link down #1 priority', '^link down'],
-  ['fan #2 failed', 'fan #2 failed'],
+  ['down #2 in the runbook', 'down'],
 ])('reads the message rule %s', async (written, message) => {
   const text = `notifier-filters:\n- name: a\n  rule:\n    message: ${written}\n  output: [ALL]\n`
   const { sections } = await parseNotifierSections(text, 'netq.yml')

@@ -28,6 +28,10 @@ export function parseWrittenCondition(written: string, type: FieldType): ParsedC
   if (/^[=!]?~\s|^[=!]~/.test(text))
     return { problem: 'uses a regular expression: write a glob, such as swp*' }
   const condition = normalizeOperator(text)
+  if (type === 'integer' && /^[1-9]\d{0,2}(,\d{3})+$/.test(text))
+    return {
+      problem: `could be one number or several: write ${text.replaceAll(',', '')} or [${text.replaceAll(',', ', ')}]`,
+    }
   const items = text.split(LIST_SEPARATOR).map(normalizeOperator)
   if (items.length > 1 && items.some((item) => OPERATOR_PATTERN.test(item)) && !isNegatedPhrase(items))
     return {

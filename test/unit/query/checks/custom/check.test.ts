@@ -107,6 +107,7 @@ it.each([
   ["must: {mtu: '>= 1500, < 9000'}", 'has a comma and an operator'],
   ["must: {state: '!= down, testing'}", 'has a comma and an operator'],
   ['must: {mtu: != 9k}', 'needs a number'],
+  ["must: {mtu: '9,216'}", 'could be one number or several: write 9216 or'],
   ['hosts: !leaf01', 'without negation'],
 ])('rejects %s', async (line, error) => {
   write('one.yml', `table: link\n${line}\nat_least: 1\nmessage: it is wrong\n`)
