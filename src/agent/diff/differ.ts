@@ -1,4 +1,9 @@
-import { BatchPayloadBuilder, batchLineEncoders, MAX_ROW_KEY_BYTES } from '../../model/protocol/batch.ts'
+import {
+  BatchPayloadBuilder,
+  batchLineEncoders,
+  MAX_BATCH_PAYLOAD_BYTES,
+  MAX_ROW_KEY_BYTES,
+} from '../../model/protocol/batch.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { formatRowKey, type Row, type Table } from '../../tables/core/table.ts'
 import { SkippedRowKeeper } from './skipped-rows.ts'
@@ -137,8 +142,8 @@ function isWithinTolerance({ tolerances }: Table, previousText: string, text: st
   })
 }
 
-/** The store accepts a batch of 1 MiB, which must also hold the row's key and table name. */
-const MAX_ROW_BYTES = 2 ** 20 - 2 * MAX_ROW_KEY_BYTES
+/** A batch must also hold the row's key and table name. */
+const MAX_ROW_BYTES = MAX_BATCH_PAYLOAD_BYTES - 2 * MAX_ROW_KEY_BYTES
 
 /** A character takes at most three bytes, so most texts need not be measured. */
 const isLongerThan = (text: string, maxBytes: number) =>

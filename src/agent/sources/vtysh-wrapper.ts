@@ -98,7 +98,7 @@ async function runCached(
   return result
 }
 
-/** vtysh exits with 1 after these responses. The parser judges them, as it does those from a vty socket. */
+/** vtysh exits with 1 after these responses. The parser handles them like those from a vty socket. */
 function toEmptyOutput(stdout: string): string | undefined {
   const rest = stdout.replace(FRR_NOTHING_CONFIGURED_PATTERN, '').replace(FRR_UNKNOWN_COMMAND_PATTERN, '')
   return stdout.trim() !== '' && rest.trim() === '' ? stdout : undefined

@@ -88,9 +88,7 @@ const badRequest = {
     'A silence can last at most one year. Nothing was changed. To drop events permanently, add a filter with output None',
   ),
   'token-missing': fixedMessage('No name was given. Nothing was changed.'),
-  'bad-token-name': fixedMessage(
-    'A token name must be 1 to 64 letters, digits, dots, dashes or underscores, starting with a letter or digit. Nothing was changed.',
-  ),
+  'bad-token-name': fixedMessage(`A token name ${NAME_RULE}. Nothing was changed.`),
   'bad-suppression': defineInvalidSetting('suppression', `A suppression name ${NAME_RULE}`),
   'bad-validation': defineInvalidSetting('validation', `A validation name ${NAME_RULE}`),
   'incomplete-trace': fixedMessage(

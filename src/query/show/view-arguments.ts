@@ -4,8 +4,7 @@ import type { StoreReader } from '../../model/queries/store-reader.ts'
 import { findArgumentField, getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import type { QueryParams } from '../core/handler.ts'
-import { createHostFilter } from '../core/handler.ts'
+import { createHostFilter, type QueryParams } from '../core/handler.ts'
 
 interface Target {
   readonly table: Table
