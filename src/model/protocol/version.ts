@@ -23,10 +23,12 @@ export const PROTOCOL_VERSIONS = {
   diskFlush: 4,
   /** Release 0.2.0. The replicas elect the successor of a lost master, and inform the Sentinels. */
   replicaElection: 5,
+  /** Release 0.2.0. Read access, token restrictions, the audit log and rotation of the cluster key. */
+  accessControl: 6,
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.replicaElection
+export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.accessControl
 
 /**
  * Returns the protocol version of a server, a store or an agent.
