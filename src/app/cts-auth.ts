@@ -55,6 +55,7 @@ import { registerNamedSettingRoutes } from '../server/api/settings/named-setting
 import { registerProbeSettingRoutes } from '../server/api/settings/probes.ts'
 import { fetchClusterView } from '../server/api/status/cluster-view.ts'
 import type { AgentHealthSummary } from '../server/api/status/show-servers.ts'
+import { AuditRecorder } from '../server/audit/recorder.ts'
 import { requireAdminForWrites } from '../server/auth/authorize.ts'
 import { CallerResolver } from '../server/auth/caller-resolver.ts'
 import { registerLoginRoutes } from '../server/auth/login.ts'
@@ -131,6 +132,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const address = configuredAddress ?? (await waitForLocalAddress(state, log))
   const addresses = { address, bindAddress }
   const self = address ?? '127.0.0.1'
+  const audit = new AuditRecorder(log)
   if (identity.isNew && state.desired)
     log.warning(
       `this server's certificate was lost, and its peers do not trust the new one. On one of the peers, run: netq config ts trust server ${self} fingerprint ${shortenFingerprint(identity.fingerprint)}`,
@@ -344,6 +346,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   startLoop(deps, 'hairpin redirect check', () => hairpin.poll())
   controller.start()
   shutdownHooks.add('control loop', () => controller.stop())
+  audit.record({ user: 'netq', source: 'system', action: 'cts-auth start', result: 'succeeded' })
   await systemd.ready()
   log.info(`started, version ${VERSION}`)
 }
