@@ -25,7 +25,7 @@ import {
 } from '../notifier/store/master-proxy.ts'
 import { NotifierRedisConnections } from '../notifier/store/notifier-store.ts'
 import { NotifierSettingsSync } from '../notifier/store/settings-sync.ts'
-import { readAdminGroupId, readServiceAccount } from '../platform/accounts.ts'
+import { readAdminGroupId } from '../platform/accounts.ts'
 import { BackgroundLoop } from '../platform/daemon/background-loop.ts'
 import { Daemon, type DaemonDeps, startLoop } from '../platform/daemon/daemon.ts'
 import { takeActivationSockets } from '../platform/daemon/sd-notify.ts'
@@ -358,7 +358,7 @@ async function openSockets(
   { paths, log, shutdownHooks }: ClusterDaemonDeps,
 ): Promise<void> {
   const adminServer = createServer((request, reply) => api.routing(request, reply))
-  const serviceUid = readServiceAccount(paths)?.uid ?? process.getuid?.()
+  const { serviceUid } = callers
   requireAdminForWrites(api, adminServer, callers, log, serviceUid)
   limitConnectionsPerUser(api.server, callers.peerOf, serviceUid, MAX_USER_REQUESTS_PER_SECOND)
   logThrottledClients(api.server, 'Unix socket', log)

@@ -13,10 +13,11 @@ import { printContextHelp } from './parse/help.ts'
 import { findCommand } from './parse/match.ts'
 import { detectJsonFlag, parseCommandOrReport, parseGlobalOptions } from './parse/parse.ts'
 
-/** Identifies a console user: the server's root directory and the session token. */
+/** Identifies a console user: the server's root directory, the session token and the browser's address. */
 export interface ConsoleCaller {
   readonly root: string
   readonly session: string
+  readonly address: string
 }
 
 const commands = buildEmbeddedCommands(tables)
@@ -42,7 +43,7 @@ export async function runEmbeddedCli(
     if (!parsed) return EXIT_STATUS.failed
     const { command, args } = parsed
     parsedArgs = args
-    const context = { io, targets, commands, session: caller.session }
+    const context = { io, targets, commands, session: caller.session, clientAddress: caller.address }
     return await ('run' in command ? command.run(args, context) : runRemoteCommand(command, args, context))
   } catch (error) {
     return printThrownError(io, parsedArgs, error)
@@ -84,7 +85,13 @@ export async function runEmbeddedAdminAction(
     if (PREVIEW_END_CODES.includes(step.code)) isPreviewed = true
     else await onStep(step)
   })
-  const context = { io, targets: toTargets(caller), commands, session: caller.session }
+  const context = {
+    io,
+    targets: toTargets(caller),
+    commands,
+    session: caller.session,
+    clientAddress: caller.address,
+  }
   const exit = await runRemoteCommand(command, args, context)
   if (exit === EXIT_STATUS.indeterminate) return { outcome: 'unknown' }
   if (isPreviewed && exit !== EXIT_STATUS.failed) return { outcome: 'previewed' }

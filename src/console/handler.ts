@@ -111,7 +111,11 @@ class ConsoleHandler {
         return sendJson(response, toSessionInfo(account, request, this.deps.address))
       case '/console/completion': {
         const words = new URLSearchParams(query).getAll('word')
-        const candidates = await this.commands.complete(words, { root: paths.root, session })
+        const candidates = await this.commands.complete(words, {
+          root: paths.root,
+          session,
+          address: getClientAddress(request),
+        })
         return sendJson(response, { candidates } satisfies ConsoleCompletion)
       }
       case '/console/cluster':
@@ -135,7 +139,7 @@ class ConsoleHandler {
     const session = getSessionCookie(request)
     const account = session && (await sessions.fetchAccount(session, getClientAddress(request)))
     if (!account) return sendError(response, ...NO_SESSION)
-    const caller = { root: paths.root, session }
+    const caller = { root: paths.root, session, address: getClientAddress(request) }
     const rejection = await this.commands.run(kind, caller, account.user, request, response)
     if (rejection !== undefined) sendError(response, 400, 'no-command', rejection)
   }
@@ -160,7 +164,7 @@ class ConsoleHandler {
       return sendError(response, 429, 'too-many', message)
     }
     const { user, password } = parseCredentials(await readBodyText(request, MAX_LOGIN_BYTES))
-    const result = await sessions.logIn(user, password)
+    const result = await sessions.logIn(user, password, address)
     if (!result.ok) {
       // The username is not logged, because users sometimes type their password into that field.
       log.warning(`login failed from ${address}: ${result.why}`)

@@ -34,9 +34,12 @@ export class ConsoleSessionCache {
   }
 
   /** Rejects if cts-auth cannot verify the credentials either way. */
-  async logIn(user: string, password: string): Promise<LoginSessionResponse> {
+  async logIn(user: string, password: string, address: string): Promise<LoginSessionResponse> {
     const body = { user, password }
-    const result = await callCtsAuth<LoginSessionResponse>(this.paths, '/v1/log-in', body, LOGIN_TIMEOUT_MS)
+    const result = await callCtsAuth<LoginSessionResponse>(this.paths, '/v1/log-in', body, {
+      address,
+      timeoutMs: LOGIN_TIMEOUT_MS,
+    })
     if (result.ok) this.remember(result.session, result)
     return result
   }
@@ -52,7 +55,12 @@ export class ConsoleSessionCache {
     if (cached && now < cached.expiresAt) return cached.account
     if (!cached && !(this.addressRate.tryTake(address, now) && this.lookupRate.tryTake('', now)))
       throw new OverloadedError('Too many requests with invalid sessions. Try again shortly.', 1)
-    const account = await callCtsAuth<SessionLookupResponse>(this.paths, '/v1/log-in/session', { session })
+    const account = await callCtsAuth<SessionLookupResponse>(
+      this.paths,
+      '/v1/log-in/session',
+      { session },
+      { address },
+    )
     if (account.user === undefined) {
       this.cache.delete(session)
       return undefined
@@ -69,7 +77,7 @@ export class ConsoleSessionCache {
   /** Ends a session: immediately on this server, and within a few seconds on the others. */
   async logOut(session: string, address: string): Promise<void> {
     if (!(await this.fetchAccount(session, address))) return
-    await callCtsAuth(this.paths, '/v1/log-in/end', { session })
+    await callCtsAuth(this.paths, '/v1/log-in/end', { session }, { address })
     this.cache.delete(session)
   }
 }

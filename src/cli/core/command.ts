@@ -12,6 +12,8 @@ export interface CommandContext {
   readonly on?: string
   /** Console session token, by which cts-auth identifies the user. */
   readonly session?: string
+  /** The address of the console user's browser. */
+  readonly clientAddress?: string
   readonly commands: readonly CliCommand[]
 }
 

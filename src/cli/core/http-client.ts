@@ -1,5 +1,6 @@
 import { PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
 import { EXIT_STATUS_HEADER, WARNING_HEADER } from '../../model/protocol/local-api.ts'
+import { CLIENT_ADDRESS_HEADER } from '../../model/protocol/login.ts'
 import { requestUnixSocket, type UnixHttpResponse } from '../../platform/net/unix-http-client.ts'
 
 /** A streamed HTTP response from a local daemon. */
@@ -32,6 +33,7 @@ const PROCESSING_TIMEOUT_MS = 60_000
  * POSTs a CLI command to a daemon's unix socket.
  * @param firstByteTimeoutMs time allowed for the response header or a `102 Processing`
  * @param session console session token, if the request is made for a console user
+ * @param clientAddress the address of that user's browser
  * @throws DaemonConnectError if no response header arrives
  */
 export async function postToDaemon(
@@ -40,11 +42,13 @@ export async function postToDaemon(
   json: unknown,
   firstByteTimeoutMs: number,
   session?: string,
+  clientAddress?: string,
 ): Promise<DaemonResponse> {
   const headers = {
     'content-type': 'application/json',
     accept: PROBLEM_CONTENT_TYPE,
     ...(session === undefined ? {} : { authorization: `Bearer ${session}` }),
+    ...(clientAddress === undefined ? {} : { [CLIENT_ADDRESS_HEADER]: clientAddress }),
   }
   const timeouts = { firstByteTimeoutMs, processingTimeoutMs: PROCESSING_TIMEOUT_MS }
   const request = { path, headers, body: JSON.stringify(json), ...timeouts }

@@ -155,7 +155,14 @@ async function sendCommand(
     let response: DaemonResponse
     try {
       response = await postWithRetry(sockets, (socket) =>
-        postToDaemon(socket, path, body, command.timeoutMs ?? FIRST_BYTE_TIMEOUT_MS, session),
+        postToDaemon(
+          socket,
+          path,
+          body,
+          command.timeoutMs ?? FIRST_BYTE_TIMEOUT_MS,
+          session,
+          context.clientAddress,
+        ),
       )
     } catch (error) {
       if (!(error instanceof DaemonConnectError)) throw error

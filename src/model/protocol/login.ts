@@ -1,5 +1,8 @@
 /* The login messages from the console to cts-auth, and from cts-auth to netq-pam. */
 
+/** The browser's IP address, on each request that the console makes to cts-auth for a user. */
+export const CLIENT_ADDRESS_HEADER = 'netq-client-address'
+
 /** POST /v1/log-in on cts-auth: authenticates a local account. For the console and administrators only. */
 export interface LoginRequest {
   readonly user: string

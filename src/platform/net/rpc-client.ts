@@ -8,7 +8,8 @@ const DEFAULT_TIMEOUT_MS = 5000
 /** The responses collected for a support archive are about 100 kB. */
 const MAX_RESPONSE_BYTES = 16_000_000
 
-interface ResponseOptions<T> {
+interface CallOptions<T> {
+  readonly headers?: Readonly<Record<string, string>>
   readonly maxBytes?: number
   /** Validates the response, which may come from another release. Without it, any JSON is accepted. */
   readonly schema?: { parse(value: unknown): T }
@@ -20,9 +21,9 @@ export async function callDaemon<T>(
   path: string,
   body: object = {},
   timeoutMs = DEFAULT_TIMEOUT_MS,
-  { maxBytes = MAX_RESPONSE_BYTES, schema }: ResponseOptions<T> = {},
+  { maxBytes = MAX_RESPONSE_BYTES, schema, headers: extraHeaders }: CallOptions<T> = {},
 ): Promise<T> {
-  const headers = { 'content-type': 'application/json' }
+  const headers = { 'content-type': 'application/json', ...extraHeaders }
   const fail = (error: Error): never => {
     throw toReadableError(error, socketPath, timeoutMs)
   }

@@ -1,10 +1,12 @@
 import type { IncomingMessage } from 'node:http'
-import type { Socket } from 'node:net'
+import { isIP, type Socket } from 'node:net'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { readUserName } from '../../platform/accounts.ts'
+import { CLIENT_ADDRESS_HEADER } from '../../model/protocol/login.ts'
+import { readServiceAccount, readUserName } from '../../platform/accounts.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
+import { normalizeIp } from '../../text/net/ip.ts'
 import { isLocalAdministrator } from './login.ts'
 import type { SessionManager } from './sessions.ts'
 
@@ -19,12 +21,29 @@ export interface CallerResolverDeps {
 /** Identifies the callers of cts-auth: local users, and users logged in to the console. */
 export class CallerResolver {
   readonly peerOf: CallerResolverDeps['peerOf']
+  /** The UID of netq's services. */
+  readonly serviceUid: number | undefined
   private readonly deps: CallerResolverDeps
   private readonly consoleUsers = new WeakMap<IncomingMessage, string>()
 
   constructor(deps: CallerResolverDeps) {
     this.deps = deps
     this.peerOf = deps.peerOf
+    this.serviceUid = readServiceAccount(deps.paths)?.uid ?? process.getuid?.()
+  }
+
+  /**
+   * Returns the IP address of the browser for which the console made the request. Returns undefined if the
+   * request has no valid address, or does not come from the service user: anyone else could invent one. Call
+   * it while the connection is open.
+   */
+  resolveClientAddress(request: IncomingMessage): string | undefined {
+    const address = request.headers[CLIENT_ADDRESS_HEADER]
+    if (typeof address !== 'string' || isIP(address) === 0) return undefined
+    const peer = this.peerOf(request.socket)
+    if (peer === undefined || peer.uid !== this.serviceUid) return undefined
+    // The zone of a link-local address is free text, and means nothing on another server.
+    return normalizeIp(address.replace(/%.*/, ''))
   }
 
   /** Returns the name of the account that made the request. */

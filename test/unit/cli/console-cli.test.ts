@@ -24,7 +24,7 @@ async function typed(...words: string[]): Promise<{ said: string; exit: number }
   }
   const exit = await runEmbeddedCli(
     words,
-    { root, session: 's' },
+    { root, session: 's', address: '192.0.2.7' },
     { out: collect, err: collect, confirm: async () => undefined },
   )
   return { said: output, exit }
@@ -94,9 +94,13 @@ describe('an action', () => {
   async function runAction(line: string, preview: boolean) {
     const steps: AdminActionStep[] = []
     const request = { words: line.split(' '), preview }
-    const result = await runEmbeddedAdminAction(request, { root, session: 's' }, async (step) => {
-      steps.push(step)
-    })
+    const result = await runEmbeddedAdminAction(
+      request,
+      { root, session: 's', address: '192.0.2.7' },
+      async (step) => {
+        steps.push(step)
+      },
+    )
     return { ...result, steps }
   }
 
@@ -127,6 +131,21 @@ describe('an action', () => {
       expect(daemon.requests.map(({ body }) => body)).toEqual([{ hostname: 'leaf01', json: true }])
     },
   )
+
+  it("carries the session and the browser's address", async () => {
+    let headers = {}
+    const daemon = await FakeDaemon.listen(resolvePaths(root).ctsAuthSocket, (_recorded, response) => {
+      headers = response.req.headers
+      response.end(`${EXIT_LINE_PREFIX}0\n`)
+    })
+    onTestFinished(() => daemon.close())
+    const expected = { authorization: 'Bearer s', 'netq-client-address': '192.0.2.7' }
+    await runAction('config ts step-down', false)
+    expect(headers).toMatchObject(expected)
+    headers = {}
+    await typed('config', 'ts', 'step-down')
+    expect(headers).toMatchObject(expected)
+  })
 
   it('is confirmed when it is applied', async () => {
     const daemon = await startCtsAuth([toStep('done')], 0)

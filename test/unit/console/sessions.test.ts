@@ -12,15 +12,18 @@ import { resolvePaths } from '../../../src/platform/paths.ts'
 let root: string
 let ctsAuth: Server
 let lookups: number
+let addresses: string[]
 let sessions: ConsoleSessionCache
 beforeEach(async () => {
   root = mkdtempSync(join(tmpdir(), 'co-'))
   const paths = resolvePaths(root)
   mkdirSync(dirname(paths.ctsAuthSocket), { recursive: true })
   lookups = 0
+  addresses = []
   // The fake cts-auth knows one session.
   ctsAuth = createServer(async (request, reply) => {
     lookups += 1
+    addresses.push(`${request.url} ${request.headers['netq-client-address']}`)
     const { session } = (await json(request)) as { session?: string }
     const alice = { user: 'alice', administers: false }
     const serverResponse = request.url === '/v1/log-in' ? { ok: true, session: 'new', ...alice } : alice
@@ -51,6 +54,16 @@ test('lookups of invented sessions are rate-limited without affecting other clie
   expect(await sessions.fetchAccount('known', '10.0.0.8')).toEqual(alice)
   // Another address can still look up an uncached session, as all must after a console restart.
   expect(await sessions.fetchAccount('of bob', '10.0.0.10')).toBeUndefined()
-  expect(await sessions.logIn('alice', 'secret')).toMatchObject({ ok: true })
+  expect(await sessions.logIn('alice', 'secret', '10.0.0.9')).toMatchObject({ ok: true })
   expect(await sessions.fetchAccount('new', '10.0.0.9')).toEqual(alice)
+})
+
+test("logins, lookups and logouts carry the browser's address", async () => {
+  await sessions.logIn('alice', 'secret', '10.0.0.8')
+  await sessions.logOut('known', '2001:db8::1')
+  expect(addresses).toEqual([
+    '/v1/log-in 10.0.0.8',
+    '/v1/log-in/session 2001:db8::1',
+    '/v1/log-in/end 2001:db8::1',
+  ])
 })

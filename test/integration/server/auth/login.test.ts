@@ -165,3 +165,24 @@ it('a user who was removed from the admin group after login loses admin rights',
   writeFileSync(paths.groups, 'netq:x:1:\n')
   await expect(authorize()).rejects.toThrow(/^nobody has read-only access/)
 })
+
+it.each([
+  ['192.0.2.7', 'the service user', '192.0.2.7'],
+  ['::ffff:192.0.2.7', 'the service user', '192.0.2.7'],
+  ['2001:DB8:0::1', 'the service user', '2001:db8::1'],
+  ['fe80::1%eth0', 'the service user', 'fe80::1'],
+  ['192.0.2.7, 192.0.2.8', 'the service user', undefined],
+  ['example.com', 'the service user', undefined],
+  ['', 'the service user', undefined],
+  ['192.0.2.7', 'another user', undefined],
+])('the client address "%s" from %s resolves to %s', (address, sender, expected) => {
+  const uid = process.getuid() + (sender === 'the service user' ? 0 : 1)
+  const callers = new CallerResolver({
+    paths,
+    sessions: new SessionManager(() => 'key'),
+    log: createLog('cts-auth', 'error'),
+    peerOf: () => ({ uid, pid: 1 }),
+  })
+  const request = { headers: { 'netq-client-address': address } } as unknown as IncomingMessage
+  expect(callers.resolveClientAddress(request)).toBe(expected)
+})
