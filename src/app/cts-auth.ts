@@ -41,7 +41,7 @@ import { requireSupportedFileFormats } from '../platform/versioned-files.ts'
 import { CustomCheckLoader } from '../query/checks/custom/loader.ts'
 import { evaluateLiveness } from '../query/core/agent-liveness.ts'
 import { handleRestoreStagingRequest } from '../server/api/cluster/remote-restore-staging.ts'
-import { writeSettingLocally } from '../server/api/core/forward-to-master.ts'
+import { writeSetting, writeSettingLocally } from '../server/api/core/forward-to-master.ts'
 import { createAdminApi } from '../server/api/routes.ts'
 import {
   CustomCheckPublisher,
@@ -53,6 +53,7 @@ import { registerEnrollmentRoutes } from '../server/api/settings/enrollment.ts'
 import { registerLimitRoutes } from '../server/api/settings/limits.ts'
 import { registerNamedSettingRoutes } from '../server/api/settings/named-settings.ts'
 import { registerProbeSettingRoutes } from '../server/api/settings/probes.ts'
+import { TokenUseTracker } from '../server/api/settings/token-use.ts'
 import { fetchClusterView } from '../server/api/status/cluster-view.ts'
 import type { AgentHealthSummary } from '../server/api/status/show-servers.ts'
 import { AuditRecorder } from '../server/audit/recorder.ts'
@@ -260,6 +261,9 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const resolveUser = callers.resolveUser.bind(callers)
   const settingsDeps = { self, controller, local, flusher, peers, view, resolveUser }
   registerNamedSettingRoutes(api, settingsDeps)
+  const tokenUse = new TokenUseTracker(audit, (edit) => writeSetting(settingsDeps, 'tokenUse', edit))
+  tokenUse.registerRoute(api)
+  shutdownHooks.add('token use', () => tokenUse.flush())
   const checkLoader = new CustomCheckLoader(paths.checks)
   const customChecks = new CustomCheckPublisher(settingsDeps, () => checkLoader.load(), log)
   registerCheckInputRoutes(api, settingsDeps, customChecks)
@@ -327,6 +331,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   startLoop(deps, 'connection limiter', () => connectionLimiter.poll())
   startLoop(deps, 'disk flush', (signal) => flusher.step(self, signal))
   startLoop(deps, 'agent counter', () => agentCounter.poll())
+  startLoop(deps, 'token use', () => tokenUse.poll())
   startLoop(deps, 'backup monitor', () => backups.poll())
   startLoop(deps, 'custom check sync', () => customChecks.poll())
   const probeAssigner = new ProbeAssigner(async () => ({

@@ -6,8 +6,10 @@ import { PinnedServerCertificates } from '../http/pinned-certificates.ts'
 import { type HttpReply, toProblemReply } from '../http/reply.ts'
 import { ResponseMemoryBudget } from '../http/response-memory-budget.ts'
 import { isUnexpectedError } from '../http/unexpected-error.ts'
+import { TokenUseAggregator } from '../model/events/token-use-aggregator.ts'
 import { createProblem } from '../model/messages/problem.ts'
 import type { QueryRequest } from '../model/protocol/local-api.ts'
+import { TOKEN_USE_PATH } from '../model/protocol/token-use.ts'
 import { Daemon, type DaemonDeps, startLoop } from '../platform/daemon/daemon.ts'
 import { loadPeerCredentialsReader } from '../platform/native/ffi.ts'
 import { toVrfDevice } from '../platform/native/vrf.ts'
@@ -26,6 +28,8 @@ import { VERSION } from '../version.ts'
 
 const SELF_CHECK_INTERVAL_MS = 2000
 const INDEX_RETRY_MS = 5000
+/** The precision of a token's last use. Each report costs a write on the master. */
+const TOKEN_USE_INTERVAL_MS = 60_000
 
 /** Per local user. A script may start hundreds of `netq` processes. */
 const MAX_USER_REQUESTS_PER_SECOND = 500
@@ -69,8 +73,15 @@ export class QueryDaemon extends Daemon {
       server.close()
       server.closeAllConnections()
     })
+    const tokenUse = new TokenUseAggregator(TOKEN_USE_INTERVAL_MS, (uses) =>
+      callDaemon(paths.ctsAuthSocket, TOKEN_USE_PATH, { uses }),
+    )
+    // cts-auth may have stopped first.
+    shutdownHooks.add('token use', () => tokenUse.flush().catch(() => {}))
+    startLoop(this.deps, 'token use report', () => tokenUse.poll())
     const rest = createRestListener({
       ...shared,
+      recordTokenUse: (use) => tokenUse.record(use),
       show: (request, queryClass) => this.dispatcher.show(request, queryClass),
       token: (text) => this.dispatcher.token(text),
       // Watches are not offered on the Unix socket: the console uses it, and cannot end a watch at logout.

@@ -36,11 +36,22 @@ export function toProblemReply(
   return { ...extra, status: problem.status, type: PROBLEM_CONTENT_TYPE, body, problem }
 }
 
+/** Refuses a request for a reason of HTTP itself, such as its method or its credentials. */
+export class HttpError extends Error {
+  readonly reply: HttpReply
+
+  constructor(status: number, code: string, detail: string, headers: Record<string, string> = {}) {
+    super(detail)
+    this.reply = toProblemReply(createProblem(status, code, detail), { headers })
+  }
+}
+
 /** Suggested retry delay while a dependency is unavailable. */
 const RETRY_AFTER_SECONDS = 5
 
 /** Converts a request's error to its response: 503 for overload or an outage, and 500 for a bug. */
 export function toErrorReply(error: unknown, log: Pick<Logger, 'warning' | 'error'>): HttpReply {
+  if (error instanceof HttpError) return error.reply
   if (error instanceof ApiError) return toProblemReply(errorToProblem(error))
   if (isUnexpectedError(error)) return toProblemReply(reportUnexpectedError(error, log))
   const [code, seconds] =

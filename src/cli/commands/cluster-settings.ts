@@ -3,6 +3,7 @@ import { decodeUserText } from '../../config/text-decoding.ts'
 import { UserError } from '../../model/messages/exit-status.ts'
 import { checkNames } from '../../model/queries/check-specs.ts'
 import { SAVED_TRACE_USAGE, TRACE_ARGUMENT_NAMES, TRACE_CHECK } from '../../model/settings/saved-trace.ts'
+import { TOKEN_SCOPES } from '../../model/settings/token-scopes.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { MAX_BLUEPRINT_UPLOAD_BYTES } from '../../text/net/expected-cable.ts'
 import { parseDuration, parseTime } from '../../text/parse/time.ts'
@@ -17,15 +18,25 @@ const SNAPSHOT_HELP = 'up to 64 letters, digits, dots, dashes or underscores, st
 
 /** Commands for the replicated settings: API tokens, snapshots, suppressions, validations, the blueprint. */
 export const settingCommands: AdminCommandSpecs = {
-  'config ts add api-token <name>': {
+  'config ts add api-token <name> [scope <scopes>] [expires <span>]': {
     summary: 'Create a REST API token, valid on all servers. The token is shown only once',
-    values: { name: NAME_HELP },
-    examples: ['netq config ts add api-token dashboard'],
+    values: {
+      name: NAME_HELP,
+      scopes: {
+        description: 'comma-separated kinds of query that it may run (default: all but audit)',
+        choices: TOKEN_SCOPES,
+        isList: true,
+      },
+    },
+    examples: [
+      'netq config ts add api-token dashboard',
+      'netq config ts add api-token pipeline scope check,trace expires 90d',
+    ],
     path: '/v1/tokens/add',
-    body: ({ name }) => ({ name }),
+    body: ({ name, scopes, span }) => ({ name, scopes, forMs: span && parseDuration(String(span)) }),
   },
   'config ts show api-token': {
-    summary: 'List the REST API tokens, with their creation time and creator',
+    summary: 'List the REST API tokens, with their creator, scope, expiry and last use',
     path: '/v1/tokens/show',
   },
   'config ts del api-token <name>': {

@@ -2,7 +2,13 @@ import { z } from 'zod'
 import { toSafeJson } from '../../text/format/json.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import { numberFactSchema, safeNameSchema, safeTextSchema } from '../schemas.ts'
+import {
+  numberFactSchema,
+  optionalField,
+  safeNameSchema,
+  safeTextSchema,
+  textListSchema,
+} from '../schemas.ts'
 import { ENROLLMENT_MODE_DESCRIPTIONS, ENROLLMENT_MODES } from '../settings/enrollment.ts'
 import {
   formatLimitScope,
@@ -22,8 +28,12 @@ const limit = z.enum(limitNames as [LimitName, ...LimitName[]])
 export const commandResults = defineCatalog({
   // Tokens. With `json` the token is a fact; otherwise it is the only text on standard output.
   'api-token-made': defineMessage(
-    { name: safeTextSchema, token: safeTextSchema },
-    (f) => `Created API token ${f.name}. It is valid on every telemetry server and will not be shown again.`,
+    {
+      ...{ name: safeTextSchema, token: safeTextSchema },
+      ...{ scopes: optionalField(textListSchema), expires: optionalField(safeTextSchema) },
+    },
+    (f) =>
+      `Created API token ${f.name}${f.scopes ? ` with the scope ${f.scopes.join(',')}` : ''}. It is valid on every telemetry server${f.expires ? ` until ${f.expires},` : ''} and will not be shown again.`,
   ),
   'api-token-deleted': defineMessage(
     named,

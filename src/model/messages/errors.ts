@@ -89,6 +89,16 @@ const badRequest = {
   ),
   'token-missing': fixedMessage('No name was given. Nothing was changed.'),
   'bad-token-name': fixedMessage(`A token name ${NAME_RULE}. Nothing was changed.`),
+  'bad-token-scope': defineMessage(
+    { known: textListSchema },
+    (f) => `A token's scope must be a comma-separated list of ${f.known.join(', ')}. Nothing was changed.`,
+  ),
+  'history-scope-alone': fixedMessage(
+    'The scope history extends show, check and trace to earlier times, so add one of them: scope show,history. Nothing was changed.',
+  ),
+  'bad-token-expiry': fixedMessage(
+    'A token must expire after a positive duration of at most 10 years, such as 90d. Nothing was changed.',
+  ),
   'bad-suppression': defineInvalidSetting('suppression', `A suppression name ${NAME_RULE}`),
   'bad-validation': defineInvalidSetting('validation', `A validation name ${NAME_RULE}`),
   'incomplete-trace': fixedMessage(
@@ -289,6 +299,11 @@ const conflicts = {
     { name: safeTextSchema, filters: textListSchema },
     (f) =>
       `${f.name} is still used by ${f.filters.length === 1 ? 'filter' : 'filters'} ${f.filters.join(', ')}. Nothing was changed. Change or delete ${f.filters.length === 1 ? 'it' : 'them'} first, for example: netq config ts del notifier filter ${f.filters[0]}`,
+  ),
+  'upgrade-required': defineMessage(
+    { servers: nameListSchema },
+    (f) =>
+      `This setting is not supported by the release on ${f.servers.join(', ')}. Nothing was changed. Upgrade all servers first.`,
   ),
   'token-taken': duplicateSetting('API token', 'tokens', 'api-token'),
   'many-tokens': tooManySettings('API tokens', 'api-token'),

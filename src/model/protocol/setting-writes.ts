@@ -1,9 +1,12 @@
 import { z } from 'zod'
+import { ipSchema } from '../schemas.ts'
+import { apiTokenSetting } from '../settings/api-token.ts'
 import { ENROLLMENT_MODES } from '../settings/enrollment.ts'
 import { type LimitEdit, type LimitName, limitNames, MAX_LIMIT_VALUE } from '../settings/limits.ts'
 import { namedRecordSchema } from '../settings/named-setting.ts'
 import { namedSettingEditSchema } from '../settings/registry.ts'
 import { MAX_HOSTS_PER_REQUEST } from './peer.ts'
+import { tokenReferenceSchema } from './token-use.ts'
 
 /** The size limit of a blueprint, or of one server's custom checks. */
 export const MAX_CHECK_INPUT_CHARS = 1_000_000
@@ -59,6 +62,15 @@ const writes = {
       amount: z.exactOptional(z.int().min(1).max(MAX_LIMIT_VALUE)),
       table: z.exactOptional(z.string().regex(/^[a-z-]{1,40}$/)),
     }) satisfies z.ZodType<LimitEdit>,
+    response: z.object({}),
+  },
+  tokenUse: {
+    path: '/v1/token-use',
+    request: z.object({
+      uses: z
+        .array(tokenReferenceSchema.extend({ at: z.int().min(0), address: ipSchema }))
+        .max(apiTokenSetting.maxRecords),
+    }),
     response: z.object({}),
   },
   probes: { path: '/v1/probes', request: z.object({ on: z.boolean() }), response: z.object({}) },

@@ -41,6 +41,8 @@ export interface NamedSettingDefinition<T extends NamedSettingRecord = NamedSett
   readonly readAccess: 'everyone' | 'administrators'
   /** If true, adding a record generates an API token, and the record is stored under the token's digest. */
   readonly hasToken?: true
+  /** Returns the protocol version that the servers need in order to honor a record. */
+  requiredProtocol?(record: T): number
   readonly codes: {
     readonly taken: CodeWithName<ErrorValue>
     readonly full: ErrorValue['code']

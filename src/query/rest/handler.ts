@@ -1,17 +1,22 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
-import type { Socket } from 'node:net'
 import { InvalidParametersError } from '../../grammar/rest-parameters.ts'
-import { getRemoteAddress } from '../../http/connection-limiter.ts'
-import { abortResponse, type HttpReply, sendReply, toErrorReply, toProblemReply } from '../../http/reply.ts'
+import {
+  abortResponse,
+  HttpError,
+  type HttpReply,
+  sendReply,
+  toErrorReply,
+  toProblemReply,
+} from '../../http/reply.ts'
 import { TokenBucket } from '../../http/token-bucket.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { createProblem } from '../../model/messages/problem.ts'
 import type { QueryRequest } from '../../model/protocol/local-api.ts'
 import { classifyQuery } from '../../model/queries/specs.ts'
-import type { ApiToken } from '../../model/settings/api-token.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import type { QueryListenerDeps } from '../service/rpc-handler.ts'
 import type { QueryQueues } from '../service/scheduler.ts'
+import { TokenAuthenticator, type TokenAuthenticatorDeps } from '../service/token-authenticator.ts'
 import { buildOpenApiDocument, WATCH_STREAM_ROUTE } from './openapi.ts'
 import { getRestRoutes, parseRestParams, REST_PATH_PREFIX } from './routes.ts'
 import type { QueryWatchManager } from './watch.ts'
@@ -21,11 +26,8 @@ const TOKEN_BURST = 100
 const TOKEN_REQUESTS_PER_SECOND = 20
 const MAX_PENDING_PER_TOKEN = 32
 const OPENAPI_PATH = `${REST_PATH_PREFIX}openapi.json`
-const AUTH_FAILURE_LOG_INTERVAL_MS = 60_000
 
-export interface RestDeps extends QueryListenerDeps {
-  /** Returns the token's owner, or undefined for an unknown token. Rejects if it cannot be checked. */
-  token(text: string, socket: Socket): Promise<Pick<ApiToken, 'name'> | undefined>
+export interface RestDeps extends QueryListenerDeps, TokenAuthenticatorDeps {
   /** Omit to disable the stream endpoint. */
   readonly watches?: QueryWatchManager
 }
@@ -40,27 +42,19 @@ export function createRestListener(deps: RestDeps): RequestListener {
   }
 }
 
-class RestError extends Error {
-  readonly reply: HttpReply
-
-  constructor(status: number, code: string, detail: string, headers: Record<string, string> = {}) {
-    super(detail)
-    this.reply = toProblemReply(createProblem(status, code, detail), { headers })
-  }
-}
-
 class RestHandler {
   private readonly deps: RestDeps
   private readonly queues: QueryQueues
   /** Watches poll one at a time, and must not compete with the other requests of their token. */
   private readonly watchQueues: QueryQueues
   private readonly tokenRate = new TokenBucket(TOKEN_BURST, TOKEN_REQUESTS_PER_SECOND)
-  private lastAuthFailureLogAt = Number.NEGATIVE_INFINITY
+  private readonly tokens: TokenAuthenticator
   /** Cached, because it is served without authentication. */
   private openApiReply: HttpReply | undefined
 
   constructor(deps: RestDeps) {
     this.deps = deps
+    this.tokens = new TokenAuthenticator(deps)
     this.queues = deps.scheduler.createQueues(MAX_PENDING_PER_TOKEN)
     this.watchQueues = deps.scheduler.createQueues(1)
   }
@@ -76,7 +70,6 @@ class RestHandler {
   }
 
   private toReply(error: unknown): HttpReply {
-    if (error instanceof RestError) return error.reply
     if (error instanceof InvalidParametersError)
       return toProblemReply(createProblem(400, 'bad-parameter', error.message))
     return toErrorReply(error, this.deps.log)
@@ -84,25 +77,27 @@ class RestHandler {
 
   private async route(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     if (incoming.method !== 'GET')
-      throw new RestError(405, 'only-get', 'The REST API is read-only and accepts only GET.', {
+      throw new HttpError(405, 'only-get', 'The REST API is read-only and accepts only GET.', {
         allow: 'GET',
       })
     const { headers } = incoming
     if (headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0)
-      throw new RestError(413, 'no-body', 'REST API requests must not have a body.', { connection: 'close' })
+      throw new HttpError(413, 'no-body', 'REST API requests must not have a body.', { connection: 'close' })
     const url = URL.parse(incoming.url ?? '', 'https://netq') ?? undefined
     if (url?.pathname === OPENAPI_PATH) {
       this.openApiReply ??= toJsonReply(buildOpenApiDocument())
       return this.deps.responseBudget.send(response, this.openApiReply)
     }
-    const { name, token } = await this.authenticate(incoming)
+    const grant = await this.tokens.authenticate(incoming)
+    const { name } = grant
     if (!this.tokenRate.tryTake(name, performance.now())) {
       const detail = `Rate limit exceeded: at most ${TOKEN_REQUESTS_PER_SECOND} requests per second per token.`
-      throw new RestError(429, 'too-many', detail, { 'retry-after': '1' })
+      throw new HttpError(429, 'too-many', detail, { 'retry-after': '1' })
     }
     const watches =
       url?.pathname === `${REST_PATH_PREFIX}${WATCH_STREAM_ROUTE}` ? this.deps.watches : undefined
     const request = parseRequest(url, watches !== undefined)
+    this.tokens.authorize(incoming, grant, request)
     const queryClass = classifyQuery(request)
     if (watches && queryClass !== 'now' && queryClass !== 'compared')
       throw new ApiError(apiErrors.create('only-now'))
@@ -117,30 +112,12 @@ class RestHandler {
       if (!watches || reply.status !== 200) return this.deps.responseBudget.send(response, reply)
       const runQuery = () =>
         this.watchQueues[queryClass].run(name, { execute, deliver: async (next) => next })
-      const isAllowed = async () => (await this.deps.token(token, incoming.socket)) !== undefined
+      const isAllowed = () => this.tokens.isStillValid(incoming)
       // A closed response would never remove its watch.
       if (!incoming.socket.destroyed)
         watches.start({ clientId: name, response, runQuery, isAllowed, log: this.deps.log }, reply)
     }
     return this.queues[queryClass].run(name, { execute, deliver }).finally(recordLatency)
-  }
-
-  private async authenticate(incoming: IncomingMessage): Promise<{ name: string; token: string }> {
-    const [, text] = /^Bearer +(\S+) *$/i.exec(incoming.headers.authorization ?? '') ?? []
-    if (text === undefined) {
-      const detail = 'An API token is required. To create one, run: netq config ts add api-token <name>'
-      throw new RestError(401, 'no-token', detail, { 'www-authenticate': 'Bearer realm="netq"' })
-    }
-    const apiToken = await this.deps.token(text, incoming.socket)
-    if (apiToken) return { name: apiToken.name, token: text }
-    const now = performance.now()
-    if (now - this.lastAuthFailureLogAt > AUTH_FAILURE_LOG_INTERVAL_MS) {
-      this.lastAuthFailureLogAt = now
-      const address = getRemoteAddress(incoming.socket)
-      this.deps.log.warning(`rejected a REST API request from ${address}: unknown API token`)
-    }
-    const headers = { 'www-authenticate': 'Bearer realm="netq", error="invalid_token"' }
-    throw new RestError(401, 'unknown-token', 'Unknown API token. It may have been deleted.', headers)
   }
 }
 
@@ -149,7 +126,7 @@ function parseRequest(url: URL | undefined, isWatch: boolean): QueryRequest {
   const query = new URLSearchParams(url?.searchParams)
   const path = url?.pathname.startsWith(REST_PATH_PREFIX) ? url.pathname.slice(REST_PATH_PREFIX.length) : ''
   const route = getRestRoutes().get(isWatch ? (query.get('question') ?? '') : path)
-  if (!route) throw new RestError(404, 'unknown-question', `Unknown query. See ${OPENAPI_PATH} for the list.`)
+  if (!route) throw new HttpError(404, 'unknown-question', `Unknown query. See ${OPENAPI_PATH} for the list.`)
   if (isWatch) query.delete('question')
   return { question: route.line.name, ...parseRestParams(route, query) }
 }

@@ -21,7 +21,8 @@ import { DEFAULT_PAGE_ROWS, getRestRoutes, REST_PATH_PREFIX, type RestRoute } fr
 /** Error responses that all endpoints share, by status. */
 const PROBLEM_DESCRIPTIONS = {
   400: 'The request is invalid. See `detail` for the reason.',
-  401: 'The API token is missing or unknown. It may have been deleted.',
+  401: 'The API token is missing, unknown or expired.',
+  403: "The API token's scope does not cover the query.",
   404: 'Unknown query.',
   413: 'The request has a body, which is not allowed.',
   429: 'Rate limit exceeded.',

@@ -39,7 +39,7 @@ const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
  */
 export const INTERNAL_SERVICE_ROUTES: readonly string[] = [
   ...['/v1/notifier/record', '/v1/log-in', '/v1/log-in/session', '/v1/log-in/end'],
-  ...['/v1/past/ask', '/v1/stats/ask', '/v1/crowded', '/v1/notifier/flush'],
+  ...['/v1/past/ask', '/v1/stats/ask', '/v1/crowded', '/v1/notifier/flush', '/v1/tokens/used'],
 ]
 
 /** Names under which privileged routes appear in the audit log. */

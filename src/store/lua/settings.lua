@@ -18,7 +18,7 @@ local function edit_setting(_, args)
     return 'OK'
   end
   local fields = call('HGETALL', hash)
-  -- An expired suppression is kept for history queries until its name or its slot is needed.
+  -- An expired suppression or API token is kept until its name or its slot is needed.
   local field, expired
   for i = 1, #fields, 2 do
     local entry = decode(fields[i + 1])
@@ -33,7 +33,7 @@ local function edit_setting(_, args)
     return 'OK'
   end
   if field and field ~= expired then return 'TAKEN' end
-  if #fields >= 2 * (tonumber(args[6]) or DEFAULT_MAX_RECORDS) then
+  if field or #fields >= 2 * (tonumber(args[6]) or DEFAULT_MAX_RECORDS) then
     if not expired then return 'FULL' end
     call('HDEL', hash, expired)
   end
@@ -42,3 +42,24 @@ local function edit_setting(_, args)
 end
 
 register_for_servers('netq_token', edit_setting, 'allow-oom')
+
+-- netq_token_use uses
+-- Stores the last use in the records of API tokens. `uses` is a JSON list of {name, created, at, address}.
+-- Tokens that were deleted or have a later use are skipped.
+local function record_token_use(_, args)
+  local hash, uses = CONTROL .. 'tokens', {}
+  for _, use in ipairs(decode(args[1])) do uses[use.name] = use end
+  local fields = call('HGETALL', hash)
+  for i = 1, #fields, 2 do
+    local token = decode(fields[i + 1])
+    local use = uses[token.name]
+    local last = type(token.lastUse) == 'table' and token.lastUse.at or 0
+    if use and use.created == token.created and use.at > last then
+      token.lastUse = { at = use.at, address = use.address }
+      call('HSET', hash, fields[i], cjson.encode(token))
+    end
+  end
+  return 'OK'
+end
+
+register_for_servers('netq_token_use', record_token_use, 'allow-oom')

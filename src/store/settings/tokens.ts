@@ -1,5 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { type ApiToken, apiTokenSetting } from '../../model/settings/api-token.ts'
+import { type ApiToken, apiTokenSetting, isRestrictedToken } from '../../model/settings/api-token.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { readNamedRecord } from './read.ts'
 
@@ -11,6 +11,15 @@ export const generateEnrollmentToken = () => `enrol_${randomBytes(32).toString('
 /** The servers store only this digest. A random 256-bit token needs neither a salt nor a slow hash. */
 export const hashApiToken = (token: string) => createHash('sha256').update(token).digest('hex')
 
+/**
+ * Returns the hash field of a new token. Release 0.1.0 would ignore a scope or an expiry, so a restricted
+ * token is stored where that release does not find it.
+ */
+export const toApiTokenField = (text: string, token: ApiToken): string =>
+  isRestrictedToken(token) ? hashRestrictedToken(text) : hashApiToken(text)
+
+const hashRestrictedToken = (text: string) => hashApiToken(`restricted ${text}`)
+
 /** A Redis function verifies enrollment tokens, and SHA-1 is the only hash available to it. */
 export const hashEnrollmentToken = (token: string) => createHash('sha1').update(token).digest('hex')
 
@@ -18,5 +27,10 @@ export const hashEnrollmentToken = (token: string) => createHash('sha1').update(
 export async function readApiToken(store: StoreHandle, token: string): Promise<ApiToken | undefined> {
   // The lookup is by digest, so its timing reveals nothing about the token.
   if (!API_TOKEN_PATTERN.test(token)) return undefined
-  return readNamedRecord(store, apiTokenSetting, hashApiToken(token))
+  const [unrestricted, restricted] = await Promise.all([
+    readNamedRecord(store, apiTokenSetting, hashApiToken(token)),
+    readNamedRecord(store, apiTokenSetting, hashRestrictedToken(token)),
+  ])
+  // A master of release 0.1.0 drops the restrictions from a record that it stores.
+  return restricted && isRestrictedToken(restricted) ? restricted : unrestricted
 }

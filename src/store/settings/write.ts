@@ -55,6 +55,10 @@ const WRITERS: { readonly [K in SettingKind]: SettingWriter<K> } = {
     noun: () => 'limits',
     write: (call, edit) => call('netq_limit', toLimitHashField(edit), edit.amount ?? '').then(() => ({})),
   },
+  tokenUse: {
+    noun: () => 'api-token',
+    write: (call, { uses }) => call('netq_token_use', JSON.stringify(uses)).then(() => ({})),
+  },
   probes: {
     noun: () => 'probes',
     write: (call, { on }) => call('netq_probes', on ? 'on' : 'off').then(() => ({})),

@@ -91,12 +91,16 @@ it('a token created on any server works on all, survives a failover, and can be 
   expect(other).not.toBe(token)
   await until('ts03 lists both', async () => (await listTokenNames('ts03')).length === 2)
   const { out } = await ts('ts03', 'show', 'api-token')
-  expect(out).toMatch(/^Name +Made +By\n/)
+  expect(out).toMatch(/^Name +Made +By +Scope +Expires +Last Used\n/)
   expect(out).toMatch(
-    new RegExp(`\nbackup-script +\\d+s ago +uid 0 on ${cluster.getServer('ts01').address}\n`),
+    new RegExp(
+      `\nbackup-script +\\d+s ago +uid 0 on ${cluster.getServer('ts01').address} +show,check,trace,history,sql +never +never\n`,
+    ),
   )
   expect(out).toMatch(
-    new RegExp(`\ndashboard +[\\dms:]+ ago +uid 0 on ${cluster.getServer('ts02').address}\n$`),
+    new RegExp(
+      `\ndashboard +[\\dms:]+ ago +uid 0 on ${cluster.getServer('ts02').address} +\\S+ +never +.+\n$`,
+    ),
   )
   const typed = ['--on', 'ts03', 'config', 'ts', 'del', 'api-token', 'd']
   expect((await cluster.netq(undefined, '__complete', ...typed)).out).toBe('dashboard\n')
@@ -143,6 +147,35 @@ it('a token created on any server works on all, survives a failover, and can be 
     expect(processes).not.toContain(text)
     expect(() => execFileSync('grep', ['-rqF', text, cluster.folder])).toThrow()
   }
+})
+
+it('a token is limited to its scope and lifetime, and every server shows its last use', async () => {
+  const add = (...words: string[]) => ts('ts02', 'add', 'api-token', ...words)
+  const { out, err } = await add('pipeline', 'scope', 'check,trace', 'expires', '90d')
+  expect(err).toMatch(/^Created API token pipeline with the scope check,trace\. .* until 20.*Z, and/)
+  await until(
+    'ts03 accepts the token',
+    async () => (await get('ts03', 'check-bgp', out.trim())).status === 200,
+  )
+  expect(await statuses(['ts03'], out.trim())).toEqual([403])
+  for (const name of NAMES)
+    await until(`${name} shows the use`, async () => {
+      const { tokens } = JSON.parse((await ts(name, 'show', 'api-token', 'json')).out)
+      const listed = tokens.find((token) => token.name === 'pipeline')
+      expect(listed).toMatchObject({
+        scopes: ['check', 'trace'],
+        lastUsedFrom: expect.stringMatching(/^127/),
+      })
+      expect(listed.expires - listed.created).toBeCloseTo(90 * 86_400)
+      return listed.lastUsed >= listed.created
+    })
+  const brief = (await add('brief', 'expires', '1s')).out.trim()
+  await until('it expires', async () => (await get('ts01', 'agents', brief)).body.includes('"expired-token"'))
+  expect((await ts('ts01', 'show', 'api-token')).out).toMatch(/\nbrief .* expired /)
+  expect(await add('typo', 'scope', 'checks')).toMatchObject({
+    status: 1,
+    err: "A token's scope must be a comma-separated list of show, check, trace, history, sql, audit. Nothing was changed.\n",
+  })
 })
 
 it('every query returns the same result over REST as from the CLI', async () => {

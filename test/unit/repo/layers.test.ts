@@ -8,7 +8,7 @@ const root = resolve(import.meta.dirname, '../../..')
 const allowedImports: Record<string, readonly string[]> = {
   'src/server/api': [
     ...['server/control', 'server/peers', 'server/pki', 'server/redis', 'server/backup', 'server/ratelimit'],
-    ...['http', 'store', 'model', 'config', 'platform', 'text'],
+    ...['server/audit', 'http', 'store', 'model', 'config', 'platform', 'text'],
   ],
   'src/server/control': [
     ...['server/peers', 'server/pki', 'server/redis', 'server/backup', 'server/ratelimit'],

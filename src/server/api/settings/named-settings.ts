@@ -6,7 +6,7 @@ import { type JsonFlagRequest, WARNING_HEADER } from '../../../model/protocol/lo
 import type { NamedSettingDefinition, NamedSettingRecord } from '../../../model/settings/named-setting.ts'
 import { buildAddEdit, buildDeleteEdit, NAMED_SETTINGS } from '../../../model/settings/registry.ts'
 import { readNamedRecords } from '../../../store/settings/read.ts'
-import { generateApiToken, hashApiToken } from '../../../store/settings/tokens.ts'
+import { generateApiToken, toApiTokenField } from '../../../store/settings/tokens.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import {
   type LocalStoreDeps,
@@ -16,6 +16,7 @@ import {
   replyWithCommandResults,
   writeSetting,
 } from '../core/forward-to-master.ts'
+import { requireProtocol } from '../core/require-protocol.ts'
 
 export interface SettingsDeps extends MasterForwardDeps {
   /** Returns the name of the account that sent a request. */
@@ -32,8 +33,9 @@ export function registerNamedSettingRoutes(server: FastifyInstance, deps: Settin
     const { key, codes } = setting
     server.post<NamedSettingRoute>(`/v1/${key}/add`, async (request, reply) => {
       const record = setting.parseRequest(buildNamedRecord(deps, request), request.body)
+      await requireProtocol(deps, setting.requiredProtocol?.(record))
       const token = setting.hasToken && generateApiToken()
-      const edit = buildAddEdit(setting, record, token && hashApiToken(token))
+      const edit = buildAddEdit(setting, record, token && toApiTokenField(token, record))
       const { outcome } = await writeSetting(deps, 'named', edit)
       if (outcome === 'TAKEN') throw new ApiError(apiErrors.create(codes.taken, { name: record.name }))
       if (outcome === 'FULL') throw new ApiError({ code: codes.full, facts: {} } as ErrorValue)

@@ -7,7 +7,12 @@ import type { NamedSettingEdit } from '../../../../src/model/settings/registry.t
 import { NOTIFIER_USER, READER_USER } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { readNamedRecord, readNamedRecords } from '../../../../src/store/settings/read.ts'
-import { generateApiToken, hashApiToken, readApiToken } from '../../../../src/store/settings/tokens.ts'
+import {
+  generateApiToken,
+  hashApiToken,
+  readApiToken,
+  toApiTokenField,
+} from '../../../../src/store/settings/tokens.ts'
 import { applySettingEdit } from '../../../../src/store/settings/write.ts'
 import { startStore } from '../../../support/redis.ts'
 
@@ -48,6 +53,48 @@ test('an API token is found only by its exact value, until it is deleted', async
   expect(await edit({ do: 'del', name: 'dashboard' })).toBe('OK')
   expect(await readApiToken(reader, text)).toBeUndefined()
   expect(await edit({ do: 'del', name: 'dashboard' })).toBe('UNKNOWN')
+})
+
+const addRestricted = (text: string, limits: object, stored = limits) => {
+  const token = { name: 'limited', created: 1_798_000_000_123, by: 'alice on 10.0.0.5' }
+  return edit({
+    do: 'add',
+    digest: toApiTokenField(text, { ...token, ...limits }),
+    token: { ...token, ...stored },
+  })
+}
+
+test('release 0.1.0 cannot find a restricted token, and cannot store it without its restrictions', async () => {
+  const [text, stripped] = [generateApiToken(), generateApiToken()]
+  const reader = await asReader()
+  await addRestricted(text, { scopes: ['check'] })
+  expect(await readApiToken(reader, text)).toMatchObject({ scopes: ['check'] })
+  expect(await readNamedRecord(reader, apiTokenSetting, hashApiToken(text))).toBeUndefined()
+  await edit({ do: 'del', name: 'limited' })
+  await addRestricted(stripped, { scopes: ['check'] }, {})
+  expect(await readApiToken(reader, stripped)).toBeUndefined()
+})
+
+test('a new token replaces an expired one of the same name', async () => {
+  const [expired, current] = [generateApiToken(), generateApiToken()]
+  await addRestricted(expired, { until: 8 })
+  expect(await edit(add('limited', current))).toBe('OK')
+  expect(await readNamedRecords(await asReader(), apiTokenSetting)).toMatchObject([{ created: 7 }])
+})
+
+test('the last use only moves forward, and does not pass to another token of the same name', async () => {
+  const text = generateApiToken()
+  const limits = { scopes: ['check', 'trace'], until: 4_000_000_000_123, lastUse: null }
+  await addRestricted(text, limits)
+  const before = await readApiToken(await asReader(), text)
+  const use = async (at: number, address: string, created = before!.created) => {
+    await applySettingEdit(store.admin, 1, 'tokenUse', { uses: [{ name: 'limited', created, at, address }] })
+    return readApiToken(await asReader(), text)
+  }
+  expect(await use(5, '10.0.0.1', 7)).toEqual(before)
+  const used = { ...before, lastUse: { at: 1_798_000_000_999, address: 'fd00::2' } }
+  expect(await use(1_798_000_000_999, 'fd00::2')).toEqual(used)
+  expect(await use(1_798_000_000_998, '10.0.0.3')).toEqual(used)
 })
 
 test('token names are unique, and there are at most 100 tokens', async () => {

@@ -1,0 +1,30 @@
+import type { QueryRequest } from '../protocol/local-api.ts'
+import { classifyQuery } from '../queries/specs.ts'
+
+/** The kinds of query that an API token can be limited to. */
+export const TOKEN_SCOPES = ['show', 'check', 'trace', 'history', 'sql', 'audit'] as const
+export type TokenScope = (typeof TOKEN_SCOPES)[number]
+
+/** The scopes of a token that was created without any: all telemetry, but not the audit log. */
+export const DEFAULT_TOKEN_SCOPES: readonly TokenScope[] = TOKEN_SCOPES.filter((scope) => scope !== 'audit')
+
+/** `history` only extends these scopes to earlier times. */
+export const SCOPES_WITH_HISTORY: readonly TokenScope[] = ['show', 'check', 'trace']
+
+/** Their presence counts, whatever the value, because a client of /v1/show can send any arguments. */
+const HISTORY_ARGUMENTS = ['around', 'changes', 'explain', 'against', 'between', 'text-time', 'text-endtime']
+
+/** Lists the scopes that a query requires; a token needs all of them. */
+export function listRequiredScopes(request: QueryRequest): TokenScope[] {
+  const scope = findQueryScope(request.question)
+  if (!SCOPES_WITH_HISTORY.includes(scope)) return [scope]
+  const readsHistory =
+    classifyQuery(request) === 'past' || HISTORY_ARGUMENTS.some((name) => name in request.args)
+  return readsHistory ? [scope, 'history'] : [scope]
+}
+
+function findQueryScope(question: string): TokenScope {
+  if (question === 'trace' || question === 'audit') return question
+  if (/^query(-|$)/.test(question)) return 'sql'
+  return /^(check|validation)(-|$)/.test(question) ? 'check' : 'show'
+}

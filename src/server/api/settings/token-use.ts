@@ -1,0 +1,69 @@
+import type { FastifyInstance } from 'fastify'
+import { TokenUseAggregator } from '../../../model/events/token-use-aggregator.ts'
+import { validateRequest } from '../../../model/messages/error-http.ts'
+import type { SettingEdit } from '../../../model/protocol/setting-writes.ts'
+import { TOKEN_USE_PATH, type TokenUse, tokenUseReportSchema } from '../../../model/protocol/token-use.ts'
+import { apiTokenSetting } from '../../../model/settings/api-token.ts'
+import type { AuditRecorder } from '../../audit/recorder.ts'
+
+/** A client that polls all day adds 24 entries to the audit log. */
+const AUDIT_INTERVAL_MS = 3_600_000
+const POLL_INTERVAL_MS = 1000
+const RETRY_INTERVAL_MS = 10_000
+
+type LastUseEdit = SettingEdit<'tokenUse'>
+
+/** Takes netqd's reports of token use, audits them, and stores each token's last use on the master. */
+export class TokenUseTracker {
+  private readonly write: (edit: LastUseEdit) => Promise<unknown>
+  /** By token name. Kept while there is no master, or it is of an older release. */
+  private readonly unsaved = new Map<string, LastUseEdit['uses'][number]>()
+  private readonly unaudited: TokenUseAggregator
+
+  constructor(audit: Pick<AuditRecorder, 'record'>, write: (edit: LastUseEdit) => Promise<unknown>) {
+    this.write = write
+    this.unaudited = new TokenUseAggregator(AUDIT_INTERVAL_MS, (uses) => {
+      for (const { token, address, refusal, count } of uses)
+        audit.record({
+          ...{ user: token?.name ?? '(unknown token)', source: 'api', address, action: 'token use' },
+          ...{ result: refusal ? 'denied' : 'succeeded', code: refusal, count },
+        })
+    })
+  }
+
+  registerRoute(api: FastifyInstance): void {
+    api.post(TOKEN_USE_PATH, async ({ body }) => {
+      for (const use of validateRequest(tokenUseReportSchema, body, 'invalid token report').uses)
+        this.add(use)
+      return {}
+    })
+  }
+
+  add(use: TokenUse): void {
+    this.unaudited.record(use)
+    const { token, refusal, address, at } = use
+    if (!token || refusal || at < (this.unsaved.get(token.name)?.at ?? 0)) return
+    if (this.unsaved.has(token.name) || this.unsaved.size < apiTokenSetting.maxRecords)
+      this.unsaved.set(token.name, { ...token, address, at })
+  }
+
+  /** Audits the requests that are still being summed, at shutdown. */
+  flush(): Promise<void> {
+    return this.unaudited.flush()
+  }
+
+  /** Returns the pause in ms. */
+  async poll(): Promise<number> {
+    await this.unaudited.poll()
+    const uses = [...this.unsaved.values()]
+    if (uses.length === 0) return POLL_INTERVAL_MS
+    try {
+      await this.write({ uses })
+    } catch {
+      // The control loop reports a missing master.
+      return RETRY_INTERVAL_MS
+    }
+    for (const use of uses) if (this.unsaved.get(use.name) === use) this.unsaved.delete(use.name)
+    return POLL_INTERVAL_MS
+  }
+}
