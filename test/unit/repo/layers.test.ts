@@ -20,7 +20,7 @@ const allowedImports: Record<string, readonly string[]> = {
   'src/server/redis': ['store', 'model', 'config', 'platform', 'text'],
   'src/server/probes': ['store', 'model', 'tables', 'text'],
   'src/server/audit': ['store', 'model', 'config', 'platform', 'text'],
-  'src/server/auth': ['server/audit', 'model', 'platform'],
+  'src/server/auth': ['server/audit', 'model', 'platform', 'text'],
   'src/server/backup': ['store', 'model', 'config', 'platform', 'text'],
   'src/server/health': ['http', 'store', 'model', 'tables', 'platform', 'text'],
   'src/agent': ['store', 'model', 'http', 'tables', 'config', 'platform', 'text'],
