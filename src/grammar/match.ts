@@ -1,4 +1,5 @@
 import type { QueryArguments } from '../tables/core/table.ts'
+import { isAbbreviation } from './abbreviations.ts'
 import type { GrammarNode, UsageGrammar } from './grammar.ts'
 import { findPlaceholderType, isLeftToPrefix, isPlainWord } from './placeholder-types.ts'
 
@@ -30,17 +31,8 @@ interface MatchState extends UsageInterpretation {
 
 type Continuation = (state: MatchState) => void
 
-/** Keywords whose shorter abbreviations stand for an older keyword: `show p` is `show past`. */
-const MIN_ABBREVIATION_CHARS: ReadonlyMap<string, number> = new Map([
-  ['probes', 2],
-  ['del', 3],
-])
-
 /** Enough for `Sat Dec 26 2026 06:00:00 GMT+0100` and the longer forms of `date`. */
 const MAX_VALUE_WORDS = 8
-
-export const isAbbreviation = (typed: string, word: string): boolean =>
-  word.startsWith(typed) && typed.length >= (MIN_ABBREVIATION_CHARS.get(word) ?? 1)
 
 /**
  * Matches words (without `netq`) against a usage line, and returns every valid interpretation.
@@ -95,7 +87,7 @@ export function matchUsage(
 
   function walkWord(word: string, setsFlag: boolean, state: MatchState, next: Continuation): void {
     const typed = words[state.position]
-    if (typed === word || (abbreviate && typed !== undefined && isAbbreviation(typed, word))) {
+    if (typed === word || (abbreviate && typed !== undefined && isAbbreviation(typed, word, state.words))) {
       next({
         position: state.position + 1,
         args: setsFlag ? { ...state.args, [word]: true } : state.args,

@@ -1,4 +1,5 @@
-import { isAbbreviation, matchUsage, type UsageInterpretation, type UsageMatch } from '../../grammar/match.ts'
+import { isAbbreviation } from '../../grammar/abbreviations.ts'
+import { matchUsage, type UsageInterpretation, type UsageMatch } from '../../grammar/match.ts'
 import { normalizeArguments } from '../../grammar/normalize-arguments.ts'
 import { findPlaceholderType } from '../../grammar/placeholder-types.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
@@ -172,8 +173,9 @@ function findAmbiguity(commands: Commands, words: Words, best: readonly Hit[]): 
     for (const [index, typed] of words.entries()) {
       const intended = parse.words[index]!
       if (intended === typed) continue
-      const alternatives = listNextKeywords(commands, parse.words.slice(0, index)).filter(
-        (word) => isAbbreviation(typed, word) && (intended.includes('-') || !word.includes('-')),
+      const before = parse.words.slice(0, index)
+      const alternatives = listNextKeywords(commands, before).filter(
+        (word) => isAbbreviation(typed, word, before) && (intended.includes('-') || !word.includes('-')),
       )
       if (alternatives.length > 1)
         return { problem: `\`${typed}\` is ambiguous: it could be ${joinAlternatives(alternatives)}.`, usage }

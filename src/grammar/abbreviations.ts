@@ -1,0 +1,22 @@
+interface AbbreviationLimit {
+  readonly minChars: number
+  /** Matches the preceding words. If absent, the limit applies everywhere. */
+  readonly after?: RegExp
+}
+
+/** Keywords whose shorter abbreviations stand for an older keyword: `show p` is `show past`. */
+const LIMITS: ReadonlyMap<string, AbbreviationLimit> = new Map<string, AbbreviationLimit>([
+  ['aging', { minChars: 2 }],
+  ['config', { minChars: 4, after: /\b(changes|retention|diff)\b/ }],
+  ['del', { minChars: 3, after: /^(?!config\b)/ }],
+  ['exclude', { minChars: 2, after: /^diff\b/ }],
+  ['probe', { minChars: 2 }],
+  ['probes', { minChars: 2 }],
+])
+
+/** @param before the preceding words of the command, with their abbreviations expanded */
+export function isAbbreviation(typed: string, keyword: string, before: readonly string[]): boolean {
+  if (typed === '' || !keyword.startsWith(typed)) return false
+  const limit = LIMITS.get(keyword)
+  return !limit || typed.length >= limit.minChars || limit.after?.test(before.join(' ')) === false
+}
