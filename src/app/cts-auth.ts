@@ -161,6 +161,8 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     : findOutdatedServices(paths)
   const shared = { services, local, state, peers, log }
   const executor = new ActionExecutor({ ...shared, paths, ...addresses, secrets, admin, outdated })
+  // Each start of Redis or Sentinel tries again.
+  await executor.handover.update().catch((error: unknown) => log.warning(errorMessage(error)))
   const { fingerprint, certificate } = identity
   const httpsField = httpsFingerprint ? { doorFingerprint: httpsFingerprint } : {}
   const observer = new ControlLoopObserver<ControlDecisionInput>()
@@ -188,6 +190,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     members,
     slowPrograms: () => connectionLimiter.slowPrograms,
     countAgents: () => agentCounter.counts,
+    hasSeparateRedisUser: () => executor.handover.isComplete,
   })
   const throttled = new ThrottledClients()
   const backups = new BackupMonitor(paths)

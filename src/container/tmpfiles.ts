@@ -1,4 +1,4 @@
-import { chmodSync, chownSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { chmodSync, chownSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { readOwner } from '../platform/accounts.ts'
 import { ensureOwnedDirectory } from '../platform/daemon/container.ts'
@@ -18,7 +18,8 @@ export function applyTmpfiles(paths: InstallPaths): void {
 function applyLine(line: string, paths: InstallPaths): void {
   const [type, name = '', modeText = '', user = '', group = '', _age, target = ''] = line.split(/\s+/)
   const [path, mode] = [join(paths.root, name), Number.parseInt(modeText, 8)]
-  if (type === 'd') ensureOwnedDirectory(path, mode, readOwner(user, group, paths))
+  if (type === 'd' && modeText === '-') mkdirSync(path, { recursive: true })
+  else if (type === 'd') ensureOwnedDirectory(path, mode, readOwner(user, group, paths))
   else if (type === 'f') {
     const { uid, gid } = readOwner(user, group, paths)
     writeFileSync(path, '', { flag: 'a', mode })

@@ -8,6 +8,8 @@ import type { InstallPaths } from './paths.ts'
 const ADMIN_GROUP = 'netq'
 /** Unprivileged user and group of the server daemons that do not need root. The packages create them. */
 export const SERVICE_USER = 'netqd'
+/** The user of Redis and Sentinel. They run in the service group, through which the services read the store. */
+const REDIS_USER = 'netq-redis'
 
 /** Returns true for root and for members of the admin group. */
 export function isAdministrator(uid: number, groups: readonly number[], paths: InstallPaths): boolean {
@@ -27,9 +29,19 @@ export function readServiceAccount(paths: InstallPaths): FileOwner | undefined {
   return uid === undefined || gid === undefined ? undefined : { uid, gid }
 }
 
+/** Returns the account of Redis and Sentinel, which is the service account where they have no user. */
+export function readRedisAccount(paths: InstallPaths): FileOwner | undefined {
+  const service = readServiceAccount(paths)
+  return service && { uid: readAccountIds(REDIS_USER, paths.users)?.[0] ?? service.uid, gid: service.gid }
+}
+
 /** Returns the argv prefix that runs a command as the service user; empty if no switch is needed. */
 export function serviceUserCommandPrefix(paths: InstallPaths): string[] {
-  const account = readServiceAccount(paths)
+  return buildUserPrefix(readServiceAccount(paths))
+}
+
+/** Returns the argv prefix that runs a command under an account; empty without one. */
+export function buildUserPrefix(account: FileOwner | undefined): string[] {
   if (!account) return []
   return ['setpriv', `--reuid=${account.uid}`, `--regid=${account.gid}`, '--clear-groups', '--no-new-privs']
 }
@@ -43,14 +55,18 @@ export function ensureServiceLogFile(paths: InstallPaths, path: string): void {
 }
 
 /**
- * Removes a directory whose parent is owned by root and whose contents belong to the service user. That user
- * deletes the contents, because it could plant a symlink for root to follow. The next call retries leftovers.
+ * Removes a directory whose parent is owned by root and whose contents belong to the service user or to the
+ * user of Redis. They delete the contents, because they could plant a symlink for root to follow. The next
+ * call retries leftovers.
  */
 export function removeAsServiceUser(paths: InstallPaths, directory: string): void {
-  const [command = '', ...args] = [...serviceUserCommandPrefix(paths), 'rm', '-rf', '--', directory]
-  spawnSync(command, args, { stdio: 'ignore' })
+  const [service, redis] = [readServiceAccount(paths), readRedisAccount(paths)]
+  for (const account of service?.uid === redis?.uid ? [service] : [service, redis]) {
+    const [command = '', ...args] = [...buildUserPrefix(account), 'rm', '-rf', '--', directory]
+    spawnSync(command, args, { stdio: 'ignore' })
+  }
   try {
-    // Only root's entries remain. The service user cannot replace this directory or its parents.
+    // Only root's entries remain. Those users cannot replace this directory or its parents.
     for (const name of readdirSync(directory)) unlinkSync(join(directory, name))
     rmdirSync(directory)
   } catch {
@@ -58,10 +74,10 @@ export function removeAsServiceUser(paths: InstallPaths, directory: string): voi
   }
 }
 
-/** Resolves a user and a group name. Throws if either does not exist. */
+/** Resolves a user and a group name. `-` yields -1, which chown leaves as it is. Throws for an unknown name. */
 export function readOwner(user: string, group: string, paths: InstallPaths): FileOwner {
-  const [uid] = readAccountIds(user, paths.users) ?? []
-  const [gid] = readAccountIds(group, paths.groups) ?? []
+  const [uid] = user === '-' ? [-1] : (readAccountIds(user, paths.users) ?? [])
+  const [gid] = group === '-' ? [-1] : (readAccountIds(group, paths.groups) ?? [])
   if (uid === undefined || gid === undefined) throw new Error(`the account ${user}:${group} does not exist`)
   return { uid, gid }
 }

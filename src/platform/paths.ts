@@ -34,7 +34,7 @@ export function resolvePaths(root: string) {
     storeCertificate: under('etc/cts/run/redis/tls.crt'),
     /** Server certificates that Redis and Sentinel trust for TLS between servers. */
     peerCaBundle: under('etc/cts/run/redis/servers.crt'),
-    /** Admin sockets, in directories that only the service user and root can enter. */
+    /** The service group can connect to the socket of Redis, but not to that of Sentinel. */
     redisSocket: under('run/cts/redis/redis.sock'),
     sentinelSocket: under('run/cts/sentinel/sentinel.sock'),
     redisData: under('var/lib/cts/redis'),

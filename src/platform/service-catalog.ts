@@ -19,8 +19,10 @@ interface ServiceDeclaration {
   readonly optional?: true
   /** As in NetQ, `netq-appliance` neither starts nor stops this service. */
   readonly standalone?: true
-  /** The service runs as root, with this primary group. All others run as the service user. */
+  /** The service runs as root, with this primary group. All others run in the service group. */
   readonly rootGroup?: 'root' | 'netqd'
+  /** Default: the service user. */
+  readonly user?: 'netq-redis'
   /** Default: 0022. */
   readonly umask?: string
   /** Modes of the directories that belong to the service's user, by absolute path. */
@@ -42,8 +44,10 @@ export const SERVICE_CATALOG = {
     writesOwnLog: true,
     supervisedByCtsAuth: true,
     command: ['redis-server', { file: 'redisConfig' }],
-    umask: '0077',
-    directories: { '/run/cts/redis': 0o700 },
+    user: 'netq-redis',
+    // The service group reads the append-only file for backups, and connects to the socket.
+    umask: '0027',
+    directories: { '/run/cts/redis': 0o750 },
     stopTimeoutS: 30,
   },
   sentinel: {
@@ -53,6 +57,7 @@ export const SERVICE_CATALOG = {
     writesOwnLog: true,
     supervisedByCtsAuth: true,
     command: ['redis-server', { file: 'sentinelConfig' }, '--sentinel'],
+    user: 'netq-redis',
     umask: '0077',
     directories: { '/run/cts/sentinel': 0o700 },
     stopTimeoutS: 10,

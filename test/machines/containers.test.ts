@@ -1,8 +1,10 @@
+import { execFileSync } from 'node:child_process'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findEngineBlocker } from '../../lab/containers/engine.ts'
 import { findMachineBlocker } from '../../lab/machines/base-image.ts'
 import { skip } from '../setup/skip.ts'
 import { ContainerLab, expectSuccess, printContainerLogsOnFailure } from '../support/containers.ts'
+import { REDIS_USER_CHECK } from '../support/redis-user.ts'
 import { until } from '../support/until.ts'
 
 /** Three agents push 40 interfaces each. */
@@ -39,8 +41,9 @@ function defineTests(): void {
     expect(services).toHaveLength(9)
     for (const [, name, pid] of services.filter(([, service]) => service !== 'cts-auth'))
       expect(await host.run(`grep -E '^(Uid|CapEff)' /proc/${pid}/status`), name).toMatch(
-        /^Uid:(\t60900){4}\nCapEff:\t0+\n$/,
+        new RegExp(`^Uid:(\t${/redis|sentinel/.test(name!) ? 60902 : 60900}){4}\nCapEff:\t0+\n$`),
       )
+    expect(await host.run(REDIS_USER_CHECK)).toBe('netq-redis\nnetq-redis\n')
     const logs = await host.readLogs()
     for (const name of ['cts-auth', 'cts-redis', 'cts-sentinel', 'netqd', 'netq-history', 'netq-gui'])
       expect(logs).toContain(`\n${name} | `)
@@ -79,12 +82,19 @@ function defineTests(): void {
     expect(before).toHaveLength(PUSHED_INTERFACES)
 
     await lab.composeAll('down')
+    // Earlier images left the files of Redis to netqd, without access for the group.
+    const files = ['etc/cts/run/redis', 'var/lib/cts/redis', 'var/log/cts/cts-redis.log']
+    const options = { cwd: host.variables.NETQ_DATA }
+    execFileSync('chown', ['--recursive', '60900', ...files], options)
+    execFileSync('chmod', ['--recursive', 'go=', ...files], options)
     await lab.composeAll('up', '--detach')
     await lab.waitForCluster()
     await lab.waitForWrites()
     await expect.poll(() => readInterfaces(time)).toEqual(before)
     await expect.poll(() => lab.logIn(host.address, 'alice', 's3cret')).toBe(200)
     expect(await host.run('id --groups --name alice')).toBe('alice netq\n')
+    expect(await host.run(REDIS_USER_CHECK)).toBe('netq-redis\nnetq-redis\n')
+    await host.run('cts-backup')
   })
 
   it('have lost and duplicated no change', () => lab.expectNothingLost())

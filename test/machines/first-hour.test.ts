@@ -192,7 +192,7 @@ function defineTests() {
     }
     expect(await seeing('/etc/cts/run/redis')).toEqual(['netq-redis', 'netq-sentinel'])
     expect(await seeing('/etc/cts/door')).toEqual(['netqd', 'netq-gui'])
-    // The services share one user, so none may reach hidden files through another's /proc/<pid>/root.
+    // No service may reach hidden files through another's /proc/<pid>/root.
     for (const unit of units) {
       const pid = (of: string) => `$(systemctl show --value --property MainPID ${of})`
       const own = unit === 'netqd' ? '--mount' : '--mount --user'
@@ -205,8 +205,8 @@ function defineTests() {
     expect(await root('ts03', 'ls /var/log/backup')).toContain('appendonly.aof')
     for (const { name } of SERVERS) {
       // Finds files that root created in the services' directories.
-      const folders =
-        '/etc/cts/run/redis /var/lib/cts/redis /var/lib/cts/history /var/lib/cts/scratch /var/log/backup /var/backup'
+      const folders = '/var/lib/cts/history /var/lib/cts/scratch /var/log/backup /var/backup'
+      expect(await root(name, 'find /etc/cts/run/redis /var/lib/cts/redis ! -user netq-redis')).toBe('')
       expect(await root(name, `find ${folders} ! -user netqd`)).toBe('')
       const { out } = await on(name).system('ps', '-eo', 'user:20,args')
       const asRoot = out

@@ -11,6 +11,7 @@ import { formatBasicAuth } from '../../src/stats/influx/client.ts'
 import { skip } from '../setup/skip.ts'
 import { expectHealthy } from '../support/ha-guide.ts'
 import { installOn, packageFile, readLoggedErrors, saveLogsOnFailure } from '../support/machines.ts'
+import { REDIS_USER_CHECK } from '../support/redis-user.ts'
 import { until } from '../support/until.ts'
 
 const blocker = findMachineBlocker()
@@ -196,11 +197,18 @@ function defineTests() {
   it('prevent services from planting symlinks where root writes logs', async () => {
     for (const folder of ['/var/log', '/var/log/cts', '/etc/cts', '/etc/netq', '/var/lib/cts', '/run/cts']) {
       const link = ['ln', '--symbolic', '/etc/shadow', `${folder}/a.log`]
-      const { status, err } = await machine.system('runuser', '-u', 'netqd', '--', ...link)
-      expect(`${folder}: ${status} ${err}`).toMatch(/: 1 .*Permission denied/)
+      for (const user of ['netqd', 'netq-redis']) {
+        const { status, err } = await machine.system('runuser', '-u', user, '-g', 'netqd', '--', ...link)
+        expect(`${folder}: ${status} ${err}`).toMatch(/: 1 .*Permission denied/)
+      }
     }
-    const { out } = await machine.system('stat', '--format=%U %a', '/var/log/cts/cts-redis.log')
-    expect(out).toBe('netqd 640\n')
+    const { out } = await machine.system('stat', '--format=%U:%G %a', '/var/log/cts/cts-redis.log')
+    expect(out).toBe('netq-redis:adm 640\n')
+  })
+
+  it('run Redis as a user of its own, which netqd cannot interfere with', async () => {
+    const { out, err } = await machine.system('sh', '-c', REDIS_USER_CHECK)
+    expect(out + err).toBe('netq-redis\n')
   })
 
   it('create scheduled and manual backups and a support archive', async () => {
@@ -317,6 +325,8 @@ function defineTests() {
       status: 0,
       err: '',
     })
+    const { out } = await machine.system('stat', '--format=%U:%G %a', '/var/log/cts/cts-redis.log')
+    expect(out).toBe('netq-redis:adm 640\n')
   })
 
   it('keep data and configuration on removal, and nothing on purge', async () => {

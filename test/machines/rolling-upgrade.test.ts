@@ -8,6 +8,7 @@ import { VERSION } from '../../src/version.ts'
 import { skip } from '../setup/skip.ts'
 import { MachineCluster, SERVERS } from '../support/machine-cluster.ts'
 import { packageFile, saveLogsOnFailure } from '../support/machines.ts'
+import { waitForRedisUser } from '../support/redis-user.ts'
 import { buildRelease, PREVIOUS_RELEASE_COMMIT } from '../support/release.ts'
 import { until } from '../support/until.ts'
 
@@ -77,6 +78,7 @@ function defineTests(): void {
         expect(report, `${peer} as seen by ${name}`).toMatchObject({ version, protocol })
       }
     }
+    for (const name of SERVERS) await waitForRedisUser(cluster, name)
   }, 600_000)
 
   it('serves the old agents and the old CLI of a node', async () => {

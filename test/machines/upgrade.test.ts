@@ -108,7 +108,10 @@ function defineTests() {
         '-c',
         `ps -eo user:20,args | grep -E '${SERVICES}' | grep -v grep`,
       )
-      expect(out.split('\n').filter((line) => line !== '' && !line.startsWith('netqd '))).toEqual([])
+      const toUser = (line: string) => (/redis-(server|sentinel)/.test(line) ? 'netq-redis' : 'netqd')
+      expect(out.split('\n').filter((line) => line !== '' && !line.startsWith(`${toUser(line)} `))).toEqual(
+        [],
+      )
       const left = await machine.system(
         'sh',
         '-c',
@@ -174,7 +177,7 @@ function defineTests() {
 }
 
 const CONF = '/etc/cts/run/redis/redis_6379.conf'
-/** Processes that run as the service user. */
+/** Processes that run unprivileged. */
 const SERVICES =
   'redis-server|redis-sentinel|netqd.js|netq-notifier.js|netq-history.js|netq-stats-pushd.js|influxd'
 const UNITS = [

@@ -1,6 +1,6 @@
 import { chmodSync, chownSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { readOwner, SERVICE_USER, serviceUserCommandPrefix } from '../accounts.ts'
+import { buildUserPrefix, readOwner, SERVICE_USER, serviceUserCommandPrefix } from '../accounts.ts'
 import type { FileOwner } from '../files.ts'
 import { BUNDLE_DIR } from '../install-location.ts'
 import type { InstallPaths } from '../paths.ts'
@@ -40,15 +40,15 @@ export interface LaunchSettings {
 
 /** Creates the directories and the heartbeat file of a service, and returns the settings of its unit. */
 export function prepareContainerLaunch(paths: InstallPaths, name: ServiceName): LaunchSettings {
-  const { rootGroup, umask = '0022', directories = {} } = getServiceDeclaration(name)
-  const owner = rootGroup ? readOwner('root', rootGroup, paths) : readOwner(SERVICE_USER, SERVICE_USER, paths)
+  const { rootGroup, user = SERVICE_USER, umask = '0022', directories = {} } = getServiceDeclaration(name)
+  const owner = rootGroup ? readOwner('root', rootGroup, paths) : readOwner(user, SERVICE_USER, paths)
   for (const [path, mode] of Object.entries(directories)) ensureOwnedDirectory(path, mode, owner)
   const heartbeat = join(CONTAINER_PATHS.heartbeats, name)
   writeFileSync(heartbeat, '')
   chownSync(heartbeat, owner.uid, owner.gid)
   const userPrefix = rootGroup
     ? ['setpriv', `--regid=${owner.gid}`, '--clear-groups']
-    : serviceUserCommandPrefix(paths)
+    : buildUserPrefix(owner)
   return { userPrefix, umask, environment: { NETQ_HEARTBEAT_FILE: heartbeat } }
 }
 

@@ -2,12 +2,19 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, mkdirSync, openSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { buildUserPrefix, readRedisAccount } from '../accounts.ts'
 import { listDirectory, readFileIfExists } from '../files.ts'
 import { BUNDLE_DIR } from '../install-location.ts'
 import type { InstallPaths } from '../paths.ts'
 import { isProcessAlive, isProcessExiting, type ProcessIdentity, parseProcStat } from '../process-identity.ts'
 import { getServiceDeclaration, type ServiceName, type ServiceSupervisor } from '../service-catalog.ts'
-import { CONTAINER_PATHS, isInContainer, type LaunchSettings, prepareContainerLaunch } from './container.ts'
+import {
+  CONTAINER_PATHS,
+  ensureOwnedDirectory,
+  isInContainer,
+  type LaunchSettings,
+  prepareContainerLaunch,
+} from './container.ts'
 import { createSystemdSupervisor, hasSystemd } from './systemd.ts'
 
 export { BUNDLE_DIR } from '../install-location.ts'
@@ -155,7 +162,18 @@ export function createSupervisor(paths: InstallPaths): ServiceSupervisor {
       prepareLaunch,
     )
   }
-  return paths.root === '/' && hasSystemd() ? createSystemdSupervisor() : createChildProcessSupervisor(paths)
+  if (paths.root === '/' && hasSystemd()) return createSystemdSupervisor()
+  return createChildProcessSupervisor(paths, process.env, [], (name) => prepareRedisLaunch(paths, name))
+}
+
+/** Gives Redis and Sentinel the user, umask and directories of their units, if this root has the account. */
+function prepareRedisLaunch(paths: InstallPaths, name: ServiceName): Partial<LaunchSettings> {
+  const { user, umask = '0022', directories = {} } = getServiceDeclaration(name)
+  const account = user && readRedisAccount(paths)
+  if (!account) return {}
+  for (const [path, mode] of Object.entries(directories))
+    ensureOwnedDirectory(join(paths.root, path), mode, account)
+  return { userPrefix: buildUserPrefix(account), umask }
 }
 
 /** Lists the services that were started under this root and not stopped since, including crashed ones. */

@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { chmodSync, existsSync, statSync } from 'node:fs'
 import { HTTPS_CERT_SUBJECT, REDIS_CERT_SUBJECT } from '../../model/cluster/connection-stats.ts'
-import { readServiceAccount } from '../../platform/accounts.ts'
+import { readRedisAccount, readServiceAccount } from '../../platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
@@ -129,7 +129,7 @@ export function ensureRedisCertificate(
   }
   if (isSignedBy(existing, identity, REDIS_CERT_SUBJECT)) return false
   const { key, chain } = issueCertificate(paths, identity, REDIS_CERT_SUBJECT)
-  const account = readServiceAccount(paths)
+  const account = readRedisAccount(paths)
   for (const path of [paths.storeKey, paths.storeCertificate]) quarantineIfDirectory(path, warn)
   replaceFile(paths.storeKey, key, 0o600, account)
   // Write the certificate last, so that an interrupted start leads to a new pair instead of half of one.

@@ -57,6 +57,9 @@ const QUERY_PORTS = [CONSOLE_PLAIN_PORT, QUERY_HTTPS_PORT, HEALTH_PORT, CONSOLE_
 /** Every port that a server listens on. */
 export const SERVER_PORTS = [formatStorePorts('redis', 'sentinel'), PEER_PORT, ...QUERY_PORTS].join(', ')
 
+/** The set of users that may not send from the ports of Redis and Sentinel, on any address. */
+export const BARRED_USERS_SET = 'barred_users'
+
 /** An nftables address family, which is also the keyword of its header fields. */
 export type NftFamily = 'ip' | 'ip6'
 
@@ -164,6 +167,7 @@ function buildUserChains(serviceUids: string): string[] {
  * Server addresses are exempt, and local users share those addresses. So each server limits its own users'
  * traffic to all servers, strictly, because agents run as root. Only root may connect to the peer port, and
  * only netq's services may send from netq's ports, so a user cannot take over a port during a restart.
+ * BARRED_USERS_SET does the same between the services.
  * @param addresses the bound addresses; undefined matches all local addresses
  * @param serviceUids comma-separated UIDs of netq's services
  */
@@ -185,6 +189,7 @@ export function buildNftRuleset(
     `${family} daddr @exempt ${store} jump user_sent`,
     `${family} daddr @exempt tcp dport { ${QUERY_PORTS.join(', ')} } jump user_asked`,
     `${family} daddr @exempt tcp dport ${PEER_PORT} meta skuid != 0 drop`,
+    `tcp sport { ${formatStorePorts('redis', 'sentinel')} } meta skuid @${BARRED_USERS_SET} drop`,
     ...(address === undefined
       ? []
       : [`${family} saddr ${address} tcp sport { ${SERVER_PORTS} } meta skuid != { ${serviceUids} } drop`]),
@@ -203,6 +208,7 @@ export function buildNftRuleset(
       ...(family === 'ip6' ? ['enrolled'] : []),
       ...SHARED_ADDRESS_FACTORS.map(toSharedAddressSet),
     ].map((name) => `set ${name} { type ${addressType}; }`),
+    `set ${BARRED_USERS_SET} { type uid; }`,
     `set late { type inet_service; timeout ${STRICT_RATE_LIMIT_SECONDS}s; }`,
     ...sets(
       addressType,

@@ -5,7 +5,7 @@ import {
   MAX_THROTTLED_ADDRESSES,
   type RedisProcess,
 } from '../../model/cluster/connection-stats.ts'
-import { readServiceAccount, readUserName } from '../../platform/accounts.ts'
+import { readRedisAccount, readServiceAccount, readUserName } from '../../platform/accounts.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import {
   getBoundAddress,
@@ -16,6 +16,7 @@ import type { InstallPaths } from '../../platform/paths.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { NftProcess } from './nft-process.ts'
 import {
+  BARRED_USERS_SET,
   buildNftRuleset,
   formatStorePorts,
   type NftFamily,
@@ -49,6 +50,8 @@ interface RateLimiterDeps extends ServerAddresses {
   slowPrograms(): readonly RedisProcess[]
   /** Returns the number of enrolled agents by source address (see EnrolledAgentCounter). */
   countAgents(): ReadonlyMap<string, number>
+  /** Returns true once neither Redis nor Sentinel runs as the service user (see RedisFileHandover). */
+  hasSeparateRedisUser?(): boolean
 }
 
 /**
@@ -138,10 +141,12 @@ export class NftablesRateLimiter {
     const exempt = [...Object.values(LOOPBACK), ...this.deps.members()]
     const counts = [...this.deps.countAgents()]
     const listShared = (min: number) => counts.filter(([, agents]) => agents >= min).map(([ip]) => ip)
+    const barred = this.deps.hasSeparateRedisUser?.() ? readServiceAccount(this.deps.paths) : undefined
     const sources: ThrottledSource[] = []
     const add = (ip: string, name: string, limit: string) => sources.push({ ip, name, limit })
     for (const family of this.families) {
       this.writeSet(nft, family, 'exempt', exempt)
+      this.writeElements(nft, family, BARRED_USERS_SET, barred ? [String(barred.uid)] : [])
       for (const factor of SHARED_ADDRESS_FACTORS)
         this.writeSet(nft, family, toSharedAddressSet(factor), listShared(factor))
       if (family === 'ip6') {
@@ -162,13 +167,14 @@ export class NftablesRateLimiter {
   private install(): NftProcess {
     this.nft = new NftProcess(this.program)
     this.written.clear()
-    const uid = readServiceAccount(this.deps.paths)?.uid
+    const accounts = [readServiceAccount(this.deps.paths), readRedisAccount(this.deps.paths)]
+    const uids = [...new Set([0, ...accounts.map((account) => account?.uid ?? 0)])].join(', ')
     const bound = getBoundAddress(this.deps)
     for (const family of this.families) {
       // A Redis on an IPv6 address also listens on 127.0.0.1.
       const address = bound === undefined || toNftFamily(bound) === family ? bound : LOOPBACK[family]
       const addresses = { store: address, queries: this.deps.servesQueriesEverywhere ? undefined : address }
-      this.nft.send(buildNftRuleset(family, this.table, addresses, uid === undefined ? '0' : `0, ${uid}`))
+      this.nft.send(buildNftRuleset(family, this.table, addresses, uids))
     }
     return this.nft
   }
@@ -176,7 +182,11 @@ export class NftablesRateLimiter {
   /** Replaces the elements of a set with those of the addresses that are of its family. */
   private writeSet(nft: NftProcess, family: NftFamily, name: string, addresses: readonly string[]): void {
     const valid = addresses.filter((ip) => isIP(ip) && !ip.includes('%') && toNftFamily(ip) === family)
-    const [set, elements] = [`${family} ${this.table} ${name}`, [...new Set(valid)].sort().join(', ')]
+    this.writeElements(nft, family, name, valid)
+  }
+
+  private writeElements(nft: NftProcess, family: NftFamily, name: string, values: readonly string[]): void {
+    const [set, elements] = [`${family} ${this.table} ${name}`, [...new Set(values)].sort().join(', ')]
     if (elements === (this.written.get(set) ?? '')) return
     nft.send(`flush set ${set}${elements === '' ? '' : `; add element ${set} { ${elements} }`}`)
     this.written.set(set, elements)

@@ -141,7 +141,8 @@ function formatRedisSettings(
     // The default user is restricted by its ACL, not by its source address.
     'protected-mode no',
     `unixsocket ${paths.redisSocket}`,
-    'unixsocketperm 700',
+    // The other services connect through the group.
+    'unixsocketperm 770',
     'daemonize no',
     `dir ${paths.redisData}`,
     `logfile ${paths.logs.redis}`,

@@ -1,6 +1,5 @@
 import { execFile } from 'node:child_process'
 import {
-  chownSync,
   closeSync,
   constants,
   existsSync,
@@ -12,7 +11,7 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { readServiceAccount, removeAsServiceUser, serviceUserCommandPrefix } from '../../platform/accounts.ts'
+import { buildUserPrefix, readRedisAccount, removeAsServiceUser } from '../../platform/accounts.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import { syncDirectory } from '../../platform/files.ts'
 import type { Logger } from '../../platform/log.ts'
@@ -35,7 +34,7 @@ import { pluralize } from '../../text/format/plurals-and-periods.ts'
 export async function isAofCorrupt(paths: InstallPaths): Promise<boolean> {
   const directory = join(paths.redisData, AOF_DIRECTORY)
   for (const file of listFilesToCheck(directory))
-    if ((await checkAofFile(file, serviceUserCommandPrefix(paths))) === 'corrupt') return true
+    if ((await checkAofFile(file, buildUserPrefix(readRedisAccount(paths)))) === 'corrupt') return true
   return false
 }
 
@@ -53,16 +52,14 @@ function listFilesToCheck(directory: string): string[] {
 
 /**
  * Creates the data directory if it is missing, and repairs holes in the append-only file. The repair runs as
- * the service user, who owns the directory: root could be tricked into writing elsewhere.
+ * the user of Redis, who owns the directory: root could be tricked into writing elsewhere.
  */
 export async function prepareDataDirectory(paths: InstallPaths, log: Logger): Promise<void> {
   const { redisData } = paths
-  const account = readServiceAccount(paths)
-  const wasCreated = mkdirSync(redisData, { recursive: true, mode: 0o750 }) !== undefined
-  if (wasCreated && account) chownSync(redisData, account.uid, account.gid)
+  mkdirSync(redisData, { recursive: true, mode: 0o750 })
   for await (const _ of findAofHoles(redisData)) {
     const repair = [process.execPath, join(BUNDLE_DIR, 'netq-aof-repair.js'), redisData]
-    const [command = '', ...rest] = [...serviceUserCommandPrefix(paths), ...repair]
+    const [command = '', ...rest] = [...buildUserPrefix(readRedisAccount(paths)), ...repair]
     const { stdout } = await promisify(execFile)(command, rest)
     log.warning(
       `repaired the Redis append-only file: removed ${pluralize(Number(stdout), 'zero byte')} left by a full disk; no data was lost`,

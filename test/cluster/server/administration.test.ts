@@ -1,4 +1,5 @@
 import { rmSync, statSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { readAdminPassword, readSecrets } from '../../../src/config/secrets.ts'
@@ -88,8 +89,10 @@ test('gives each server its own administrator password', async () => {
   for (const server of cluster.servers) {
     const { paths } = server
     expect(statSync(paths.adminPassword).mode & 0o777).toBe(0o600)
-    for (const socket of [paths.redisSocket, paths.sentinelSocket])
-      expect(statSync(socket).mode & 0o077).toBe(0)
+    // Without the packages' accounts, the directory keeps the group out.
+    expect(statSync(dirname(paths.redisSocket)).mode & 0o777).toBe(0o700)
+    expect(statSync(paths.redisSocket).mode & 0o777).toBe(0o770)
+    expect(statSync(paths.sentinelSocket).mode & 0o777).toBe(0o700)
     for (const service of ['redis', 'sentinel'] as const)
       expect(await callAsAdmin(server, service, 'ACL', 'USERS')).not.toContain(LEGACY_ADMIN_USER)
     const [other] = passwords.filter((password) => password !== readAdminPassword(paths))

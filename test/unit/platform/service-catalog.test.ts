@@ -32,6 +32,7 @@ test.each(names)('%s runs in a container as its unit says', (name) => {
   const {
     unit,
     rootGroup,
+    user = 'netqd',
     umask,
     directories = {},
     requires,
@@ -44,7 +45,7 @@ test.each(names)('%s runs in a container as its unit says', (name) => {
     .filter(([key]) => get(key) !== undefined)
     .map(([key, parent]) => [`${parent}/${get(key)}`, Number.parseInt(get(`${key}Mode`) ?? '0755', 8)])
   expect(`${get('User') ?? 'root'}:${get('Group') ?? 'root'}`).toBe(
-    rootGroup ? `root:${rootGroup}` : 'netqd:netqd',
+    rootGroup ? `root:${rootGroup}` : `${user}:netqd`,
   )
   expect(Object.fromEntries(unitDirectories)).toEqual(directories)
   expect(/^ConditionPathExists=(\/usr\/.*)$/m.exec(text)?.[1]).toBe(requires)

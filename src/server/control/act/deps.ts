@@ -6,6 +6,7 @@ import type { InstallPaths } from '../../../platform/paths.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
 import type { AdminConnections } from '../../redis/admin-connections.ts'
+import type { RedisFileHandover } from '../../redis/file-handover.ts'
 
 /** Dependencies of the code that executes control actions. */
 export interface ActionDeps extends ServerAddresses {
@@ -24,6 +25,7 @@ export interface ActionContext extends ActionDeps {
   secrets(): ClusterSecrets
   /** Services that still run with outdated settings. */
   readonly outdated: Set<'redis' | 'sentinel'>
+  readonly handover: RedisFileHandover
 }
 
 /** Unwraps a dependency that exists only once the server has an address, such as the peer client. */

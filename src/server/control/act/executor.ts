@@ -10,6 +10,7 @@ import { loadLuaLibrary } from '../../../store/client/lua-library.ts'
 import { buildDefaultUserAcl, buildLegacyAdminAcl } from '../../redis/acl.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { hardLinkDataToArchive } from '../../redis/data-directory.ts'
+import { RedisFileHandover } from '../../redis/file-handover.ts'
 import { followBoundAddress } from '../../redis/ports-and-sockets.ts'
 import {
   announceMaster,
@@ -41,6 +42,7 @@ export class ActionExecutor {
   private readonly deps: ActionDeps
   private readonly caBundle: PeerCaBundle
   readonly housekeeping = new LimitsAndRetentionUpdater()
+  readonly handover: RedisFileHandover
   readonly restore: RestoreExecutor
   private readonly redisLauncher: RedisLauncher
   private readonly sentinelLauncher: SentinelLauncher
@@ -63,7 +65,8 @@ export class ActionExecutor {
     this.outdated = new Set(deps.outdated)
     this.caBundle = new PeerCaBundle(deps)
     this.membership = new MembershipExecutor(deps, deps.secrets)
-    const context = { ...deps, secrets: () => this.secrets, outdated: this.outdated }
+    this.handover = new RedisFileHandover(deps.paths, deps.services)
+    const context = { ...deps, secrets: () => this.secrets, outdated: this.outdated, handover: this.handover }
     this.restore = new RestoreExecutor(context)
     this.redisLauncher = new RedisLauncher(context)
     this.sentinelLauncher = new SentinelLauncher(context)
@@ -124,7 +127,9 @@ export class ActionExecutor {
         return this.sentinelLauncher.inFlight ?? this.sentinelLauncher.start(action.master, action.epoch)
       case 'stop-sentinel':
         await this.membership.evictRemovedServers(action.removedServers ?? [])
-        return services.stop('sentinel')
+        await services.stop('sentinel')
+        // It may not be started again.
+        return this.handover.update()
       case 'stop-redis':
         this.redisLauncher.resetLoadState()
         return services.stop('redis')

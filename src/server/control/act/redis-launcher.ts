@@ -1,4 +1,4 @@
-import { ensureServiceLogFile, readServiceAccount } from '../../../platform/accounts.ts'
+import { readRedisAccount } from '../../../platform/accounts.ts'
 import { quarantineIfDirectory, replaceFile } from '../../../platform/files.ts'
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'
 import { formatRedisConfig, type RedisConfigParams } from '../../redis/config.ts'
@@ -35,11 +35,11 @@ export class RedisLauncher {
     this.startedAt = now
     const follow: RedisConfigParams['follow'] = as === 'fenced' ? 'none' : { ip: as.replicaOf }
     const options = { address, bindAddress, follow, member: state.desired?.formed === true, onlyTls }
-    ensureServiceLogFile(paths, paths.logs.redis)
+    await this.deps.handover.update()
     const limit = await this.deps.services.memoryLimit?.('redis')
     const config = formatRedisConfig(paths, this.deps.secrets(), this.deps.admin, options, limit)
     quarantineIfDirectory(paths.redisConfig, log.warning)
-    replaceFile(paths.redisConfig, config, 0o600, readServiceAccount(paths))
+    replaceFile(paths.redisConfig, config, 0o600, readRedisAccount(paths))
     await prepareDataDirectory(paths, log)
     await this.deps.services.start('redis')
     this.deps.outdated.delete('redis')

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import type { Redis } from 'ioredis'
-import { readServiceAccount } from '../../../platform/accounts.ts'
+import { readRedisAccount } from '../../../platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../../platform/files.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
@@ -81,7 +81,7 @@ export class PeerCaBundle {
     const text = [...pems].sort().join('')
     if (text !== previous) {
       quarantineIfDirectory(peerCaBundle, log.warning)
-      replaceFile(peerCaBundle, text, 0o644, readServiceAccount(paths))
+      replaceFile(peerCaBundle, text, 0o644, readRedisAccount(paths))
     }
     this.written = text
     return text !== previous

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { ensureServiceLogFile, readServiceAccount } from '../../../platform/accounts.ts'
+import { readRedisAccount } from '../../../platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../../platform/files.ts'
 import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
 import { formatSentinelConfig, parseSentinelEpoch } from '../../redis/config.ts'
@@ -47,9 +47,9 @@ export class SentinelLauncher {
       epoch: Math.max(epoch, parseSentinelEpoch(previous, 'config-epoch')),
       votedEpoch: parseSentinelEpoch(previous, 'leader-epoch'),
     })
-    ensureServiceLogFile(paths, paths.logs.sentinel)
+    await this.deps.handover.update()
     quarantineIfDirectory(paths.sentinelConfig, log.warning)
-    replaceFile(paths.sentinelConfig, config, 0o600, readServiceAccount(paths))
+    replaceFile(paths.sentinelConfig, config, 0o600, readRedisAccount(paths))
     await services.start('sentinel')
     for (const deadline = performance.now() + START_TIMEOUT_MS; ; await delay(20)) {
       try {
