@@ -2,7 +2,6 @@ import { createServer } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import {
   type ClusterSecrets,
-  ensureSecrets,
   generateAdminPassword,
   readAdminPassword,
   readSecrets,
@@ -62,7 +61,9 @@ import { CallerResolver } from '../server/auth/caller-resolver.ts'
 import { registerLoginRoutes } from '../server/auth/login.ts'
 import { SessionManager } from '../server/auth/sessions.ts'
 import { BackupMonitor } from '../server/backup/trigger-and-monitor.ts'
+import { ClusterKeyStore } from '../server/control/act/cluster-key-store.ts'
 import { ActionExecutor } from '../server/control/act/executor.ts'
+import { KeyRotator } from '../server/control/act/key-rotator.ts'
 import { ClusterController, withWatchdog } from '../server/control/controller.ts'
 import { collectReports } from '../server/control/decide/cluster-facts.ts'
 import type { ControlDecisionInput } from '../server/control/decide/types.ts'
@@ -145,7 +146,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     )
     state.setDesired({ ...state.desired, formed: false })
   }
-  const secrets = ensureSecrets(paths, log.warning)
+  const keys = new ClusterKeyStore(paths, log.warning)
   const services = createSupervisor(paths)
   const admin = readAdminPassword(paths) ?? (await resetAdminPassword(paths, services, log))
   const wakeController = () => controller.wakeUp()
@@ -160,7 +161,13 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     ? TLS_SERVICES
     : findOutdatedServices(paths)
   const shared = { services, local, state, peers, log }
-  const executor = new ActionExecutor({ ...shared, paths, ...addresses, secrets, admin, outdated })
+  const executor = new ActionExecutor({ ...shared, paths, ...addresses, keys, admin, outdated })
+  const rotator = new KeyRotator({
+    ...shared,
+    keys,
+    evict: (removedServers) => executor.membership.evictRemovedServers(removedServers),
+    audit: (event) => audit.record(event),
+  })
   // Each start of Redis or Sentinel tries again.
   await executor.handover.update().catch((error: unknown) => log.warning(errorMessage(error)))
   const { fingerprint, certificate } = identity
@@ -201,6 +208,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     version: VERSION,
     certificates: { fingerprint, certificate, ...httpsField },
     executor,
+    rotator,
     extraFields: () => {
       const silentSeconds = readNotifierSilenceSeconds(paths)
       return {
@@ -280,10 +288,11 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const server = createPeerServer(identity, state, {
     log,
     report: () => controller.report(),
-    clusterKey: (ip) => {
+    clusterKey: (ip, protocol) => {
       state.requireMember()
+      const sharedKeys = keys.share(ip, protocol)
       log.info(`sent the cluster secrets to ${ip}`)
-      return controller.secrets.key
+      return sharedKeys
     },
     vote: (ip, epoch) => state.voteFor(epoch, ip),
     failover: (ip, epoch) => executor.failover(ip, epoch),

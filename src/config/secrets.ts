@@ -12,10 +12,16 @@ import {
 } from '../platform/files.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { parseJsonObject, readVersionedFile } from '../platform/versioned-files.ts'
+import { type Keyring, readKeyring, removeKeyring } from './keyring.ts'
 
-/** The Redis and Sentinel passwords and the Redis key prefix of a cluster, all derived from one key. */
+/** The Redis and Sentinel passwords and the Redis key prefix of a cluster. */
 export interface ClusterSecrets {
+  /** The key in use, from which the passwords derive. */
   readonly key: string
+  /** During a rotation, the other key whose passwords are accepted. */
+  readonly alternateKey?: string
+  /** The key with which the cluster was founded. The prefix derives from it, and so survives rotations. */
+  readonly firstKey: string
   readonly prefix: string
   readonly reader: string
   readonly notifier: string
@@ -31,11 +37,16 @@ export type ServiceSecrets = Pick<ClusterSecrets, 'prefix' | 'reader' | 'notifie
 /** Reports that a corrupt file is being rewritten. */
 type Warn = (message: string) => void
 
-export function deriveSecrets(key: string): ClusterSecrets {
-  const derive = (purpose: string) => createHmac('sha256', key).update(purpose).digest('hex').slice(0, 40)
+export function deriveSecrets(firstKey: string, keyring?: Keyring): ClusterSecrets {
+  const key = keyring?.active.key ?? firstKey
+  const alternateKey = keyring?.next?.key ?? keyring?.previous
+  const derive = (purpose: string, from = key) =>
+    createHmac('sha256', from).update(purpose).digest('hex').slice(0, 40)
   return {
     key,
-    prefix: `nq:${derive('prefix').slice(0, 24)}:`,
+    ...(alternateKey === undefined ? {} : { alternateKey }),
+    firstKey,
+    prefix: `nq:${derive('prefix', firstKey).slice(0, 24)}:`,
     reader: derive('reader'),
     notifier: derive('notifier'),
     replica: derive('replica'),
@@ -71,7 +82,8 @@ export function readSecrets(paths: InstallPaths): ClusterSecrets | undefined {
     throw new DamagedFileError(
       `${paths.secrets} is corrupt. It was left unchanged: copy it from another server of the cluster, or restore it from a backup of this server's files`,
     )
-  return deriveSecrets(key)
+  const keyring = readKeyring(paths, deriveSecrets(key).prefix)
+  return deriveSecrets(key, keyring === 'corrupt' ? undefined : keyring)
 }
 
 const KEY_PATTERN = /^[0-9a-f]{64}$/
@@ -105,12 +117,13 @@ export function repairSecrets(paths: InstallPaths, warn: Warn): void {
   }
 }
 
-/** Writes the key, readable only by root, and the derived service secrets. */
+/** Writes a cluster's first key, readable only by root, and the derived service secrets. */
 export function writeSecrets(paths: InstallPaths, key: string, warn?: Warn): void {
   // Write the copy first, so that it never holds the key of a previous cluster.
   const text = `{"key":"${key}"}\n`
   writeRecoveryCopy(paths.secretsCopy, text)
   replaceFile(paths.secrets, text, 0o600)
+  removeKeyring(paths)
   writeServiceSecrets(paths, deriveSecrets(key), warn)
 }
 
@@ -140,7 +153,11 @@ export function requireServiceSecrets(paths: InstallPaths): ServiceSecrets {
   return secrets
 }
 
-function writeServiceSecrets(paths: InstallPaths, secrets: ClusterSecrets, warn: Warn = () => {}): void {
+export function writeServiceSecrets(
+  paths: InstallPaths,
+  secrets: ClusterSecrets,
+  warn: Warn = () => {},
+): void {
   const gid = readServiceAccount(paths)?.gid
   quarantineIfDirectory(paths.serviceSecrets, warn)
   const owner = gid === undefined ? undefined : { uid: 0, gid }

@@ -21,6 +21,8 @@ export function resolvePaths(root: string) {
     identityCopy: under('var/lib/cts/identity.pem'),
     secretsCopy: under('var/lib/cts/secrets.json'),
     secrets: under('etc/cts/secrets.json'),
+    /** The cluster key in use, and the progress of its rotation. */
+    keyring: under('etc/cts/keyring.json'),
     /** TLS key and certificate chain of netqd and the console. */
     httpsCertificate: under('etc/cts/door/door.pem'),
     /** The subset of the secrets that the unprivileged services may read. */

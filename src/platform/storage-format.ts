@@ -11,6 +11,7 @@ export const FORMAT_VERSIONS = {
   'cluster-state': 1,
   identity: 1,
   secrets: 1,
+  keyring: 1,
   'service-secrets': 1,
   'admin-password': 1,
   'influx-password': 1,

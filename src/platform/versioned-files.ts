@@ -16,6 +16,7 @@ export const VERSIONED_FILES_BY_DAEMON = {
     httpsCertificate: 'identity',
     secrets: 'secrets',
     secretsCopy: 'secrets',
+    keyring: 'keyring',
     serviceSecrets: 'service-secrets',
     adminPassword: 'admin-password',
     notifierAgreed: 'notifier-agreed',

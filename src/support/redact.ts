@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { ClusterSecrets } from '../config/secrets.ts'
+import { type ClusterSecrets, deriveSecrets } from '../config/secrets.ts'
 
 const PLACEHOLDER = '<hidden>'
 /** Redacting a shorter secret would also remove common words. */
@@ -30,7 +30,8 @@ export class SecretRedactor {
   private readonly known = new Set<string>()
 
   constructor(secrets: ClusterSecrets | undefined) {
-    for (const secret of Object.values(secrets ?? {}) as string[]) {
+    const alternate = secrets?.alternateKey === undefined ? {} : deriveSecrets(secrets.alternateKey)
+    for (const secret of [...Object.values(secrets ?? {}), ...Object.values(alternate)] as string[]) {
       this.learn(secret)
       this.learn(createHash('sha256').update(secret).digest('hex'))
     }

@@ -169,6 +169,10 @@ export const clusterCommands: AdminCommandSpecs = {
     summary: 'Switch over from this master to the next in-sync replica. The server list is unchanged',
     path: '/v1/step-down',
   },
+  'config ts rotate key': {
+    summary: "Replace the cluster key, from which the servers' passwords derive. Console sessions end",
+    path: '/v1/key/rotate',
+  },
   'config ts reset-cluster [yes]': {
     summary: 'Rebuild the Sentinel state. Stored data is not modified',
     path: '/v1/reset',

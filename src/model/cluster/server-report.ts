@@ -14,6 +14,7 @@ import {
   serverListSchema,
   serverOrderSchema,
 } from '../schemas.ts'
+import { clusterKeyReportSchema } from './cluster-key.ts'
 import { type ClientThrottlingStatus, MAX_THROTTLED_ADDRESSES } from './connection-stats.ts'
 
 /**
@@ -228,6 +229,8 @@ export const reportFieldsSchema = z.object({
   policed: optionalField(policingStatus),
   /** Absent until cts-auth has checked the backups, and in versions that do not monitor them. */
   backups: optionalField(backupStatusSchema),
+  /** Absent before protocol 6. */
+  clusterKey: optionalField(clusterKeyReportSchema),
   /** Console sessions that were logged out on any server. */
   loggedOut: optionalField(z.array(revokedSession).max(MAX_REVOKED_SESSIONS)),
 })

@@ -211,6 +211,31 @@ export const controllerReasons = defineCatalog({
   'allowing-clear-text': fixedMessage('clear text is allowed; enabling unencrypted connections to Redis'),
   'sentinel-other-way': fixedMessage('restarting Sentinel to match the clear-text setting of Redis'),
 
+  // Rotation of the cluster key.
+  'key-creating': defineMessage({ exposedTo: nameListSchema }, (f) =>
+    f.exposedTo.length > 0
+      ? `generated a new cluster key, because the former ${f.exposedTo.join(' and ')} may know the old one`
+      : 'generated a new cluster key, as requested',
+  ),
+  'key-fetching': serverMessage((f) => `fetched a newer cluster key from ${f.server}`),
+  'key-applying': fixedMessage('updated the credentials of the running Redis and Sentinel'),
+  'key-using': fixedMessage('all servers accept the new cluster key; now using it'),
+  'key-dropping': fixedMessage('all servers use the new cluster key; the old one is no longer accepted'),
+  'key-old-release': serverMessage((f) => `waiting for ${f.server} to be upgraded`),
+  'key-legacy-redis': serverMessage(
+    (f) =>
+      `waiting for the Redis on ${f.server} to drop the login of build f0105f5; if it is the master, run netq config ts step-down there`,
+  ),
+  'key-strangers': defineMessage(
+    { ...server, strangers: nameListSchema },
+    (f) => `waiting for the Sentinel on ${f.server} to forget ${f.strangers.join(' and ')}`,
+  ),
+  'key-unhealthy': serverMessage((f) => `waiting for Redis and Sentinel on ${f.server} to be healthy`),
+  'key-step-failed': defineMessage(
+    { ...server, problem: safeTextSchema },
+    (f) => `${f.server} cannot update its key: ${f.problem}`,
+  ),
+
   // Restore.
   'looking-at-staged': defineMessage(
     { name: safeTextSchema },

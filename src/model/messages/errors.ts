@@ -332,6 +332,10 @@ const conflicts = {
   ),
   'in-no-cluster': fixedMessage('the server is not a member of a cluster'),
   'not-taken-over': defineMessage({ problem: safeTextSchema }, (f) => f.problem),
+  'key-needs-upgrade': defineMessage(
+    { server: safeTextSchema },
+    (f) => `the cluster key has been rotated, which the release on ${f.server} does not support: upgrade it`,
+  ),
   'not-asked-for': fixedMessage('the change is no longer pending'),
 }
 

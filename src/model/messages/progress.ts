@@ -345,6 +345,27 @@ export const progressSteps = defineCatalog({
     (f) => `${f.to} did not become the master within ${f.seconds} s (${controllerReasons.format(f.reason)}).`,
   ),
 
+  // Rotating the cluster key.
+  'key-requested': fixedMessage('Rotating the cluster key. All console sessions will end.'),
+  'key-rotating': fixedMessage('  rotating the cluster key; all console sessions will end'),
+  'key-accepted': defineMessage(
+    { servers: nameListSchema },
+    (f) => `  the new key is accepted on ${f.servers.join(', ')}`,
+  ),
+  'key-used': defineMessage(
+    { servers: nameListSchema },
+    (f) => `  the new key is in use on ${f.servers.join(', ')}`,
+  ),
+  'key-rotated': defineMessage(
+    { id: safeNameSchema },
+    (f) => `The cluster key is now ${f.id}. The old key is no longer accepted.`,
+  ),
+  'key-pending': defineMessage(
+    { reason: optionalField(controllerReasons.schema) },
+    (f) =>
+      `The rotation of the cluster key is not finished${f.reason ? `: ${stripPeriod(controllerReasons.format(f.reason))}` : ''}. The servers finish it automatically; until then the old key may be valid. To monitor progress: netq config ts show server`,
+  ),
+
   // Resetting the Sentinels (reset-cluster).
   'no-cluster': fixedMessage('Cannot reset the cluster: HA is off on this server. Nothing was changed.'),
   'left-out': serverMessage((f) => `${f.server}: unreachable, skipped`),

@@ -91,9 +91,22 @@ const samplePoint = z
   .regex(/^[^\r\n]*$/)
 const hostNames = z.array(z.string().max(253)).max(MAX_HOSTS_PER_REQUEST)
 
+const clusterKey = z.string().regex(/^[0-9a-f]{64}$/)
+const keyringEntry = z.object({
+  key: clusterKey,
+  serial: counterSchema,
+  createdAt: z.exactOptional(timestamp),
+})
+const keyring = z.object({
+  active: keyringEntry,
+  next: z.exactOptional(keyringEntry),
+  previous: z.exactOptional(clusterKey),
+})
+
 export const peerResponseSchemas = {
   report: serverReportSchema,
-  join: z.object({ key: z.string().regex(/^[0-9a-f]{64}$/) }),
+  /** `key` is the cluster's first key. Before protocol 6 there is no other, and no keyring. */
+  join: z.object({ key: clusterKey, keyring: z.exactOptional(keyring) }),
   vote: z.object({ granted: z.boolean() }),
   done: z.object({}),
   /** The current settings, a version conflict, or an acknowledgment. */
@@ -129,6 +142,8 @@ export const peerResponseSchemas = {
 
 /** The schemas of the peer requests that have a body. */
 export const peerRequestSchemas = {
+  /** Servers before protocol 6 do not send their version. */
+  join: z.object({ protocol: counterSchema.default(0) }),
   vote: z.object({ epoch: counterSchema }),
   /** Build f0105f5 sends no epoch. */
   failover: z.object({ epoch: counterSchema.default(0) }),
@@ -173,6 +188,8 @@ export const peerRequestSchemas = {
 export type DecommissionPeerRequest = z.infer<typeof peerRequestSchemas.decommission>
 /** An unknown host appears in neither list. */
 export type DecommissionPeerResponse = z.infer<typeof peerResponseSchemas.decommission>
+export type SharedKeys = z.infer<typeof peerResponseSchemas.join>
+export type SharedKeyring = z.infer<typeof keyring>
 export type ReplicationPosition = z.infer<typeof peerRequestSchemas.flush>
 export type NotifierPeerRequest = z.infer<typeof peerRequestSchemas.notifier>
 export type NotifierPeerResponse = z.infer<typeof peerResponseSchemas.notifier>

@@ -47,6 +47,7 @@ import { cancelPendingChanges } from './cluster/cancel-changes.ts'
 import { disableHa } from './cluster/disable-ha.ts'
 import { resetClusterSentinels } from './cluster/reset-cluster.ts'
 import { restoreBackup } from './cluster/restore.ts'
+import { rotateClusterKey } from './cluster/rotate-key.ts'
 import { stepDownAsMaster } from './cluster/step-down.ts'
 import { parseTrustRequest, trustServer } from './cluster/trust-server.ts'
 import { pollCluster } from './core/cluster-poll.ts'
@@ -138,6 +139,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
     (body) => (emit) => resetClusterSentinels(deps, body.yes === true, emit),
   )
   postCommand('/v1/cancel', () => (emit) => cancelPendingChanges(deps, emit))
+  postCommand('/v1/key/rotate', () => (emit) => rotateClusterKey(deps, emit))
   postCommand('/v1/step-down', () => (emit) => stepDownAsMaster(deps, emit))
   postCommand(
     '/v1/backup',

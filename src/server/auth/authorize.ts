@@ -56,6 +56,7 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   '/v1/blueprint/delete': 'netq config ts del blueprint',
   '/v1/servers/trust': 'netq config ts trust server',
   '/v1/cancel': 'netq config ts cancel',
+  '/v1/key/rotate': 'netq config ts rotate key',
   '/v1/limits/set': 'netq config ts set limit',
   '/v1/log-in': 'console login',
   '/v1/log-in/end': 'console logout',

@@ -10,8 +10,10 @@ import type { PeerClient } from '../peers/client.ts'
 import type { ClusterState } from '../peers/cluster-state.ts'
 import type { AdminConnections } from '../redis/admin-connections.ts'
 import type { ActionExecutor } from './act/executor.ts'
+import type { KeyRotator } from './act/key-rotator.ts'
 import { collectReports } from './decide/cluster-facts.ts'
 import { decideNextAction } from './decide/decide.ts'
+import { decideKeyStep } from './decide/key-rotation.ts'
 import {
   findProposalOutcome,
   listJoiningServers,
@@ -54,6 +56,7 @@ interface ControllerDeps {
   readonly state: ClusterState
   readonly peers: PeerClient | undefined
   readonly executor: ActionExecutor
+  readonly rotator: KeyRotator
   readonly log: Logger
   readonly listener: ControlLoopListener
   readonly extraFields: () => ExtraReportFields
@@ -119,6 +122,7 @@ export class ClusterController {
   async report(): Promise<ServerReport> {
     const { services, local, state, executor } = this.deps
     const { sentinel, redis, ...observed } = await probeLocalServices(services, local, this.secrets.prefix)
+    const clusterKey = await this.deps.rotator.report({ redis, sentinel })
     const lost = this.masterProbe.check(redis)
     const noQuorumMs = this.timers.trackQuorumLoss(sentinel)
     const filled = redis?.role === 'master' ? executor.housekeeping.memoryUsage : undefined
@@ -137,6 +141,7 @@ export class ClusterController {
       ...(this.stepsDown && this.stepsDown.until > performance.now() ? { stepsDown: this.stepsDown } : {}),
       greets: this.joiningServers,
       voted: state.vote.epoch,
+      clusterKey,
       ...this.deps.extraFields(),
       doing: this.activity,
       ...observed,
@@ -165,6 +170,13 @@ export class ClusterController {
   cancel(id: string, by: string): void {
     this.deps.state.cancelProposal(id, by)
     this.wakeUp()
+  }
+
+  /** Asks for a rotation of the cluster key. @returns the serial of the key that will be replaced */
+  requestKeyRotation(): number {
+    const serial = this.deps.rotator.request()
+    this.wakeUp()
+    return serial
   }
 
   /** The loop's current activity, or the failure that blocks it. */
@@ -198,7 +210,7 @@ export class ClusterController {
 
   /** @returns the delay until the next round, in milliseconds */
   private async runRound(): Promise<number> {
-    const { self, executor, listener, log } = this.deps
+    const { self, executor, rotator, listener, log } = this.deps
     let acted = false
     const startedAt = performance.now()
     try {
@@ -217,13 +229,16 @@ export class ClusterController {
       const message = controllerReasons.format(reason)
       if (message !== this.lastLoggedReason) log.info(`${action.do}: ${message}`)
       this.lastLoggedReason = message
+      rotator.recordHolders(view)
+      acted = await rotator.execute(decideKeyStep(view, action), view)
       if (action.do === 'heartbeat') {
-        if (performance.now() - this.lastHeartbeatAt < HEARTBEAT_INTERVAL_MS - 100) return this.nextInterval()
+        if (performance.now() - this.lastHeartbeatAt < HEARTBEAT_INTERVAL_MS - 100)
+          return acted ? AFTER_ACTION_INTERVAL_MS : this.nextInterval()
         await executor.execute(action, view)
         this.lastHeartbeatAt = performance.now()
       } else {
         await executor.execute(action, view)
-        acted = action.do !== 'nothing'
+        acted ||= action.do !== 'nothing'
         this.timers.recordAction(action, mine)
       }
       if (this.problem) log.info('control loop recovered')

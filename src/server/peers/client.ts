@@ -21,6 +21,7 @@ import {
   type ReplicationPosition,
   type RestoreStagingPeerRequest,
   SENDER_HEADER,
+  type SharedKeys,
 } from '../../model/protocol/peer.ts'
 import { membershipListSchema } from '../../model/protocol/peer-report.ts'
 import {
@@ -29,6 +30,7 @@ import {
   type SettingKind,
   type SettingWriteResult,
 } from '../../model/protocol/setting-writes.ts'
+import { PROTOCOL_VERSION } from '../../model/protocol/version.ts'
 import { parseJsonWithSchema } from '../../model/schemas.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { getBoundAddress } from '../../platform/net/server-addresses.ts'
@@ -199,10 +201,10 @@ export class PeerClient {
     }
   }
 
-  /** Fetches the cluster key from a member. */
-  async clusterKey(ip: string): Promise<string> {
-    const request = { path: '/v1/join', body: {}, schema: peerResponseSchemas.join, description: 'key' }
-    return (await this.request(ip, request)).key
+  /** Fetches the cluster's keys from a member. */
+  async clusterKey(ip: string): Promise<SharedKeys> {
+    const body = { protocol: PROTOCOL_VERSION }
+    return this.request(ip, { path: '/v1/join', body, schema: peerResponseSchemas.join, description: 'key' })
   }
 
   /** Returns the fingerprint that `ip` presents, without sending a request or pinning it. */

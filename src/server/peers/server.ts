@@ -26,6 +26,7 @@ import {
   type ReplicationPosition,
   type RestoreStagingPeerRequest,
   SENDER_HEADER,
+  type SharedKeys,
 } from '../../model/protocol/peer.ts'
 import { encodeServerReport } from '../../model/protocol/peer-report.ts'
 import {
@@ -62,7 +63,7 @@ const INVALID_REQUEST = 'invalid peer request'
 /** Operations that peers can request. A handler throws to reject the request. */
 export interface PeerHandlers {
   report(): Promise<ServerReport>
-  clusterKey(ip: string): string
+  clusterKey(ip: string, protocol: number): SharedKeys
   vote(ip: string, epoch: number): boolean
   /** Makes the local Sentinel replace the master `ip`, in an epoch above `epoch`. */
   failover(ip: string, epoch: number): Promise<void>
@@ -157,7 +158,11 @@ export function createPeerServer(
     })
   const schemas = peerRequestSchemas
   server.get('/v1/report', async () => encodeServerReport(await handlers.report()))
-  server.post('/v1/join', async (request) => ({ key: handlers.clusterKey(getSender(request)) }))
+  post('/v1/join', schemas.join, ({ protocol }, { ip }) => {
+    // A proposed server passes the certificate check too, but its admission can still be canceled.
+    requireMember(ip)
+    return handlers.clusterKey(ip, protocol)
+  })
   post('/v1/vote', schemas.vote, ({ epoch }, { ip }) => ({ granted: handlers.vote(ip, epoch) }))
   post('/v1/cancel', schemas.cancel, ({ id }, { ip }) => handlers.cancel(id, ip))
   server.post('/v1/failover', async (request) => {

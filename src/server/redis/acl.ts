@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { ClusterSecrets } from '../../config/secrets.ts'
+import { type ClusterSecrets, deriveSecrets } from '../../config/secrets.ts'
 import {
   ADMIN_USER,
   LEGACY_ADMIN_USER,
@@ -14,8 +14,19 @@ import {
  * which credentials cross the network.
  */
 
-const formatUser = (user: string, password: string, rights: string) =>
-  `${user} reset on #${createHash('sha256').update(password).digest('hex')} ${rights}`
+const hashPassword = (password: string) => createHash('sha256').update(password).digest('hex')
+
+const formatUser = (user: string, hashes: readonly string[], rights: string) =>
+  `${user} reset on ${hashes.map((hash) => `#${hash}`).join(' ')} ${rights}`
+
+/** Returns the hashes of the passwords that a user accepts: two during a key rotation, otherwise one. */
+export function listPasswordHashes(
+  secrets: ClusterSecrets,
+  name: 'reader' | 'notifier' | 'replica' | 'sentinel',
+): string[] {
+  const accepted = secrets.alternateKey ? [secrets, deriveSecrets(secrets.alternateKey)] : [secrets]
+  return accepted.map((passwords) => hashPassword(passwords[name]))
+}
 
 export function buildRedisAcl(secrets: ClusterSecrets, admin: string): string[] {
   const { prefix } = secrets
@@ -24,51 +35,68 @@ export function buildRedisAcl(secrets: ClusterSecrets, admin: string): string[] 
     // skips what that user may not do (measured on 7.0.15): heartbeats and whole restores. So until the data
     // is loaded, this user has all permissions and is disabled.
     'default reset off ~* &* +@all',
-    formatUser(ADMIN_USER, admin, '~* &* +@all'),
+    formatUser(ADMIN_USER, [hashPassword(admin)], '~* &* +@all'),
     // Local read-only access for netqd, netq-stats-pushd, backups and health checks.
-    formatUser(READER_USER, secrets.reader, `%R~${prefix}* -@all +@read +@connection +info +role -keys`),
+    formatUser(
+      READER_USER,
+      listPasswordHashes(secrets, 'reader'),
+      `%R~${prefix}* -@all +@read +@connection +info +role -keys`,
+    ),
     // Read access, plus the writes of netq_observe, netq_notified and netq_settings.
     formatUser(
       NOTIFIER_USER,
-      secrets.notifier,
+      listPasswordHashes(secrets, 'notifier'),
       `%R~${prefix}* ${['observed', 'cursors', 'notifications', 'settings'].map((key) => `~${prefix}c:${key}`).join(' ')} ~${prefix}d:log resetchannels -@all +@read -keys +@connection +role +info +wait +time +fcall +hset +hdel +xadd`,
     ),
     // Replication, which exposes all data.
-    formatUser(REPLICA_USER, secrets.replica, 'resetchannels -@all +psync +replconf +ping'),
+    formatUser(
+      REPLICA_USER,
+      listPasswordHashes(secrets, 'replica'),
+      'resetchannels -@all +psync +replconf +ping',
+    ),
     // Sentinels: INFO and PING for monitoring, hello messages, and the transaction that promotes or demotes.
     // Members also use SLAVEOF to detach a removed server (evictRemovedServers).
     formatUser(
       SENTINEL_USER,
-      secrets.sentinel,
+      listPasswordHashes(secrets, 'sentinel'),
       'resetchannels &__sentinel__:hello -@all +multi +exec +slaveof +config|rewrite +client|setname +client|kill +script|kill +ping +info +publish +subscribe',
     ),
   ]
 }
 
+/** The control keys that the ingest functions read, in this release and in the libraries of older masters. */
+const INGEST_CONTROL_KEYS = ['cluster', 'enrolment', 'enrolment-tokens', 'probes']
+
 /**
  * Permissions of unauthenticated clients once Redis has loaded its data. They can write only through the Lua
- * functions, which run with the caller's permissions (see store/lua/prelude.lua).
+ * functions, which run with the caller's permissions (see store/lua/prelude.lua). A former member still
+ * knows the prefix, so the control keys are limited to looking up fields in those that ingest needs.
  */
 export function buildDefaultUserAcl({ prefix }: ClusterSecrets): string[] {
-  const rights = `reset on nopass resetchannels -@all +ping +wait +role +client|setname +fcall +time +hget +hmget +hset +hdel +hkeys +hlen +incr +incrby +scard +sadd +srem +smembers +sismember +del +xadd %RW~${prefix}d:* %R~${prefix}c:*`
-  return rights.split(' ')
+  const rights = `reset on nopass resetchannels -@all +ping +wait +role +client|setname +fcall +time +hget +hmget +hset +hdel +hkeys +hlen +incr +incrby +scard +sadd +srem +smembers +sismember +del +xadd %RW~${prefix}d:*`
+  const controlKeys = INGEST_CONTROL_KEYS.map((key) => `%R~${prefix}c:${key}`).join(' ')
+  return [...rights.split(' '), `(+hget +hmget ${controlKeys})`]
 }
 
 /** The login that a master of build f0105f5 needs for a switchover; enabled only while one is a member. */
 export function buildLegacyAdminAcl(secrets: ClusterSecrets): string[] {
-  return formatUser(LEGACY_ADMIN_USER, secrets.legacyAdmin, 'resetchannels -@all +info +replicaof').split(' ')
+  return formatUser(
+    LEGACY_ADMIN_USER,
+    [hashPassword(secrets.legacyAdmin)],
+    'resetchannels -@all +info +replicaof',
+  ).split(' ')
 }
 
 export function buildSentinelAcl(secrets: ClusterSecrets, admin: string): string[] {
   return [
     // Unauthenticated clients may only ask for the master's address.
     'default reset on nopass resetchannels -@all +ping +sentinel|get-master-addr-by-name',
-    formatUser(ADMIN_USER, admin, '~* &* +@all'),
+    formatUser(ADMIN_USER, [hashPassword(admin)], '~* &* +@all'),
     // Peer Sentinels: hello messages, and master-down queries, which also carry vote requests. Members use
     // REMOVE to make a removed server's Sentinel forget the cluster (evictRemovedServers).
     formatUser(
       SENTINEL_USER,
-      secrets.sentinel,
+      listPasswordHashes(secrets, 'sentinel'),
       'resetchannels &__sentinel__:hello -@all +ping +publish +client|setname +sentinel|is-master-down-by-addr +sentinel|remove',
     ),
   ]

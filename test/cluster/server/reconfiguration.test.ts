@@ -1,6 +1,8 @@
 import { rmSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { readSecrets } from '../../../src/config/secrets.ts'
 import { TestCluster } from '../../support/cluster.ts'
+import { tryLogins } from '../../support/cluster-key.ts'
 import { until } from '../../support/until.ts'
 
 let cluster: TestCluster
@@ -59,7 +61,7 @@ describe('replacing a server', () => {
   beforeEach(form)
   afterEach(() => cluster.end())
 
-  test('replaces a stopped replica as the NetQ 1.2 HA guide instructs, and keeps it out afterward', async () => {
+  test('replaces a stopped replica as the NetQ 1.2 HA guide instructs, revokes its passwords and keeps it out', async () => {
     const [a, b] = cluster.addresses as [string, string, string]
     await cluster.load()
     const fresh = await cluster.newServer('ts04')
@@ -71,6 +73,8 @@ describe('replacing a server', () => {
     expect((await cluster.addServers('ts02', order)).status).toBe(0)
     expect((await cluster.addServers('ts04', order)).status).toBe(0)
     for (const name of ['ts01', 'ts02', 'ts04']) await waitForRows(name, healthyRows(a, order))
+    const members = ['ts01', 'ts02', 'ts04'].map((name) => cluster.getServer(name))
+    expect(await tryLogins(members, readSecrets(cluster.getServer('ts03').paths)!)).toEqual(['rejected'])
     await cluster.getServer('ts03').start()
     await until('ts03 knows that it was replaced', async () => {
       expect(await cluster.showServers('ts03')).toEqual([
@@ -111,6 +115,7 @@ async function loseDiskAndRejoin(name: string): Promise<void> {
   await until('the remaining servers have a master', async () =>
     (await cluster.showServers(other)).some((l) => / master .* ok$/.test(l)),
   )
+  const lostSecrets = readSecrets(lost.paths)!
   rmSync(lost.paths.root, { recursive: true, force: true })
   await lost.start()
   // The peers reject its new certificate, so it prints the trust command to run on one of them.
@@ -129,6 +134,10 @@ async function loseDiskAndRejoin(name: string): Promise<void> {
   expect(trusted).toMatchObject({
     status: 0,
     out: `The new certificate of ${lost.address} is now trusted.\nIt is also trusted on ${third.address}.\n`,
+  })
+  await until('the key on the lost disk is revoked', async () => {
+    expect(await tryLogins(cluster.servers, lostSecrets)).toEqual(['rejected'])
+    return true
   })
   await cluster.waitUntilHealthy(name)
   expect(await cluster.findViolations(['ts01', 'ts02', 'ts03'])).toBe('')

@@ -19,6 +19,7 @@ import {
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
 import { awaitChangeOutcome, emitFinalSteps, ProgressReporter } from '../core/progress.ts'
 import { dryRunServerList, type ProposalRequest, proposeChange } from './propose-change.ts'
+import { followAutomaticRotation } from './rotate-key.ts'
 
 /** Leaving includes stopping the local Redis and Sentinel. */
 const LEAVE_TIMEOUT_MS = 10_000
@@ -136,6 +137,7 @@ async function trackChange(
   let absentSince = new Map<string, number>()
   let gap: ControllerReason | undefined
   let unconfiguredSince: number | undefined
+  const isRotationOver = followAutomaticRotation(emit)
   const exitStatus = await awaitChangeOutcome(controller, proposal.id, progress, (poll, isApplied) => {
     const { reports } = poll
     const now = performance.now()
@@ -146,7 +148,8 @@ async function trackChange(
       // Absence is timed per server, so a single late report never marks a server as absent.
       absentSince = new Map(absent.map((ip) => [ip, absentSince.get(ip) ?? now]))
       gap = findNonConvergenceReason(reports, order, absent)
-      if ([...absentSince.values()].every((since) => now - since > ABSENT_GRACE_MS) && !gap) {
+      const isConverged = [...absentSince.values()].every((since) => now - since > ABSENT_GRACE_MS) && !gap
+      if (isConverged && isRotationOver(poll)) {
         emit(buildConvergedProgressStep(reports, order, absent))
         return EXIT_STATUS.success
       }
@@ -178,11 +181,13 @@ async function trackFormation(
   const { self, controller } = deps
   const { emit } = progress
   let isInGracePeriod = createDeadlineCheck(ABSENT_GRACE_MS)
+  const isRotationOver = followAutomaticRotation(emit)
   const exitStatus = await awaitChangeOutcome(controller, undefined, progress, (poll) => {
     // A slow server may already have the list, so send the operator there only if it stays slow.
     const isSlow = hasSlowPeer(poll)
     if (!isSlow) isInGracePeriod = createDeadlineCheck(ABSENT_GRACE_MS)
-    const finalStatus = isSlow && isInGracePeriod() ? undefined : reportFormation(deps, order, poll, emit)
+    const finalStatus =
+      isSlow && isInGracePeriod() ? undefined : reportFormation(deps, order, poll, emit, isRotationOver)
     if (finalStatus === undefined)
       progress.remindIfQuiet((elapsed) =>
         progressSteps.create('doing', { server: self, reason: controller.activity, ...elapsed }),
@@ -210,6 +215,7 @@ function reportFormation(
   order: readonly string[],
   poll: ClusterPollResult,
   emit: EmitProgress,
+  isRotationOver: (poll: ClusterPollResult) => boolean,
 ): number | undefined {
   const { reports } = poll
   const missing = order.filter(
@@ -222,6 +228,7 @@ function reportFormation(
   else if (missing.length > 0 && !state.desired?.formed)
     return reportUnconfiguredServers(order, missing, poll, emit)
   if (!findNonConvergenceReason(reports, order) && poll.mine.desired?.formed) {
+    if (!isRotationOver(poll)) return undefined
     const master = findMasterReport(reports)?.ip ?? ''
     emit(progressSteps.create('ha-on', { master, replicas: order.filter((ip) => ip !== master) }))
     return EXIT_STATUS.success

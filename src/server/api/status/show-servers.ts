@@ -7,6 +7,12 @@ import { LocalStoreReader } from '../../../store/read/reader.ts'
 import { toPrintable } from '../../../text/format/table.ts'
 import { formatBytes } from '../../../text/format/units.ts'
 import { normalizeServerAddress } from '../../../text/net/ip.ts'
+import { evaluateClusterKey } from '../../control/decide/key-rotation.ts'
+import {
+  formatClusterKey,
+  formatRotationFooter,
+  toClusterKeyJson,
+} from '../../control/observe/cluster-key-status.ts'
 import { buildServerDetail, toServerDetailJson } from '../../control/observe/server-detail.ts'
 import {
   buildServerStatusRows,
@@ -96,6 +102,8 @@ export async function renderServerStatus(
   const now = Date.now()
   const pending = listPendingChanges(reports)
   const rows = await readServerStatusRows(deps, poll, now)
+  const keyStatus = evaluateClusterKey(poll)
+  const clusterKey = toClusterKeyJson(keyStatus, now)
   if (request.address === undefined) {
     const isForming = localReport.desired && !localReport.desired.formed
     const waiting = isForming ? `\n${controllerReasons.format(controller.decision.reason)}\n` : ''
@@ -103,8 +111,14 @@ export async function renderServerStatus(
     const masterReport = reports.find(({ ip }) => ip === masterIp)
     const memory = await readMemoryUsage(deps, masterReport)
     if (request.json)
-      return { ...toServersJson(rows), pending: toPendingChangesJson(pending), memory: memory ?? null }
-    const footers = formatPendingChanges(pending, now) + formatMemoryUsage(memory)
+      return {
+        ...toServersJson(rows),
+        pending: toPendingChangesJson(pending),
+        memory: memory ?? null,
+        clusterKey,
+      }
+    const footers =
+      formatPendingChanges(pending, now) + formatRotationFooter(keyStatus) + formatMemoryUsage(memory)
     return formatServerTable(rows, now) + waiting + footers
   }
   const address = normalizeServerAddress(String(request.address))
@@ -116,7 +130,8 @@ export async function renderServerStatus(
   const probe = row.server === self ? { report: localReport } : peers.get(row.server)!
   const master = reports.find(({ ip }) => ip === row.master)
   const detail = buildServerDetail(row, probe, now, (await deps.agents())?.description, master)
-  if (request.json) return toServerDetailJson(row, probe)
+  if (request.json) return { ...toServerDetailJson(row, probe), clusterKey }
+  if ('report' in probe) detail.push(['Cluster key', formatClusterKey(probe.report, keyStatus, now)])
   const width = Math.max(...detail.map(([name]) => name.length))
   return detail.map(([name, value]) => `${name.padEnd(width)}  ${value}\n`).join('')
 }

@@ -19,6 +19,7 @@ import {
 } from '../../redis/sentinel-failover.ts'
 import { collectReports, findHighestEpoch, quorumSize } from '../decide/cluster-facts.ts'
 import type { ControlAction, ControlDecisionInput } from '../decide/types.ts'
+import type { ClusterKeyStore } from './cluster-key-store.ts'
 import { type ActionDeps, requireAddressDependency } from './deps.ts'
 import { formatCertificatePins, LimitsAndRetentionUpdater } from './limits-and-retention.ts'
 import { MembershipExecutor } from './membership.ts'
@@ -29,7 +30,7 @@ import { SentinelLauncher } from './sentinel-launcher.ts'
 import { SwitchoverExecutor } from './switchover.ts'
 
 interface ExecutorOptions extends ActionDeps {
-  readonly secrets: ClusterSecrets
+  readonly keys: ClusterKeyStore
   /** Services that were started with another release's settings. */
   readonly outdated: readonly ('redis' | 'sentinel')[]
 }
@@ -39,7 +40,7 @@ const PEER_REDIS_TIMEOUTS = { connectMs: 1000, commandMs: 3000 }
 
 /** Executes control actions on this server. Any action may be repeated or fail; the loop decides again. */
 export class ActionExecutor {
-  private readonly deps: ActionDeps
+  private readonly deps: ExecutorOptions
   private readonly caBundle: PeerCaBundle
   readonly housekeeping = new LimitsAndRetentionUpdater()
   readonly handover: RedisFileHandover
@@ -47,7 +48,7 @@ export class ActionExecutor {
   private readonly redisLauncher: RedisLauncher
   private readonly sentinelLauncher: SentinelLauncher
   readonly switchover: SwitchoverExecutor
-  private readonly membership: MembershipExecutor
+  readonly membership: MembershipExecutor
   /** The last proposal that this server rejected as master. */
   refusal: ProposalRejection | undefined
   /** Services that still run with outdated settings. */
@@ -64,7 +65,7 @@ export class ActionExecutor {
     this.promotionCause = MASTER_CHANGE_CAUSES[deps.state.desired?.formed ? 'failover' : 'address']
     this.outdated = new Set(deps.outdated)
     this.caBundle = new PeerCaBundle(deps)
-    this.membership = new MembershipExecutor(deps, deps.secrets)
+    this.membership = new MembershipExecutor(deps, deps.keys)
     this.handover = new RedisFileHandover(deps.paths, deps.services)
     const context = { ...deps, secrets: () => this.secrets, outdated: this.outdated, handover: this.handover }
     this.restore = new RestoreExecutor(context)
@@ -73,9 +74,9 @@ export class ActionExecutor {
     this.switchover = new SwitchoverExecutor(context)
   }
 
-  /** The current secrets, which change when this server joins or leaves a cluster. */
+  /** The current secrets, which change with a rotation and when this server joins or leaves a cluster. */
   get secrets(): ClusterSecrets {
-    return this.membership.secrets
+    return this.deps.keys.secrets
   }
 
   get isAofCorrupt(): boolean {

@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto'
-import { type ClusterSecrets, deriveSecrets, generateSecrets, writeSecrets } from '../../../config/secrets.ts'
 import type { ClusterMembership } from '../../../model/cluster/server-report.ts'
 import { connectRedis } from '../../../store/client/connection.ts'
 import {
@@ -13,6 +12,7 @@ import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { FENCED_MASTER_ADDRESS } from '../../redis/config.ts'
 import { moveDataToArchive } from '../../redis/data-directory.ts'
 import type { ControlDecisionInput } from '../decide/types.ts'
+import type { ClusterKeyStore } from './cluster-key-store.ts'
 import { type ActionDeps, requireAddressDependency } from './deps.ts'
 import { getPeerTlsOptions } from './redis-tls.ts'
 
@@ -20,14 +20,14 @@ import { getPeerTlsOptions } from './redis-tls.ts'
 const REPLICA_ACK_TIMEOUT_MS = 400
 const DETACH_TIMEOUTS = { connectMs: 300, commandMs: 500 }
 
-/** Forms, joins and leaves a cluster, and commits list changes. Owns the cluster secrets. */
+/** Forms, joins and leaves a cluster, and commits list changes. */
 export class MembershipExecutor {
   private readonly deps: ActionDeps
-  secrets: ClusterSecrets
+  private readonly keys: ClusterKeyStore
 
-  constructor(deps: ActionDeps, secrets: ClusterSecrets) {
+  constructor(deps: ActionDeps, keys: ClusterKeyStore) {
     this.deps = deps
-    this.secrets = secrets
+    this.keys = keys
   }
 
   async form(): Promise<void> {
@@ -41,13 +41,12 @@ export class MembershipExecutor {
     const observation = view.peers.get(member)
     const clusterConfig = observation && 'report' in observation ? observation.report.desired : undefined
     if (!clusterConfig) throw new Error(`${member} is no longer reachable`)
-    const key = await requireAddressDependency(this.deps.peers).clusterKey(member)
+    const sharedKeys = await requireAddressDependency(this.deps.peers).clusterKey(member)
     await this.deps.services.stop('redis')
     const archivePath = moveDataToArchive(this.deps.paths)
     if ((view.mine.redis?.applied ?? 0) > 0)
       this.deps.log.warning(`archived this server's standalone data in ${archivePath}`)
-    writeSecrets(this.deps.paths, key)
-    this.secrets = deriveSecrets(key)
+    this.keys.join(sharedKeys)
     this.deps.state.setDesired({ ...clusterConfig, formed: true })
   }
 
@@ -79,7 +78,7 @@ export class MembershipExecutor {
     await services.stop('sentinel')
     await services.stop('redis')
     log.warning(`this server left the cluster; its data is archived in ${moveDataToArchive(paths)}`)
-    this.secrets = generateSecrets(paths)
+    this.keys.regenerate()
     state.leave(ended)
   }
 
@@ -104,7 +103,7 @@ export class MembershipExecutor {
   /** Logs in as the Sentinel user, which has no further permissions. */
   private async detach(host: string, port: number, command: [string, ...string[]]): Promise<void> {
     try {
-      const login = { username: SENTINEL_USER, password: this.secrets.sentinel }
+      const login = { username: SENTINEL_USER, password: this.keys.secrets.sentinel }
       const tls = getPeerTlsOptions(this.deps, host)
       const redis = await connectRedis({ host, port, login, ...DETACH_TIMEOUTS, ...tls })
       await redis.call(...command).finally(() => redis.disconnect())

@@ -121,8 +121,11 @@ function findJoinBlocker(
 ): ControllerReason | undefined {
   const joining = proposal.order.find((ip) => !mine.desired!.order.includes(ip))
   if (joining === undefined) return undefined
-  if ([...members.values()].some((r) => r.greets.includes(joining))) return undefined
   const observation = peers.get(joining)
+  // An older release could not log in with a rotated key.
+  const isTooOld = observation && 'report' in observation && !observation.report.clusterKey
+  if (isTooOld && (mine.clusterKey?.serial ?? 0) > 0) return toReason('key-old-release', { server: joining })
+  if ([...members.values()].some((r) => r.greets.includes(joining))) return undefined
   if (!observation || 'unreachable' in observation)
     return toReason('waiting-for-server', { server: joining, why: getUnreachableReason(observation) })
   return toReason('waiting-for-operator', { server: joining, order: proposal.order })

@@ -46,7 +46,7 @@ export function decideLegacyAdminAccess(
   return toDecision({ do: 'set-legacy-login', enabled: false }, 'former-shut-out')
 }
 
-function isHealthy(members: ReportsByAddress, order: readonly string[], ip: string): boolean {
+export function isHealthy(members: ReportsByAddress, order: readonly string[], ip: string): boolean {
   const { redis, sentinel } = members.get(ip) ?? {}
   if (!redis || redis.loading || redis.staged || !sentinel?.quorum) return false
   if (sentinel.failover || sentinel.masterDown || sentinel.tilt) return false

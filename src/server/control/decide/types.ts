@@ -25,6 +25,8 @@ export interface ControlDecisionInput {
   readonly stagedOrphanMs?: number
   /** Time for which a proposed restore has not been completely staged locally; undefined if there is none. */
   readonly unstagedMs?: number
+  /** Time for which this server has been in no cluster; undefined while it is a member. */
+  readonly standaloneMs?: number
   /** True if the running Redis has the Lua library and the settings for its role. */
   readonly isConfigApplied: boolean
   /** True if the local Redis repeatedly exited while loading, and its append-only file is corrupt. */

@@ -21,6 +21,7 @@ export class ConditionTimers {
   /** The last staging progress and when it was seen. Timed locally, because masters' clocks may differ. */
   private staged: { readonly progress: string; readonly since: number } | undefined
   private unstaged: { readonly id: string; readonly since: number } | undefined
+  private standaloneSince: number | undefined
   private noQuorumSince: number | undefined
   private appliedConfigKey = ''
   private sentinelRestarted = Number.NEGATIVE_INFINITY
@@ -57,6 +58,7 @@ export class ConditionTimers {
     this.wrongMasterSince = isWrongMaster(mine.redis?.follows) ? (this.wrongMasterSince ?? now) : undefined
     const sentinelDisagrees = isWrongMaster(mine.sentinel?.master)
     this.sentinelDisagreesSince = sentinelDisagrees ? (this.sentinelDisagreesSince ?? now) : undefined
+    this.standaloneSince = mine.desired?.formed ? undefined : (this.standaloneSince ?? now)
     return {
       self,
       mine,
@@ -70,6 +72,7 @@ export class ConditionTimers {
       ...(this.unstaged === undefined ? {} : { unstagedMs: now - this.unstaged.since }),
       wrongMasterMs: now - (this.wrongMasterSince ?? now),
       sentinelDisagreesMs: now - (this.sentinelDisagreesSince ?? now),
+      ...(this.standaloneSince === undefined ? {} : { standaloneMs: now - this.standaloneSince }),
       isConfigApplied: this.appliedConfigKey === toConfigKey(mine),
     }
   }

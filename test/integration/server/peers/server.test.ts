@@ -6,6 +6,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vi
 import { PinnedHttpsClient, readResponseBody } from '../../../../src/http/pinned-client.ts'
 import { ApiError, apiErrors } from '../../../../src/model/messages/errors.ts'
 import { MEMBERSHIPS_HEADER, PEER_PORT } from '../../../../src/model/protocol/peer.ts'
+import { PROTOCOL_VERSION } from '../../../../src/model/protocol/version.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { PeerClient } from '../../../../src/server/peers/client.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
@@ -39,7 +40,7 @@ beforeEach(async () => {
   state.setDesired({ order, clusterId: 'x', generation: 1, formed: true })
   handlers = {
     report: vi.fn(async () => configuredServer(a, order)),
-    clusterKey: vi.fn(() => 'ab'.repeat(32)),
+    clusterKey: vi.fn(() => ({ key: 'ab'.repeat(32) })),
     vote: vi.fn(() => true),
     failover: vi.fn(async () => {}),
     cancel: vi.fn(() => {}),
@@ -104,7 +105,7 @@ test("passes each member request to its handler, with the caller's address", asy
   )
   try {
     expect(await client.report(a)).toMatchObject({ report: { ip: a } })
-    expect(await client.clusterKey(a)).toBe('ab'.repeat(32))
+    expect(await client.clusterKey(a)).toEqual({ key: 'ab'.repeat(32) })
     expect(await client.vote(a, 4)).toBe(true)
     await client.cancel(a, 'id1')
     await client.failover(a, 6)
@@ -125,7 +126,7 @@ test("passes each member request to its handler, with the caller's address", asy
   } finally {
     client.close()
   }
-  expect(handlers.clusterKey).toHaveBeenCalledWith(b)
+  expect(handlers.clusterKey).toHaveBeenCalledWith(b, PROTOCOL_VERSION)
   expect(handlers.vote).toHaveBeenCalledWith(b, 4)
   expect(handlers.cancel).toHaveBeenCalledWith('id1', b)
   expect(handlers.failover).toHaveBeenCalledWith(b, 6)
@@ -162,6 +163,16 @@ test('rejects a client with no certificate, a different certificate, or an unlis
     lists: JSON.stringify([{ clusterId: 'x', generation: 2, order: [a, c] }]),
   })
   expect(handlers.clusterKey).not.toHaveBeenCalled()
+})
+
+test('sends the cluster key to a proposed server only once it is admitted', async () => {
+  state.setDesired({ order: [a, c], clusterId: 'x', generation: 1, formed: true })
+  handlers.candidates.mockReturnValue([b])
+  expect(await send('/v1/report')).toMatchObject({ status: 200 })
+  expect(await send('/v1/join', {})).toMatchObject({ status: 409, text: `${b} is not a peer of this server` })
+  expect(handlers.clusterKey).not.toHaveBeenCalled()
+  state.setDesired({ order, clusterId: 'x', generation: 2, formed: true })
+  expect(await send('/v1/join', {})).toMatchObject({ status: 200 })
 })
 
 test("returns a handler's error message, and never passes invalid requests to a handler", async () => {

@@ -46,6 +46,7 @@ beforeEach(() => {
         await onAction()
       },
     },
+    rotator: { recordHolders: () => {}, execute: async () => false },
     log: { info: record, warning: record, error: (line: string) => record(`ERROR: ${line}`) },
     listener: { onObserved: () => {}, onRoundEnd: () => rounds++ },
   } as unknown as ConstructorParameters<typeof ClusterController>[0])

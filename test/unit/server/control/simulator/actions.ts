@@ -1,5 +1,7 @@
+import { createKeyring, type Keyring } from '../../../../../src/config/keyring.ts'
 import { collectReports, findHighestEpoch } from '../../../../../src/server/control/decide/cluster-facts.ts'
 import type { ControlAction, ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
+import { fetchKeyring, toCredentials } from './keys.ts'
 import { EMPTY, type ModelRedis, type StoreData } from './redis.ts'
 import { ModelSentinel } from './sentinel.ts'
 import type { ModelServer } from './server.ts'
@@ -43,7 +45,8 @@ export function planActionSteps(action: ControlAction): Step[] {
     case 'form':
       return once((s) => {
         const { order } = s.disk.desired!
-        s.disk.desired = { order, clusterId: s.disk.key, generation: 1, formed: true }
+        s.disk.desired = { order, clusterId: s.disk.keyring.active.key, generation: 1, formed: true }
+        s.storeKeyring(s.disk.keyring)
       })
     case 'join':
       return join(action.member)
@@ -115,7 +118,7 @@ function write(server: ModelServer, change: Partial<StoreData>): void {
 
 /** Archives the data and starts empty. After a power loss between the steps, the server joins again. */
 function join(member: string): Step[] {
-  let key = ''
+  let keyring: Keyring
   let clusterConfig: NonNullable<ModelServer['disk']['desired']>
   return [
     (s, view) => {
@@ -123,15 +126,13 @@ function join(member: string): Step[] {
       const desired = observation && 'report' in observation ? observation.report.desired : undefined
       if (!desired) throw new Error(`${member} does not answer any more`)
       clusterConfig = desired
-      const peer = s.peer(member)
-      if (!peer.disk.desired?.formed) throw new Error(`${member} has not formed the cluster`)
-      key = peer.disk.key
+      keyring = fetchKeyring(s, member)
       s.stopRedis()
       return undefined
     },
     (s) => {
       s.disk.data = EMPTY
-      s.disk.key = key
+      s.storeKeyring(keyring)
       s.disk.desired = { ...clusterConfig, formed: true }
       return undefined
     },
@@ -179,8 +180,9 @@ function applySettings(server: ModelServer, minReplicas: 0 | 1): void {
 
 function startSentinel(server: ModelServer, master: string, epoch: number): void {
   const { order } = server.disk.desired!
-  const { key, sentinelVoted: votedEpoch } = server.disk
-  server.sentinel ??= new ModelSentinel({ ip: server.ip, key, master, epoch, votedEpoch, order })
+  const { keyring, sentinelVoted: votedEpoch } = server.disk
+  const credentials = toCredentials(keyring)
+  server.sentinel ??= new ModelSentinel({ ip: server.ip, credentials, master, epoch, votedEpoch, order })
 }
 
 function switchOver(to: string): Step[] {
@@ -240,7 +242,7 @@ function retire(server: ModelServer): void {
   server.stopSentinel()
   server.stopRedis()
   const { disk } = server
-  disk.key = `key of ${disk.identity} at ${server.world.now}`
+  disk.keyring = createKeyring(`key of ${disk.identity} at ${server.world.now}`)
   disk.data = EMPTY
   disk.desired = undefined
   disk.proposal = undefined

@@ -8,6 +8,7 @@ import {
   controllerReasons,
 } from '../../../../../src/model/messages/controller-reasons.ts'
 import { collectReports } from '../../../../../src/server/control/decide/cluster-facts.ts'
+import { decideKeyStep } from '../../../../../src/server/control/decide/key-rotation.ts'
 import {
   findProposalOutcome,
   listJoiningServers,
@@ -16,6 +17,7 @@ import {
 import type { ControlDecision, ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
 import { ConditionTimers } from '../../../../../src/server/control/observe/condition-timers.ts'
 import { planActionSteps, type Step } from './actions.ts'
+import { planKeySteps, recordKeyHolders } from './keys.ts'
 import type { ModelServer } from './server.ts'
 
 const IDLE_INTERVAL_MS = 500
@@ -105,6 +107,14 @@ export class ModelController {
         ? FAST_POLL_INTERVAL_MS
         : IDLE_INTERVAL_MS,
     )
+    recordKeyHolders(server, mine)
+    const keyStep = decideKeyStep(view, action)
+    if (keyStep) {
+      world.record(`${server.ip} ${JSON.stringify(keyStep.action)}`)
+      const steps = [...planKeySteps(keyStep.action, mine), ...planActionSteps(action)]
+      this.todo = { steps, view, after: () => {} }
+      return
+    }
     if (action.do === 'nothing') this.problem = undefined
     if (
       action.do === 'nothing' ||

@@ -1,4 +1,5 @@
 import type { RedisReport } from '../../../../../src/model/cluster/server-report.ts'
+import { type Credentials, canLogIn } from './keys.ts'
 import type { World } from './world.ts'
 
 /** The contents of a store. Immutable, so a replica can share its master's value. */
@@ -31,7 +32,7 @@ let runs = 0
 /** One Redis process, with Redis's roles, links and offsets, and the data as a single value. */
 export class ModelRedis {
   readonly ip: string
-  readonly key: string
+  credentials: Credentials
   readonly run: number
   readonly loadedAt: number
   data: StoreData
@@ -52,10 +53,10 @@ export class ModelRedis {
 
   constructor(
     world: World,
-    options: { ip: string; key: string; data: StoreData; follows: string | undefined },
+    options: { ip: string; credentials: Credentials; data: StoreData; follows: string | undefined },
   ) {
     this.ip = options.ip
-    this.key = options.key
+    this.credentials = options.credentials
     this.data = options.data
     runs += 1
     this.run = runs
@@ -129,7 +130,7 @@ export class ModelRedis {
       (now - this.link.lastContactAt > REPL_TIMEOUT_MS || (isReachable && upstream?.run !== this.link.run))
     )
       this.link = undefined
-    if (!upstream?.answers(now) || upstream.loading(now) || upstream.key !== this.key) {
+    if (!upstream?.answers(now) || upstream.loading(now) || !canLogIn(this, upstream)) {
       this.syncedAt = undefined
       return
     }

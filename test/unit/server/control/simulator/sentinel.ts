@@ -1,4 +1,5 @@
 import type { SentinelReport } from '../../../../../src/model/cluster/server-report.ts'
+import { type Credentials, canLogIn } from './keys.ts'
 import type { ModelRedis } from './redis.ts'
 import type { World } from './world.ts'
 
@@ -28,7 +29,7 @@ interface Failover {
 /** One Sentinel process: failure detection, votes, failovers and gossip. */
 export class ModelSentinel {
   readonly ip: string
-  readonly key: string
+  credentials: Credentials
   master: string
   epoch: number
   currentEpoch: number
@@ -42,14 +43,14 @@ export class ModelSentinel {
 
   constructor(options: {
     ip: string
-    key: string
+    credentials: Credentials
     master: string
     epoch: number
     votedEpoch: number
     order: readonly string[]
   }) {
     this.ip = options.ip
-    this.key = options.key
+    this.credentials = options.credentials
     this.master = options.master
     this.epoch = options.epoch
     this.votedEpoch = Math.max(options.epoch, options.votedEpoch)
@@ -71,13 +72,13 @@ export class ModelSentinel {
   private redis(world: World, ip: string): ModelRedis | undefined {
     if (!world.reachable(this.ip, ip)) return undefined
     const { redis } = world.server(ip)
-    return redis?.answers(world.now) && redis.key === this.key ? redis : undefined
+    return redis?.answers(world.now) && canLogIn(this, redis) ? redis : undefined
   }
 
   private peers(world: World): ModelSentinel[] {
     return [...this.others].flatMap((ip) => {
       const { sentinel } = world.server(ip)
-      return sentinel && world.reachable(this.ip, ip) && sentinel.key === this.key ? [sentinel] : []
+      return sentinel && world.reachable(this.ip, ip) && canLogIn(this, sentinel) ? [sentinel] : []
     })
   }
 

@@ -1,3 +1,4 @@
+import { createKeyring, type Keyring } from '../../../../../src/config/keyring.ts'
 import type {
   ClusterChangeProposal,
   DesiredClusterConfig,
@@ -8,6 +9,7 @@ import type {
 import { PROTOCOL_VERSION } from '../../../../../src/model/protocol/version.ts'
 import { freeTextReason, freeTextUnreachable } from '../../../../support/server/model/reports.ts'
 import { ModelController } from './controller.ts'
+import { reportKey, toCredentials } from './keys.ts'
 import { EMPTY, ModelRedis, type StoreData } from './redis.ts'
 import type { ModelSentinel } from './sentinel.ts'
 import type { World } from './world.ts'
@@ -19,7 +21,7 @@ const SILENT_MS = 300
 export interface Disk {
   /** Identifies the machine to its peers. Losing the disk creates a new one. */
   readonly identity: string
-  key: string
+  keyring: Keyring
   desired: DesiredClusterConfig | undefined
   proposal: ClusterChangeProposal | undefined
   vote: { epoch: number; to: string }
@@ -55,7 +57,7 @@ export class ModelServer {
     const identity = `${this.ip}#${this.identities}`
     return {
       identity,
-      key: `key of ${identity}`,
+      keyring: createKeyring(`key of ${identity}`),
       desired: undefined,
       proposal: undefined,
       vote: { epoch: 0, to: '' },
@@ -66,12 +68,17 @@ export class ModelServer {
     }
   }
 
+  storeKeyring(keyring: Keyring): void {
+    this.disk.keyring = keyring
+    for (const key of toCredentials(keyring).accepts) this.world.recordKnownKey(this.disk.identity, key)
+  }
+
   /** Starts Redis as a replica of `follows`, or fenced. */
   startRedis(follows: string | undefined): void {
     if (this.redis) return
     this.redis = new ModelRedis(this.world, {
       ip: this.ip,
-      key: this.disk.key,
+      credentials: toCredentials(this.disk.keyring),
       data: this.disk.data,
       follows,
     })
@@ -138,6 +145,7 @@ export class ModelServer {
       ...(controller?.refusal ? { refusal: controller.refusal } : {}),
       greets: controller?.greets ?? [],
       voted: disk.vote.epoch,
+      clusterKey: reportKey(this),
       doing: controller?.problem ?? controller?.decision.reason ?? freeTextReason(''),
       ...(redis && answers ? { redis: { ...redis.report(world.now), ...(lost ? { lost } : {}) } } : {}),
       ...(redis && !answers ? { redisProblem: 'redis runs, but it does not answer' } : {}),

@@ -1,4 +1,5 @@
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import { evaluateClusterKey } from '../../../../../src/server/control/decide/key-rotation.ts'
 import type { ControlDecision, ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
 import { ModelAgent } from './agent.ts'
 import { createRandom } from './random.ts'
@@ -22,6 +23,8 @@ export class World {
   private readonly cuts = new Set<string>()
   private readonly byIp: ReadonlyMap<string, ModelServer>
   private readonly lastDecision = new Map<string, string>()
+  /** The identities that have ever had each key. */
+  private readonly knownKeys = new Map<string, Set<string>>()
   private reigns = 0
   private acknowledging: ModelRedis | undefined
   private acknowledgedAt = 0
@@ -96,6 +99,23 @@ export class World {
     this.lastDecision.set(ip, line)
   }
 
+  recordKnownKey(identity: string, key: string): void {
+    this.knownKeys.set(key, (this.knownKeys.get(key) ?? new Set<string>()).add(identity))
+  }
+
+  /** Returns why the members do not have one key that only they know, or undefined if they do. */
+  findKeyProblem(order: readonly string[]): string | undefined {
+    const members = order.map((ip) => this.server(ip))
+    const peers = new Map(members.map((server) => [server.ip, { report: server.report() }]))
+    const { state } = evaluateClusterKey({ mine: peers.get(order[0]!)!.report, peers })!
+    if (state !== 'current') return `the key is ${state}`
+    const outsider = members
+      .flatMap(({ redis, sentinel }) => [redis, sentinel].flatMap((one) => one?.credentials.accepts ?? []))
+      .flatMap((key) => [...(this.knownKeys.get(key) ?? [])])
+      .find((identity) => !members.some(({ disk }) => disk.identity === identity))
+    return outsider && `${outsider} is no member, but knows a valid key`
+  }
+
   /** Returns why the servers are not one healthy cluster, or undefined if they are. `absent` is down. */
   findProblem(order: readonly string[], absent?: string): string | undefined {
     const present = order.filter((ip) => ip !== absent).map((ip) => this.server(ip))
@@ -118,7 +138,8 @@ export class World {
         return `the Sentinel of ${ip} knows ${knows.join(' ')}`
     }
     const late = this.agents.find((agent) => !agent.caughtUp(master.redis!))
-    return late ? `${late.ip} has not caught up` : undefined
+    if (late) return `${late.ip} has not caught up`
+    return absent === undefined ? this.findKeyProblem(order) : undefined
   }
 
   /** Steps until the cluster is healthy. @returns the remaining problem after `ms` milliseconds, if any */

@@ -1,0 +1,180 @@
+import { randomBytes } from 'node:crypto'
+import type { Redis } from 'ioredis'
+import type { KeyHolder } from '../../../config/keyring.ts'
+import { type ClusterSecrets, deriveSecrets } from '../../../config/secrets.ts'
+import type { ClusterKeyReport } from '../../../model/cluster/cluster-key.ts'
+import type { AuditEvent } from '../../../model/events/audit.ts'
+import { controllerReasons } from '../../../model/messages/controller-reasons.ts'
+import { errorMessage } from '../../../platform/log.ts'
+import { applyCredentials, planCredentialChanges } from '../../redis/live-credentials.ts'
+import type { KeyAction, KeyDecision } from '../decide/key-rotation.ts'
+import type { ControlDecisionInput } from '../decide/types.ts'
+import type { LocalProbeResult } from '../observe/local-probe.ts'
+import type { ClusterKeyStore } from './cluster-key-store.ts'
+import { type ActionDeps, requireAddressDependency } from './deps.ts'
+import {
+  activateNextKey,
+  addNextKey,
+  describeKeyring,
+  dropPreviousKey,
+  markRequested,
+  recordHolders,
+  toLocalKeyring,
+} from './keyring-changes.ts'
+
+interface KeyRotatorDeps extends Pick<ActionDeps, 'local' | 'state' | 'peers' | 'log'> {
+  readonly keys: ClusterKeyStore
+  evict(removedServers: readonly string[]): Promise<void>
+  audit(event: AuditEvent): void
+}
+
+const SYSTEM_EVENT = { user: 'netq', source: 'system', result: 'succeeded' } as const
+
+type Service = 'redis' | 'sentinel'
+type RunningServices = { readonly [S in Service]?: LocalProbeResult[S] | undefined }
+
+/**
+ * Observes and executes this server's part of a key rotation. The keyring on disk holds the progress, and the
+ * running processes are compared with it, so any step may be interrupted or repeated. Failures are reported
+ * instead of thrown, because they must not hold up the rest of the control loop.
+ */
+export class KeyRotator {
+  private readonly deps: KeyRotatorDeps
+  /** The secrets that the process behind each connection is known to have. Saves six commands a report. */
+  private verified = new WeakMap<Redis, ClusterSecrets>()
+  private problem: string | undefined
+
+  constructor(deps: KeyRotatorDeps) {
+    this.deps = deps
+  }
+
+  async report(running: RunningServices): Promise<ClusterKeyReport> {
+    const { keyring, secrets } = this.deps.keys
+    const unapplied: Service[] = []
+    for (const service of listServices(running))
+      if (!(await this.hasCredentials(service, secrets).catch(() => false))) unapplied.push(service)
+    const problem = this.problem === undefined ? {} : { problem: this.problem }
+    return { ...describeKeyring(keyring, this.listMembers()), unapplied, ...problem }
+  }
+
+  /** Asks for a rotation, which survives restarts. @returns the serial of the key that will be replaced */
+  request(): number {
+    const { keys } = this.deps
+    keys.update(markRequested(keys.keyring))
+    return (keys.keyring.next ?? keys.keyring.active).serial
+  }
+
+  /** Records who may know the keys. Runs before each action, so that no server list is missed. */
+  recordHolders({ mine }: ControlDecisionInput): void {
+    const { keys, state } = this.deps
+    if (!state.desired?.formed) return
+    const { order } = state.desired
+    const members = this.listMembers().filter(({ fingerprint }) => fingerprint !== undefined)
+    const strangers = mine.sentinel?.knows.filter((ip) => !order.includes(ip)) ?? []
+    const keyring = recordHolders(keys.keyring, members, strangers)
+    try {
+      if (keyring !== keys.keyring) keys.update(keyring)
+    } catch (error) {
+      this.recordProblem(error)
+    }
+  }
+
+  /** @returns whether a step was completed */
+  async execute(decision: KeyDecision | undefined, view: ControlDecisionInput): Promise<boolean> {
+    if (!decision) {
+      this.problem = undefined
+      return false
+    }
+    const { log, peers } = this.deps
+    try {
+      await this.runStep(decision.action, view.mine)
+    } catch (error) {
+      this.recordProblem(error)
+      return false
+    }
+    this.problem = undefined
+    log.info(`${decision.action.do}: ${controllerReasons.format(decision.reason)}`)
+    for (const { server } of this.listMembers()) void peers?.wakeUp(server).catch(() => {})
+    return true
+  }
+
+  private async runStep(action: KeyAction, running: RunningServices): Promise<void> {
+    const { keys } = this.deps
+    if (action.do === 'drop-key') return this.dropPreviousKey(running)
+    if (action.do === 'create-key') await this.createKey(action.exposedTo)
+    else if (action.do === 'fetch-key') await this.fetchKey(action.from)
+    else if (action.do === 'use-key') keys.update(activateNextKey(keys.keyring))
+    await this.apply(running, keys.secrets, false)
+  }
+
+  private async createKey(exposedTo: readonly string[]): Promise<void> {
+    const { keys, evict, audit } = this.deps
+    await evict(exposedTo.filter((ip) => !this.listMembers().some(({ server }) => server === ip)))
+    keys.update(addNextKey(keys.keyring, randomBytes(32).toString('hex'), Date.now()))
+    const cause = exposedTo.length > 0 ? { formerMembers: exposedTo.join(' ') } : { requested: true }
+    audit({ ...SYSTEM_EVENT, action: 'key rotation start', arguments: cause })
+  }
+
+  private async fetchKey(from: string): Promise<void> {
+    const { keys, peers } = this.deps
+    const { key, keyring } = await requireAddressDependency(peers).clusterKey(from)
+    if (key !== keys.secrets.firstKey || !keyring) throw new Error(`${from} sent the key of another cluster`)
+    keys.update(toLocalKeyring(keyring, keys.keyring))
+  }
+
+  /** The keyring changes last: until then, an interruption repeats the step and so closes the connections. */
+  private async dropPreviousKey(running: RunningServices): Promise<void> {
+    const { keys, audit } = this.deps
+    await this.apply(running, deriveSecrets(keys.secrets.firstKey, dropPreviousKey(keys.keyring)), true)
+    keys.update(dropPreviousKey(keys.keyring))
+    const { id, serial } = describeKeyring(keys.keyring, [])
+    audit({ ...SYSTEM_EVENT, action: 'key rotation end', arguments: { key: id, rotations: serial } })
+  }
+
+  private async apply(
+    running: RunningServices,
+    secrets: ClusterSecrets,
+    disconnects: boolean,
+  ): Promise<void> {
+    const { local } = this.deps
+    try {
+      for (const service of listServices(running)) {
+        const admin = await (service === 'redis' ? local.redisWithLongTimeout() : local.sentinel())
+        await applyCredentials(service, admin, secrets, disconnects)
+      }
+    } finally {
+      this.verified = new WeakMap()
+    }
+  }
+
+  private async hasCredentials(service: Service, secrets: ClusterSecrets): Promise<boolean> {
+    const { verified } = this
+    const admin = await this.deps.local[service]()
+    if (verified.get(admin) === secrets) return true
+    if ((await planCredentialChanges(service, admin, secrets)).commands.length > 0) return false
+    verified.set(admin, secrets)
+    return true
+  }
+
+  /** Lists the other members, each with its pinned fingerprint if it has one yet. */
+  private listMembers(): KeyHolder[] {
+    const { state, local } = this.deps
+    const others = state.desired?.formed ? state.desired.order.filter((ip) => ip !== local.address) : []
+    return others.map((server) => {
+      const fingerprint = state.pin(server)
+      return fingerprint === undefined ? { server } : { server, fingerprint }
+    })
+  }
+
+  private recordProblem(error: unknown): void {
+    const problem = errorMessage(error)
+    if (problem !== this.problem) this.deps.log.warning(`cannot update the cluster key: ${problem}`)
+    this.problem = problem
+  }
+}
+
+/** Lists the processes that respond. Those of build f0105f5 have other users, and are left as they are. */
+function listServices(running: RunningServices): Service[] {
+  if (running.redis?.letsFormerIn) return []
+  return (['redis', 'sentinel'] as const).filter((service) => running[service] !== undefined)
+}

@@ -1,0 +1,105 @@
+import type { Redis } from 'ioredis'
+import type { ClusterSecrets } from '../../config/secrets.ts'
+import {
+  NOTIFIER_USER,
+  READER_USER,
+  REPLICA_USER,
+  SENTINEL_MASTER_NAME,
+  SENTINEL_USER,
+} from '../../store/client/constants.ts'
+import { buildDefaultUserAcl, listPasswordHashes } from './acl.ts'
+
+/* Reads and changes the credentials of a running Redis or Sentinel. */
+
+type Command = readonly [string, ...string[]]
+
+const PASSWORD_BY_USER = {
+  [READER_USER]: 'reader',
+  [NOTIFIER_USER]: 'notifier',
+  [REPLICA_USER]: 'replica',
+  [SENTINEL_USER]: 'sentinel',
+} as const
+type KeyedUser = keyof typeof PASSWORD_BY_USER
+
+/** The changes that would give a process the credentials of the keyring. */
+export interface CredentialChanges {
+  readonly commands: readonly Command[]
+  /** True if a password would be removed. */
+  readonly revokes: boolean
+}
+
+export async function planCredentialChanges(
+  service: 'redis' | 'sentinel',
+  admin: Redis,
+  secrets: ClusterSecrets,
+): Promise<CredentialChanges> {
+  const users =
+    service === 'redis' ? (Object.keys(PASSWORD_BY_USER) as KeyedUser[]) : ([SENTINEL_USER] as const)
+  const commands: Command[] = []
+  let revokes = false
+  for (const user of users) {
+    const actual = (await readUser(admin, user)).passwords ?? []
+    const wanted = listPasswordHashes(secrets, PASSWORD_BY_USER[user])
+    if (actual.toSorted().join() === wanted.toSorted().join()) continue
+    commands.push(['ACL', 'SETUSER', user, 'resetpass', ...wanted.map((hash) => `#${hash}`)])
+    revokes ||= actual.some((hash) => !wanted.includes(hash))
+  }
+  const others = await (service === 'redis' ? planRedisChanges : planSentinelChanges)(admin, secrets)
+  return { commands: [...commands, ...others], revokes }
+}
+
+async function planRedisChanges(admin: Redis, secrets: ClusterSecrets): Promise<Command[]> {
+  const commands: Command[] = []
+  const [, masterauth] = (await admin.config('GET', 'masterauth')) as string[]
+  if (masterauth !== secrets.replica) commands.push(['CONFIG', 'SET', 'masterauth', secrets.replica])
+  // Release 0.1.0 let the default user read every control key, and a master's Redis outlives an upgrade.
+  if ((await readUser(admin, 'default')).keys?.includes(`${secrets.prefix}c:*`))
+    commands.push(['ACL', 'SETUSER', 'default', ...buildDefaultUserAcl(secrets)])
+  return commands
+}
+
+/** Setting a password makes Sentinel reconnect. Only `sentinel-pass` can be read back, so it is set last. */
+async function planSentinelChanges(admin: Redis, { sentinel }: ClusterSecrets): Promise<Command[]> {
+  const [, password] = (await admin.call('SENTINEL', 'CONFIG', 'GET', 'sentinel-pass')) as string[]
+  if (password === sentinel) return []
+  return [
+    ['SENTINEL', 'SET', SENTINEL_MASTER_NAME, 'auth-pass', sentinel],
+    ['SENTINEL', 'CONFIG', 'SET', 'sentinel-pass', sentinel],
+  ]
+}
+
+/**
+ * Gives a process the credentials of `secrets`. If that removes a password, it closes the connections that
+ * may have used it.
+ * @param disconnects close them even if the password is already gone, after an interrupted attempt
+ */
+export async function applyCredentials(
+  service: 'redis' | 'sentinel',
+  admin: Redis,
+  secrets: ClusterSecrets,
+  disconnects: boolean,
+): Promise<void> {
+  const { commands, revokes } = await planCredentialChanges(service, admin, secrets)
+  for (const command of commands) await admin.call(...command)
+  if (!revokes && !disconnects) return
+  // Redis does not record which password a connection used. Members reconnect at once with the new one.
+  await admin.call('CLIENT', 'KILL', 'USER', SENTINEL_USER)
+  if (service === 'sentinel') return void (await admin.call('SENTINEL', 'FLUSHCONFIG'))
+  await admin.call('CLIENT', 'KILL', 'USER', REPLICA_USER)
+  await disconnectRemoteReaders(admin)
+}
+
+/** Spares the unix socket: its clients can read the new passwords anyway, and may be in a query or a backup. */
+async function disconnectRemoteReaders(admin: Redis): Promise<void> {
+  for (const line of String(await admin.call('CLIENT', 'LIST')).split('\n')) {
+    // Clients choose their names, but a name has no spaces.
+    const [, id, flags = '', user] = /^id=(\d+) .*? flags=(\S+) .*? user=(\S+)/.exec(line) ?? []
+    if ((user === READER_USER || user === NOTIFIER_USER) && !flags.includes('U'))
+      await admin.call('CLIENT', 'KILL', 'ID', id!)
+  }
+}
+
+async function readUser(admin: Redis, user: string): Promise<{ passwords?: string[]; keys?: string }> {
+  const reply = ((await admin.call('ACL', 'GETUSER', user)) ?? []) as unknown[]
+  return Object.fromEntries(reply.flatMap((name, i) => (i % 2 === 0 ? [[name, reply[i + 1]]] : [])))
+}

@@ -1,0 +1,155 @@
+import { describe, expect, test } from 'vitest'
+import type { ClusterKeyReport } from '../../../../../src/model/cluster/cluster-key.ts'
+import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import { markRequested } from '../../../../../src/server/control/act/keyring-changes.ts'
+import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
+import { decideKeyStep, evaluateClusterKey } from '../../../../../src/server/control/decide/key-rotation.ts'
+import type { ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
+import {
+  A,
+  asMaster,
+  B,
+  C,
+  D,
+  following,
+  healthy,
+  member,
+  ORDER,
+  sentinel,
+  view,
+} from '../../../../support/server/model/reports.ts'
+import { canLogIn } from '../simulator/keys.ts'
+import { ADDRESSES, THREE } from '../simulator/scenario.ts'
+import type { ModelServer } from '../simulator/server.ts'
+import { World } from '../simulator/world.ts'
+
+const key = (changes: Partial<ClusterKeyReport> = {}): ClusterKeyReport => ({
+  ...{ id: 'old', serial: 0, acceptsPrevious: false, exposedTo: [], isRequested: false, unapplied: [] },
+  ...changes,
+})
+const exposed = key({ exposedTo: [D] })
+const accepting = key({ next: { id: 'new', serial: 1 } })
+const using = key({ id: 'new', serial: 1, acceptsPrevious: true })
+
+type Changes = NonNullable<Parameters<typeof healthy>[1]>
+
+/** The reports of a healthy cluster in which every server has this key, as `self` sees them. */
+const reports = (self: string, clusterKey: ClusterKeyReport, changes: Changes = {}) =>
+  healthy(A, Object.fromEntries(ORDER.map((ip) => [ip, { clusterKey, ...changes[ip] }])))(self)
+const decide = (seen: ControlDecisionInput) => decideKeyStep(seen, { do: 'nothing' })?.action
+
+test('only the first server generates a key, when any member reports an exposure or a request', () => {
+  expect(decide(view(reports(A, key())))).toBeUndefined()
+  expect(decide(view(reports(B, exposed)))).toBeUndefined()
+  expect(decide(view(reports(A, key(), { [C]: { clusterKey: exposed } })))).toEqual({
+    do: 'create-key',
+    exposedTo: [D],
+  })
+  const requested = { [B]: { clusterKey: key({ isRequested: true }) } }
+  expect(decide(view(reports(A, key(), requested)))).toEqual({ do: 'create-key', exposedTo: [] })
+})
+
+test('a rotation yields to any other action than a heartbeat', () => {
+  expect(decideKeyStep(view(reports(A, exposed)), { do: 'stop-sentinel' })).toBeUndefined()
+  expect(decideKeyStep(view(reports(A, exposed)), { do: 'heartbeat', roles: {} })).toBeDefined()
+})
+
+describe.each([exposed, accepting, using])('a rotation waits, and says why (%#)', (clusterKey) => {
+  const expectWait = (seen: ControlDecisionInput, text: string) => {
+    expect(decide(seen)).toBeUndefined()
+    expect(controllerReasons.format(evaluateClusterKey(seen)!.waitsFor!)).toContain(text)
+  }
+  const seeing = (changes: Changes) => view(reports(A, clusterKey, changes))
+
+  test('while a member is down', () => {
+    expectWait(
+      view(reports(A, clusterKey), { away: [C] }),
+      `waiting for ${C}: cts-auth on ${C} is not running`,
+    )
+  })
+  test('while a member is older than protocol 6', () => {
+    expectWait(seeing({ [C]: { protocol: 2, clusterKey: undefined } }), `waiting for ${C} to be upgraded`)
+  })
+  test('while a Redis has the login of build f0105f5', () => {
+    expectWait(seeing({ [A]: { redis: asMaster({ letsFormerIn: true }) } }), 'step-down')
+  })
+  test('while a Sentinel would send the new password to a removed server', () => {
+    expectWait(seeing({ [B]: { sentinel: sentinel(A, { knows: [A, C, D] }) } }), `to forget ${D}`)
+  })
+  test('while a replica is not linked', () => {
+    expectWait(seeing({ [B]: { redis: following(A, { linkUp: false }) } }), `on ${B} to be healthy`)
+  })
+})
+
+test('a key is never fetched from a removed server', () => {
+  const removed = member(D, { clusterKey: key({ id: 'forged', serial: 9 }) })
+  expect(decide(view([...reports(A, key()), removed]))).toBeUndefined()
+})
+
+test('a server of an older release is not admitted to a cluster whose key was rotated', () => {
+  const proposal = { id: 'p', order: [A, B, D], base: 1, at: 0 }
+  const rotated = reports(A, key({ serial: 1 }), { [A]: { proposal, greets: [D] } })
+  const joining = member(D, { protocol: 2, desired: undefined })
+  expect(decideNextAction(view([...rotated, joining])).reason).toEqual(
+    controllerReasons.create('key-old-release', { server: D }),
+  )
+})
+
+test('after HA is turned off, the former members get time to learn of it before the key is rotated', () => {
+  const alone = member(A, { desired: undefined, redis: asMaster(), clusterKey: exposed })
+  expect(decide(view([alone], { standaloneMs: 500 }))).toBeUndefined()
+  expect(decide(view([alone], { standaloneMs: 3000 }))).toEqual({ do: 'create-key', exposedTo: [D] })
+})
+
+describe('in the simulator', () => {
+  const KILLS: Readonly<Record<string, (server: ModelServer) => void>> = {
+    'cts-auth': (server) => {
+      server.controller = undefined
+    },
+    Redis: (server) => server.stopRedis(),
+    Sentinel: (server) => server.stopSentinel(),
+    machine: (server) => server.crash(),
+    'whole cluster': ({ world }) => {
+      for (const ip of THREE) world.server(ip).crash()
+    },
+  }
+
+  /** Kills something after this many steps of a rotation. @returns false if the rotation was over by then */
+  function interruptRotation(steps: number, kill: (world: World) => void): boolean {
+    const world = new World(steps, ADDRESSES, decideNextAction)
+    const servers = THREE.map((ip) => world.server(ip))
+    for (const server of servers) server.addServers(THREE)
+    expect(world.runUntilHealthy(60_000, () => THREE)).toBeUndefined()
+    const run = (count: number) => {
+      for (let i = 0; i < count; i++) {
+        world.step()
+        const processes = servers.flatMap(({ redis, sentinel }) => [redis ?? [], sentinel ?? []].flat())
+        if (!processes.every((client) => processes.every((server) => canLogIn(client, server))))
+          world.fault('a member rejects the key that another uses')
+      }
+    }
+    servers[1]!.storeKeyring(markRequested(servers[1]!.disk.keyring))
+    run(steps)
+    const isRotating = world.findKeyProblem(THREE) !== undefined
+    kill(world)
+    run(20)
+    for (const server of servers) server.boot()
+    run(100)
+    const problem = world.runUntilHealthy(60_000, () => THREE)
+    if (problem !== undefined) world.fault(problem)
+    expect(world.faults.length > 0 ? world.events : []).toEqual([])
+    expect(servers.map(({ disk }) => disk.keyring.active.serial)).toEqual([1, 1, 1])
+    return isRotating
+  }
+
+  test.each(Object.keys(KILLS))(
+    'a rotation completes and no member is ever locked out, if the %s is killed at any step',
+    (what) => {
+      for (const ip of what === 'whole cluster' ? THREE.slice(0, 1) : THREE) {
+        let steps = 0
+        while (interruptRotation(steps, (world) => KILLS[what]!(world.server(ip)))) steps++
+        expect(steps).toBeGreaterThan(10)
+      }
+    },
+  )
+})
