@@ -70,6 +70,17 @@ const planned: Mode = {
   },
 }
 
+const keyRotation: Mode = {
+  name: 'write gap, key rotation',
+  pauseMs: SWITCHOVER_PAUSE_MS,
+  targets: { p99: 1000 },
+  trial: (cluster, load) =>
+    measureGap(load, async () => {
+      const { status, out } = await cluster.netq('ts02', 'config', 'ts', 'rotate', 'key')
+      if (status !== 0) throw new Error(out)
+    }),
+}
+
 type Part = (options: BenchOptions, report: BenchReport) => Promise<void>
 
 const onLoopback =
@@ -86,6 +97,7 @@ const parts: Record<string, Part> = {
   server: onLoopback(serverKilled),
   process: onLoopback(redisKilled),
   switchover: onLoopback(planned),
+  rotation: onLoopback(keyRotation),
   stock: (options, report) => measureStockSentinel('tuned', 'killed', options, report),
   'stock-defaults': (options, report) => measureStockSentinel('defaults', 'killed', options, report),
   'quiet-failovers': measureSpuriousFailovers,
@@ -103,6 +115,7 @@ export const failover: Bench = {
   usage: `  failover [part...] [trials] [--minutes N]   the longest time that an agent waits for an acknowledgment, 50 trials each:
       silent, stock-silent            drop all packets of the master, or of a stock Redis master with Sentinel (needs root)
       server, process, switchover     kill the master's whole server, kill its Redis, or switch over
+      rotation                        rotate the cluster key
       stock, stock-defaults           kill a stock Redis master and its Sentinel, tuned or with defaults
       quiet-failovers                 spurious failovers under CPU load and short pauses
       bad-links                       spurious failovers with packet loss and delay (needs root)

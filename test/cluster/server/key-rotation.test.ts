@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import { SessionManager } from '../../../src/server/auth/sessions.ts'
@@ -111,4 +111,18 @@ test('a backup made before a rotation can be restored', async () => {
   const { status, out } = await run('ts01', 'restore', backup, 'yes')
   expect(out).toContain(`on ${cluster.addresses.slice(0, 3).join(', ')}.`)
   expect(status).toBe(0)
+})
+
+test('removing the keyrings returns the running servers to the first key, as a downgrade needs', async () => {
+  for (const { services, paths } of cluster.servers) {
+    await services.kill('cts-auth')
+    rmSync(paths.keyring)
+  }
+  await Promise.all(cluster.servers.map(restartKilled))
+  await until('the first key is accepted', async () => {
+    expect(await tryLogins(cluster.servers, secretsOf('ts01'))).toEqual(['accepted'])
+    return true
+  })
+  await waitForRotations(0)
+  await cluster.load()
 })

@@ -162,6 +162,13 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: InstallPaths)
     writeSecrets(paths, KEY)
     expect(readText(paths.secrets)).toBe(before)
   },
+  keyring(paths) {
+    expect(readSecrets(paths)).toMatchObject({
+      key: '02'.repeat(32),
+      alternateKey: '03'.repeat(32),
+      prefix: deriveSecrets(KEY).prefix,
+    })
+  },
   'service-secrets'(paths) {
     const before = readText(paths.serviceSecrets)
     const { prefix, reader, notifier } = deriveSecrets(KEY)

@@ -123,12 +123,14 @@ function findRotationBlocker(seen: Observations): ControllerReason | undefined {
     if (report.desired?.generation !== generation) return toReason('list-not-everywhere', { server })
   }
   for (const server of order) {
-    const { redis, sentinel } = reports.get(server)!
+    const { redis, sentinel, outdated } = reports.get(server)!
     if (redis?.letsFormerIn) return toReason('key-legacy-redis', { server })
     // A Sentinel sends its password to every server that it tracks.
     const strangers = sentinel?.knows.filter((ip) => !order.includes(ip)) ?? []
     if (strangers.length > 0) return toReason('key-strangers', { server, strangers })
-    if (!isHealthy(reports, order, server)) return toReason('key-unhealthy', { server })
+    // Until its restart, a Sentinel in TLS-only mode still trusts the certificate of a removed server.
+    if (outdated?.includes('sentinel') || !isHealthy(reports, order, server))
+      return toReason('key-unhealthy', { server })
   }
   return undefined
 }

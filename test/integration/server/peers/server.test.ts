@@ -169,7 +169,7 @@ test('sends the cluster key to a proposed server only once it is admitted', asyn
   state.setDesired({ order: [a, c], clusterId: 'x', generation: 1, formed: true })
   handlers.candidates.mockReturnValue([b])
   expect(await send('/v1/report')).toMatchObject({ status: 200 })
-  expect(await send('/v1/join', {})).toMatchObject({ status: 409, text: `${b} is not a peer of this server` })
+  expect(await send('/v1/join', {})).toMatchObject({ status: 404, text: `${b} is not a peer of this server` })
   expect(handlers.clusterKey).not.toHaveBeenCalled()
   state.setDesired({ order, clusterId: 'x', generation: 2, formed: true })
   expect(await send('/v1/join', {})).toMatchObject({ status: 200 })

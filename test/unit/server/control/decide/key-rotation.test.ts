@@ -76,6 +76,9 @@ describe.each([exposed, accepting, using])('a rotation waits, and says why (%#)'
   test('while a Sentinel would send the new password to a removed server', () => {
     expectWait(seeing({ [B]: { sentinel: sentinel(A, { knows: [A, C, D] }) } }), `to forget ${D}`)
   })
+  test('while a Sentinel is due for a restart', () => {
+    expectWait(seeing({ [B]: { outdated: ['sentinel'] } }), `on ${B} to be healthy`)
+  })
   test('while a replica is not linked', () => {
     expectWait(seeing({ [B]: { redis: following(A, { linkUp: false }) } }), `on ${B} to be healthy`)
   })

@@ -1,0 +1,55 @@
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { createKeyring } from '../../../../src/config/keyring.ts'
+import { deriveSecrets } from '../../../../src/config/secrets.ts'
+import {
+  activateNextKey,
+  addNextKey,
+  dropPreviousKey,
+} from '../../../../src/server/control/act/keyring-changes.ts'
+import { applyCredentials, planCredentialChanges } from '../../../../src/server/redis/live-credentials.ts'
+import { READER_USER } from '../../../../src/store/client/constants.ts'
+import { connect } from '../../../support/connection.ts'
+import { startStore } from '../../../support/redis.ts'
+import { until } from '../../../support/until.ts'
+
+let store: Awaited<ReturnType<typeof startStore>>
+beforeEach(async () => {
+  store = await startStore()
+})
+afterEach(() => store.stop())
+
+test('dropping a key closes remote connections, even after an interrupted attempt, and spares local ones', async () => {
+  const { admin, secrets } = store
+  const using = activateNextKey(addNextKey(createKeyring(secrets.key), 'cd'.repeat(32), 0))
+  await applyCredentials('redis', admin, deriveSecrets(secrets.key, using), false)
+  const login = { username: READER_USER, password: secrets.reader }
+  const remote = await store.as(login)
+  await remote.client('SETNAME', 'flags=U')
+  const local = await connect({ path: store.paths.redisSocket, login })
+  const dropped = deriveSecrets(secrets.key, dropPreviousKey(using))
+  for (const command of (await planCredentialChanges('redis', admin, dropped)).commands)
+    await admin.call(...command)
+  expect(await remote.ping()).toBe('PONG')
+
+  await applyCredentials('redis', admin, dropped, true)
+  await until('the remote connection is closed', () => remote.status === 'end')
+  expect(await local.ping().finally(() => local.disconnect())).toBe('PONG')
+  expect(await admin.config('GET', 'masterauth')).toEqual(['masterauth', dropped.replica])
+})
+
+test('the key prefix gives no access to channel secrets, tokens or the audit log, even on a Redis started by 0.1.0', async () => {
+  const { admin, secrets } = store
+  const control = `${secrets.prefix}c:`
+  const anonymous = await store.as()
+  await admin.hset(`${control}settings`, 'text', 'a webhook')
+  await admin.call('ACL', 'SETUSER', 'default', `%R~${control}*`)
+  expect(await anonymous.hget(`${control}settings`, 'text')).toBe('a webhook')
+
+  await applyCredentials('redis', admin, secrets, false)
+  for (const name of ['settings', 'tokens', 'audit', 'notifications', 'checks', 'limits'])
+    await expect(anonymous.hget(control + name, 'text'), name).rejects.toThrow('NOPERM')
+  await expect(anonymous.hkeys(`${control}enrolment-tokens`)).rejects.toThrow('NOPERM')
+  await expect(anonymous.hset(`${control}cluster`, 'servers', '')).rejects.toThrow('NOPERM')
+  expect(await anonymous.hget(`${control}enrolment`, 'choice')).toBeNull()
+  expect((await planCredentialChanges('redis', admin, secrets)).commands).toEqual([])
+})
