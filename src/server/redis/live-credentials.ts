@@ -89,7 +89,7 @@ export async function applyCredentials(
   await disconnectRemoteReaders(admin)
 }
 
-/** Spares the unix socket: its clients can read the new passwords anyway, and may be in a query or a backup. */
+/** Spares the unix socket: its clients can read the new passwords, and may be in a query or a backup. */
 async function disconnectRemoteReaders(admin: Redis): Promise<void> {
   for (const line of String(await admin.call('CLIENT', 'LIST')).split('\n')) {
     // Clients choose their names, but a name has no spaces.

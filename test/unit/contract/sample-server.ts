@@ -161,6 +161,10 @@ function createMasterReport(now: number): ServerReport {
     policed: { held: [D], off: 'no nftables' },
     backups: { every: SAMPLE_DURATION_MS, since: now, last: now, history: { last: now }, onMaster: true },
     loggedOut: [{ id: 's', until: now }],
+    clusterKey: {
+      ...{ id: 'k1', serial: 1, at: now - SAMPLE_DURATION_MS, next: { id: 'k2', serial: 2 } },
+      ...{ acceptsPrevious: false, exposedTo: [D], isRequested: true, unapplied: ['redis'], problem: 'disk full' },
+    },
   })
 }
 

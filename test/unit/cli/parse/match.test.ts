@@ -195,6 +195,7 @@ describe('completion', () => {
         'reset-cluster',
         'restart',
         'restore',
+        'rotate',
         'set',
         'show',
         'start',
