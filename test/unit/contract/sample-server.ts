@@ -163,7 +163,13 @@ function createMasterReport(now: number): ServerReport {
     loggedOut: [{ id: 's', until: now }],
     clusterKey: {
       ...{ id: 'k1', serial: 1, at: now - SAMPLE_DURATION_MS, next: { id: 'k2', serial: 2 } },
-      ...{ acceptsPrevious: false, exposedTo: [D], isRequested: true, unapplied: ['redis'], problem: 'disk full' },
+      ...{
+        acceptsPrevious: false,
+        exposedTo: [D],
+        isRequested: true,
+        unapplied: ['redis'],
+        problem: 'disk full',
+      },
     },
   })
 }
