@@ -9,6 +9,7 @@ import { build, bundlesAreCurrent } from './build.mjs'
 import { check } from './check.mjs'
 import { runWithNode24 } from './child.mjs'
 import { ENGINE_PACKAGES, ENGINE_PATHS, ensureEngine } from './engines.mjs'
+import { ensureLdapPackages } from './ldap-packages.mjs'
 import { withLock } from './lock.mjs'
 import { installModules, modulesAreCurrent } from './modules.mjs'
 import { SetupError } from './setup-error.mjs'
@@ -161,6 +162,7 @@ async function setUp(needs) {
       clocks: needs.includes('clocks'),
       fabric: needs.includes('fabric'),
     })
+  if (needs.includes('clocks')) await ensureLdapPackages(root)
   const current = () => modulesAreCurrent(root) && (!needs.includes('bundles') || bundlesAreCurrent(root))
   if (!current()) {
     await withLock(join(root, 'dist/.lock'), async (lock) => {

@@ -1,6 +1,6 @@
 /** Installs the Debian packages that the demo and the tests need. */
 import { spawnSync } from 'node:child_process'
-import { accessSync, constants } from 'node:fs'
+import { accessSync, constants, existsSync, readdirSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { step } from './progress.mjs'
 import { SetupError } from './setup-error.mjs'
@@ -43,6 +43,15 @@ const zsh = ['zsh', 'zsh']
  * @type {typeof influx}
  */
 const chromium = ['chromium-headless-shell', 'chromium-headless-shell']
+
+/**
+ * Optional: tests of one-time codes. Installing the PAM module does not enable it.
+ * @type {typeof needed}
+ */
+const neededForOneTimeCodes = [
+  ['oathtool', 'oathtool'],
+  ['pam_oath.so', 'libpam-oath'],
+]
 
 /**
  * Routing, LLDP and probes of the lab fabric.
@@ -184,6 +193,7 @@ export async function ensureSystem({
   await ensureExtra(faketime, 'Clock jump faults are disabled.')
   await ensureExtra(zsh, 'zsh completion cannot be tested.')
   await ensureExtra(chromium, 'The console cannot be tested.')
+  for (const one of neededForOneTimeCodes) await ensureExtra(one, 'One-time codes cannot be tested.')
   for (const one of neededForFabric) await ensureExtra(one, 'The fabric tests cannot run.')
 }
 
@@ -258,10 +268,12 @@ done
 `
 
 /**
- * Also searches the sbin directories.
+ * Also searches the sbin directories, and finds PAM modules.
  * @param {string} program
  */
 function isOnPath(program) {
+  if (program.startsWith('pam_'))
+    return readdirSync('/lib').some((folder) => existsSync(join('/lib', folder, 'security', program)))
   const folders = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin', '/sbin']
   return folders.some((folder) => {
     try {

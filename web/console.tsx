@@ -49,16 +49,23 @@ function Console() {
   // Undefined while loading; null if logged out.
   const [session, setSession] = useState<ConsoleSession | null>()
   const [errorMessage, setErrorMessage] = useState<string>()
+  const [endReason, setEndReason] = useState<string>()
   useEffect(() => {
-    setLogoutHandler(() => setSession(null))
+    setLogoutHandler((reason) => {
+      setEndReason(reason)
+      setSession(null)
+    })
     fetchConsoleJson<ConsoleSession>('/console/session').then(setSession, (error: FetchError) => {
       if (error.status !== 401) setErrorMessage(error.message)
     })
   }, [])
-  if (session === null) return <LoginPage onLogin={setSession} />
+  if (session === null) return <LoginPage notice={endReason} onLogin={setSession} />
   if (session) return <Shell session={session} />
   return <main>{errorMessage !== undefined && <OfflineBanner reason={errorMessage} />}</main>
 }
+
+/** A page that does not poll would otherwise stay on the screen after its session has ended. */
+const SESSION_CHECK_INTERVAL_MS = 5000
 
 function Shell({ session }: { readonly session: ConsoleSession }) {
   const { path } = useLocation()
@@ -66,6 +73,12 @@ function Shell({ session }: { readonly session: ConsoleSession }) {
   useEffect(() => {
     document.title = `${activePage.title} - netq ${session.server}`
   }, [activePage, session])
+  useEffect(() => {
+    // A 401 calls the logout handler. The pages report other failures themselves.
+    const check = () => fetchConsoleJson('/console/session', {}, SESSION_CHECK_INTERVAL_MS).catch(() => {})
+    const timer = setInterval(check, SESSION_CHECK_INTERVAL_MS)
+    return () => clearInterval(timer)
+  }, [])
   const logOut = () =>
     fetchConsoleJson('/console/session', { method: 'DELETE' }).finally(() => location.assign('/'))
   return (

@@ -8,7 +8,6 @@ import {
   repairSecrets,
 } from '../config/secrets.ts'
 import { limitConnectionsPerUser, logThrottledClients } from '../http/connection-limiter.ts'
-import type { ServerReport } from '../model/cluster/server-report.ts'
 import { controllerReasons } from '../model/messages/controller-reasons.ts'
 import { HISTORY_STATS_PATH, historyStatsSchema } from '../model/protocol/history-stats.ts'
 import { type ClusterView, HEALTH_PORT } from '../model/protocol/local-api.ts'
@@ -59,6 +58,7 @@ import { AuditRecorder } from '../server/audit/recorder.ts'
 import { requireAdminForWrites } from '../server/auth/authorize.ts'
 import { CallerResolver } from '../server/auth/caller-resolver.ts'
 import { registerLoginRoutes } from '../server/auth/login.ts'
+import { SessionMonitor } from '../server/auth/session-monitor.ts'
 import { SessionManager } from '../server/auth/sessions.ts'
 import { BackupMonitor } from '../server/backup/trigger-and-monitor.ts'
 import { ClusterKeyStore } from '../server/control/act/cluster-key-store.ts'
@@ -202,6 +202,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const throttled = new ThrottledClients()
   const backups = new BackupMonitor(paths)
   const sessions = new SessionManager(() => controller.secrets.key)
+  const sessionMonitor = new SessionMonitor({ paths, sessions, audit, log })
   const controller = new ClusterController({
     ...shared,
     self,
@@ -215,7 +216,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
         ...(connectionLimiter.refusingProgram ? { refuses: connectionLimiter.refusingProgram } : {}),
         ...(silentSeconds === undefined ? {} : { notifierSilentSeconds: silentSeconds }),
         ...(backups.status ? { backups: backups.status } : {}),
-        ...(observer.last ? mergeLogouts(sessions, collectReports(observer.last.view).values()) : {}),
+        ...sessionMonitor.exchangeReports(observer.last ? collectReports(observer.last.view).values() : []),
         policed: throttled.mergeInto(policer.policed),
       }
     },
@@ -267,8 +268,9 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
       : createRemoteMasterStore((request) => peers.notifier(ip, request))
   }
   registerNotifierRoutes(api, { paths, local: notifierStore, services, log, settingsSync, view, master })
-  registerLoginRoutes(api, paths, sessions)
   const callers = new CallerResolver({ paths, sessions, log, peerOf: await loadPeerCredentialsReader() })
+  const resolveAddress = callers.resolveClientAddress.bind(callers)
+  registerLoginRoutes(api, { paths, sessions, monitor: sessionMonitor, resolveAddress })
   const resolveUser = callers.resolveUser.bind(callers)
   const settingsDeps = { self, controller, local, flusher, peers, view, resolveUser }
   registerNamedSettingRoutes(api, settingsDeps)
@@ -344,6 +346,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   startLoop(deps, 'disk flush', (signal) => flusher.step(self, signal))
   startLoop(deps, 'agent counter', () => agentCounter.poll())
   startLoop(deps, 'token use', () => tokenUse.poll())
+  startLoop(deps, 'console session check', (signal) => sessionMonitor.poll(signal))
   startLoop(deps, 'backup monitor', () => backups.poll())
   startLoop(deps, 'custom check sync', () => customChecks.poll())
   const probeAssigner = new ProbeAssigner(async () => ({
@@ -390,17 +393,6 @@ async function openSockets(
     for (const server of [adminServer, api.server]) server.closeAllConnections()
     return api.close()
   })
-}
-
-/** Merges the peers' logouts into the local set, and returns the set for this server's report. */
-function mergeLogouts(
-  sessions: SessionManager,
-  reports: Iterable<ServerReport>,
-): Pick<ServerReport, 'loggedOut'> {
-  const now = Date.now()
-  for (const report of reports) sessions.addLogouts(report.loggedOut ?? [], now)
-  const loggedOut = sessions.listLogouts(now)
-  return loggedOut.length > 0 ? { loggedOut } : {}
 }
 
 /** Returns undefined if the secrets are missing or corrupt: a member can fetch them from its peers again. */

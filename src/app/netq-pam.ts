@@ -1,39 +1,135 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import type { LoginMessage } from '../model/protocol/console-api.ts'
 import type {
-  AccountLookupRequest,
+  AccountCheck,
+  AccountCheckResponse,
   AccountLookupResponse,
-  LoginRequest,
-  LoginResponse,
-} from '../model/protocol/login.ts'
-import { isAdministrator } from '../platform/accounts.ts'
-import { lookUpUnixAccount } from '../platform/native/ffi.ts'
-import { checkPamLogin, INVALID_CREDENTIALS_MESSAGE } from '../platform/native/pam.ts'
+  AccountStatus,
+  PamLogin,
+  PamLoginStep,
+  PamRequest,
+} from '../model/protocol/pam-helper.ts'
+import { isAdministrator, isLocalAccount } from '../platform/accounts.ts'
+import { listUnixGroups, lookUpPasswordLock, lookUpUnixAccount } from '../platform/native/nss.ts'
+import {
+  describePamFailure,
+  INVALID_CREDENTIALS_MESSAGE,
+  PAM_STATUS,
+  type PamConversation,
+  runPamTransaction,
+} from '../platform/native/pam.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 
-/** Handles a login or account request given as JSON. Rejects if the result cannot be determined. */
-export async function handlePamRequest(
-  json: string,
-  paths: InstallPaths,
-): Promise<LoginResponse | AccountLookupResponse> {
-  const request = parseRequest(json)
-  if ('account' in request) return { administers: await hasAdminRights(request.account, paths) }
-  const { user, password } = request
-  // The C library would truncate the string at the first NUL.
-  if (/\0/.test(user + password)) return { ok: false, why: INVALID_CREDENTIALS_MESSAGE }
-  const problem = await checkPamLogin(user, password, paths.pam)
-  if (problem !== undefined) return { ok: false, why: problem }
-  return { ok: true, user, administers: await hasAdminRights(user, paths) }
+const LOGIN_SERVICE = 'netq'
+/** Optional. Replaces the login service in rechecks, for `account` rules that only work after `auth`. */
+const RECHECK_SERVICE = 'netq-recheck'
+
+/** Limits for one login. */
+const MAX_PROMPTS = 5
+const MAX_MESSAGES = 20
+const MAX_TEXT_CHARS = 1000
+
+/** The connection to cts-auth. It blocks, because PAM expects an answer before its callback returns. */
+export interface PamChannel {
+  /** Returns undefined at the end of the input. */
+  read(): unknown
+  write(response: PamLoginStep | AccountLookupResponse | AccountCheckResponse): void
+}
+
+/** Handles one request of cts-auth. Rejects if the result cannot be determined. */
+export async function handlePamRequest(channel: PamChannel, paths: InstallPaths): Promise<void> {
+  const request = channel.read() as PamRequest | undefined
+  if (request === undefined) throw new Error('there is no request on standard input')
+  if ('login' in request) channel.write(await logIn(request.login, channel, paths))
+  else if ('account' in request) channel.write({ administers: await hasAdminRights(request.account, paths) })
+  else await recheckAccounts(request.recheck, channel, paths)
+}
+
+async function logIn(login: PamLogin, channel: PamChannel, paths: InstallPaths): Promise<PamLoginStep> {
+  const { user, password, address } = login
+  if (!isCString(user + password)) return { why: INVALID_CREDENTIALS_MESSAGE, messages: [] }
+  const messages: LoginMessage[] = []
+  let isPasswordUsed = false
+  let prompts = 0
+  const conversation: PamConversation = {
+    show(text, isError) {
+      if (text.trim() !== '' && messages.length < MAX_MESSAGES)
+        messages.push({ text: shorten(text), isError })
+    },
+    ask(text, echo) {
+      if (!echo && !isPasswordUsed) {
+        isPasswordUsed = true
+        return password
+      }
+      if (++prompts > MAX_PROMPTS) return undefined
+      channel.write({ prompt: { text: shorten(text), echo }, messages: messages.splice(0) })
+      const answer = channel.read()
+      if (answer === undefined) prompts = MAX_PROMPTS
+      return typeof answer === 'string' && isCString(answer) ? answer : undefined
+    },
+  }
+  const transaction = { service: LOGIN_SERVICE, configDir: paths.pam, user, address, conversation }
+  const status = await runPamTransaction({ ...transaction, authenticates: true })
+  if (status !== PAM_STATUS.success) return { why: describePamFailure(status), messages }
+  const account = await lookUpUnixAccount(user)
+  const baseline = {
+    uid: typeof account === 'string' ? null : account.uid,
+    isLocal: isLocalAccount(user),
+    isPasswordLocked: (await lookUpPasswordLock(user)) === 'locked',
+  }
+  return { administers: await hasAdminRights(user, paths), baseline, messages }
 }
 
 async function hasAdminRights(user: string, paths: InstallPaths): Promise<boolean> {
   const account = await lookUpUnixAccount(user)
-  return account !== undefined && isAdministrator(account.uid, account.groups, paths)
+  return (
+    typeof account !== 'string' && isAdministrator(account.uid, await listUnixGroups(user, account), paths)
+  )
 }
 
-function parseRequest(json: string): LoginRequest | AccountLookupRequest {
-  try {
-    return JSON.parse(json) as LoginRequest | AccountLookupRequest
-  } catch {
-    // No `cause`: the parser's message would quote the password.
-    throw new Error('the request is not valid JSON')
+/** Local accounts come first, so that a directory that hangs cannot hide their locks. */
+async function recheckAccounts(checks: readonly AccountCheck[], channel: PamChannel, paths: InstallPaths) {
+  const active: [number, AccountCheck][] = []
+  const checkEntries = async (isLocal: boolean) => {
+    for (const [index, check] of checks.entries()) {
+      if ((check.baseline?.isLocal === true) !== isLocal) continue
+      const status = await checkEntry(check)
+      if (status === 'active') active.push([index, check])
+      else channel.write({ index, status })
+    }
+    for (const [index, check] of active.splice(0))
+      channel.write({ index, status: await checkAccountRules(check, paths) })
   }
+  await checkEntries(true)
+  await checkEntries(false)
 }
+
+/** Finds what PAM's `account` rules overlook: a locked password, and a deleted or replaced account. */
+async function checkEntry({ user, baseline }: AccountCheck): Promise<AccountStatus> {
+  if (baseline?.uid === null) return 'active'
+  if (!isCString(user) || (baseline?.isLocal && !isLocalAccount(user))) return 'deleted'
+  const account = await lookUpUnixAccount(user)
+  if (account === 'unavailable') return 'unknown'
+  if (account === 'missing' || (baseline && baseline.uid !== account.uid)) return 'deleted'
+  return !baseline?.isPasswordLocked && (await lookUpPasswordLock(user)) === 'locked' ? 'locked' : 'active'
+}
+
+async function checkAccountRules(
+  { user, address }: AccountCheck,
+  paths: InstallPaths,
+): Promise<AccountStatus> {
+  const service = existsSync(join(paths.pam, RECHECK_SERVICE)) ? RECHECK_SERVICE : LOGIN_SERVICE
+  const conversation = { ask: () => undefined, show: () => {} }
+  const transaction = { service, configDir: paths.pam, user, address, conversation }
+  const status = await runPamTransaction({ ...transaction, authenticates: false })
+  // A password that is due for a change is not a lock.
+  if (status === PAM_STATUS.success || status === PAM_STATUS.newPasswordRequired) return 'active'
+  if (status === PAM_STATUS.authInfoUnavailable) return 'unknown'
+  // Debian's rules turn every failure into a denial, and nscd hides an outage from the passwd lookup.
+  return !isLocalAccount(user) && (await lookUpPasswordLock(user)) === 'unavailable' ? 'unknown' : 'denied'
+}
+
+/** The C library would truncate a string at the first NUL. */
+const isCString = (text: string) => !text.includes('\0')
+const shorten = (text: string) => text.trim().slice(0, MAX_TEXT_CHARS)

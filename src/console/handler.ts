@@ -4,7 +4,13 @@ import { getRemoteAddress } from '../http/connection-limiter.ts'
 import { sendReply, toErrorReply } from '../http/reply.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../http/unexpected-error.ts'
 import { createProblem, PROBLEM_CONTENT_TYPE } from '../model/messages/problem.ts'
-import type { ConsoleCompletion, ConsoleSession } from '../model/protocol/console-api.ts'
+import {
+  type ConsoleCompletion,
+  type ConsoleSession,
+  type LoginDialog,
+  SESSION_END_MESSAGES,
+} from '../model/protocol/console-api.ts'
+import type { LoginAnswerRequest, LoginRequest, SessionLookupResponse } from '../model/protocol/login.ts'
 import { errorMessage, type Logger } from '../platform/log.ts'
 import { readBodyText } from '../platform/net/body.ts'
 import type { InstallPaths } from '../platform/paths.ts'
@@ -17,8 +23,9 @@ import { callCtsAuth } from './auth-client.ts'
 import { ConsoleCommandRunner, type ConsoleRequestKind } from './command-runner.ts'
 import type { ConsoleAccount, ConsoleSessionCache } from './sessions.ts'
 import type { StaticFiles } from './static-files.ts'
+import { abortWhenSessionEnds } from './stream-guard.ts'
 
-/** Rate limit on login attempts per client address. */
+/** Rate limit on login attempts and answers to prompts, per client address. */
 const LOGIN_RATE = { burst: 10, perSecond: 0.1 }
 const MAX_LOGIN_BYTES = 4096
 /** The `__Host-` prefix restricts the cookie to this server, and HttpOnly hides it from scripts. */
@@ -73,8 +80,6 @@ const STATUS_CACHE_TTL_MS = 900
 
 type RouteHandler = (request: IncomingMessage, response: ServerResponse) => Promise<void>
 
-const NO_SESSION = [401, 'no-session', 'You are not logged in.'] as const
-
 class ConsoleHandler {
   private readonly deps: ConsoleHandlerDeps
   private readonly statusCache = new Map<string, { fetchedAt: number; result: Promise<object> }>()
@@ -86,7 +91,7 @@ class ConsoleHandler {
   }
 
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { paths, sessions, staticFiles } = this.deps
+    const { paths, staticFiles } = this.deps
     const [path = '', query = ''] = (request.url ?? '').split('?')
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       const route = this.mutatingRoutes[`${request.method} ${path}`]
@@ -102,9 +107,9 @@ class ConsoleHandler {
       response.writeHead(file.status, file.headers).end(file.body)
       return
     }
-    const session = getSessionCookie(request)
-    const account = session && (await sessions.fetchAccount(session, getClientAddress(request)))
-    if (!account) return sendError(response, ...NO_SESSION)
+    const login = await this.requireSession(request, response)
+    if (!login) return
+    const { session, account } = login
     if (isRest) return proxyToNetqd(paths, account.user, request, response)
     switch (path) {
       case '/console/session':
@@ -135,13 +140,29 @@ class ConsoleHandler {
   }
 
   private async runCommand(kind: ConsoleRequestKind, request: IncomingMessage, response: ServerResponse) {
-    const { sessions, paths } = this.deps
-    const session = getSessionCookie(request)
-    const account = session && (await sessions.fetchAccount(session, getClientAddress(request)))
-    if (!account) return sendError(response, ...NO_SESSION)
+    const { paths } = this.deps
+    const login = await this.requireSession(request, response)
+    if (!login) return
+    const { session, account } = login
     const caller = { root: paths.root, session, address: getClientAddress(request) }
     const rejection = await this.commands.run(kind, caller, account.user, request, response)
     if (rejection !== undefined) sendError(response, 400, 'no-command', rejection)
+  }
+
+  /** Sends an error and returns undefined without a valid session. Otherwise ties the response to it. */
+  private async requireSession(request: IncomingMessage, response: ServerResponse) {
+    const session = getSessionCookie(request) ?? ''
+    const address = getClientAddress(request)
+    const lookUp = () => this.deps.sessions.fetchAccount(session, address)
+    const account: SessionLookupResponse = session === '' ? {} : await lookUp()
+    if (account.user !== undefined) {
+      abortWhenSessionEnds(response, async () => (await lookUp()).user !== undefined)
+      return { session, account }
+    }
+    const { ended } = account
+    if (ended === undefined) sendError(response, 401, 'no-session', 'You are not logged in.')
+    else sendError(response, 401, 'no-session', SESSION_END_MESSAGES[ended], { ended })
+    return undefined
   }
 
   /** Fetches a public status document from cts-auth, through the cache. */
@@ -163,16 +184,20 @@ class ConsoleHandler {
       const message = `Too many login attempts from this address. Try again in ${retryAfterS} s.`
       return sendError(response, 429, 'too-many', message)
     }
-    const { user, password } = parseCredentials(await readBodyText(request, MAX_LOGIN_BYTES))
-    const result = await sessions.logIn(user, password, address)
+    const result = await sessions.logIn(parseLogin(await readBodyText(request, MAX_LOGIN_BYTES)), address)
+    const dialog: LoginDialog | undefined = result.messages && { messages: result.messages }
     if (!result.ok) {
+      const { prompt } = result
+      // Not a 2xx status, which a client that knows only passwords would take for a login.
+      if (prompt)
+        return sendError(response, 403, 'login-prompt', ensurePeriod(result.why), { ...dialog, prompt })
       // The username is not logged, because users sometimes type their password into that field.
       log.warning(`login failed from ${address}: ${result.why}`)
-      return sendError(response, 403, 'wrong', ensurePeriod(result.why))
+      return sendError(response, 403, 'wrong', ensurePeriod(result.why), dialog)
     }
-    log.info(`${user} logged in from ${address}`)
+    log.info(`${result.user} logged in from ${address}`)
     response.setHeader('set-cookie', `${SESSION_COOKIE}=${result.session}; ${COOKIE_ATTRIBUTES}`)
-    sendJson(response, toSessionInfo(result, request, this.deps.address))
+    sendJson(response, { ...toSessionInfo(result, request, this.deps.address), ...dialog })
   }
 
   private async logOut(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -205,9 +230,10 @@ function getSessionCookie({ headers }: IncomingMessage): string | undefined {
 }
 
 /** Returns empty credentials if the body is invalid; cts-auth then rejects the login. */
-function parseCredentials(text = ''): { user: string; password: string } {
+function parseLogin(text = ''): LoginRequest | LoginAnswerRequest {
   try {
-    const { user, password } = JSON.parse(text) as Record<string, unknown>
+    const { user, password, conversation, answer } = JSON.parse(text) as Record<string, unknown>
+    if (typeof conversation === 'string' && typeof answer === 'string') return { conversation, answer }
     if (typeof user === 'string' && typeof password === 'string') return { user, password }
   } catch {
     // Discard the parser's error message, which could quote the password.
@@ -220,7 +246,13 @@ function sendJson(response: ServerResponse, value: object): void {
   response.end(`${toSafeJson(value)}\n`)
 }
 
-function sendError(response: ServerResponse, status: number, code: string, sentence: string): void {
+function sendError(
+  response: ServerResponse,
+  status: number,
+  code: string,
+  sentence: string,
+  facts?: object,
+): void {
   response.writeHead(status, { 'content-type': PROBLEM_CONTENT_TYPE, 'cache-control': 'no-store' })
-  response.end(`${toSafeJson(createProblem(status, code, sentence))}\n`)
+  response.end(`${toSafeJson(createProblem(status, code, sentence, facts))}\n`)
 }

@@ -1,7 +1,12 @@
 import { ClientRateLimit } from '../http/client-rate-limit.ts'
 import { OverloadedError } from '../http/request-queue.ts'
 import { TokenBucket } from '../http/token-bucket.ts'
-import type { LoginSessionResponse, SessionLookupResponse } from '../model/protocol/login.ts'
+import type {
+  LoginAnswerRequest,
+  LoginRequest,
+  LoginResponse,
+  SessionLookupResponse,
+} from '../model/protocol/login.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { callCtsAuth } from './auth-client.ts'
 
@@ -34,9 +39,8 @@ export class ConsoleSessionCache {
   }
 
   /** Rejects if cts-auth cannot verify the credentials either way. */
-  async logIn(user: string, password: string, address: string): Promise<LoginSessionResponse> {
-    const body = { user, password }
-    const result = await callCtsAuth<LoginSessionResponse>(this.paths, '/v1/log-in', body, {
+  async logIn(body: LoginRequest | LoginAnswerRequest, address: string): Promise<LoginResponse> {
+    const result = await callCtsAuth<LoginResponse>(this.paths, '/v1/log-in', body, {
       address,
       timeoutMs: LOGIN_TIMEOUT_MS,
     })
@@ -45,11 +49,11 @@ export class ConsoleSessionCache {
   }
 
   /**
-   * Returns the account of a session, or undefined if the session is unknown or has expired. Rejects if
+   * Returns the account of a session, or no user if the session is unknown or has ended. Rejects if
    * cts-auth is unavailable or the lookup is rate-limited.
    * @param address the client's IP address
    */
-  async fetchAccount(session: string, address: string): Promise<ConsoleAccount | undefined> {
+  async fetchAccount(session: string, address: string): Promise<SessionLookupResponse> {
     const now = performance.now()
     const cached = this.cache.get(session)
     if (cached && now < cached.expiresAt) return cached.account
@@ -63,7 +67,7 @@ export class ConsoleSessionCache {
     )
     if (account.user === undefined) {
       this.cache.delete(session)
-      return undefined
+      return account
     }
     this.remember(session, account)
     return account
@@ -76,7 +80,7 @@ export class ConsoleSessionCache {
 
   /** Ends a session: immediately on this server, and within a few seconds on the others. */
   async logOut(session: string, address: string): Promise<void> {
-    if (!(await this.fetchAccount(session, address))) return
+    if ((await this.fetchAccount(session, address)).user === undefined) return
     await callCtsAuth(this.paths, '/v1/log-in/end', { session }, { address })
     this.cache.delete(session)
   }

@@ -88,6 +88,9 @@ export function readUserName(uid: number, paths: InstallPaths): string {
   return line?.split(':')[0] ?? `uid ${uid}`
 }
 
+/** Returns true if this machine's own passwd file has the account, as opposed to a directory. */
+export const isLocalAccount = (user: string): boolean => readAccountIds(user, '/etc/passwd') !== undefined
+
 const isRoot = () => process.getuid?.() === 0
 const readLines = (file: string) => readFileIfExists(file)?.split('\n') ?? []
 

@@ -60,6 +60,8 @@ export function resolvePaths(root: string) {
     notifierLog: under('var/log/netq-notifier.log'),
     /** The notifier settings at the last sync between netq.yml and the store. Written by cts-auth. */
     notifierAgreed: under('var/lib/cts/notifier-agreed'),
+    /** The console sessions that cts-auth watches, and those that have ended. */
+    consoleSessions: under('var/lib/cts/console-sessions.json'),
     /** The write outage that the notifier has already reported. */
     notifierAlarm: under('var/lib/cts/notifier/alarm.json'),
     notifierUnrecorded: under('var/lib/cts/notifier/unrecorded.json'),

@@ -15,6 +15,7 @@ export const FORMAT_VERSIONS = {
   'service-secrets': 1,
   'admin-password': 1,
   'influx-password': 1,
+  'console-sessions': 1,
   'notifier-agreed': 1,
   'notifier-alarm': 1,
   'notifier-unrecorded': 1,

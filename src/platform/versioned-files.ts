@@ -19,6 +19,7 @@ export const VERSIONED_FILES_BY_DAEMON = {
     keyring: 'keyring',
     serviceSecrets: 'service-secrets',
     adminPassword: 'admin-password',
+    consoleSessions: 'console-sessions',
     notifierAgreed: 'notifier-agreed',
   },
   'netq-agent': {

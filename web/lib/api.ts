@@ -18,16 +18,18 @@ const DEFAULT_TIMEOUT_MS = 60_000
 export class FetchError extends Error {
   /** HTTP status, or 0 if the server did not respond. */
   readonly status: number
+  readonly facts: object | undefined
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, facts?: object) {
     super(message)
+    this.facts = facts
     this.status = status
   }
 }
 
-let onLoggedOut = () => {}
-/** Sets the function to call when the server rejects the session. */
-export const setLogoutHandler = (handler: () => void) => {
+let onLoggedOut = (_reason: string | undefined) => {}
+/** Sets the function to call when the server rejects the session, with the server's reason if it has one. */
+export const setLogoutHandler = (handler: typeof onLoggedOut) => {
   onLoggedOut = handler
 }
 
@@ -51,11 +53,15 @@ export async function fetchOrThrow(path: string, init: RequestInit): Promise<Res
   const response = await fetch(path, init).catch(() => undefined)
   if (!response) throw new FetchError(0, `${location.host} is not responding.`)
   if (response.ok) return response
-  if (response.status === 401) onLoggedOut()
-  const { detail } = ((await response.json().catch(() => undefined)) ?? {}) as { detail?: unknown }
+  const { detail, facts } = ((await response.json().catch(() => undefined)) ?? {}) as {
+    detail?: unknown
+    facts?: { ended?: string }
+  }
+  if (response.status === 401) onLoggedOut(facts?.ended && String(detail))
   throw new FetchError(
     response.status,
     typeof detail === 'string' ? detail : `${location.host} returned an invalid response.`,
+    facts,
   )
 }
 

@@ -172,11 +172,16 @@ export const backupStatusSchema = z.object({
   onMaster: optionalField(z.boolean()),
 })
 
-/** A console session that was logged out, with its original expiry in epoch milliseconds. */
+/** A console session that has ended, with its original expiry in epoch milliseconds. */
 export type RevokedSession = SchemaOutput<typeof revokedSession>
-const revokedSession = z.object({ id: z.string().max(100), until: z.number() })
+export const revokedSession = z.object({
+  id: z.string().max(100),
+  until: z.number(),
+  /** A SessionEndReason, possibly of a later version. Absent if the user logged out. */
+  reason: optionalField(safeNameSchema),
+})
 
-/** A report includes at most this many revoked sessions, the most recent ones. */
+/** A report includes at most this many revoked sessions. */
 export const MAX_REVOKED_SESSIONS = 200
 
 const policingStatus = z.object({
@@ -233,6 +238,8 @@ export const reportFieldsSchema = z.object({
   clusterKey: optionalField(clusterKeyReportSchema),
   /** Console sessions that were logged out on any server. */
   loggedOut: optionalField(z.array(revokedSession).max(MAX_REVOKED_SESSIONS)),
+  /** Present while this server rechecks the accounts of the console sessions that carry this ID. */
+  sessionMonitor: optionalField(safeNameSchema),
 })
 
 export interface ServerReport extends SchemaOutput<typeof reportFieldsSchema> {

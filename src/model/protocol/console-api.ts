@@ -19,6 +19,40 @@ export interface ConsoleSession {
   readonly version: string
 }
 
+/** A question of PAM after the password. */
+export interface LoginPrompt {
+  readonly text: string
+  /** True if the answer may be shown while it is typed. */
+  readonly echo: boolean
+}
+
+export interface PendingLoginPrompt extends LoginPrompt {
+  /** POST /console/session takes this and `answer`, in place of `user` and `password`. */
+  readonly conversation: string
+}
+
+/** A message of a PAM module for the user. */
+export interface LoginMessage {
+  readonly text: string
+  readonly isError: boolean
+}
+
+/** The facts of an error of POST /console/session. A successful response may have `messages` too. */
+export interface LoginDialog {
+  readonly prompt?: PendingLoginPrompt
+  readonly messages?: readonly LoginMessage[]
+}
+
+/** Why a session has ended other than by logout: the fact `ended` of the error `no-session`. */
+export const SESSION_END_MESSAGES = {
+  expired: 'Your session has expired. Log in again.',
+  locked: 'Your session has ended because your account was locked, removed or denied access.',
+  unverified: 'Your session has ended because the server could not check your account for too long.',
+  unwatched: 'The server that verified your login can no longer confirm it. Log in again.',
+  displaced: 'Your session has ended because too many sessions were open. Log in again.',
+} as const
+export type SessionEndReason = keyof typeof SESSION_END_MESSAGES
+
 /**
  * POST /console/command: the arguments after `netq`. Streams CommandOutputChunk lines, the exit status last.
  */

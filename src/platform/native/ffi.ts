@@ -61,29 +61,6 @@ export async function loadPeerCredentialsReader(): Promise<(socket: Socket) => P
   }
 }
 
-const NGROUPS_MAX = 65_536
-
-export interface UnixAccount {
-  readonly uid: number
-  /** Primary and supplementary group IDs. */
-  readonly groups: readonly number[]
-}
-
-/** Looks up a user through NSS. The call blocks, so use it only in helper processes. */
-export async function lookUpUnixAccount(user: string): Promise<UnixAccount | undefined> {
-  const [ffi, libc] = await Promise.all([loadKoffi(), loadLibc()])
-  const entry = libc.func('void *getpwnam(const char *name)')(user)
-  if (entry === null) return undefined
-  // On all 64-bit Linux, struct passwd starts with two pointers (name, password), then uid and gid.
-  const uid = ffi.decode(entry, 16, 'uint32_t') as number
-  const gid = ffi.decode(entry, 20, 'uint32_t') as number
-  const getgrouplist = libc.func('int getgrouplist(const char *user, uint32_t gid, void *list, void *count)')
-  const groups = new Uint32Array(NGROUPS_MAX)
-  const count = new Int32Array([groups.length])
-  if (getgrouplist(user, gid, groups, count) < 0) throw new Error(`${user} is in too many groups`)
-  return { uid, groups: [...groups.subarray(0, count[0])] }
-}
-
 /** Loads sd_notify(3) from libsystemd. */
 export async function loadSdNotify(): Promise<(state: string) => void> {
   const notify = (await loadLibrary('libsystemd.so.0')).func('int sd_notify(int unset, const char *state)')

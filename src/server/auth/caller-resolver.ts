@@ -7,7 +7,7 @@ import type { Logger } from '../../platform/log.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { normalizeIp } from '../../text/net/ip.ts'
-import { isLocalAdministrator } from './login.ts'
+import { isLocalAdministrator } from './pam-helper.ts'
 import type { SessionManager } from './sessions.ts'
 
 export interface CallerResolverDeps {

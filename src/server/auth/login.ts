@@ -1,90 +1,80 @@
-import { spawn } from 'node:child_process'
-import { join } from 'node:path'
+import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance } from 'fastify'
-import type {
-  AccountLookupRequest,
-  AccountLookupResponse,
-  LoginRequest,
-  LoginResponse,
-  LoginSessionResponse,
-  SessionLookupResponse,
-  SessionRequest,
+import {
+  CLIENT_ADDRESS_HEADER,
+  type LoginAnswerRequest,
+  type LoginRequest,
+  type LoginResponse,
+  type SessionRequest,
 } from '../../model/protocol/login.ts'
-import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
+import type { PamLoginStep } from '../../model/protocol/pam-helper.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
+import { PamProcess } from './pam-helper.ts'
+import { type LoginAttempt, PendingLogins } from './pending-logins.ts'
+import type { SessionMonitor } from './session-monitor.ts'
 import type { SessionManager } from './sessions.ts'
 
-/** A directory service may be slow, but the user has given up by this time. */
-const PAM_TIMEOUT_MS = 20_000
 /** Each login runs a process for a few seconds; PAM delays a wrong password by two. */
 const MAX_CONCURRENT_LOGINS = 4
 
-/**
- * Adds the routes through which the unprivileged console authenticates users against this server's accounts.
- * PAM calls block, so a helper process makes them.
- */
-export function registerLoginRoutes(
-  server: FastifyInstance,
-  paths: InstallPaths,
-  sessions: SessionManager,
-): void {
+export interface LoginRoutesDeps {
+  readonly paths: InstallPaths
+  readonly sessions: SessionManager
+  readonly monitor: SessionMonitor
+  readonly resolveAddress: (request: IncomingMessage) => string | undefined
+}
+
+/** Adds the routes through which the unprivileged console authenticates users against this server's accounts. */
+export function registerLoginRoutes(server: FastifyInstance, deps: LoginRoutesDeps): void {
+  const { paths, sessions, monitor, resolveAddress } = deps
+  const pending = new PendingLogins(() => {})
+  server.addHook('onClose', async () => pending.close())
   let activeLogins = 0
-  server.post<{ Body: LoginRequest }>('/v1/log-in', async (request): Promise<LoginSessionResponse> => {
-    const { user, password } = request.body ?? {}
-    if (typeof user !== 'string' || typeof password !== 'string' || user === '' || password === '')
-      return { ok: false, why: 'the user name or password is missing' }
-    if (activeLogins >= MAX_CONCURRENT_LOGINS)
-      return { ok: false, why: 'too many concurrent logins: try again in a few seconds' }
+
+  /** Waits for PAM's verdict or its next prompt. */
+  async function advance(attempt: LoginAttempt): Promise<LoginResponse> {
+    const { user, address, helper } = attempt
     activeLogins += 1
-    try {
-      const result = await runPamHelper<LoginResponse>({ user, password } satisfies LoginRequest, paths)
-      if (!result.ok) return result
-      const session = sessions.create(user, Date.now())
-      if (result.administers) sessions.grantAdmin(session)
-      return { ...result, session }
-    } finally {
+    const step = await helper.receive<PamLoginStep>().finally(() => {
       activeLogins -= 1
+    })
+    const messages = step.messages.length > 0 ? { messages: step.messages } : {}
+    if ('why' in step) return { ok: false, why: step.why, ...messages }
+    if ('prompt' in step) {
+      const prompt = { ...step.prompt, conversation: pending.add(attempt) }
+      return { ok: false, why: 'the login needs an answer to another prompt', prompt, ...messages }
     }
-  })
-  server.post<{ Body: SessionRequest }>('/v1/log-in/session', async (request) => {
-    const session = String(request.body?.session)
-    const user = sessions.findUser(session, Date.now())
-    const response: SessionLookupResponse =
-      user === undefined ? {} : { user, administers: sessions.isAdmin(session) }
-    return response
-  })
+    const session = monitor.open(user, address, step.baseline)
+    if (step.administers) sessions.grantAdmin(session)
+    return { ok: true, user, administers: step.administers, session, ...messages }
+  }
+
+  server.post<{ Body: Partial<LoginRequest & LoginAnswerRequest> }>(
+    '/v1/log-in',
+    async (request): Promise<LoginResponse> => {
+      const { user, password, conversation, answer } = request.body ?? {}
+      const address = resolveAddress(request.raw)
+      // Without an address, pam_access would apply its rules for local logins.
+      if (address === undefined && CLIENT_ADDRESS_HEADER in request.headers)
+        return { ok: false, why: "the client's address is not valid" }
+      if (typeof conversation === 'string' && typeof answer === 'string') {
+        const attempt = pending.take(conversation, address)
+        if (!attempt) return { ok: false, why: 'the login has timed out: start again' }
+        attempt.helper.send(answer)
+        return advance(attempt)
+      }
+      if (typeof user !== 'string' || typeof password !== 'string' || user === '' || password === '')
+        return { ok: false, why: 'the user name or password is missing' }
+      if (activeLogins >= MAX_CONCURRENT_LOGINS)
+        return { ok: false, why: 'too many concurrent logins: try again in a few seconds' }
+      return advance({ user, address, helper: new PamProcess({ login: { user, password, address } }, paths) })
+    },
+  )
+  server.post<{ Body: SessionRequest }>('/v1/log-in/session', (request) =>
+    monitor.lookUp(String(request.body?.session), resolveAddress(request.raw)),
+  )
   server.post<{ Body: SessionRequest }>('/v1/log-in/end', async (request) => {
-    sessions.end(String(request.body?.session), Date.now())
+    monitor.end(String(request.body?.session))
     return {}
-  })
-}
-
-/** Returns true if the account is currently root or in the `netq` group. */
-export async function isLocalAdministrator(account: string, paths: InstallPaths): Promise<boolean> {
-  const request: AccountLookupRequest = { account }
-  return (await runPamHelper<AccountLookupResponse>(request, paths)).administers
-}
-
-/** Sends one request to netq-pam on its standard input. Error messages never contain the password. */
-function runPamHelper<Result>(request: object, paths: InstallPaths): Promise<Result> {
-  return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [join(BUNDLE_DIR, 'netq-pam.js')], {
-      env: { ...process.env, NETQ_ROOT: paths.root },
-      stdio: ['pipe', 'pipe', 'inherit'],
-    })
-    const timer = setTimeout(() => child.kill('SIGKILL'), PAM_TIMEOUT_MS)
-    let text = ''
-    child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
-      text += chunk
-    })
-    // If the helper exits before reading, its exit status reports the failure.
-    child.stdin.on('error', () => {})
-    child.stdin.end(JSON.stringify(request))
-    child.on('error', () => {})
-    child.on('close', (code) => {
-      clearTimeout(timer)
-      if (code === 0) resolve(JSON.parse(text) as Result)
-      else reject(new Error('cannot verify the account: see the cts-auth log'))
-    })
   })
 }

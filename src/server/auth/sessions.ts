@@ -1,12 +1,22 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import { MAX_REVOKED_SESSIONS, type RevokedSession } from '../../model/cluster/server-report.ts'
+import { SESSION_END_MESSAGES, type SessionEndReason } from '../../model/protocol/console-api.ts'
 
 /** Long enough for a night shift. */
 const SESSION_TTL_MS = 12 * 3_600_000
 /** Number of admin sessions remembered. Each required a valid password. */
 const MAX_ADMIN_SESSIONS = 1000
 
-type Claim = readonly [user: string, until: number, id: string]
+/** Longer than the interval at which the peers fetch reports. */
+const LOGOUT_PAGE_MS = 2000
+
+/** The tokens of earlier releases have no monitor ID, and those releases ignore it. */
+type Claim = readonly [user: string, until: number, id: string, monitorId?: string | undefined]
+
+interface SessionClaims extends RevokedSession {
+  readonly user: string
+  readonly monitorId: string | undefined
+}
 
 /**
  * Console sessions. A session token carries its user and expiry and is signed with the cluster key, so every
@@ -20,17 +30,20 @@ type Claim = readonly [user: string, until: number, id: string]
 export class SessionManager {
   private readonly key: () => string
   private readonly adminSessions = new Set<string>()
-  /** Expiry time by session ID. */
-  private readonly loggedOut = new Map<string, number>()
+  /** By session ID. */
+  private readonly loggedOut = new Map<string, RevokedSession>()
 
   /** @param key returns the current cluster key */
   constructor(key: () => string) {
     this.key = key
   }
 
-  /** @param now Unix time in milliseconds */
-  create(user: string, now: number): string {
-    const claim: Claim = [user, now + SESSION_TTL_MS, randomBytes(9).toString('base64url')]
+  /**
+   * @param now Unix time in milliseconds
+   * @param monitorId identifies the SessionMonitor that rechecks the account
+   */
+  create(user: string, now: number, monitorId?: string): string {
+    const claim: Claim = [user, now + SESSION_TTL_MS, randomBytes(9).toString('base64url'), monitorId]
     const text = Buffer.from(JSON.stringify(claim)).toString('base64url')
     return `${text}.${this.sign(text)}`
   }
@@ -52,35 +65,60 @@ export class SessionManager {
   end(session: string, now: number): void {
     this.adminSessions.delete(session)
     const claim = this.verify(session)
-    if (claim) this.addLogouts([claim], now)
+    if (claim) this.addLogouts([{ id: claim.id, until: claim.until }], now)
   }
 
   /** Records logouts, including those reported by peers. */
   addLogouts(logouts: readonly RevokedSession[], now: number): void {
-    for (const { id, until } of logouts) if (now < until) this.loggedOut.set(id, until)
+    for (const logout of logouts) {
+      // Peers of earlier releases pass a logout on without its reason.
+      if (now < logout.until && this.loggedOut.get(logout.id)?.reason === undefined)
+        this.loggedOut.set(logout.id, logout)
+    }
   }
 
-  /** Returns the unexpired logouts for this server's report. */
+  /** Returns the unexpired logouts, oldest first. */
+  listAllLogouts(now: number): RevokedSession[] {
+    for (const { id, until } of this.loggedOut.values()) if (until <= now) this.loggedOut.delete(id)
+    return [...this.loggedOut.values()]
+  }
+
+  /** Returns the logouts for this server's report. If they do not fit: the newest, and the others in turns. */
   listLogouts(now: number): RevokedSession[] {
-    for (const [id, until] of this.loggedOut) if (until <= now) this.loggedOut.delete(id)
-    return [...this.loggedOut].slice(-MAX_REVOKED_SESSIONS).map(([id, until]) => ({ id, until }))
+    const logouts = this.listAllLogouts(now)
+    if (logouts.length <= MAX_REVOKED_SESSIONS) return logouts
+    const pageSize = MAX_REVOKED_SESSIONS / 2
+    const newest = logouts.splice(-pageSize)
+    const page = Math.floor(now / LOGOUT_PAGE_MS) % Math.ceil(logouts.length / pageSize)
+    return [...logouts.slice(page * pageSize, (page + 1) * pageSize), ...newest]
   }
 
   /** Returns undefined if the session is invalid, expired or logged out. */
   findUser(session: string, now: number): string | undefined {
     const claim = this.verify(session)
-    return claim && now < claim.until && !this.loggedOut.has(claim.id) ? claim.user : undefined
+    return claim && this.isOpen(claim, now) ? claim.user : undefined
+  }
+
+  isOpen({ id, until }: RevokedSession, now: number): boolean {
+    return now < until && !this.loggedOut.has(id)
+  }
+
+  /** Returns undefined if the session is open, or if its user logged out. */
+  findEndReason({ id, until }: RevokedSession, now: number): SessionEndReason | undefined {
+    if (now >= until) return 'expired'
+    const reason = this.loggedOut.get(id)?.reason ?? ''
+    return Object.hasOwn(SESSION_END_MESSAGES, reason) ? (reason as SessionEndReason) : undefined
   }
 
   /** Returns the session's claims, or undefined if this cluster did not sign it. */
-  private verify(session: string): (RevokedSession & { readonly user: string }) | undefined {
+  verify(session: string): SessionClaims | undefined {
     const [text = '', signature = '', ...extra] = session.split('.')
     // Compare as text: the same bytes have several base64 encodings, and each would count as its own session.
     const [actual, expected] = [Buffer.from(signature), Buffer.from(this.sign(text))]
     if (extra.length > 0 || actual.length !== expected.length || !timingSafeEqual(actual, expected))
       return undefined
-    const [user, until, id] = JSON.parse(Buffer.from(text, 'base64url').toString()) as Claim
-    return { user, until, id }
+    const [user, until, id, monitorId] = JSON.parse(Buffer.from(text, 'base64url').toString()) as Claim
+    return { user, until, id, monitorId: monitorId ?? undefined }
   }
 
   /** The spaces keep this input distinct from those that derive the other secrets from the same key. */

@@ -37,7 +37,7 @@ const HEARTBEAT_INTERVAL_MS = 1000
 /** Report fields that come from outside the control loop: rate limiting and the state of other services. */
 type ExtraReportFields = Pick<
   ServerReport,
-  'refuses' | 'policed' | 'backups' | 'notifierSilentSeconds' | 'loggedOut'
+  'refuses' | 'policed' | 'backups' | 'notifierSilentSeconds' | 'loggedOut' | 'sessionMonitor'
 >
 
 /** Receives notifications about the control loop's progress. */

@@ -1,11 +1,12 @@
+import { spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { runBackupCommand } from '../../../src/app/cts-backup.ts'
 import { runSupportCommand } from '../../../src/app/cts-support.ts'
-import { handlePamRequest } from '../../../src/app/netq-pam.ts'
 import { EXIT_STATUS } from '../../../src/model/messages/exit-status.ts'
+import { BUNDLE_DIR } from '../../../src/platform/daemon/supervisor.ts'
 import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
 
 let paths: InstallPaths
@@ -42,12 +43,22 @@ test('cts-support creates an archive with no daemon running', async () => {
   expect(existsSync(logged.split('\n')[0]!)).toBe(true)
 })
 
-test('a malformed login request fails without revealing the password', async () => {
-  await expect(handlePamRequest('{"user":"alice","password":"secret', paths)).rejects.toThrow(
-    /^the request is not valid JSON$/,
-  )
-  expect(await handlePamRequest(JSON.stringify({ user: 'alice', password: 'a\0b' }), paths)).toEqual({
-    ok: false,
+test('a malformed login request fails without revealing the password', () => {
+  const env = { ...process.env, NETQ_ROOT: paths.root }
+  const run = (line: string) =>
+    spawnSync(process.execPath, [join(BUNDLE_DIR, 'netq-pam.js')], {
+      input: `${line}\n`,
+      env,
+      encoding: 'utf8',
+    })
+  const { status, stdout, stderr } = run('{"login":{"user":"alice","password":"secret')
+  expect([status, stdout, stderr]).toEqual([
+    1,
+    '',
+    expect.stringMatching(/^[^"]*: the request is not valid JSON\n$/),
+  ])
+  expect(JSON.parse(run(JSON.stringify({ login: { user: 'alice', password: 'a\0b' } })).stdout)).toEqual({
     why: 'incorrect user name or password, or the account is locked',
+    messages: [],
   })
 })

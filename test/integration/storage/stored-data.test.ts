@@ -28,6 +28,7 @@ import { FORMAT_VERSIONS, type StorageFormat } from '../../../src/platform/stora
 import { evaluateLiveness } from '../../../src/query/core/agent-liveness.ts'
 import { listUnreadableTables } from '../../../src/query/core/collection-warnings.ts'
 import { readUpstreamServers } from '../../../src/query/relay/relay.ts'
+import { SessionFile } from '../../../src/server/auth/session-file.ts'
 import { readBackupSummary } from '../../../src/server/backup/store-summary.ts'
 import { TempRedis } from '../../../src/server/backup/temp-redis.ts'
 import { ClusterState } from '../../../src/server/peers/cluster-state.ts'
@@ -181,6 +182,11 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: InstallPaths)
   },
   'influx-password'(paths) {
     expect(ensureInfluxPassword(paths.influxPassword)).toBe('086b26d44d95ded04f54e8b6861ab8387957d729')
+  },
+  'console-sessions'(paths) {
+    expect(new SessionFile(paths.consoleSessions, createLog()).load()).toEqual(
+      readJson(paths.consoleSessions),
+    )
   },
   'notifier-agreed'(paths) {
     expect(decideSyncAction('{"notifier-filters":[]}', '{}', readText(paths.notifierAgreed))).toBe('adopt')

@@ -1,3 +1,5 @@
+import { execFileSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
 import { request } from 'node:https'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
@@ -76,6 +78,50 @@ it('mentions a locked account as a possible cause of a failed login', async () =
   installFakePam(PASSWORD, paths)
   await logIn(page, 'root', PASSWORD)
   await page.getByRole('heading', { name: 'Cluster' }).waitFor()
+})
+
+it('asks for a one-time code, and shows the login page on every server once the account is locked', async () => {
+  const [, other, issuer] = consoles.cluster.servers as [LabServer, LabServer, LabServer]
+  const { paths } = issuer
+  const [usersFile, secret] = [join(paths.root, 'oath'), 'a1'.repeat(20)]
+  // No server has such an account, so only the one that verified the password can know of the lock.
+  writeFileSync(usersFile, `HOTP/T30 night-shift - ${secret}\n`)
+  onTestFinished(() => installFakePam(PASSWORD, paths))
+  writePamConfig(
+    paths,
+    `auth requisite pam_exec.so expose_authtok quiet ${join(paths.root, 'check')}`,
+    'auth optional pam_echo.so <b>Authorized</b> use only.',
+    `auth required pam_oath.so usersfile=${usersFile} window=2`,
+    'account required pam_permit.so',
+  )
+  const { page, errors } = await consoles.open(issuer)
+  const answer = async (code: string) => {
+    await page.getByLabel('One-time password (OATH)').fill(code)
+    await page.getByRole('button', { name: 'Continue' }).click()
+  }
+  await logIn(page, 'night-shift', PASSWORD)
+  await page.getByText('<b>Authorized</b> use only.').waitFor()
+  expect(await findA11yViolations(page)).toEqual([])
+  await page.screenshot({ path: '/tmp/people-prompt.png' }) // TEMP
+  expect(await page.context().cookies()).toEqual([])
+  await answer('abcdef')
+  await page.getByText(INVALID_CREDENTIALS_MESSAGE).waitFor()
+  await logIn(page, 'night-shift', PASSWORD)
+  await answer(execFileSync('oathtool', ['--totp', secret], { encoding: 'utf8' }).trim())
+  await page.getByRole('heading', { name: 'Cluster' }).waitFor()
+
+  const [{ name, value }] = await page.context().cookies()
+  const url = toConsoleUrl(other)
+  await page.context().addCookies([{ name, value, url, secure: true, httpOnly: true }])
+  const terminal = await page.context().newPage()
+  await terminal.goto(`${url}/terminal`)
+  await terminal.getByRole('button', { name: 'Log out' }).waitFor()
+  writePamConfig(paths, 'account required pam_deny.so')
+  for (const current of [page, terminal])
+    await current.getByText('your account was locked').waitFor({ timeout: 60_000 })
+  await terminal.getByLabel('Password').waitFor()
+  await terminal.screenshot({ path: '/tmp/people-locked.png' }) // TEMP
+  expect(errors).toEqual([])
 })
 
 it('stays available while other clients send slowly, and disconnects them', async () => {

@@ -4,24 +4,34 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { type ConsoleHandlerDeps, createConsoleListener } from '../../../src/console/handler.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 
 const alice = async () => ({ user: 'alice', administers: false })
 
-async function startConsole(fetchAccount: ConsoleHandlerDeps['sessions']['fetchAccount']) {
+type Sessions = ConsoleHandlerDeps['sessions']
+
+async function startConsole(fetchAccount: Sessions['fetchAccount'], logIn?: Sessions['logIn']) {
   const paths = resolvePaths(mkdtempSync(join(tmpdir(), 'co-')))
   const errors: string[] = []
   const log = { debug() {}, info() {}, warning() {}, error: (message: string) => void errors.push(message) }
-  const server = createServer(createConsoleListener({ paths, log, sessions: { fetchAccount } } as never))
+  const server = createServer(
+    createConsoleListener({ paths, log, sessions: { fetchAccount, logIn } } as never),
+  )
   await once(server.listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => {
     server.close().closeAllConnections()
     rmSync(paths.root, { recursive: true })
   })
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/api/v1/agents?count=true`
-  return { paths, errors, get: () => fetch(url, { headers: { cookie: '__Host-netq=a' } }) }
+  const postLogin = (body: object) =>
+    fetch(new URL('/console/session', url), {
+      method: 'POST',
+      headers: { 'sec-fetch-site': 'same-origin' },
+      body: JSON.stringify(body),
+    })
+  return { paths, errors, postLogin, get: () => fetch(url, { headers: { cookie: '__Host-netq=a' } }) }
 }
 
 test('answers a bug with 500 and logs its stack', async () => {
@@ -52,4 +62,44 @@ test('forwards a REST request for its user, and passes on the status and selecte
     'no-store',
     null,
   ])
+})
+
+test.each([
+  ['has ended', async () => ({ ended: 'locked' as const }), 3000],
+  ['cannot be confirmed', () => Promise.reject(new Error('cts-auth is not running')), 21_000],
+])('cuts off an open stream when its session %s', async (_, fetchLater, afterMs) => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] })
+  onTestFinished(() => void vi.useRealTimers())
+  let fetchAccount: Sessions['fetchAccount'] = alice
+  const { get, paths } = await startConsole((...args) => fetchAccount(...args))
+  const netqd = createServer((_request, response) => response.write('first'))
+  mkdirSync(dirname(paths.netqdSocket), { recursive: true })
+  await once(netqd.listen(paths.netqdSocket), 'listening')
+  onTestFinished(() => void netqd.close())
+  const requested = once(netqd, 'request')
+  const reader = (await get()).body.getReader()
+  const [, upstream] = await requested
+  await reader.read()
+  await vi.advanceTimersByTimeAsync(30_000)
+  upstream.write('second')
+  expect(Buffer.from((await reader.read()).value).toString()).toBe('second')
+
+  const closed = once(upstream, 'close')
+  fetchAccount = fetchLater
+  await vi.advanceTimersByTimeAsync(afterMs)
+  await expect(reader.read()).rejects.toThrow()
+  await closed
+})
+
+test('a prompt sets no cookie, and answers count toward the rate limit of logins', async () => {
+  const prompt = { conversation: 'c', text: 'Code:', echo: true }
+  const logIn = vi.fn(async () => ({ ok: false as const, why: 'more', prompt }))
+  const { postLogin } = await startConsole(alice, logIn)
+  const response = await postLogin({ user: 'alice', password: 'secret' })
+  expect(response.headers.has('set-cookie')).toBe(false)
+  expect(await response.json()).toMatchObject({ status: 403, code: 'login-prompt', facts: { prompt } })
+  const answer = { conversation: 'c', answer: '123456' }
+  const responses = await Promise.all(Array.from({ length: 10 }, () => postLogin(answer)))
+  expect(responses.map(({ status }) => status).sort()).toEqual([...Array(9).fill(403), 429])
+  expect(logIn).toHaveBeenLastCalledWith(answer, '127.0.0.1')
 })

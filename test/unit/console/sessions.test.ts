@@ -50,16 +50,18 @@ test('lookups of invented sessions are rate-limited without affecting other clie
   expect(
     invented.some((result) => result.status === 'rejected' && result.reason instanceof OverloadedError),
   ).toBe(true)
-  expect(invented.some((result) => result.status === 'fulfilled' && result.value !== undefined)).toBe(false)
+  expect(invented.some((result) => result.status === 'fulfilled' && result.value.user !== undefined)).toBe(
+    false,
+  )
   expect(await sessions.fetchAccount('known', '10.0.0.8')).toEqual(alice)
   // Another address can still look up an uncached session, as all must after a console restart.
-  expect(await sessions.fetchAccount('of bob', '10.0.0.10')).toBeUndefined()
-  expect(await sessions.logIn('alice', 'secret', '10.0.0.9')).toMatchObject({ ok: true })
+  expect(await sessions.fetchAccount('of bob', '10.0.0.10')).toEqual({})
+  expect(await sessions.logIn({ user: 'alice', password: 'secret' }, '10.0.0.9')).toMatchObject({ ok: true })
   expect(await sessions.fetchAccount('new', '10.0.0.9')).toEqual(alice)
 })
 
 test("logins, lookups and logouts carry the browser's address", async () => {
-  await sessions.logIn('alice', 'secret', '10.0.0.8')
+  await sessions.logIn({ user: 'alice', password: 'secret' }, '10.0.0.8')
   await sessions.logOut('known', '2001:db8::1')
   expect(addresses).toEqual([
     '/v1/log-in 10.0.0.8',

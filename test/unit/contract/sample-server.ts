@@ -93,7 +93,7 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
   ])
     addRoutes(api, parts)
   registerCheckInputRoutes(api, parts, { mistakes: MISTAKES } as never)
-  registerLoginRoutes(api, paths, parts)
+  registerLoginRoutes(api, parts)
   new ThrottledClients().registerRoute(api)
   return api
 }
@@ -160,7 +160,8 @@ function createMasterReport(now: number): ServerReport {
     left: { clusterId: 'c', generation: 1, order: [A] },
     policed: { held: [D], off: 'no nftables' },
     backups: { every: SAMPLE_DURATION_MS, since: now, last: now, history: { last: now }, onMaster: true },
-    loggedOut: [{ id: 's', until: now }],
+    loggedOut: [{ id: 's', until: now, reason: 'locked' }],
+    sessionMonitor: 'm',
     clusterKey: {
       ...{ id: 'k1', serial: 1, at: now - SAMPLE_DURATION_MS, next: { id: 'k2', serial: 2 } },
       ...{

@@ -2,14 +2,14 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type FastifyInstance, fastify } from 'fastify'
+import type { FastifyInstance } from 'fastify'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { installFakePam, PASSWORD, writePamConfig } from '../../../../lab/cluster/fake-pam.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
 import { CallerResolver } from '../../../../src/server/auth/caller-resolver.ts'
-import { registerLoginRoutes } from '../../../../src/server/auth/login.ts'
 import { SessionManager } from '../../../../src/server/auth/sessions.ts'
+import { startLoginServer } from '../../../support/login-server.ts'
 
 /** The group of Debian's `nobody` user. */
 const NOGROUP = 65_534
@@ -21,11 +21,9 @@ beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'pa-'))
   paths = resolvePaths(root)
   installFakePam(PASSWORD, paths)
-  server = fastify()
-  registerLoginRoutes(server, paths, new SessionManager(() => 'key'))
+  server = startLoginServer(paths).server
 })
-afterEach(async () => {
-  await server.close()
+afterEach(() => {
   rmSync(root, { recursive: true, force: true })
 })
 

@@ -1,0 +1,54 @@
+import type { IncomingMessage } from 'node:http'
+import { fastify } from 'fastify'
+import { onTestFinished } from 'vitest'
+import type { AuditEvent } from '../../src/model/events/audit.ts'
+import { CLIENT_ADDRESS_HEADER } from '../../src/model/protocol/login.ts'
+import type { InstallPaths } from '../../src/platform/paths.ts'
+import { CallerResolver } from '../../src/server/auth/caller-resolver.ts'
+import { registerLoginRoutes } from '../../src/server/auth/login.ts'
+import { SessionMonitor } from '../../src/server/auth/session-monitor.ts'
+import { SessionManager } from '../../src/server/auth/sessions.ts'
+
+const BROWSER_ADDRESS = '192.0.2.7'
+
+/** The login routes of one cts-auth, until the test ends. The test runs the rechecks and passes the reports. */
+export function startLoginServer(paths: InstallPaths) {
+  const events: AuditEvent[] = []
+  const warnings: string[] = []
+  const audit = { record: (event: AuditEvent) => void events.push(event) }
+  const log = { debug() {}, info() {}, warning: (text: string) => void warnings.push(text), error() {} }
+  const sessions = new SessionManager(() => 'key')
+  const monitor = new SessionMonitor({ paths, sessions, audit, log })
+  const callers = new CallerResolver({
+    paths,
+    sessions,
+    log,
+    peerOf: () => ({ uid: callers.serviceUid, pid: 1 }),
+  })
+  const resolveAddress = callers.resolveClientAddress.bind(callers)
+  const server = fastify()
+  registerLoginRoutes(server, { paths, sessions, monitor, resolveAddress })
+  onTestFinished(() => server.close())
+  const post = async (url: string, body: object, address = BROWSER_ADDRESS) =>
+    (await server.inject({ method: 'POST', url, body, headers: { [CLIENT_ADDRESS_HEADER]: address } })).json()
+  let clock = 0
+  return {
+    server,
+    sessions,
+    monitor,
+    events,
+    warnings,
+    logIn: (user: string, password: string, address?: string) =>
+      post('/v1/log-in', { user, password }, address),
+    answer: ({ prompt }: { prompt: { conversation: string } }, answer: string, address?: string) =>
+      post('/v1/log-in', { conversation: prompt.conversation, answer }, address),
+    lookUp: (session: string) => post('/v1/log-in/session', { session }),
+    logOut: (session: string) => post('/v1/log-in/end', { session }),
+    authorizeChange: (session: string) =>
+      callers.requireConsoleAdmin(
+        { headers: { authorization: `Bearer ${session}` } } as IncomingMessage,
+        'a change',
+      ),
+    buildReport: () => ({ ...monitor.exchangeReports([]), clock: ++clock }),
+  }
+}
