@@ -11,7 +11,7 @@ import { SessionManager } from '../../src/server/auth/sessions.ts'
 
 const BROWSER_ADDRESS = '192.0.2.7'
 
-/** The login routes of one cts-auth, until the test ends. The test runs the rechecks and passes the reports. */
+/** The login routes of one cts-auth, until the test ends. The test drives rechecks and reports. */
 export function startLoginServer(paths: InstallPaths) {
   const events: AuditEvent[] = []
   const warnings: string[] = []

@@ -23,8 +23,8 @@ read -r _
 `
 
 /**
- * This machine with private copies of /etc, /usr and /var, and its own processes and loopback interface. Tests
- * can install packages and change accounts and PAM files in it. Needs root.
+ * This machine with private copies of /etc, /usr and /var, and its own processes and loopback interface.
+ * Tests can install packages and change accounts and PAM files in it. Needs root.
  */
 export class PrivateSystem {
   private readonly folder = mkdtempSync(join(tmpdir(), 'ps-'))

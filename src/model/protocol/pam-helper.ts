@@ -24,7 +24,7 @@ export interface AccountBaseline {
   readonly isPasswordLocked: boolean
 }
 
-/** A response to `login`, with PAM's messages since the previous one. Only a prompt is followed by another. */
+/** A response to `login`, with PAM's new messages. Only a prompt is followed by another response. */
 export type PamLoginStep = { readonly messages: readonly LoginMessage[] } & (
   | { readonly prompt: LoginPrompt }
   | { readonly why: string }

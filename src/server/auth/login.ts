@@ -24,7 +24,7 @@ export interface LoginRoutesDeps {
   readonly resolveAddress: (request: IncomingMessage) => string | undefined
 }
 
-/** Adds the routes through which the unprivileged console authenticates users against this server's accounts. */
+/** Adds the routes through which the unprivileged console authenticates this server's accounts. */
 export function registerLoginRoutes(server: FastifyInstance, deps: LoginRoutesDeps): void {
   const { paths, sessions, monitor, resolveAddress } = deps
   const pending = new PendingLogins(() => {})

@@ -83,7 +83,7 @@ export class SessionManager {
     return [...this.loggedOut.values()]
   }
 
-  /** Returns the logouts for this server's report. If they do not fit: the newest, and the others in turns. */
+  /** Returns the logouts for a report. If they do not fit, the older ones take turns. */
   listLogouts(now: number): RevokedSession[] {
     const logouts = this.listAllLogouts(now)
     if (logouts.length <= MAX_REVOKED_SESSIONS) return logouts

@@ -7,7 +7,7 @@ import { skip } from '../../setup/skip.ts'
 import { startLoginServer } from '../../support/login-server.ts'
 import { PrivateSystem } from '../../support/private-system.ts'
 
-/* Real accounts, Debian's PAM stack, slapd and nslcd, set up with the commands of docs/operations/login.md. */
+/* Real accounts, PAM, slapd and nslcd, set up with the commands of docs/operations/login.md. */
 
 const REPO = join(import.meta.dirname, '../../..')
 const PACKAGES = join(REPO, LDAP_PACKAGES_DIR)
