@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { LoginMessage } from '../model/protocol/console-api.ts'
 import type {
@@ -30,23 +30,18 @@ const MAX_PROMPTS = 5
 const MAX_MESSAGES = 20
 const MAX_TEXT_CHARS = 1000
 
-/** The connection to cts-auth. It blocks, because PAM expects an answer before its callback returns. */
-export interface PamChannel {
-  /** Returns undefined at the end of the input. */
-  read(): unknown
-  write(response: PamLoginStep | AccountLookupResponse | AccountCheckResponse): void
-}
+const NEWLINE = 0x0a
 
 /** Handles one request of cts-auth. Rejects if the result cannot be determined. */
-export async function handlePamRequest(channel: PamChannel, paths: InstallPaths): Promise<void> {
-  const request = channel.read() as PamRequest | undefined
+export async function handlePamRequest(paths: InstallPaths): Promise<void> {
+  const request = readMessage() as PamRequest | undefined
   if (request === undefined) throw new Error('there is no request on standard input')
-  if ('login' in request) channel.write(await logIn(request.login, channel, paths))
-  else if ('account' in request) channel.write({ administers: await hasAdminRights(request.account, paths) })
-  else await recheckAccounts(request.recheck, channel, paths)
+  if ('login' in request) writeMessage(await logIn(request.login, paths))
+  else if ('account' in request) writeMessage({ administers: await hasAdminRights(request.account, paths) })
+  else await recheckAccounts(request.recheck, paths)
 }
 
-async function logIn(login: PamLogin, channel: PamChannel, paths: InstallPaths): Promise<PamLoginStep> {
+async function logIn(login: PamLogin, paths: InstallPaths): Promise<PamLoginStep> {
   const { user, password, address } = login
   if (!isCString(user + password)) return { why: INVALID_CREDENTIALS_MESSAGE, messages: [] }
   const messages: LoginMessage[] = []
@@ -63,8 +58,8 @@ async function logIn(login: PamLogin, channel: PamChannel, paths: InstallPaths):
         return password
       }
       if (++prompts > MAX_PROMPTS) return undefined
-      channel.write({ prompt: { text: shorten(text), echo }, messages: messages.splice(0) })
-      const answer = channel.read()
+      writeMessage({ prompt: { text: shorten(text), echo }, messages: messages.splice(0) })
+      const answer = readMessage()
       if (answer === undefined) prompts = MAX_PROMPTS
       return typeof answer === 'string' && isCString(answer) ? answer : undefined
     },
@@ -89,17 +84,17 @@ async function hasAdminRights(user: string, paths: InstallPaths): Promise<boolea
 }
 
 /** Local accounts come first, so that a directory that hangs cannot hide their locks. */
-async function recheckAccounts(checks: readonly AccountCheck[], channel: PamChannel, paths: InstallPaths) {
+async function recheckAccounts(checks: readonly AccountCheck[], paths: InstallPaths) {
   const active: [number, AccountCheck][] = []
   const checkEntries = async (isLocal: boolean) => {
     for (const [index, check] of checks.entries()) {
       if ((check.baseline?.isLocal === true) !== isLocal) continue
       const status = await checkEntry(check)
       if (status === 'active') active.push([index, check])
-      else channel.write({ index, status })
+      else writeMessage({ index, status })
     }
     for (const [index, check] of active.splice(0))
-      channel.write({ index, status: await checkAccountRules(check, paths) })
+      writeMessage({ index, status: await checkAccountRules(check, paths) })
   }
   await checkEntries(true)
   await checkEntries(false)
@@ -133,3 +128,27 @@ async function checkAccountRules(
 /** The C library would truncate a string at the first NUL. */
 const isCString = (text: string) => !text.includes('\0')
 const shorten = (text: string) => text.trim().slice(0, MAX_TEXT_CHARS)
+
+/**
+ * Reads a line from cts-auth, or undefined at the end of the input. It blocks, because PAM expects an answer
+ * before its callback returns. cts-auth sends one line at a time, so no read goes past a line's end.
+ */
+function readMessage(): unknown {
+  const chunks: Buffer[] = []
+  while (chunks.at(-1)?.at(-1) !== NEWLINE) {
+    const buffer = Buffer.alloc(16_384)
+    const length = readSync(0, buffer)
+    if (length === 0) return undefined
+    chunks.push(buffer.subarray(0, length))
+  }
+  try {
+    return JSON.parse(Buffer.concat(chunks).toString())
+  } catch {
+    // No `cause`: the parser's message would quote the password.
+    throw new Error('the request is not valid JSON')
+  }
+}
+
+function writeMessage(message: PamLoginStep | AccountLookupResponse | AccountCheckResponse): void {
+  writeFileSync(1, `${JSON.stringify(message)}\n`)
+}

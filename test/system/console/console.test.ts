@@ -102,7 +102,6 @@ it('asks for a one-time code, and shows the login page on every server once the 
   await logIn(page, 'night-shift', PASSWORD)
   await page.getByText('<b>Authorized</b> use only.').waitFor()
   expect(await findA11yViolations(page)).toEqual([])
-  await page.screenshot({ path: '/tmp/people-prompt.png' }) // TEMP
   expect(await page.context().cookies()).toEqual([])
   await answer('abcdef')
   await page.getByText(INVALID_CREDENTIALS_MESSAGE).waitFor()
@@ -120,7 +119,6 @@ it('asks for a one-time code, and shows the login page on every server once the 
   for (const current of [page, terminal])
     await current.getByText('your account was locked').waitFor({ timeout: 60_000 })
   await terminal.getByLabel('Password').waitFor()
-  await terminal.screenshot({ path: '/tmp/people-locked.png' }) // TEMP
   expect(errors).toEqual([])
 })
 
