@@ -52,9 +52,12 @@ function Console() {
   const [endReason, setEndReason] = useState<string>()
   useEffect(() => {
     setLogoutHandler((reason) => {
-      setEndReason(reason)
+      // The server knows no reason after a logout in another tab, or a rotation of the cluster key.
+      setEndReason((shown) => reason ?? (session ? 'Your session has ended. Log in again.' : shown))
       setSession(null)
     })
+  }, [session])
+  useEffect(() => {
     fetchConsoleJson<ConsoleSession>('/console/session').then(setSession, (error: FetchError) => {
       if (error.status !== 401) setErrorMessage(error.message)
     })
