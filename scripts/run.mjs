@@ -159,6 +159,7 @@ async function setUp(needs) {
       extras: needs.includes('system'),
       machines: needs.includes('machines'),
       docker: needs.includes('docker'),
+      testClients: needs.includes('redis') || needs.includes('clocks'),
       clocks: needs.includes('clocks'),
       fabric: needs.includes('fabric'),
     })

@@ -27,6 +27,15 @@ const influx = ['influxd', 'influxdb']
 const nftables = ['nft', 'nftables']
 
 /**
+ * Optional: the independent implementations against which encrypted backups and HTTPS are tested.
+ * @type {typeof needed}
+ */
+const testClientPrograms = [
+  ['age', 'age'],
+  ['curl', 'curl'],
+]
+
+/**
  * Optional: clock jumps in fault injection.
  * @type {typeof influx}
  */
@@ -158,6 +167,7 @@ export async function ensureSystem({
   extras = true,
   machines = false,
   docker = false,
+  testClients = false,
   clocks = false,
   fabric = false,
 } = {}) {
@@ -178,7 +188,6 @@ export async function ensureSystem({
   const plan = planSystem(probes, [...needed, ...more])
   if (plan.act === 'refuse') throw new SetupError(plan.sentence)
   if (plan.act === 'install') await install(plan)
-  if (!extras) return
   const ensureExtra = async (/** @type {typeof influx} */ extra, /** @type {string} */ without) => {
     const more = planExtra({ ...probes, offers }, extra)
     if (more.act !== 'install') return
@@ -187,6 +196,9 @@ export async function ensureSystem({
       console.error(`${error.message} ${without}`)
     })
   }
+  if (testClients)
+    for (const one of testClientPrograms) await ensureExtra(one, `The tests that use ${one[0]} will fail.`)
+  if (!extras) return
   await ensureExtra(influx, 'Interface statistics are disabled.')
   await ensureExtra(nftables, 'Traffic to the store is not rate-limited.')
   if (!clocks) return

@@ -93,7 +93,7 @@ const SECTIONS: readonly Section[] = [
   },
   {
     title: 'Backups, limits and retention',
-    pattern: /^config ts (\w+ )?(backups?|restore|limits?|retention) /,
+    pattern: /^config ts (\w+ )?(backups?|backup-recipient|restore|limits?|retention) /,
     intro: `See [backup and restore](../operations/backup-restore.md), [limits](../operations/limits.md) and
       [retention](../operations/retention.md).`,
   },
@@ -104,7 +104,8 @@ const SECTIONS: readonly Section[] = [
   },
   {
     title: 'Access and enrollment',
-    pattern: /^(config ts \w+ (clear-text|enrollment|enrollment-token|api-token|agent)|decommission) /,
+    pattern:
+      /^(config ts \w+ (certificate|clear-text|enrollment|enrollment-token|api-token|agent)|decommission) /,
     intro: `These commands control which agents and API clients the servers accept. See
       [agents](../operations/agents.md) and [TLS](../operations/tls.md).`,
   },

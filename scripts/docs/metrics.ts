@@ -22,7 +22,7 @@ import {
 const SECTIONS = [
   {
     title: 'Server health',
-    pattern: /^netq_(build|health|server|redis|control)_/,
+    pattern: /^netq_(build|health|server|redis|control|certificate)_/,
     intro: 'Each server reports its own health, and the role and status of every server as it sees them.',
   },
   {

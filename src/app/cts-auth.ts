@@ -1,4 +1,5 @@
 import { createServer } from 'node:http'
+import { hostname } from 'node:os'
 import type { FastifyInstance } from 'fastify'
 import {
   type ClusterSecrets,
@@ -45,6 +46,7 @@ import {
   CustomCheckPublisher,
   registerCheckInputRoutes,
 } from '../server/api/settings/blueprint-and-custom-checks.ts'
+import { registerCertificateRoutes } from '../server/api/settings/certificate.ts'
 import { registerClearTextSettingRoutes } from '../server/api/settings/clear-text-setting.ts'
 import { removeHostsLocally } from '../server/api/settings/decommission.ts'
 import { registerEnrollmentRoutes } from '../server/api/settings/enrollment.ts'
@@ -60,6 +62,8 @@ import { CallerResolver } from '../server/auth/caller-resolver.ts'
 import { registerLoginRoutes } from '../server/auth/login.ts'
 import { SessionMonitor } from '../server/auth/session-monitor.ts'
 import { SessionManager } from '../server/auth/sessions.ts'
+import { encryptSafetyCopies, readBackupRecipients } from '../server/backup/encryption.ts'
+import { removeOrphanedTempFiles } from '../server/backup/temp-redis.ts'
 import { BackupMonitor } from '../server/backup/trigger-and-monitor.ts'
 import { ClusterKeyStore } from '../server/control/act/cluster-key-store.ts'
 import { ActionExecutor } from '../server/control/act/executor.ts'
@@ -77,7 +81,9 @@ import { ClusterState } from '../server/peers/cluster-state.ts'
 import { listLocalAddresses, waitForLocalAddress } from '../server/peers/local-address.ts'
 import { PeerSources } from '../server/peers/peer-sources.ts'
 import { createPeerServer } from '../server/peers/server.ts'
+import { HttpsCertificateManager } from '../server/pki/https-certificate-manager.ts'
 import { loadOrCreateTlsIdentity } from '../server/pki/identity.ts'
+import { listServerNames } from '../server/pki/server-names.ts'
 import { ensureHttpsCertificate, ensureRedisCertificate } from '../server/pki/service-certificates.ts'
 import { ProbeAssigner } from '../server/probes/assigner.ts'
 import { ConnectionLimiter } from '../server/ratelimit/connection-limiter.ts'
@@ -128,7 +134,9 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const { paths, configuredAddress, bindAddress, log, systemd, shutdownHooks } = deps
   requireSupportedFileFormats(paths, 'cts-auth')
   const identity = loadOrCreateTlsIdentity(paths, log.warning)
-  const httpsFingerprint = ensureHttpsCertificate(paths, identity, log.warning)
+  const listNames = (announced: string | undefined) =>
+    listServerNames(hostname(), [...(announced === undefined ? [] : [announced]), ...listLocalAddresses()])
+  ensureHttpsCertificate(paths, identity, log.warning, listNames(configuredAddress))
   const state = new ClusterState(paths)
   state.load(log.warning)
   const address = configuredAddress ?? (await waitForLocalAddress(state, log))
@@ -171,7 +179,8 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   // Each start of Redis or Sentinel tries again.
   await executor.handover.update().catch((error: unknown) => log.warning(errorMessage(error)))
   const { fingerprint, certificate } = identity
-  const httpsField = httpsFingerprint ? { doorFingerprint: httpsFingerprint } : {}
+  const httpsCertificates = new HttpsCertificateManager(paths, identity, log, () => listNames(address))
+  startLoop(deps, 'HTTPS certificates', async () => httpsCertificates.poll(Date.now()))
   const observer = new ControlLoopObserver<ControlDecisionInput>()
   const peerSources = new PeerSources()
   const members = () => [
@@ -207,7 +216,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     ...shared,
     self,
     version: VERSION,
-    certificates: { fingerprint, certificate, ...httpsField },
+    certificates: { fingerprint, certificate },
     executor,
     rotator,
     extraFields: () => {
@@ -215,6 +224,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
       return {
         ...(connectionLimiter.refusingProgram ? { refuses: connectionLimiter.refusingProgram } : {}),
         ...(silentSeconds === undefined ? {} : { notifierSilentSeconds: silentSeconds }),
+        ...httpsCertificates.reportFields,
         ...(backups.status ? { backups: backups.status } : {}),
         ...sessionMonitor.exchangeReports(observer.last ? collectReports(observer.last.view).values() : []),
         policed: throttled.mergeInto(policer.policed),
@@ -284,6 +294,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   registerLimitRoutes(api, settingsDeps)
   registerClearTextSettingRoutes(api, settingsDeps)
   registerProbeSettingRoutes(api, settingsDeps)
+  registerCertificateRoutes(api, { paths, httpsCertificates })
   throttled.registerRoute(api)
   await openSockets(api, callers, deps)
   const statsStore = new InfluxStore(toInfluxEndpoint(paths))
@@ -348,6 +359,14 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   startLoop(deps, 'token use', () => tokenUse.poll())
   startLoop(deps, 'console session check', (signal) => sessionMonitor.poll(signal))
   startLoop(deps, 'backup monitor', () => backups.poll())
+  removeOrphanedTempFiles(paths)
+  startLoop(deps, 'safety copy encryption', () =>
+    encryptSafetyCopies(
+      paths,
+      async () => readBackupRecipients(await local.redis(), controller.secrets.prefix),
+      log,
+    ),
+  )
   startLoop(deps, 'custom check sync', () => customChecks.poll())
   const probeAssigner = new ProbeAssigner(async () => ({
     redis: await local.redisWithLongTimeout(),

@@ -32,6 +32,7 @@ export interface PlaceholderHelp {
     | 'hosts'
     | 'servers'
     | 'backups'
+    | 'recipients'
     | 'tokens'
     | 'moments'
     | 'suppressions'

@@ -3,7 +3,6 @@ import type { RequestListener } from 'node:http'
 import { createServer, type Server } from 'node:https'
 import type { Duplex } from 'node:stream'
 import { createProblem, PROBLEM_CONTENT_TYPE } from '../model/messages/problem.ts'
-import { readFileIfExists } from '../platform/files.ts'
 import type { Logger } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import { listenOnServerAddress, type ServerAddresses } from '../platform/net/server-addresses.ts'
@@ -13,6 +12,7 @@ import {
   logThrottledClients,
   SLOW_REQUEST_CHECK_INTERVAL_MS,
 } from './connection-limiter.ts'
+import { HttpsCertificates } from './https-certificates.ts'
 
 const CERTIFICATE_POLL_INTERVAL_MS = 1000
 const CONNECTION_LIMITS = {
@@ -29,30 +29,33 @@ const [IDLE_SOCKET_TIMEOUT_MS, ERROR_LINGER_MS] = [60_000, 1000]
 export interface HttpsServerOptions extends ServerAddresses {
   readonly paths: InstallPaths
   readonly port: number
+  /** True if nodes connect to this port. They accept only the certificate that they have pinned. */
+  readonly servesNodes?: boolean
   readonly listener: RequestListener
   readonly log: Logger
 }
 
 /**
- * A public, connection-limited HTTPS port of a telemetry server. It uses the certificate that cts-auth
- * creates on first start (see server/pki/service-certificates.ts).
+ * A public, connection-limited HTTPS port of a telemetry server. It uses the certificates that cts-auth
+ * provides (see https-certificates.ts).
  */
 export class HttpsServer {
   private readonly options: HttpsServerOptions
+  private readonly certificates: HttpsCertificates
   private server: Server | undefined
   private currentPem: string | undefined
 
   constructor(options: HttpsServerOptions) {
     this.options = options
+    this.certificates = new HttpsCertificates(options.paths, options.servesNodes === true, options.log)
   }
 
   /**
-   * Starts listening once the certificate file exists, and switches certificates when the file changes.
+   * Starts listening once a certificate file exists, and switches certificates when the files change.
    * @returns the delay in ms until the next call
    */
   async reloadCertificate(): Promise<number> {
-    // Compare content, not mtime: mtime has a granularity of several ms, and `cp -p` preserves it.
-    const pem = readFileIfExists(this.options.paths.httpsCertificate)
+    const pem = this.certificates.reload()
     if (pem === undefined || pem === this.currentPem) return CERTIFICATE_POLL_INTERVAL_MS
     const keyPair = { key: pem, cert: pem }
     if (this.server) this.server.setSecureContext(keyPair)
@@ -72,6 +75,7 @@ export class HttpsServer {
     const server = createServer(
       {
         ...keyPair,
+        ...this.certificates.buildSelectionOptions(),
         requestTimeout: REQUEST_TIMEOUT_MS,
         handshakeTimeout: REQUEST_TIMEOUT_MS,
         connectionsCheckingInterval: SLOW_REQUEST_CHECK_INTERVAL_MS,

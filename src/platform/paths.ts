@@ -23,8 +23,13 @@ export function resolvePaths(root: string) {
     secrets: under('etc/cts/secrets.json'),
     /** The cluster key in use, and the progress of its rotation. */
     keyring: under('etc/cts/keyring.json'),
-    /** TLS key and certificate chain of netqd and the console. */
+    /** TLS keys and certificate chains of netqd and the console; see http/https-certificates.ts. */
     httpsCertificate: under('etc/cts/door/door.pem'),
+    generatedCertificate: under('etc/cts/door/generated.pem'),
+    installedCertificate: under('etc/cts/door/installed.pem'),
+    /** The source of installedCertificate, under certbot's names, in a directory that only root can enter. */
+    operatorCertificate: under('etc/cts/tls/fullchain.pem'),
+    operatorKey: under('etc/cts/tls/privkey.pem'),
     /** The subset of the secrets that the unprivileged services may read. */
     serviceSecrets: under('etc/cts/run/services.json'),
     /** Admin password of the local Redis and Sentinel. Readable by root only, and unique to this server. */

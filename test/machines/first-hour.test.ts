@@ -178,6 +178,7 @@ function defineTests() {
     }
     expect(await readable('netqd')).toEqual([
       '/etc/cts/door/door.pem',
+      '/etc/cts/door/generated.pem',
       '/etc/cts/run/services.json',
       '/etc/netq/netq.yml',
     ])

@@ -10,6 +10,8 @@ import { replaceKeywords } from '../parse/aliases.ts'
 import { COMPLETION_SCRIPTS } from '../parse/completion.ts'
 import { EXAMPLE_USAGE, printExample } from '../parse/examples.ts'
 import { printHelp, printHelpList, printVerboseHelp } from '../parse/help.ts'
+import { backupEncryptionCommands } from './backup-encryption.ts'
+import { certificateCommands } from './certificate.ts'
 import { clusterCommands } from './cluster.ts'
 import { settingCommands } from './cluster-settings.ts'
 import { notifierCommands } from './notifier.ts'
@@ -39,7 +41,13 @@ const buildDaemonCommands = (tables: readonly Table[]) => [
   ),
   // Operators look for the retention setting next to the command that sets it.
   { ...toQueryCommand(builtinQueries.retention), usage: `config ts ${builtinQueries.retention.usage}` },
-  ...[clusterCommands, settingCommands, notifierCommands].flatMap(toAdminCommands),
+  ...[
+    clusterCommands,
+    settingCommands,
+    certificateCommands,
+    backupEncryptionCommands,
+    notifierCommands,
+  ].flatMap(toAdminCommands),
 ]
 
 /** Names that NetQ 2.4 and later use for these checks. */

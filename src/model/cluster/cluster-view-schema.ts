@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { decodeServerStatus } from '../messages/server-status.ts'
 import { optionalField, type SchemaOutput, uncheckedField } from '../schemas.ts'
 import { MAX_THROTTLED_ADDRESSES } from './connection-stats.ts'
+import { certificateValiditySchema } from './installed-certificate.ts'
 import { backupStatusSchema } from './server-report.ts'
 
 const bytes = z.number()
@@ -30,6 +31,8 @@ const server = z
     clock: optionalField(time),
     /** The expiry of its certificate. */
     certificateEnd: optionalField(time),
+    /** See ServerReport. */
+    installedCertificate: optionalField(certificateValiditySchema),
     backups: optionalField(backupStatusSchema),
     /** The addresses that it is throttling. */
     held: optionalField(z.array(shortText).max(MAX_THROTTLED_ADDRESSES)),

@@ -20,6 +20,8 @@ export interface ConnectionStats {
 export const REDIS_CERT_SUBJECT = 'CN=netq-telemetry-store'
 /** The subject of the TLS certificate that netqd and the console present. */
 export const HTTPS_CERT_SUBJECT = 'CN=netq-telemetry-door'
+/** The DNS name in every generated HTTPS certificate, whatever the server's address. */
+export const HTTPS_SERVER_NAME = 'netq-telemetry-server'
 
 /** The maximum number of throttled addresses that a server reports. */
 export const MAX_THROTTLED_ADDRESSES = 20

@@ -16,6 +16,7 @@ import {
 } from '../schemas.ts'
 import { clusterKeyReportSchema } from './cluster-key.ts'
 import { type ClientThrottlingStatus, MAX_THROTTLED_ADDRESSES } from './connection-stats.ts'
+import { certificateValiditySchema } from './installed-certificate.ts'
 
 /**
  * The state that each server reports to its peers. Every cts-auth builds its own report, fetches those of its
@@ -170,6 +171,8 @@ export const backupStatusSchema = z.object({
   history: optionalField(z.object({ last: optionalField(z.number()) })),
   /** True if backups are made only on the master. */
   onMaster: optionalField(z.boolean()),
+  /** The number of store backups and safety copies that are not encrypted. Absent before protocol 6. */
+  unencrypted: optionalField(z.number()),
 })
 
 /** A console session that has ended, with its original expiry in epoch milliseconds. */
@@ -202,8 +205,10 @@ export const reportFieldsSchema = z.object({
   fingerprint: safeNameSchema,
   /** The certificate with that fingerprint, as PEM. Absent if the server's Redis does not support TLS. */
   certificate: optionalField(z.string().max(4000)),
-  /** The HTTPS certificate (9002, 9443). Absent in build f0105f5, which uses the peer certificate. */
+  /** The certificate of the console. Absent in build f0105f5, which uses the peer certificate. */
   doorFingerprint: optionalField(safeNameSchema),
+  /** The operator's HTTPS certificate. Absent if the server uses a generated one. */
+  installedCertificate: optionalField(certificateValiditySchema),
   /** The server's clock when it built the report, in epoch milliseconds. Absent in build f0105f5. */
   clock: optionalField(z.number()),
   desired: optionalField(desiredConfig),

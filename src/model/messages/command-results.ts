@@ -49,6 +49,19 @@ export const commandResults = defineCatalog({
     (f) => `Deleted enrollment token ${f.name}. Hosts that enrolled with it are not affected.`,
   ),
 
+  // HTTPS certificates.
+  'certificate-installed': defineMessage(
+    { names: textListSchema, validUntil: safeTextSchema },
+    (f) =>
+      `Installed the certificate for ${f.names.join(', ')} on this server. It is valid until ${f.validUntil}.`,
+  ),
+  'certificate-clients': fixedMessage(
+    'Within seconds, the console presents it to all clients, and the REST API to those that connect by one of its DNS names. Nodes, and REST clients that connect by IP address, still get a generated certificate.',
+  ),
+  'certificate-deleted': fixedMessage(
+    'Deleted the installed certificate and its key. The console and the REST API of this server return to the generated certificate within seconds.',
+  ),
+
   // Replicated settings.
   'enrolment-set': defineMessage(
     { enrolment: z.enum(ENROLLMENT_MODES) },
@@ -82,6 +95,16 @@ export const commandResults = defineCatalog({
   'moment-deleted': defineMessage(
     named,
     (f) => `Deleted snapshot ${f.name}. The history itself is not affected.`,
+  ),
+  'backup-recipient-added': defineMessage(
+    named,
+    (f) =>
+      `Added backup recipient ${f.name}. From its next backup on, each server encrypts its store backups, including earlier unencrypted ones. History backups are not encrypted. Keep the private key off the servers, and do not lose it: a restore needs it.`,
+  ),
+  'backup-recipient-deleted': defineMessage(
+    named,
+    (f) =>
+      `Deleted backup recipient ${f.name}. Its private key still opens the existing backups. If no recipient remains, new backups are not encrypted.`,
   ),
   'suppression-added': defineMessage(
     { name: safeTextSchema, check: safeTextSchema, end: safeTextSchema },

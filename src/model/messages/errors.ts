@@ -57,6 +57,21 @@ const badRequest = {
     (f) =>
       `Invalid certificate fingerprint ${f.fingerprint}: give at least its first 8 bytes, such as 0A:1B:2C:3D:4E:5F:60:71. Nothing was changed`,
   ),
+  'bad-certificate': defineMessage(
+    { problem: safeTextSchema },
+    (f) => `Cannot install the certificate: ${f.problem}. Nothing was changed.`,
+  ),
+  'bad-backup-recipient': defineInvalidSetting(
+    'backup recipient',
+    'Invalid public key: expected age1 and 58 more characters, as printed by age-keygen -y. Check it for typing errors',
+  ),
+  'private-key-given': fixedMessage(
+    'That is a private key. Nothing was changed. Give its public key instead, which age-keygen -y <file> prints. The private key may now be in your shell history, so consider creating a new one.',
+  ),
+  'bad-identity': defineMessage(
+    { problem: safeTextSchema },
+    (f) => `Cannot use the identity file: ${f.problem}. Nothing was changed.`,
+  ),
   'host-missing': fixedMessage('No hostname was given. Nothing was changed.'),
   'bad-agent-fingerprint': defineMessage(
     { fingerprint: safeTextSchema },
@@ -230,6 +245,7 @@ const notFound = {
     (f) =>
       `${f.server} is not a configured peer of this server. Nothing was changed. To list the servers: netq config ts show server`,
   ),
+  'no-certificate': fixedMessage('No certificate is installed on this server. Nothing was changed.'),
   'no-backup': defineMessage(
     { file: safeTextSchema },
     (f) =>
@@ -249,6 +265,7 @@ const notFound = {
       `Unknown ${f.what} ${f.name}. Nothing was changed. ${f.known.length === 0 ? `No ${f.what} is configured` : `Configured: ${f.known.join(', ')}`}`,
   ),
   'no-token': unknownSetting('API token', 'tokens', 'api-token'),
+  'no-backup-recipient': unknownSetting('backup recipient', 'recipients', 'backup-recipient'),
   'no-moment': unknownSetting('snapshot', 'snapshots', 'snapshot'),
   'no-check': defineMessage(
     { check: safeTextSchema, known: textListSchema },
@@ -312,6 +329,8 @@ const conflicts = {
     (f) =>
       `Snapshot ${f.name} already exists. Nothing was changed. To reuse the name, delete it first: netq config ts del snapshot ${f.name}`,
   ),
+  'backup-recipient-taken': duplicateSetting('Backup recipient', 'recipients', 'backup-recipient'),
+  'many-backup-recipients': tooManySettings('backup recipients', 'backup-recipient'),
   'many-moments': tooManySettings('snapshots', 'snapshot'),
   'suppression-taken': duplicateSetting('Suppression', 'suppressions', 'suppression'),
   'many-suppressions': tooManySettings('suppressions', 'suppression'),

@@ -17,6 +17,9 @@ export const HEALTH_PORT = 9003
 /** The length limit of a query argument. Real names, patterns, addresses and times are shorter. */
 export const MAX_ARGUMENT_CHARS = 1000
 
+/** The size limit of a file with certificates or private keys. */
+export const MAX_KEY_FILE_BYTES = 64_000
+
 /** POST /v1/show on netqd: one query, such as `netq [<hostname>] show ...`. */
 export interface QueryRequest {
   /** The query name (see queries/specs.ts). */
@@ -94,6 +97,8 @@ export interface AddBlueprintRequest extends JsonFlagRequest {
 export interface RestoreRequest extends ConfirmableRequest {
   /** A path, or the name of a backup that `show backups` lists. */
   readonly file: string
+  /** The content of an age identity file, for an encrypted backup. It is never stored or logged. */
+  readonly privateKey?: string
 }
 
 /** POST /v1/servers/show on cts-auth: `netq config ts show server [<ip>] [json]`. */

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { apiTokenSetting } from './api-token.ts'
+import { backupRecipientSetting } from './backup-recipient.ts'
 import { suppressionSetting } from './check-suppression.ts'
 import type { NamedSettingDefinition, NamedSettingRecord } from './named-setting.ts'
 import { snapshotSetting } from './named-snapshot.ts'
@@ -7,6 +8,7 @@ import { validationSetting } from './scheduled-validation.ts'
 
 export const NAMED_SETTINGS: readonly NamedSettingDefinition[] = [
   apiTokenSetting,
+  backupRecipientSetting,
   snapshotSetting,
   suppressionSetting,
   validationSetting,

@@ -17,6 +17,7 @@ export function createQueryHttpsServer(
   return new HttpsServer({
     ...options,
     port: QUERY_HTTPS_PORT,
+    servesNodes: true,
     listener: routeByPath(rpcListener, restListener),
   })
 }

@@ -145,12 +145,13 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
     '/v1/backup',
     () => (emit) => createBackupNow(deps.paths, emit).finally(() => deps.refreshBackupStatus()),
   )
-  postCommand<RestoreRequest>('/v1/restore', ({ file, yes }, { request }) => {
+  postCommand<RestoreRequest>('/v1/restore', ({ file, yes, privateKey }, { request }) => {
     if (typeof file !== 'string' || file === '') throw new ApiError(apiErrors.create('file-missing'))
     // This process is root, so console users may only restore listed backups, not arbitrary paths.
     if (request.headers.authorization !== undefined && !isListedBackup(deps.paths, file))
       throw new ApiError(apiErrors.create('not-listed'))
-    return (emit, isConnected) => restoreBackup(deps, { file, yes: yes === true }, emit, isConnected)
+    const restore = { file, yes: yes === true, ...(typeof privateKey === 'string' && { privateKey }) }
+    return (emit, isConnected) => restoreBackup(deps, restore, emit, isConnected)
   })
   server.post<{ Body: JsonFlagRequest }>('/v1/backups/show', async (request, reply) => {
     const restored = (await deps.controller.report()).redis?.restored

@@ -10,6 +10,7 @@ import type { CallerResolver } from './caller-resolver.ts'
 const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
   '/v1/backups/show': () => true,
   '/v1/blueprint/show': () => true,
+  '/v1/certificate/show': () => true,
   '/v1/check': () => true,
   '/v1/checks/show': () => true,
   '/v1/console': () => true,
@@ -54,6 +55,8 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   '/v1/backup': 'netq config ts backup',
   '/v1/blueprint/add': 'netq config ts add blueprint',
   '/v1/blueprint/delete': 'netq config ts del blueprint',
+  '/v1/certificate/add': 'netq config ts add certificate',
+  '/v1/certificate/delete': 'netq config ts del certificate',
   '/v1/servers/trust': 'netq config ts trust server',
   '/v1/cancel': 'netq config ts cancel',
   '/v1/key/rotate': 'netq config ts rotate key',

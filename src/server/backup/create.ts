@@ -10,7 +10,14 @@ import type { InstallPaths } from '../../platform/paths.ts'
 import { connectAsReader } from '../../store/client/local-connection.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
-import { type BackupFile, type BackupServerRole, formatBackupName, listBackups } from './files.ts'
+import { encryptEarlierBackups, readBackupRecipients } from './encryption.ts'
+import {
+  type BackupFile,
+  type BackupServerRole,
+  ENCRYPTED_SUFFIX,
+  formatBackupName,
+  listBackups,
+} from './files.ts'
 import { freeBackupSpace, selectExpiredBackups } from './retention.ts'
 import { writeVerifiedCopy } from './verified-copy.ts'
 
@@ -50,7 +57,13 @@ export async function createBackup(options: BackupOptions): Promise<BackupFile |
   let store: Redis | undefined
   try {
     store = await connectAsReader({ paths, commandMs: COMMAND_TIMEOUT_MS }, options.secrets.reader)
-    for (const name of readdirSync(paths.backup)) if (name.endsWith('.new')) rmSync(join(paths.backup, name))
+    for (const directory of [paths.backup, paths.olderBackups])
+      for (const name of readdirSync(directory)) if (isPartialBackup(name)) rmSync(join(directory, name))
+    await encryptEarlierBackups(
+      listBackups(paths),
+      await readBackupRecipients(store, options.secrets.prefix),
+      log,
+    )
     const role: BackupServerRole =
       ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
     if (settings.on === 'master' && role !== 'master')
@@ -64,6 +77,8 @@ export async function createBackup(options: BackupOptions): Promise<BackupFile |
   }
 }
 
+const isPartialBackup = (name: string) => name.startsWith('appendonly.aof_') && name.endsWith('.new')
+
 async function writeBackup(
   options: BackupOptions,
   store: Redis,
@@ -71,9 +86,9 @@ async function writeBackup(
 ): Promise<BackupFile> {
   const { paths, settings, secrets, log } = options
   const startedAt = Date.now()
-  const name = pickUnusedName(role, listBackups(paths), startedAt)
-  const tempPath = join(paths.backup, `${name}.unchecked.new`)
-  const { uncompressedBytes, agents, method } = await writeVerifiedCopy({
+  const plainName = pickUnusedName(role, listBackups(paths), startedAt)
+  const tempPath = join(paths.backup, `${plainName}.unchecked.new`)
+  const { uncompressedBytes, agents, method, isEncrypted } = await writeVerifiedCopy({
     ...{ paths, store, prefix: secrets.prefix, target: tempPath },
     async reserveSpace(needs) {
       const removed = await freeBackupSpace(needs, listBackups(paths))
@@ -81,6 +96,7 @@ async function writeBackup(
         log.warning(`removed ${pluralize(removed.length, 'old backup')} to free disk space`)
     },
   })
+  const name = isEncrypted ? plainName + ENCRYPTED_SUFFIX : plainName
   publish(paths, tempPath, name, log)
   const bytes = statSync(join(paths.backup, name)).size
   for (const { path } of selectExpiredBackups(listBackups(paths), settings, Date.now()))
@@ -88,7 +104,7 @@ async function writeBackup(
   log.info(
     `created ${name}: ${formatSiUnits(bytes, 'B')} (${formatSiUnits(uncompressedBytes, 'B')} uncompressed), ${pluralize(agents, 'agent')}, in ${((Date.now() - startedAt) / 1000).toFixed(1)} s; ${method}`,
   )
-  return { path: join(paths.backup, name), name, role, time: Date.now(), bytes }
+  return { path: join(paths.backup, name), name, role, time: Date.now(), bytes, isEncrypted }
 }
 
 /**
@@ -97,7 +113,7 @@ async function writeBackup(
  */
 function pickUnusedName(role: BackupServerRole, earlier: readonly BackupFile[], now: number): string {
   const name = formatBackupName(role, now)
-  return earlier.some((file) => file.name === name) ? pickUnusedName(role, earlier, now + 1000) : name
+  return earlier.some((file) => file.name.startsWith(name)) ? pickUnusedName(role, earlier, now + 1000) : name
 }
 
 /**

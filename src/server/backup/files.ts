@@ -14,9 +14,12 @@ export interface BackupFile {
   readonly time: number
   /** Compressed size. */
   readonly bytes: number
+  readonly isEncrypted: boolean
 }
 
-const NAME_PATTERN = /^appendonly\.aof_(master|replica)_(\d{4}-\d\d-\d\d)_(\d\d)(\d\d)(\d\d)\.gz$/
+/** Appended to the name of an encrypted backup. */
+export const ENCRYPTED_SUFFIX = '.age'
+const NAME_PATTERN = /^appendonly\.aof_(master|replica)_(\d{4}-\d\d-\d\d)_(\d\d)(\d\d)(\d\d)\.gz(\.age)?$/
 
 /** Follows NetQ's naming, with the time in UTC: `appendonly.aof_master_2017-06-06_054601.gz`. */
 export function formatBackupName(role: BackupServerRole, time: number): string {
@@ -48,12 +51,13 @@ const listAll = (paths: InstallPaths) => [...listBackups(paths), ...listPreResto
 
 function listBackupsInDirectory(directory: string): BackupFile[] {
   return listDirectory(directory).flatMap((name) => {
-    const [, role, day, hour, minute, second] = NAME_PATTERN.exec(name) ?? []
+    const [, role, day, hour, minute, second, suffix] = NAME_PATTERN.exec(name) ?? []
     if (role === undefined) return []
     const path = join(directory, name)
     const time = Date.parse(`${day}T${hour}:${minute}:${second}Z`)
     const stat = statSync(path, { throwIfNoEntry: false })
-    return stat ? [{ path, name, role: role as BackupServerRole, time, bytes: stat.size }] : []
+    if (!stat) return []
+    return { path, name, role: role as BackupServerRole, time, bytes: stat.size, isEncrypted: !!suffix }
   })
 }
 

@@ -1,5 +1,6 @@
 import { type HistoryBackup, sumFileSizes } from '../../store/history-backup-layout.ts'
 import { formatAge } from '../../text/format/duration.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
@@ -30,7 +31,14 @@ export function formatBackupListing(
   const table = formatTable(['File', 'Made', 'On The', 'Size', 'Why'], rows)
   const emptyText = 'There are no backups on this server. To create one, run: netq config ts backup\n'
   const restoredText = restored ? `\nRestored ${formatAge(now - restored.time)} ago: ${restored.name}\n` : ''
-  return (rows.length > 0 ? table + formatHistoryBackup(history, now) : emptyText) + restoredText
+  const details = formatEncryption([...backups, ...safetyCopies]) + formatHistoryBackup(history, now)
+  return (rows.length > 0 ? table + details : emptyText) + restoredText
+}
+
+function formatEncryption(files: readonly BackupFile[]): string {
+  const count = files.filter(({ isEncrypted }) => isEncrypted).length
+  if (count === 0) return ''
+  return `\nEncrypted: ${count} of ${pluralize(files.length, 'file')}. History backups are not encrypted.\n`
 }
 
 function formatHistoryBackup(history: HistoryBackup | undefined, now: number): string {
@@ -48,6 +56,7 @@ export function toBackupListingJson({ backups, safetyCopies, history, restored }
     role: file.role,
     bytes: file.bytes,
     why: kind,
+    encrypted: file.isEncrypted,
   })
   return {
     backups: [...backups.map(toRow('backup')), ...safetyCopies.map(toRow('before a restore'))],

@@ -6,7 +6,6 @@ import {
   createWriteStream,
   mkdirSync,
   openSync,
-  readdirSync,
   readFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
@@ -16,13 +15,14 @@ import { createGunzip } from 'node:zlib'
 import type { Redis } from 'ioredis'
 import { readServiceAccount, removeAsServiceUser, serviceUserCommandPrefix } from '../../platform/accounts.ts'
 import { hasSystemd } from '../../platform/daemon/systemd.ts'
-import { type FileOwner, openUntrustedFile } from '../../platform/files.ts'
+import { type FileOwner, listDirectory, openUntrustedFile } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { readLiveProcess } from '../../platform/process-identity.ts'
 import { findEngineProgram } from '../../platform/store-engine.ts'
 import { type AofEncoding, checkAofFile, readAofEncoding } from '../../store/aof/format.ts'
 import { connectRedis } from '../../store/client/connection.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
+import { openBackup } from './encryption.ts'
 import { readSpareDiskBytes } from './retention.ts'
 
 /** Free disk space is checked at this interval while unpacking. */
@@ -65,11 +65,9 @@ export class TempRedis {
 
   static create(paths: InstallPaths): TempRedis {
     const self = readLiveProcess(process.pid)!
-    // Root works under a root-owned directory, where no other user can plant a symlink.
-    const parent = readServiceAccount(paths) ? paths.restoreTempDir : paths.backupTempDir
+    const parent = getTempParent(paths)
     mkdirSync(parent, { recursive: true, mode: 0o750 })
-    for (const name of readdirSync(parent))
-      if (isOrphaned(name)) removeAsServiceUser(paths, join(parent, name))
+    removeOrphanedTempFiles(paths)
     const directory = join(parent, `${self.pid}-${self.started}-${Date.now().toString(36)}`)
     mkdirSync(directory, { mode: 0o700 })
     return new TempRedis(directory, paths)
@@ -77,9 +75,10 @@ export class TempRedis {
 
   /**
    * Unpacks a backup. Rejects if it is not a complete gzip file of Redis data, or if disk space runs out.
+   * @param identities the private keys for an encrypted backup
    * @returns the uncompressed size in bytes
    */
-  async unpack(path: string): Promise<number> {
+  async unpack(path: string, identities: readonly string[] = []): Promise<number> {
     const { directory } = this
     let [bytes, checkedAt] = [0, -SPACE_CHECK_INTERVAL_BYTES]
     const spaceGuard = new Transform({
@@ -96,7 +95,7 @@ export class TempRedis {
     })
     try {
       await pipeline(
-        createReadStream(path, { fd: openUntrustedFile(path) }),
+        await openBackup(path, identities),
         createGunzip(),
         spaceGuard,
         createWriteStream(this.file, { flags: 'wx', mode: 0o600 }),
@@ -243,6 +242,17 @@ function explainUnpackError(path: string, error: NodeJS.ErrnoException, isSandbo
   if (error.message === 'incorrect header check') return `${path} is not a backup: it is not a gzip file`
   if (error.code?.startsWith('Z_')) return `${path} is corrupt: it cannot be unpacked (${error.message})`
   return error.message
+}
+
+/** Root works under a root-owned directory, where no other user can plant a symlink. */
+const getTempParent = (paths: InstallPaths) =>
+  readServiceAccount(paths) ? paths.restoreTempDir : paths.backupTempDir
+
+/** Removes the unpacked, and therefore unencrypted, backups that killed processes of this user left. */
+export function removeOrphanedTempFiles(paths: InstallPaths): void {
+  const parent = getTempParent(paths)
+  for (const name of listDirectory(parent))
+    if (isOrphaned(name)) removeAsServiceUser(paths, join(parent, name))
 }
 
 /** Returns true if the directory, named `<pid>-<started>-<time>`, belongs to a process that has exited. */

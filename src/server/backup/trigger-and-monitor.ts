@@ -9,7 +9,7 @@ import { hasSystemd } from '../../platform/daemon/systemd.ts'
 import { replaceFile } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { findNewestHistoryBackup } from '../../store/history-backup-layout.ts'
-import { listBackups } from './files.ts'
+import { listBackups, listPreRestoreCopies } from './files.ts'
 
 /** The file whose presence makes the next cts-backup run create a backup even if none is due. */
 const getRequestPath = (paths: InstallPaths) => join(paths.backupTempDir, 'asked-for')
@@ -67,10 +67,13 @@ export class BackupMonitor {
    */
   async poll(): Promise<number> {
     const { backup } = await readNetqConfig(this.paths)
-    const [newest] = listBackups(this.paths)
+    const backups = listBackups(this.paths)
+    const [newest] = backups
     const historyMs = findNewestHistoryBackup(this.paths.historyBackups)?.manifest.createdMs
     this.status = {
       ...{ every: backup.intervalMs, since: this.since },
+      unencrypted: [...backups, ...listPreRestoreCopies(this.paths)].filter((file) => !file.isEncrypted)
+        .length,
       ...(newest ? { last: newest.time } : {}),
       ...(existsSync(this.paths.history)
         ? { history: historyMs === undefined ? {} : { last: historyMs } }

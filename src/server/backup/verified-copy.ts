@@ -1,9 +1,10 @@
 import { rmSync } from 'node:fs'
-import { dirname } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
 import { AofSnapshot } from './aof-snapshot.ts'
+import { encryptFile, readBackupRecipients } from './encryption.ts'
 import { readAvailableMemoryBytes } from './retention.ts'
 import { findCopyMismatch, readBackupSummary, readStoreSummary, type StoreSummary } from './store-summary.ts'
 import { TempRedis } from './temp-redis.ts'
@@ -27,11 +28,13 @@ interface VerifiedCopy {
   readonly agents: number
   /** The verification method, for the log. */
   readonly method: string
+  readonly isEncrypted: boolean
 }
 
 /**
- * Copies the running store to a compressed file and verifies that file. Both scheduled backups and the safety
- * copy before a restore are made here. On any failure the file is removed.
+ * Copies the running store to a compressed file, verifies that file, and encrypts it if the cluster has
+ * backup recipients. Both scheduled backups and the safety copy before a restore are made here. On any
+ * failure the file is removed.
  */
 export async function writeVerifiedCopy(request: CopyRequest): Promise<VerifiedCopy> {
   const { paths, store, prefix, target } = request
@@ -41,11 +44,17 @@ export async function writeVerifiedCopy(request: CopyRequest): Promise<VerifiedC
   try {
     aof = await AofSnapshot.openWhenFlushed(store, paths.redisData)
     const { bytes } = aof
-    const directories = [tempRedis.directory, dirname(target)]
+    // Read after the snapshot, so that a replica's first sync cannot bring the data without the setting.
+    const recipients = await readBackupRecipients(store, prefix)
+    const isEncrypted = recipients.length > 0
+    // Plaintext never enters the backup directories, which operators copy off the server at any time.
+    const plainPath = isEncrypted ? join(tempRedis.directory, 'backup.gz') : target
+    const directories = [tempRedis.directory, dirname(target), ...(isEncrypted ? [tempRedis.directory] : [])]
     await request.reserveSpace(directories.map((directory) => ({ directory, bytes })))
-    await aof.writeTo(target)
-    const method = await verify(request, tempRedis, before, aof.baseBytes)
-    return { uncompressedBytes: bytes, agents: before.appliedByHost.size, method }
+    await aof.writeTo(plainPath)
+    const method = await verify(store, plainPath, tempRedis, before, aof.baseBytes)
+    if (isEncrypted) await encryptFile(plainPath, target, recipients)
+    return { uncompressedBytes: bytes, agents: before.appliedByHost.size, method, isEncrypted }
   } catch (error) {
     rmSync(target, { force: true })
     throw error
@@ -60,7 +69,8 @@ export async function writeVerifiedCopy(request: CopyRequest): Promise<VerifiedC
  * reads it instead; AofSnapshot has already compared its size with the size that Redis reports.
  */
 async function verify(
-  { store, target }: CopyRequest,
+  store: Redis,
+  target: string,
   tempRedis: TempRedis,
   before: StoreSummary,
   baseBytes: number,

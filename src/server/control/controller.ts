@@ -37,7 +37,14 @@ const HEARTBEAT_INTERVAL_MS = 1000
 /** Report fields that come from outside the control loop: rate limiting and the state of other services. */
 type ExtraReportFields = Pick<
   ServerReport,
-  'refuses' | 'policed' | 'backups' | 'notifierSilentSeconds' | 'loggedOut' | 'sessionMonitor'
+  | 'doorFingerprint'
+  | 'installedCertificate'
+  | 'refuses'
+  | 'policed'
+  | 'backups'
+  | 'notifierSilentSeconds'
+  | 'loggedOut'
+  | 'sessionMonitor'
 >
 
 /** Receives notifications about the control loop's progress. */
@@ -50,7 +57,7 @@ export interface ControlLoopListener {
 interface ControllerDeps {
   readonly self: string
   readonly version: string
-  readonly certificates: Pick<ServerReport, 'fingerprint' | 'certificate' | 'doorFingerprint'>
+  readonly certificates: Pick<ServerReport, 'fingerprint' | 'certificate'>
   readonly services: ServiceSupervisor
   readonly local: AdminConnections
   readonly state: ClusterState

@@ -72,6 +72,8 @@ const HELP = {
   connections_evicted_total: 'Total number of connections evicted at the client memory limit.',
   connections_ended_total:
     'Total number of connections closed because their source address exceeded its fair share.',
+  certificate_expiry_timestamp_seconds:
+    'Unix time at which the installed HTTPS certificate or its chain expires; absent if none is installed.',
   policing: 'Whether per-address rate limiting (nftables) is active for Redis and Sentinel.',
   addresses_held_back: 'Number of addresses recently throttled for exceeding a rate or connection limit.',
 } as const
@@ -156,6 +158,7 @@ export function collectMetrics(
     connections_refused_total: perProgram('refused'),
     connections_evicted_total: perProgram('evicted'),
     connections_ended_total: perProgram('ended'),
+    certificate_expiry_timestamp_seconds: toSeconds(observation?.mine.installedCertificate?.validUntil),
     policing: policed && policed.off === undefined,
     addresses_held_back: policed?.held.length,
     control_rounds_total: snapshot.rounds,

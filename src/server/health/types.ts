@@ -3,6 +3,7 @@ import type {
   ConnectionStats,
   RedisProcess,
 } from '../../model/cluster/connection-stats.ts'
+import type { CertificateValidity } from '../../model/cluster/installed-certificate.ts'
 import type { RedisReport, SentinelReport } from '../../model/cluster/server-report.ts'
 import type { ControllerReason } from '../../model/messages/controller-reasons.ts'
 import type { ServerStatus } from '../../model/messages/server-status.ts'
@@ -28,6 +29,7 @@ export type RedisObservation = Pick<
 
 /** State of a server's processes. One that is stopped or unresponsive (`redisProblem`) is absent. */
 export interface ServerObservation {
+  readonly installedCertificate?: CertificateValidity
   readonly notifierSilentSeconds?: number
   readonly redis?: RedisObservation
   readonly redisProblem?: string

@@ -1,11 +1,9 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { lstatSync, rmSync } from 'node:fs'
+import { HTTPS_SERVER_NAME } from '../../model/cluster/connection-stats.ts'
 import { quarantineFile, readIfRegularFile, replaceFile, writeRecoveryCopy } from '../../platform/files.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { generateKeyAndCertificate } from './x509.ts'
-
-/** The name in every server's certificates, regardless of its address. */
-export const CERTIFICATE_COMMON_NAME = 'netq-telemetry-server'
 
 /** The key and self-signed certificate that identify this server to its peers, created at first start. */
 export interface ServerTlsIdentity {
@@ -69,11 +67,8 @@ function parseIdentity(text: string): ServerTlsIdentity | undefined {
 export const formatIdentityPem = ({ key, certificate }: ServerTlsIdentity) => key + certificate
 
 function createIdentity(paths: InstallPaths): ServerTlsIdentity {
-  const extensions = [
-    `subjectAltName=DNS:${CERTIFICATE_COMMON_NAME}`,
-    'keyUsage=digitalSignature,keyCertSign',
-  ]
-  const { key, certificate } = generateKeyAndCertificate(`CN=${CERTIFICATE_COMMON_NAME}`, extensions)
+  const extensions = [`subjectAltName=DNS:${HTTPS_SERVER_NAME}`, 'keyUsage=digitalSignature,keyCertSign']
+  const { key, certificate } = generateKeyAndCertificate(`CN=${HTTPS_SERVER_NAME}`, extensions)
   const identity = parseIdentity(`${key}\n${certificate}`)!
   // Remove the copy first: an operator who deletes both files wants a new identity, not the old one back.
   rmSync(paths.identityCopy, { recursive: true, force: true })

@@ -1,11 +1,16 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { chmodSync, existsSync, statSync } from 'node:fs'
-import { HTTPS_CERT_SUBJECT, REDIS_CERT_SUBJECT } from '../../model/cluster/connection-stats.ts'
+import { isIP } from 'node:net'
+import {
+  HTTPS_CERT_SUBJECT,
+  HTTPS_SERVER_NAME,
+  REDIS_CERT_SUBJECT,
+} from '../../model/cluster/connection-stats.ts'
 import { readRedisAccount, readServiceAccount } from '../../platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
-import { CERTIFICATE_COMMON_NAME, formatIdentityPem, type ServerTlsIdentity } from './identity.ts'
+import { formatIdentityPem, type ServerTlsIdentity } from './identity.ts'
 import { generateKeyAndCertificate } from './x509.ts'
 
 const RENEW_BEFORE_EXPIRY_MS = 30 * 24 * 3600 * 1000
@@ -57,30 +62,29 @@ function isSignedBy(
   }
 }
 
-const HTTPS_EXTENSIONS = [`subjectAltName=DNS:${CERTIFICATE_COMMON_NAME}`, 'extendedKeyUsage=serverAuth']
-
 /**
  * Ensures that netqd and the console have a key and certificate issued by this identity, in one file that the
- * service group can read.
+ * service group can read. Nodes get this certificate. It is not reissued when the server's names change,
+ * because a node of build f0105f5 pins it instead of its issuer.
  *
  * A server upgraded from build f0105f5 keeps presenting its identity until an operator removes that file,
  * because nodes of that build accept nothing else. Call this before `ensureRedisCertificate`.
  * @param warn called after a repair or a failure, and while the services hold the identity key
+ * @param names the DNS names and IP addresses of a new certificate
  * @returns the certificate's SHA-256 fingerprint, or undefined if the file could not be written
  */
 export function ensureHttpsCertificate(
   paths: InstallPaths,
   identity: ServerTlsIdentity,
   warn: (message: string) => void = () => {},
+  names: readonly string[] = [HTTPS_SERVER_NAME],
 ): string | undefined {
   const identityPem = formatIdentityPem(identity)
   let pem = readIfRegularFile(paths.httpsCertificate) ?? ''
   try {
     if (pem !== identityPem && !isSignedBy({ key: pem, chain: pem }, identity, HTTPS_CERT_SUBJECT)) {
-      pem = isUpgradeFromFirstRelease(paths) ? identityPem : issueHttpsPem(paths, identity)
-      quarantineIfDirectory(paths.httpsCertificate, warn)
-      const account = readServiceAccount(paths)
-      replaceFile(paths.httpsCertificate, pem, 0o640, account && { uid: 0, gid: account.gid })
+      pem = isUpgradeFromFirstRelease(paths) ? identityPem : issueHttpsPem(paths, identity, names)
+      writeHttpsPem(paths, paths.httpsCertificate, pem, warn)
     }
     chmodSync(paths.identityKey, 0o600)
   } catch (error) {
@@ -108,9 +112,50 @@ function isUpgradeFromFirstRelease({
   return isGroupReadable && !existsSync(httpsCertificate) && !existsSync(storeCertificate)
 }
 
-function issueHttpsPem(paths: InstallPaths, identity: ServerTlsIdentity): string {
-  const { key, chain } = issueCertificate(paths, identity, HTTPS_CERT_SUBJECT, HTTPS_EXTENSIONS)
+/**
+ * Ensures that browsers and REST clients get a certificate that this identity issued for all of these names.
+ * A name that the server has lost is no reason to reissue it: interfaces come and go at every boot, and each
+ * new certificate voids the browsers' exceptions. Throws if the file cannot be written.
+ * @returns the key and the chain
+ */
+export function ensureGeneratedCertificate(
+  paths: InstallPaths,
+  identity: ServerTlsIdentity,
+  warn: (message: string) => void,
+  names: readonly string[],
+): string {
+  const isUsable = (pem: string) =>
+    isSignedBy({ key: pem, chain: pem }, identity, HTTPS_CERT_SUBJECT) && hasNames(pem, names)
+  const existing = readIfRegularFile(paths.generatedCertificate) ?? ''
+  if (isUsable(existing)) return existing
+  const nodePem = readIfRegularFile(paths.httpsCertificate) ?? ''
+  const pem = isUsable(nodePem) ? nodePem : issueHttpsPem(paths, identity, names)
+  writeHttpsPem(paths, paths.generatedCertificate, pem, warn)
+  return pem
+}
+
+function hasNames(pem: string, names: readonly string[]): boolean {
+  const certificate = new X509Certificate(pem)
+  return names.every((name) => (isIP(name) ? certificate.checkIP(name) : certificate.checkHost(name)))
+}
+
+function issueHttpsPem(paths: InstallPaths, identity: ServerTlsIdentity, names: readonly string[]): string {
+  const alternativeNames = names.map((name) => `${isIP(name) ? 'IP' : 'DNS'}:${name}`)
+  const extensions = [`subjectAltName=${alternativeNames.join(',')}`, 'extendedKeyUsage=serverAuth']
+  const { key, chain } = issueCertificate(paths, identity, HTTPS_CERT_SUBJECT, extensions)
   return key + chain
+}
+
+/** Writes a key and its chain where netqd and the console can read, but not change them. */
+export function writeHttpsPem(
+  paths: InstallPaths,
+  path: string,
+  pem: string,
+  warn: (message: string) => void,
+): void {
+  quarantineIfDirectory(path, warn)
+  const account = readServiceAccount(paths)
+  replaceFile(path, pem, 0o640, account && { uid: 0, gid: account.gid })
 }
 
 /**

@@ -70,7 +70,11 @@ it('no console command reads a file on the server', () => {
     buildCommands(tables)
       .filter(reads)
       .map(({ usage }) => usage),
-  ).toEqual(['config ts add blueprint <file> [json]'])
+  ).toEqual([
+    'config ts add blueprint <file> [json]',
+    'config ts add certificate <file> key <key-file> [json]',
+    'config ts restore <file> identity <identity-file> [yes] [json]',
+  ])
 })
 
 describe('an action', () => {

@@ -12,6 +12,7 @@ import { createLog } from '../../../src/platform/log.ts'
 import type { InstallPaths } from '../../../src/platform/paths.ts'
 import { createAdminApi } from '../../../src/server/api/routes.ts'
 import { registerCheckInputRoutes } from '../../../src/server/api/settings/blueprint-and-custom-checks.ts'
+import { registerCertificateRoutes } from '../../../src/server/api/settings/certificate.ts'
 import { registerClearTextSettingRoutes } from '../../../src/server/api/settings/clear-text-setting.ts'
 import { registerEnrollmentRoutes } from '../../../src/server/api/settings/enrollment.ts'
 import { registerLimitRoutes } from '../../../src/server/api/settings/limits.ts'
@@ -93,6 +94,9 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
   ])
     addRoutes(api, parts)
   registerCheckInputRoutes(api, parts, { mistakes: MISTAKES } as never)
+  const details = { subject: 'CN=a', issuer: 'CN=b', names: ['a'], fingerprint: 'AB' }
+  const installed = { details: { ...details, validFrom: now, validUntil: now }, problem: 'truncated' }
+  registerCertificateRoutes(api, { paths, httpsCertificates: { installed } as never })
   registerLoginRoutes(api, parts)
   new ThrottledClients().registerRoute(api)
   return api
@@ -157,9 +161,17 @@ function createMasterReport(now: number): ServerReport {
     refusal: { id: 'q', reason: controllerReasons.create('idle') },
     aside: { id: 'r', done: false, problem: 'disk full' },
     stepsDown: { to: B },
+    installedCertificate: { validFrom: now, validUntil: now },
     left: { clusterId: 'c', generation: 1, order: [A] },
     policed: { held: [D], off: 'no nftables' },
-    backups: { every: SAMPLE_DURATION_MS, since: now, last: now, history: { last: now }, onMaster: true },
+    backups: {
+      every: SAMPLE_DURATION_MS,
+      since: now,
+      last: now,
+      history: { last: now },
+      onMaster: true,
+      unencrypted: 1,
+    },
     loggedOut: [{ id: 's', until: now, reason: 'locked' }],
     sessionMonitor: 'm',
     clusterKey: {
@@ -186,6 +198,7 @@ function createSampleStore(now: number): object {
   const hashes: Record<string, Record<string, string>> = {
     [keys.roles]: { [A]: `master ${now}` },
     [keys.namedSetting({ key: 'tokens' })]: named('dashboard'),
+    [keys.namedSetting({ key: 'recipients' })]: named('vault', { recipient: 'age1' }),
     [keys.enrolmentTokens]: named('rack7'),
     [keys.namedSetting({ key: 'moments' })]: named('before', { time: now }),
     [keys.namedSetting({ key: 'suppressions' })]: {

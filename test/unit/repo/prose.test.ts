@@ -34,8 +34,16 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/notifier/channels/classify-response.ts': { why: 'responses of receivers', literals: ['*'] },
   'src/server/backup/files.ts': {
     why: 'file names',
-    literals: ['/^appendonly\\.aof_(master|replica)_(\\d{4}-\\d\\d-\\d\\d)_(\\d\\d)(\\d\\d)(\\d\\d)\\.gz$/'],
+    literals: [
+      '/^appendonly\\.aof_(master|replica)_(\\d{4}-\\d\\d-\\d\\d)_(\\d\\d)(\\d\\d)(\\d\\d)\\.gz(\\.age)?$/',
+    ],
   },
+  'src/server/backup/encryption.ts': {
+    why: 'the age format and library',
+    literals: ['BEGIN AGE ENCRYPTED FILE', 'no identity matched'],
+  },
+  'src/server/pki/certificate-validation.ts': { why: 'PEM and X.509', literals: ['*'] },
+  'src/server/pki/installed-certificate.ts': { why: 'PEM', literals: ['-----BEGIN CERTIFICATE-----'] },
   'src/server/backup/temp-redis.ts': {
     why: 'redis-server and zlib',
     literals: [

@@ -2,6 +2,7 @@ import {
   computeFreeSpaceFractions,
   LOW_FREE_SPACE_FRACTION,
 } from '../../../model/cluster/cluster-view-schema.ts'
+import { classifyCertificate } from '../../../model/cluster/installed-certificate.ts'
 import { isRedisUnresponsive, serverStatuses } from '../../../model/messages/server-status.ts'
 import type { ClusterView } from '../../../model/protocol/local-api.ts'
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
@@ -41,11 +42,10 @@ export const clusterCheck: CheckDefinition = {
         free < LOW_FREE_SPACE_FRACTION ? [`${resource} is almost full: ${formatPercent(free)} free`] : [],
       )
     }),
-    createServerTest('Certificate', ({ certificateEnd: end }, _, at) => {
-      if (end === undefined) return [{ unknown: 'certificate cannot be read' }]
-      if (end - at > CERTIFICATE_WARNING_MS) return []
-      return [`certificate ${end > at ? 'expires' : 'expired'} on ${formatIsoSeconds(end)}`]
-    }),
+    createServerTest('Certificate', (server, _, at) => [
+      ...checkIdentity(server, at),
+      ...checkInstalledCertificate(server, at),
+    ]),
     createServerTest('Backups', checkBackups),
     createServerTest('Clock', ({ clock }, { servers }) => {
       const master = servers.find(({ role }) => role === 'master')
@@ -61,6 +61,19 @@ export const clusterCheck: CheckDefinition = {
     }),
   ],
 }
+
+function checkIdentity({ certificateEnd: end }: Server, at: number): Problem[] {
+  if (end === undefined) return [{ unknown: 'certificate cannot be read' }]
+  return end - at > CERTIFICATE_WARNING_MS ? [] : [`certificate ${formatExpiry(end, at)}`]
+}
+
+function checkInstalledCertificate({ installedCertificate: installed }: Server, at: number): Problem[] {
+  if (!installed || classifyCertificate(installed, at) === 'valid') return []
+  return [`installed HTTPS certificate ${formatExpiry(installed.validUntil, at)}`]
+}
+
+const formatExpiry = (end: number, at: number) =>
+  `${end > at ? 'expires' : 'expired'} on ${formatIsoSeconds(end)}`
 
 function checkBackups({ role, backups }: Server, { servers }: ClusterView, at: number): Problem[] {
   if (!backups) return [{ unknown: 'backup status not reported yet' }]

@@ -11,7 +11,7 @@ const PROGRESS_INTERVAL_MS = 1000
 
 /** Runs an on-demand backup of this server's store and history, and returns the exit status. */
 export async function createBackupNow(paths: InstallPaths, emit: EmitProgress): Promise<number> {
-  const previousName = listBackups(paths)[0]?.name
+  const previous = listBackups(paths)[0]
   const startedMs = Date.now()
   const progress = new ProgressReporter(emit)
   const buildStep = (elapsed: { seconds?: number }) => progressSteps.create('backing-up', elapsed)
@@ -19,7 +19,8 @@ export async function createBackupNow(paths: InstallPaths, emit: EmitProgress): 
   const timer = setInterval(() => progress.remindIfQuiet(buildStep), PROGRESS_INTERVAL_MS)
   const succeeded = await triggerBackup(paths).finally(() => clearInterval(timer))
   const [newest] = listBackups(paths)
-  if (!newest || newest.name === previousName)
+  // A run that fails may still have encrypted the previous backup, which adds a suffix to its name.
+  if (!newest || (previous && newest.name.startsWith(previous.name)))
     return emitFinalSteps(
       emit,
       EXIT_STATUS.negative,

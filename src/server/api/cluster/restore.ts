@@ -14,6 +14,7 @@ import { errorMessage } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { RedisInfo } from '../../../store/client/redis-info.ts'
 import { formatSiUnits } from '../../../text/format/units.ts'
+import { parseIdentityFile } from '../../backup/encryption.ts'
 import { resolveBackupPath } from '../../backup/files.ts'
 import { LocalRestoreStaging, stageBackupForRestore } from '../../backup/restore-staging.ts'
 import { readAvailableMemoryBytes } from '../../backup/retention.ts'
@@ -59,6 +60,7 @@ export async function restoreBackup(
 ): Promise<number> {
   const path = resolveBackupPath(deps.paths, request.file)
   if (path === undefined) throw new ApiError(apiErrors.create('no-backup', { file: request.file }))
+  const identities = request.privateKey === undefined ? [] : await parseIdentityFile(request.privateKey)
   const name = basename(path)
   emit(progressSteps.create('reading', { path }))
   const master = await requireIdleMaster(deps)
@@ -66,7 +68,7 @@ export async function restoreBackup(
   const id = `${deps.self}-${randomUUID()}`
   const history = new HistoryRestore(deps.paths, id, emit)
   try {
-    const backup = await loadBackup(tempRedis, path)
+    const backup = await loadBackup(tempRedis, path, identities)
     const contents = await readBackupSummary(backup, path)
     for (const step of buildPlan(deps, contents, master)) emit(step)
     await history.plan(path, contents.prefix)
@@ -99,8 +101,8 @@ async function requireIdleMaster(deps: RestoreDeps): Promise<ServerReport> {
   return master
 }
 
-async function loadBackup(tempRedis: TempRedis, path: string): Promise<Redis> {
-  const bytes = await tempRedis.unpack(path)
+async function loadBackup(tempRedis: TempRedis, path: string, identities: readonly string[]): Promise<Redis> {
+  const bytes = await tempRedis.unpack(path, identities)
   const needed = MEMORY_PER_UNPACKED_BYTE * bytes
   const available = readAvailableMemoryBytes()
   if (available < needed) {

@@ -27,6 +27,7 @@ export async function fetchClusterView(
         ...(redis?.load ? { room: redis.load } : {}),
         ...(clock === undefined ? {} : { clock }),
         ...(dates ? { certificateEnd: dates.until } : {}),
+        ...(report?.installedCertificate ? { installedCertificate: report.installedCertificate } : {}),
         ...(backups ? { backups } : {}),
         ...(policed ? { held: policed.held } : {}),
         ...(notifierSilentSeconds === undefined ? {} : { notifierSilentSeconds }),

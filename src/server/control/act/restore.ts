@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { PreRestoreArchiveStatus } from '../../../model/cluster/server-report.ts'
 import { commitTempFile } from '../../../platform/files.ts'
 import { errorMessage } from '../../../platform/log.ts'
-import { formatBackupName } from '../../backup/files.ts'
+import { ENCRYPTED_SUFFIX, formatBackupName } from '../../backup/files.ts'
 import { freeBackupSpace } from '../../backup/retention.ts'
 import { writeVerifiedCopy } from '../../backup/verified-copy.ts'
 import { allocateArchivePath } from '../../redis/data-directory.ts'
@@ -41,13 +41,14 @@ export class RestoreExecutor {
     const role = ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
     const directory = allocateArchivePath(paths)
     mkdirSync(directory, { mode: 0o750 })
-    const path = join(directory, formatBackupName(role, Date.now()))
-    const target = `${path}.unchecked.new`
+    const plainPath = join(directory, formatBackupName(role, Date.now()))
+    const target = `${plainPath}.unchecked.new`
     try {
-      await writeVerifiedCopy({
+      const { isEncrypted } = await writeVerifiedCopy({
         ...{ paths, store, prefix: this.deps.secrets().prefix, target },
         reserveSpace: async (needs) => void (await freeBackupSpace(needs, [])),
       })
+      const path = isEncrypted ? plainPath + ENCRYPTED_SUFFIX : plainPath
       commitTempFile(target, path)
       return path
     } catch (error) {

@@ -23,7 +23,14 @@ export function toServerDetailJson(row: ServerStatusRow, observation: PeerPollRe
   return {
     ...common,
     report: {
-      ...(convertTimesToSeconds(wireReport, ['at', 'time', 'markerTime', 'clock']) as object),
+      ...(convertTimesToSeconds(wireReport, [
+        'at',
+        'time',
+        'markerTime',
+        'clock',
+        'validFrom',
+        'validUntil',
+      ]) as object),
       // `noQuorumMs`, like `lag` above, is a legacy key of build f0105f5.
       ...(sentinel ? { sentinel: { ...sentinel, noQuorumSeconds: sentinel.noQuorumMs / 1000 } } : {}),
     },

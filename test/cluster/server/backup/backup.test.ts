@@ -37,6 +37,7 @@ describe('retention', () => {
       role: 'master' as const,
       time,
       bytes: 100,
+      isEncrypted: false,
     }
   }
 

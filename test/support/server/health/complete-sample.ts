@@ -26,7 +26,10 @@ const ROLES = [{ ...master, filled: { taken: 3, most: 4, log: 1, stats: 1 } }, r
 
 /** The snapshots of a master and of a replica. */
 export const COMPLETE_SNAPSHOTS = ROLES.map((redis) =>
-  healthSnapshot(redis, { top: { gapMs: 300, connections: { redis: CONNECTIONS }, policed: { held: [] } } }),
+  healthSnapshot(redis, {
+    mine: { installedCertificate: { validFrom: NOW, validUntil: NOW } },
+    top: { gapMs: 300, connections: { redis: CONNECTIONS }, policed: { held: [] } },
+  }),
 )
 
 export const QUERY_LATENCIES: QueryLatencies = {

@@ -33,6 +33,11 @@ it('passes with three healthy servers', async () => {
   expect(body).toContain('0       Writes, Copy, Quorum  passed     3         0         0\n')
 })
 
+it('a short-lived installed certificate passes while it can still be renewed on schedule', async () => {
+  const installedCertificate = { validFrom: NOW - 4 * DAY, validUntil: NOW + 2 * DAY }
+  expect(await check({ installedCertificate })).toMatchObject({ exit: 0 })
+})
+
 const room = healthyServer('').room!
 const backups = { every: HOUR, since: NOW - 9 * DAY }
 
@@ -43,6 +48,11 @@ it.each<[string, Partial<Server>, string]>([
   ['low memory', { room: { ...room, memoryUsed: 97 } }, 'memory is almost full: 3% free'],
   ['an expiring certificate', { certificateEnd: NOW + DAY }, 'certificate expires on 2026-11-24T15:00:00Z'],
   ['an expired certificate', { certificateEnd: NOW - DAY }, 'certificate expired on 2026-11-22T15:00:00Z'],
+  [
+    'an expiring installed certificate',
+    { installedCertificate: { validFrom: NOW - 89 * DAY, validUntil: NOW + DAY } },
+    'installed HTTPS certificate expires on 2026-11-24T15:00:00Z',
+  ],
   [
     'an old backup',
     { backups: { ...backups, last: NOW - DAY } },

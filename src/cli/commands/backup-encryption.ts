@@ -1,0 +1,51 @@
+import type { AdminCommandSpecs } from '../core/command.ts'
+import { readKeyFile } from '../core/key-files.ts'
+
+/** A confirmed restore sends its request twice, and a pipe can be read only once. */
+const identityCache = new Map<string, string>()
+
+function readIdentityOnce(path: string, isConfirmed: boolean): string {
+  const text = (isConfirmed && identityCache.get(path)) || readKeyFile(path)
+  if (isConfirmed) identityCache.delete(path)
+  else identityCache.set(path, text)
+  return text
+}
+
+/** Commands for encrypted backups. */
+export const backupEncryptionCommands: AdminCommandSpecs = {
+  'config ts add backup-recipient <name> key <public-key>': {
+    summary: 'Encrypt the store backups of all servers to this age public key',
+    values: {
+      name: 'a descriptive name: 1 to 64 letters, digits, dots, dashes or underscores',
+      'public-key': 'an age public key (age1...), as printed by age-keygen',
+    },
+    examples: [
+      'netq config ts add backup-recipient vault key age1xsvr93nvusnthtahz9jk3gr36gcygvx72n7exdjw5ce0gxfae5ksgaxhw3',
+    ],
+    path: '/v1/recipients/add',
+    body: (args) => ({ name: args.name, recipient: args['public-key'] }),
+  },
+  'config ts show backup-recipient': {
+    summary: 'List the public keys to which backups are encrypted',
+    path: '/v1/recipients/show',
+  },
+  'config ts del backup-recipient <name>': {
+    summary: 'Stop encrypting new backups to this public key',
+    values: { name: { description: 'recipient name', completeFrom: 'recipients' } },
+    path: '/v1/recipients/delete',
+    body: ({ name }) => ({ name }),
+  },
+  'config ts restore <file> identity <identity-file> [yes]': {
+    summary: 'Replace the stored data with an encrypted backup',
+    values: {
+      file: { description: 'path, or backup name from `show backups`', completeFrom: 'backups' },
+      'identity-file': 'path of a file with the private key, as written by age-keygen',
+    },
+    readsFile: true,
+    path: '/v1/restore',
+    body: (args) => ({
+      file: args.file,
+      privateKey: readIdentityOnce(String(args['identity-file']), args.yes === true),
+    }),
+  },
+}

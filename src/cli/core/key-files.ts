@@ -1,0 +1,31 @@
+import { openSync, readSync } from 'node:fs'
+import { decodeUserText } from '../../config/text-decoding.ts'
+import { UserError } from '../../model/messages/exit-status.ts'
+import { MAX_KEY_FILE_BYTES } from '../../model/protocol/local-api.ts'
+import { useAndClose } from '../../platform/files.ts'
+import { errorMessage } from '../../platform/log.ts'
+import { containsPrivateKey } from '../../text/parse/age-keys.ts'
+
+/**
+ * Reads a key or a certificate with the user's own rights, so that cts-auth, which is root, never opens it.
+ * The file may be a pipe.
+ */
+export function readKeyFile(path: string): string {
+  // The errors below would repeat it.
+  if (containsPrivateKey(path))
+    throw new UserError('give the path of the key file, not the key itself. Nothing was changed.')
+  const buffer = Buffer.alloc(MAX_KEY_FILE_BYTES + 1)
+  let length = 0
+  try {
+    useAndClose(openSync(path, 'r'), (fd) => {
+      for (let count = -1; count !== 0 && length < buffer.length; length += count)
+        count = readSync(fd, buffer, length, buffer.length - length, null)
+    })
+    if (length <= MAX_KEY_FILE_BYTES) return decodeUserText(buffer.subarray(0, length))
+  } catch (error) {
+    throw new UserError(`cannot read ${path} (${errorMessage(error)}). Nothing was changed.`)
+  }
+  throw new UserError(
+    `${path} exceeds ${MAX_KEY_FILE_BYTES / 1000} kB, so it is not a key or a certificate. Nothing was changed.`,
+  )
+}

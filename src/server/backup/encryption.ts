@@ -1,0 +1,145 @@
+/** Encrypts and decrypts store backups in the age format. No message quotes a key or a file's content. */
+import { createReadStream, createWriteStream, lstatSync, readSync, rmSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { Readable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import type { Redis } from 'ioredis'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { backupRecipientSetting } from '../../model/settings/backup-recipient.ts'
+import { commitTempFile, openUntrustedFile, syncDirectory, useAndClose } from '../../platform/files.ts'
+import { errorMessage, type Logger } from '../../platform/log.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
+import { buildStoreKeys } from '../../store/client/keys.ts'
+import { readNamedRecords } from '../../store/settings/read.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { isAgeRecipient } from '../../text/parse/age-keys.ts'
+import { type BackupFile, ENCRYPTED_SUFFIX, listPreRestoreCopies } from './files.ts'
+
+const AGE_MAGIC = 'age-encryption.org/'
+const SAFETY_COPY_POLL_INTERVAL_MS = 60_000
+
+/** Loaded on demand, because setting up its curves would slow down every start of cts-auth. */
+const loadAge = () => import('age-encryption')
+
+/** Returns the public keys to encrypt to. Rejects if they cannot be read, so that no plaintext is written. */
+export async function readBackupRecipients(redis: Redis, prefix: string): Promise<string[]> {
+  try {
+    const records = await readNamedRecords({ redis, keys: buildStoreKeys(prefix) }, backupRecipientSetting)
+    for (const { name, recipient } of records)
+      if (!isAgeRecipient(recipient)) throw new Error(`the key of ${name} is invalid`)
+    return records.map(({ recipient }) => recipient)
+  } catch (cause) {
+    throw new Error(`cannot read the backup recipients: ${errorMessage(cause)}`, { cause })
+  }
+}
+
+/** Writes an encrypted copy to `target`, which must not exist. The caller commits or removes it. */
+export async function encryptFile(
+  source: string,
+  target: string,
+  recipients: readonly string[],
+): Promise<void> {
+  const encrypter = new (await loadAge()).Encrypter()
+  for (const recipient of recipients) encrypter.addRecipient(recipient)
+  const input = openStream(source)
+  try {
+    const encrypted = await encrypter.encrypt(toWebStream(input))
+    await pipeline(encrypted, createWriteStream(target, { flags: 'wx', mode: 0o640 }))
+  } finally {
+    input.destroy()
+  }
+}
+
+/** Replaces each unencrypted backup with an encrypted one. A file that fails is logged and left as it is. */
+export async function encryptEarlierBackups(
+  files: readonly BackupFile[],
+  recipients: readonly string[],
+  log: Logger,
+): Promise<void> {
+  if (recipients.length === 0) return
+  let count = 0
+  for (const { path } of files.filter(({ isEncrypted }) => !isEncrypted)) {
+    const tempPath = `${path}${ENCRYPTED_SUFFIX}.new`
+    try {
+      rmSync(tempPath, { force: true })
+      await encryptFile(path, tempPath, recipients)
+      commitTempFile(tempPath, path + ENCRYPTED_SUFFIX)
+      rmSync(path)
+      syncDirectory(dirname(path))
+      count++
+    } catch (error) {
+      rmSync(tempPath, { force: true })
+      log.warning(`cannot encrypt ${path}; it remains unencrypted: ${errorMessage(error)}`)
+    }
+  }
+  if (count > 0) log.info(`encrypted ${pluralize(count, 'earlier backup')}`)
+}
+
+/**
+ * Encrypts the safety copies of earlier restores, which belong to root and are out of cts-backup's reach.
+ * @returns the delay until the next call, in milliseconds
+ */
+export async function encryptSafetyCopies(
+  paths: InstallPaths,
+  readRecipients: () => Promise<string[]>,
+  log: Logger,
+): Promise<number> {
+  // The archive also has Redis's former data directories, where the service user could plant a link.
+  const files = listPreRestoreCopies(paths).filter(
+    ({ path, isEncrypted }) => !isEncrypted && lstatSync(dirname(path)).uid === process.getuid?.(),
+  )
+  if (files.length > 0) await encryptEarlierBackups(files, await readRecipients(), log)
+  return SAFETY_COPY_POLL_INTERVAL_MS
+}
+
+/** Returns the private keys in the text of an identity file. Throws ApiError if it has none, or a bad one. */
+export async function parseIdentityFile(text: string): Promise<string[]> {
+  const toError = (problem: string) => new ApiError(apiErrors.create('bad-identity', { problem }))
+  if (text.startsWith(AGE_MAGIC) || text.includes('BEGIN AGE ENCRYPTED FILE'))
+    throw toError('it is itself encrypted. Decrypt it first, with age -d')
+  const identities = text.match(/^\s*AGE-SECRET-KEY-\S*/gm)?.map((line) => line.trim()) ?? []
+  if (identities.length === 0)
+    throw toError('it contains no private key. Give the file that age-keygen wrote, not the public key')
+  const decrypter = new (await loadAge()).Decrypter()
+  try {
+    for (const identity of identities) decrypter.addIdentity(identity)
+  } catch {
+    // The library's message quotes the key.
+    throw toError('a private key in it is incomplete or mistyped')
+  }
+  return identities
+}
+
+/** Returns a backup's gzip data. An encrypted backup is recognized by its content, whatever its name. */
+export async function openBackup(path: string, identities: readonly string[]): Promise<Readable> {
+  const start = Buffer.alloc(AGE_MAGIC.length)
+  useAndClose(openUntrustedFile(path), (fd) => readSync(fd, start))
+  if (start.toString('latin1') !== AGE_MAGIC) return openStream(path)
+  if (identities.length === 0)
+    throw new Error(
+      `${path} is encrypted. To restore it, give its private key in a shell on the server: netq config ts restore <file> identity <identity-file>`,
+    )
+  return Readable.from(decryptFile(path, identities))
+}
+
+async function* decryptFile(path: string, identities: readonly string[]): AsyncGenerator<Uint8Array> {
+  const decrypter = new (await loadAge()).Decrypter()
+  for (const identity of identities) decrypter.addIdentity(identity)
+  const input = openStream(path)
+  try {
+    yield* await decrypter.decrypt(toWebStream(input))
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).syscall) throw error
+    // The library has no error codes.
+    if (errorMessage(error).startsWith('no identity matched'))
+      throw new Error(`${path} is encrypted to another key. Use the identity file of one of its recipients`)
+    throw new Error(`${path} is truncated or corrupt: it cannot be decrypted`)
+  } finally {
+    input.destroy()
+  }
+}
+
+const openStream = (path: string): Readable => createReadStream(path, { fd: openUntrustedFile(path) })
+
+/** Reads one 64 KiB chunk at a time, which bounds both memory and the pauses of cts-auth's event loop. */
+const toWebStream = (input: Readable): ReadableStream<Uint8Array> => ReadableStream.from(input)
