@@ -67,7 +67,8 @@ export const largeQueries: Bench = {
     '  large-queries [background|lookups|scans|streams] [trials] [--agents N]   show queries on 250 leaves of 18,000 objects',
   async run({ parts, trials = 10, agents: leaves = 250 }, report) {
     const isSelected = (part: string) => parts.length === 0 || parts.includes(part)
-    await withCluster(async ({ servers: [server, node] }) => {
+    await withCluster(async (cluster) => {
+      const [server, node] = cluster.servers
       await server!.start()
       const objects = await seedStore(server!, generateLargeLeaves(leaves))
       const { redis, keys } = await connectToStore(server!)
@@ -86,7 +87,11 @@ export const largeQueries: Bench = {
         if (isSelected('background')) await measureBackgroundIndexing(run, redis)
         if (isSelected('lookups')) await measureLookups(run, trials)
         if (isSelected('scans')) await measureScans(run)
-        if (isSelected('streams')) await measureStreams(run, node!)
+        if (isSelected('streams')) {
+          // The node runs no agent.
+          await cluster.openReadAccess()
+          await measureStreams(run, node!)
+        }
         report.note(`peak RSS of netqd: ${formatPeakMemory(server!)}`)
       } finally {
         redis.disconnect()

@@ -50,13 +50,15 @@ export const isWithinLimits = ({ masterChanges, gapMs, recoveredMs }: AttackResu
  * Runs one attack against the master and measures its impact. A local-user attack comes from a replica's
  * address.
  */
-export function runAttack(
+export async function runAttack(
   programs: string,
   cluster: LabCluster,
   history: WriteRecorder,
   attack: AttackName,
   target: { readonly from: string; readonly ms: number },
 ): Promise<AttackResult> {
+  // Refused queries cost the servers next to nothing, so this attack runs against open read access.
+  if (attack === 'askers') await cluster.openReadAccess()
   return withLowMemory(cluster, attack, () => measureAttack(programs, cluster, history, attack, target))
 }
 

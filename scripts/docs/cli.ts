@@ -105,9 +105,9 @@ const SECTIONS: readonly Section[] = [
   {
     title: 'Access and enrollment',
     pattern:
-      /^(config ts \w+ (certificate|clear-text|enrollment|enrollment-token|api-token|agent)|decommission) /,
+      /^(config ts \w+ (certificate|clear-text|enrollment|enrollment-token|api-token|agent|read-access|security)|config ts harden|decommission) /,
     intro: `These commands control which agents and API clients the servers accept. See
-      [agents](../operations/agents.md) and [TLS](../operations/tls.md).`,
+      [access control](../operations/access.md), [agents](../operations/agents.md) and [TLS](../operations/tls.md).`,
   },
   {
     title: 'Snapshots and check settings',

@@ -5,6 +5,7 @@ import { healthReasons } from '../../src/model/messages/health-reasons.ts'
 import { createProblem } from '../../src/model/messages/problem.ts'
 import { queryWarnings } from '../../src/model/messages/query-warnings.ts'
 import { quotaReasons } from '../../src/model/messages/quota-reasons.ts'
+import { securityFindings } from '../../src/model/messages/security-findings.ts'
 import { dropReasons, pathWarnings, untraceableReasons } from '../../src/query/trace/path-outcomes.ts'
 import {
   type AnyCatalog,
@@ -29,6 +30,7 @@ import {
 /** The heading of the errors with each HTTP status. */
 const ERROR_SECTIONS: Readonly<Record<number, string>> = {
   400: 'Invalid requests',
+  401: 'Missing credentials',
   403: 'Missing permissions',
   404: 'Unknown names',
   409: 'Conflicts with the current state',
@@ -123,6 +125,9 @@ export function renderErrorCodesPage(): string {
     prose(`The health endpoints and \`netq config ts check\` give these reasons. See
       [monitoring](../operations/monitoring.md).`),
     renderCatalog(healthReasons),
+    '## Security findings',
+    prose(`\`netq config ts show security\` reports these. See [access control](../operations/access.md).`),
+    renderCatalog(securityFindings),
     '## Limits',
     prose(`The store rejects the updates of a host for these reasons. The agent keeps the updates in its spool
       and retries. See [limits](../operations/limits.md).`),

@@ -64,6 +64,8 @@ export class Agent implements HeartbeatSource {
     )
     this.outbox = outbox
     const state = new PersistentAgentState(options)
+    // Publishes the node's identity before the first status, which is when a restart counts as complete.
+    state.credentials()
     const writer = new BatchWriter(outbox, log, options.observer)
     this.writer = writer
     this.source = options.createSource(writer)

@@ -42,6 +42,7 @@ import { evaluateLiveness } from '../query/core/agent-liveness.ts'
 import { handleRestoreStagingRequest } from '../server/api/cluster/remote-restore-staging.ts'
 import { writeSetting, writeSettingLocally } from '../server/api/core/forward-to-master.ts'
 import { createAdminApi } from '../server/api/routes.ts'
+import { listLocalClients } from '../server/api/security/server-clients.ts'
 import {
   CustomCheckPublisher,
   registerCheckInputRoutes,
@@ -53,6 +54,7 @@ import { registerEnrollmentRoutes } from '../server/api/settings/enrollment.ts'
 import { registerLimitRoutes } from '../server/api/settings/limits.ts'
 import { registerNamedSettingRoutes } from '../server/api/settings/named-settings.ts'
 import { registerProbeSettingRoutes } from '../server/api/settings/probes.ts'
+import { registerReadAccessRoutes } from '../server/api/settings/read-access.ts'
 import { TokenUseTracker } from '../server/api/settings/token-use.ts'
 import { fetchClusterView } from '../server/api/status/cluster-view.ts'
 import type { AgentHealthSummary } from '../server/api/status/show-servers.ts'
@@ -295,6 +297,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   registerClearTextSettingRoutes(api, settingsDeps)
   registerProbeSettingRoutes(api, settingsDeps)
   registerCertificateRoutes(api, { paths, httpsCertificates })
+  registerReadAccessRoutes(api, settingsDeps)
   throttled.registerRoute(api)
   await openSockets(api, callers, deps)
   const statsStore = new InfluxStore(toInfluxEndpoint(paths))
@@ -337,6 +340,10 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     writeSetting: async (kind, edit) => {
       state.requireMember()
       return writeSettingLocally({ local, controller, flusher }, kind, edit)
+    },
+    listClients: () => {
+      state.requireMember()
+      return listLocalClients({ self, paths, local, controller })
     },
     stats: (request) => handleStatsPeerRequest(statsStore, request),
     readHistory: (request) =>

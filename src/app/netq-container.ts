@@ -1,5 +1,6 @@
 import { appendFileSync, mkdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { writeNodeApiToken } from '../config/node-api-token.ts'
 import { AccountStore } from '../container/account-store.ts'
 import { isLocalStoreUp, readHeartbeat, writeHealthVerdict } from '../container/health.ts'
 import { LogForwarder } from '../container/log-forwarder.ts'
@@ -100,6 +101,7 @@ class ContainerDaemon extends Daemon<DaemonDeps & { readonly role: ContainerRole
     const settings = parseContainerSettings(role, process.env)
     this.prepareFiles()
     if (role === 'agent') await configureAgent(settings, join(OWN_STATE_DIR, 'agent-settings'))
+    if (role === 'agent' && settings.apiToken) writeNodeApiToken(paths, settings.apiToken)
     const files = [...Object.values(paths.logs), paths.backupLog]
     const logs = new LogForwarder(files, (text) => process.stdout.write(text))
     this.logs = logs

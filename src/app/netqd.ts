@@ -15,19 +15,22 @@ import { loadPeerCredentialsReader } from '../platform/native/ffi.ts'
 import { toVrfDevice } from '../platform/native/vrf.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import { listenOnPublicSocket } from '../platform/net/unix-listen.ts'
+import { ReadAuthorizer } from '../query/access/read-authorizer.ts'
+import { readNodeCredentials } from '../query/relay/node-credentials.ts'
 import { QueryRelay, readUpstreamServers } from '../query/relay/relay.ts'
 import { createRestListener } from '../query/rest/handler.ts'
 import { QueryWatchManager } from '../query/rest/watch.ts'
 import { QueryDispatcher } from '../query/service/dispatcher.ts'
 import { createQueryHttpsServer, routeByPath } from '../query/service/https-server.ts'
 import { QueryLatencyRecorder } from '../query/service/latency-recorder.ts'
-import { createQueryRpcListener } from '../query/service/rpc-handler.ts'
+import { createQueryRpcListener, type QueryListenerDeps } from '../query/service/rpc-handler.ts'
 import { QueryScheduler } from '../query/service/scheduler.ts'
+import { TokenAuthenticator, type TokenAuthenticatorDeps } from '../query/service/token-authenticator.ts'
 import type { QueryQueueClass } from '../tables/core/table.ts'
 import { VERSION } from '../version.ts'
 
 const SELF_CHECK_INTERVAL_MS = 2000
-const INDEX_RETRY_MS = 5000
+const STORE_RETRY_MS = 5000
 /** The precision of a token's last use. Each report costs a write on the master. */
 const TOKEN_USE_INTERVAL_MS = 60_000
 
@@ -54,7 +57,21 @@ export class QueryDaemon extends Daemon {
       scheduler: new QueryScheduler(),
       responseBudget: new ResponseMemoryBudget(),
     }
-    const listener = createQueryRpcListener(shared)
+    const tokenUse = new TokenUseAggregator(TOKEN_USE_INTERVAL_MS, (uses) =>
+      callDaemon(paths.ctsAuthSocket, TOKEN_USE_PATH, { uses }),
+    )
+    // cts-auth may have stopped first.
+    shutdownHooks.add('token use', () => tokenUse.flush().catch(() => {}))
+    startLoop(this.deps, 'token use report', () => tokenUse.poll())
+    const tokenDeps: TokenAuthenticatorDeps = {
+      log,
+      token: (text) => this.dispatcher.token(text),
+      recordTokenUse: (use) => tokenUse.record(use),
+    }
+    const access = new ReadAuthorizer(this.dispatcher.readStore, new TokenAuthenticator(tokenDeps))
+    startLoop(this.deps, 'read access', async () =>
+      existsSync(paths.serviceSecrets) ? access.poll() : STORE_RETRY_MS,
+    )
     const peerOf = await loadPeerCredentialsReader()
     const serviceUid = process.getuid?.()
     // Every local user may query; the client's name only serves fair queuing. The console runs as the service
@@ -65,7 +82,8 @@ export class QueryDaemon extends Daemon {
         name: peerOf(socket)?.uid === serviceUid ? name : getClientId(socket),
       }),
     })
-    const server = createServer(shared.latency.serve(routeByPath(listener, localRest)))
+    const local = routeByPath(createQueryRpcListener(shared), localRest)
+    const server = createServer(shared.latency.serve(access.anonymousReaders.serve(local)))
     limitConnectionsPerUser(server, peerOf, serviceUid, MAX_USER_REQUESTS_PER_SECOND)
     logThrottledClients(server, 'Unix socket', log)
     await listenOnPublicSocket(server, paths.netqdSocket)
@@ -73,21 +91,15 @@ export class QueryDaemon extends Daemon {
       server.close()
       server.closeAllConnections()
     })
-    const tokenUse = new TokenUseAggregator(TOKEN_USE_INTERVAL_MS, (uses) =>
-      callDaemon(paths.ctsAuthSocket, TOKEN_USE_PATH, { uses }),
-    )
-    // cts-auth may have stopped first.
-    shutdownHooks.add('token use', () => tokenUse.flush().catch(() => {}))
-    startLoop(this.deps, 'token use report', () => tokenUse.poll())
-    const rest = createRestListener({
+    // Clients on the network are never relayed, which would lend them this host's identity.
+    const remote: QueryListenerDeps = {
       ...shared,
-      recordTokenUse: (use) => tokenUse.record(use),
       show: (request, queryClass) => this.dispatcher.show(request, queryClass),
-      token: (text) => this.dispatcher.token(text),
-      // Watches are not offered on the Unix socket: the console uses it, and cannot end a watch at logout.
-      watches: new QueryWatchManager(),
-    })
-    const httpsServer = createQueryHttpsServer({ paths, address, bindAddress, log }, listener, rest)
+    }
+    const rpc = createQueryRpcListener(remote, (incoming, request) => access.authorize(incoming, request))
+    // Watches are not offered on the Unix socket: the console uses it, and cannot end a watch at logout.
+    const rest = createRestListener({ ...remote, ...tokenDeps, watches: new QueryWatchManager() })
+    const httpsServer = createQueryHttpsServer({ paths, address, bindAddress, log }, rpc, rest)
     shutdownHooks.add('HTTPS server', () => httpsServer.close())
     startLoop(this.deps, 'HTTPS server', () => httpsServer.reloadCertificate())
     startLoop(this.deps, 'self-check', async () => {
@@ -96,11 +108,11 @@ export class QueryDaemon extends Daemon {
       return SELF_CHECK_INTERVAL_MS
     })
     startLoop(this.deps, 'key index', async () => {
-      if (!existsSync(paths.serviceSecrets)) return INDEX_RETRY_MS
+      if (!existsSync(paths.serviceSecrets)) return STORE_RETRY_MS
       return this.dispatcher.maintainIndex().catch((error: unknown) => {
         // Queries report an unavailable store.
         if (isUnexpectedError(error)) throw error
-        return INDEX_RETRY_MS
+        return STORE_RETRY_MS
       })
     })
     await systemd.ready()
@@ -120,7 +132,9 @@ export class QueryDaemon extends Daemon {
     }
     const currentServers = () => readUpstreamServers(paths.agentStatus, servers)
     const knownServers = new PinnedServerCertificates(paths.knownServers, log)
-    this.relay = new QueryRelay(currentServers, knownServers, log, toVrfDevice(vrf))
+    this.relay = new QueryRelay(currentServers, knownServers, log, toVrfDevice(vrf), () =>
+      readNodeCredentials(paths),
+    )
     return this.relay.show(request)
   }
 }

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs'
+import { API_TOKEN_PATTERN } from '../config/node-api-token.ts'
 import { findServerListProblem } from '../config/server-list-validation.ts'
 import { filterServices, type ServiceName } from '../platform/service-catalog.ts'
 
@@ -11,6 +12,8 @@ export interface ContainerSettings {
   readonly servers: readonly string[]
   /** Further arguments of `netq config add server`. */
   readonly agentOptions: readonly string[]
+  /** The API token for the queries of an agent container. */
+  readonly apiToken?: string
   /** How often backups and log rotation are considered. */
   readonly timerMs: number
 }
@@ -30,7 +33,10 @@ export function parseContainerSettings(role: ContainerRole, env: NodeJS.ProcessE
   const agentOptions = Object.entries({ vrf: env.NETQ_VRF, token: env.NETQ_ENROLLMENT_TOKEN }).flatMap(
     ([word, value]) => (value ? [word, value] : []),
   )
-  return { role, servers, agentOptions, timerMs: 1000 * Number(seconds) }
+  const apiToken = env.NETQ_API_TOKEN
+  if (apiToken && !API_TOKEN_PATTERN.test(apiToken))
+    throw reject('NETQ_API_TOKEN', 'expected a token from `netq config ts add api-token`')
+  return { role, servers, agentOptions, ...(apiToken ? { apiToken } : {}), timerMs: 1000 * Number(seconds) }
 }
 
 /**

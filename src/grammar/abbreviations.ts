@@ -13,6 +13,7 @@ const LIMITS: ReadonlyMap<string, AbbreviationLimit> = new Map<string, Abbreviat
   ['exclude', { minChars: 2, after: /^diff\b/ }],
   ['probe', { minChars: 2 }],
   ['probes', { minChars: 2 }],
+  ['security', { minChars: 3 }],
 ])
 
 /** @param before the preceding words of the command, with their abbreviations expanded */

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { fchownSync, lstatSync, mkdirSync, openSync, readdirSync, rmdirSync, unlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { type FileOwner, readFileIfExists, useAndClose } from './files.ts'
+import { type FileOwner, readFileIfExists, replaceFile, useAndClose } from './files.ts'
 import type { InstallPaths } from './paths.ts'
 
 /** Members of this group have the same administrative rights as root. The packages create it. */
@@ -44,6 +44,13 @@ export function serviceUserCommandPrefix(paths: InstallPaths): string[] {
 export function buildUserPrefix(account: FileOwner | undefined): string[] {
   if (!account) return []
   return ['setpriv', `--reuid=${account.uid}`, `--regid=${account.gid}`, '--clear-groups', '--no-new-privs']
+}
+
+/** Writes a secret that the service user can read but not change. In a checkout, only the writer can. */
+export function replaceFileForServiceGroup(paths: InstallPaths, path: string, text: string): void {
+  const gid = readServiceAccount(paths)?.gid
+  if (gid === undefined) replaceFile(path, text, 0o600)
+  else replaceFile(path, text, 0o640, { uid: 0, gid })
 }
 
 /** Creates a missing log file for the service user, who cannot create files in the root-owned directory. */

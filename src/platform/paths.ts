@@ -86,6 +86,9 @@ export function resolvePaths(root: string) {
     /** The secret that proves ownership of the hostname, and the enrollment token for a new host. */
     agentSecret: under('var/lib/netq/agent/secret'),
     agentToken: under('var/lib/netq/agent/token'),
+    /** What this node's netqd presents with a query: the agent's identity, or an API token. */
+    nodeIdentity: under('var/lib/netq/node-identity'),
+    nodeApiToken: under('var/lib/netq/api-token'),
     /** Pinned certificates of the servers that the agent reports to. */
     agentServers: under('var/lib/netq/agent/known_servers'),
     /** User commands and their status. /run/netq-agent-running.json links to this file. */

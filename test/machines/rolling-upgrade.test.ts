@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { findMachineBlocker } from '../../lab/machines/base-image.ts'
+import { QUERY_HTTPS_PORT } from '../../src/model/protocol/local-api.ts'
 import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../src/model/protocol/version.ts'
 import { VERSION } from '../../src/version.ts'
 import { skip } from '../setup/skip.ts'
@@ -20,6 +21,8 @@ const PREVIOUS = {
 const CURRENT = { version: VERSION, protocol: PROTOCOL_VERSION }
 /** Three agents push 40 interfaces each. */
 const PUSHED_INTERFACES = 120
+/** A loopback address of ts01, which no agent uses. */
+const STRANGER = '127.0.0.99'
 
 const TITLE = `a rolling upgrade from ${PREVIOUS.commit}`
 const skipReason = findMachineBlocker()
@@ -36,6 +39,16 @@ function defineTests(): void {
     JSON.parse(await cluster.run(name, `netq ${command} json`))
   const readInterfaces = async (name: string, time: number): Promise<object[]> =>
     (await query(name, `'agent*' show interfaces around ${time}`)).link
+  /** Resolves to the HTTP status. The package's own Node is the client, because the machines have no curl. */
+  const sendAnonymousQuery = async () => {
+    const options = {
+      ...{ host: cluster.set.getMachine('ts01').address, port: QUERY_HTTPS_PORT, localAddress: STRANGER },
+      ...{ method: 'POST', path: '/v1/show', rejectUnauthorized: false, agent: false },
+    }
+    const body = JSON.stringify({ question: 'agents', args: {} })
+    const script = `https.request(${JSON.stringify(options)}, (r) => console.log(r.resume().statusCode)).end(${JSON.stringify(body)})`
+    return (await cluster.run('ts01', `/usr/lib/netq/node -e '${script}'`)).trim()
+  }
 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'm-'))
@@ -94,6 +107,25 @@ function defineTests(): void {
           ),
         ),
       )
+  })
+
+  it('stays open to readers and says so, and the dry run of harden names only the stranger', async () => {
+    expect(await cluster.run('ts02', 'netq config ts show server config')).toContain('Read access is open')
+    const { findings } = await query('ts02', 'config ts show security')
+    expect(findings).toContainEqual(expect.objectContaining({ code: 'open-read-access' }))
+    await query('switch', 'show agents')
+    expect(await sendAnonymousQuery()).toBe('200')
+    const listLockouts = async () => {
+      const plan = await cluster.run('ts02', 'netq config ts harden dry-run')
+      return plan.match(/^Locked out: \S+/gm)
+    }
+    await expect.poll(listLockouts).toEqual([`Locked out: ${STRANGER}`])
+  })
+
+  it('recognizes the old node by its address once read access is enrolled', async () => {
+    await cluster.run('ts01', 'netq config ts set read-access enrolled')
+    await expect.poll(sendAnonymousQuery).toBe('401')
+    expect((await query('switch', 'show agents')).agents).not.toEqual([])
   })
 
   it('has the same history for a time before the upgrade, on every server', async () => {

@@ -27,6 +27,7 @@ export interface RequestOptions {
   readonly method?: string
   readonly headers?: Record<string, string>
   readonly body?: string
+  readonly localAddress?: string
 }
 
 /** Sends a request to a server's query port, without verifying its certificate. */
@@ -43,7 +44,7 @@ export function openRest(
   options: RequestOptions = {},
   agent: Agent | false = false,
 ): Promise<IncomingMessage> {
-  const { token, method = 'GET', headers, body } = options
+  const { token, method = 'GET', headers, body, localAddress } = options
   return new Promise((resolve, reject) => {
     const call = request({
       host,
@@ -52,6 +53,7 @@ export function openRest(
       method,
       rejectUnauthorized: false,
       agent,
+      localAddress,
       headers: { ...(token === undefined ? {} : { authorization: `Bearer ${token}` }), ...headers },
     })
     // The server may close an idle keep-alive connection just as a request is sent; clients retry that.

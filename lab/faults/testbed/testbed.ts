@@ -102,6 +102,8 @@ export class Testbed {
     await this.cluster.start()
     await this.cluster.enableHa(this.members)
     await this.waitForConvergence(60_000)
+    // The query flood is only a load if it is answered.
+    await this.cluster.openReadAccess()
     for (const agent of this.agents) agent.start()
   }
 

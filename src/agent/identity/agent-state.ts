@@ -10,6 +10,7 @@ import type { AgentCredentials } from '../../store/ingest/session.ts'
 import { isDefaultHostname } from '../hostname-watcher.ts'
 import { AgentSecret } from './agent-secret.ts'
 import { deriveAgentId, readMachineId } from './machine-id.ts'
+import { NodeIdentityPublisher } from './node-identity.ts'
 
 /** The state file. Keys added by a later release are preserved. */
 const stateSchema = z.looseObject({
@@ -37,6 +38,7 @@ export class PersistentAgentState {
   readonly secret: AgentSecret
   readonly certificates: PinnedServerCertificates
   private readonly options: AgentStateOptions
+  private readonly nodeIdentity: NodeIdentityPublisher
   private stored: z.infer<typeof stateSchema>
 
   /** Loads the state file, or creates it. State that was cloned from another machine gets a new identity. */
@@ -45,6 +47,7 @@ export class PersistentAgentState {
     this.options = options
     this.configuredServers = servers
     this.secret = new AgentSecret(paths, log)
+    this.nodeIdentity = new NodeIdentityPublisher(options)
     this.certificates = new PinnedServerCertificates(paths.agentServers, log)
     const text = readFileIfExists(paths.agentState)
     const parsed = text === undefined ? undefined : stateSchema.safeParse(parseJsonObject(text))
@@ -82,10 +85,14 @@ export class PersistentAgentState {
   /**
    * Returns none for a default hostname: the first unnamed ZTP switch would lock out all later ones. A node
    * with an enrollment token is the exception, because the servers accept a token only with a secret.
+   * The node's netqd gets the matching identity, so that both always present the same one.
    */
   credentials(): AgentCredentials {
     const { host, paths } = this.options
-    return isDefaultHostname(host) && !existsSync(paths.agentToken) ? {} : this.secret.credentials()
+    const credentials =
+      isDefaultHostname(host) && !existsSync(paths.agentToken) ? {} : this.secret.credentials()
+    this.nodeIdentity.publish(credentials.secret)
+    return credentials
   }
 
   /** Adopts the server list and certificates that a store reports. Throws for a foreign cluster. */

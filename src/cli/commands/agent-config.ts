@@ -9,6 +9,7 @@ import {
   writeAgentServers,
   writeAgentStatsEnabled,
 } from '../../config/netq-yml-edit.ts'
+import { API_TOKEN_PATTERN, writeNodeApiToken } from '../../config/node-api-token.ts'
 import { validateServerList } from '../../config/server-list-validation.ts'
 import { ConfigError } from '../../config/yaml-validation.ts'
 import { EXIT_STATUS, UserError } from '../../model/messages/exit-status.ts'
@@ -21,6 +22,7 @@ import { toSafeJson } from '../../text/format/json.ts'
 import { formatTable } from '../../text/format/table.ts'
 import type { CommandContext, CommandHandler } from '../core/command.ts'
 import { type CommandIo, printCommandError, printResult } from '../core/io.ts'
+import { readSecretLine } from '../core/secret-input.ts'
 import { RootRequiredError } from '../core/sudo.ts'
 import { getTargetByName } from '../core/target-servers.ts'
 import {
@@ -283,6 +285,27 @@ async function reportEffectiveServers(
     .filter((path) => path !== paths.netqConfig)
     .join(', ')
   return fail(io, `The setting in ${paths.netqConfig} is overridden by ${overrides}. Change it there.`)
+}
+
+export const addNodeApiToken: CommandHandler = async (_args, context) => {
+  const paths = getNodePaths(context)
+  requireRoot(paths, 'config add api-token')
+  const token = (await readSecretLine('API token: ')).trim()
+  if (!API_TOKEN_PATTERN.test(token))
+    throw new UserError(
+      'standard input does not hold an API token. Nothing was changed. To create one, run on a telemetry server: netq config ts add api-token <name>',
+    )
+  writeNodeApiToken(paths, token)
+  return succeed(context.io, 'Saved the API token. Queries from this node present it from now on.')
+}
+
+export const deleteNodeApiToken: CommandHandler = (_args, context) => {
+  const paths = getNodePaths(context)
+  requireRoot(paths, 'config del api-token')
+  if (!existsSync(paths.nodeApiToken))
+    return succeed(context.io, 'This node has no API token. Nothing was changed.')
+  rmSync(paths.nodeApiToken)
+  return succeed(context.io, "Removed the API token. Queries from this node present the agent's identity.")
 }
 
 export const controlAgentService: CommandHandler = async (args, context) => {

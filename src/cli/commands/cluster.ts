@@ -6,6 +6,7 @@ import type {
 } from '../../model/protocol/local-api.ts'
 import { ENROLLMENT_MODES } from '../../model/settings/enrollment.ts'
 import * as limits from '../../model/settings/limits.ts'
+import { READ_ACCESS_MODES } from '../../model/settings/read-access.ts'
 import { isGlobPattern } from '../../text/parse/glob.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 
@@ -79,6 +80,26 @@ export const clusterCommands: AdminCommandSpecs = {
   'config ts show clear-text': {
     summary: 'Show the clear-text policy, where it is enforced, and the non-TLS clients of this server',
     path: '/v1/clear-text/show',
+  },
+  'config ts set read-access (open|enrolled|token)': {
+    summary: 'Set who may query over the network: anyone, enrolled nodes and API tokens, or only API tokens',
+    examples: ['netq config ts set read-access enrolled'],
+    path: '/v1/read-access/set',
+    body: (args) => ({ mode: READ_ACCESS_MODES.find((mode) => args[mode]) }),
+  },
+  'config ts show read-access': {
+    summary: 'Show who may query over the network',
+    path: '/v1/read-access/show',
+  },
+  'config ts show security': {
+    summary: 'List the weak security settings, each with its consequence and the command that fixes it',
+    path: '/v1/security/show',
+  },
+  'config ts harden [dry-run] [yes]': {
+    summary: 'Close enrollment, anonymous reads and clear text. First lists who would be locked out',
+    examples: ['netq config ts harden dry-run'],
+    path: '/v1/harden',
+    body: (args) => ({ dryRun: args['dry-run'] }),
   },
   'config ts set probes (on|off)': {
     summary: 'Let agents ping their gateways and each other, or stop them. Probes are off by default',

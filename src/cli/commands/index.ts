@@ -142,6 +142,16 @@ const nodeCommands: readonly CliCommand[] = [
     ...runOnNode('deleteAgentServers'),
   },
   {
+    usage: 'config add api-token',
+    summary: "Set the API token for this node's queries. It is read from standard input",
+    ...runOnNode('addNodeApiToken'),
+  },
+  {
+    usage: 'config del api-token',
+    summary: "Remove this node's API token, so that its queries use the agent's identity",
+    ...runOnNode('deleteNodeApiToken'),
+  },
+  {
     usage: 'config (start|stop|status|restart) agent',
     summary: 'Start, stop or restart the local agent, or show its status',
     ...runOnNode('controlAgentService'),

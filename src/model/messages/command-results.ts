@@ -17,6 +17,7 @@ import {
   limitNames,
   toLimitCliName,
 } from '../settings/limits.ts'
+import { READ_ACCESS_DESCRIPTIONS, READ_ACCESS_MODES } from '../settings/read-access.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
 import { EXIT_STATUS } from './exit-status.ts'
 
@@ -66,6 +67,13 @@ export const commandResults = defineCatalog({
   'enrolment-set': defineMessage(
     { enrolment: z.enum(ENROLLMENT_MODES) },
     (f) => `${ENROLLMENT_MODE_DESCRIPTIONS[f.enrolment]} Enrolled hosts are not affected.`,
+  ),
+  'read-access-set': defineMessage(
+    { mode: z.enum(READ_ACCESS_MODES) },
+    (f) => `Read access is now ${f.mode}: ${READ_ACCESS_DESCRIPTIONS[f.mode]}.`,
+  ),
+  'nodes-need-token': fixedMessage(
+    'To create a token: netq config ts add api-token <name>. To enter it on a node: sudo netq config add api-token. Nodes with netq 0.1.0 can no longer run queries.',
   ),
   'limit-set': defineMessage(
     { limit, amount: numberFactSchema, table: z.exactOptional(safeTextSchema) },

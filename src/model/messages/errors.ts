@@ -72,6 +72,7 @@ const badRequest = {
     { problem: safeTextSchema },
     (f) => `Cannot use the identity file: ${f.problem}. Nothing was changed.`,
   ),
+  'bad-read-access': fixedMessage('Read access must be open, enrolled or token. Nothing was changed.'),
   'host-missing': fixedMessage('No hostname was given. Nothing was changed.'),
   'bad-agent-fingerprint': defineMessage(
     { fingerprint: safeTextSchema },
@@ -211,6 +212,18 @@ const badRequest = {
   ),
 }
 
+/** Nodes of every release print these messages as they are, so each covers all of them. */
+const unauthorized = {
+  'reader-not-enrolled': defineMessage(
+    { address: safeNameSchema },
+    (f) =>
+      `Read access is limited to enrolled nodes and API tokens, and ${f.address} is not recognized as an enrolled node. On a node, check that its agent is connected: netq config show server. If it is not, run: sudo netq config restart agent. If it awaits approval, run on a telemetry server: netq config ts accept agent <hostname>. Behind NAT, a node needs netq 0.2.0 or later and a unique hostname. Other clients need a token: netq config ts add api-token <name>`,
+  ),
+  'reader-needs-token': fixedMessage(
+    'Read access is limited to API tokens. To create one, run on a telemetry server: netq config ts add api-token <name>. Then enter it on the node: sudo netq config add api-token. A node with netq 0.1.0 cannot send a token: upgrade it, or run on a telemetry server: netq config ts set read-access enrolled',
+  ),
+}
+
 const forbidden = {
   'not-an-administrator': defineMessage(
     { command: safeTextSchema },
@@ -297,6 +310,11 @@ const conflicts = {
     (f) =>
       `Cannot require TLS until all servers are healthy and support TLS: ${f.servers.join(' and ')} ${f.servers.length === 1 ? 'is' : 'are'} not ready. Check netq config ts show server, and upgrade any older servers. Nothing was changed.`,
   ),
+  'read-access-unverified': defineMessage(
+    { servers: nameListSchema },
+    (f) =>
+      `Cannot restrict read access while ${f.servers.join(' and ')} cannot be reached, because a server of an older release would ignore the setting. Nothing was changed. To check the servers: netq config ts show server`,
+  ),
   'several-new': defineMessage(
     { added: nameListSchema, order: nameListSchema },
     (f) =>
@@ -365,6 +383,12 @@ const retryRequired = {
 
 /** Something that the request depends on is unavailable. */
 const unavailable = {
+  'read-access-unknown': fixedMessage(
+    'This server cannot tell who may read, because its Redis is down or has no data yet. To see the recovery status, run on it: netq config ts show server config',
+  ),
+  'settings-outdated': fixedMessage(
+    "This server's Redis is down or has no link to the master, so its settings may be outdated. Nothing was changed. Run the command on another server",
+  ),
   'no-master': noMasterMessage('restore'),
   'nobody-to-keep-it': noMasterMessage('save the setting'),
   'no-writes': defineMessage(
@@ -399,7 +423,7 @@ const unavailable = {
  * which the caller adds (see ensurePeriod).
  */
 export const apiErrors = defineCatalog({
-  ...{ ...badRequest, ...forbidden, ...notFound },
+  ...{ ...badRequest, ...unauthorized, ...forbidden, ...notFound },
   ...{ ...conflicts, ...retryRequired, ...unavailable },
 })
 
@@ -407,6 +431,7 @@ export type ErrorValue = CatalogValue<typeof apiErrors>
 
 const HTTP_STATUSES = [
   [badRequest, 400],
+  [unauthorized, 401],
   [forbidden, 403],
   [notFound, 404],
   [conflicts, 409],

@@ -490,8 +490,68 @@ export const progressSteps = defineCatalog({
     { servers: nameListSchema },
     (f) => `${joinAnd(f.servers)} will receive the restored data after reconnecting to the master.`,
   ),
+  'read-access-weaker': defineMessage(
+    { saved: safeNameSchema, current: safeNameSchema },
+    (f) =>
+      `Warning: read access was ${f.saved} when the backup was made. It is ${f.current} here, and a restore does not change it. To restrict it first: netq config ts set read-access ${f.saved}`,
+  ),
   'look-at-backups': fixedMessage(
     'The restore continues in the background. To monitor progress: netq config ts show backups',
+  ),
+
+  // harden
+  'harden-plan': defineMessage(
+    { setting: safeNameSchema, from: safeNameSchema, to: safeNameSchema },
+    (f) => `Plan: set ${f.setting} ${f.to} (now ${f.from}).`,
+  ),
+  'enrollment-lockout': fixedMessage(
+    'New hosts will need an enrollment token or approval. Hosts that are already enrolled keep their access; to review them: netq show agents',
+  ),
+  'agents-without-tls': defineMessage(
+    hosts,
+    (f) =>
+      `Locked out: the ${inflect(f, 'agent', 'agents')} of ${formatHosts(f)} cannot use TLS, and will stop reporting until upgraded.`,
+  ),
+  'clear-text-clients': defineMessage(
+    hosts,
+    (f) =>
+      `Disconnected: ${formatHosts(f)} ${inflect(f, 'uses', 'use')} Redis in clear text. Agents that support TLS reconnect by themselves; other clients are locked out.`,
+  ),
+  'anonymous-reader': defineMessage(
+    { address: safeNameSchema, queries: numberFactSchema, lastRead: numberFactSchema },
+    (f) =>
+      `Locked out: ${f.address} is not recognized as an enrolled node, and sent ${pluralize(f.queries, 'query', 'queries')} without a token, the last at ${formatIsoSeconds(f.lastRead * 1000)}.`,
+  ),
+  'readers-need-token': fixedMessage(
+    'To keep such a client working, enroll it, or give it a token: netq config ts add api-token <name>',
+  ),
+  'readers-observed-since': defineMessage(
+    { server: safeNameSchema, since: numberFactSchema, truncated: booleanFactSchema },
+    (f) =>
+      `Unknown: ${f.server} knows its readers only since ${formatIsoSeconds(f.since * 1000)}, ${f.truncated ? 'because there are too many' : 'when its netqd started'}.`,
+  ),
+  'readers-unknown': defineMessage(
+    { server: safeNameSchema, problem: safeTextSchema },
+    (f) => `Unknown: ${f.server} cannot list its anonymous readers: ${ensurePeriod(f.problem)}`,
+  ),
+  'clear-text-clients-unknown': defineMessage(
+    { server: safeNameSchema, problem: safeTextSchema },
+    (f) => `Unknown: ${f.server} cannot list its clear-text clients: ${ensurePeriod(f.problem)}`,
+  ),
+  'no-lockouts-found': fixedMessage('No agent or reader was found that would be locked out.'),
+  'harden-dry-run': fixedMessage('Dry run: nothing was changed. To apply the plan: netq config ts harden'),
+  'harden-applied': defineMessage(
+    { setting: safeNameSchema, to: safeNameSchema },
+    (f) => `  set ${f.setting} ${f.to}`,
+  ),
+  'harden-incomplete': fixedMessage(
+    'Hardening is incomplete. To finish it, run again: netq config ts harden',
+  ),
+  hardened: fixedMessage(
+    'Hardened. Servers and agents apply the settings within seconds. To verify: netq config ts show security',
+  ),
+  'already-hardened': fixedMessage(
+    'Enrollment, read access and clear text are already restricted. Nothing was changed. For other findings: netq config ts show security',
   ),
 })
 

@@ -86,6 +86,11 @@ export interface JsonFlagRequest {
   readonly json?: boolean
 }
 
+/** POST /v1/harden on cts-auth: `netq config ts harden [dry-run] [yes]`. Streams. */
+export interface HardenRequest extends ConfirmableRequest {
+  readonly dryRun?: boolean
+}
+
 /** POST /v1/blueprint/add on cts-auth: `netq config ts add blueprint`. cts-auth validates. */
 export interface AddBlueprintRequest extends JsonFlagRequest {
   /** The file name, for error messages. */

@@ -4,6 +4,7 @@ import { apiTokenSetting } from '../settings/api-token.ts'
 import { ENROLLMENT_MODES } from '../settings/enrollment.ts'
 import { type LimitEdit, type LimitName, limitNames, MAX_LIMIT_VALUE } from '../settings/limits.ts'
 import { namedRecordSchema } from '../settings/named-setting.ts'
+import { READ_ACCESS_MODES } from '../settings/read-access.ts'
 import { namedSettingEditSchema } from '../settings/registry.ts'
 import { MAX_HOSTS_PER_REQUEST } from './peer.ts'
 import { tokenReferenceSchema } from './token-use.ts'
@@ -74,6 +75,11 @@ const writes = {
     response: z.object({}),
   },
   probes: { path: '/v1/probes', request: z.object({ on: z.boolean() }), response: z.object({}) },
+  readAccess: {
+    path: '/v1/read-access',
+    request: z.object({ mode: z.enum(READ_ACCESS_MODES) }),
+    response: z.object({}),
+  },
   clearText: { path: '/v1/clear-text', request: z.object({ refused: z.boolean() }), response: z.object({}) },
 }
 

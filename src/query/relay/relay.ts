@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http'
+import { setTimeout as delay } from 'node:timers/promises'
 import { z } from 'zod'
 import type { PinnedServerCertificates } from '../../http/pinned-certificates.ts'
 import { PinnedHttpsClient } from '../../http/pinned-client.ts'
@@ -19,6 +20,7 @@ import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
 import { readVersionedFile } from '../../platform/versioned-files.ts'
 import { stripPeriod } from '../../text/format/plurals-and-periods.ts'
 import { parseErrorResponse } from '../../text/parse/error-response.ts'
+import type { NodeCredentials } from './node-credentials.ts'
 
 const serverListSchema = z.object({ configured: z.array(z.string()), servers: z.array(z.string()).min(1) })
 
@@ -49,6 +51,13 @@ const MIN_SERVER_TIMEOUT_MS = 2000
 const PROCESSING_TIMEOUT_MS = 58_000
 const STALL_TIMEOUT_MS = 30_000
 const MAX_ERROR_BODY_BYTES = 16_000
+/** How long and how often a refused query is repeated while an agent that has just started enrolls. */
+const ENROLLMENT_WAIT_MS = 5000
+const ENROLLMENT_RETRY_MS = 200
+const HTTP_UNAUTHORIZED = 401
+const HTTP_FORBIDDEN = 403
+
+const NO_CREDENTIALS: NodeCredentials = { headers: {}, isEnrolling: false }
 
 /** A server hit a bug, which it has logged itself. */
 class UpstreamInternalError extends Error {}
@@ -56,19 +65,21 @@ class UpstreamInternalError extends Error {}
 /** A serialized query and its deadline in performance.now() time. */
 interface UpstreamRequest {
   readonly body: string
+  readonly headers: NodeCredentials['headers']
   readonly deadline: number
 }
 
 /**
  * Forwards queries from a node to netqd on a telemetry server over HTTPS. Servers are tried in order,
  * starting with the last one that worked. A server is skipped if it is unreachable, fails the certificate
- * check or returns 5xx.
+ * check, returns 5xx, or does not recognize the node, as a replica that is behind may not.
  */
 export class QueryRelay {
   private readonly listServers: () => readonly string[]
   private readonly knownServers: PinnedServerCertificates
   private readonly log: Logger
   private readonly https: PinnedHttpsClient
+  private readonly readCredentials: () => NodeCredentials
   /** The server that handled the previous query. */
   private preferredServer: string | undefined
 
@@ -81,7 +92,9 @@ export class QueryRelay {
     knownServers: PinnedServerCertificates,
     log: Logger,
     vrf?: string,
+    readCredentials = () => NO_CREDENTIALS,
   ) {
+    this.readCredentials = readCredentials
     this.https = new PinnedHttpsClient({ vrf, connectMs: CONNECT_TIMEOUT_MS, maxKeepAliveSockets: 0 })
     this.listServers = listServers
     this.knownServers = knownServers
@@ -90,9 +103,23 @@ export class QueryRelay {
 
   async show(request: QueryRequest): Promise<HttpReply> {
     const body = JSON.stringify(addLegacyFields(request))
+    for (const deadline = performance.now() + ENROLLMENT_WAIT_MS; ; await delay(ENROLLMENT_RETRY_MS)) {
+      const { headers, isEnrolling, advice } = this.readCredentials()
+      const reply = await this.queryServers(body, headers)
+      const { problem, status, exitStatus } = reply
+      if (problem?.code === 'reader-not-enrolled' && isEnrolling && performance.now() < deadline) continue
+      if (!problem || advice === undefined || (status !== HTTP_UNAUTHORIZED && status !== HTTP_FORBIDDEN))
+        return reply
+      const detail = `${problem.detail} ${advice}`
+      return toProblemReply({ ...problem, detail }, exitStatus === undefined ? {} : { exitStatus })
+    }
+  }
+
+  private async queryServers(body: string, headers: UpstreamRequest['headers']): Promise<HttpReply> {
     const sharedDeadline = performance.now() + FIRST_RESPONSE_TIMEOUT_MS
     const failures: string[] = []
     let internalErrorCount = 0
+    let refusal: HttpReply | undefined
     const servers = this.listServers()
     const orderedServers = [...servers].sort(
       (a, b) => Number(b === this.preferredServer) - Number(a === this.preferredServer),
@@ -100,7 +127,12 @@ export class QueryRelay {
     for (const server of orderedServers) {
       try {
         const deadline = Math.max(sharedDeadline, performance.now() + MIN_SERVER_TIMEOUT_MS)
-        const reply = await this.queryServer(server, { body, deadline })
+        const reply = await this.queryServer(server, { body, headers, deadline })
+        if (reply.status === HTTP_UNAUTHORIZED) {
+          refusal ??= reply
+          failures.push(`Query to ${server} failed: it does not accept this node's credentials.`)
+          continue
+        }
         this.preferredServer = server
         if (failures.length === 0) return reply
         const upstreamWarnings = reply.warningText === undefined ? [] : [reply.warningText]
@@ -114,6 +146,7 @@ export class QueryRelay {
         failures.push(`Query to ${server} failed: ${reason}.`)
       }
     }
+    if (refusal) return refusal
     const reason = ['No telemetry server could run the query:', ...failures].join('\n  ')
     // Retrying can help only if at least one server failed for another reason than a bug.
     if (internalErrorCount === servers.length)
@@ -142,7 +175,10 @@ export class QueryRelay {
     return toProblemReply(createProblem(status, code, reason, facts), extra)
   }
 
-  private async sendRequest(server: string, { body, deadline }: UpstreamRequest): Promise<IncomingMessage> {
+  private async sendRequest(
+    server: string,
+    { body, headers, deadline }: UpstreamRequest,
+  ): Promise<IncomingMessage> {
     let timer: NodeJS.Timeout | undefined
     const setDeadline = (ms: number, message: string) => {
       clearTimeout(timer)
@@ -152,6 +188,7 @@ export class QueryRelay {
       host: server,
       port: QUERY_HTTPS_PORT,
       path: '/v1/show',
+      headers,
       body,
       verifyCertificate: (fingerprint, socket) => {
         const issuer = getPeerIssuerFingerprint(socket, HTTPS_CERT_SUBJECT)

@@ -77,6 +77,9 @@ export class QueryDispatcher {
     return this.executor.token(text)
   }
 
+  /** Reads from the local replica. Rejects while the store is unavailable. */
+  readonly readStore: QueryExecutor['read'] = (operation) => this.executor.read(operation)
+
   close(): void {
     for (const runner of Object.values(this.runners)) runner.close()
   }

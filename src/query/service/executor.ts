@@ -140,7 +140,8 @@ export class QueryExecutor {
     this.history.close()
   }
 
-  private read<T>(operation: (handle: StoreHandle) => Promise<T>): Promise<T> {
+  /** Reads from the local replica. Rejects while Redis is unavailable. */
+  read<T>(operation: (handle: StoreHandle) => Promise<T>): Promise<T> {
     return explainRedisOutage(this.redis.read(operation))
   }
 }

@@ -9,6 +9,7 @@ import {
   toProblemReply,
 } from '../../http/reply.ts'
 import type { ResponseMemoryBudget } from '../../http/response-memory-budget.ts'
+import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import { createProblem } from '../../model/messages/problem.ts'
 import { fromLegacyRequest } from '../../model/protocol/legacy-queries.ts'
 import { MAX_ARGUMENT_CHARS, MAX_PAGE_ROWS, type QueryRequest } from '../../model/protocol/local-api.ts'
@@ -35,14 +36,23 @@ export interface QueryListenerDeps {
   readonly responseBudget: ResponseMemoryBudget
 }
 
+/** Rejects unless the client may run the query. */
+export type QueryAuthorizer = (incoming: IncomingMessage, request: QueryRequest) => Promise<void>
+
 /**
  * Serves POST /v1/show, and POST /v1/alive, which returns `{}`. It uses no framework, because fastify would
  * add 13 MB to the 76 MB of netqd on a node.
+ * @param authorize omit on the unix socket, where every local user may query
  */
-export function createQueryRpcListener(deps: QueryListenerDeps): RequestListener {
+export function createQueryRpcListener(
+  deps: QueryListenerDeps,
+  authorize?: QueryAuthorizer,
+): RequestListener {
   const queues = deps.scheduler.createQueues(MAX_PENDING_PER_CLIENT)
   return (incoming, response) => {
-    respond(incoming, response, queues, deps).catch((error) => abortResponse(response, error, deps.log))
+    respond(incoming, response, queues, deps, authorize).catch((error) =>
+      abortResponse(response, error, deps.log),
+    )
   }
 }
 
@@ -51,11 +61,17 @@ async function respond(
   response: ServerResponse,
   queues: QueryQueues,
   deps: QueryListenerDeps,
+  authorize: QueryAuthorizer | undefined,
 ): Promise<void> {
   const deliver = (reply: HttpReply) =>
     deps.responseBudget.send(response, negotiateErrorFormat(incoming, reply))
   const request = await readQueryRequest(incoming)
   if ('status' in request) return deliver(request)
+  try {
+    await authorize?.(incoming, request)
+  } catch (error) {
+    return deliver(toRefusalReply(toErrorReply(error, deps.log)))
+  }
   const queryClass = classifyQuery(request)
   const recordLatency = deps.latency?.start(request.question, queryClass)
   try {
@@ -74,6 +90,12 @@ async function respond(
     if (response.headersSent) throw error
     await deliver(toErrorReply(error, deps.log))
   }
+}
+
+/** The usual exit status of a 4xx response is 1, which for `netq check` would mean that the check failed. */
+function toRefusalReply(reply: HttpReply): HttpReply {
+  const challenge = reply.status === 401 ? { 'www-authenticate': 'Bearer realm="netq"' } : {}
+  return { ...reply, exitStatus: EXIT_STATUS.failed, headers: { ...challenge, ...reply.headers } }
 }
 
 /** Returns the query, or the response for a request that is not a query. */

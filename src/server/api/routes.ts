@@ -24,6 +24,7 @@ import {
   EXIT_LINE_PREFIX,
   EXIT_NEEDS_CONFIRMATION,
   EXIT_STATUS_HEADER,
+  type HardenRequest,
   type JsonFlagRequest,
   type RestoreRequest,
   type ShowServersRequest,
@@ -54,9 +55,12 @@ import { pollCluster } from './core/cluster-poll.ts'
 import type { ClientConnectedCheck } from './core/deps.ts'
 import { replyFromLocalStore } from './core/forward-to-master.ts'
 import { formatPendingChanges, listPendingChanges, toPendingChangesJson } from './core/pending-changes.ts'
+import { hardenCluster } from './security/harden.ts'
+import { registerSecurityReportRoute } from './security/report.ts'
 import { decommissionHosts } from './settings/decommission.ts'
 import { acceptAgents, parseAcceptRequest, readEnrollmentStatus } from './settings/enrollment.ts'
 import { listSettingNames } from './settings/named-settings.ts'
+import { fetchReadAccessStatus, formatReadAccessStatus } from './settings/read-access.ts'
 import { fetchClusterView, serializeClusterView } from './status/cluster-view.ts'
 import { fetchConsoleOverview } from './status/console-overview.ts'
 import { buildServerConfigRows, formatServerConfigTable } from './status/server-config-table.ts'
@@ -138,6 +142,7 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
     '/v1/reset',
     (body) => (emit) => resetClusterSentinels(deps, body.yes === true, emit),
   )
+  postCommand<HardenRequest>('/v1/harden', (body) => (emit) => hardenCluster(deps, body, emit))
   postCommand('/v1/cancel', () => (emit) => cancelPendingChanges(deps, emit))
   postCommand('/v1/key/rotate', () => (emit) => rotateClusterKey(deps, emit))
   postCommand('/v1/step-down', () => (emit) => stepDownAsMaster(deps, emit))
@@ -170,10 +175,12 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
   server.post<{ Body: JsonFlagRequest }>('/v1/servers/config', async (request, reply) => {
     const { mine: localReport, peers, reports } = await pollCluster(deps)
     const [rows, pending] = [buildServerConfigRows(localReport, peers), listPendingChanges(reports)]
-    if (request.body?.json) return { servers: rows, pending: toPendingChangesJson(pending) }
+    const access = await fetchReadAccessStatus(deps, reports)
+    if (request.body?.json) return { servers: rows, pending: toPendingChangesJson(pending), ...access }
     const text = formatServerConfigTable(rows) + formatPendingChanges(pending, Date.now())
-    return reply.type('text/plain').send(text)
+    return reply.type('text/plain').send(text + formatReadAccessStatus(access))
   })
+  registerSecurityReportRoute(server, deps)
   server.post<{ Body: JsonFlagRequest }>('/v1/check', async (request, reply) => {
     const health = deps.check()
     const output = formatClusterHealth(health, request.body?.json === true)

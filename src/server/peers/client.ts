@@ -25,6 +25,11 @@ import {
 } from '../../model/protocol/peer.ts'
 import { membershipListSchema } from '../../model/protocol/peer-report.ts'
 import {
+  SERVER_CLIENTS_PATH,
+  type ServerClients,
+  serverClientsSchema,
+} from '../../model/protocol/read-access.ts'
+import {
   SETTING_WRITE_RPCS,
   type SettingEdit,
   type SettingKind,
@@ -298,6 +303,16 @@ export class PeerClient {
       timeoutMs: DECOMMISSION_TIMEOUT_MS,
       schema: peerResponseSchemas.decommission,
       description: 'decommission response',
+    })
+  }
+
+  /** Lists the clients of `ip` that hardening affects. */
+  async listClients(ip: string): Promise<ServerClients> {
+    return this.request(ip, {
+      path: SERVER_CLIENTS_PATH,
+      timeoutMs: OPERATOR_TIMEOUT_MS,
+      schema: serverClientsSchema,
+      description: 'client list',
     })
   }
 

@@ -29,6 +29,7 @@ import {
   type SharedKeys,
 } from '../../model/protocol/peer.ts'
 import { encodeServerReport } from '../../model/protocol/peer-report.ts'
+import { SERVER_CLIENTS_PATH, type ServerClients } from '../../model/protocol/read-access.ts'
 import {
   SETTING_WRITE_RPCS,
   type SettingEdit,
@@ -90,6 +91,8 @@ export interface PeerHandlers {
   stats(request: z.infer<typeof peerRequestSchemas.stats>): Promise<object>
   /** Reads from the local netq-history. */
   readHistory(request: HistoryPeerRequest): Promise<object>
+  /** Lists this server's clients that hardening affects. */
+  listClients(): Promise<ServerClients>
   candidates: ProposedServerSource
   readonly sources?: PeerSources
   readonly log: Pick<Logger, 'error'>
@@ -194,6 +197,7 @@ export function createPeerServer(
   }
   post('/v1/stats', schemas.stats, (body) => handlers.stats(body))
   post('/v1/past', schemas.past, (body) => handlers.readHistory(body))
+  server.get(SERVER_CLIENTS_PATH, () => handlers.listClients())
   server.post('/v1/hurry', async () => {
     handlers.wakeUp()
     return {}

@@ -151,8 +151,10 @@ export class IngestSession {
 
   /** @param probeVersion the version of the agent's probe assignment; undefined if it cannot probe */
   async sendHeartbeat(now: number, info: AgentReportedInfo, probeVersion?: string): Promise<HeartbeatReply> {
-    const heartbeat = ['netq_beat', this.host, this.id, String(now), encodeAgentInfo(info)]
-    if (probeVersion !== undefined) heartbeat.push(probeVersion, this.redis.stream?.localAddress ?? '-')
+    // A hello without a secret has no address, which the servers need to recognize the node's queries.
+    const source = this.redis.stream?.localAddress
+    const heartbeat = ['netq_beat', this.host, this.id, String(now), encodeAgentInfo({ ...info, source })]
+    if (probeVersion !== undefined) heartbeat.push(probeVersion, source ?? '-')
     const [reply] = await this.runPipeline([heartbeat])
     const parsed = parseFunctionReply(reply)
     const cluster = parseClusterInfoWithPins(parsed, this.secure)
@@ -202,7 +204,7 @@ export class IngestSession {
 }
 
 /** The store's JSON check rejects DEL and unpaired surrogates, which a program's error text may contain. */
-function encodeAgentInfo(info: AgentReportedInfo): string {
+function encodeAgentInfo(info: AgentReportedInfo & { readonly source: string | undefined }): string {
   return JSON.stringify(info, (_, value: unknown) =>
     typeof value === 'string' ? value.toWellFormed().replaceAll('\x7f', '?') : value,
   )

@@ -81,6 +81,7 @@ local function hello(_, args)
   call('SADD', DATA .. 'hosts', host)
   call('HSET', key, 'id', id, 'session', session, 'seen', int(now), 'skew', int(now - agent_time),
     'shift', int(clock_correction(fields[4], now - agent_time)), 'connected', int(now), 'heard', cluster[7] or '')
+  if identity.address ~= '-' then call('HSET', key, 'source', identity.address .. ' ' .. int(now)) end
   return build_full_reply(tonumber(fields[2] or 0), cluster)
 end
 

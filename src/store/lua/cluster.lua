@@ -100,6 +100,8 @@ local function set_cluster(_, args)
   if fields[1] == args[1] and fields[2] and tonumber(args[2]) < tonumber(fields[2]) then
     return redis.error_reply('STALE the cluster configuration was changed concurrently and is now at generation ' .. fields[2])
   end
+  -- Every release sets the ID, if only to '', so a store without one is new. Others stay open to readers.
+  if not fields[1] then call('HSETNX', CONTROL .. 'cluster', 'read-access', 'enrolled') end
   call('HSET', CONTROL .. 'cluster', 'id', args[1], 'generation', args[2], 'servers', args[3], 'alone', args[4] or '',
     'format', FORMAT_VERSION, 'former', previous_ids(fields, args[1]))
   return 'OK'
@@ -120,6 +122,14 @@ local function set_clear_text(_, args)
   return 'OK'
 end
 
+-- netq_read_access open|enrolled|token
+-- Sets who may send queries to port 9002. A restore keeps this hash, so it cannot change the setting.
+local function set_read_access(_, args)
+  call('HSET', CONTROL .. 'cluster', 'read-access', args[1])
+  return 'OK'
+end
+
+register_for_servers('netq_read_access', set_read_access, 'allow-oom')
 register_for_servers('netq_clear_text', set_clear_text, 'allow-oom')
 register_for_servers('netq_vouch', publish_pins, 'allow-oom')
 register_for_servers('netq_marker', master_heartbeat, 'allow-oom')

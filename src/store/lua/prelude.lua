@@ -15,6 +15,7 @@
 --                                       mark: the last applied sequence number
 --                                       heard: the master's heartbeat count when the agent was last seen
 --                                       address: the source address of an agent that can probe
+--                                       source: "<address> <connected>", as reported in a hello
 --                                       rows size tables limited ("<code> <limit> <since> <last>"): see
 -- limits.lua
 --        DATA owners            HASH    host -> SHA-1 of its agent's secret, or a prefix given by an operator
@@ -41,6 +42,7 @@
 --                                       changed: when the master or the server list last changed
 --                                       former (previous IDs) certificates (netq_vouch) clear-text
 -- (netq_clear_text)
+--                                       read-access: open, enrolled or token (netq_read_access)
 --                                       probes: on or off (netq_probes)
 --                                       staged staged-at ready fence restored: see netq_restore
 --        CONTROL events         STREAM  one entry per change of master: from, to, epoch, why, last (previous

@@ -1,9 +1,8 @@
 import { createHash, randomBytes } from 'node:crypto'
+import { API_TOKEN_PATTERN } from '../../config/node-api-token.ts'
 import { type ApiToken, apiTokenSetting, isRestrictedToken } from '../../model/settings/api-token.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { readNamedRecord } from './read.ts'
-
-const API_TOKEN_PATTERN = /^netq_[\w-]{43}$/
 
 export const generateApiToken = () => `netq_${randomBytes(32).toString('base64url')}`
 export const generateEnrollmentToken = () => `enrol_${randomBytes(32).toString('base64url')}`

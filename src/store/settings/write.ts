@@ -63,6 +63,10 @@ const WRITERS: { readonly [K in SettingKind]: SettingWriter<K> } = {
     noun: () => 'probes',
     write: (call, { on }) => call('netq_probes', on ? 'on' : 'off').then(() => ({})),
   },
+  readAccess: {
+    noun: () => 'read-access',
+    write: (call, { mode }) => call('netq_read_access', mode).then(() => ({})),
+  },
   clearText: {
     noun: () => 'clear-text',
     write: (call, { refused }) => call('netq_clear_text', refused ? 'refused' : 'allowed').then(() => ({})),

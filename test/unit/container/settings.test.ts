@@ -27,3 +27,11 @@ it('skips the statistics without InfluxDB, and runs only netqd and the agent on 
   ])
   expect(listContainerServices('agent')).toEqual(['netqd', 'netq-agent'])
 })
+
+it('takes an API token, and refuses anything else without printing it', () => {
+  const apiToken = `netq_${'a'.repeat(43)}`
+  expect(parseContainerSettings('agent', { NETQ_API_TOKEN: apiToken })).toMatchObject({ apiToken })
+  expect(() => parseContainerSettings('agent', { NETQ_API_TOKEN: 'hunter2' })).toThrow(
+    /^NETQ_API_TOKEN: expected a token(?!.*hunter2)/,
+  )
+})

@@ -10,6 +10,7 @@ import { createProblem } from '../../../src/model/messages/problem.ts'
 import { progressSteps } from '../../../src/model/messages/progress.ts'
 import { queryWarnings } from '../../../src/model/messages/query-warnings.ts'
 import { quotaReasons } from '../../../src/model/messages/quota-reasons.ts'
+import { securityFindings } from '../../../src/model/messages/security-findings.ts'
 import { serverStatuses } from '../../../src/model/messages/server-status.ts'
 import { unreachableReasons } from '../../../src/model/messages/unreachable-reasons.ts'
 import { dropReasons, pathWarnings, untraceableReasons } from '../../../src/query/trace/path-outcomes.ts'
@@ -20,6 +21,7 @@ const CATALOGS = {
   done: commandResults,
   error: apiErrors,
   finding: healthReasons,
+  security: securityFindings,
   limitation: quotaReasons,
   note: queryWarnings,
   obstacle: changeBlockers,

@@ -69,7 +69,8 @@ export async function listRouteFacts(): Promise<string[]> {
   ]
 }
 
-async function listFastifyRoutes(
+/** Returns `route <name> <method> <path>` for each route of the server that `create` builds. */
+export async function listFastifyRoutes(
   name: string,
   create: () => Pick<FastifyInstance, 'close'>,
 ): Promise<string[]> {

@@ -18,6 +18,7 @@ import { registerEnrollmentRoutes } from '../../../src/server/api/settings/enrol
 import { registerLimitRoutes } from '../../../src/server/api/settings/limits.ts'
 import { registerNamedSettingRoutes } from '../../../src/server/api/settings/named-settings.ts'
 import { registerProbeSettingRoutes } from '../../../src/server/api/settings/probes.ts'
+import { registerReadAccessRoutes } from '../../../src/server/api/settings/read-access.ts'
 import { registerLoginRoutes } from '../../../src/server/auth/login.ts'
 import { formatBackupName } from '../../../src/server/backup/files.ts'
 import { checkClusterHealth } from '../../../src/server/health/cluster-check.ts'
@@ -91,6 +92,7 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
     registerLimitRoutes,
     registerClearTextSettingRoutes,
     registerProbeSettingRoutes,
+    registerReadAccessRoutes,
   ])
     addRoutes(api, parts)
   registerCheckInputRoutes(api, parts, { mistakes: MISTAKES } as never)
@@ -196,6 +198,7 @@ function createSampleStore(now: number): object {
   const tableCheck = { name: 'mtu', message: 'm', table: 'link', hosts: '*', atLeast: 1 }
   const digest = 'a'.repeat(40)
   const hashes: Record<string, Record<string, string>> = {
+    [keys.cluster]: { id: 'c' },
     [keys.roles]: { [A]: `master ${now}` },
     [keys.namedSetting({ key: 'tokens' })]: named('dashboard'),
     [keys.namedSetting({ key: 'recipients' })]: named('vault', { recipient: 'age1' }),
@@ -227,7 +230,15 @@ function createSampleStore(now: number): object {
     hvals: async (key: string) => Object.values(hashes[key] ?? {}),
     hget: async (key: string, field: string) => hashes[key]?.[field] ?? null,
     smembers: async () => ['leaf01'],
-    pipeline: () => ({ hgetall: () => {}, exec: async () => [[null, { size: '1' }]] }),
+    pipeline: () => {
+      const replies: unknown[] = []
+      return {
+        hgetall: () => replies.push({ size: '1' }),
+        hget: () => replies.push(null),
+        hmget: () => replies.push([]),
+        exec: async () => replies.map((reply) => [null, reply]),
+      }
+    },
     xrevrange: async () => [
       change(MASTER_CHANGE_CAUSES.failover, lastWrite),
       change(MASTER_CHANGE_CAUSES.election, lastWrite),

@@ -10,9 +10,12 @@ import { type EmitProgress, type ProgressStep, progressSteps } from '../../../mo
 import { EXIT_NEEDS_CONFIRMATION, type RestoreRequest } from '../../../model/protocol/local-api.ts'
 import type { RestoreStagingTarget } from '../../../model/protocol/restore-staging.ts'
 import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+import { READ_ACCESS_MODES } from '../../../model/settings/read-access.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
+import { buildStoreKeys } from '../../../store/client/keys.ts'
 import { RedisInfo } from '../../../store/client/redis-info.ts'
+import { readReadAccess } from '../../../store/settings/read-access.ts'
 import { formatSiUnits } from '../../../text/format/units.ts'
 import { parseIdentityFile } from '../../backup/encryption.ts'
 import { resolveBackupPath } from '../../backup/files.ts'
@@ -29,6 +32,7 @@ import {
   pollClusterFor,
 } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
+import { openLocalStore } from '../core/forward-to-master.ts'
 import { awaitChangeOutcome, ProgressReporter } from '../core/progress.ts'
 import { RemoteRestoreStaging } from './remote-restore-staging.ts'
 import { HistoryRestore } from './restore-history.ts'
@@ -71,6 +75,7 @@ export async function restoreBackup(
     const backup = await loadBackup(tempRedis, path, identities)
     const contents = await readBackupSummary(backup, path)
     for (const step of buildPlan(deps, contents, master)) emit(step)
+    for (const step of await compareReadAccess(deps, backup, contents)) emit(step)
     await history.plan(path, contents.prefix)
     if (!request.yes) return EXIT_NEEDS_CONFIRMATION
     await history.stage()
@@ -111,6 +116,20 @@ async function loadBackup(tempRedis: TempRedis, path: string, identities: readon
     )
   }
   return tempRedis.load(path)
+}
+
+/** A restore keeps the cluster's read access, so it warns if the backup's was stricter. */
+async function compareReadAccess(
+  deps: RestoreDeps,
+  backup: Redis,
+  { prefix }: StoreSummary,
+): Promise<ProgressStep[]> {
+  const saved = await readReadAccess({ redis: backup, keys: buildStoreKeys(prefix) })
+  const current = await openLocalStore(deps)
+    .then(readReadAccess)
+    .catch(() => undefined)
+  if (!saved || !current || READ_ACCESS_MODES.indexOf(current) >= READ_ACCESS_MODES.indexOf(saved)) return []
+  return [progressSteps.create('read-access-weaker', { saved, current })]
 }
 
 function buildPlan(

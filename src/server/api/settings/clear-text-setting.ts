@@ -40,7 +40,7 @@ export function registerClearTextSettingRoutes(server: FastifyInstance, deps: Ma
 }
 
 /** Throws ApiError if any server is unhealthy or lacks TLS support, because it would be locked out. */
-async function requireTlsReady(deps: MasterForwardDeps): Promise<void> {
+export async function requireTlsReady(deps: MasterForwardDeps): Promise<void> {
   const { servers } = await deps.view()
   const { reports } = await pollCluster(deps)
   const supportsTls = (server: string) =>
@@ -63,9 +63,12 @@ interface ClearTextStatus {
   readonly speakers: readonly string[]
 }
 
-async function fetchClearTextStatus(deps: MasterForwardDeps): Promise<ClearTextStatus> {
-  const { mine: localReport, reports } = await pollCluster(deps)
-  const order = localReport.desired?.order ?? [deps.self]
+/** Lists the addresses of the clients, other than servers, that use the local Redis in clear text. */
+export async function listClearTextClients(
+  deps: Pick<MasterForwardDeps, 'self' | 'local'>,
+  localReport: ServerReport,
+): Promise<string[]> {
+  const order = localReport.desired?.order ?? []
   const clientList = String(await (await deps.local.redis()).call('CLIENT', 'LIST'))
   const clearTextClients = clientList.split('\n').filter((line) => CLEAR_TEXT_CLIENT.test(line))
   const addresses = localReport.redis?.onlyTls
@@ -73,18 +76,26 @@ async function fetchClearTextStatus(deps: MasterForwardDeps): Promise<ClearTextS
     : parseAnonymousClients(clearTextClients.join('\n'))
         .map(({ ip }) => ip)
         .filter((ip) => ip !== deps.self && !order.includes(ip))
-  const getClearTextMode = ({ redis, sentinel }: ServerReport) => {
-    if (!redis) return null
-    const refuses = redis.onlyTls === true && (!sentinel || sentinel.onlyTls === true)
-    return refuses ? 'refused' : 'allowed'
-  }
+  return [...new Set(addresses)].sort()
+}
+
+/** Returns the mode in effect on a server, or null if its Redis is down. */
+export function getClearTextMode({ redis, sentinel }: ServerReport): 'allowed' | 'refused' | null {
+  if (!redis) return null
+  const refuses = redis.onlyTls === true && (!sentinel || sentinel.onlyTls === true)
+  return refuses ? 'refused' : 'allowed'
+}
+
+async function fetchClearTextStatus(deps: MasterForwardDeps): Promise<ClearTextStatus> {
+  const { mine: localReport, reports } = await pollCluster(deps)
+  const order = localReport.desired?.order ?? [deps.self]
   return {
     clearText: localReport.redis?.clearText ?? 'allowed',
     servers: order.map((server) => {
       const report = reports.find(({ ip }) => ip === server)
       return { server, clearText: report ? getClearTextMode(report) : null }
     }),
-    speakers: [...new Set(addresses)].sort(),
+    speakers: await listClearTextClients(deps, localReport),
   }
 }
 

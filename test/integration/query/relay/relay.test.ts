@@ -13,8 +13,10 @@ import { type HttpReply, toProblemReply } from '../../../../src/http/reply.ts'
 import { ResponseMemoryBudget } from '../../../../src/http/response-memory-budget.ts'
 import { createProblem } from '../../../../src/model/messages/problem.ts'
 import { QUERY_HTTPS_PORT, type QueryRequest } from '../../../../src/model/protocol/local-api.ts'
+import { replaceFile } from '../../../../src/platform/files.ts'
 import type { Logger } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
+import { readNodeCredentials } from '../../../../src/query/relay/node-credentials.ts'
 import { QueryRelay, readUpstreamServers } from '../../../../src/query/relay/relay.ts'
 import { createQueryRpcListener } from '../../../../src/query/service/rpc-handler.ts'
 import { QueryScheduler } from '../../../../src/query/service/scheduler.ts'
@@ -366,5 +368,56 @@ describe('certificate pinning', () => {
     await startNetqd(servers[0], respondWith('first'), identityB)
     expect((await readReply(await relay.show(query))).text).toContain('certificate mismatch')
     expect(existsSync(file)).toBe(false)
+  })
+})
+
+describe("a node's credentials", () => {
+  const NOT_ENROLLED = toProblemReply(createProblem(401, 'reader-not-enrolled', 'Not enrolled.'))
+  const refuse = async () => NOT_ENROLLED
+  const createRelay = (addresses: string[]) => {
+    const paths = resolvePaths(mkdtempSync(join(directory, 'node-')))
+    const pins = new PinnedServerCertificates(file, log)
+    return {
+      paths,
+      relay: new QueryRelay(
+        () => addresses,
+        pins,
+        log,
+        undefined,
+        () => readNodeCredentials(paths),
+      ),
+    }
+  }
+
+  it('are tried on the next server, because a replica may be behind', async () => {
+    await startNetqd(servers[0], refuse)
+    await startNetqd(servers[1], respondWith('{}'))
+    expect(await readReply(await relayTo(...servers).show(query))).toMatchObject({
+      status: 200,
+      note: expect.stringContaining(
+        `Query to ${servers[0]} failed: it does not accept this node's credentials.`,
+      ),
+    })
+  })
+
+  it('are tried again while an agent that has just started enrolls', async () => {
+    const replies = [NOT_ENROLLED, NOT_ENROLLED]
+    await startNetqd(servers[0], async () => replies.pop() ?? respondWith('{}')())
+    const { paths, relay } = createRelay([servers[0]])
+    replaceFile(paths.nodeIdentity, 'leaf01\n')
+    expect(await readReply(await relay.show(query))).toMatchObject({ status: 200, note: undefined })
+  })
+
+  it('are named in a refusal if their files are corrupt, even if other servers are down', async () => {
+    await startNetqd(servers[1], refuse)
+    const { paths, relay } = createRelay(servers)
+    for (const path of [paths.nodeIdentity, paths.nodeApiToken]) {
+      replaceFile(path, 'x\r\ny: \0')
+      const { status, problem } = await relay.show(query)
+      expect([status, problem?.detail]).toEqual([
+        401,
+        expect.stringContaining(`Not enrolled. This node cannot use ${path}`),
+      ])
+    }
   })
 })

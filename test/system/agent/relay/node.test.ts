@@ -4,6 +4,7 @@ import { request } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { promisify } from 'node:util'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { LabServer } from '../../../../lab/cluster/server.ts'
 import { QUERY_HTTPS_PORT } from '../../../../src/model/protocol/local-api.ts'
@@ -32,6 +33,15 @@ beforeEach(async () => {
   node = resolvePaths(join(directory, 'node'))
   nodeServices = createChildProcessSupervisor(node)
   await Promise.all(servers.map((server) => server.start()))
+  // This node runs no agent. test/cluster/server/read-access.test.ts covers the other modes.
+  for (const { name, paths } of servers)
+    await until(`read access is open on ${name}`, async () => {
+      const env = { ...process.env, NETQ_ROOT: paths.root, NETQ_DEMO: '' }
+      await promisify(execFile)(process.execPath, [program, ...'config ts set read-access open'.split(' ')], {
+        env,
+      })
+      return true
+    })
 })
 afterEach(async () => {
   await nodeServices.stop('netqd')

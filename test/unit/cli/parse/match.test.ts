@@ -191,6 +191,7 @@ describe('completion', () => {
         'cancel',
         'check',
         'del',
+        'harden',
         'notifier',
         'reset-cluster',
         'restart',

@@ -7,6 +7,7 @@ import { healthReasons } from '../../../../src/model/messages/health-reasons.ts'
 import { progressSteps } from '../../../../src/model/messages/progress.ts'
 import { queryWarnings } from '../../../../src/model/messages/query-warnings.ts'
 import { quotaReasons } from '../../../../src/model/messages/quota-reasons.ts'
+import { securityFindings } from '../../../../src/model/messages/security-findings.ts'
 import { serverStatuses } from '../../../../src/model/messages/server-status.ts'
 import { unreachableReasons } from '../../../../src/model/messages/unreachable-reasons.ts'
 import { expectCatalogWording } from '../../../support/catalog-wording.ts'
@@ -19,6 +20,7 @@ const CATALOGS = {
   progress: progressSteps,
   'quota-reasons': quotaReasons,
   results: commandResults,
+  'security-findings': securityFindings,
   'server-status': serverStatuses,
   unreachable: unreachableReasons,
   'wait-reasons': waitReasons,

@@ -4,6 +4,7 @@ netq_package_dir: "{{ role_path }}/../../../../dist/deb"
 netq_server_group: netq_servers
 netq_vrf: default
 netq_enrollment_token: ""
+netq_api_token: ""
 netq_administrators: []
 netq_update_cache: true
 netq_backup_before_upgrade: true

@@ -12,6 +12,16 @@
   when: item not in netq_group.stdout.split(':')[-1].split(',')
   changed_when: true
 
+- name: Save the API token for the node's queries
+  ansible.builtin.copy:
+    content: "{{ netq_api_token }}\n"
+    dest: /var/lib/netq/api-token
+    owner: root
+    group: netqd
+    mode: "0640"
+  when: netq_api_token | length > 0
+  no_log: true
+
 - name: Read the agent's servers
   ansible.builtin.command: netq config show server json
   register: netq_before_connect

@@ -1,0 +1,45 @@
+import { createHash } from 'node:crypto'
+import { deriveReadCredential, formatNodeIdentity } from '../../model/protocol/read-access.ts'
+import { replaceFileForServiceGroup } from '../../platform/accounts.ts'
+import { errorMessage, type Logger } from '../../platform/log.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
+import { normalizeHostname } from '../../text/net/hostname.ts'
+
+interface NodeIdentityOptions {
+  readonly paths: InstallPaths
+  readonly host: string
+  readonly log: Logger
+}
+
+/** Gives the node's netqd, which cannot read the agent's secret, an identity that can only read. */
+export class NodeIdentityPublisher {
+  private readonly options: NodeIdentityOptions
+  private published: string | undefined
+  private hasWarned = false
+
+  constructor(options: NodeIdentityOptions) {
+    this.options = options
+  }
+
+  /** Writes the file at the first call and when the secret changes. A failed write is tried again. */
+  publish(secret: string | undefined): void {
+    const { paths, host, log } = this.options
+    const hostname = normalizeHostname(host)
+    const digest = secret && createHash('sha1').update(secret).digest('hex')
+    const text = formatNodeIdentity({
+      hostname,
+      ...(digest ? { credential: deriveReadCredential(digest, hostname) } : {}),
+    })
+    if (text === this.published) return
+    try {
+      replaceFileForServiceGroup(paths, paths.nodeIdentity, `${text}\n`)
+      this.published = text
+    } catch (error) {
+      if (!this.hasWarned)
+        log.warning(
+          `cannot write ${paths.nodeIdentity}; the servers may refuse this node's queries: ${errorMessage(error)}`,
+        )
+      this.hasWarned = true
+    }
+  }
+}

@@ -1,0 +1,103 @@
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
+import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
+import { EXIT_NEEDS_CONFIRMATION, type HardenRequest } from '../../../model/protocol/local-api.ts'
+import { errorMessage } from '../../../platform/log.ts'
+import type { InstallPaths } from '../../../platform/paths.ts'
+import { readHostIdentities } from '../../../store/read/host-identities.ts'
+import { findWritableServer, pollCluster } from '../core/cluster-poll.ts'
+import type { AdminCommandDeps } from '../core/deps.ts'
+import { type MasterForwardDeps, openLocalStore, writeSetting } from '../core/forward-to-master.ts'
+import { emitFinalSteps } from '../core/progress.ts'
+import { requireTlsReady } from '../settings/clear-text-setting.ts'
+import { requireReadAccessSupport } from '../settings/read-access.ts'
+import { fetchClusterView } from '../status/cluster-view.ts'
+import { type AccessSettings, readAccessSettings } from './access-settings.ts'
+import { findClearTextLockouts, findReaderLockouts } from './lockouts.ts'
+import { fetchClusterClients } from './server-clients.ts'
+
+interface HardeningChange {
+  readonly key: keyof AccessSettings
+  /** The setting and its values, as in `netq config ts set`. */
+  readonly setting: string
+  readonly from: string
+  readonly to: string
+  write(deps: MasterForwardDeps): Promise<unknown>
+}
+
+/**
+ * Enrollment comes first, because anyone could otherwise enroll and then read. Clear text comes last, because
+ * the switch briefly interrupts replication, and no further write would be acknowledged.
+ */
+const CHANGES: readonly HardeningChange[] = [
+  {
+    ...{ key: 'enrollment', setting: 'enrollment', from: 'open', to: 'token' },
+    write: (deps) => writeSetting(deps, 'enrollment', { do: 'choose', choice: 'token' }),
+  },
+  {
+    ...{ key: 'readAccess', setting: 'read-access', from: 'open', to: 'enrolled' },
+    write: (deps) => writeSetting(deps, 'readAccess', { mode: 'enrolled' }),
+  },
+  {
+    ...{ key: 'clearText', setting: 'clear-text', from: 'allowed', to: 'refused' },
+    write: (deps) => writeSetting(deps, 'clearText', { refused: true }),
+  },
+]
+
+/** Runs `netq config ts harden`. It changes only the settings that are still weak, so it can be repeated. */
+export async function hardenCluster(
+  commandDeps: AdminCommandDeps & { readonly paths: InstallPaths },
+  { dryRun, yes }: HardenRequest,
+  emit: EmitProgress,
+): Promise<number> {
+  const deps = { ...commandDeps, view: () => fetchClusterView(commandDeps) }
+  const poll = await pollCluster(deps)
+  if (!findWritableServer(poll)) throw new ApiError(apiErrors.create('nobody-to-keep-it'))
+  const { redis } = poll.mine
+  // A plan from outdated settings could weaken one, or leave one out.
+  if (redis?.role !== 'master' && !redis?.linkUp) throw new ApiError(apiErrors.create('settings-outdated'))
+  const store = await openLocalStore(deps)
+  const settings = await readAccessSettings(store)
+  const changes = CHANGES.filter(({ key, from }) => settings[key] === from)
+  for (const { setting, from, to } of changes)
+    emit(progressSteps.create('harden-plan', { setting, from, to }))
+  if (settings.enrollment === 'open') emit(progressSteps.create('enrollment-lockout'))
+  const members = await fetchClusterClients(deps, poll)
+  const lockouts = [
+    ...(settings.readAccess === 'open' ? [findReaderLockouts(members, Date.now())] : []),
+    ...(settings.clearText === 'allowed'
+      ? [findClearTextLockouts(await readHostIdentities(store), members)]
+      : []),
+  ]
+  const found = lockouts.flatMap((part) => part.found)
+  for (const step of found) emit(step)
+  if (lockouts.length > 0 && found.length === 0) emit(progressSteps.create('no-lockouts-found'))
+  for (const step of lockouts.flatMap((part) => part.unknown)) emit(step)
+  requireReadAccessSupport(poll)
+  if (changes.length === 0)
+    return emitFinalSteps(emit, EXIT_STATUS.success, progressSteps.create('already-hardened'))
+  if (settings.clearText === 'allowed') await requireTlsReady(deps)
+  if (dryRun === true)
+    return emitFinalSteps(emit, EXIT_STATUS.success, progressSteps.create('harden-dry-run'))
+  return yes === true ? applyChanges(deps, changes, emit) : EXIT_NEEDS_CONFIRMATION
+}
+
+async function applyChanges(
+  deps: MasterForwardDeps,
+  changes: readonly HardeningChange[],
+  emit: EmitProgress,
+): Promise<number> {
+  for (const { setting, to, write } of changes) {
+    try {
+      await write(deps)
+    } catch (error) {
+      // An ApiError says that nothing was changed, which is not true of the earlier steps.
+      const problem = error instanceof ApiError ? 'the cluster has no master' : errorMessage(error)
+      emit(progressSteps.create('failed', { problem: `Cannot set ${setting} ${to}: ${problem}` }))
+      return emitFinalSteps(emit, EXIT_STATUS.indeterminate, progressSteps.create('harden-incomplete'))
+    }
+    emit(progressSteps.create('harden-applied', { setting, to }))
+  }
+  deps.controller.wakeUp()
+  return emitFinalSteps(emit, EXIT_STATUS.success, progressSteps.create('hardened'))
+}

@@ -1,0 +1,101 @@
+import type { FastifyInstance } from 'fastify'
+import { classifyCertificate } from '../../../model/cluster/installed-certificate.ts'
+import type { ServerReport } from '../../../model/cluster/server-report.ts'
+import {
+  formatSecurityReport,
+  type SecurityFinding,
+  securityFindings,
+  toSecurityFindingJson,
+} from '../../../model/messages/security-findings.ts'
+import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
+import { apiTokenSetting } from '../../../model/settings/api-token.ts'
+import { backupRecipientSetting } from '../../../model/settings/backup-recipient.ts'
+import { errorMessage } from '../../../platform/log.ts'
+import { type HostIdentity, readHostIdentities } from '../../../store/read/host-identities.ts'
+import { readNamedRecords } from '../../../store/settings/read.ts'
+import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { evaluateClusterKey } from '../../control/decide/key-rotation.ts'
+import { type ClusterPollResult, pollCluster } from '../core/cluster-poll.ts'
+import { type LocalStoreDeps, openLocalStore, replyFromLocalStore } from '../core/forward-to-master.ts'
+import { getClearTextMode } from '../settings/clear-text-setting.ts'
+import { truncateHostList } from '../settings/decommission.ts'
+import { listServersWithoutReadAccess, listUnreachableMembers } from '../settings/read-access.ts'
+import { readAccessSettings } from './access-settings.ts'
+
+const { create } = securityFindings
+
+/** Registers the route of `netq config ts show security`. Findings do not affect its exit status. */
+export function registerSecurityReportRoute(server: FastifyInstance, deps: LocalStoreDeps): void {
+  server.post<{ Body: JsonFlagRequest }>('/v1/security/show', async (request, reply) => {
+    const poll = await pollCluster(deps)
+    const stored = await findStoredWeaknesses(deps, poll).catch((error: unknown) => [
+      create('settings-unreadable', { problem: errorMessage(error) }),
+    ])
+    const findings = [...stored, ...findServerWeaknesses(poll)]
+    return replyFromLocalStore(deps, reply, request.body, {
+      json: () => ({ findings: findings.map(toSecurityFindingJson) }),
+      text: () => formatSecurityReport(findings),
+    })
+  })
+}
+
+async function findStoredWeaknesses(
+  deps: LocalStoreDeps,
+  poll: ClusterPollResult,
+): Promise<SecurityFinding[]> {
+  const store = await openLocalStore(deps)
+  const [{ enrollment, readAccess, clearText }, hosts, tokens, recipients] = await Promise.all([
+    readAccessSettings(store),
+    readHostIdentities(store),
+    readNamedRecords(store, apiTokenSetting),
+    readNamedRecords(store, backupRecipientSetting),
+  ])
+  const findings: SecurityFinding[] = []
+  const { redis } = poll.mine
+  if (redis?.role !== 'master' && !redis?.linkUp)
+    findings.push(create('settings-unreadable', { problem: "this server's copy has no link to a master" }))
+  if (readAccess === 'open') findings.push(create('open-read-access'))
+  if (enrollment === 'open') findings.push(create('open-enrollment', { canRead: readAccess !== 'token' }))
+  const servers = poll.reports.filter((report) => getClearTextMode(report) !== 'refused').map(({ ip }) => ip)
+  if (clearText === 'allowed') findings.push(create('clear-text-permitted'))
+  else if (servers.length > 0) findings.push(create('clear-text-unconfirmed', { servers }))
+  const addHosts = (
+    code: 'hosts-without-secret' | 'hosts-known-by-address',
+    matches: (host: HostIdentity) => boolean,
+  ) => {
+    const names = hosts.filter(matches).map(({ hostname }) => hostname)
+    if (names.length > 0) findings.push(create(code, truncateHostList(names.sort(naturalCompare))))
+  }
+  addHosts('hosts-without-secret', ({ hasSecret }) => !hasSecret)
+  if (readAccess === 'enrolled')
+    addHosts('hosts-known-by-address', ({ isKnownByAddress }) => isKnownByAddress)
+  const names = tokens.filter(({ until }) => until === undefined).map(({ name }) => name)
+  if (names.length > 0) findings.push(create('tokens-without-expiry', { names: names.sort(naturalCompare) }))
+  const withPlainCopies = poll.reports.filter(({ backups }) => backups?.unencrypted).map(({ ip }) => ip)
+  if (recipients.length === 0) findings.push(create('backups-not-encrypted'))
+  else if (withPlainCopies.length > 0)
+    findings.push(create('unencrypted-backups-remain', { servers: withPlainCopies }))
+  return findings
+}
+
+function findServerWeaknesses(poll: ClusterPollResult): SecurityFinding[] {
+  const [old, unreachable] = [listServersWithoutReadAccess(poll.reports), listUnreachableMembers(poll)]
+  const formerMembers = evaluateClusterKey(poll)?.exposedTo ?? []
+  return [
+    ...findCertificateWeaknesses(poll.reports, Date.now()),
+    ...(formerMembers.length > 0 ? [create('cluster-key-exposed', { formerMembers })] : []),
+    ...(old.length > 0 ? [create('servers-outdated', { servers: old })] : []),
+    ...(unreachable.length > 0 ? [create('servers-unchecked', { servers: unreachable })] : []),
+  ]
+}
+
+function findCertificateWeaknesses(reports: readonly ServerReport[], now: number): SecurityFinding[] {
+  const servers = reports.filter(({ installedCertificate }) => !installedCertificate).map(({ ip }) => ip)
+  const expiries = reports.flatMap(({ ip: server, installedCertificate: installed }) => {
+    const state = classifyCertificate(installed, now)
+    if (!installed || state === 'valid') return []
+    const validUntil = installed.validUntil / 1000
+    return create('certificate-expiry', { server, validUntil, hasExpired: state === 'expired' })
+  })
+  return [...(servers.length > 0 ? [create('generated-certificate', { servers })] : []), ...expiries]
+}

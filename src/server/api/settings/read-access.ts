@@ -1,0 +1,96 @@
+import type { FastifyInstance } from 'fastify'
+import type { ServerReport } from '../../../model/cluster/server-report.ts'
+import { commandResults } from '../../../model/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
+import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+import {
+  READ_ACCESS_DESCRIPTIONS,
+  READ_ACCESS_MODES,
+  type ReadAccessMode,
+} from '../../../model/settings/read-access.ts'
+import { readReadAccess } from '../../../store/settings/read-access.ts'
+import { type ClusterPollResult, pollCluster } from '../core/cluster-poll.ts'
+import {
+  type LocalStoreDeps,
+  type MasterForwardDeps,
+  openLocalStore,
+  replyFromLocalStore,
+  replyWithCommandResults,
+  writeSetting,
+} from '../core/forward-to-master.ts'
+import { requireProtocol } from '../core/require-protocol.ts'
+
+interface ReadAccessStatus {
+  /** The setting according to the local replica; null if that is down or has no data. */
+  readonly readAccess: ReadAccessMode | null
+  /** The servers of an older release, which answer anyone. */
+  readonly readAccessIgnoredBy: readonly string[]
+}
+
+/** Registers the routes of `netq config ts set|show read-access`. */
+export function registerReadAccessRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
+  server.post<{ Body: JsonFlagRequest & { mode?: unknown } }>(
+    '/v1/read-access/set',
+    async (request, reply) => {
+      const mode = READ_ACCESS_MODES.find((item) => item === request.body?.mode)
+      if (mode === undefined) throw new ApiError(apiErrors.create('bad-read-access'))
+      // Opening must work during an outage, when operators need to read most.
+      if (mode === 'open') await requireProtocol(deps, PROTOCOL_VERSIONS.accessControl)
+      else requireReadAccessSupport(await pollCluster(deps))
+      await writeSetting(deps, 'readAccess', { mode })
+      const hints = mode === 'token' ? [commandResults.create('nodes-need-token')] : []
+      return replyWithCommandResults(
+        reply,
+        request.body,
+        commandResults.create('read-access-set', { mode }),
+        ...hints,
+      )
+    },
+  )
+  server.post<{ Body: JsonFlagRequest }>('/v1/read-access/show', async (request, reply) => {
+    const status = await fetchReadAccessStatus(deps, (await pollCluster(deps)).reports)
+    const view = { json: () => status, text: () => formatReadAccessStatus(status) }
+    return replyFromLocalStore(deps, reply, request.body, view)
+  })
+}
+
+/** Lists the servers whose release has no read access setting. */
+export const listServersWithoutReadAccess = (reports: readonly ServerReport[]): string[] =>
+  reports.filter(({ protocol }) => protocol < PROTOCOL_VERSIONS.accessControl).map(({ ip }) => ip)
+
+/** Lists the servers of the cluster: only this one until it has formed. */
+export const listMembers = ({ mine }: ClusterPollResult): readonly string[] =>
+  mine.desired?.formed ? mine.desired.order : [mine.ip]
+
+export const listUnreachableMembers = (poll: ClusterPollResult): string[] =>
+  listMembers(poll).filter((member) => !poll.reports.some(({ ip }) => ip === member))
+
+/** Throws ApiError unless every server is known to enforce the setting. */
+export function requireReadAccessSupport(poll: ClusterPollResult): void {
+  const [old, unreachable] = [listServersWithoutReadAccess(poll.reports), listUnreachableMembers(poll)]
+  if (old.length > 0) throw new ApiError(apiErrors.create('upgrade-required', { servers: old }))
+  if (unreachable.length > 0)
+    throw new ApiError(apiErrors.create('read-access-unverified', { servers: unreachable }))
+}
+
+export async function fetchReadAccessStatus(
+  deps: LocalStoreDeps,
+  reports: readonly ServerReport[],
+): Promise<ReadAccessStatus> {
+  const mode = await openLocalStore(deps)
+    .then(readReadAccess)
+    .catch(() => undefined)
+  return { readAccess: mode ?? null, readAccessIgnoredBy: listServersWithoutReadAccess(reports) }
+}
+
+export function formatReadAccessStatus({
+  readAccess: mode,
+  readAccessIgnoredBy: old,
+}: ReadAccessStatus): string {
+  if (mode === null) return "Read access is unknown: this server's Redis is down or has no data yet.\n"
+  const setting = `Read access is ${mode}: ${READ_ACCESS_DESCRIPTIONS[mode]}.`
+  if (mode === 'open') return `${setting} For details: netq config ts show security\n`
+  if (old.length === 0) return `${setting}\n`
+  return `${setting} It is NOT enforced on ${old.join(' and ')}, whose release answers anyone.\n`
+}

@@ -1,0 +1,187 @@
+import { createHash, randomUUID } from 'node:crypto'
+import type { IncomingMessage } from 'node:http'
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import { toErrorReply } from '../../../../src/http/reply.ts'
+import { deriveReadCredential } from '../../../../src/model/protocol/read-access.ts'
+import { PROTOCOL_VERSION } from '../../../../src/model/protocol/version.ts'
+import { createLog } from '../../../../src/platform/log.ts'
+import { ReadAuthorizer } from '../../../../src/query/access/read-authorizer.ts'
+import { TokenAuthenticator } from '../../../../src/query/service/token-authenticator.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
+import {
+  createReaderConnection,
+  type LocalRedisConnection,
+} from '../../../../src/store/client/local-connection.ts'
+import { readReadAccess } from '../../../../src/store/settings/read-access.ts'
+import { startStore } from '../../../support/redis.ts'
+
+const SECRET = 's'.repeat(43)
+const DIGEST = createHash('sha1').update(SECRET).digest('hex')
+const CREDENTIAL = deriveReadCredential(DIGEST, 'leaf01')
+const [NODE, STRANGER] = ['10.0.0.11', '10.0.0.99']
+/** What the heartbeats of each release contain. */
+const INFO = {
+  f0105f5: {},
+  '4e69027': { heartbeatMs: 30_000 },
+  current: { protocol: PROTOCOL_VERSION, source: NODE },
+}
+const log = createLog('test', 'error')
+
+let store: Awaited<ReturnType<typeof startStore>>
+let keys: ReturnType<typeof buildStoreKeys>
+let connection: LocalRedisConnection
+let authorizer: ReadAuthorizer
+
+const createAuthorizer = () =>
+  new ReadAuthorizer(
+    (read) => connection.read(read),
+    new TokenAuthenticator({ log, token: async () => undefined }),
+  )
+const call = (name: string, ...args: (string | number)[]) => store.admin.call('FCALL', name, 0, ...args)
+const initialize = () => call('netq_cluster', '', 0, store.address)
+const readMode = () => connection.read(readReadAccess)
+
+beforeEach(async () => {
+  store = await startStore()
+  keys = buildStoreKeys(store.secrets.prefix)
+  connection = createReaderConnection({ paths: store.paths, secrets: () => store.secrets, commandMs: 5000 })
+  authorizer = createAuthorizer()
+  await initialize()
+})
+afterEach(async () => {
+  connection.close()
+  await store.stop()
+})
+
+/** Makes the calls that an agent of the release makes when it connects. */
+async function enroll(hostname: string, release: keyof typeof INFO, secret?: string): Promise<void> {
+  const session = randomUUID()
+  await call('netq_hello', hostname, 'a1', session, Date.now(), ...(secret ? [secret, NODE, ''] : []))
+  await call('netq_beat', hostname, session, Date.now(), JSON.stringify(INFO[release]))
+}
+
+/** Resolves to 'allowed', or to the status and code of the refusal. */
+function ask(remoteAddress: string, node?: string): Promise<string> {
+  const incoming = { socket: { remoteAddress }, headers: { 'netq-node': node } } as unknown as IncomingMessage
+  return authorizer.authorize(incoming, { question: 'agents', args: {} }).then(
+    () => 'allowed',
+    (error: unknown) => {
+      const { status, code } = toErrorReply(error, log).problem!
+      return `${status} ${code}`
+    },
+  )
+}
+
+const REFUSED = '401 reader-not-enrolled'
+
+it('a new store starts at enrolled, and the store of an older release stays open', async () => {
+  expect(await readMode()).toBe('enrolled')
+  await store.admin.hdel(keys.cluster, 'read-access')
+  await initialize()
+  await call('netq_cluster', 'abc', 1, '10.0.0.5 10.0.0.6 10.0.0.7')
+  expect(await readMode()).toBe('open')
+  expect(await ask(STRANGER)).toBe('allowed')
+})
+
+it('a current agent with a secret is recognized by its credential, and never by its address', async () => {
+  await enroll('leaf01', 'current', SECRET)
+  await enroll('leaf02', 'current', 'o'.repeat(43))
+  expect(await ask(STRANGER, `leaf01 ${CREDENTIAL}`)).toBe('allowed')
+  const others = [
+    undefined,
+    'leaf01',
+    `leaf01 ${'0'.repeat(64)}`,
+    `leaf02 ${CREDENTIAL}`,
+    'leaf01 x',
+    '\u001b',
+  ]
+  for (const node of others) expect(await ask(NODE, node), node).toBe(REFUSED)
+})
+
+it('a read credential cannot be used to write', async () => {
+  await enroll('leaf01', 'current', SECRET)
+  await expect(enroll('leaf01', 'current', CREDENTIAL)).rejects.toThrow('belongs to another agent')
+})
+
+it('the public fingerprint of a pre-approved host yields no credential', async () => {
+  const fingerprint = DIGEST.slice(0, 16)
+  await call('netq_accept', 'leaf01', fingerprint)
+  expect(await ask(NODE, `leaf01 ${deriveReadCredential(fingerprint, 'leaf01')}`)).toBe(REFUSED)
+})
+
+it('an agent that awaits approval cannot read', async () => {
+  await call('netq_enrolment', 'approve')
+  await expect(enroll('leaf01', '4e69027', SECRET)).rejects.toThrow('needs approval')
+  expect([await ask(NODE), await ask(NODE, `leaf01 ${CREDENTIAL}`)]).toEqual([REFUSED, REFUSED])
+})
+
+it('an old node and a node without a secret are recognized by the address of their agent', async () => {
+  await enroll('leaf01', '4e69027', SECRET)
+  await store.admin.hset(keys.state('address', 'leaf01'), `${STRANGER}/24 swp1`, '')
+  expect([await ask(NODE), await ask(`::ffff:${NODE}`), await ask(STRANGER)]).toEqual([
+    'allowed',
+    'allowed',
+    REFUSED,
+  ])
+  await enroll('switch', 'current')
+  expect([await ask(NODE, 'switch'), await ask(STRANGER, 'switch')]).toEqual(['allowed', REFUSED])
+})
+
+it('an agent that reported no address is recognized by the addresses of its interfaces', async () => {
+  await enroll('leaf01', 'f0105f5')
+  const rows = [`${NODE}/24 eth0`, '2001:db8::11/64 eth0', 'fe80::1/64 eth0', '172.17.0.1/16 docker0']
+  for (const key of rows) await store.admin.hset(keys.state('address', 'leaf01'), key, '')
+  for (const address of [NODE, '2001:db8::11']) expect(await ask(address), address).toBe('allowed')
+  for (const address of [STRANGER, 'fe80::1', '172.17.0.1']) expect(await ask(address), address).toBe(REFUSED)
+})
+
+it('an address loses access when its node is upgraded or another agent is accepted', async () => {
+  await enroll('leaf01', '4e69027', SECRET)
+  expect(await ask(NODE)).toBe('allowed')
+  await enroll('leaf01', 'current', SECRET)
+  expect(await ask(NODE)).toBe(REFUSED)
+  await enroll('leaf01', '4e69027', SECRET)
+  await call('netq_accept', 'leaf01', 'f'.repeat(16))
+  expect([await ask(NODE), await ask(NODE, `leaf01 ${CREDENTIAL}`)]).toEqual([REFUSED, REFUSED])
+})
+
+it('a decommissioned host loses access at once', async () => {
+  await enroll('leaf01', '4e69027', SECRET)
+  const askBothWays = async () => [await ask(NODE), await ask(STRANGER, `leaf01 ${CREDENTIAL}`)]
+  expect(await askBothWays()).toEqual(['allowed', 'allowed'])
+  await call('netq_purge', 'leaf01')
+  expect(await askBothWays()).toEqual([REFUSED, REFUSED])
+})
+
+it.each(['token', 'a mode of a later release'])('%s refuses enrolled nodes', async (mode) => {
+  await enroll('leaf01', '4e69027', SECRET)
+  await call('netq_read_access', mode)
+  expect(await ask(NODE, `leaf01 ${CREDENTIAL}`)).toBe('401 reader-needs-token')
+})
+
+it.each([
+  ['open', 'allowed'],
+  ['enrolled', '503 unavailable'],
+  ['token', '401 reader-needs-token'],
+])('keeps %s while Redis is down, and fails closed if it never read the setting', async (mode, result) => {
+  await call('netq_read_access', mode)
+  await authorizer.poll()
+  await store.end()
+  expect(await ask(STRANGER)).toBe(result)
+  authorizer = createAuthorizer()
+  expect(await ask(STRANGER)).toBe('503 read-access-unknown')
+})
+
+it('does not take an empty replica for an open store', async () => {
+  await store.admin.flushall()
+  expect(await ask(STRANGER)).toBe('503 read-access-unknown')
+})
+
+it('a restore does not change the setting', async () => {
+  await call('netq_read_access', 'token')
+  await call('netq_restore', 'begin', 'r1')
+  await store.admin.hset(`${keys.staged}c:cluster`, 'id', 'old', 'read-access', 'open')
+  await call('netq_restore', 'ready', 'r1')
+  await call('netq_restore', 'swap', 'r1', 'backup.gz')
+  expect(await readMode()).toBe('token')
+})

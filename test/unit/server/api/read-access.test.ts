@@ -1,0 +1,93 @@
+import { expect, it } from 'vitest'
+import type { ServerReport } from '../../../../src/model/cluster/server-report.ts'
+import { PROTOCOL_VERSIONS } from '../../../../src/model/protocol/version.ts'
+import { createLog } from '../../../../src/platform/log.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
+import { createAdminApi } from '../../../../src/server/api/routes.ts'
+import { registerReadAccessRoutes } from '../../../../src/server/api/settings/read-access.ts'
+import { A, asMaster, B, C, D, following, member } from '../../../support/server/model/reports.ts'
+
+/** The admin API of a master whose peer C runs release 0.1.0, over a fake store that cannot be written. */
+function createMixedClusterApi(readAccess: string | null, local: Partial<ServerReport> = {}) {
+  const reports = [
+    member(B, { redis: following(A), protocol: PROTOCOL_VERSIONS.accessControl }),
+    member(C, { redis: following(A), protocol: PROTOCOL_VERSIONS.localAdministration }),
+  ]
+  const fields: Record<string, string | null> = { id: 'c', 'read-access': readAccess }
+  const store = {
+    hget: async (_key: string, field: string) => fields[field] ?? null,
+    ...{ hvals: async () => [], smembers: async () => [], call: async () => '' },
+  }
+  const deps = {
+    ...{ self: A, paths: resolvePaths('/nonexistent'), log: createLog('test', 'error') },
+    controller: {
+      secrets: { prefix: '' },
+      report: async () =>
+        member(A, { redis: asMaster(), protocol: PROTOCOL_VERSIONS.accessControl, ...local }),
+      pollPeers: async () => new Map(reports.map((report) => [report.ip, { report }])),
+    },
+    local: { redis: async () => store },
+    peers: { listClients: async () => ({}) },
+  } as never
+  const api = createAdminApi(deps)
+  registerReadAccessRoutes(api, deps)
+  return async (url: string, payload: object = {}) => {
+    const origin = await api.listen({ host: '127.0.0.1', port: 0 })
+    const request = {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(payload),
+    }
+    return fetch(origin + url, request)
+      .then((response) => response.text())
+      .finally(() => api.close())
+  }
+}
+
+const UPGRADE_REQUIRED = `not supported by the release on ${C}. Nothing was changed.`
+
+it('read access cannot be set while a server of an older release would ignore it', async () => {
+  expect(await createMixedClusterApi(null)('/v1/read-access/set', { mode: 'enrolled' })).toContain(
+    UPGRADE_REQUIRED,
+  )
+})
+
+it('harden names a server of an older release, and changes nothing', async () => {
+  const output = await createMixedClusterApi(null)('/v1/harden', { yes: true })
+  expect(output).toContain(`Unknown: ${C} cannot list its anonymous readers: it runs an older release.`)
+  expect(output).toContain(UPGRADE_REQUIRED)
+  expect(output).toMatch(/exit 1\n$/)
+})
+
+it('a server of an older release in an enrolled cluster is shown as not enforcing it', async () => {
+  expect(await createMixedClusterApi('enrolled')('/v1/servers/config')).toContain(
+    `It is NOT enforced on ${C},`,
+  )
+  expect(await createMixedClusterApi('enrolled')('/v1/security/show')).toContain(
+    `WEAK: Servers of an older release: ${C}.`,
+  )
+})
+
+it('the security report covers backups, certificates and the cluster key', async () => {
+  const api = createMixedClusterApi('enrolled', {
+    installedCertificate: { validFrom: 0, validUntil: 1000 },
+    clusterKey: {
+      id: 'k',
+      serial: 0,
+      acceptsPrevious: false,
+      exposedTo: [D],
+      isRequested: false,
+      unapplied: [],
+    },
+  })
+  expect(JSON.parse(await api('/v1/security/show', { json: true })).findings).toEqual(
+    expect.arrayContaining(
+      [
+        { code: 'backups-not-encrypted' },
+        { code: 'generated-certificate', facts: { servers: [B, C] } },
+        { code: 'certificate-expiry', facts: { server: A, validUntil: 1, hasExpired: true } },
+        { code: 'cluster-key-exposed', facts: { formerMembers: [D] }, fix: 'netq config ts rotate key' },
+      ].map((finding) => expect.objectContaining(finding)),
+    ),
+  )
+})
