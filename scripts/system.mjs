@@ -63,6 +63,12 @@ const neededForOneTimeCodes = [
 ]
 
 /**
+ * Optional: tests of audit forwarding. The TLS driver's package depends on rsyslog.
+ * @type {typeof influx}
+ */
+const rsyslog = ['rsyslogd', 'rsyslog-gnutls']
+
+/**
  * Routing, LLDP and probes of the lab fabric.
  * @type {typeof needed}
  */
@@ -204,6 +210,7 @@ export async function ensureSystem({
   if (!clocks) return
   await ensureExtra(faketime, 'Clock jump faults are disabled.')
   await ensureExtra(zsh, 'zsh completion cannot be tested.')
+  await ensureExtra(rsyslog, 'Forwarding to syslog cannot be tested.')
   await ensureExtra(chromium, 'The console cannot be tested.')
   for (const one of neededForOneTimeCodes) await ensureExtra(one, 'One-time codes cannot be tested.')
   for (const one of neededForFabric) await ensureExtra(one, 'The fabric tests cannot run.')

@@ -42,7 +42,7 @@ export const QUERY_SECTIONS: readonly Section[] = [
   {
     title: 'Network state',
     pattern:
-      /^(show (?!changes|events|\S+-history|storage|retention|notifications|validation|trace)|resolve )/,
+      /^(show (?!audit|changes|events|\S+-history|storage|retention|notifications|validation|trace)|resolve )/,
     intro: `These commands show what the agents have reported. \`around\` shows the state at an earlier time,
       \`changes\` lists the changes in a time range, and \`count\` prints only the number of records. See the
       [show guide](../guides/show.md).`,
@@ -96,6 +96,11 @@ const SECTIONS: readonly Section[] = [
     pattern: /^config ts (\w+ )?(backups?|backup-recipient|restore|limits?|retention) /,
     intro: `See [backup and restore](../operations/backup-restore.md), [limits](../operations/limits.md) and
       [retention](../operations/retention.md).`,
+  },
+  {
+    title: 'Audit forwarding',
+    pattern: /^config ts \w+ audit-syslog /,
+    intro: 'These commands send the [audit log](../operations/audit.md) to a syslog server.',
   },
   {
     title: 'Probes',

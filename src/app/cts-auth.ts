@@ -43,6 +43,7 @@ import { handleRestoreStagingRequest } from '../server/api/cluster/remote-restor
 import { writeSetting, writeSettingLocally } from '../server/api/core/forward-to-master.ts'
 import { createAdminApi } from '../server/api/routes.ts'
 import { listLocalClients } from '../server/api/security/server-clients.ts'
+import { registerAuditSyslogRoutes } from '../server/api/settings/audit-syslog.ts'
 import {
   CustomCheckPublisher,
   registerCheckInputRoutes,
@@ -104,6 +105,7 @@ import { buildStoreKeys } from '../store/client/keys.ts'
 import { pluralize } from '../text/format/plurals-and-periods.ts'
 import { shortenFingerprint } from '../text/net/fingerprint.ts'
 import { VERSION } from '../version.ts'
+import { findAuditMaster, startAuditLoops, writeAuditEntries } from './audit-wiring.ts'
 import { buildHealthSnapshot } from './health-snapshot.ts'
 
 /** Interval at which netq.yml is compared with the cluster-wide notifier settings. */
@@ -144,7 +146,12 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const address = configuredAddress ?? (await waitForLocalAddress(state, log))
   const addresses = { address, bindAddress }
   const self = address ?? '127.0.0.1'
-  const audit = new AuditRecorder(log)
+  const findMaster = () => findAuditMaster(observer.last?.view, state.desired !== undefined)
+  const audit: AuditRecorder = new AuditRecorder({
+    ...{ self, log, spoolPath: paths.auditSpool },
+    write: async (entries) => writeAuditEntries(settingsDeps, findMaster(), entries),
+  })
+  shutdownHooks.add('audit log', () => audit.close())
   if (identity.isNew && state.desired)
     log.warning(
       `this server's certificate was lost, and its peers do not trust the new one. On one of the peers, run: netq config ts trust server ${self} fingerprint ${shortenFingerprint(identity.fingerprint)}`,
@@ -229,6 +236,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
         ...httpsCertificates.reportFields,
         ...(backups.status ? { backups: backups.status } : {}),
         ...sessionMonitor.exchangeReports(observer.last ? collectReports(observer.last.view).values() : []),
+        auditBacklog: audit.backlog,
         policed: throttled.mergeInto(policer.policed),
       }
     },
@@ -271,7 +279,10 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const notifierStore = new NotifierRedisConnections(paths)
   shutdownHooks.add('Redis notifier connections', () => notifierStore.close())
   const view = () => fetchClusterView({ self, controller, local })
-  const settingsSync = new NotifierSettingsSync(paths, log)
+  const settingsSync = new NotifierSettingsSync(paths, log, (version) => {
+    const change = { action: 'notifier settings edit', arguments: { file: paths.netqConfig, version } }
+    audit.record({ user: '(unknown)', source: 'file', ...change, result: 'succeeded' })
+  })
   const localStore = async () => createLocalMasterStore(await notifierStore.store(), () => flusher.commit())
   const master = async (clusterView: ClusterView) => {
     const ip = requireMasterAddress(clusterView)
@@ -282,7 +293,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   registerNotifierRoutes(api, { paths, local: notifierStore, services, log, settingsSync, view, master })
   const callers = new CallerResolver({ paths, sessions, log, peerOf: await loadPeerCredentialsReader() })
   const resolveAddress = callers.resolveClientAddress.bind(callers)
-  registerLoginRoutes(api, { paths, sessions, monitor: sessionMonitor, resolveAddress })
+  registerLoginRoutes(api, { paths, sessions, monitor: sessionMonitor, resolveAddress, audit })
   const resolveUser = callers.resolveUser.bind(callers)
   const settingsDeps = { self, controller, local, flusher, peers, view, resolveUser }
   registerNamedSettingRoutes(api, settingsDeps)
@@ -298,8 +309,9 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   registerProbeSettingRoutes(api, settingsDeps)
   registerCertificateRoutes(api, { paths, httpsCertificates })
   registerReadAccessRoutes(api, settingsDeps)
+  registerAuditSyslogRoutes(api, settingsDeps)
   throttled.registerRoute(api)
-  await openSockets(api, callers, deps)
+  await openSockets(api, callers, audit, deps)
   const statsStore = new InfluxStore(toInfluxEndpoint(paths))
   const server = createPeerServer(identity, state, {
     log,
@@ -360,6 +372,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
     if (store) await settingsSync.sync(store, async () => master(await view()))
     return SETTINGS_SYNC_INTERVAL_MS
   })
+  startAuditLoops(deps, audit, settingsDeps, findMaster)
   startLoop(deps, 'connection limiter', () => connectionLimiter.poll())
   startLoop(deps, 'disk flush', (signal) => flusher.step(self, signal))
   startLoop(deps, 'agent counter', () => agentCounter.poll())
@@ -392,7 +405,6 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   startLoop(deps, 'hairpin redirect check', () => hairpin.poll())
   controller.start()
   shutdownHooks.add('control loop', () => controller.stop())
-  audit.record({ user: 'netq', source: 'system', action: 'cts-auth start', result: 'succeeded' })
   await systemd.ready()
   log.info(`started, version ${VERSION}`)
 }
@@ -401,11 +413,12 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
 async function openSockets(
   api: FastifyInstance,
   callers: CallerResolver,
+  audit: AuditRecorder,
   { paths, log, shutdownHooks }: ClusterDaemonDeps,
 ): Promise<void> {
   const adminServer = createServer((request, reply) => api.routing(request, reply))
   const { serviceUid } = callers
-  requireAdminForWrites(api, adminServer, callers, log, serviceUid)
+  requireAdminForWrites(api, adminServer, callers, log, audit)
   limitConnectionsPerUser(api.server, callers.peerOf, serviceUid, MAX_USER_REQUESTS_PER_SECOND)
   logThrottledClients(api.server, 'Unix socket', log)
   await api.ready()

@@ -66,8 +66,9 @@ async function logIn(login: PamLogin, paths: InstallPaths): Promise<PamLoginStep
   }
   const transaction = { service: LOGIN_SERVICE, configDir: paths.pam, user, address, conversation }
   const status = await runPamTransaction({ ...transaction, authenticates: true })
-  if (status !== PAM_STATUS.success) return { why: describePamFailure(status), messages }
   const account = await lookUpUnixAccount(user)
+  if (status !== PAM_STATUS.success)
+    return { why: describePamFailure(status), isKnownAccount: typeof account !== 'string', messages }
   const baseline = {
     uid: typeof account === 'string' ? null : account.uid,
     isLocal: isLocalAccount(user),

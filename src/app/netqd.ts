@@ -11,7 +11,7 @@ import { createProblem } from '../model/messages/problem.ts'
 import type { QueryRequest } from '../model/protocol/local-api.ts'
 import { TOKEN_USE_PATH } from '../model/protocol/token-use.ts'
 import { Daemon, type DaemonDeps, startLoop } from '../platform/daemon/daemon.ts'
-import { loadPeerCredentialsReader } from '../platform/native/ffi.ts'
+import { loadPeerAccountReader, loadPeerCredentialsReader } from '../platform/native/ffi.ts'
 import { toVrfDevice } from '../platform/native/vrf.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import { listenOnPublicSocket } from '../platform/net/unix-listen.ts'
@@ -20,6 +20,7 @@ import { readNodeCredentials } from '../query/relay/node-credentials.ts'
 import { QueryRelay, readUpstreamServers } from '../query/relay/relay.ts'
 import { createRestListener } from '../query/rest/handler.ts'
 import { QueryWatchManager } from '../query/rest/watch.ts'
+import { AuditAccessPolicy } from '../query/service/audit-access.ts'
 import { QueryDispatcher } from '../query/service/dispatcher.ts'
 import { createQueryHttpsServer, routeByPath } from '../query/service/https-server.ts'
 import { QueryLatencyRecorder } from '../query/service/latency-recorder.ts'
@@ -50,7 +51,9 @@ export class QueryDaemon extends Daemon {
   async start(): Promise<void> {
     const { paths, address, bindAddress, log, systemd, shutdownHooks } = this.deps
     shutdownHooks.add('Redis connection', () => this.dispatcher.close())
+    const auditAccess = new AuditAccessPolicy(paths, await loadPeerAccountReader())
     const shared = {
+      requireQueryAccess: auditAccess.requireAccess.bind(auditAccess),
       show: (request: QueryRequest, queryClass: QueryQueueClass) => this.show(request, queryClass),
       log,
       latency: new QueryLatencyRecorder(),
@@ -80,6 +83,7 @@ export class QueryDaemon extends Daemon {
       ...shared,
       token: async (name, socket) => ({
         name: peerOf(socket)?.uid === serviceUid ? name : getClientId(socket),
+        scopes: auditAccess.listLocalScopes(name, socket),
       }),
     })
     const local = routeByPath(createQueryRpcListener(shared), localRest)

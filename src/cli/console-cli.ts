@@ -1,5 +1,6 @@
-import { EXIT_STATUS } from '../model/messages/exit-status.ts'
+import { EXIT_STATUS, UserError } from '../model/messages/exit-status.ts'
 import type { AdminActionRequest, AdminActionResult, AdminActionStep } from '../model/protocol/console-api.ts'
+import { builtinQueries } from '../model/queries/specs.ts'
 import type { QueryArguments } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
 import { VERSION } from '../version.ts'
@@ -18,6 +19,8 @@ export interface ConsoleCaller {
   readonly root: string
   readonly session: string
   readonly address: string
+  /** Required to read the audit log. */
+  readonly administers?: boolean
 }
 
 const commands = buildEmbeddedCommands(tables)
@@ -43,6 +46,8 @@ export async function runEmbeddedCli(
     if (!parsed) return EXIT_STATUS.failed
     const { command, args } = parsed
     parsedArgs = args
+    if ('queryName' in command && command.queryName === builtinQueries.audit.name && !caller.administers)
+      throw new UserError('Only administrators may read the audit log.')
     const context = { io, targets, commands, session: caller.session, clientAddress: caller.address }
     return await ('run' in command ? command.run(args, context) : runRemoteCommand(command, args, context))
   } catch (error) {

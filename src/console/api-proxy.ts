@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
-import { EXIT_STATUS_HEADER } from '../model/protocol/local-api.ts'
+import { EXIT_STATUS_HEADER, READ_ONLY_USER_PREFIX } from '../model/protocol/local-api.ts'
 import { requestUnixSocket } from '../platform/net/unix-http-client.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 
@@ -12,11 +12,11 @@ const FORWARDED_HEADERS = ['content-type', 'cache-control', 'retry-after', EXIT_
 /**
  * Forwards a REST request to the local netqd over its unix socket, and streams the response back. Rejects if
  * netqd does not respond or the response is interrupted.
- * @param user identifies the client for fair queuing; netqd trusts the identity given on this socket
+ * netqd trusts the identity given on this socket, for fair queuing and for access to the audit log.
  */
 export async function proxyToNetqd(
   paths: InstallPaths,
-  user: string,
+  { user, administers }: { readonly user: string; readonly administers: boolean },
   incoming: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
@@ -25,7 +25,9 @@ export async function proxyToNetqd(
   response.once('close', () => controller.abort())
   const upstream = await requestUnixSocket(paths.netqdSocket, {
     path: incoming.url ?? '/',
-    headers: { authorization: `Bearer ${encodeURIComponent(user)}` },
+    headers: {
+      authorization: `Bearer ${administers ? '' : READ_ONLY_USER_PREFIX}${encodeURIComponent(user)}`,
+    },
     idleTimeoutMs: QUERY_TIMEOUT_MS,
     signal: controller.signal,
   }).catch((cause: unknown) => {

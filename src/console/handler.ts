@@ -110,7 +110,7 @@ class ConsoleHandler {
     const login = await this.requireSession(request, response)
     if (!login) return
     const { session, account } = login
-    if (isRest) return proxyToNetqd(paths, account.user, request, response)
+    if (isRest) return proxyToNetqd(paths, account, request, response)
     switch (path) {
       case '/console/session':
         return sendJson(response, toSessionInfo(account, request, this.deps.address))
@@ -144,7 +144,12 @@ class ConsoleHandler {
     const login = await this.requireSession(request, response)
     if (!login) return
     const { session, account } = login
-    const caller = { root: paths.root, session, address: getClientAddress(request) }
+    const caller = {
+      root: paths.root,
+      session,
+      address: getClientAddress(request),
+      administers: account.administers,
+    }
     const rejection = await this.commands.run(kind, caller, account.user, request, response)
     if (rejection !== undefined) sendError(response, 400, 'no-command', rejection)
   }

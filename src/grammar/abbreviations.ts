@@ -7,6 +7,8 @@ interface AbbreviationLimit {
 /** Keywords whose shorter abbreviations stand for an older keyword: `show p` is `show past`. */
 const LIMITS: ReadonlyMap<string, AbbreviationLimit> = new Map<string, AbbreviationLimit>([
   ['aging', { minChars: 2 }],
+  ['audit', { minChars: 2 }],
+  ['audit-syslog', { minChars: 2 }],
   ['certificate', { minChars: 2 }],
   ['config', { minChars: 4, after: /\b(changes|retention|diff)\b/ }],
   ['del', { minChars: 3, after: /^(?!config\b)/ }],

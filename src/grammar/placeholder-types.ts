@@ -222,6 +222,7 @@ const VALUE_HELP: Readonly<Record<string, PlaceholderHelp>> = {
   'probe-state': { description: PROBE_STATES.join(', '), choices: PROBE_STATES },
   'number-asn': { description: 'local or remote AS number: 65020' },
   name: { description: 'name as shown in the output, or a pattern' },
+  account: { description: 'account or API token name: alice' },
   vendor: { description: 'vendor name (case-insensitive)' },
   model: { description: 'model name (case-insensitive)' },
   'model-id': { description: 'model ID (case-insensitive): BCM56960' },

@@ -67,6 +67,8 @@ export function resolvePaths(root: string) {
     notifierAgreed: under('var/lib/cts/notifier-agreed'),
     /** The console sessions that cts-auth watches, and those that have ended. */
     consoleSessions: under('var/lib/cts/console-sessions.json'),
+    /** Audit entries that the cluster has not stored yet. Written by cts-auth. */
+    auditSpool: under('var/lib/cts/audit-spool.json'),
     /** The write outage that the notifier has already reported. */
     notifierAlarm: under('var/lib/cts/notifier/alarm.json'),
     notifierUnrecorded: under('var/lib/cts/notifier/unrecorded.json'),
@@ -109,6 +111,8 @@ export function resolvePaths(root: string) {
     users: under('etc/passwd'),
     groups: under('etc/group'),
     pam: under('etc/pam.d'),
+    /** systemd-logind's record of each login session. */
+    loginSessions: under('run/systemd/sessions'),
     /** Pid files (pid and start time) of services that run as child processes. */
     pids: under('run/netq/pids'),
   }

@@ -16,6 +16,7 @@ export const FORMAT_VERSIONS = {
   'admin-password': 1,
   'influx-password': 1,
   'console-sessions': 1,
+  'audit-spool': 1,
   'notifier-agreed': 1,
   'notifier-alarm': 1,
   'notifier-unrecorded': 1,

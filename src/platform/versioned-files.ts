@@ -20,6 +20,7 @@ export const VERSIONED_FILES_BY_DAEMON = {
     serviceSecrets: 'service-secrets',
     adminPassword: 'admin-password',
     consoleSessions: 'console-sessions',
+    auditSpool: 'audit-spool',
     notifierAgreed: 'notifier-agreed',
   },
   'netq-agent': {

@@ -27,7 +27,9 @@ export function startLoginServer(paths: InstallPaths) {
   })
   const resolveAddress = callers.resolveClientAddress.bind(callers)
   const server = fastify()
-  registerLoginRoutes(server, { paths, sessions, monitor, resolveAddress })
+  const loginEvents: AuditEvent[] = []
+  const loginAudit = { record: (event: AuditEvent) => void loginEvents.push(event) }
+  registerLoginRoutes(server, { paths, sessions, monitor, resolveAddress, audit: loginAudit })
   onTestFinished(() => server.close())
   const post = async (url: string, body: object, address = BROWSER_ADDRESS) =>
     (await server.inject({ method: 'POST', url, body, headers: { [CLIENT_ADDRESS_HEADER]: address } })).json()
@@ -37,6 +39,7 @@ export function startLoginServer(paths: InstallPaths) {
     sessions,
     monitor,
     events,
+    loginEvents,
     warnings,
     logIn: (user: string, password: string, address?: string) =>
       post('/v1/log-in', { user, password }, address),

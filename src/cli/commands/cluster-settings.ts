@@ -171,7 +171,7 @@ function readBlueprintFile(file: string): string {
   )
 }
 
-function readUserFile(path: string): string {
+export function readUserFile(path: string): string {
   try {
     return decodeUserText(readFileSync(path))
   } catch (error) {

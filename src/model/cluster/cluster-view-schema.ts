@@ -38,6 +38,7 @@ const server = z
     held: optionalField(z.array(shortText).max(MAX_THROTTLED_ADDRESSES)),
     /** See ServerReport. */
     notifierSilentSeconds: optionalField(z.number()),
+    auditBacklog: optionalField(z.number()),
   })
   .transform(({ status, state, ...rest }) => ({ ...rest, status: decodeServerStatus({ status, state }) }))
 

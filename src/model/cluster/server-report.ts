@@ -234,6 +234,8 @@ export const reportFieldsSchema = z.object({
   outdated: optionalField(redisProcesses),
   /** Time since the notifier's last status update. Absent while it is responsive, or if it is disabled. */
   notifierSilentSeconds: optionalField(z.number()),
+  /** The number of its audit entries that the cluster has not stored yet. Absent before protocol 6. */
+  auditBacklog: optionalField(z.number()),
   /** The process that hit its connection limit in the last few seconds. */
   refuses: optionalField(redisProcess),
   policed: optionalField(policingStatus),

@@ -163,6 +163,12 @@ export const commandResults = defineCatalog({
     (f) => `Set the notifier log level to ${f.level}.`,
   ),
   'log-level-deleted': fixedMessage('Reset the notifier log level to the default, info.'),
+  'audit-syslog-set': defineMessage(
+    server,
+    (f) =>
+      `The audit log will be forwarded to ${f.server}. To check that it arrives: netq config ts show audit-syslog`,
+  ),
+  'audit-syslog-deleted': fixedMessage('The audit log is no longer forwarded.'),
   'syslog-set': defineMessage(server, (f) => `Syslog notifications are now also sent to ${f.server}.`),
   'syslog-deleted': fixedMessage('Removed the remote syslog server.'),
   'used-by-all': defineMessage(

@@ -73,6 +73,10 @@ const badRequest = {
     (f) => `Cannot use the identity file: ${f.problem}. Nothing was changed.`,
   ),
   'bad-read-access': fixedMessage('Read access must be open, enrolled or token. Nothing was changed.'),
+  'bad-audit-syslog': defineMessage(
+    { problem: safeTextSchema },
+    (f) => `Invalid syslog server: ${f.problem}. Nothing was changed.`,
+  ),
   'host-missing': fixedMessage('No hostname was given. Nothing was changed.'),
   'bad-agent-fingerprint': defineMessage(
     { fingerprint: safeTextSchema },
@@ -225,6 +229,9 @@ const unauthorized = {
 }
 
 const forbidden = {
+  'audit-restricted': fixedMessage(
+    'Only administrators may read the audit log. Run the command on a telemetry server as root or a member of the netq group, or request /api/v1/audit with an API token that has the scope audit.',
+  ),
   'not-an-administrator': defineMessage(
     { command: safeTextSchema },
     (f) =>
@@ -240,6 +247,7 @@ const forbidden = {
 }
 
 const notFound = {
+  'no-audit-syslog': fixedMessage('The audit log is not forwarded. Nothing was changed.'),
   'no-question': defineMessage(
     { method: safeNameSchema, path: safeTextSchema },
     (f) => `Route ${f.method}:${f.path} not found`,

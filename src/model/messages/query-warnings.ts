@@ -117,6 +117,26 @@ export const queryWarnings = defineCatalog({
     { more: numberFactSchema },
     (f) => `FORGOTTEN: history was pruned for ${f.more} more. For details: netq show storage`,
   ),
+  'audit-lately': fixedMessage('Showing the last day. For earlier entries, add: between 30d and now'),
+  'audit-cut': defineMessage(
+    { time: timestamp },
+    (f) => `Too many entries: showing only those since ${f.time}. Select a user or a shorter time range.`,
+  ),
+  'audit-expired': defineMessage(
+    { time: timestamp },
+    (f) => `Audit entries from before ${f.time} were deleted because of the limit history-days.`,
+  ),
+  'audit-full': defineMessage(
+    { category: safeNameSchema, time: timestamp },
+    (f) =>
+      `The audit log reached its limit of ${f.category} entries, so those from before ${f.time} were deleted.`,
+  ),
+  /** `servers` is empty if the state of the cluster is unknown. */
+  'audit-incomplete': defineMessage(
+    { servers: textListSchema },
+    (f) =>
+      `Entries from ${f.servers.join(', ') || 'some servers'} may be missing: not replicated yet, or the server is unreachable or runs an older release. To check the servers: netq config ts show server`,
+  ),
   'changes-cut': defineMessage(
     { time: timestamp },
     (f) =>

@@ -33,6 +33,9 @@ export interface QueryRequest {
   readonly page?: { readonly limit: number; readonly cursor?: string }
 }
 
+/** In REST requests to netqd's socket, the console puts this before the name of a non-administrator. */
+export const READ_ONLY_USER_PREFIX = 'read-only:'
+
 export const MAX_PAGE_ROWS = 10_000
 
 /**

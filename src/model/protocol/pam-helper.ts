@@ -27,7 +27,7 @@ export interface AccountBaseline {
 /** A response to `login`, with PAM's new messages. Only a prompt is followed by another response. */
 export type PamLoginStep = { readonly messages: readonly LoginMessage[] } & (
   | { readonly prompt: LoginPrompt }
-  | { readonly why: string }
+  | { readonly why: string; readonly isKnownAccount?: boolean }
   | { readonly administers: boolean; readonly baseline: AccountBaseline }
 )
 

@@ -6,6 +6,7 @@ import { type LimitEdit, type LimitName, limitNames, MAX_LIMIT_VALUE } from '../
 import { namedRecordSchema } from '../settings/named-setting.ts'
 import { READ_ACCESS_MODES } from '../settings/read-access.ts'
 import { namedSettingEditSchema } from '../settings/registry.ts'
+import { auditEditSchema, MAX_AUDIT_BODY_BYTES } from './audit.ts'
 import { MAX_HOSTS_PER_REQUEST } from './peer.ts'
 import { tokenReferenceSchema } from './token-use.ts'
 
@@ -73,6 +74,12 @@ const writes = {
         .max(apiTokenSetting.maxRecords),
     }),
     response: z.object({}),
+  },
+  audit: {
+    path: '/v1/audit',
+    request: auditEditSchema,
+    response: z.object({}),
+    bodyLimit: MAX_AUDIT_BODY_BYTES,
   },
   probes: { path: '/v1/probes', request: z.object({ on: z.boolean() }), response: z.object({}) },
   readAccess: {

@@ -43,6 +43,12 @@ export const builtinQueries = withNames({
     usage: 'show notifications [count] [json]',
     summary: 'Show the notification delivery log',
   },
+  audit: {
+    usage: 'show audit [user <account>] [between <text-time> and <text-endtime>] [count] [json]',
+    summary: 'Show who changed what, logins and token use, newest first (default: last day)',
+    // It scans the store in a worker, and must work while the history does not.
+    queryClass: 'queried',
+  },
   validation: {
     usage: 'show validation [<name>] [type <check>] [around <text-time>] [count] [json]',
     summary: 'Show the latest results of the scheduled checks',

@@ -35,25 +35,57 @@ function escapeControlChars(text: string): string {
 const DAEMON_FACILITY = 3
 const SYSLOG_LEVELS: Record<Severity, number> = { CRITICAL: 2, ERROR: 3, WARNING: 4, INFO: 6 }
 
+interface SyslogMessage {
+  readonly priority: number
+  /** In epoch milliseconds. */
+  readonly time: number
+  readonly host: string
+  readonly app: string
+  readonly pid: number
+  readonly type: string
+  readonly data: Readonly<Record<string, string | undefined>>
+  readonly text: string
+}
+
 /**
  * Encodes an RFC 5424 message. The structured data spares collectors from parsing the text, and its `id` is
  * stable across resends. 32473 is the enterprise number reserved for examples (RFC 5612), because this
  * project has none.
  */
+export function encodeSyslogMessage({
+  priority,
+  time,
+  host,
+  app,
+  pid,
+  type,
+  data,
+  text,
+}: SyslogMessage): Buffer {
+  const timestamp = `${formatMicrosecondTime(time)}Z`
+  const header = [
+    `<${priority}>1`,
+    timestamp,
+    toHeaderField(host, 255),
+    app,
+    pid,
+    toHeaderField(type, 32),
+  ].join(' ')
+  const pairs = Object.entries(data).flatMap(([name, value]) =>
+    value === undefined ? [] : `${name}="${escapeParamValue(value)}"`,
+  )
+  // RFC 5424 requires a byte order mark before a UTF-8 message.
+  return Buffer.from(`${header} [netq@32473 ${pairs.join(' ')}] \ufeff${escapeControlChars(text)}`)
+}
+
 export function encodeRfc5424Message(notification: Notification, server: string, pid: number): Buffer {
   const { event, filter } = notification
-  const header = [
-    `<${DAEMON_FACILITY * 8 + (SYSLOG_LEVELS[event.severity] ?? 6)}>1`,
-    `${formatMicrosecondTime(event.time)}Z`,
-    toHeaderField(server, 255),
-    SYSLOG_APP_NAME,
-    pid,
-    toHeaderField(event.type, 32),
-  ].join(' ')
-  const data = { id: event.id, type: event.type, severity: event.severity, host: event.hostname, filter }
-  const pairs = Object.entries(data).map(([name, value]) => `${name}="${escapeParamValue(value)}"`)
-  // RFC 5424 requires a byte order mark before a UTF-8 message.
-  return Buffer.from(`${header} [netq@32473 ${pairs.join(' ')}] \ufeff${formatSyslogText(notification)}`)
+  return encodeSyslogMessage({
+    priority: DAEMON_FACILITY * 8 + (SYSLOG_LEVELS[event.severity] ?? 6),
+    ...{ time: event.time, host: server, app: SYSLOG_APP_NAME, pid, type: event.type },
+    data: { id: event.id, type: event.type, severity: event.severity, host: event.hostname, filter },
+    text: formatSyslogText(notification),
+  })
 }
 
 /** Header fields are printable ASCII without spaces, or `-` if empty. */

@@ -1,8 +1,9 @@
 import { createSocket, type Socket as UdpSocket } from 'node:dgram'
 import { once } from 'node:events'
-import { BlockList, connect, isIP, type Socket } from 'node:net'
+import { connect, isIP, type Socket } from 'node:net'
 import type { z } from 'zod'
 import { isProgrammingError } from '../../platform/log.ts'
+import { isUnicastAddress } from '../../platform/net/unicast.ts'
 import { formatEndpoint, stripBrackets } from '../../text/net/endpoint.ts'
 import type { ChannelContext } from './integration-type.ts'
 import { encodeRfc5424Message } from './syslog-format.ts'
@@ -15,13 +16,6 @@ export interface SyslogServer {
   readonly host: string
   readonly port: number
 }
-
-/** Unspecified, multicast and broadcast addresses, which do not identify a single server. */
-const NON_UNICAST = new BlockList()
-NON_UNICAST.addSubnet('0.0.0.0', 8)
-NON_UNICAST.addSubnet('224.0.0.0', 3)
-NON_UNICAST.addAddress('::', 'ipv6')
-NON_UNICAST.addSubnet('ff00::', 8, 'ipv6')
 
 export function syslogServerSchema({ string }: typeof z) {
   const message =
@@ -44,8 +38,7 @@ function parseSyslogUrl(text: string): SyslogServer | undefined {
   const port = Number(digits)
   // An IPv6 address requires brackets, or its last group would be read as the port.
   const isAddress = isIP(bare) === 4 || (isIP(bare) === 6 && bare !== host)
-  if (!isAddress || NON_UNICAST.check(bare, isIP(bare) === 6 ? 'ipv6' : 'ipv4') || port < 1 || port > 65535)
-    return undefined
+  if (!isAddress || !isUnicastAddress(bare) || port < 1 || port > 65535) return undefined
   return { protocol: protocol as 'udp' | 'tcp', host: bare, port }
 }
 
@@ -53,21 +46,21 @@ function parseSyslogUrl(text: string): SyslogServer | undefined {
 const MAX_DATAGRAM_BYTES = 2048
 
 /** UDP has no acknowledgments, so a message counts as accepted once the kernel has it. */
-class UdpSyslogChannel implements Channel {
-  private readonly target: SyslogServer
-  private readonly server: string
+export class UdpSyslogChannel<Item> {
+  private readonly target: Pick<SyslogServer, 'host' | 'port'>
+  private readonly encode: (item: Item) => Buffer
   private socket: UdpSocket | undefined
-  constructor(target: SyslogServer, { server }: ChannelContext) {
+  constructor(target: Pick<SyslogServer, 'host' | 'port'>, encode: (item: Item) => Buffer) {
     this.target = target
-    this.server = server
+    this.encode = encode
   }
 
-  async send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
+  async send(items: readonly Item[], signal: AbortSignal): Promise<SendResult> {
     let accepted = 0
-    for (const notification of notifications) {
+    for (const item of items) {
       if (signal.aborted) return { accepted, problem: 'sending to the syslog server was canceled' }
       try {
-        await this.sendOne(truncateDatagram(encodeRfc5424Message(notification, this.server, process.pid)))
+        await this.sendOne(truncateDatagram(this.encode(item)))
       } catch (error) {
         if (isProgrammingError(error)) throw error
         const { code } = error as NodeJS.ErrnoException
@@ -108,6 +101,10 @@ function truncateDatagram(message: Buffer): Buffer {
   while ((message[end]! & 0xc0) === 0x80) end--
   return message.subarray(0, end)
 }
+
+/** Prefixes a message with its length, for TCP (RFC 6587) and TLS (RFC 5425). */
+export const frameSyslogMessage = (message: Buffer) =>
+  Buffer.concat([Buffer.from(`${message.length} `), message])
 
 /**
  * Sends over one persistent connection. Syslog has no acknowledgments, so a batch counts as accepted once the
@@ -156,8 +153,7 @@ class TcpSyslogChannel implements Channel {
   }
 
   private frame(notification: Notification): Buffer {
-    const message = encodeRfc5424Message(notification, this.server, process.pid)
-    return Buffer.concat([Buffer.from(`${message.length} `), message])
+    return frameSyslogMessage(encodeRfc5424Message(notification, this.server, process.pid))
   }
 
   private async write(batch: Buffer, stop: AbortSignal): Promise<void> {
@@ -195,6 +191,8 @@ class TcpSyslogChannel implements Channel {
 /** Creates a channel for RFC 5424 messages: one per UDP datagram, or octet-counted over TCP (RFC 6587). */
 export function createSyslogChannel(server: SyslogServer, context: ChannelContext): Channel {
   return server.protocol === 'udp'
-    ? new UdpSyslogChannel(server, context)
+    ? new UdpSyslogChannel<Notification>(server, (item) =>
+        encodeRfc5424Message(item, context.server, process.pid),
+      )
     : new TcpSyslogChannel(server, context)
 }

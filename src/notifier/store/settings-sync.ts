@@ -49,6 +49,7 @@ class FileWriteError extends Error {}
 export class NotifierSettingsSync {
   private readonly paths: InstallPaths
   private readonly log: Logger
+  private readonly onFilePublished: (version: number) => void
   private lastSync: Promise<unknown> = Promise.resolve()
   /**
    * The inputs of the last sync if there were no settings anywhere, which is the common case. Skipping such
@@ -58,7 +59,9 @@ export class NotifierSettingsSync {
   /** The problems with the file, one line each. The stored settings stay in effect meanwhile. */
   errors: readonly string[] = []
 
-  constructor(paths: InstallPaths, log: Logger) {
+  /** @param onFilePublished called with the new version when an edit of the file has taken effect */
+  constructor(paths: InstallPaths, log: Logger, onFilePublished: (version: number) => void = () => {}) {
+    this.onFilePublished = onFilePublished
     this.paths = paths
     this.log = log
   }
@@ -151,6 +154,7 @@ export class NotifierSettingsSync {
   ): Promise<void> {
     try {
       const newVersion = await (await master()).publish(version, text)
+      this.onFilePublished(newVersion)
       this.saveSyncedDigest(text)
       this.log.info(
         `${this.paths.netqConfig} changed; published its notifier settings to all servers (version ${newVersion})`,

@@ -1,3 +1,4 @@
+import { addAbortListener } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { describeError, type Logger } from '../log.ts'
 
@@ -42,4 +43,11 @@ export class BackgroundLoop {
       await delay(delayMs, undefined, { signal }).catch(() => {})
     }
   }
+}
+
+/** Waits for work that cannot be canceled. Resolves to undefined as soon as the signal aborts. */
+export async function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
+  const { promise, resolve } = Promise.withResolvers<undefined>()
+  using _ = addAbortListener(signal, () => resolve(undefined))
+  return await Promise.race([work, promise])
 }

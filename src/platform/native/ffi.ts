@@ -30,6 +30,7 @@ export interface PeerCredentials {
 /** From asm-generic/socket.h; identical on x86-64 and arm64. */
 const SOL_SOCKET = 1
 const SO_PEERCRED = 17
+const SO_PEERGROUPS = 59
 const SOCK_NONBLOCK_CLOEXEC = 0o4000 | 0o2000000
 
 /** Loads socket(2), for nonblocking sockets, and setsockopt(2), for SOL_SOCKET options. */
@@ -49,15 +50,42 @@ export async function loadSocketCalls() {
  * is synchronous because the descriptor of a closed connection may be reused.
  */
 export async function loadPeerCredentialsReader(): Promise<(socket: Socket) => PeerCredentials | undefined> {
+  const readOption = await loadSocketOptionReader()
+  return (socket) => {
+    const [pid, uid] = readOption(socket, SO_PEERCRED, 3) ?? []
+    return pid === undefined || uid === undefined ? undefined : { pid, uid }
+  }
+}
+
+/** Loads getsockopt(2), for SOL_SOCKET options that consist of up to `maxWords` 32-bit words. */
+async function loadSocketOptionReader() {
   const libc = await loadLibc()
   const getsockopt = libc.func('int getsockopt(int fd, int level, int name, void *value, void *size)')
-  return (socket) => {
+  return (socket: Socket, name: number, maxWords: number): Uint32Array | undefined => {
     const fd = (socket as unknown as { _handle: { fd: number } | null })._handle?.fd ?? -1
-    const value = new Int32Array(3)
-    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, value, new Uint32Array([value.byteLength])) !== 0)
-      return undefined
-    const [pid = 0, uid = 0] = value
-    return { pid, uid: uid >>> 0 }
+    const value = new Uint32Array(maxWords)
+    const size = new Uint32Array([value.byteLength])
+    if (getsockopt(fd, SOL_SOCKET, name, value, size) !== 0) return undefined
+    return value.subarray(0, size[0]! / value.BYTES_PER_ELEMENT)
+  }
+}
+
+/** The supplementary groups of a peer that has more are ignored. */
+const MAX_PEER_GROUPS = 4096
+
+export interface PeerAccount {
+  readonly uid: number
+  /** Primary and supplementary group IDs. */
+  readonly groups: readonly number[]
+}
+
+/** Like loadPeerCredentialsReader, but reads the peer's groups too. */
+export async function loadPeerAccountReader(): Promise<(socket: Socket) => PeerAccount | undefined> {
+  const readOption = await loadSocketOptionReader()
+  return (socket) => {
+    const [, uid, gid] = readOption(socket, SO_PEERCRED, 3) ?? []
+    if (uid === undefined || gid === undefined) return undefined
+    return { uid, groups: [gid, ...(readOption(socket, SO_PEERGROUPS, MAX_PEER_GROUPS) ?? [])] }
   }
 }
 

@@ -1,5 +1,6 @@
 import type { HistoryRange } from '../../history/read/change-scan.ts'
 import type { HistoryDb } from '../../history/storage/history-db.ts'
+import type { AuditEntry } from '../../model/events/audit.ts'
 import { type QueryWarning, queryWarnings, warningsToJson } from '../../model/messages/query-warnings.ts'
 import type { ClusterView, QueryRequest } from '../../model/protocol/local-api.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
@@ -7,6 +8,7 @@ import type { CheckSuppression } from '../../model/settings/check-suppression.ts
 import type { CustomCheck } from '../../model/settings/custom-check.ts'
 import type { NamedSnapshot } from '../../model/settings/named-snapshot.ts'
 import type { StatsStore } from '../../stats/store.ts'
+import type { AuditLogExcerpt } from '../../store/read/audit-log.ts'
 import { buildReplicaWarnings, isReplicaStale } from '../../store/read/replica-staleness.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
 import { formatTable } from '../../text/format/table.ts'
@@ -45,6 +47,8 @@ export interface QueryDataSources {
   /** The expected topology, or undefined if none is configured. */
   blueprint(): Promise<readonly ExpectedCable[] | undefined>
   customChecks(): Promise<readonly CustomCheck[]>
+  /** The audit entries since `from`, in epoch milliseconds. */
+  audit(from: number, isWanted: (entry: AuditEntry) => boolean): Promise<AuditLogExcerpt>
   /** The current cluster state, from cts-auth. */
   servers(): Promise<ClusterView>
 }

@@ -17,6 +17,7 @@ import {
   type LocalRedisConnection,
   type StoreHandle,
 } from '../../store/client/local-connection.ts'
+import { readAuditLog } from '../../store/read/audit-log.ts'
 import type { KeyIndex } from '../../store/read/key-index.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import {
@@ -98,13 +99,14 @@ export class QueryExecutor {
   ): Promise<SerializedQueryResult> {
     const store = isHistorical ? history.openAt(at, now) : new LocalStoreReader(this.redis, this.keyIndex)
     const { statistics, servers } = this
-    const sources = {
+    const sources: QueryDataSources = {
       store,
       history,
       statistics,
       servers,
       suppressions: () => this.read((handle) => readNamedRecords(handle, suppressionSetting)),
       snapshots: () => this.read((handle) => readNamedRecords(handle, snapshotSetting)),
+      audit: (from, isWanted) => this.read((handle) => readAuditLog(handle, from, isWanted)),
       blueprint: () => this.read(readBlueprint),
       customChecks: () => this.read(readCustomChecks),
     }

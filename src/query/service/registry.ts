@@ -18,6 +18,7 @@ import {
   type SerializedQueryResult,
 } from '../core/handler.ts'
 import { agentsHandler } from '../show/agents.ts'
+import { auditLogHandler } from '../show/audit.ts'
 import { completionHandler } from '../show/completion.ts'
 import { interfaceStatsHandler } from '../show/interface-stats.ts'
 import { notificationLogHandler } from '../show/notifications.ts'
@@ -32,6 +33,7 @@ import { traceHandler } from '../trace/handler.ts'
 /** Handlers for queries that are not tied to one table. The type requires one for every spec. */
 const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler>> = {
   agents: agentsHandler,
+  audit: auditLogHandler,
   notifications: notificationLogHandler,
   validation: validationStatusHandler,
   'validation-history': validationHistoryHandler,

@@ -1,4 +1,5 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 import { z } from 'zod'
 import { getClientId } from '../../http/connection-limiter.ts'
 import {
@@ -29,6 +30,8 @@ const pageSchema = z.object({ limit: z.int().min(1).max(MAX_PAGE_ROWS), cursor: 
 export interface QueryListenerDeps {
   /** Runs a query whose turn has come. A rejection is converted by `toErrorReply`. */
   show(request: QueryRequest, queryClass: QueryQueueClass): Promise<HttpReply>
+  /** Throws ApiError if the client of /v1/show may not run this query. */
+  requireQueryAccess?(request: QueryRequest, socket: Socket): void
   readonly log: Logger
   /** Times each query from its arrival to the start of its response. */
   readonly latency?: QueryLatencyRecorder
@@ -75,6 +78,7 @@ async function respond(
   const queryClass = classifyQuery(request)
   const recordLatency = deps.latency?.start(request.question, queryClass)
   try {
+    deps.requireQueryAccess?.(request, incoming.socket)
     await queues[queryClass].run(getClientId(incoming.socket), {
       // Clients allow only 5 s for the first byte, so `102 Processing` must precede any wait in the queue.
       // It is sent only once, because older CLIs take a second one for the response.

@@ -35,6 +35,7 @@ import { errorMessage, type Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { findNewestHistoryBackup } from '../../store/history-backup-layout.ts'
 import { toSafeJson } from '../../text/format/json.ts'
+import { noteProgressStep } from '../audit/response-outcome.ts'
 import { isListedBackup, listBackups, listPreRestoreCopies } from '../backup/files.ts'
 import { formatBackupListing, toBackupListingJson } from '../backup/listing.ts'
 import {
@@ -231,8 +232,10 @@ function streamSteps(
   const json = body.json === true
   const stream = new PassThrough()
   const writeLine = (text: string) => stream.writable && stream.write(`${text}\n`)
-  const emit: EmitProgress = (step) =>
+  const emit: EmitProgress = (step) => {
+    noteProgressStep(reply, step)
     writeLine(json ? toSafeJson(progressSteps.toMessage(step)) : progressSteps.format(step))
+  }
   run(emit, () => !reply.raw.destroyed)
     .catch((error: unknown) => {
       if (error instanceof ApiError) {

@@ -1,13 +1,18 @@
 import type { Server, Socket } from 'node:net'
-import type { FastifyInstance } from 'fastify'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { AuditActor } from '../../model/events/audit.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { NAMED_SETTINGS } from '../../model/settings/registry.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
+import { maskArguments } from '../audit/mask-arguments.ts'
+import type { AuditRecorder, CommandOutcome } from '../audit/recorder.ts'
+import { observeResponse } from '../audit/response-outcome.ts'
 import type { CallerResolver } from './caller-resolver.ts'
 
 /** Routes open to every local user. Any route that is not listed requires an administrator. */
 const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
+  '/v1/audit-syslog/show': () => true,
   '/v1/backups/show': () => true,
   '/v1/blueprint/show': () => true,
   '/v1/certificate/show': () => true,
@@ -47,6 +52,8 @@ export const INTERNAL_SERVICE_ROUTES: readonly string[] = [
 
 /** Names under which privileged routes appear in the audit log. */
 export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
+  '/v1/audit-syslog/set': 'netq config ts set audit-syslog',
+  '/v1/audit-syslog/delete': 'netq config ts del audit-syslog',
   '/v1/decommission': 'netq decommission',
   '/v1/enrolment/accept': 'netq config ts accept agent',
   '/v1/enrolment/set': 'netq config ts set enrollment',
@@ -87,42 +94,84 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   ),
 }
 
+/** Routes that change nothing if the request has `dryRun`. On any other route, the flag proves nothing. */
+const DRY_RUN_ROUTES: readonly string[] = ['/v1/servers', '/v1/harden']
+
+/** Routes that serve several commands, and the names that the request's `do` selects. */
+const COMMAND_BY_ROUTE_AND_VERB: Readonly<Record<string, (verb: string) => string | undefined>> = {
+  '/v1/notifier/edit': (verb) => `netq config ts ${verb.startsWith('del') ? 'del' : 'add'} notifier`,
+  '/v1/notifier/service': (verb) =>
+    ['start', 'stop', 'restart'].includes(verb) ? `netq config ts ${verb} notifier` : undefined,
+}
+
 /**
  * Restricts changes to clients of the admin socket, whose file mode the kernel enforces, and to console
- * requests with an administrator's session. Changes and denials are logged with the caller, but without the
- * request body, which may contain a secret.
+ * requests with an administrator's session. Every change and every denial is recorded in the audit log.
  * @param adminServer serves the same routes as `api.server`, on the admin socket
- * @param serviceUid the UID of netq's services
  */
 export function requireAdminForWrites(
   api: FastifyInstance,
   adminServer: Server,
   callers: CallerResolver,
   log: Logger,
-  serviceUid: number | undefined,
+  audit: Pick<AuditRecorder, 'record' | 'begin'>,
 ): void {
-  const peers = new WeakMap<Socket, { name: string; isService: boolean; isAdmin: boolean }>()
+  const peers = new WeakMap<Socket, { credentials: PeerCredentials | undefined; isAdmin: boolean }>()
   for (const server of [api.server, adminServer]) {
     server.on('connection', (socket: Socket) => {
-      const peer = callers.peerOf(socket)
-      const isService = peer !== undefined && peer.uid === serviceUid
-      peers.set(socket, { name: describePeer(peer), isService, isAdmin: server === adminServer })
+      peers.set(socket, { credentials: callers.peerOf(socket), isAdmin: server === adminServer })
     })
   }
+  const running = new WeakMap<FastifyRequest, (outcome: CommandOutcome) => Promise<void>>()
   api.addHook('preHandler', async (request) => {
     const path = request.routeOptions.url ?? request.url
     if (READ_ONLY_ROUTES[path]?.(request.body)) return
     const command = AUDIT_LOG_NAME_BY_ROUTE[path] ?? path
-    const peer = peers.get(request.raw.socket)
-    if (peer?.isService && INTERNAL_SERVICE_ROUTES.includes(path)) return
-    if (peer?.isAdmin) return log.info(`${command}, by ${peer.name}`)
-    if (peer?.isService && request.headers.authorization !== undefined) {
-      const user = await callers.requireConsoleAdmin(request.raw, command)
-      return log.info(`${command}, by ${user} in the console`)
+    const { credentials, isAdmin = false } = peers.get(request.raw.socket) ?? {}
+    const isService = credentials !== undefined && credentials.uid === callers.serviceUid
+    if (isService && INTERNAL_SERVICE_ROUTES.includes(path)) return
+    const isConsole = !isAdmin && isService && request.headers.authorization !== undefined
+    const actor = isConsole
+      ? callers.identifyConsoleActor(request.raw)
+      : callers.identifyLocalActor(credentials)
+    const event = describeRequest(request, actor, command)
+    try {
+      if (isConsole) {
+        log.info(`${command}, by ${await callers.requireConsoleAdmin(request.raw, command)} in the console`)
+      } else if (isAdmin) log.info(`${command}, by ${describePeer(credentials)}`)
+      else {
+        log.warning(`denied ${command} to ${describePeer(credentials)}: not in the netq group`)
+        throw new ApiError(apiErrors.create('not-an-administrator', { command }))
+      }
+    } catch (error) {
+      audit.record({
+        ...event,
+        result: 'denied',
+        code: error instanceof ApiError ? error.reason.code : 'failed',
+      })
+      throw error
     }
-    log.warning(`denied ${command} to ${peer?.name}: not in the netq group`)
-    throw new ApiError(apiErrors.create('not-an-administrator', { command }))
+    if (mayChangeState(request, path)) running.set(request, await audit.begin(event))
   })
+  api.addHook('onSend', async (request, reply, payload) => {
+    const finish = running.get(request)
+    return finish && running.delete(request) ? observeResponse(reply, payload, finish) : payload
+  })
+}
+
+function describeRequest(
+  { body, routeOptions: { url } }: FastifyRequest,
+  actor: AuditActor,
+  command: string,
+) {
+  if (url === undefined) return { ...actor, action: 'unknown command' }
+  const action = COMMAND_BY_ROUTE_AND_VERB[url]?.(String((body as { do?: unknown } | null)?.do)) ?? command
+  return { ...actor, action, arguments: maskArguments(body) }
+}
+
+function mayChangeState({ body, is404 }: FastifyRequest, path: string): boolean {
+  const isDryRun = DRY_RUN_ROUTES.includes(path) && (body as { dryRun?: unknown } | null)?.dryRun === true
+  return !is404 && !isDryRun && !path.endsWith('/show')
 }
 
 const describePeer = (peer: PeerCredentials | undefined) =>

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { isIP, type Socket } from 'node:net'
+import type { AuditActor } from '../../model/events/audit.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { CLIENT_ADDRESS_HEADER } from '../../model/protocol/login.ts'
 import { readServiceAccount, readUserName } from '../../platform/accounts.ts'
@@ -7,6 +8,7 @@ import type { Logger } from '../../platform/log.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { normalizeIp } from '../../text/net/ip.ts'
+import { identifyLocalActor } from '../audit/local-actor.ts'
 import { isLocalAdministrator } from './pam-helper.ts'
 import type { SessionManager } from './sessions.ts'
 
@@ -44,6 +46,17 @@ export class CallerResolver {
     if (peer === undefined || peer.uid !== this.serviceUid) return undefined
     // The zone of a link-local address is free text, and means nothing on another server.
     return normalizeIp(address.replace(/%.*/, ''))
+  }
+
+  identifyLocalActor(peer: PeerCredentials | undefined): AuditActor {
+    return identifyLocalActor(peer, this.deps.paths)
+  }
+
+  /** Identifies the user of the session that accompanies a request, whatever rights it has. */
+  identifyConsoleActor(request: IncomingMessage): AuditActor {
+    const [, session = ''] = (request.headers.authorization ?? '').split('Bearer ')
+    const user = this.deps.sessions.findUser(session, Date.now()) ?? '(no session)'
+    return { user, source: 'console', address: this.resolveClientAddress(request) }
   }
 
   /** Returns the name of the account that made the request. */

@@ -9,6 +9,7 @@ import {
 } from '../../model/protocol/login.ts'
 import type { PamLoginStep } from '../../model/protocol/pam-helper.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
+import type { AuditRecorder } from '../audit/recorder.ts'
 import { PamProcess } from './pam-helper.ts'
 import { type LoginAttempt, PendingLogins } from './pending-logins.ts'
 import type { SessionMonitor } from './session-monitor.ts'
@@ -21,13 +22,18 @@ export interface LoginRoutesDeps {
   readonly paths: InstallPaths
   readonly sessions: SessionManager
   readonly monitor: SessionMonitor
+  readonly audit: Pick<AuditRecorder, 'record'>
   readonly resolveAddress: (request: IncomingMessage) => string | undefined
 }
 
 /** Adds the routes through which the unprivileged console authenticates this server's accounts. */
 export function registerLoginRoutes(server: FastifyInstance, deps: LoginRoutesDeps): void {
-  const { paths, sessions, monitor, resolveAddress } = deps
-  const pending = new PendingLogins(() => {})
+  const { paths, sessions, monitor, resolveAddress, audit } = deps
+  const event = { source: 'console', action: 'console login' } as const
+  /** People type passwords into the name field, so only the name of an existing account is recorded. */
+  const recordFailure = ({ user, address }: LoginAttempt, code: string, isKnownAccount = false) =>
+    audit.record({ ...event, user: isKnownAccount ? user : '(unknown)', address, result: 'denied', code })
+  const pending = new PendingLogins((attempt) => recordFailure(attempt, 'login-abandoned'))
   server.addHook('onClose', async () => pending.close())
   let activeLogins = 0
 
@@ -39,13 +45,23 @@ export function registerLoginRoutes(server: FastifyInstance, deps: LoginRoutesDe
       activeLogins -= 1
     })
     const messages = step.messages.length > 0 ? { messages: step.messages } : {}
-    if ('why' in step) return { ok: false, why: step.why, ...messages }
+    if ('why' in step) {
+      recordFailure(attempt, 'login-failed', step.isKnownAccount)
+      return { ok: false, why: step.why, ...messages }
+    }
     if ('prompt' in step) {
       const prompt = { ...step.prompt, conversation: pending.add(attempt) }
       return { ok: false, why: 'the login needs an answer to another prompt', prompt, ...messages }
     }
     const session = monitor.open(user, address, step.baseline)
     if (step.administers) sessions.grantAdmin(session)
+    audit.record({
+      ...event,
+      user,
+      address,
+      arguments: { administrator: step.administers },
+      result: 'succeeded',
+    })
     return { ok: true, user, administers: step.administers, session, ...messages }
   }
 
@@ -74,7 +90,13 @@ export function registerLoginRoutes(server: FastifyInstance, deps: LoginRoutesDe
     monitor.lookUp(String(request.body?.session), resolveAddress(request.raw)),
   )
   server.post<{ Body: SessionRequest }>('/v1/log-in/end', async (request) => {
-    monitor.end(String(request.body?.session))
+    const session = String(request.body?.session)
+    const user = sessions.findUser(session, Date.now())
+    monitor.end(session)
+    if (user !== undefined) {
+      const address = resolveAddress(request.raw)
+      audit.record({ user, source: 'console', address, action: 'console logout', result: 'succeeded' })
+    }
     return {}
   })
 }

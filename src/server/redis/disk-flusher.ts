@@ -1,8 +1,8 @@
-import { addAbortListener } from 'node:events'
 import type { Redis } from 'ioredis'
 import type { ServerReport } from '../../model/cluster/server-report.ts'
 import type { ReplicationPosition } from '../../model/protocol/peer.ts'
 import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
+import { untilAborted } from '../../platform/daemon/background-loop.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { flushAof, readReplicationPosition } from '../../store/aof/flush.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
@@ -100,12 +100,6 @@ export class DiskFlusher {
     }
     return [this.flushLocal(position).then(() => true), ...listPeers().map(flush)]
   }
-}
-
-async function untilAborted(work: Promise<void>, signal: AbortSignal): Promise<void> {
-  const { promise, resolve } = Promise.withResolvers<void>()
-  using _ = addAbortListener(signal, () => resolve())
-  await Promise.race([work, promise])
 }
 
 /** Returns the epoch and the marker of the last heartbeat, or undefined before the first. */

@@ -41,6 +41,8 @@ export function buildStoreKeys(prefix: string) {
     observed: `${prefix}c:observed`,
     cursors: `${prefix}c:cursors`,
     notifications: `${prefix}c:notifications`,
+    audit: (category: string) => `${prefix}c:audit:${category}`,
+    auditState: `${prefix}c:audit-state`,
     settings: `${prefix}c:settings`,
     namedSetting: ({ key }: { readonly key: string }) => `${prefix}c:${key}`,
     checks: `${prefix}c:checks`,

@@ -52,6 +52,10 @@
 -- row
 --        CONTROL cursors        HASH    <integration> -> the last log line delivered, "<entry>.<line>"
 --        CONTROL notifications  STREAM  n a delivery record, as JSON (model/events/notifications.ts)
+--        CONTROL audit:<category>  STREAM  e an audit entry, as JSON (model/events/audit.ts)
+--        CONTROL audit-senders  HASH    <run of a cts-auth> -> "<last sequence number> <time>"
+--        CONTROL audit-state    HASH    syslog problem cursor:<category> expired full:<category>: see
+--                                       store/read/audit-log.ts
 --        CONTROL settings       HASH    version, text: the notifier's sections of netq.yml
 --        CONTROL limits         HASH    <name> -> an operator's override (model/settings/limits.ts)
 --        CONTROL tokens         HASH    <SHA-256 of an API token> -> its metadata, as JSON

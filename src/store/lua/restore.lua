@@ -38,6 +38,7 @@ local function swap(id, name)
   for _, name in ipairs({ 'c:tokens', 'c:enrolment', 'c:enrolment-tokens', 'd:asking', 'd:asking-n' }) do
     call('UNLINK', STAGED .. name)
   end
+  merge_staged_audit()
   for _, key in ipairs(call('KEYS', STAGED .. '*')) do
     local target = '@PREFIX@' .. sub(key, #STAGED + 1)
     if call('EXISTS', target) == 1 then call('UNLINK', key) else call('RENAME', key, target) end

@@ -1,4 +1,6 @@
 import type { Redis } from 'ioredis'
+import { MAX_AUDIT_ENTRIES } from '../../model/events/audit.ts'
+import type { SpooledAuditEntry } from '../../model/protocol/audit.ts'
 import type {
   SettingEdit,
   SettingEditOutcome,
@@ -31,6 +33,14 @@ function toNamedEditArguments(edit: NamedSettingEdit): (string | number)[] {
   return [key, 'add', record.name, edit.digest ?? record.name, JSON.stringify(record), maxRecords]
 }
 
+const toAuditArguments = ({ sender, sequence, category, text }: SpooledAuditEntry) => [
+  sender,
+  sequence,
+  category,
+  MAX_AUDIT_ENTRIES[category],
+  text,
+]
+
 const WRITERS: { readonly [K in SettingKind]: SettingWriter<K> } = {
   named: {
     noun: (edit) => findSetting(edit)?.noun ?? 'checks',
@@ -58,6 +68,21 @@ const WRITERS: { readonly [K in SettingKind]: SettingWriter<K> } = {
   tokenUse: {
     noun: () => 'api-token',
     write: (call, { uses }) => call('netq_token_use', JSON.stringify(uses)).then(() => ({})),
+  },
+  audit: {
+    noun: () => 'audit-syslog',
+    async write(call, edit) {
+      if (edit.do === 'forward')
+        await call(
+          'netq_audit_state',
+          'syslog',
+          edit.syslog ? JSON.stringify(edit.syslog) : '',
+          'problem',
+          '',
+        )
+      else await call('netq_audit', ...edit.entries.flatMap(toAuditArguments))
+      return {}
+    },
   },
   probes: {
     noun: () => 'probes',

@@ -28,6 +28,7 @@ import { FORMAT_VERSIONS, type StorageFormat } from '../../../src/platform/stora
 import { evaluateLiveness } from '../../../src/query/core/agent-liveness.ts'
 import { listUnreadableTables } from '../../../src/query/core/collection-warnings.ts'
 import { readUpstreamServers } from '../../../src/query/relay/relay.ts'
+import { AuditSpool } from '../../../src/server/audit/spool.ts'
 import { SessionFile } from '../../../src/server/auth/session-file.ts'
 import { readBackupSummary } from '../../../src/server/backup/store-summary.ts'
 import { TempRedis } from '../../../src/server/backup/temp-redis.ts'
@@ -187,6 +188,11 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: InstallPaths)
     expect(new SessionFile(paths.consoleSessions, createLog()).load()).toEqual(
       readJson(paths.consoleSessions),
     )
+  },
+  'audit-spool'(paths) {
+    const { entries } = new AuditSpool(paths.auditSpool, createLog())
+    expect(entries).toMatchObject([{ sequence: 1, category: 'change' }])
+    expect(JSON.parse(entries[0]!.text)).toMatchObject({ time: TIME_MS, user: 'alice', result: 'started' })
   },
   'notifier-agreed'(paths) {
     expect(decideSyncAction('{"notifier-filters":[]}', '{}', readText(paths.notifierAgreed))).toBe('adopt')

@@ -169,6 +169,22 @@ export async function show(
     {
       store,
       history: history,
+      audit: async () => ({
+        entries: [
+          {
+            ...{ id: '1', time: at, server: '10.0.0.5', user: 'alice', runAs: 'root', count: 1 },
+            ...{
+              source: 'ssh',
+              address: '10.0.0.9',
+              action: 'netq config ts cancel',
+              result: 'failed',
+              code: 'failed',
+            },
+          } as const,
+        ],
+        expiredUntil: 0,
+        displacedUntil: { change: 0, access: 0, denial: 0 },
+      }),
       suppressions: async () => suppressions,
       servers,
       snapshots: async () => [{ name: 'before-upgrade', time: at, created: at, by: 'alice on ts01' }],

@@ -44,7 +44,7 @@ async function runQuery(
         statistics: database,
         suppressions: async () => [],
       },
-      ...{ servers: unused, blueprint: unused, customChecks: unused, snapshots: unused },
+      ...{ audit: unused, servers: unused, blueprint: unused, customChecks: unused, snapshots: unused },
     },
     now,
   )
@@ -131,6 +131,7 @@ spine01     swp1         0 bit/s     20 bit/s   0           75          0       
           statistics: database,
         },
         ...{
+          audit: unused,
           servers: unused,
           blueprint: unused,
           customChecks: unused,

@@ -79,6 +79,7 @@ const SAMPLE_QUERIES: readonly QueryRequest[] = [
   ...['agents', 'changes', 'events', 'notifications', 'past', 'retention', 'query-tables', 'check-all'].map(
     (question) => ({ question, args: {} }),
   ),
+  { question: 'audit', args: {} },
   { question: 'validation', args: {} },
   { question: 'validation-history', args: {} },
   { question: 'interfaces', args: { changes: true } },

@@ -11,6 +11,7 @@ import type { NotifierStatus } from '../../../src/notifier/status-file.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import type { InstallPaths } from '../../../src/platform/paths.ts'
 import { createAdminApi } from '../../../src/server/api/routes.ts'
+import { registerAuditSyslogRoutes } from '../../../src/server/api/settings/audit-syslog.ts'
 import { registerCheckInputRoutes } from '../../../src/server/api/settings/blueprint-and-custom-checks.ts'
 import { registerCertificateRoutes } from '../../../src/server/api/settings/certificate.ts'
 import { registerClearTextSettingRoutes } from '../../../src/server/api/settings/clear-text-setting.ts'
@@ -93,6 +94,7 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
     registerClearTextSettingRoutes,
     registerProbeSettingRoutes,
     registerReadAccessRoutes,
+    registerAuditSyslogRoutes,
   ])
     addRoutes(api, parts)
   registerCheckInputRoutes(api, parts, { mistakes: MISTAKES } as never)
@@ -221,6 +223,10 @@ function createSampleStore(now: number): object {
       ]),
     },
     [keys.asking]: { leaf02: `${now} ${now} - ${digest} ${D}`, leaf03: `${now} ${now} - - -` },
+    [keys.auditState]: {
+      syslog: JSON.stringify({ protocol: 'tls', host: D, port: 6514 }),
+      problem: 'timed out',
+    },
     [keys.owners]: { leaf04: digest },
   }
   const change = (why: string, last: string) => [`${now}-0`, ['from', B, 'to', A, 'why', why, 'last', last]]
@@ -244,7 +250,10 @@ function createSampleStore(now: number): object {
       change(MASTER_CHANGE_CAUSES.election, lastWrite),
       change(MASTER_CHANGE_CAUSES.failover, ''),
     ],
-    xrange: async () => [],
+    xrange: async (key: string) =>
+      key === keys.audit('change')
+        ? [[`${now}-0`, ['e', JSON.stringify({ time: now - SAMPLE_DURATION_MS })]]]
+        : [],
     call: async () => `id=1 addr=${D}:40000 laddr=${A}:6379 flags=N user=default`,
   }
 }

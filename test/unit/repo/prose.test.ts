@@ -32,6 +32,8 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/query/trace/router.ts': { why: 'selectors of ip rule', literals: ['from all l3mdev set'] },
   'src/server/probes/endpoints.ts': { why: 'names of interfaces and VRFs', literals: ['*'] },
   'src/notifier/channels/classify-response.ts': { why: 'responses of receivers', literals: ['*'] },
+  'src/server/audit/mask-arguments.ts': { why: 'formats of secrets', literals: ['*'] },
+  'src/server/api/settings/audit-syslog.ts': { why: 'PEM', literals: ['*'] },
   'src/server/backup/files.ts': {
     why: 'file names',
     literals: [

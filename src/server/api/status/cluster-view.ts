@@ -31,6 +31,7 @@ export async function fetchClusterView(
         ...(backups ? { backups } : {}),
         ...(policed ? { held: policed.held } : {}),
         ...(notifierSilentSeconds === undefined ? {} : { notifierSilentSeconds }),
+        ...(report?.auditBacklog === undefined ? {} : { auditBacklog: report.auditBacklog }),
       }
     }),
     ...(lastChange ? { lastChange } : {}),

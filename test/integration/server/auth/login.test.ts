@@ -184,3 +184,25 @@ it.each([
   const request = { headers: { 'netq-client-address': address } } as unknown as IncomingMessage
   expect(callers.resolveClientAddress(request)).toBe(expected)
 })
+
+it('audits logins, logouts and failures, but not a password that was typed as the user name', async () => {
+  const { logIn, logOut, loginEvents } = startLoginServer(paths)
+  const { session } = await logIn('root', PASSWORD)
+  await logOut(session)
+  await logOut('not a session')
+  await logIn('root', 'wrong')
+  await logIn('my-secret-password', 'wrong')
+  const from = { source: 'console', address: '192.0.2.7' }
+  expect(loginEvents).toEqual([
+    {
+      ...from,
+      user: 'root',
+      action: 'console login',
+      arguments: { administrator: true },
+      result: 'succeeded',
+    },
+    { ...from, user: 'root', action: 'console logout', result: 'succeeded' },
+    { ...from, user: 'root', action: 'console login', result: 'denied', code: 'login-failed' },
+    { ...from, user: '(unknown)', action: 'console login', result: 'denied', code: 'login-failed' },
+  ])
+})

@@ -1,0 +1,41 @@
+import type { Socket } from 'node:net'
+import { TLSSocket } from 'node:tls'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import type { QueryRequest } from '../../model/protocol/local-api.ts'
+import { READ_ONLY_USER_PREFIX } from '../../model/protocol/local-api.ts'
+import { builtinQueries } from '../../model/queries/specs.ts'
+import { DEFAULT_TOKEN_SCOPES, TOKEN_SCOPES, type TokenScope } from '../../model/settings/token-scopes.ts'
+import { isAdministrator } from '../../platform/accounts.ts'
+import type { PeerAccount } from '../../platform/native/ffi.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
+
+/** Decides who may read the audit log without an API token. It names accounts and their addresses. */
+export class AuditAccessPolicy {
+  private readonly paths: InstallPaths
+  private readonly readPeer: (socket: Socket) => PeerAccount | undefined
+
+  constructor(paths: InstallPaths, readPeer: (socket: Socket) => PeerAccount | undefined) {
+    this.paths = paths
+    this.readPeer = readPeer
+  }
+
+  /** Returns the scopes of a REST client on the unix socket, where `bearer` is a name and not a token. */
+  listLocalScopes(bearer: string, socket: Socket): readonly TokenScope[] {
+    return this.mayRead(socket) && !bearer.startsWith(READ_ONLY_USER_PREFIX)
+      ? TOKEN_SCOPES
+      : DEFAULT_TOKEN_SCOPES
+  }
+
+  /** The service user can read the store anyway, and the console checks the user for whom it asks. */
+  private mayRead(socket: Socket): boolean {
+    const peer = socket instanceof TLSSocket ? undefined : this.readPeer(socket)
+    if (!peer) return false
+    return peer.uid === process.getuid?.() || isAdministrator(peer.uid, peer.groups, this.paths)
+  }
+
+  /** Throws ApiError if the query reads the audit log, and the client may not. */
+  requireAccess({ question }: QueryRequest, socket: Socket): void {
+    if (question === builtinQueries.audit.name && !this.mayRead(socket))
+      throw new ApiError(apiErrors.create('audit-restricted'))
+  }
+}

@@ -1,0 +1,46 @@
+import type { AuditArguments } from '../../model/events/audit.ts'
+
+const HIDDEN = '(hidden)'
+const MAX_DEPTH = 3
+
+/** The keys whose values are recorded. The value of any other key is hidden, unless it is true or false. */
+const PUBLIC_KEYS: ReadonlySet<string> = new Set([
+  ...['name', 'do', 'what', 'type', 'choice', 'mode', 'level', 'file', 'table', 'amount', 'scope', 'scopes'],
+  ...['address', 'addresses', 'server', 'serverName', 'host', 'hostname', 'hostnames', 'port', 'protocol'],
+  ...['fingerprint', 'time', 'until', 'forMs', 'every', 'check', 'tests', 'about', 'source', 'target'],
+  ...['ip', 'mac', 'vrf', '1-4096', 'rule', 'output', 'before', 'after', 'integration', 'severity', 'tag'],
+  ...['from', 'to', 'security', 'user', 'recipient'],
+])
+
+/** Secrets that were pasted in the wrong place: tokens, keys, HTTP URLs and any URL with credentials. */
+const SECRET_PATTERN = /(?:netq|enrol)_[\w-]{20}|AGE-SECRET-KEY-|-----BEGIN |https?:\/\/|:\/\/[^/]*@/i
+
+/** Flattens the body of an admin request to names and values, with everything hidden that may be a secret. */
+export function maskArguments(body: unknown): AuditArguments {
+  // `json` only selects the output format.
+  return Object.fromEntries(listArguments(body, '', 1).filter(([name]) => name !== 'json'))
+}
+
+type Argument = [name: string, value: AuditArguments[string]]
+
+function listArguments(container: unknown, prefix: string, depth: number): Argument[] {
+  if (!isMapping(container)) return []
+  return Object.entries(container).flatMap(([key, value]): Argument[] => {
+    if (value === null || value === undefined) return []
+    const name = prefix + (/^[\w-]{1,32}$/.test(key) && !SECRET_PATTERN.test(key) ? key : HIDDEN)
+    if (isMapping(value) && depth < MAX_DEPTH) return listArguments(value, `${name}.`, depth + 1)
+    return [[name, maskValue(key, value)]]
+  })
+}
+
+function maskValue(key: string, value: unknown): Argument[1] {
+  if (typeof value === 'boolean') return value
+  if (!PUBLIC_KEYS.has(key)) return HIDDEN
+  if (typeof value === 'number') return value
+  const items: unknown[] = Array.isArray(value) ? value : [value]
+  const isPublic = (item: unknown) => typeof item !== 'object' && !SECRET_PATTERN.test(String(item))
+  return items.map((item) => (isPublic(item) ? item : HIDDEN)).join(',')
+}
+
+const isMapping = (value: unknown): value is object =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)

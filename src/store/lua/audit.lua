@@ -1,0 +1,85 @@
+-- The audit log (model/events/audit.ts). Called by cts-auth on the master.
+
+local AUDIT_STATE = CONTROL .. 'audit-state'
+local AUDIT_SENDERS = CONTROL .. 'audit-senders'
+local HOUR_MS = 3600000
+
+local function audit_stream(category)
+  return CONTROL .. 'audit:' .. category
+end
+
+local function first_entry_ms(stream)
+  local entry = call('XRANGE', stream, '-', '+', 'COUNT', 1)[1]
+  return entry and tonumber(match(entry[1], '^%d+'))
+end
+
+-- netq_audit [sender sequence category max-entries text]...
+-- Appends entries. One whose sequence number is not above its sender's last has been stored before.
+local function append_audit(_, args)
+  local now = int(now_ms())
+  for i = 1, #args, 5 do
+    local sender, sequence, category = args[i], tonumber(args[i + 1]), args[i + 2]
+    local last = tonumber(match(call('HGET', AUDIT_SENDERS, sender) or '0', '^%d+'))
+    if sequence > last then
+      local stream = audit_stream(category)
+      call('XADD', stream, '*', 'e', args[i + 4])
+      if call('XTRIM', stream, 'MAXLEN', args[i + 3]) > 0 then
+        call('HSET', AUDIT_STATE, 'full:' .. category, int(first_entry_ms(stream)))
+      end
+    end
+    -- Also for a duplicate: the caller's WAIT covers only what this call writes, and everything before it.
+    call('HSET', AUDIT_SENDERS, sender, int(max(sequence, last)) .. ' ' .. now)
+  end
+  return 'OK'
+end
+
+-- netq_audit_expire cutoff [category]...
+-- Deletes the entries from before the cutoff, but at most an hour of them, so that a wrong clock or a
+-- mistyped limit does not erase the log at once.
+local function expire_audit(_, args)
+  local oldest = math.huge
+  for i = 2, #args do oldest = min(oldest, first_entry_ms(audit_stream(args[i])) or oldest) end
+  local cutoff = min(tonumber(args[1]), oldest + HOUR_MS)
+  if cutoff <= oldest then return 'OK' end
+  for i = 2, #args do call('XTRIM', audit_stream(args[i]), 'MINID', int(cutoff)) end
+  call('HSET', AUDIT_STATE, 'expired', int(cutoff))
+  local senders = call('HGETALL', AUDIT_SENDERS)
+  for i = 1, #senders, 2 do
+    if tonumber(match(senders[i + 1], '%d+$')) < cutoff then call('HDEL', AUDIT_SENDERS, senders[i]) end
+  end
+  return 'OK'
+end
+
+-- netq_audit_state [field text]...
+-- Sets the syslog server and the progress of forwarding. Empty text deletes the field.
+local function set_audit_state(_, args)
+  for i = 1, #args, 2 do
+    if args[i + 1] == '' then call('HDEL', AUDIT_STATE, args[i]) else call('HSET', AUDIT_STATE, args[i], args[i + 1]) end
+  end
+  return 'OK'
+end
+
+-- Called before a restore swaps the keys. The existing log is never replaced. If the backup has entries that
+-- it lacks, as on a rebuilt cluster, the existing entries are appended to those of the backup.
+local function merge_staged_audit()
+  local expired = tonumber(call('HGET', AUDIT_STATE, 'expired') or 0)
+  for _, staged in ipairs(call('KEYS', STAGED .. 'c:audit:*')) do
+    local stream = '@PREFIX@' .. sub(staged, #STAGED + 1)
+    local newest = call('XREVRANGE', staged, '+', '-', 'COUNT', 1)[1]
+    local known = newest and call('XRANGE', stream, newest[1], newest[1])[1]
+    local newest_ms = newest and tonumber(match(newest[1], '^%d+'))
+    if newest and newest_ms >= expired and not (known and known[2][2] == newest[2][2]) then
+      for _, entry in ipairs(call('XRANGE', stream, '-', '+')) do
+        local is_later = tonumber(match(entry[1], '^%d+')) > newest_ms
+        call('XADD', staged, is_later and entry[1] or int(newest_ms) .. '-*', 'e', entry[2][2])
+      end
+      call('RENAME', staged, stream)
+    end
+  end
+  -- Where the log is sent is a matter of access control, which is never restored.
+  call('UNLINK', STAGED .. 'c:audit-state')
+end
+
+register_for_servers('netq_audit', append_audit, 'allow-oom')
+register_for_servers('netq_audit_expire', expire_audit, 'allow-oom')
+register_for_servers('netq_audit_state', set_audit_state, 'allow-oom')

@@ -1,0 +1,111 @@
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { createServer, type IncomingMessage, request } from 'node:http'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
+import { text } from 'node:stream/consumers'
+import { fastify } from 'fastify'
+import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
+import { errorToProblem } from '../../../../src/model/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../../../src/model/messages/errors.ts'
+import { EXIT_LINE_PREFIX } from '../../../../src/model/protocol/local-api.ts'
+import { requireAdminForWrites } from '../../../../src/server/auth/authorize.ts'
+import type { CallerResolver } from '../../../../src/server/auth/caller-resolver.ts'
+import { until } from '../../../support/until.ts'
+
+const directory = mkdtempSync(join(tmpdir(), 'audit-'))
+const [adminSocket, publicSocket] = [join(directory, 'admin'), join(directory, 'public')]
+const api = fastify({ forceCloseConnections: true })
+const adminServer = createServer((incoming, response) => api.routing(incoming, response))
+let recorded: object[]
+let stream: PassThrough
+
+beforeAll(async () => {
+  api.setErrorHandler(async (error, _request, reply) => {
+    const problem = errorToProblem(error)
+    return reply.code(problem.status).send(problem)
+  })
+  // Fake routes, which the audit log knows nothing about.
+  for (const path of ['/v1/new', '/v1/new/show', '/v1/servers']) api.post(path, async () => 'done')
+  api.post('/v1/rejected', () => Promise.reject(new ApiError(apiErrors.create('host-missing'))))
+  api.post('/v1/broken', () => Promise.reject(new Error('no replica acknowledged the change')))
+  api.post('/v1/stream', async (_request, reply) => reply.type('text/plain').send(stream))
+  const fakeCallers = {
+    serviceUid: 1,
+    peerOf: () => ({ uid: 2, pid: 3 }),
+    identifyLocalActor: () => ({ user: 'alice', source: 'local' }),
+  } as unknown as CallerResolver
+  const log = { debug() {}, info() {}, warning() {}, error() {} }
+  requireAdminForWrites(api, adminServer, fakeCallers, log, {
+    record: (event) => void recorded.push(event),
+    begin: async (event) => async (outcome) => void recorded.push({ ...event, ...outcome }),
+  })
+  await api.listen({ path: publicSocket })
+  await once(adminServer.listen(adminSocket), 'listening')
+})
+afterAll(async () => {
+  adminServer.close().closeAllConnections()
+  await api.close()
+  rmSync(directory, { recursive: true })
+})
+beforeEach(() => {
+  recorded = []
+  stream = new PassThrough()
+})
+
+async function open(path: string, body: object = {}, socketPath = adminSocket): Promise<IncomingMessage> {
+  const headers = { 'content-type': 'application/json' }
+  const call = request({ socketPath, path, method: 'POST', headers, agent: false }).end(JSON.stringify(body))
+  return (await once(call, 'response'))[0]
+}
+const post = async (...args: Parameters<typeof open>) => text(await open(...args))
+
+it('records any privileged route with its caller, masked arguments and result', async () => {
+  await post('/v1/new', { name: 'a', privateKey: 'b' })
+  await post('/v1/rejected')
+  await post('/v1/broken')
+  await post('/v1/new', {}, publicSocket)
+  expect(recorded).toMatchObject([
+    {
+      user: 'alice',
+      action: '/v1/new',
+      arguments: { name: 'a', privateKey: '(hidden)' },
+      result: 'succeeded',
+    },
+    { action: '/v1/rejected', result: 'failed', code: 'host-missing' },
+    { action: '/v1/broken', result: 'unknown', code: 'failed' },
+    { user: 'alice', action: '/v1/new', result: 'denied', code: 'not-an-administrator' },
+  ])
+})
+
+it('skips listings and dry runs, but not a change that only claims to be a dry run', async () => {
+  await post('/v1/new/show')
+  await post('/v1/servers', { dryRun: true })
+  await post('/v1/new', { dryRun: true })
+  expect(recorded).toMatchObject([{ action: '/v1/new', result: 'succeeded' }])
+})
+
+it.each([
+  [`${EXIT_LINE_PREFIX}0\n`, 'succeeded'],
+  [`${EXIT_LINE_PREFIX}1\n`, 'failed'],
+  [`${EXIT_LINE_PREFIX}2\n`, 'unknown'],
+  [`${EXIT_LINE_PREFIX}10\n`, 'planned'],
+  ['', 'unknown'],
+])('records a stream that ends with %j as %s', async (trailer, result) => {
+  stream.end(`step\n${trailer}`)
+  expect(await post('/v1/stream')).toBe(`step\n${trailer}`)
+  expect(recorded).toMatchObject([{ result }])
+})
+
+it('records the result of a streaming command whose client has gone', async () => {
+  stream.write('step\n')
+  ;(await open('/v1/stream')).destroy()
+  await until(
+    'the server has noticed',
+    () => new Promise((resolve) => adminServer.getConnections((_, count) => resolve(count === 0))),
+  )
+  stream.end(`${EXIT_LINE_PREFIX}0\n`)
+  await until('the result is recorded', () => recorded.length > 0)
+  expect(recorded).toMatchObject([{ result: 'succeeded' }])
+})
