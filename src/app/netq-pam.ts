@@ -44,6 +44,7 @@ export async function handlePamRequest(paths: InstallPaths): Promise<void> {
 async function logIn(login: PamLogin, paths: InstallPaths): Promise<PamLoginStep> {
   const { user, password, address } = login
   if (!isCString(user + password)) return { why: INVALID_CREDENTIALS_MESSAGE, messages: [] }
+  const isKnownAccount = typeof (await lookUpUnixAccount(user)) !== 'string'
   const messages: LoginMessage[] = []
   let isPasswordUsed = false
   let prompts = 0
@@ -58,7 +59,7 @@ async function logIn(login: PamLogin, paths: InstallPaths): Promise<PamLoginStep
         return password
       }
       if (++prompts > MAX_PROMPTS) return undefined
-      writeMessage({ prompt: { text: shorten(text), echo }, messages: messages.splice(0) })
+      writeMessage({ prompt: { text: shorten(text), echo }, isKnownAccount, messages: messages.splice(0) })
       const answer = readMessage()
       if (answer === undefined) prompts = MAX_PROMPTS
       return typeof answer === 'string' && isCString(answer) ? answer : undefined
@@ -66,9 +67,9 @@ async function logIn(login: PamLogin, paths: InstallPaths): Promise<PamLoginStep
   }
   const transaction = { service: LOGIN_SERVICE, configDir: paths.pam, user, address, conversation }
   const status = await runPamTransaction({ ...transaction, authenticates: true })
+  if (status !== PAM_STATUS.success) return { why: describePamFailure(status), isKnownAccount, messages }
+  // Some modules create the account at its first login.
   const account = await lookUpUnixAccount(user)
-  if (status !== PAM_STATUS.success)
-    return { why: describePamFailure(status), isKnownAccount: typeof account !== 'string', messages }
   const baseline = {
     uid: typeof account === 'string' ? null : account.uid,
     isLocal: isLocalAccount(user),

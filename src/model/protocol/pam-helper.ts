@@ -26,7 +26,7 @@ export interface AccountBaseline {
 
 /** A response to `login`, with PAM's new messages. Only a prompt is followed by another response. */
 export type PamLoginStep = { readonly messages: readonly LoginMessage[] } & (
-  | { readonly prompt: LoginPrompt }
+  | { readonly prompt: LoginPrompt; readonly isKnownAccount: boolean }
   | { readonly why: string; readonly isKnownAccount?: boolean }
   | { readonly administers: boolean; readonly baseline: AccountBaseline }
 )

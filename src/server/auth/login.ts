@@ -31,7 +31,7 @@ export function registerLoginRoutes(server: FastifyInstance, deps: LoginRoutesDe
   const { paths, sessions, monitor, resolveAddress, audit } = deps
   const event = { source: 'console', action: 'console login' } as const
   /** People type passwords into the name field, so only the name of an existing account is recorded. */
-  const recordFailure = ({ user, address }: LoginAttempt, code: string, isKnownAccount = false) =>
+  const recordFailure = ({ user, address, isKnownAccount }: LoginAttempt, code: string) =>
     audit.record({ ...event, user: isKnownAccount ? user : '(unknown)', address, result: 'denied', code })
   const pending = new PendingLogins((attempt) => recordFailure(attempt, 'login-abandoned'))
   server.addHook('onClose', async () => pending.close())
@@ -41,16 +41,23 @@ export function registerLoginRoutes(server: FastifyInstance, deps: LoginRoutesDe
   async function advance(attempt: LoginAttempt): Promise<LoginResponse> {
     const { user, address, helper } = attempt
     activeLogins += 1
-    const step = await helper.receive<PamLoginStep>().finally(() => {
-      activeLogins -= 1
-    })
+    const step = await helper
+      .receive<PamLoginStep>()
+      .catch((error: unknown) => {
+        recordFailure(attempt, 'login-error')
+        throw error
+      })
+      .finally(() => {
+        activeLogins -= 1
+      })
     const messages = step.messages.length > 0 ? { messages: step.messages } : {}
     if ('why' in step) {
-      recordFailure(attempt, 'login-failed', step.isKnownAccount)
+      recordFailure({ ...attempt, isKnownAccount: step.isKnownAccount }, 'login-failed')
       return { ok: false, why: step.why, ...messages }
     }
     if ('prompt' in step) {
-      const prompt = { ...step.prompt, conversation: pending.add(attempt) }
+      const conversation = pending.add({ ...attempt, isKnownAccount: step.isKnownAccount })
+      const prompt = { ...step.prompt, conversation }
       return { ok: false, why: 'the login needs an answer to another prompt', prompt, ...messages }
     }
     const session = monitor.open(user, address, step.baseline)

@@ -12,6 +12,8 @@ export interface LoginAttempt {
   readonly user: string
   readonly address: string | undefined
   readonly helper: PamProcess
+  /** True once netq-pam has reported that the account exists. */
+  readonly isKnownAccount?: boolean | undefined
 }
 
 /** The logins that wait for the user to answer a prompt. */

@@ -95,3 +95,24 @@ it("gives PAM the browser's address, and refuses a login with an invalid one", a
     why: "the client's address is not valid",
   })
 })
+
+it('audits a login with several prompts once, with its final result', async () => {
+  const prompt = `${PROMPT} users=daemon`
+  writePamConfig(paths, prompt, prompt, prompt, 'account required pam_succeed_if.so quiet rhost = 192.0.2.7')
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  for (const address of ['192.0.2.7', '192.0.2.8']) {
+    const second = await server.logIn('daemon', PASSWORD, address)
+    await server.answer(await server.answer(second, 'x', address), 'x', address)
+  }
+  const abandoned = await server.logIn('daemon', PASSWORD)
+  vi.advanceTimersByTime(120_000)
+  await server.answer(abandoned, 'late')
+  rmSync(join(paths.pam, 'netq'))
+  await server.logIn('daemon', PASSWORD)
+  expect(server.loginEvents.map(({ user, address, result, code }) => [user, address, result, code])).toEqual([
+    ['daemon', '192.0.2.7', 'succeeded', undefined],
+    ['daemon', '192.0.2.8', 'denied', 'login-failed'],
+    ['daemon', '192.0.2.7', 'denied', 'login-abandoned'],
+    ['(unknown)', '192.0.2.7', 'denied', 'login-error'],
+  ])
+})
