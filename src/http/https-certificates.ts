@@ -42,6 +42,7 @@ export class HttpsCertificates {
     const { generated, installed } = this
     return {
       SNICallback(name, done) {
+        // checkHost throws for a name with a NUL.
         const isInstalledName = !name.includes('\0') && installed.loaded?.certificate.checkHost(name)
         done(null, (isInstalledName ? installed : generated).loaded?.context)
       },

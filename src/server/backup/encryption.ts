@@ -88,7 +88,8 @@ export async function encryptSafetyCopies(
   const files = listPreRestoreCopies(paths).filter(
     ({ path, isEncrypted }) => !isEncrypted && lstatSync(dirname(path)).uid === process.getuid?.(),
   )
-  if (files.length > 0) await encryptEarlierBackups(files, await readRecipients(), log)
+  // The control loop reports an unavailable Redis, and cts-backup an invalid recipient.
+  if (files.length > 0) await encryptEarlierBackups(files, await readRecipients().catch(() => []), log)
   return SAFETY_COPY_POLL_INTERVAL_MS
 }
 

@@ -1,7 +1,8 @@
-import { spawnSync } from 'node:child_process'
+import { exec, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { LabServer } from '../../../../lab/cluster/server.ts'
 import { readSecrets } from '../../../../src/config/secrets.ts'
@@ -114,7 +115,11 @@ test("a backup that Debian's age encrypted restores, and does not turn encryptio
   const path = join(cluster.folder, 'from-age')
   writeFileSync(path, encryptWithAge(plaintext, otherKey))
   await cluster.waitForAgreement(['ts01', 'ts02', 'ts03'])
-  expect(await ts('restore', path, 'identity', otherKey.path, 'yes')).toMatchObject({ status: 0 })
+  // The key comes through a pipe, as it does over SSH.
+  const cli = `${process.execPath} ${join(import.meta.dirname, '../../../../dist/netq.cjs')}`
+  const line = `cat ${otherKey.path} | ${cli} config ts restore ${path} identity /dev/stdin yes`
+  const { stdout } = await promisify(exec)(line, { env: { ...process.env, NETQ_ROOT: replica.paths.root } })
+  expect(stdout).toContain('Restored from-age on ')
   expect((await ts('show', 'backup-recipient')).out).toContain(key.recipient)
 })
 
