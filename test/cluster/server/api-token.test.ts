@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers'
 import { isDeepStrictEqual } from 'node:util'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { classifyQuery } from '../../../src/model/queries/specs.ts'
+import { TOKEN_SCOPES } from '../../../src/model/settings/token-scopes.ts'
 import { getRestRoutes } from '../../../src/query/rest/routes.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { requiredArgs } from '../../support/required-args.ts'
@@ -179,7 +180,7 @@ it('a token is limited to its scope and lifetime, and every server shows its las
 })
 
 it('every query returns the same result over REST as from the CLI', async () => {
-  const token = await createToken('ts01', 'same')
+  const token = (await ts('ts01', 'add', 'api-token', 'same', 'scope', TOKEN_SCOPES.join())).out.trim()
   await until('every server accepts the token', async () => {
     return (await statuses(NAMES, token)).join() === '200,200,200'
   })

@@ -57,7 +57,10 @@ test('forwards a REST request for its user, and passes on the status and selecte
   await once(netqd.listen(paths.netqdSocket), 'listening')
   onTestFinished(() => void netqd.close())
   const response = await get()
-  expect([response.status, await response.text()]).toEqual([500, '/api/v1/agents?count=true Bearer alice'])
+  expect([response.status, await response.text()]).toEqual([
+    500,
+    '/api/v1/agents?count=true Bearer read-only:alice',
+  ])
   expect([response.headers.get('cache-control'), response.headers.get('internal')]).toEqual([
     'no-store',
     null,

@@ -8,6 +8,7 @@ import type { OpenApiDocument, OpenApiSchema } from '../../../../scripts/docs/re
 import type { HttpReply } from '../../../../src/http/reply.ts'
 import type { DeliveryRecord } from '../../../../src/model/events/notifications.ts'
 import { QUERY_HTTPS_PORT, type QueryRequest } from '../../../../src/model/protocol/local-api.ts'
+import { TOKEN_SCOPES } from '../../../../src/model/settings/token-scopes.ts'
 import { buildOpenApiDocument } from '../../../../src/query/rest/openapi.ts'
 import { getRestRoutes } from '../../../../src/query/rest/routes.ts'
 import { queryHandlers } from '../../../../src/query/service/registry.ts'
@@ -107,7 +108,9 @@ const deps: ConstructorParameters<typeof TestQueryServer>[0] = {
     return { status: 200, type: 'application/json', body }
   },
   token: async (text) =>
-    text.startsWith(VALID_TOKEN) ? { name: `dashboard${text}`, created: NOW, by: 'alice' } : undefined,
+    text.startsWith(VALID_TOKEN)
+      ? { name: `dashboard${text}`, created: NOW, scopes: [...TOKEN_SCOPES] }
+      : undefined,
 }
 
 beforeAll(async () => {
