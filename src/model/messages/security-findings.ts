@@ -69,6 +69,16 @@ export const securityFindings = defineCatalog({
     (f) =>
       `The cluster key has not been rotated since ${f.formerMembers.join(', ')} left. A former member's passwords for replication and Sentinel still work.`,
   ),
+  'audit-not-forwarded': fixedMessage(
+    'The audit log is not forwarded. Someone with root on a telemetry server can erase it.',
+  ),
+  'audit-forwarding-fails': defineMessage(
+    { problem: safeTextSchema },
+    (f) => `Forwarding the audit log fails (${f.problem}). New entries exist only on the telemetry servers.`,
+  ),
+  'audit-forwarded-in-clear': fixedMessage(
+    'The audit log is forwarded without TLS. An attacker on the path can read or change its entries.',
+  ),
   'servers-outdated': defineMessage(
     servers,
     (f) =>
@@ -85,6 +95,8 @@ export const securityFindings = defineCatalog({
 })
 
 export type SecurityFinding = CatalogValue<typeof securityFindings>
+
+const FORWARD_AUDIT_COMMAND = 'netq config ts set audit-syslog <ip> protocol tls ca <file>'
 
 /** `unknown` findings are the things that could not be checked. */
 const REMEDIES: Readonly<
@@ -111,6 +123,12 @@ const REMEDIES: Readonly<
   'generated-certificate': ['weak', 'on each of them: netq config ts add certificate <file> key <key-file>'],
   'certificate-expiry': ['weak', 'on that server: netq config ts add certificate <file> key <key-file>'],
   'cluster-key-exposed': ['weak', 'netq config ts rotate key'],
+  'audit-not-forwarded': ['weak', FORWARD_AUDIT_COMMAND],
+  'audit-forwarding-fails': [
+    'weak',
+    'restore the syslog server, and verify with: netq config ts show audit-syslog',
+  ],
+  'audit-forwarded-in-clear': ['weak', FORWARD_AUDIT_COMMAND],
   'servers-outdated': ['weak', 'upgrade the packages netq-agent and netq-ts on them'],
   'servers-unchecked': ['unknown', 'netq config ts show server'],
   'settings-unreadable': ['unknown', 'netq config ts show server config'],

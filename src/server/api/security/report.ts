@@ -14,9 +14,11 @@ import { errorMessage } from '../../../platform/log.ts'
 import { type HostIdentity, readHostIdentities } from '../../../store/read/host-identities.ts'
 import { readNamedRecords } from '../../../store/settings/read.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { toPrintable } from '../../../text/format/table.ts'
 import { evaluateClusterKey } from '../../control/decide/key-rotation.ts'
 import { type ClusterPollResult, pollCluster } from '../core/cluster-poll.ts'
 import { type LocalStoreDeps, openLocalStore, replyFromLocalStore } from '../core/forward-to-master.ts'
+import { readAuditForwarding } from '../settings/audit-syslog.ts'
 import { getClearTextMode } from '../settings/clear-text-setting.ts'
 import { truncateHostList } from '../settings/decommission.ts'
 import { listServersWithoutReadAccess, listUnreachableMembers } from '../settings/read-access.ts'
@@ -75,7 +77,16 @@ async function findStoredWeaknesses(
   if (recipients.length === 0) findings.push(create('backups-not-encrypted'))
   else if (withPlainCopies.length > 0)
     findings.push(create('unencrypted-backups-remain', { servers: withPlainCopies }))
-  return findings
+  return [...findings, ...findAuditWeaknesses(await readAuditForwarding(deps))]
+}
+
+function findAuditWeaknesses(forwarding: Awaited<ReturnType<typeof readAuditForwarding>>): SecurityFinding[] {
+  if (!forwarding) return [create('audit-not-forwarded')]
+  const { protocol, problem } = forwarding
+  return [
+    ...(problem ? [create('audit-forwarding-fails', { problem: toPrintable(problem) })] : []),
+    ...(protocol === 'tls' ? [] : [create('audit-forwarded-in-clear')]),
+  ]
 }
 
 function findServerWeaknesses(poll: ClusterPollResult): SecurityFinding[] {

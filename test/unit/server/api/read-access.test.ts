@@ -8,7 +8,11 @@ import { registerReadAccessRoutes } from '../../../../src/server/api/settings/re
 import { A, asMaster, B, C, D, following, member } from '../../../support/server/model/reports.ts'
 
 /** The admin API of a master whose peer C runs release 0.1.0, over a fake store that cannot be written. */
-function createMixedClusterApi(readAccess: string | null, local: Partial<ServerReport> = {}) {
+function createMixedClusterApi(
+  readAccess: string | null,
+  local: Partial<ServerReport> = {},
+  auditState = {},
+) {
   const reports = [
     member(B, { redis: following(A), protocol: PROTOCOL_VERSIONS.accessControl }),
     member(C, { redis: following(A), protocol: PROTOCOL_VERSIONS.localAdministration }),
@@ -16,7 +20,13 @@ function createMixedClusterApi(readAccess: string | null, local: Partial<ServerR
   const fields: Record<string, string | null> = { id: 'c', 'read-access': readAccess }
   const store = {
     hget: async (_key: string, field: string) => fields[field] ?? null,
-    ...{ hvals: async () => [], smembers: async () => [], call: async () => '' },
+    ...{
+      hvals: async () => [],
+      xrange: async () => [],
+      hgetall: async () => auditState,
+      smembers: async () => [],
+      call: async () => '',
+    },
   }
   const deps = {
     ...{ self: A, paths: resolvePaths('/nonexistent'), log: createLog('test', 'error') },
@@ -90,4 +100,16 @@ it('the security report covers backups, certificates and the cluster key', async
       ].map((finding) => expect.objectContaining(finding)),
     ),
   )
+})
+
+it.each([
+  [{}, ['audit-not-forwarded']],
+  [{ syslog: '{"protocol":"tls","host":"10.0.0.9","port":6514}' }, []],
+  [
+    { syslog: '{"protocol":"udp","host":"10.0.0.9","port":514}', problem: 'refused' },
+    ['audit-forwarding-fails', 'audit-forwarded-in-clear'],
+  ],
+])('the security report covers the forwarding of the audit log: %j', async (auditState, codes) => {
+  const report = await createMixedClusterApi('enrolled', {}, auditState)('/v1/security/show', { json: true })
+  expect(report.match(/(?<="code":")audit-[\w-]+/g) ?? []).toEqual(codes)
 })
