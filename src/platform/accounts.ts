@@ -8,7 +8,7 @@ import type { InstallPaths } from './paths.ts'
 const ADMIN_GROUP = 'netq'
 /** Unprivileged user and group of the server daemons that do not need root. The packages create them. */
 export const SERVICE_USER = 'netqd'
-/** The user of Redis and Sentinel. They run in the service group, through which the services read the store. */
+/** The user of Redis and Sentinel. Their group is that of the services, which read the store through it. */
 const REDIS_USER = 'netq-redis'
 
 /** Returns true for root and for members of the admin group. */
@@ -81,7 +81,7 @@ export function removeAsServiceUser(paths: InstallPaths, directory: string): voi
   }
 }
 
-/** Resolves a user and a group name. `-` yields -1, which chown leaves as it is. Throws for an unknown name. */
+/** Resolves a user and a group name. `-` yields -1, which chown ignores. Throws for an unknown name. */
 export function readOwner(user: string, group: string, paths: InstallPaths): FileOwner {
   const [uid] = user === '-' ? [-1] : (readAccountIds(user, paths.users) ?? [])
   const [gid] = group === '-' ? [-1] : (readAccountIds(group, paths.groups) ?? [])

@@ -15,9 +15,9 @@ const DATA_DEPTH = 2
 const SKIPPED_OPEN_ERRORS: readonly unknown[] = ['ENOENT', 'ELOOP', 'ENXIO']
 
 /**
- * Gives the files of Redis and Sentinel to their user. Earlier releases ran both as the service user, and such
- * a process outlives the upgrade, so its files change owner only once it has stopped. No progress is recorded:
- * each update starts from the running processes and the files, and so completes an interrupted one.
+ * Gives the files of Redis and Sentinel to their user. Earlier releases ran both as the service user. Such
+ * a process outlives the upgrade, so its files change owner only once it has stopped. Each update starts from
+ * the running processes and the files, and so completes an interrupted one.
  */
 export class RedisFileHandover {
   private readonly paths: InstallPaths
@@ -57,7 +57,7 @@ export class RedisFileHandover {
   }
 }
 
-/** @param isShared a process of the service user still rewrites its configuration there, and reloads the key */
+/** @param isShared a process of the service user still writes its configuration and reads the key */
 function handOverConfigDirectory(
   paths: InstallPaths,
   from: FileOwner,

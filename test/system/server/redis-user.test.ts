@@ -10,8 +10,8 @@ import { until } from '../../support/until.ts'
 import { needsUsers, runAs } from '../../support/user.ts'
 
 /**
- * The first master's root directory gets the packages' accounts, at first without the user of Redis, as before an
- * upgrade. test/machines covers the units, the maintainer scripts and the real previous release.
+ * The first master's root directory gets the packages' accounts, at first without the user of Redis, as
+ * before an upgrade. test/machines covers the units, the maintainer scripts and the real previous release.
  */
 const NETQD = 61_248
 const NETQ_REDIS = 61_249
