@@ -12,6 +12,9 @@ import { identifyLocalActor } from '../audit/local-actor.ts'
 import { isLocalAdministrator } from './pam-helper.ts'
 import type { SessionManager } from './sessions.ts'
 
+/** Commands that rotate the cluster key, which ends the console sessions. */
+const KEY_ROTATING_COMMANDS = ['netq config ts add server', 'netq config ts rotate key']
+
 export interface CallerResolverDeps {
   readonly paths: InstallPaths
   readonly sessions: SessionManager
@@ -82,6 +85,9 @@ export class CallerResolver {
       log.warning(`denied ${command} to console user ${user}: read-only access`)
       throw new ApiError(apiErrors.create('may-only-look', { user, command }))
     }
+    // The key may have changed during the lookup.
+    if (KEY_ROTATING_COMMANDS.includes(command) && sessions.verify(session))
+      sessions.keepThroughRotation(session)
     this.consoleUsers.set(request, user)
     return user
   }

@@ -7,6 +7,8 @@ const SESSION_TTL_MS = 12 * 3_600_000
 /** Number of admin sessions remembered. Each required a valid password. */
 const MAX_ADMIN_SESSIONS = 1000
 
+/** Time for a server's replacement to reach its key rotation. */
+const ROTATION_WINDOW_MS = 3_600_000
 /** Longer than the interval at which the peers fetch reports. */
 const LOGOUT_PAGE_MS = 2000
 
@@ -30,6 +32,8 @@ interface SessionClaims extends RevokedSession {
 export class SessionManager {
   private readonly key: () => string
   private readonly adminSessions = new Set<string>()
+  /** By token: the key when the session asked for a rotation, and the one that followed. */
+  private readonly rotating = new Map<string, { key: string; deadline: number; nextKey?: string }>()
   /** By session ID. */
   private readonly loggedOut = new Map<string, RevokedSession>()
 
@@ -54,6 +58,23 @@ export class SessionManager {
     if (this.adminSessions.size >= MAX_ADMIN_SESSIONS && oldest !== undefined)
       this.adminSessions.delete(oldest)
     this.adminSessions.add(session)
+  }
+
+  /**
+   * Lets a valid session outlive the next key rotation on this server, so that the administrator who causes
+   * the rotation sees the result. The exact token is remembered, so the old key cannot forge another.
+   */
+  keepThroughRotation(session: string): void {
+    for (const token of this.rotating.keys()) if (!this.isAdmin(token)) this.rotating.delete(token)
+    this.rotating.set(session, { key: this.key(), deadline: performance.now() + ROTATION_WINDOW_MS })
+  }
+
+  private isKeptThroughRotation(session: string): boolean {
+    const kept = this.rotating.get(session)
+    if (!kept) return false
+    const key = this.key()
+    if (key !== kept.key && performance.now() < kept.deadline) kept.nextKey ??= key
+    return key === kept.key || key === kept.nextKey
   }
 
   /** Does not validate the session; call `findUser` too. */
@@ -115,8 +136,9 @@ export class SessionManager {
     const [text = '', signature = '', ...extra] = session.split('.')
     // Compare as text: the same bytes have several base64 encodings, and each would count as its own session.
     const [actual, expected] = [Buffer.from(signature), Buffer.from(this.sign(text))]
-    if (extra.length > 0 || actual.length !== expected.length || !timingSafeEqual(actual, expected))
-      return undefined
+    const isSigned =
+      extra.length === 0 && actual.length === expected.length && timingSafeEqual(actual, expected)
+    if (!isSigned && !this.isKeptThroughRotation(session)) return undefined
     const [user, until, id, monitorId] = JSON.parse(Buffer.from(text, 'base64url').toString()) as Claim
     return { user, until, id, monitorId: monitorId ?? undefined }
   }

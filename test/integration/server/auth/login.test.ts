@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { installFakePam, PASSWORD, writePamConfig } from '../../../../lab/cluster/fake-pam.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { type InstallPaths, resolvePaths } from '../../../../src/platform/paths.ts'
+import { AUDIT_LOG_NAME_BY_ROUTE } from '../../../../src/server/auth/authorize.ts'
 import { CallerResolver } from '../../../../src/server/auth/caller-resolver.ts'
 import { SessionManager } from '../../../../src/server/auth/sessions.ts'
 import { startLoginServer } from '../../../support/login-server.ts'
@@ -205,4 +206,27 @@ it('audits logins, logouts and failures, but not a password that was typed as th
     { ...from, user: 'root', action: 'console login', result: 'denied', code: 'login-failed' },
     { ...from, user: '(unknown)', action: 'console login', result: 'denied', code: 'login-failed' },
   ])
+})
+
+it('only the session that causes a key rotation outlives it, and only that one rotation', async () => {
+  let key = 'first'
+  const sessions = new SessionManager(() => key)
+  const log = createLog('cts-auth', 'error')
+  const callers = new CallerResolver({ paths, sessions, log, peerOf: () => undefined })
+  const runAsAdmin = async (command: string) => {
+    const session = sessions.create('root', Date.now())
+    sessions.grantAdmin(session)
+    const request = { headers: { authorization: `Bearer ${session}` } } as IncomingMessage
+    await callers.requireConsoleAdmin(request, AUDIT_LOG_NAME_BY_ROUTE[command])
+    return session
+  }
+  const tokens = await Promise.all(['/v1/servers', '/v1/key/rotate', '/v1/step-down'].map(runAsAdmin))
+  tokens.push(new SessionManager(() => 'first').create('root', Date.now()))
+  const findUsers = () => tokens.map((token) => sessions.findUser(token, Date.now()))
+  key = 'second'
+  expect(findUsers()).toEqual(['root', 'root', undefined, undefined])
+  sessions.end(tokens[0], Date.now())
+  expect(findUsers()).toEqual([undefined, 'root', undefined, undefined])
+  key = 'third'
+  expect(findUsers()).toEqual([undefined, undefined, undefined, undefined])
 })
