@@ -29,8 +29,9 @@ export class AuditForwarder {
     const store = await this.openMasterStore()
     const { previous } = this
     this.previous = undefined
-    if (!store) return POLL_INTERVAL_MS
-    const state = await readAuditState(store)
+    // The control loop reports a Redis that does not respond.
+    const state = store && (await readAuditState(store).catch(() => undefined))
+    if (!store || !state) return POLL_INTERVAL_MS
     const { syslog } = state
     this.previous = syslog
     if (!syslog && !previous) return POLL_INTERVAL_MS
