@@ -179,7 +179,7 @@ function createMasterReport(now: number): ServerReport {
     loggedOut: [{ id: 's', until: now, reason: 'locked' }],
     sessionMonitor: 'm',
     clusterKey: {
-      ...{ id: 'k1', serial: 1, at: now - SAMPLE_DURATION_MS, next: { id: 'k2', serial: 2 } },
+      ...{ id: 'k1', serial: 1, at: now, next: { id: 'k2', serial: 2 } },
       ...{
         acceptsPrevious: false,
         exposedTo: [D],
