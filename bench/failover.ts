@@ -104,7 +104,7 @@ const parts: Record<string, Part> = {
   'bad-links': measureImpairedLinks,
 }
 
-const DEFAULT_PARTS = ['silent', 'stock-silent', 'server', 'process', 'switchover', 'stock']
+const DEFAULT_PARTS = ['silent', 'stock-silent', 'server', 'process', 'switchover', 'rotation', 'stock']
 
 const definePart = (part: string, usage: string): Bench => ({
   usage,

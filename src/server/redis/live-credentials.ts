@@ -11,6 +11,9 @@ import { buildDefaultUserAcl, listPasswordHashes } from './acl.ts'
 
 /* Reads and changes the credentials of a running Redis or Sentinel. */
 
+/** A replica reconnects at once. This only bounds the delay of the master's heartbeat. */
+const REPLICA_RECONNECT_TIMEOUT_MS = 400
+
 type Command = readonly [string, ...string[]]
 
 const PASSWORD_BY_USER = {
@@ -85,18 +88,26 @@ export async function applyCredentials(
   // Redis does not record which password a connection used. Members reconnect at once with the new one.
   await admin.call('CLIENT', 'KILL', 'USER', SENTINEL_USER)
   if (service === 'sentinel') return void (await admin.call('SENTINEL', 'FLUSHCONFIG'))
-  await admin.call('CLIENT', 'KILL', 'USER', REPLICA_USER)
-  await disconnectRemoteReaders(admin)
+  await disconnectRemoteClients(admin)
 }
 
 /** Spares the unix socket: its clients can read the new passwords, and may be in a query or a backup. */
-async function disconnectRemoteReaders(admin: Redis): Promise<void> {
-  for (const line of String(await admin.call('CLIENT', 'LIST')).split('\n')) {
-    // Clients choose their names, but a name has no spaces.
-    const [, id, flags = '', user] = /^id=(\d+) .*? flags=(\S+) .*? user=(\S+)/.exec(line) ?? []
-    if ((user === READER_USER || user === NOTIFIER_USER) && !flags.includes('U'))
-      await admin.call('CLIENT', 'KILL', 'ID', id!)
-  }
+async function disconnectRemoteClients(admin: Redis): Promise<void> {
+  const clients = String(await admin.call('CLIENT', 'LIST'))
+    .split('\n')
+    .flatMap((line) => {
+      // Clients choose their names, but a name has no spaces.
+      const [, id = '', flags = '', user = ''] = /^id=(\d+) .*? flags=(\S+) .*? user=(\S+)/.exec(line) ?? []
+      const isAffected = [READER_USER, NOTIFIER_USER, REPLICA_USER].includes(user) && !flags.includes('U')
+      return isAffected ? [{ id, isReplica: flags.includes('S') }] : []
+    })
+  // A master without replicas rejects writes, so one stays connected until the other is back.
+  const [last, ...otherReplicas] = clients.filter(({ isReplica }) => isReplica)
+  for (const client of clients) if (client !== last) await admin.call('CLIENT', 'KILL', 'ID', client.id)
+  if (!last) return
+  if (otherReplicas.length > 0 && ((await admin.call('ROLE')) as string[])[0] === 'master')
+    await admin.call('WAIT', 2, REPLICA_RECONNECT_TIMEOUT_MS)
+  await admin.call('CLIENT', 'KILL', 'ID', last.id)
 }
 
 async function readUser(admin: Redis, user: string): Promise<{ passwords?: string[]; keys?: string }> {
