@@ -34,6 +34,7 @@ const keyringSchema = z.object({
   /** During a rotation one of these is accepted too: first the next key, then the previous one. */
   next: z.exactOptional(entrySchema),
   previous: z.exactOptional(keyText),
+  previousHolders: z.exactOptional(z.array(holderSchema)),
 })
 
 /** The keyring of a cluster that has never rotated its key. */

@@ -22,7 +22,7 @@ export const clusterKeyReportSchema = keyIdentity.extend({
   /** A new key that is accepted, but not used yet. */
   next: optionalField(keyIdentity),
   acceptsPrevious: z.boolean(),
-  /** The servers that may know the key and are no longer members. */
+  /** The servers that may know this key or the previous one, and are no longer members. */
   exposedTo: z.array(safeNameSchema).max(MAX_KEY_HOLDERS),
   /** True if an operator has asked this server to rotate the key. */
   isRequested: z.boolean(),

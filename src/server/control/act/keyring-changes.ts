@@ -15,6 +15,7 @@ export const addNextKey = ({ active }: Keyring, key: string, now: number): Keyri
 export const activateNextKey = ({ active, next }: Keyring): Keyring => ({
   active: next!,
   previous: active.key,
+  previousHolders: active.holders,
 })
 
 /** Step 3: only the new key is accepted. */
@@ -72,14 +73,14 @@ const isSameHolder = (holder: KeyHolder, other: KeyHolder) =>
  * @param members the other members. A reinstalled server has a new fingerprint, so its old disk is no member.
  */
 export function describeKeyring(
-  { active, next, previous }: Keyring,
+  { active, next, previous, previousHolders = [] }: Keyring,
   members: readonly KeyHolder[],
 ): Omit<ClusterKeyReport, 'unapplied' | 'problem'> {
   const identify = ({ key, serial }: KeyringEntry) => ({
     id: createHmac('sha256', key).update('id').digest('hex').slice(0, 12),
     serial,
   })
-  const exposedTo = active.holders
+  const exposedTo = [...active.holders, ...previousHolders]
     .filter((holder) => !members.some((member) => isSameHolder(holder, member)))
     .map(({ server }) => server)
   return {
@@ -87,7 +88,7 @@ export function describeKeyring(
     ...(active.createdAt === undefined ? {} : { at: active.createdAt }),
     ...(next ? { next: identify(next) } : {}),
     acceptsPrevious: previous !== undefined,
-    exposedTo: [...new Set(exposedTo)],
+    exposedTo: [...new Set(exposedTo)].slice(0, MAX_KEY_HOLDERS),
     isRequested: active.isRequested === true,
   }
 }

@@ -70,7 +70,7 @@ export interface ClusterKeyStatus {
   readonly state: 'current' | 'due' | 'rotating'
   /** The newest key in use. `at` is absent if the key was never rotated. */
   readonly key: Pick<ClusterKeyReport, 'id' | 'serial' | 'at'>
-  /** The former members that may know a key that is still in use. */
+  /** The former members that may know a key that is still accepted. */
   readonly exposedTo: readonly string[]
   /** What the rotation waits for, if anything. */
   readonly waitsFor?: ControllerReason

@@ -9,7 +9,9 @@ import { ClusterKeyStore } from '../../../../../src/server/control/act/cluster-k
 import {
   activateNextKey,
   addNextKey,
+  describeKeyring,
   dropPreviousKey,
+  recordHolders,
 } from '../../../../../src/server/control/act/keyring-changes.ts'
 
 const NEW_KEY = 'cd'.repeat(32)
@@ -41,6 +43,16 @@ test('a rotation changes the passwords, but neither the key prefix nor the file 
   expect(readFileSync(paths.secrets, 'utf8')).toBe(`{"key":"${before.key}"}\n`)
   expect(statSync(paths.keyring).mode & 0o777).toBe(0o600)
   expect(open().secrets).toEqual(secrets)
+})
+
+test('a former member is reported until its key is no longer accepted', () => {
+  const known = recordHolders(open().keyring, [{ server: '10.0.0.7', fingerprint: 'AB' }], [])
+  const accepting = addNextKey(known, NEW_KEY, 1)
+  const using = activateNextKey(accepting)
+  const exposures = [known, accepting, using, dropPreviousKey(using)].map(
+    (keyring) => describeKeyring(keyring, []).exposedTo,
+  )
+  expect(exposures).toEqual([['10.0.0.7'], ['10.0.0.7'], ['10.0.0.7'], []])
 })
 
 test('a joining server gets the current key and the prefix, and forgets both when it leaves', () => {
