@@ -103,6 +103,8 @@ local function check_ownership(host, identity, previous, owner, now)
     return 'another agent uses the hostname ' .. host .. ' and was last seen '
       .. floor((now - previous.seen) / 1000) .. ' s ago'
   end
+  -- Whoever takes over a silent name becomes an enrolled host, and may then read.
+  return check_enrollment(host, identity.token)
 end
 
 -- Grants a hostname and returns nil, or records the agent as pending and returns the error reply. The first

@@ -248,6 +248,18 @@ describe('agents of build f0105f5', () => {
     expect(await hello('leaf01', second)).toBe('OK 0')
   })
 
+  test.each(['token', 'approve'])('cannot take over a silent name by themselves in %s mode', async (mode) => {
+    const [first, second] = [oldAgent(), oldAgent()]
+    await hello('cumulus', first)
+    await setMode(mode)
+    await makeSilent('cumulus')
+    expect(await hello('cumulus', second)).toBe('NAMEINUSE')
+    expect(await hello('cumulus', first)).toBe('OK 0')
+    const agents = [{ host: 'cumulus', digest: '-' }]
+    await applySettingEdit(store.admin, 1, 'enrollment', { do: 'accept', agents })
+    expect(await hello('cumulus', second)).toBe('OK 0')
+  })
+
   test('can be approved to replace an agent with a secret, and can add a secret later', async () => {
     const [owner, old] = [newAgent(), oldAgent()]
     await hello('leaf01', owner)
