@@ -45,6 +45,7 @@ async function logIn(login: PamLogin, paths: InstallPaths): Promise<PamLoginStep
   const { user, password, address } = login
   if (!isCString(user + password)) return { why: INVALID_CREDENTIALS_MESSAGE, messages: [] }
   const isKnownAccount = typeof (await lookUpUnixAccount(user)) !== 'string'
+  const wasPasswordLocked = (await lookUpPasswordLock(user)) === 'locked'
   const messages: LoginMessage[] = []
   let isPasswordUsed = false
   let prompts = 0
@@ -70,10 +71,14 @@ async function logIn(login: PamLogin, paths: InstallPaths): Promise<PamLoginStep
   if (status !== PAM_STATUS.success) return { why: describePamFailure(status), isKnownAccount, messages }
   // Some modules create the account at its first login.
   const account = await lookUpUnixAccount(user)
+  const isPasswordLocked = (await lookUpPasswordLock(user)) === 'locked'
+  // PAM overlooks a lock that was set while it waited at a prompt.
+  if (isKnownAccount && isPasswordLocked && !wasPasswordLocked)
+    return { why: INVALID_CREDENTIALS_MESSAGE, isKnownAccount, messages }
   const baseline = {
     uid: typeof account === 'string' ? null : account.uid,
     isLocal: isLocalAccount(user),
-    isPasswordLocked: (await lookUpPasswordLock(user)) === 'locked',
+    isPasswordLocked,
   }
   return { administers: await hasAdminRights(user, paths), baseline, messages }
 }

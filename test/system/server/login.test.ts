@@ -198,6 +198,18 @@ it('pam_oath asks for a one-time code after the right password, and accepts it o
   expect(await logIn(code)).toEqual(REJECTED)
 })
 
+it('an account that is locked while PAM waits for its code cannot finish the login', async () => {
+  const server = startLoginServer(system.paths)
+  await system.run(
+    `${addLocalUser('late')}\n${readDocumented('Require a one-time code').replaceAll('alice', 'late')}`,
+  )
+  const code = (await system.run('oathtool --totp $(grep late /var/lib/oath/users | cut -d" " -f4)')).trim()
+  const pending = await server.logIn('late', PASSWORD)
+  expect(pending).toHaveProperty('prompt')
+  await system.run('passwd -l late')
+  expect(await server.answer(pending, code)).toEqual(REJECTED)
+})
+
 it("pam_access decides by the browser's address", async () => {
   const server = startLoginServer(system.paths)
   await system.run(readDocumented('Restrict logins by address'))
