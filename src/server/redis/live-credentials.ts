@@ -84,6 +84,8 @@ export async function applyCredentials(
 ): Promise<void> {
   const { commands, revokes } = await planCredentialChanges(service, admin, secrets)
   for (const command of commands) await admin.call(...command)
+  // systemd can restart Redis from its file without cts-auth, which must not bring back a revoked password.
+  if (service === 'redis' && (commands.length > 0 || disconnects)) await admin.call('CONFIG', 'REWRITE')
   if (!revokes && !disconnects) return
   // Redis does not record which password a connection used. Members reconnect at once with the new one.
   await admin.call('CLIENT', 'KILL', 'USER', SENTINEL_USER)

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { readSecrets } from '../../../src/config/secrets.ts'
@@ -65,6 +66,9 @@ test('rotate key revokes the old passwords, their connections and console sessio
   expect(await tryLogins(cluster.servers, current)).toEqual(['accepted'])
   await until('the old connections are closed', () => connections.every(({ status }) => status === 'end'))
   expect(sessions.findUser(session, Date.now())).toBeUndefined()
+  const redisConfig = readFileSync(paths.redisConfig, 'utf8')
+  expect(redisConfig).toContain(current.replica)
+  expect(redisConfig).not.toContain(createHash('sha256').update(old.sentinel).digest('hex'))
   expect(current.prefix).toBe(old.prefix)
   expect(readFileSync(paths.secrets, 'utf8')).toBe(secretsFile)
   for (const log of [paths.logs['cts-auth'], paths.logs.redis, paths.logs.sentinel])
