@@ -4,8 +4,8 @@
 export const AUDIT_SOURCES = ['local', 'ssh', 'console', 'api', 'file', 'system'] as const
 type AuditSource = (typeof AUDIT_SOURCES)[number]
 
-/** `unknown`: the command may or may not have taken effect. */
-export const AUDIT_RESULTS = ['succeeded', 'failed', 'denied', 'unknown'] as const
+/** `partial`: the command made only some of its changes. `unknown`: it may or may not have taken effect. */
+export const AUDIT_RESULTS = ['succeeded', 'partial', 'failed', 'denied', 'unknown'] as const
 type AuditResult = (typeof AUDIT_RESULTS)[number]
 
 export type AuditArguments = Readonly<Record<string, string | number | boolean>>

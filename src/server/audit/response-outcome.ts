@@ -14,10 +14,23 @@ import type { CommandOutcome } from './recorder.ts'
 /** These steps follow the one that says what went wrong. */
 const ADVICE_CODES: readonly ProgressStep['code'][] = ['not-known', 'goes-on']
 
+/** These steps prove that something was changed, even if the command then exits with status 1. */
+const CHANGE_CODES: readonly ProgressStep['code'][] = [
+  'hosts-gone',
+  'agents-accepted',
+  'history-not-imported',
+  'configured',
+  'forming',
+  'backed-up',
+  'taken-back',
+]
+
 const lastStepCodes = new WeakMap<FastifyReply, string>()
+const repliesWithChanges = new WeakSet<FastifyReply>()
 
 /** Notes a step of a streaming command. If the command fails, its last step is recorded as the reason. */
 export function noteProgressStep(reply: FastifyReply, step: ProgressStep): void {
+  if (CHANGE_CODES.includes(step.code)) repliesWithChanges.add(reply)
   if (ADVICE_CODES.includes(step.code)) return
   lastStepCodes.set(reply, step.code === 'declined' ? step.facts.why.code : step.code)
 }
@@ -33,7 +46,11 @@ export async function observeResponse(
 ): Promise<unknown> {
   if (payload instanceof Readable) {
     const output = new PassThrough()
-    void relayStream(payload, output, (exit) => finish(toOutcome(exit, lastStepCodes.get(reply))))
+    void relayStream(payload, output, (exit) => {
+      const outcome = toOutcome(exit, lastStepCodes.get(reply))
+      const isPartial = outcome.result === 'failed' && repliesWithChanges.has(reply)
+      return finish(isPartial ? { ...outcome, result: 'partial' } : outcome)
+    })
     return output
   }
   const text = typeof payload === 'string' || Buffer.isBuffer(payload) ? String(payload) : ''

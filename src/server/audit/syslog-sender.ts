@@ -22,7 +22,7 @@ const [WARNING_LEVEL, NOTICE_LEVEL] = [4, 5]
 
 function encodeAuditMessage(entry: AuditEntry): Buffer {
   const { id, time, server, user, runAs, source, address, action, result, code, count } = entry
-  const level = ['denied', 'failed', 'unknown'].includes(result) ? WARNING_LEVEL : NOTICE_LEVEL
+  const level = ['denied', 'partial', 'failed', 'unknown'].includes(result) ? WARNING_LEVEL : NOTICE_LEVEL
   return encodeSyslogMessage({
     priority: AUDIT_FACILITY * 8 + level,
     ...{ time, host: hostname(), app: 'netq-audit', pid: process.pid, type: 'audit' },

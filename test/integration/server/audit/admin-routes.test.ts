@@ -9,7 +9,9 @@ import { fastify } from 'fastify'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { errorToProblem } from '../../../../src/model/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../../src/model/messages/errors.ts'
+import { progressSteps } from '../../../../src/model/messages/progress.ts'
 import { EXIT_LINE_PREFIX } from '../../../../src/model/protocol/local-api.ts'
+import { noteProgressStep } from '../../../../src/server/audit/response-outcome.ts'
 import { requireAdminForWrites } from '../../../../src/server/auth/authorize.ts'
 import type { CallerResolver } from '../../../../src/server/auth/caller-resolver.ts'
 import { until } from '../../../support/until.ts'
@@ -31,6 +33,10 @@ beforeAll(async () => {
   api.post('/v1/rejected', () => Promise.reject(new ApiError(apiErrors.create('host-missing'))))
   api.post('/v1/broken', () => Promise.reject(new Error('no replica acknowledged the change')))
   api.post('/v1/stream', async (_request, reply) => reply.type('text/plain').send(stream))
+  api.post('/v1/partly', async (_request, reply) => {
+    noteProgressStep(reply, progressSteps.create('history-not-imported', { server: '10.0.0.5' }))
+    return reply.type('text/plain').send(stream)
+  })
   const fakeCallers = {
     serviceUid: 1,
     peerOf: () => ({ uid: 2, pid: 3 }),
@@ -96,6 +102,12 @@ it.each([
   stream.end(`step\n${trailer}`)
   expect(await post('/v1/stream')).toBe(`step\n${trailer}`)
   expect(recorded).toMatchObject([{ result }])
+})
+
+it('records a command that fails after a change as partial', async () => {
+  stream.end(`${EXIT_LINE_PREFIX}1\n`)
+  await post('/v1/partly')
+  expect(recorded).toMatchObject([{ result: 'partial', code: 'history-not-imported' }])
 })
 
 it('records the result of a streaming command whose client has gone', async () => {
