@@ -58,6 +58,8 @@ const LISTENER_CODES: Readonly<Record<string, readonly [listener: string, meanin
   'bad-parameter': ['REST API', 'A parameter is unknown, missing, repeated or invalid.'],
   'no-token': ['REST API', 'The request has no bearer token.'],
   'unknown-token': ['REST API', 'The token is unknown. It may have been deleted.'],
+  'expired-token': ['REST API', 'The token has expired.'],
+  'insufficient-scope': ['REST API', "The token's scope does not cover the query."],
   'unknown-question': ['REST API', 'There is no such endpoint.'],
   'no-body': ['REST API', 'The request has a body, which is not allowed.'],
   'only-get': ['REST API, console', 'The resource is read-only.'],

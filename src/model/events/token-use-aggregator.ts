@@ -36,7 +36,12 @@ export class TokenUseAggregator {
     const key = JSON.stringify([use.token, use.address, use.refusal])
     const tally = tallies.get(key)
     if (tally) tally.use = { ...use, count: tally.use.count + use.count }
-    else if (tallies.size < MAX_CLIENTS[kind]) tallies.set(key, { use, reportedAt: Number.NEGATIVE_INFINITY })
+    else if (tallies.size < MAX_CLIENTS[kind] || use.address === undefined)
+      tallies.set(key, { use, reportedAt: Number.NEGATIVE_INFINITY })
+    else {
+      const { address: _, ...withoutAddress } = use
+      this.record(withoutAddress)
+    }
   }
 
   /** Reports the clients that are due, and returns the pause in ms. If it rejects, the counts are kept. */

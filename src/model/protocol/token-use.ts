@@ -18,7 +18,8 @@ export const tokenReferenceSchema = z.object({
 const tokenUseSchema = z.object({
   /** Absent if the token is unknown. */
   token: z.exactOptional(tokenReferenceSchema),
-  address: ipSchema,
+  /** Absent if there were too many clients to tell apart. */
+  address: z.exactOptional(ipSchema),
   /** The error code, if the requests were refused. */
   refusal: z.exactOptional(z.enum(['unknown-token', 'expired-token', 'insufficient-scope'])),
   count: counterSchema,

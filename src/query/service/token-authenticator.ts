@@ -46,23 +46,26 @@ export class TokenAuthenticator {
       throw new HttpError(401, 'no-token', detail, buildChallenge())
     }
     const grant = await this.deps.token(text, incoming.socket)
-    if (grant && !isExpiredToken(grant, Date.now())) return grant
-    const code = grant ? 'expired-token' : 'unknown-token'
-    this.record(incoming, grant, code)
+    if (grant && !isExpiredToken(grant, Date.now())) {
+      // Even a malformed request tells its sender that the token is valid.
+      this.record(incoming, grant)
+      return grant
+    }
+    this.record(incoming, grant, grant ? 'expired-token' : 'unknown-token')
     this.logFailure(incoming, grant ? `expired API token ${grant.name}` : 'unknown API token')
-    const detail = grant
-      ? `API token ${grant.name} expired at ${formatIsoSeconds(grant.until!)}. To create a new one, run: netq config ts add api-token ${grant.name}`
-      : 'Unknown API token. It may have been deleted.'
-    throw new HttpError(401, code, detail, buildChallenge('invalid_token'))
+    const headers = buildChallenge('invalid_token')
+    if (!grant)
+      throw new HttpError(401, 'unknown-token', 'Unknown API token. It may have been deleted.', headers)
+    const detail = `API token ${grant.name} expired at ${formatIsoSeconds(grant.until!)}. To create a new one, run: netq config ts add api-token ${grant.name}`
+    throw new HttpError(401, 'expired-token', detail, headers)
   }
 
   /** Throws HttpError unless the token's scopes cover the query. */
   authorize(incoming: IncomingMessage, grant: TokenGrant, request: QueryRequest): void {
     const { name, scopes = DEFAULT_TOKEN_SCOPES } = grant
     const required = listRequiredScopes(request)
-    const isAllowed = required.every((scope) => scopes.includes(scope))
-    this.record(incoming, grant, isAllowed ? undefined : 'insufficient-scope')
-    if (isAllowed) return
+    if (required.every((scope) => scopes.includes(scope))) return
+    this.record(incoming, grant, 'insufficient-scope')
     const detail = `API token ${name} has the scope ${scopes.join(',')}, and this query needs ${required.join(',')}. To create such a token, run: netq config ts add api-token <name> scope ${required.join(',')}`
     throw new HttpError(403, 'insufficient-scope', detail, buildChallenge('insufficient_scope'))
   }

@@ -17,7 +17,8 @@ const EXEMPT = /^src\/(model|tables|text)\//
 const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals: readonly string[] }>> = {
   'src/query/checks/engine/legacy-reasons.ts': { why: 'suppressions of an earlier release', literals: ['*'] },
   'src/query/sql/handler.ts': { why: 'SQLite', literals: ['/^no such /'] },
-  'src/query/rest/handler.ts': { why: 'HTTP', literals: ['/^Bearer +(\\S+) *$/i'] },
+  'src/grammar/abbreviations.ts': { why: 'command syntax', literals: ['*'] },
+  'src/query/service/token-authenticator.ts': { why: 'HTTP', literals: ['/^Bearer +(\\S+) *$/i'] },
   'src/platform/net/unix-http-client.ts': { why: 'HTTP', literals: ['/chunked/i'] },
   'src/cli/main.ts': { why: 'command syntax', literals: ['/^(config show|help|example) /'] },
   'src/cli/parse/vendor-spellings.ts': { why: "other CLIs' command syntax", literals: ['*'] },

@@ -9,7 +9,6 @@ import {
   type JsonFlagRequest,
 } from '../../../model/protocol/local-api.ts'
 import { MAX_HOSTS_PER_REQUEST } from '../../../model/protocol/peer.ts'
-import { apiTokenSetting } from '../../../model/settings/api-token.ts'
 import {
   ENROLLMENT_MODE_DESCRIPTIONS,
   ENROLLMENT_MODES,
@@ -17,6 +16,7 @@ import {
   PENDING_AGENT_TTL_MS,
   type PendingAgent,
 } from '../../../model/settings/enrollment.ts'
+import { SETTING_NAME_PATTERN } from '../../../model/settings/named-setting.ts'
 import { parsePendingAgents } from '../../../store/read/reader.ts'
 import { readEnrollmentSettings } from '../../../store/settings/read.ts'
 import { generateEnrollmentToken, hashEnrollmentToken } from '../../../store/settings/tokens.ts'
@@ -141,9 +141,9 @@ export function registerEnrollmentRoutes(server: FastifyInstance, deps: Settings
     },
   )
   server.post<NamedSettingRoute>('/v1/enrolment/tokens/add', async (request, reply) => {
-    // Enrollment tokens have the same metadata and naming rules as API tokens.
-    const token = apiTokenSetting.parseRequest(buildNamedRecord(deps, request), request.body)
+    const token = buildNamedRecord(deps, request)
     const { name } = token
+    if (!SETTING_NAME_PATTERN.test(name)) throw new ApiError(apiErrors.create('bad-token-name'))
     const text = generateEnrollmentToken()
     const digest = hashEnrollmentToken(text)
     const { outcome } = await writeSetting(deps, 'enrollment', { do: 'add', digest, token })
@@ -184,7 +184,7 @@ export async function readEnrollmentStatus(deps: LocalStoreDeps, now: number): P
     .map(([hostname, digest]) => ({ hostname, digest }))
   return {
     choice,
-    tokens: tokens.sort(apiTokenSetting.compare),
+    tokens: tokens.sort((a, b) => naturalCompare(a.name, b.name)),
     pending: pending.map((agent) => ({ ...agent, known: known.has(agent.hostname) })),
     expected: expected.sort((a, b) => naturalCompare(a.hostname, b.hostname)),
   }
@@ -193,7 +193,7 @@ export async function readEnrollmentStatus(deps: LocalStoreDeps, now: number): P
 function toEnrollmentJson({ choice, tokens, pending, expected }: EnrollmentStatus) {
   return {
     enrolment: choice,
-    tokens: tokens.map(apiTokenSetting.toJson),
+    tokens: tokens.map(({ name, created, by }) => ({ name, created: created / 1000, by })),
     asking: pending.map(({ hostname, known, since, asked: lastAttempt, digest, address }) => ({
       hostname,
       known,

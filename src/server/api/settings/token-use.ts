@@ -42,7 +42,7 @@ export class TokenUseTracker {
   add(use: TokenUse): void {
     this.unaudited.record(use)
     const { token, refusal, address, at } = use
-    if (!token || refusal || at < (this.unsaved.get(token.name)?.at ?? 0)) return
+    if (!token || !address || refusal || at < (this.unsaved.get(token.name)?.at ?? 0)) return
     if (this.unsaved.has(token.name) || this.unsaved.size < apiTokenSetting.maxRecords)
       this.unsaved.set(token.name, { ...token, address, at })
   }

@@ -63,7 +63,7 @@ it('a stream needs the scope of its query, and ends when its token expires', asy
 })
 
 it('an expired token is refused with its expiry, and every result is recorded', async () => {
-  await get('bgp')
+  await get('no-such-query')
   await get('bgp', 'other')
   limits = { scopes: ['sql'] }
   await get('bgp')
@@ -74,6 +74,7 @@ it('an expired token is refused with its expiry, and every result is recorded', 
   expect(uses.map(({ token, refusal }) => [token?.name, refusal])).toEqual([
     ['ci', undefined],
     [undefined, 'unknown-token'],
+    ['ci', undefined],
     ['ci', 'insufficient-scope'],
     ['ci', 'expired-token'],
   ])

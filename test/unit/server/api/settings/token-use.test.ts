@@ -50,5 +50,6 @@ it('keeps the counts while cts-auth is down, and unknown tokens displace no othe
   aggregator.record(use)
   await aggregator.poll()
   const [uses] = send.mock.lastCall!
-  expect([uses.length, uses[0]]).toEqual([101, { ...use, count: 2 }])
+  expect([uses.length, uses[0]]).toEqual([102, { ...use, count: 2 }])
+  expect(uses.at(-1)).toEqual({ refusal: 'unknown-token', count: 9900, at: 100 })
 })
