@@ -495,6 +495,14 @@ export const progressSteps = defineCatalog({
     (f) =>
       `Warning: read access was ${f.saved} when the backup was made. It is ${f.current} here, and a restore does not change it. To restrict it first: netq config ts set read-access ${f.saved}`,
   ),
+  'enrollment-weaker': defineMessage(
+    { saved: safeNameSchema },
+    (f) =>
+      `Warning: the enrollment mode was ${f.saved} when the backup was made. It is open here, so any host can enroll, and a restore does not change that. To restrict it first: netq config ts set enrollment ${f.saved}`,
+  ),
+  'backups-unencrypted': fixedMessage(
+    'Warning: backups were encrypted when this one was made. They are not here, and a restore does not change that. To encrypt them: netq config ts add backup-recipient <name> key <public-key>',
+  ),
   'look-at-backups': fixedMessage(
     'The restore continues in the background. To monitor progress: netq config ts show backups',
   ),

@@ -38,6 +38,8 @@ local function swap(id, name)
   for _, name in ipairs({ 'c:tokens', 'c:enrolment', 'c:enrolment-tokens', 'd:asking', 'd:asking-n' }) do
     call('UNLINK', STAGED .. name)
   end
+  -- Existing backups would be encrypted to keys that this cluster's operator may not hold.
+  call('UNLINK', STAGED .. 'c:recipients')
   merge_staged_audit()
   for _, key in ipairs(call('KEYS', STAGED .. '*')) do
     local target = '@PREFIX@' .. sub(key, #STAGED + 1)

@@ -129,13 +129,16 @@ test('with token, a node needs a token, and its scope applies', async () => {
   expect(await onNode('config del api-token')).toMatchObject({ status: 0 })
 })
 
-test('a restore warns if the backup had stricter read access', async () => {
+test('a restore warns if the backup had stricter read access or enrollment', async () => {
+  await ts('set enrollment approve')
+  await expect.poll(async () => (await ts('show security')).out).not.toContain('set enrollment')
   expect(await ts('backup')).toMatchObject({ status: 0 })
+  await ts('set enrollment open')
   await setReadAccess('enrolled', 401)
   const [{ file }] = JSON.parse((await ts('show backups json')).out).backups
-  expect((await ts(`restore ${file}`)).out).toContain(
-    'Warning: read access was token when the backup was made. It is enrolled here',
-  )
+  const { out } = await ts(`restore ${file}`)
+  expect(out).toContain('Warning: read access was token when the backup was made. It is enrolled here')
+  expect(out).toContain('Warning: the enrollment mode was approve when the backup was made. It is open here')
 })
 
 test('the security report lists each weak setting, and changes no exit status', async () => {

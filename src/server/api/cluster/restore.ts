@@ -10,11 +10,14 @@ import { type EmitProgress, type ProgressStep, progressSteps } from '../../../mo
 import { EXIT_NEEDS_CONFIRMATION, type RestoreRequest } from '../../../model/protocol/local-api.ts'
 import type { RestoreStagingTarget } from '../../../model/protocol/restore-staging.ts'
 import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+import { backupRecipientSetting } from '../../../model/settings/backup-recipient.ts'
 import { READ_ACCESS_MODES } from '../../../model/settings/read-access.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
+import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { RedisInfo } from '../../../store/client/redis-info.ts'
+import { readEnrollmentSettings, readNamedRecords } from '../../../store/settings/read.ts'
 import { readReadAccess } from '../../../store/settings/read-access.ts'
 import { formatSiUnits } from '../../../text/format/units.ts'
 import { parseIdentityFile } from '../../backup/encryption.ts'
@@ -75,7 +78,7 @@ export async function restoreBackup(
     const backup = await loadBackup(tempRedis, path, identities)
     const contents = await readBackupSummary(backup, path)
     for (const step of buildPlan(deps, contents, master)) emit(step)
-    for (const step of await compareReadAccess(deps, backup, contents)) emit(step)
+    for (const step of await compareSecuritySettings(deps, backup, contents)) emit(step)
     await history.plan(path, contents.prefix)
     if (!request.yes) return EXIT_NEEDS_CONFIRMATION
     await history.stage()
@@ -118,18 +121,29 @@ async function loadBackup(tempRedis: TempRedis, path: string, identities: readon
   return tempRedis.load(path)
 }
 
-/** A restore keeps the cluster's read access, so it warns if the backup's was stricter. */
-async function compareReadAccess(
+/** A restore keeps the cluster's security settings, so it warns if the backup's were stricter. */
+async function compareSecuritySettings(
   deps: RestoreDeps,
   backup: Redis,
   { prefix }: StoreSummary,
 ): Promise<ProgressStep[]> {
-  const saved = await readReadAccess({ redis: backup, keys: buildStoreKeys(prefix) })
+  const read = async (store: StoreHandle) => ({
+    access: await readReadAccess(store),
+    enrollment: (await readEnrollmentSettings(store)).choice,
+    isEncrypted: (await readNamedRecords(store, backupRecipientSetting)).length > 0,
+  })
+  const saved = await read({ redis: backup, keys: buildStoreKeys(prefix) })
   const current = await openLocalStore(deps)
-    .then(readReadAccess)
+    .then(read)
     .catch(() => undefined)
-  if (!saved || !current || READ_ACCESS_MODES.indexOf(current) >= READ_ACCESS_MODES.indexOf(saved)) return []
-  return [progressSteps.create('read-access-weaker', { saved, current })]
+  if (!saved.access || !current?.access) return []
+  const steps: ProgressStep[] = []
+  if (READ_ACCESS_MODES.indexOf(current.access) < READ_ACCESS_MODES.indexOf(saved.access))
+    steps.push(progressSteps.create('read-access-weaker', { saved: saved.access, current: current.access }))
+  if (current.enrollment === 'open' && saved.enrollment !== 'open')
+    steps.push(progressSteps.create('enrollment-weaker', { saved: saved.enrollment }))
+  if (saved.isEncrypted && !current.isEncrypted) steps.push(progressSteps.create('backups-unencrypted'))
+  return steps
 }
 
 function buildPlan(

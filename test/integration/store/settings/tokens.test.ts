@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { apiTokenSetting } from '../../../../src/model/settings/api-token.ts'
+import { backupRecipientSetting } from '../../../../src/model/settings/backup-recipient.ts'
 import { suppressionSetting } from '../../../../src/model/settings/check-suppression.ts'
 import { snapshotSetting } from '../../../../src/model/settings/named-snapshot.ts'
 import type { NamedSettingEdit } from '../../../../src/model/settings/registry.ts'
@@ -155,6 +156,15 @@ test('a restore neither revives nor removes tokens', async () => {
   expect(await restore()).toEqual([])
   await edit(add('now', current))
   expect(await restore()).toMatchObject([{ name: 'now' }])
+})
+
+test('a restore does not bring backup recipients', async () => {
+  const call = (...args: string[]) => store.admin.call('FCALL', 'netq_restore', 0, ...args)
+  await call('begin', 'id1')
+  await store.admin.hset(`${keys.staged}c:${backupRecipientSetting.key}`, 'leaked', '{"name":"leaked"}')
+  await call('ready', 'id1')
+  await call('swap', 'id1', 'a backup')
+  expect(await readNamedRecords(await asReader(), backupRecipientSetting)).toEqual([])
 })
 
 test('an expired suppression frees its name and its slot', async () => {
