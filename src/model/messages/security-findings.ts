@@ -35,7 +35,7 @@ export const securityFindings = defineCatalog({
   'hosts-without-secret': defineMessage(
     hosts,
     (f) =>
-      `Hosts without an agent secret: ${formatHosts(f)}. Another agent can take such a hostname after 90 s of silence, and counts as enrolled whatever the enrollment mode.`,
+      `Hosts without an agent secret: ${formatHosts(f)}. Another agent can take such a hostname if it knows the agent's ID or, while enrollment is open, after 90 s of silence.`,
   ),
   'hosts-known-by-address': defineMessage(
     hosts,
@@ -68,6 +68,14 @@ export const securityFindings = defineCatalog({
     { formerMembers: textListSchema },
     (f) =>
       `The cluster key has not been rotated since ${f.formerMembers.join(', ')} left. A former member's passwords for replication and Sentinel still work.`,
+  ),
+  'key-rotation-unfinished': fixedMessage(
+    'A rotation of the cluster key has not finished. The passwords of the old key still work.',
+  ),
+  'redis-not-restarted': defineMessage(
+    servers,
+    (f) =>
+      `Redis or Sentinel still runs with earlier settings on ${f.servers.join(', ')}. After an upgrade, it shares a user with netqd and the console until it restarts.`,
   ),
   'audit-not-forwarded': fixedMessage(
     'The audit log is not forwarded. Someone with root on a telemetry server can erase it.',
@@ -123,6 +131,8 @@ const REMEDIES: Readonly<
   'generated-certificate': ['weak', 'on each of them: netq config ts add certificate <file> key <key-file>'],
   'certificate-expiry': ['weak', 'on that server: netq config ts add certificate <file> key <key-file>'],
   'cluster-key-exposed': ['weak', 'netq config ts rotate key'],
+  'key-rotation-unfinished': ['weak', 'resolve what it waits for, as shown by: netq config ts show server'],
+  'redis-not-restarted': ['weak', 'replicas restart by themselves; on the master: netq config ts step-down'],
   'audit-not-forwarded': ['weak', FORWARD_AUDIT_COMMAND],
   'audit-forwarding-fails': [
     'weak',

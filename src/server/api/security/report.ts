@@ -91,10 +91,13 @@ function findAuditWeaknesses(forwarding: Awaited<ReturnType<typeof readAuditForw
 
 function findServerWeaknesses(poll: ClusterPollResult): SecurityFinding[] {
   const [old, unreachable] = [listServersWithoutReadAccess(poll.reports), listUnreachableMembers(poll)]
-  const formerMembers = evaluateClusterKey(poll)?.exposedTo ?? []
+  const { state = 'current', exposedTo: formerMembers = [] } = evaluateClusterKey(poll) ?? {}
+  const unrestarted = poll.reports.filter(({ outdated }) => outdated?.length).map(({ ip }) => ip)
   return [
     ...findCertificateWeaknesses(poll.reports, Date.now()),
     ...(formerMembers.length > 0 ? [create('cluster-key-exposed', { formerMembers })] : []),
+    ...(formerMembers.length === 0 && state !== 'current' ? [create('key-rotation-unfinished')] : []),
+    ...(unrestarted.length > 0 ? [create('redis-not-restarted', { servers: unrestarted })] : []),
     ...(old.length > 0 ? [create('servers-outdated', { servers: old })] : []),
     ...(unreachable.length > 0 ? [create('servers-unchecked', { servers: unreachable })] : []),
   ]

@@ -113,3 +113,18 @@ it.each([
   const report = await createMixedClusterApi('enrolled', {}, auditState)('/v1/security/show', { json: true })
   expect(report.match(/(?<="code":")audit-[\w-]+/g) ?? []).toEqual(codes)
 })
+
+it('the security report names an unfinished key rotation, and a Redis that has not restarted', async () => {
+  const clusterKey = {
+    id: 'a',
+    serial: 1,
+    acceptsPrevious: true,
+    exposedTo: [],
+    isRequested: false,
+    unapplied: [],
+  }
+  const report = (local: Partial<ServerReport>) => createMixedClusterApi(null, local)('/v1/security/show')
+  expect(await report({})).not.toMatch(/has not finished|earlier settings/)
+  expect(await report({ clusterKey })).toContain('WEAK: A rotation of the cluster key has not finished.')
+  expect(await report({ outdated: ['redis'] })).toContain(`still runs with earlier settings on ${A}.`)
+})
