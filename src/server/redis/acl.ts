@@ -10,8 +10,8 @@ import {
 } from '../../store/client/constants.ts'
 
 /*
- * All ACL users of Redis and Sentinel, as ACL SETUSER arguments with hashed passwords. docs/security.md lists
- * which credentials cross the network.
+ * All ACL users of Redis and Sentinel, as ACL SETUSER arguments with hashed passwords.
+ * docs/reference/accounts.md lists which credentials cross the network.
  */
 
 const hashPassword = (password: string) => createHash('sha256').update(password).digest('hex')

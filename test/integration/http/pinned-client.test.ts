@@ -235,7 +235,7 @@ commonName = supplied
   return { key: readFileSync(at('old.key'), 'utf8'), cert: readFileSync(at('old.crt'), 'utf8') }
 }
 
-test('accepts a pinned certificate even if it has expired (docs/security.md)', async () => {
+test('accepts a pinned certificate even if it has expired (docs/reference/accounts.md)', async () => {
   const pair = createExpiredPair()
   const { fingerprint256, validToDate } = new X509Certificate(pair.cert)
   expect(validToDate.getUTCFullYear()).toBe(2000)
