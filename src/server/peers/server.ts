@@ -60,6 +60,8 @@ const CONNECTION_LIMITS = {
   requestsPerSecond: 1000,
 }
 const INVALID_REQUEST = 'invalid peer request'
+/** All that a server may use while it is only proposed as a member: its admission can still be canceled. */
+const PROPOSED_SERVER_ROUTES: readonly string[] = ['/v1/report', '/v1/hurry', '/v1/cancel']
 
 /** Operations that peers can request. A handler throws to reject the request. */
 export interface PeerHandlers {
@@ -135,6 +137,7 @@ export function createPeerServer(
       reply.header(MEMBERSHIPS_HEADER, JSON.stringify(lists))
     verifyPeerCertificate(state, ip, fingerprint256, handlers.candidates, ip === source)
     sources.record(ip, source)
+    if (!PROPOSED_SERVER_ROUTES.includes(request.routeOptions.url ?? '')) requireMember(ip)
   })
   server.setErrorHandler(async (error, request, reply) => {
     const known = error instanceof UntrustedPeerError ? toUntrustedProblem(error) : errorToProblem(error)
@@ -161,11 +164,7 @@ export function createPeerServer(
     })
   const schemas = peerRequestSchemas
   server.get('/v1/report', async () => encodeServerReport(await handlers.report()))
-  post('/v1/join', schemas.join, ({ protocol }, { ip }) => {
-    // A proposed server passes the certificate check too, but its admission can still be canceled.
-    requireMember(ip)
-    return handlers.clusterKey(ip, protocol)
-  })
+  post('/v1/join', schemas.join, ({ protocol }, { ip }) => handlers.clusterKey(ip, protocol))
   post('/v1/vote', schemas.vote, ({ epoch }, { ip }) => ({ granted: handlers.vote(ip, epoch) }))
   post('/v1/cancel', schemas.cancel, ({ id }, { ip }) => handlers.cancel(id, ip))
   server.post('/v1/failover', async (request) => {

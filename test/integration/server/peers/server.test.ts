@@ -165,11 +165,15 @@ test('rejects a client with no certificate, a different certificate, or an unlis
   expect(handlers.clusterKey).not.toHaveBeenCalled()
 })
 
-test('sends the cluster key to a proposed server only once it is admitted', async () => {
+test('gives a proposed server the key, the data and the settings only once it is admitted', async () => {
   state.setDesired({ order: [a, c], clusterId: 'x', generation: 1, formed: true })
   handlers.candidates.mockReturnValue([b])
   expect(await send('/v1/report')).toMatchObject({ status: 200 })
-  expect(await send('/v1/join', {})).toMatchObject({ status: 404, text: `${b} is not a peer of this server` })
+  for (const path of ['join', 'past', 'stats', 'notifier', 'token', 'stage', 'failover', 'trust'])
+    expect(await send(`/v1/${path}`, {})).toMatchObject({
+      status: 404,
+      text: `${b} is not a peer of this server`,
+    })
   expect(handlers.clusterKey).not.toHaveBeenCalled()
   state.setDesired({ order, clusterId: 'x', generation: 2, formed: true })
   expect(await send('/v1/join', {})).toMatchObject({ status: 200 })
