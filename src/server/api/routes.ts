@@ -178,8 +178,8 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
     const [rows, pending] = [buildServerConfigRows(localReport, peers), listPendingChanges(reports)]
     const access = await fetchReadAccessStatus(deps, reports)
     if (request.body?.json) return { servers: rows, pending: toPendingChangesJson(pending), ...access }
-    const text = formatServerConfigTable(rows) + formatPendingChanges(pending, Date.now())
-    return reply.type('text/plain').send(text + formatReadAccessStatus(access))
+    const text = formatServerConfigTable(rows) + formatReadAccessStatus(access)
+    return reply.type('text/plain').send(text + formatPendingChanges(pending, Date.now()))
   })
   registerSecurityReportRoute(server, deps)
   server.post<{ Body: JsonFlagRequest }>('/v1/check', async (request, reply) => {
