@@ -23,6 +23,7 @@ const ACCEPTED: Readonly<Record<string, RegExp>> = Object.fromEntries(
       ],
       [BOOLEAN, 'ProtectKernelTunables ProtectKernelModules ProtectControlGroups RestrictNamespaces'],
       [BOOLEAN, 'RestrictRealtime'],
+      [listOf('[a-z]+'), 'SupplementaryGroups'],
       [NUMBER, 'RestartSec WatchdogSec TimeoutStopSec'],
       [PATHS, 'ReadWritePaths InaccessiblePaths'],
       [/^(simple|exec|oneshot|notify)$/, 'Type'],

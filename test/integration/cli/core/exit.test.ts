@@ -24,6 +24,8 @@ const samples: Readonly<Record<string, string>> = {
   addresses: '10.0.0.9',
   sql: 'select 1',
   file: import.meta.filename,
+  'key-file': import.meta.filename,
+  'identity-file': import.meta.filename,
   'text-time': '1h',
   'text-endtime': 'now',
   span: '2h',

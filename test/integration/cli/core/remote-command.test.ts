@@ -501,7 +501,7 @@ describe('in a demo with several servers', () => {
     child.stdout.on('data', (chunk) => (out += chunk))
     await new Promise((resolve) => child.on('close', resolve))
     expect(out).toBe(
-      'declare -a COMPREPLY=([0]="api-token" [1]="blueprint" [2]="enrollment-token" [3]="notifier" [4]="server" [5]="snapshot" [6]="suppression" [7]="validation")\n',
+      'declare -a COMPREPLY=([0]="api-token" [1]="audit-syslog" [2]="backup-recipient" [3]="blueprint" [4]="certificate" [5]="enrollment-token" [6]="notifier" [7]="server" [8]="snapshot" [9]="suppression" [10]="validation")\n',
     )
   })
 })

@@ -13,6 +13,7 @@ import { applySettingEdit } from '../../../../../src/store/settings/write.ts'
 import { startStore } from '../../../../support/redis.ts'
 
 const NOW_MS = 1_800_000_000_000
+const RECIPIENT = 'age1xsvr93nvusnthtahz9jk3gr36gcygvx72n7exdjw5ce0gxfae5ksgaxhw3'
 const [REPLICA, MASTER] = ['10.0.0.5', '10.0.0.6']
 
 let store: Awaited<ReturnType<typeof startStore>>
@@ -28,7 +29,7 @@ beforeAll(async () => {
     self: REPLICA,
     resolveUser: () => 'alice',
     view: async () => ({ self: REPLICA, formed: true, servers: [{ server: MASTER, role: 'master' }] }),
-    controller: { secrets: store.secrets, report: async () => ({}) },
+    controller: { secrets: store.secrets, report: async () => ({}), pollPeers: async () => new Map() },
     local: { redis: async () => store.admin },
     peers: {
       writeSetting(_ip: string, kind: 'named', edit: unknown) {
@@ -54,9 +55,18 @@ const cases = [
   {
     key: 'tokens',
     body: {},
-    add: { do: 'add', digest: expect.stringMatching(/^[0-9a-f]{64}$/), token: base },
+    // `lastUse` is an addition, which a master of that release drops.
+    add: { do: 'add', digest: expect.stringMatching(/^[0-9a-f]{64}$/), token: { ...base, lastUse: null } },
     del: 'del',
     codes: ['token-taken', 'no-token'],
+    addedColumns: [' +Scope +Expires +Last Used', ' +show,check,trace,history,sql +never +never'],
+  },
+  {
+    key: 'recipients',
+    body: { recipient: RECIPIENT },
+    add: { do: 'add-backup-recipient', recipient: { ...base, recipient: RECIPIENT } },
+    del: 'del-backup-recipient',
+    codes: ['backup-recipient-taken', 'no-backup-recipient'],
   },
   {
     key: 'moments',
@@ -90,7 +100,7 @@ test('every named setting has a case here', () => {
 
 test.each(cases)(
   '$key are added, listed and deleted through the master, in the released formats',
-  async ({ key, body, add, del, codes: [taken, unknown] }) => {
+  async ({ key, body, add, del, codes: [taken, unknown], addedColumns: [heads, cells] = ['', ''] }) => {
     const request = { name: 'first', ...body }
     await post(`/v1/${key}/add`, request)
     expect(forwarded.at(-1)).toEqual(add)
@@ -104,7 +114,7 @@ test.each(cases)(
       by: base.by,
     })
     expect((await post(`/v1/${key}/show`, {})).body).toMatch(
-      /^Name .* By\n.*\nfirst .* alice on 10\.0\.0\.5\n/,
+      new RegExp(`^Name .* By${heads}\n.*\nfirst .* alice on 10\\.0\\.0\\.5${cells}\n`),
     )
     expect((await listSettingNames(deps))[key]).toEqual(['first'])
 
