@@ -13,6 +13,8 @@ export function hasSystemd(): boolean {
 
 /** Time allowed for the main process to appear. Loading its data may take longer. */
 const START_TIMEOUT_MS = 10_000
+/** Time that a stop leaves a start in progress. Sentinel needs up to a second on a busy machine. */
+const ACTIVATION_GRACE_MS = 3000
 
 /** Runs services as systemd units. `stop` ignores `graceMs`: the unit's TimeoutStopSec applies. */
 export function createSystemdSupervisor(): ServiceSupervisor {
@@ -52,6 +54,7 @@ export function createSystemdSupervisor(): ServiceSupervisor {
     running: findRunning,
     stop: async (name) => {
       const unit = toUnitName(name)
+      await waitForActivation(unit)
       await systemctl('stop', unit)
       // A unit that was killed before the stop stays in the failed state until it is reset.
       if ((await readUnitStatus(unit)).active === 'failed') await systemctl('reset-failed', unit)
@@ -68,6 +71,13 @@ export function createSystemdSupervisor(): ServiceSupervisor {
       return limits.length > 0 ? Math.min(...limits) : undefined
     },
   }
+}
+
+/** A stop cancels a start in progress, and would make an operator's `systemctl restart` fail. */
+async function waitForActivation(unit: string): Promise<void> {
+  const deadline = performance.now() + ACTIVATION_GRACE_MS
+  while ((await readUnitStatus(unit)).active === 'activating' && performance.now() < deadline)
+    await new Promise((resolve) => setTimeout(resolve, 20))
 }
 
 /** `pid` is 0 while there is no process. `result` is that of the last run, e.g. `exit-code`. */
