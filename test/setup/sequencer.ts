@@ -4,6 +4,8 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 export const SLOWEST = [
   'server/failover',
   'service/hostile-rows',
+  'decide/simulation',
+  'decide/key-rotation',
   'parse/fuzz',
   'core/remote-command',
   'dispatch/receiver-queue',
@@ -52,6 +54,12 @@ export const SLOWEST = [
   'server/lost-master',
   'console/network',
   'server/policing',
+  'server/api-token',
+  'server/read-access',
+  'server/key-rotation',
+  'server/login',
+  'server/audit',
+  'backup/encryption',
 ]
 
 export default class LongestFirst extends BaseSequencer {
