@@ -117,6 +117,9 @@ export const queryWarnings = defineCatalog({
     { more: numberFactSchema },
     (f) => `FORGOTTEN: history was pruned for ${f.more} more. For details: netq show storage`,
   ),
+  'audit-by-server': fixedMessage(
+    "A hostname selects the audit entries of a telemetry server, by that server's address. Omit it to see the entries about a node.",
+  ),
   'audit-lately': fixedMessage('Showing the last day. For earlier entries, add: between 30d and now'),
   'audit-cut': defineMessage(
     { time: timestamp },

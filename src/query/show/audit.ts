@@ -31,18 +31,18 @@ const DEFAULT_RANGE_MS = 86_400_000
 const AUDIT_SCHEMA = {
   name: 'audit',
   fields: {
-    id: stringSchema,
     time: timestampSchema,
     server: stringSchema,
     user: stringSchema,
     runAs: { ...nullableStringSchema, description: 'the account that the command ran as, if it differs' },
     source: createEnumSchema(...AUDIT_SOURCES),
     address: { ...nullableStringSchema, description: "the client's address, if it is known" },
+    result: createEnumSchema(...AUDIT_RESULTS),
     action: stringSchema,
     arguments: openObjectSchema,
-    result: createEnumSchema(...AUDIT_RESULTS),
     code: { ...nullableStringSchema, description: 'the reason for the result' },
     count: { ...numberSchema, description: 'the number of occurrences that the entry stands for' },
+    id: stringSchema,
   },
 }
 
@@ -68,6 +68,9 @@ export const auditLogHandler = defineQuery(
     const isTruncated = matching.length > entries.length && params.args.count !== true
     const warnings = [
       ...(range ? [] : [queryWarnings.create('audit-lately')]),
+      ...(params.hostname !== undefined && matching.length === 0
+        ? [queryWarnings.create('audit-by-server')]
+        : []),
       ...buildReplicaWarnings(health, now),
       ...buildDeletionWarnings(log, from),
       ...buildServerWarnings(view),
@@ -98,7 +101,7 @@ const resolveUnfinished = (entry: AuditEntry): AuditEntry =>
 function toJson(entry: AuditEntry): Record<string, unknown> {
   const { id, server, user, runAs = null, source, address = null, action, result, code = null, count } = entry
   const [time, args] = [entry.time / 1000, entry.arguments ?? {}]
-  return { id, time, server, user, runAs, source, address, action, arguments: args, result, code, count }
+  return { time, server, user, runAs, source, address, result, action, arguments: args, code, count, id }
 }
 
 function buildDeletionWarnings(

@@ -48,13 +48,13 @@ async function drain(recorder: AuditRecorder): Promise<void> {
   while (recorder.backlog > 0)
 }
 
-async function show(args: Record<string, string | true> = {}, auditBacklog = 0) {
+async function show(args: Record<string, string | true> = {}, auditBacklog = 0, hostname?: string) {
   const sources = {
     store: await store.reader(),
     audit: (from, isWanted) => readAuditLog(handle, from, isWanted),
     servers: async () => ({ servers: [{ server: '10.0.0.5', auditBacklog }] }) as never,
   } satisfies Partial<QueryDataSources>
-  const request = { question: 'audit', args: { ...args, json: true as const } }
+  const request = { question: 'audit', hostname, args: { ...args, json: true as const } }
   const { body, warnings } = await executeQuery(request, sources as unknown as QueryDataSources, Date.now())
   return { ...JSON.parse(body), codes: warnings.map(({ code }) => code) }
 }
@@ -94,6 +94,14 @@ it('shows a command without a result as unknown, and an unconfirmed plan not at 
     { action: 'other', result: 'failed', code: 'no-master' },
     { action: command.action, result: 'unknown', code: 'unfinished' },
   ])
+})
+
+it("explains why a node's hostname selects no entries", async () => {
+  const recorder = startRecorder()
+  recorder.record(change)
+  await drain(recorder)
+  expect((await show({}, 0, 'leaf01')).codes).toContain('audit-by-server')
+  expect((await show({}, 0, '10.0.0.5')).codes).not.toContain('audit-by-server')
 })
 
 it('does not let denials displace changes, and says when it has dropped some', async () => {
