@@ -226,9 +226,9 @@ export const controllerReasons = defineCatalog({
     (f) =>
       `waiting for the Redis on ${f.server} to drop the login of build f0105f5; if it is the master, run netq config ts step-down there`,
   ),
-  'key-strangers': defineMessage(
-    { ...server, strangers: nameListSchema },
-    (f) => `waiting for the Sentinel on ${f.server} to forget ${f.strangers.join(' and ')}`,
+  'key-removed-servers': defineMessage(
+    { ...server, removedServers: nameListSchema },
+    (f) => `waiting for the Sentinel on ${f.server} to forget ${f.removedServers.join(' and ')}`,
   ),
   'key-unhealthy': serverMessage((f) => `waiting for Redis and Sentinel on ${f.server} to be healthy`),
   'key-step-failed': defineMessage(

@@ -8,7 +8,7 @@ import { isLinkLocal, normalizeIp } from '../../text/net/ip.ts'
 
 /** A pre-approved host has only the fingerprint in the store, which is public and must not serve as a key. */
 const SHA1_HEX_LENGTH = 40
-/** Strangers trigger rebuilds of the index, so their rate and their share of the time are limited. */
+/** Unknown clients trigger rebuilds of the index, so their rate and their share of the time are limited. */
 const MIN_INDEX_AGE_MS = 1000
 const MAX_INDEX_DUTY = 0.05
 /** Interface addresses that other clients appear to come from: behind a local proxy or Docker's. */

@@ -7,6 +7,7 @@ import {
   findHighestEpoch,
   findSentinelMaster,
   listMasters,
+  listRemovedServers,
 } from '../../control/decide/cluster-facts.ts'
 import { pollCluster, pollClusterFor } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
@@ -83,7 +84,7 @@ function diagnoseServer(
       : progressSteps.create(`${code}-ill`, { server, problem })
   if (!redis) findings.push(buildFailureStep('redis', redisProblem))
   if (!sentinel) findings.push(buildFailureStep('sentinel', sentinelProblem))
-  const unknownPeers = sentinel?.knows.filter((ip) => !order.includes(ip)) ?? []
+  const unknownPeers = listRemovedServers(sentinel, order)
   if (unknownPeers.length > 0)
     findings.push(progressSteps.create('knows-strangers', { server, strangers: unknownPeers }))
   if (sentinel && master !== undefined && sentinel.master !== master)

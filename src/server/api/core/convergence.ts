@@ -1,6 +1,7 @@
 import type { PeerPollResult, ServerReport } from '../../../model/cluster/server-report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
+import { listRemovedServers } from '../../control/decide/cluster-facts.ts'
 
 /** Lists the servers that sent no report. */
 export function listAbsentServers(order: readonly string[], reports: readonly ServerReport[]): string[] {
@@ -42,7 +43,7 @@ function findServerGap(
   if (!sentinel) return controllerReasons.create('no-sentinel', { server })
   const { master: watches, others: sentinels, replicas } = sentinel
   if (watches !== master) return controllerReasons.create('sentinel-elsewhere', { server, watches })
-  const strangers = sentinel.knows.filter((ip) => !order.includes(ip))
+  const strangers = listRemovedServers(sentinel, order)
   if (strangers.length > 0 || sentinels !== order.length - 1 || replicas < order.length - 1 - absent.length)
     return controllerReasons.create('sentinel-knows', { server, sentinels, replicas, strangers })
   return sentinel.quorum ? undefined : controllerReasons.create('sentinel-quorum', { server })

@@ -1,7 +1,11 @@
+import type { ServerReport } from '../../../model/cluster/server-report.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
 import { pollCluster } from './cluster-poll.ts'
 import type { AdminCommandDeps } from './deps.ts'
+
+export const listOlderServers = (reports: readonly ServerReport[], version: number): string[] =>
+  reports.filter(({ protocol }) => protocol < version).map(({ ip }) => ip)
 
 /** Throws ApiError if a server that answers has an older protocol. Servers that are down are not checked. */
 export async function requireProtocol(
@@ -9,7 +13,6 @@ export async function requireProtocol(
   version: number = PROTOCOL_VERSIONS.initial,
 ): Promise<void> {
   if (version === PROTOCOL_VERSIONS.initial) return
-  const { reports } = await pollCluster(deps)
-  const servers = reports.filter(({ protocol }) => protocol < version).map(({ ip }) => ip)
+  const servers = listOlderServers((await pollCluster(deps)).reports, version)
   if (servers.length > 0) throw new ApiError(apiErrors.create('upgrade-required', { servers }))
 }

@@ -19,7 +19,7 @@ import {
   replyWithCommandResults,
   writeSetting,
 } from '../core/forward-to-master.ts'
-import { requireProtocol } from '../core/require-protocol.ts'
+import { listOlderServers, requireProtocol } from '../core/require-protocol.ts'
 
 interface ReadAccessStatus {
   /** The setting according to the local replica; null if that is down or has no data. */
@@ -57,7 +57,7 @@ export function registerReadAccessRoutes(server: FastifyInstance, deps: MasterFo
 
 /** Lists the servers whose release has no read access setting. */
 export const listServersWithoutReadAccess = (reports: readonly ServerReport[]): string[] =>
-  reports.filter(({ protocol }) => protocol < PROTOCOL_VERSIONS.accessControl).map(({ ip }) => ip)
+  listOlderServers(reports, PROTOCOL_VERSIONS.accessControl)
 
 /** Lists the servers of the cluster: only this one until it has formed. */
 export const listMembers = ({ mine }: ClusterPollResult): readonly string[] =>

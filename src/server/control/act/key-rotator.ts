@@ -7,6 +7,7 @@ import type { AuditEvent } from '../../../model/events/audit.ts'
 import { controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { applyCredentials, planCredentialChanges } from '../../redis/live-credentials.ts'
+import { listRemovedServers } from '../decide/cluster-facts.ts'
 import type { KeyAction, KeyDecision } from '../decide/key-rotation.ts'
 import type { ControlDecisionInput } from '../decide/types.ts'
 import type { LocalProbeResult } from '../observe/local-probe.ts'
@@ -70,8 +71,8 @@ export class KeyRotator {
     if (!state.desired?.formed) return
     const { order } = state.desired
     const members = this.listMembers().filter(({ fingerprint }) => fingerprint !== undefined)
-    const strangers = mine.sentinel?.knows.filter((ip) => !order.includes(ip)) ?? []
-    const keyring = recordHolders(keys.keyring, members, strangers)
+    const removedServers = listRemovedServers(mine.sentinel, order)
+    const keyring = recordHolders(keys.keyring, members, removedServers)
     try {
       if (keyring !== keys.keyring) keys.update(keyring)
     } catch (error) {

@@ -45,12 +45,12 @@ export function toLocalKeyring({ active, next, previous }: SharedKeyring, local:
 /**
  * Records who may know each key. Returns the same object if nothing is new.
  * @param members the other members, which can fetch every key
- * @param strangers non-members that the local Sentinel tracks, to which it sends the active password
+ * @param removedServers non-members that the local Sentinel tracks, to which it sends the active password
  */
 export function recordHolders(
   keyring: Keyring,
   members: readonly KeyHolder[],
-  strangers: readonly string[],
+  removedServers: readonly string[],
 ): Keyring {
   const add = (entry: KeyringEntry, holders: readonly KeyHolder[]) => {
     const added = holders
@@ -58,7 +58,7 @@ export function recordHolders(
       .slice(0, MAX_KEY_HOLDERS - entry.holders.length)
     return added.length === 0 ? entry : { ...entry, holders: [...entry.holders, ...added] }
   }
-  const active = add(keyring.active, [...members, ...strangers.map((server) => ({ server }))])
+  const active = add(keyring.active, [...members, ...removedServers.map((server) => ({ server }))])
   const next = keyring.next && add(keyring.next, members)
   if (active === keyring.active && next === keyring.next) return keyring
   return { ...keyring, active, ...(next ? { next } : {}) }

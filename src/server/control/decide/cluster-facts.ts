@@ -157,3 +157,7 @@ export function toDecision<C extends ControllerReason['code']>(
 
 export const noAction = <C extends ControllerReason['code']>(...reason: ReasonArgs<C>): ControlDecision =>
   toDecision<C>({ do: 'nothing' }, ...reason)
+
+/** Lists the servers that a Sentinel still tracks although they are not in the server list. */
+export const listRemovedServers = (sentinel: ServerReport['sentinel'], order: readonly string[]): string[] =>
+  sentinel?.knows.filter((ip) => !order.includes(ip)) ?? []

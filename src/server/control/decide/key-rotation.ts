@@ -1,7 +1,7 @@
 import type { ClusterKeyReport, KeyIdentity } from '../../../model/cluster/cluster-key.ts'
 import type { ServerReport } from '../../../model/cluster/server-report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
-import { collectMemberReports, getUnreachableReason } from './cluster-facts.ts'
+import { collectMemberReports, getUnreachableReason, listRemovedServers } from './cluster-facts.ts'
 import { isHealthy } from './rolling-restart.ts'
 import type { ControlAction, ControlDecisionInput } from './types.ts'
 
@@ -126,8 +126,8 @@ function findRotationBlocker(seen: Observations): ControllerReason | undefined {
     const { redis, sentinel, outdated } = reports.get(server)!
     if (redis?.letsFormerIn) return toReason('key-legacy-redis', { server })
     // A Sentinel sends its password to every server that it tracks.
-    const strangers = sentinel?.knows.filter((ip) => !order.includes(ip)) ?? []
-    if (strangers.length > 0) return toReason('key-strangers', { server, strangers })
+    const removedServers = listRemovedServers(sentinel, order)
+    if (removedServers.length > 0) return toReason('key-removed-servers', { server, removedServers })
     // Until its restart, a Sentinel in TLS-only mode still trusts the certificate of a removed server.
     if (outdated?.includes('sentinel') || !isHealthy(reports, order, server))
       return toReason('key-unhealthy', { server })

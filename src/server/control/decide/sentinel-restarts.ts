@@ -2,6 +2,7 @@ import {
   collectReports,
   findHighestEpoch,
   isFailoverInProgress,
+  listRemovedServers,
   type ReportsByAddress,
   toDecision,
 } from './cluster-facts.ts'
@@ -22,9 +23,7 @@ export function decideStaleSentinelRestart(
   order: readonly string[],
   master: string | undefined,
 ): ControlDecision | undefined {
-  const listRemovedServers = (ip: string) =>
-    members.get(ip)?.sentinel?.knows.filter((known) => !order.includes(known)) ?? []
-  const removedServers = listRemovedServers(view.self)
+  const removedServers = listRemovedServers(members.get(view.self)?.sentinel, order)
   if (removedServers.length === 0 || master === undefined || members.get(master)?.redis?.role !== 'master')
     return undefined
   if (isFailoverInProgress(members) || [...members.values()].some((r) => r.sentinel?.masterDown))
@@ -33,7 +32,11 @@ export function decideStaleSentinelRestart(
   if (isRepeat && view.sinceSentinelRestartMs < MIN_RESTART_INTERVAL_MS) return undefined
   // The restarted Sentinel takes its epoch from the store. With an older epoch, its peers would ignore it.
   if (view.mine.redis!.epoch < view.mine.sentinel!.epoch) return undefined
-  if (order.slice(0, order.indexOf(view.self)).some((ip) => listRemovedServers(ip).length > 0))
+  if (
+    order
+      .slice(0, order.indexOf(view.self))
+      .some((ip) => listRemovedServers(members.get(ip)?.sentinel, order).length > 0)
+  )
     return undefined
   return toDecision({ do: 'stop-sentinel', removedServers }, 'strangers', { servers: removedServers })
 }

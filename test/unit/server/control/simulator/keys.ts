@@ -10,6 +10,7 @@ import {
   toLocalKeyring,
   toSharedKeyring,
 } from '../../../../../src/server/control/act/keyring-changes.ts'
+import { listRemovedServers } from '../../../../../src/server/control/decide/cluster-facts.ts'
 import type { KeyAction } from '../../../../../src/server/control/decide/key-rotation.ts'
 import type { Step } from './actions.ts'
 import type { ModelServer } from './server.ts'
@@ -52,8 +53,8 @@ export function recordKeyHolders(server: ModelServer, { sentinel }: ServerReport
   const { desired, keyring } = server.disk
   if (!desired?.formed) return
   const members = listMembers(server).filter(({ fingerprint }) => fingerprint !== undefined)
-  const strangers = sentinel?.knows.filter((ip) => !desired.order.includes(ip)) ?? []
-  server.disk.keyring = recordHolders(keyring, members, strangers)
+  const removedServers = listRemovedServers(sentinel, desired.order)
+  server.disk.keyring = recordHolders(keyring, members, removedServers)
 }
 
 /** Models the peer route `/v1/join`. */
