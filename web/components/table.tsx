@@ -31,7 +31,7 @@ export interface DataTableProps {
   readonly onSort: (sort: string) => void
 }
 
-/** Must match style.css. The table is virtualized: only visible rows are rendered. */
+/** Must match tables.css. The table is virtualized: only visible rows are rendered. */
 const ROW_HEIGHT_PX = 34
 /** Rows rendered beyond each edge of the viewport, which advances in steps of SCROLL_STEP_ROWS. */
 const OVERSCAN_ROWS = 16
