@@ -302,7 +302,9 @@ function listConditions(members: readonly TrackedCondition[]): Pick<StoredAlert,
   const conditions = members
     .toSorted((a, b) => isCleared(a) - isCleared(b) || compareConditions(a.condition, b.condition))
     .slice(0, MAX_LISTED_CONDITIONS)
-    .map(({ condition: { evidence: _, ...condition }, clearedAt }): StoredCondition => {
+    .map((member): StoredCondition => {
+      const { evidence: _, ...condition } = { ...member.condition, since: getStartTime(member) }
+      const { clearedAt } = member
       return clearedAt === undefined ? condition : { ...condition, clearedAt }
     })
   const omitted = members.length - conditions.length

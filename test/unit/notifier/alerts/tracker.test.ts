@@ -155,6 +155,13 @@ describe('the life of an alert', () => {
     expect([...after.conditions.values()][0]).toBe([...before.conditions.values()][0])
   })
 
+  test('a failed check is listed from its detection, not from the last change of its row', () => {
+    const old = { ...down, source: 'check', since: START - 86_400_000 }
+    const [alert] = new Simulation().raise(old).run(30).alerts
+    expect(alert.since).toBeGreaterThanOrEqual(START)
+    expect(alert.conditions).toMatchObject([{ since: alert.since }])
+  })
+
   test.each([3, 10, 11, 40])('a failover after %i s neither repeats nor loses it', (seconds) => {
     const simulation = new Simulation().raise(down).run(seconds).failOver().run(300)
     expect(simulation.outline).toEqual(['firing 1'])
