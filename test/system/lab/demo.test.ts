@@ -1,76 +1,19 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { cpSync, mkdtempSync, readFileSync, statSync, symlinkSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { basename, join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
 import { findNetworkBlocker } from '../../../lab/cluster/netns.ts'
-import { type CommandOutput, spawnCommand } from '../../../lab/cluster/run-cli.ts'
 import { findFabricBlocker } from '../../../lab/fabric/network.ts'
-import { findProcessesUnder, killProcessesUnder, removeFolder } from '../../../lab/util/cleanup.ts'
 import { skip } from '../../setup/skip.ts'
+import { type RunningDemo, startDemo } from '../../support/demo.ts'
 import { until } from '../../support/until.ts'
 
 const checkout = join(import.meta.dirname, '../../..')
-
-/** Copies the files that the demo needs. */
-function clone(): string {
-  const [from, to] = [checkout, mkdtempSync(join(tmpdir(), 'd-'))]
-  const filter = (path: string) => !['deb', 'engines', '.compile-cache'].includes(basename(path))
-  for (const name of ['dist', 'bin', 'package.json'])
-    cpSync(join(from, name), join(to, name), { recursive: true, filter })
-  symlinkSync(join(from, 'node_modules'), join(to, 'node_modules'))
-  return to
-}
-
-interface RunningDemo {
-  readonly cwd: string
-  readonly output: string
-  /** Runs a shell command as in a second terminal. */
-  type(command: string): Promise<CommandOutput>
-  /** Presses Ctrl-C, and expects that no process is left. */
-  stop(): Promise<void>
-}
-
-/** `npm run demo` would rebuild first. */
-const skipBuild = (command: string): string =>
-  command.replace(/^npm run demo( --)?/, `${process.execPath} dist/demo.js`)
-
-/** Starts a demo in its own network namespace, because its addresses are fixed and another may be running. */
-async function startDemo(command: string): Promise<RunningDemo> {
-  const cwd = clone()
-  const line = `ip link set lo up && exec ${skipBuild(command)} 2>&1`
-  const demo = spawn('unshare', ['--net', 'sh', '-c', line], { cwd, stdio: ['ignore', 'pipe', 'ignore'] })
-  const ended = once(demo, 'close')
-  onTestFinished(async () => {
-    demo.kill('SIGKILL')
-    await killProcessesUnder(cwd)
-    await removeFolder(cwd)
-  })
-  let output = ''
-  demo.stdout.on('data', (text) => {
-    output += text
-  })
-  await until('it runs', () => /Ctrl-C stops everything/.test(output) || demo.exitCode !== null, 300_000)
-  expect(output).toContain('The demo is running.')
-  const enter = ['nsenter', `--target=${demo.pid}`, '--net', '--wd', 'sh', '-c']
-  return {
-    cwd,
-    output,
-    type: (typed) => spawnCommand([...enter, skipBuild(typed)], process.env).done,
-    async stop() {
-      demo.kill('SIGINT')
-      await ended
-      expect(findProcessesUnder(cwd)).toEqual([])
-    },
-  }
-}
 
 /** Expects that the printed login, and no other, administers each of the printed consoles. */
 async function expectConsoleLogin(demo: RunningDemo): Promise<void> {
   const urls = demo.output.match(/https:\/\/\S+/g) ?? []
   expect(urls).toEqual([5, 6, 7].map((last) => `https://127.0.0.${last}:9443`))
-  const [, user = '', password = ''] = /User: (\S+) +Password: (\w{20}) /.exec(demo.output) ?? []
+  const { user, password } = demo
   const logIn = async (url: string, credentials: object): Promise<unknown> => {
     const script = `fetch("${url}/console/session", {
       method: "POST",

@@ -1,0 +1,84 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { cpSync, mkdtempSync, symlinkSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { expect, onTestFinished } from 'vitest'
+import { type CommandOutput, spawnCommand } from '../../lab/cluster/run-cli.ts'
+import { forwardPorts } from '../../lab/fabric/port-forward.ts'
+import { findProcessesUnder, killProcessesUnder, removeFolder } from '../../lab/util/cleanup.ts'
+import { CONSOLE_PORT } from '../../src/model/protocol/console-api.ts'
+import { until } from './until.ts'
+
+const checkout = join(import.meta.dirname, '../..')
+
+/** Copies the files that the demo needs. */
+function clone(): string {
+  const [from, to] = [checkout, mkdtempSync(join(tmpdir(), 'd-'))]
+  const filter = (path: string) => !['deb', 'engines', '.compile-cache'].includes(basename(path))
+  for (const name of ['dist', 'bin', 'package.json'])
+    cpSync(join(from, name), join(to, name), { recursive: true, filter })
+  symlinkSync(join(from, 'node_modules'), join(to, 'node_modules'))
+  return to
+}
+
+export interface RunningDemo {
+  readonly cwd: string
+  readonly output: string
+  /** The console's login, as printed. */
+  readonly user: string
+  readonly password: string
+  /** Forwards the first server's console to this loopback address. @returns its URL */
+  publishConsole(address: string): Promise<string>
+  /** Runs a shell command as in a second terminal. */
+  type(command: string): Promise<CommandOutput>
+  /** Presses Ctrl-C, and expects that no process is left. */
+  stop(): Promise<void>
+}
+
+/** `npm run demo` would rebuild first. */
+const skipBuild = (command: string): string =>
+  command.replace(/^npm run demo( --)?/, `${process.execPath} dist/demo.js`)
+
+/** Starts a demo in its own network namespace, because its addresses are fixed and another may be running. */
+export async function startDemo(
+  command: string,
+  onCleanup: (clean: () => Promise<void>) => void = onTestFinished,
+): Promise<RunningDemo> {
+  const cwd = clone()
+  const line = `ip link set lo up && exec ${skipBuild(command)} 2>&1`
+  const demo = spawn('unshare', ['--net', 'sh', '-c', line], { cwd, stdio: ['ignore', 'pipe', 'ignore'] })
+  const ended = once(demo, 'close')
+  onCleanup(async () => {
+    demo.kill('SIGKILL')
+    await killProcessesUnder(cwd)
+    await removeFolder(cwd)
+  })
+  let output = ''
+  demo.stdout.on('data', (text) => {
+    output += text
+  })
+  await until('it runs', () => /Ctrl-C stops everything/.test(output) || demo.exitCode !== null, 300_000)
+  expect(output).toContain('The demo is running.')
+  const enter = ['nsenter', `--target=${demo.pid}`, '--net']
+  const [, user = '', password = ''] = /User: (\S+) +Password: (\w{20}) /.exec(output) ?? []
+  return {
+    cwd,
+    output,
+    user,
+    password,
+    async publishConsole(host) {
+      await forwardPorts(
+        [...enter, process.execPath, join(cwd, 'dist/fabric.js'), 'forward'],
+        [{ listen: { host, port: CONSOLE_PORT }, target: { host: '127.0.0.5', port: CONSOLE_PORT } }],
+      )
+      return `https://${host}:${CONSOLE_PORT}`
+    },
+    type: (typed) => spawnCommand([...enter, '--wd', 'sh', '-c', skipBuild(typed)], process.env).done,
+    async stop() {
+      demo.kill('SIGINT')
+      await ended
+      expect(findProcessesUnder(cwd)).toEqual([])
+    },
+  }
+}
