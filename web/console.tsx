@@ -18,6 +18,7 @@ import { CompareTimesPage } from './pages/compare.tsx'
 import { EventsPage } from './pages/events.tsx'
 import { LoginPage } from './pages/login.tsx'
 import { NodePage } from './pages/node/node.tsx'
+import { SearchButton } from './pages/search/search-button.tsx'
 import { NetworkTablesPage } from './pages/tables.tsx'
 import { TerminalPage } from './pages/terminal.tsx'
 import { TopologyPage } from './pages/topology/topology.tsx'
@@ -98,6 +99,7 @@ function Shell({ session }: { readonly session: ConsoleSession }) {
             </PageLink>
           ))}
         </nav>
+        <SearchButton />
         <TimePicker />
         <button type="button" class="plain" onClick={logOut} title={`${session.user} on ${session.server}`}>
           Log out

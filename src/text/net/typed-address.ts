@@ -82,7 +82,8 @@ function isNetwork({ address, length }: TypedIp): boolean {
   return clearHostBits(address, length) === address
 }
 
-function clearHostBits(address: string, length: number): string {
+/** Returns the network address of a canonical address. */
+export function clearHostBits(address: string, length: number): string {
   const isV6 = address.includes(':')
   const [head = [], tail = []] = address.split('::').map((side) => side.match(/\w+/g) ?? [])
   const groups = isV6 ? [...head, ...Array<string>(8 - head.length - tail.length).fill('0'), ...tail] : head
