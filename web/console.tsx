@@ -4,6 +4,7 @@ import type { ConsoleSession } from '../src/model/protocol/console-api.ts'
 import { formatAge } from '../src/text/format/duration.ts'
 import { LoadingIndicator, OfflineBanner, PageLink, WarningBanner } from './components/common.tsx'
 import { TimePicker } from './components/time-picker.tsx'
+import { TimeScope } from './components/time-scope.tsx'
 import {
   type FetchError,
   fetchConsoleJson,
@@ -105,10 +106,12 @@ function Shell({ session }: { readonly session: ConsoleSession }) {
           Log out
         </button>
       </header>
-      <main>
-        <PageBoundary key={activePage.path} page={activePage} />
-        {!activePage.isLive && <RefreshButton />}
-      </main>
+      <TimeScope>
+        <main>
+          <PageBoundary key={activePage.path} page={activePage} />
+          {!activePage.isLive && <RefreshButton />}
+        </main>
+      </TimeScope>
     </SessionContext.Provider>
   )
 }

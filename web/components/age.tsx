@@ -1,13 +1,18 @@
-import { formatAge } from '../../src/text/format/duration.ts'
-import { formatAbsoluteTime, useReferenceTime, useTimeZone } from '../lib/time.ts'
+import { useLocation } from '../lib/router.ts'
+import { useReferenceTime, useTimeZone } from '../lib/time.ts'
+import { formatAbsoluteTime, formatRelativeTime } from '../lib/time-text.ts'
 
 /** Shows how long before the selected time something happened, with the absolute time on hover. */
 export function Age({ time }: { /** Epoch milliseconds. */ readonly time: number }) {
-  const ageMs = useReferenceTime() - time
+  const { around } = useLocation()
+  const reference = useReferenceTime(1)
   const zone = useTimeZone()
+  const date = new Date(time)
+  // An agent can report any number as a time.
+  if (Number.isNaN(date.getTime())) return <>unknown</>
   return (
-    <time dateTime={new Date(time).toISOString()} title={formatAbsoluteTime(time, zone)}>
-      {formatAge(Math.max(0, ageMs))} ago
+    <time dateTime={date.toISOString()} title={formatAbsoluteTime(time, zone)}>
+      {formatRelativeTime(time, reference, around === undefined)}
     </time>
   )
 }

@@ -1,6 +1,10 @@
 import type { ComponentChildren } from 'preact'
+import { useRef } from 'preact/hooks'
 import { formatEndpoint } from '../../src/text/net/endpoint.ts'
+import { type Message, toMessages } from '../lib/notes.ts'
 import { buildUrl, navigate } from '../lib/router.ts'
+import { useTimeZone } from '../lib/time.ts'
+import { useFirstMentions } from '../lib/use-first-mentions.ts'
 
 const PEERS_STORAGE_KEY = 'netq-other-servers'
 
@@ -63,7 +67,10 @@ export function StatusBadge({
   )
 }
 
-/** Shows warnings or errors above the data that they affect. */
+/**
+ * Shows warnings or errors above the data that they affect, except for those shown further up the page. Notes
+ * that only explain the data are plain text.
+ */
 export function WarningBanner({
   messages,
   level,
@@ -71,12 +78,25 @@ export function WarningBanner({
   readonly messages: readonly string[]
   readonly level?: StatusLevel
 }) {
+  const element = useRef<HTMLDivElement>(null)
+  const shown = useFirstMentions(element, toMessages(messages, useTimeZone()))
   if (messages.length === 0) return null
+  const isWarning = shown.some(({ isRemark }) => !isRemark)
+  // A section that failed must not look merely empty.
+  const isRepeatedError = shown.length === 0 && level === 'bad'
+  const toParagraph = ({ key, text, isRemark }: Message) => (
+    <p key={key} class={isRemark ? 'remarks' : undefined}>
+      {text}
+    </p>
+  )
   return (
-    <div class={`warnings ${level ?? 'warning'}`} role="status">
-      {messages.map((message) => (
-        <p key={message}>{message}</p>
-      ))}
+    <div
+      ref={element}
+      class={isWarning ? `warnings ${level ?? 'warning'}` : 'remarks'}
+      role="status"
+      hidden={shown.length === 0 && !isRepeatedError}
+    >
+      {isRepeatedError ? <p>Not available: see the error above.</p> : shown.map(toParagraph)}
     </div>
   )
 }

@@ -1,66 +1,118 @@
-import { useEffect, useState } from 'preact/hooks'
-import { parseDuration, parseTime } from '../../src/text/parse/time.ts'
-import { buildUrl, navigate, toAbsoluteTime, useLocation } from '../lib/router.ts'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { selectTime, useLocation } from '../lib/router.ts'
+import { getServerTime } from '../lib/server-clock.ts'
+import { setTimeZone, useTimeZone } from '../lib/time.ts'
+import { fetchSelectableTime } from '../lib/time-lookup.ts'
+import { formatZone, toFieldText } from '../lib/time-text.ts'
+import { TimeField } from './time-field.tsx'
 
-/** Offsets into the past, from left to right. Recent times have finer steps. */
-const SLIDER_STOPS = ['1w', '3d', '1d', '12h', '6h', '3h', '2h', '1h', '30m', '15m', '5m', 'now']
-const NOW_STOP = SLIDER_STOPS.length - 1
+const QUICK_OFFSETS = ['5m', '15m', '1h', '6h', '1d', '1w']
 
-/** Selects the time that all pages show, with a slider or any value that `around` accepts in the CLI. */
+/** Selects the time that all pages show, and the zone in which they show times. */
 export function TimePicker() {
-  const { path, around, search } = useLocation()
-  const [text, setText] = useState(around ?? '')
-  useEffect(() => setText(around ?? ''), [around])
-  const selectTime = (time: string) => {
-    const { around: _, ...params } = Object.fromEntries(search)
-    navigate(buildUrl(path, params, time === 'now' ? '' : toAbsoluteTime(time)))
+  const { around } = useLocation()
+  const [isOpen, setIsOpen] = useState(false)
+  const root = useRef<HTMLDivElement>(null)
+  const toggle = useRef<HTMLButtonElement>(null)
+  const close = () => {
+    setIsOpen(false)
+    toggle.current?.focus()
   }
-  const stop = findNearestStop(text)
+  useLayoutEffect(() => {
+    if (!isOpen) return
+    const listeners = new AbortController()
+    const { signal } = listeners
+    const closeIfOutside = ({ target }: Event) => root.current!.contains(target as Node) || setIsOpen(false)
+    addEventListener('pointerdown', closeIfOutside, { signal })
+    document.addEventListener('focusin', closeIfOutside, { signal })
+    addEventListener('keydown', ({ key }) => key === 'Escape' && close(), { signal })
+    root.current!.querySelector('input')!.select()
+    return () => listeners.abort()
+  }, [isOpen])
+  const state = around === undefined ? 'Live' : 'Past'
   return (
-    <form
-      class={around === undefined ? 'time-picker' : 'time-picker historical'}
-      onSubmit={(event) => {
-        event.preventDefault()
-        selectTime(text)
-      }}
-    >
-      <input
-        type="range"
-        min="0"
-        max={NOW_STOP}
-        value={stop}
-        aria-label="Time offset"
-        aria-valuetext={SLIDER_STOPS[stop]}
-        onInput={(event) => setText(SLIDER_STOPS[event.currentTarget.valueAsNumber]!)}
-        onChange={(event) => selectTime(SLIDER_STOPS[event.currentTarget.valueAsNumber]!)}
-      />
-      <label>
-        <span>Time</span>
-        <input
-          value={text}
-          list="common-times"
-          placeholder="now"
-          title="now, 2h (ago), 2026-11-23T15:00:00Z, or a snapshot name"
-          autocapitalize="none"
-          spellcheck={false}
-          onInput={(event) => setText(event.currentTarget.value)}
-        />
-      </label>
-      <datalist id="common-times">
-        {['now', '5m', '1h', '1d'].map((time) => (
-          <option key={time} value={time} />
-        ))}
-      </datalist>
-    </form>
+    <div class={around === undefined ? 'time-picker' : 'time-picker historical'} ref={root}>
+      <button
+        type="button"
+        ref={toggle}
+        aria-label={`Time: ${state}`}
+        aria-haspopup="dialog"
+        aria-expanded={isOpen}
+        onClick={() => setIsOpen(!isOpen)}
+      >
+        <svg class="time-icon" viewBox="0 0 16 16" aria-hidden="true">
+          <circle cx="8" cy="8" r="6" />
+          <path d="M8 4.500V8l2.500 1.500" />
+        </svg>
+        {state}
+      </button>
+      {isOpen && <TimePopover around={around} onClose={close} />}
+    </div>
   )
 }
 
-/** Returns the slider position closest to a time, or that of `now` if only the server can resolve it. */
-function findNearestStop(time: string): number {
-  const now = Date.now()
-  const offsetMs = now - (parseTime(time || 'now', now) ?? now)
-  const distances = SLIDER_STOPS.map((stop) =>
-    Math.abs(Math.log1p(parseDuration(stop) ?? 0) - Math.log1p(Math.max(0, offsetMs))),
+interface TimePopoverProps {
+  readonly around: string | undefined
+  readonly onClose: () => void
+}
+
+function TimePopover({ around, onClose }: TimePopoverProps) {
+  const zone = useTimeZone()
+  const [typed, setTyped] = useState<string>()
+  const [error, setError] = useState<string>()
+  // Counts choices, so that a slow lookup cannot override a later choice or a dismissal.
+  const choiceCount = useRef(0)
+  useEffect(() => () => void choiceCount.current++, [])
+  const text = typed ?? toFieldText(around ?? '', zone)
+  const choose = async (choice: string) => {
+    const count = ++choiceCount.current
+    const result = /^(now)?$/i.test(choice) ? undefined : await fetchSelectableTime(choice, zone)
+    if (count !== choiceCount.current) return
+    if (result?.error !== undefined) return setError(result.error)
+    selectTime(result?.value)
+    onClose()
+  }
+  const zoneLabels = { local: `Local (${formatZone(getServerTime(), 'local')})`, utc: 'UTC' }
+  return (
+    <div class="time-popover" role="dialog" aria-label="Select a time">
+      <form
+        noValidate
+        onSubmit={(event) => {
+          event.preventDefault()
+          choose(text.trim())
+        }}
+      >
+        <TimeField
+          label="Time"
+          text={text}
+          error={error}
+          onInput={(value) => {
+            setTyped(value)
+            setError(undefined)
+          }}
+        />
+        <button type="submit" class="primary">
+          Show
+        </button>
+      </form>
+      <p class="muted">For example 03:15, yesterday 22:00, 90m, or the name of a snapshot.</p>
+      <fieldset class="time-offsets">
+        <legend>Go back from now</legend>
+        {QUICK_OFFSETS.map((offset) => (
+          <button key={offset} type="button" aria-label={`${offset} ago`} onClick={() => choose(offset)}>
+            {offset}
+          </button>
+        ))}
+      </fieldset>
+      <fieldset class="time-zones">
+        <legend>Show and enter times in</legend>
+        {(['local', 'utc'] as const).map((choice) => (
+          <label key={choice}>
+            <input type="radio" name="zone" checked={zone === choice} onChange={() => setTimeZone(choice)} />
+            {zoneLabels[choice]}
+          </label>
+        ))}
+      </fieldset>
+    </div>
   )
-  return distances.indexOf(Math.min(...distances))
 }

@@ -4,27 +4,22 @@ import { formatIsoSeconds } from '../../src/text/parse/time.ts'
 import type { StatusLevel } from '../components/common.tsx'
 import type { LazyTableRow, TableCell } from '../components/table.tsx'
 import { getDisplayValue } from './display-value.ts'
+import { type ApiNote, listNoteTexts } from './notes.ts'
 import { type FieldSchemas, isTimestampField } from './query-catalog.ts'
 
 export type ApiRow = Readonly<Record<string, unknown>>
 
 /** A REST API response: result arrays plus optional warnings. */
 export interface ApiResponse extends ApiRow {
-  readonly notes?: readonly { readonly code: string; readonly facts?: ApiRow; readonly sentence: string }[]
+  readonly notes?: readonly ApiNote[]
 }
 
 export const getResponseRows = (response: ApiResponse, list: string) =>
   (response[list] ?? []) as readonly ApiRow[]
 
-/** These warnings only say that data is historical. They are noise unless the user has selected a time. */
-const HISTORY_WARNING_CODES = ['as-of', 'changes']
-
-/** @param around the selected time, or undefined for live data */
-export function getResponseWarnings({ notes = [] }: ApiResponse, around: string | undefined): string[] {
-  return notes
-    .filter(({ code }) => around !== undefined || !HISTORY_WARNING_CODES.includes(code))
-    .map(({ sentence }) => sentence)
-}
+/** Returns the notes to pass to `WarningBanner`. They are the same whether or not a time is selected. */
+export const getResponseWarnings = ({ notes = [] }: ApiResponse, _around?: string): string[] =>
+  listNoteTexts(notes)
 
 /**
  * Returns the time of a historical response in epoch milliseconds. Only the server can resolve snapshot

@@ -3,6 +3,7 @@ import { useContext, useEffect, useState } from 'preact/hooks'
 import type { ConsoleSession } from '../../src/model/protocol/console-api.ts'
 import { queueIfHistorical } from './history-queue.ts'
 import { useLocation } from './router.ts'
+import { syncServerClock } from './server-clock.ts'
 
 const NO_SESSION: ConsoleSession = { user: '', administers: false, server: '', version: '' }
 
@@ -19,9 +20,11 @@ export class FetchError extends Error {
   /** HTTP status, or 0 if the server did not respond. */
   readonly status: number
   readonly facts: object | undefined
+  readonly code: string | undefined
 
-  constructor(status: number, message: string, facts?: object) {
+  constructor(status: number, message: string, facts?: object, code?: string) {
     super(message)
+    this.code = code
     this.facts = facts
     this.status = status
   }
@@ -50,10 +53,13 @@ export function fetchConsoleJson<T>(
 
 /** Returns a successful response, whose body may still be streaming. Throws FetchError. */
 export async function fetchOrThrow(path: string, init: RequestInit): Promise<Response> {
+  const sentAt = performance.now()
   const response = await fetch(path, init).catch(() => undefined)
   if (!response) throw new FetchError(0, `${location.host} is not responding.`)
+  syncServerClock(response.headers, performance.now() - sentAt)
   if (response.ok) return response
-  const { detail, facts } = ((await response.json().catch(() => undefined)) ?? {}) as {
+  const { code, detail, facts } = ((await response.json().catch(() => undefined)) ?? {}) as {
+    code?: string
     detail?: unknown
     facts?: { ended?: string }
   }
@@ -62,6 +68,7 @@ export async function fetchOrThrow(path: string, init: RequestInit): Promise<Res
     response.status,
     typeof detail === 'string' ? detail : `${location.host} returned an invalid response.`,
     facts,
+    code,
   )
 }
 

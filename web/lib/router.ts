@@ -1,5 +1,6 @@
-import { useEffect, useState } from 'preact/hooks'
+import { useLayoutEffect, useState } from 'preact/hooks'
 import { formatIsoSeconds, isSnapshotName, parseTime } from '../../src/text/parse/time.ts'
+import { getServerTime } from './server-clock.ts'
 
 /** URL parameter for the selected time, in the format of `netq ... around <text-time>`. */
 const TIME_PARAM = 'around'
@@ -9,12 +10,27 @@ export type UrlParams = Readonly<Record<string, string>>
 
 /** Counts navigations, including those to the current page, so that each one triggers a new fetch. */
 let visitCount = 0
-let visitedAt = Date.now()
+/** Set on first use, because the server's clock is unknown until its first response. */
+let visitedAt: number | undefined
+/** The latest name that the server has resolved. */
+let namedTime: { readonly name: string; readonly time: number } | undefined
+
+export const getNamedTime = (name: string): number | undefined =>
+  namedTime?.name === name ? namedTime.time : undefined
+
+export function setNamedTime(name: string, time: number): void {
+  namedTime = { name, time }
+  dispatchEvent(new Event(NAVIGATE_EVENT))
+}
 
 /**
- * Resolves a time to epoch milliseconds. A relative time such as `2h` stays fixed until the next navigation.
+ * Resolves a time, or the name of the selected snapshot, to epoch milliseconds. A relative time such as `2h`
+ * stays fixed until the next navigation.
  */
-export const resolveSelectedTime = (around: string) => parseTime(around, visitedAt)
+export function resolveSelectedTime(around: string): number | undefined {
+  visitedAt ??= getServerTime()
+  return getNamedTime(around) ?? parseTime(around, visitedAt)
+}
 
 export interface PageLocation {
   readonly visit: number
@@ -29,7 +45,7 @@ const readLocation = (): PageLocation => {
   return {
     visit: visitCount,
     path: location.pathname,
-    around: query.get(TIME_PARAM) || undefined,
+    around: query.get(TIME_PARAM)?.replace(/^now$/, '') || undefined,
     search: query,
   }
 }
@@ -48,15 +64,21 @@ export function buildUrl(path: string, params: UrlParams = {}, around = readLoca
  * @param addToHistory false replaces the current history entry and triggers no refetch
  */
 export function navigate(url: string, addToHistory = true): void {
-  if (addToHistory) [visitCount, visitedAt] = [visitCount + 1, Date.now()]
+  if (addToHistory) [visitCount, visitedAt] = [visitCount + 1, undefined]
   if (addToHistory && url !== location.pathname + location.search) history.pushState(null, '', url)
   else history.replaceState(null, '', url)
   dispatchEvent(new Event(NAVIGATE_EVENT))
 }
 
+/** Shows the current page at another time, or live. */
+export function selectTime(around: string | undefined): void {
+  navigate(buildUrl(location.pathname, Object.fromEntries(readLocation().search), around ?? ''))
+}
+
 export function useLocation(): PageLocation {
   const [current, setCurrent] = useState(readLocation)
-  useEffect(() => {
+  // A layout effect, so that no navigation between the first render and the first paint is missed.
+  useLayoutEffect(() => {
     const update = () => setCurrent(readLocation())
     for (const event of [NAVIGATE_EVENT, 'popstate']) addEventListener(event, update)
     return () => {
@@ -71,6 +93,6 @@ export function useLocation(): PageLocation {
  */
 export function toAbsoluteTime(value: string): string {
   const text = value.trim()
-  const time = parseTime(text, Date.now())
+  const time = parseTime(text, getServerTime())
   return time === undefined || isSnapshotName(text) ? text : formatIsoSeconds(time)
 }

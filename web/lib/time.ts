@@ -1,10 +1,14 @@
 import { useEffect, useState } from 'preact/hooks'
 import { resolveSelectedTime, useLocation } from './router.ts'
+import { getServerTime } from './server-clock.ts'
+import type { TimeZoneChoice } from './time-text.ts'
 
-export type TimeZoneChoice = 'local' | 'utc'
+export { formatAbsoluteTime, type TimeZoneChoice } from './time-text.ts'
 
 const ZONE_STORAGE_KEY = 'netq-time-zone'
 const ZONE_EVENT = 'netq-time-zone'
+/** A whole page may depend on the reference time, so it renders less often than a single age. */
+const DEFAULT_TICK_SECONDS = 10
 
 const readTimeZone = (): TimeZoneChoice =>
   localStorage.getItem(ZONE_STORAGE_KEY) === 'utc' ? 'utc' : 'local'
@@ -19,22 +23,48 @@ export function useTimeZone(): TimeZoneChoice {
   const [zone, setZone] = useState(readTimeZone)
   useEffect(() => {
     const update = () => setZone(readTimeZone())
-    addEventListener(ZONE_EVENT, update)
-    return () => removeEventListener(ZONE_EVENT, update)
+    // `storage` reports a change in another tab.
+    for (const event of [ZONE_EVENT, 'storage']) addEventListener(event, update)
+    return () => {
+      for (const event of [ZONE_EVENT, 'storage']) removeEventListener(event, update)
+    }
   }, [])
   return zone
 }
 
-/** Returns the time that ages are relative to, in epoch milliseconds: the selected time, or now. */
-export function useReferenceTime(): number {
-  const { around } = useLocation()
-  return (around === undefined ? undefined : resolveSelectedTime(around)) ?? Date.now()
+/** One timer serves all components, so that their ages advance together, in one render. */
+const tickListeners = new Set<(tickCount: number) => void>()
+let tickCount = 0
+let ticker: number | undefined
+
+function tick(): void {
+  tickCount++
+  if (!document.hidden) for (const listener of tickListeners) listener(tickCount)
 }
 
-/** Formats epoch milliseconds as `2026-11-23 15:00:00 UTC` or `2026-11-23 16:00:00 +01:00`. */
-export function formatAbsoluteTime(time: number, zone: TimeZoneChoice): string {
-  const offsetMinutes = zone === 'utc' ? 0 : -new Date(time).getTimezoneOffset()
-  const format = (ms: number) => new Date(ms).toISOString().slice(0, 19).replace('T', ' ')
-  const offset = `${offsetMinutes < 0 ? '-' : '+'}${format(Math.abs(offsetMinutes) * 60_000).slice(11, 16)}`
-  return `${format(time + offsetMinutes * 60_000)} ${offsetMinutes === 0 ? 'UTC' : offset}`
+/** Returns the server's current time, and renders again every `tickSeconds` unless that is undefined. */
+export function useServerTime(tickSeconds: number | undefined): number {
+  const [, setPeriod] = useState(0)
+  useEffect(() => {
+    if (tickSeconds === undefined) return
+    const listener = (count: number) => setPeriod(Math.floor(count / tickSeconds))
+    if (tickListeners.size === 0) ticker = window.setInterval(tick, 1000)
+    tickListeners.add(listener)
+    return () => {
+      tickListeners.delete(listener)
+      if (tickListeners.size === 0) clearInterval(ticker)
+    }
+  }, [tickSeconds])
+  return getServerTime()
+}
+
+/**
+ * Returns the time that ages are relative to, in epoch milliseconds: the selected time, or the server's
+ * current time. The latter differs on every render, so it must not be part of a request's URL.
+ */
+export function useReferenceTime(tickSeconds = DEFAULT_TICK_SECONDS): number {
+  const { around } = useLocation()
+  const selected = around === undefined ? undefined : resolveSelectedTime(around)
+  const now = useServerTime(selected === undefined ? tickSeconds : undefined)
+  return selected ?? now
 }

@@ -251,6 +251,7 @@ it('escapes network data in tables, CSV and SQL results, and shows check results
     .first()
     .waitFor()
 
+  await page.getByRole('button', { name: 'Time: Live' }).click()
   await page.getByLabel('Time', { exact: true }).fill('5m')
   await page.keyboard.press('Enter')
   // netq-history is not running in this cluster.

@@ -91,7 +91,7 @@ it('contains a rendering error to the page that threw it', async () => {
 
 it('shows the topology at an earlier time', async () => {
   const page = await visit('/topology?around=30m')
-  await page.getByText('PAST: state as of 2026-11-23T14:30:00Z (source: ts01).').waitFor()
+  await page.getByText('Showing the past: 2026-11-23 14:30:00 UTC').waitFor()
   expect(await links(page)).toEqual(['20 up', '1 down'])
   expect(await page.getByText('rotten').count()).toBe(0)
 })
@@ -110,7 +110,7 @@ it.each(['/topology?around=30m', '/node?hostname=leaf01&around=30m'])(
     })
     await page.goto(path, { waitUntil: 'networkidle' })
     expect((await Promise.all(problems)).filter(({ code }) => code === 'busy')).toEqual([])
-    await page.getByText('PAST: state as of 2026-11-23T14:30:00Z (source: ts01).').first().waitFor()
+    await page.getByText('Showing the past: 2026-11-23 14:30:00 UTC').first().waitFor()
   },
 )
 
@@ -142,7 +142,7 @@ it('traces the forward and return paths, and shows where packets are dropped', a
   expect(new URL(page.url()).searchParams.get('to')).toBe('10.1.2.101')
 })
 
-it('applies the column selection to the table and the CSV, and changes the time with the slider', async () => {
+it('applies the column selection to the table and the CSV, and keeps it at another time', async () => {
   const page = await visit('/network/bgp?find=spine01')
   await page.getByText('Columns', { exact: true }).first().click()
   const columns = page.getByRole('group', { name: 'Columns' })
@@ -156,10 +156,9 @@ it('applies the column selection to the table and the CSV, and changes the time 
   expect(await text(await (await download).createReadStream())).toMatch(
     /^"hostname","state","peerName","peerHostname"\r\n/,
   )
-  const slider = page.getByLabel('Time offset')
-  await slider.focus()
-  await slider.press('ArrowLeft')
-  await page.getByText('PAST: state as of 2026-11-23T14:55:00Z (source: ts01).').waitFor()
+  await page.getByRole('button', { name: 'Time: Live' }).click()
+  await page.getByRole('button', { name: '5m ago', exact: true }).click()
+  await page.getByText('Showing the past: 2026-11-23 14:55:00 UTC').waitFor()
   expect(page.url()).toContain('around=2026-11-23T14%3A55%3A00Z')
 })
 
@@ -197,10 +196,10 @@ it('shows events on a timeline, and links each to the topology at that time', as
   await page.getByRole('searchbox').fill('server02')
   await expect.poll(() => events.count()).toBe(1)
   await events.getByRole('link', { name: '11-23 12:00:00' }).click()
-  await page.getByText('PAST: state as of 2026-11-23T12:00:00Z (source: ts01).').waitFor()
+  await page.getByText('Showing the past: 2026-11-23 12:00:00 UTC').waitFor()
   await expect.poll(() => links(page)).toEqual(['20 up', '1 down'])
   await page.getByRole('link', { name: 'Events' }).click()
-  await page.getByText('changes from 2026-11-23T06:00:00Z to 2026-11-23T12:00:00Z').waitFor()
+  await expect.poll(() => events.count()).toBe(2)
 })
 
 it('compares two times, with absolute times in the URL', async () => {

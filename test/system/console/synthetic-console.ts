@@ -76,6 +76,8 @@ export class SyntheticConsole {
     // Every request is logged in.
     const open = createServer((request, response) => {
       request.headers.cookie = '__Host-netq=somebody'
+      // The console takes the current time from this header.
+      response.setHeader('date', new Date(NOW).toUTCString())
       listener(request, response)
     })
     await this.listen(open, { host, port: Number(port) })
