@@ -12,6 +12,7 @@ import {
   createArraySchema,
   createEnumSchema,
   createObjectSchema,
+  nullableNumberSchema,
   nullableStringSchema,
   numberSchema,
   timestampSchema,
@@ -82,6 +83,7 @@ export function toExplanationJson(explanation: FailureExplanation): object {
   const cause = findProbableCause(explanation)
   return {
     probableCause: cause ? describeCause(cause) : null,
+    probableCauseRank: cause ? explanation.causes.indexOf(cause) + 1 : null,
     changes: explanation.causes.flatMap(({ members }, i) =>
       members.map(({ change, layer, status }) => ({
         ...toChangeSummaryJson(change),
@@ -106,6 +108,10 @@ export const EXPLANATION_SCHEMAS = {
   probableCause: {
     ...nullableStringSchema,
     description: 'Only with `explain`; null if no change explains the failure',
+  },
+  probableCauseRank: {
+    ...nullableNumberSchema,
+    description: 'Only with `explain`: the `rank` of the changes that `probableCause` describes',
   },
   changes: {
     ...createArraySchema(changeSchema),

@@ -154,8 +154,23 @@ function toTraceRecord(result: TraceResult) {
       unknown: path.end.verdict === 'unknown' ? [path.end.reason] : [],
       warnings: path.warnings,
       hops: path.hops,
+      tunnels: toTunnelRecords(path),
     })),
   }
+}
+
+/** Hops are numbered from 1, as in the output of `detail`. */
+function toTunnelRecords({ hops, tunnels }: TracePath): object[] {
+  return tunnels.map(({ vni, source = null, destination, hopIndex }) => {
+    const exit = hops.findIndex(({ inTunnel }, i) => i > hopIndex && inTunnel === vni)
+    return {
+      vni,
+      fromVtep: source,
+      toVtep: destination,
+      fromHop: hopIndex + 1,
+      toHop: exit < 0 ? null : exit + 1,
+    }
+  })
 }
 
 function describeRecords(): ResultSchema {
@@ -181,6 +196,22 @@ function describeRecords(): ResultSchema {
       unknown: { ...reasons, description: 'Reason that the trace stopped' },
       warnings: reasons,
       hops: { type: 'array', items: { type: 'object', properties: hop } },
+      tunnels: {
+        type: 'array',
+        description: 'The VXLAN tunnels that the path enters. Hops are numbered from 1',
+        items: {
+          type: 'object',
+          properties: {
+            ...{
+              vni: numberSchema,
+              fromVtep: nullableStringSchema,
+              toVtep: stringSchema,
+              fromHop: numberSchema,
+            },
+            toHop: { ...nullableNumberSchema, description: 'null if the path ends inside the tunnel' },
+          },
+        },
+      },
     },
     extraFields: {
       verdict: createEnumSchema(...VERDICTS),

@@ -22,14 +22,19 @@ export interface TraceHop {
   readonly mtu: number | null
 }
 
+/** The VTEP addresses of a VXLAN tunnel, and the index of the hop that encapsulates. */
+interface PathTunnel extends Packet {
+  readonly vni: number
+  readonly hopIndex: number
+}
+
 /** A path under construction. It is immutable, because branching paths share their prefix. */
 export interface PartialPath {
   readonly hops: readonly TraceHop[]
   readonly warnings: readonly MessageJson[]
   /** Forwarding lookups already made on this path. Repeating one means a loop. */
   readonly visited: ReadonlySet<string>
-  /** The VTEP addresses of the tunnels on this path. */
-  readonly tunnels: readonly Packet[]
+  readonly tunnels: readonly PathTunnel[]
 }
 
 /** Why a packet goes no further, or cannot be followed. */

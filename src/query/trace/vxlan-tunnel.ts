@@ -65,7 +65,8 @@ export class VxlanTunnels {
       return
     }
     const { vni, vtepIp } = mapping
-    const entered = updateLastHop(path, { outTunnel: vni })
+    const tunnel = { source: vtepIp, destination: vtep, vni, hopIndex: path.hops.length - 1 }
+    const entered = { ...updateLastHop(path, { outTunnel: vni }), tunnels: [...path.tunnels, tunnel] }
     if (vtepIp !== undefined && this.lacksAddress(hostname, vtepIp)) {
       yield markDropped(entered, 'vtep-address-missing', { hostname, vni, ip: vtepIp })
       return
@@ -74,8 +75,7 @@ export class VxlanTunnels {
     const ttl = Number(settings.ttl) || undefined
     const vrf = this.network.links(hostname).get(String(settings.underlay))?.vrf ?? 'default'
     const packet = { source: vtepIp, destination: vtep, udpPort: Number(settings.udpPort) || VXLAN_UDP_PORT }
-    const tunnels = [...path.tunnels, { source: vtepIp, destination: vtep }]
-    for (const outer of this.underlay(vrf, packet, { ...entered, tunnels }, ttl)) {
+    for (const outer of this.underlay(vrf, packet, entered, ttl)) {
       if (outer?.end.verdict !== 'delivered') yield outer
       else if (ttl !== undefined && countRouters(outer, path) >= ttl)
         yield markDropped(entered, 'tunnel-ttl', { hostname, vni, ttl, ip: vtep })

@@ -54,6 +54,17 @@ async function explain(steps: readonly Step[], args = {}, ageSeconds = 7200): Pr
 const findCause = async (steps: readonly Step[], ageSeconds?: number) =>
   JSON.parse(await explain(steps, { json: true }, ageSeconds)).probableCause
 
+it('gives the rank of the cause in JSON', async () => {
+  const steps: Step[] = [
+    [31, 'spine01', { link: SHUT_DOWN }],
+    [31, 'leaf01', { link: port('swp51', { state: 'down' }) }],
+  ]
+  const { probableCauseRank, changes } = JSON.parse(await explain(steps, { json: true }))
+  expect(changes.filter(({ rank }: { rank: number }) => rank === probableCauseRank)).toMatchObject([
+    { hostname: 'spine01', what: 'swp1' },
+  ])
+})
+
 it('opens with the cause, and folds its effects', async () => {
   const text = await explain([
     [31, 'spine01', { link: SHUT_DOWN, route: 'default 0.0.0.0/0 unicast 20' }],

@@ -223,6 +223,16 @@ describe('bridges', () => {
     expect((await traceJson(overlay(), '172.16.10.102', 'server01')).pathMtu).toBe(9166)
   })
 
+  it('list the VTEPs and hops of a tunnel, also if the underlay drops the packet', async () => {
+    const network = overlay().drop('route', ({ hostname }) => hostname === 'spine01')
+    const { paths } = await traceJson(network, '172.16.10.102', 'server01')
+    const tunnel = { vni: 10, fromVtep: '10.0.0.11', toVtep: '10.0.0.12', fromHop: 2 }
+    expect(paths).toMatchObject([
+      { verdict: 'dropped', tunnels: [{ ...tunnel, toHop: null }] },
+      { verdict: 'delivered', tunnels: [{ ...tunnel, toHop: 4 }] },
+    ])
+  })
+
   it('are traced to a MAC address, in both directions', async () => {
     const network = overlay()
     const { verdict, paths, back } = await traceJson(network, getServerMac(network), 'server01', {
