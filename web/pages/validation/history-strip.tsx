@@ -1,18 +1,30 @@
-import { useMemo } from 'preact/hooks'
-import { formatIsoSeconds, parseTime } from '../../../src/text/parse/time.ts'
-import { useFetch } from '../../lib/api.ts'
-import { type ApiResponse, type ApiRow, getResponseRows } from '../../lib/api-rows.ts'
-import { buildUrl } from '../../lib/router.ts'
+import { useEffect, useMemo, useState } from 'preact/hooks'
+import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
+import { type FetchError, fetchConsoleJson } from '../../lib/api.ts'
+import type { ApiResponse } from '../../lib/api-rows.ts'
+import { buildUrl, resolveSelectedTime, useLocation } from '../../lib/router.ts'
+import { formatAbsoluteTime, useReferenceTime, useTimeZone } from '../../lib/time.ts'
+import {
+  BEST_TO_WORST,
+  type CheckRun,
+  HOUR_MS,
+  type HourlyCheckResults,
+  keepWorstRuns,
+  STRIP_HOURS,
+  toStripStart,
+  toStrips,
+} from './hourly-results.ts'
 
-const HOURS = 24
-const HOUR_MS = 3_600_000
+export type { HourlyCheckResults }
+
+const REFRESH_INTERVAL_MS = 180_000
+/** A refresh reads back this far, because a run can reach this server's history late. */
+const RECENT_RANGE = { between: '15m', and: 'now' }
+/** After a longer pause, such as a suspended laptop, the recent range would leave a gap. */
+const MAX_PAUSE_MS = 600_000
 /** Worse results have taller bars, so that they stand out without color. */
 const BAR_HEIGHTS: Readonly<Record<string, number>> = { passed: 0.3, unknown: 0.6, failed: 1 }
-const BEST_TO_WORST = Object.keys(BAR_HEIGHTS)
 const INCOMPLETE_HISTORY_CODES = ['past-begins', 'changes-unknown', 'changes-cut', 'forgotten']
-
-/** The worst result of a check in each hour, oldest first. Undefined if the check did not run. */
-export type HourlyCheckResults = readonly (string | undefined)[]
 
 interface CheckHistory {
   /** Keyed by check name. Empty if history is unavailable. */
@@ -21,42 +33,85 @@ interface CheckHistory {
   readonly warnings: readonly string[]
 }
 
-/** Loads the results of the scheduled checks for the last 24 hours. */
-export function useCheckHistory(around: string | undefined): CheckHistory {
-  const until = useMemo(() => parseTime(around ?? 'now', Date.now()), [around])
-  const range =
-    around === undefined
+interface LoadedRuns {
+  readonly runs: readonly CheckRun[]
+  readonly warnings: readonly string[]
+  /** In epoch milliseconds. */
+  readonly loadedAt: number
+}
+
+interface HistoryResponse extends ApiResponse {
+  readonly 'validation-history': readonly CheckRun[]
+}
+
+/**
+ * Reads the whole day once an hour, and otherwise only the latest runs.
+ * @param until the selected time in epoch milliseconds; undefined for now
+ */
+async function fetchRuns(name: string, until?: number, previous?: LoadedRuns): Promise<LoadedRuns> {
+  const loadedAt = Date.now()
+  const start = toStripStart(until ?? loadedAt)
+  // A response with warnings may lack runs that have arrived since.
+  const isUpdate =
+    previous?.warnings.length === 0 &&
+    toStripStart(previous.loadedAt) === start &&
+    loadedAt - previous.loadedAt < MAX_PAUSE_MS
+  const day =
+    until === undefined
       ? { between: '1d', and: 'now' }
-      : { between: formatIsoSeconds((until ?? 0) - HOURS * HOUR_MS), and: formatIsoSeconds(until ?? 0) }
-  const { data } = useFetch<ApiResponse>(
-    until === undefined ? undefined : buildUrl('/api/v1/validation-history', range, ''),
+      : { between: formatIsoSeconds(start), and: formatIsoSeconds(until) }
+  const url = buildUrl('/api/v1/validation-history', { name, ...(isUpdate ? RECENT_RANGE : day) }, '')
+  const { notes = [], 'validation-history': rows } = await fetchConsoleJson<HistoryResponse>(url)
+  const runs = keepWorstRuns([...(isUpdate ? previous.runs : []), ...rows], start)
+  const gaps = notes.filter(
+    ({ code }) => code === 'stale' || (runs.length > 0 && INCOMPLETE_HISTORY_CODES.includes(code)),
   )
-  return useMemo(() => {
-    const rows = data && until !== undefined ? getResponseRows(data, 'validation-history') : []
-    const byName = Map.groupBy(rows, ({ name }) => String(name))
-    const isRelevant = (code: string) =>
-      code === 'stale' || (rows.length > 0 && INCOMPLETE_HISTORY_CODES.includes(code))
-    const gaps = (data?.notes ?? []).filter(({ code }) => isRelevant(code))
-    return {
-      strips: new Map([...byName].map(([name, checkRows]) => [name, toHourlyResults(checkRows, until!)])),
-      warnings: gaps.map(({ sentence }) => `24-hour results: ${sentence}`),
+  return { runs, warnings: gaps.map(({ sentence }) => sentence), loadedAt }
+}
+
+/**
+ * Loads the results of the scheduled checks for the last 24 hours, and keeps live results current.
+ * @param name of the only check to load
+ */
+export function useCheckHistory(around: string | undefined, name = ''): CheckHistory {
+  const { visit } = useLocation()
+  const until = around === undefined ? undefined : resolveSelectedTime(around)
+  const key = `${around} ${name}`
+  const [state, setState] = useState<LoadedRuns & { readonly key: string }>()
+  useEffect(() => {
+    // Only the server can resolve a snapshot name.
+    if (around !== undefined && until === undefined) return
+    let timer: number | undefined
+    let isActive = true
+    const refresh = async (previous?: LoadedRuns) => {
+      const loaded = await fetchRuns(name, until, previous).catch(
+        ({ message }: FetchError) => previous && { ...previous, warnings: [`not updated: ${message}`] },
+      )
+      if (!isActive) return
+      setState(loaded && { ...loaded, key })
+      if (around === undefined) timer = window.setTimeout(() => refresh(loaded), REFRESH_INTERVAL_MS)
     }
-  }, [data, until])
+    refresh()
+    return () => {
+      isActive = false
+      clearTimeout(timer)
+    }
+  }, [key, until, visit])
+  const loaded = state?.key === key ? state : undefined
+  const start = toStripStart(until ?? Date.now())
+  return useMemo(
+    () => ({
+      strips: toStrips(loaded?.runs ?? [], start),
+      warnings: (loaded?.warnings ?? []).map((sentence) => `24-hour results: ${sentence}`),
+    }),
+    [loaded, start],
+  )
 }
 
-function toHourlyResults(rows: readonly ApiRow[], until: number): HourlyCheckResults {
-  const strip: (string | undefined)[] = Array.from({ length: HOURS })
-  for (const { time, verdict } of rows) {
-    const hour = HOURS - 1 - Math.max(0, Math.floor((until - Number(time) * 1000) / HOUR_MS))
-    const previous = strip[hour] ?? ''
-    if (hour >= 0 && BEST_TO_WORST.indexOf(String(verdict)) > BEST_TO_WORST.indexOf(previous))
-      strip[hour] = String(verdict)
-  }
-  return strip
-}
-
-/** Draws 24 hours of results, one bar per hour. */
+/** Draws 24 hours of results up to the selected time, one bar per hour. */
 export function CheckHistoryStrip({ strip }: { readonly strip: HourlyCheckResults }) {
+  const start = toStripStart(useReferenceTime())
+  const zone = useTimeZone()
   const counts = BEST_TO_WORST.toReversed().flatMap((verdict) => {
     const count = strip.filter((result) => result === verdict).length
     return count === 0 ? [] : [`${verdict} in ${count}`]
@@ -64,14 +119,21 @@ export function CheckHistoryStrip({ strip }: { readonly strip: HourlyCheckResult
   return (
     <svg
       class="strip"
-      viewBox={`0 0 ${HOURS} 1`}
+      viewBox={`0 0 ${STRIP_HOURS} 1`}
       preserveAspectRatio="none"
       role="img"
-      aria-label={`Last ${HOURS} hours: ${counts.join(', ')}`}
+      aria-label={`Last ${STRIP_HOURS} hours: ${counts.join(', ') || 'no scheduled run'}`}
     >
       {strip.map((verdict, hour) => {
         const height = BAR_HEIGHTS[verdict ?? ''] ?? 0
-        return <rect key={hour} class={verdict} x={hour + 0.1} y={1 - height} width="0.8" height={height} />
+        const result = verdict ? `scheduled run ${verdict}` : 'no scheduled run'
+        return (
+          <g key={hour}>
+            <title>{`Hour from ${formatAbsoluteTime(start + hour * HOUR_MS, zone)}: ${result}`}</title>
+            <rect x={hour} width="1" height="1" fill="transparent" />
+            <rect class={verdict} x={hour + 0.1} y={1 - height} width="0.8" height={height} />
+          </g>
+        )
       })}
     </svg>
   )
