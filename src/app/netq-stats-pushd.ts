@@ -4,12 +4,15 @@ import { errorMessage } from '../platform/log.ts'
 import { requireSupportedFileFormats } from '../platform/versioned-files.ts'
 import { ensureStatsPasswords, openStatsReadPort, openStatsStore } from '../stats/backend.ts'
 import { StatsBackfill } from '../stats/backfill.ts'
+import { GAUGE_POLL_INTERVAL_MS, GaugeRecorder } from '../stats/gauge-recorder.ts'
+import type { GaugeStore } from '../stats/gauge-store.ts'
 import { createStatsPeers } from '../stats/peer-client.ts'
+import { GaugeReader } from '../stats/redis-gauge-reader.ts'
 import { StatsStreamReader } from '../stats/redis-stream-reader.ts'
 import { StatsWriter } from '../stats/writer.ts'
 import { VERSION } from '../version.ts'
 
-/** netq-stats-pushd: copies interface statistics from the local store into the local InfluxDB. */
+/** netq-stats-pushd: copies counters, resources and optics from the local store into the local InfluxDB. */
 export class StatsDaemon extends Daemon {
   async start(): Promise<void> {
     const { paths, address, log, systemd, shutdownHooks } = this.deps
@@ -19,13 +22,14 @@ export class StatsDaemon extends Daemon {
     const passwords = () => ensureStatsPasswords(paths)
     const stream = new StatsStreamReader(paths)
     shutdownHooks.add('Redis connection', () => stream.close())
-    const peers = createStatsPeers(paths.ctsAuthSocket)
+    const peers = createStatsPeers(paths.ctsAuthSocket, 'counters')
     const backfill = new StatsBackfill({ store, peers, retentionDays, log })
     const onGap = () => backfill.reset()
     const writer = new StatsWriter({ stream, store, passwords, retentionDays, onGap, log })
     const feedWatchdog = () => systemd.alive()
     startLoop(this.deps, 'statistics', () => writer.step(), feedWatchdog)
     startLoop(this.deps, 'statistics backfill', (signal) => backfill.step(signal))
+    this.startGaugeLoops(store.gauges, retentionDays, writer)
     try {
       const port = await openStatsReadPort(paths, address, log)
       shutdownHooks.add('Grafana proxy', () => port.close())
@@ -36,5 +40,19 @@ export class StatsDaemon extends Daemon {
     }
     await systemd.ready()
     log.info(`started, version ${VERSION}; samples are retained for ${retentionDays} days`)
+  }
+
+  /** The writer creates the database, and logs why it is unavailable. */
+  private startGaugeLoops(store: GaugeStore, retentionDays: number, writer: StatsWriter): void {
+    const { paths, log, shutdownHooks } = this.deps
+    const reader = new GaugeReader(paths)
+    shutdownHooks.add('Redis connection for gauges', () => reader.close())
+    const peers = createStatsPeers(paths.ctsAuthSocket, 'gauges')
+    const backfill = new StatsBackfill({ store, peers, retentionDays, log })
+    const recorder = new GaugeRecorder({ reader, store, onGap: () => backfill.reset(), log })
+    startLoop(this.deps, 'resources and optics', async () =>
+      writer.isReady ? recorder.step() : GAUGE_POLL_INTERVAL_MS,
+    )
+    startLoop(this.deps, 'resources and optics backfill', (signal) => backfill.step(signal))
   }
 }

@@ -15,11 +15,13 @@ const LIMITS: ReadonlyMap<string, AbbreviationLimit> = new Map<string, Abbreviat
   ['config', { minChars: 4, after: /\b(changes|retention|diff)\b/ }],
   ['del', { minChars: 3, after: /^(?!config\b)/ }],
   ['dom', { minChars: 3 }],
+  ['dom-series', { minChars: 4 }],
   ['exclude', { minChars: 2, after: /^diff\b/ }],
   ['interface-utilization', { minChars: 11 }],
   ['interface-rates', { minChars: 11 }],
   ['probe', { minChars: 2 }],
   ['probes', { minChars: 2 }],
+  ['resource-series', { minChars: 10 }],
   ['security', { minChars: 3 }],
 ])
 

@@ -1,6 +1,6 @@
 import { errorMessage, type Logger } from '../platform/log.ts'
 import { pluralize } from '../text/format/plurals-and-periods.ts'
-import type { SampleTimeRange, StatsStore } from './store.ts'
+import type { SampleArchive, SampleTimeRange } from './store.ts'
 
 /** Adjacent minutes are fetched together up to this many points, which is about 2 MB. */
 const MAX_POINTS_PER_FETCH = 10_000
@@ -55,11 +55,11 @@ export function findRangesToFetch(
 }
 
 /**
- * Fills the gaps that StatsWriter records from the other servers' InfluxDBs. A gap is closed only after every
+ * Fills the gaps of an archive from the other servers' InfluxDBs. A gap is closed only after every
  * peer has been queried, because any one of them may have been down as well.
  */
 export class StatsBackfill {
-  private readonly deps: { store: StatsStore; peers: StatsPeers; retentionDays: number; log: Logger }
+  private readonly deps: { store: SampleArchive; peers: StatsPeers; retentionDays: number; log: Logger }
   /** The completed fetches, as `<gap time> <server>`. */
   private readonly completed = new Set<string>()
   /** Incremented for each new gap, which invalidates the fetches that are in progress. */
@@ -110,7 +110,9 @@ export class StatsBackfill {
   private async fillFrom(server: string, before: number, signal: AbortSignal): Promise<number> {
     const { store, peers, retentionDays } = this.deps
     // Skip the oldest hour, which InfluxDB may already be deleting.
-    const begin = Date.now() - retentionDays * DAY_MS + 60 * MINUTE_MS
+    const retainedSince = Date.now() - retentionDays * DAY_MS + 60 * MINUTE_MS
+    const gapStart = (await store.readGapStart?.(before)) ?? 0
+    const begin = Math.max(retainedSince, gapStart - MAX_SAMPLE_SKEW_MS)
     let written = 0
     for (let to = ceilToMinute(before + MAX_SAMPLE_SKEW_MS); to > begin; to -= DAY_MS) {
       const day = { from: Math.max(to - DAY_MS, begin - (begin % MINUTE_MS)), to }

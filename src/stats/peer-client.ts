@@ -17,36 +17,55 @@ const MAX_RESPONSE_BYTES = 128_000_000
 
 /** cts-auth has already enforced the size limits on the peer's response (model/protocol/peer.ts). */
 const responseSchemas = {
-  holding: z.object({ counts: z.array(z.tuple([z.int(), z.int()])), upTo: z.number() }),
+  holding: z.object({
+    counts: z.array(z.tuple([z.int(), z.int()])),
+    upTo: z.number(),
+    gauges: z.boolean().optional(),
+  }),
   points: z.object({ points: z.array(z.string()) }),
 }
 
-type StatsPeerRequest = SampleTimeRange & { readonly what: 'holding' | 'points' }
+type StatsPeerRequest = SampleTimeRange & { readonly what: 'holding' | 'points'; readonly gauges?: boolean }
 
 /** Serves a peer's backfill request from the local store. */
 export async function handleStatsPeerRequest(store: StatsStore, request: StatsPeerRequest): Promise<object> {
-  const { what, from, to } = request
+  const { what, from, to, gauges } = request
   if (!Number.isSafeInteger(from) || !Number.isSafeInteger(to) || to - from > MAX_RANGE_MS)
     throw new ApiError(
       apiErrors.create('malformed', { problem: 'the time range is invalid or longer than one day' }),
     )
   const range = { from, to }
-  if (what === 'points') return { points: await store.readPoints(range) }
+  if (what === 'points') return { points: await (gauges ? store.gauges : store).readPoints(range) }
+  if (gauges) {
+    const [counts, upTo = 0] = await Promise.all([
+      store.gauges.countByMinute(range),
+      store.gauges.readProgress(),
+    ])
+    return { counts, upTo, gauges }
+  }
   const [counts, checkpoint] = await Promise.all([store.countByMinute(range), store.readCheckpoint()])
   return { counts, upTo: parseEntryTime(checkpoint?.id ?? '0-0') } satisfies StoredSampleCounts
 }
 
 /** Queries the peers through the local cts-auth, the only process with the key to authenticate to them. */
-export function createStatsPeers(ctsAuthSocket: string): StatsPeers {
+export function createStatsPeers(ctsAuthSocket: string, archive: 'counters' | 'gauges'): StatsPeers {
+  const selector = archive === 'gauges' ? { gauges: true } : {}
   const request = <T>(server: string, body: StatsPeerRequest, schema: z.ZodType<T>) =>
-    callDaemon(ctsAuthSocket, '/v1/stats/ask', { server, ...body }, REQUEST_TIMEOUT_MS, {
+    callDaemon(ctsAuthSocket, '/v1/stats/ask', { server, ...body, ...selector }, REQUEST_TIMEOUT_MS, {
       maxBytes: MAX_RESPONSE_BYTES,
       schema,
     })
   return {
     list: () => fetchPeerAddresses(ctsAuthSocket),
-    fetchInventory: (server, range) =>
-      request(server, { what: 'holding', ...range }, responseSchemas.holding),
+    async fetchInventory(server, range) {
+      const { gauges, ...inventory } = await request(
+        server,
+        { what: 'holding', ...range },
+        responseSchemas.holding,
+      )
+      // An older release has no gauges, and has counted its interface samples instead.
+      return archive === 'gauges' && !gauges ? { counts: [], upTo: Number.POSITIVE_INFINITY } : inventory
+    },
     fetchPoints: async (server, range) =>
       (await request(server, { what: 'points', ...range }, responseSchemas.points)).points,
   }

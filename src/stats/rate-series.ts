@@ -1,3 +1,4 @@
+import { ApiError, apiErrors } from '../model/messages/errors.ts'
 import {
   type CounterSample,
   type CounterValues,
@@ -5,13 +6,21 @@ import {
   mapCounters,
 } from '../model/protocol/counter-increases.ts'
 import { SAMPLE_INTERVALS_MS } from '../model/protocol/samples.ts'
+import type { SampleTimeRange } from './store.ts'
 
 /** Samples further apart have a gap between them. Its traffic is known only in total, so it has no rate. */
 export const MAX_SAMPLE_SPACING_MS = 4 * SAMPLE_INTERVALS_MS.interfaces
 
-/** Consecutive intervals of equal length. Times are in epoch milliseconds. */
-export interface Steps {
-  readonly from: number
+/** For all series of a result together: 64 ports with 300 steps each. */
+const MAX_POINTS = 20_000
+
+/** Throws an API error if a result would have too many points. */
+export function requirePointLimit(points: number): void {
+  if (points > MAX_POINTS) throw new ApiError(apiErrors.create('many-points', { points, max: MAX_POINTS }))
+}
+
+/** A range in intervals of equal length. The last one may extend beyond it. */
+export interface Steps extends SampleTimeRange {
   readonly stepMs: number
   readonly count: number
 }
@@ -27,7 +36,7 @@ export interface StepRates {
  * Computes the mean rates of each step. The increase between two samples counts toward the step in which it
  * ends, so none is lost between steps.
  */
-export function computeStepRates(samples: readonly CounterSample[], steps: Steps): StepRates[] {
+export function computeStepRates(samples: readonly CounterSample[], steps: Omit<Steps, 'to'>): StepRates[] {
   const sums = Array.from({ length: steps.count }, () => ({ coveredMs: 0, totals: mapCounters(() => 0) }))
   for (let i = 1; i < samples.length; i++) {
     const [before, after] = [samples[i - 1]!, samples[i]!]

@@ -1,5 +1,6 @@
 import type { CounterSample, CounterValues } from '../model/protocol/counter-increases.ts'
 import type { StatsStreamEntry } from '../model/protocol/samples.ts'
+import type { GaugeStore } from './gauge-store.ts'
 
 /** The position up to which netq-stats-pushd has written the stream. */
 export interface StatsCheckpoint {
@@ -41,28 +42,35 @@ export interface InterfaceCounterDeltas extends InterfaceKey {
 }
 
 /**
- * A server's database of interface samples, and the state of its writer. Times are in epoch milliseconds.
- * A point is a sample in the wire format between servers, which callers pass on without parsing it.
+ * Samples that servers backfill from each other. Times are in epoch milliseconds. A point is a sample in the
+ * wire format between servers, which callers pass on without parsing it.
  */
-export interface StatsStore {
+export interface SampleArchive {
+  /** Writes the result of a peer's `readPoints`. Returns the error if some points are rejected for good. */
+  write(points: readonly string[]): Promise<string | undefined>
+  /** Returns the times before which samples may be missing. */
+  listGaps(): Promise<number[]>
+  /** Returns the time from which samples may be missing. If absent, a gap spans the whole retention. */
+  readGapStart?(gap: number): Promise<number>
+  closeGap(gap: number): Promise<void>
+  /** Counts the samples in each minute of the range, omitting empty minutes. */
+  countByMinute(range: SampleTimeRange): Promise<[minute: number, count: number][]>
+  readPoints(range: SampleTimeRange): Promise<string[]>
+}
+
+/** A server's database of interface samples, and the state of its writer. */
+export interface StatsStore extends SampleArchive {
+  readonly gauges: GaugeStore
   /** Creates the administrator and the read-only user with these passwords, if they do not exist. */
   ensureUsers(admin: string, reader: string): Promise<void>
   /** Creates the database if necessary, and sets its retention. */
   ensureDatabase(retentionDays: number): Promise<void>
   /** Returns the error if some samples, such as expired ones, are rejected for good. Writes the rest. */
   writeEntries(entries: readonly StatsStreamEntry[]): Promise<string | undefined>
-  /** Writes the result of a peer's `readPoints`, in the same way. */
-  write(points: readonly string[]): Promise<string | undefined>
   /** Returns undefined before the first write. Rejects if the database is missing or has a newer format. */
   readCheckpoint(): Promise<StatsCheckpoint | undefined>
   /** Saves the checkpoint and, in the same write, records a gap before the given time. */
   saveCheckpoint(checkpoint: StatsCheckpoint, gapBefore?: number): Promise<void>
-  /** Returns the times before which samples may be missing. */
-  listGaps(): Promise<number[]>
-  closeGap(gap: number): Promise<void>
-  /** Counts the samples in each minute of the range, omitting empty minutes. */
-  countByMinute(range: SampleTimeRange): Promise<[minute: number, count: number][]>
-  readPoints(range: SampleTimeRange): Promise<string[]>
   /** Throws ApiError if the range has too many samples. */
   readUsage(range: SampleTimeRange, filter: InterfaceFilter): Promise<InterfaceCounterDeltas[]>
   /** Throws ApiError if the range has too many samples. The limit is lower than that of `readUsage`. */

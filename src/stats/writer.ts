@@ -1,8 +1,8 @@
 import { isEntryBefore, parseEntryTime } from '../model/protocol/entry-id.ts'
-import type { StatsStreamEntry } from '../model/protocol/samples.ts'
 import type { Logger } from '../platform/log.ts'
 import { CardinalityLimiter } from './cardinality-limit.ts'
 import type { StatsStreamReader } from './redis-stream-reader.ts'
+import { RejectionLog } from './rejection-log.ts'
 import type { StatsCheckpoint, StatsStore } from './store.ts'
 
 /** The poll interval once the writer has caught up. */
@@ -34,12 +34,18 @@ interface StatsWriterDeps {
 export class StatsWriter {
   private readonly deps: StatsWriterDeps
   private readonly limiter: CardinalityLimiter
+  private readonly rejections: RejectionLog
   private ready = false
-  private lastRejection: string | undefined
 
   constructor(deps: StatsWriterDeps) {
     this.deps = deps
     this.limiter = new CardinalityLimiter(deps.log)
+    this.rejections = new RejectionLog(deps.log)
+  }
+
+  /** True while the database is known to exist, in a format that this release may write. */
+  get isReady(): boolean {
+    return this.ready
   }
 
   /** @returns the delay until the next step in milliseconds; rejects if Redis or InfluxDB is unavailable */
@@ -68,7 +74,8 @@ export class StatsWriter {
     if (masterChanged) log.info('the master changed; rewriting the last ten minutes of the statistics stream')
     const { entries, isLastPage } = masterChanged ? await stream.readAfter(rewind(previous.id)) : page
     const last = entries.at(-1)
-    if (last) await this.writeAll(entries.map((entry) => this.limiter.limit(entry)))
+    if (last)
+      this.rejections.report(await store.writeEntries(entries.map((entry) => this.limiter.limit(entry))))
     if (gap !== undefined) onGap()
     const next: StatsCheckpoint = { replid, id: last?.id ?? gap ?? previous.id }
     if (next.id !== previous.id || replid !== previous.replid || gap !== undefined)
@@ -78,15 +85,6 @@ export class StatsWriter {
         `the statistics stream starts at ${formatEntryTime(gap)}; backfilling earlier samples from the other servers`,
       )
     return isLastPage ? IDLE_INTERVAL_MS : 0
-  }
-
-  private async writeAll(entries: readonly StatsStreamEntry[]): Promise<void> {
-    const rejection = await this.deps.store.writeEntries(entries)
-    // Ignore the numbers in the message, which vary between writes, so that it is logged only once.
-    const pattern = rejection?.replace(/\d+/g, '')
-    if (pattern !== undefined && pattern !== this.lastRejection)
-      this.deps.log.warning(`dropped samples: ${rejection}`)
-    this.lastRejection = pattern
   }
 }
 

@@ -252,6 +252,11 @@ const badRequest = {
     (f) =>
       `The step must be a duration of at least ${f.seconds}s, which is two samples. For example: step 5m`,
   ),
+  'many-gauge-samples': defineMessage(
+    { samples: numberFactSchema, max: numberFactSchema },
+    (f) =>
+      `Too much data to aggregate (about ${f.samples} samples, and the limit is ${f.max}). Specify a host, an interface or a shorter time range`,
+  ),
   'many-samples': defineMessage(
     { samples: numberFactSchema, interfaces: numberFactSchema },
     (f) =>

@@ -411,6 +411,7 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `BEHIND: netq-stats-pushd has not yet written the last ${formatSeconds(f.seconds)} of samples to this server's InfluxDB.`,
   ),
+  'no-recorded-samples': fixedMessage('No matching sample was recorded in this time range.'),
   'statistics-off': defineMessage(
     { hostname: optionalField(safeTextSchema) },
     (f) =>

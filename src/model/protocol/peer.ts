@@ -85,9 +85,10 @@ const base64Chunk = z
   .string()
   .max(MAX_HISTORY_BODY_BYTES)
   .regex(/^[\w+/=]*$/)
+export const MAX_POINT_CHARS = 4096
 const samplePoint = z
   .string()
-  .max(4096)
+  .max(MAX_POINT_CHARS)
   .regex(/^[^\r\n]*$/)
 const hostNames = z.array(z.string().max(253)).max(MAX_HOSTS_PER_REQUEST)
 
@@ -119,7 +120,12 @@ export const peerResponseSchemas = {
   decommission: z.object({ gone: hostNames, heard: hostNames }),
   stats: z.union([
     z.object({ points: z.array(samplePoint).max(1_000_000) }),
-    z.object({ counts: z.array(z.tuple([z.int(), z.int()])).max(100_000), upTo: z.number() }),
+    z.object({
+      counts: z.array(z.tuple([z.int(), z.int()])).max(100_000),
+      upTo: z.number(),
+      /** Absent if the peer's release ignores `gauges` in the request. */
+      gauges: z.exactOptional(z.boolean()),
+    }),
   ]),
   /** The time range that a server has history for, or a page of stored chunks in base64. */
   past: z.union([
@@ -171,7 +177,13 @@ export const peerRequestSchemas = {
     z.object({ do: z.literal('record'), records: z.array(deliveryRecord).max(MAX_RECORDS_PER_REQUEST) }),
   ]),
   decommission: z.object({ hosts: hostNames, thoughHeard: z.exactOptional(z.boolean()) }),
-  stats: z.object({ what: z.enum(['holding', 'points']), from: z.int(), to: z.int() }),
+  stats: z.object({
+    what: z.enum(['holding', 'points']),
+    from: z.int(),
+    to: z.int(),
+    /** Selects resources and optics instead of interface counters. */
+    gauges: z.exactOptional(z.boolean()),
+  }),
   past: z.discriminatedUnion('what', [
     z.object({ what: z.literal('span') }),
     z.object({

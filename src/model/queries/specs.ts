@@ -99,6 +99,18 @@ export const builtinQueries = withNames({
     summary: 'Show interface rates as a time series (default: the last hour in 60 steps)',
     queryClass: 'queried',
   },
+  'resource-series': {
+    usage:
+      'show resource-series [cpu|memory|disk] [between <text-time> and <text-endtime>] [step <span>] [json]',
+    summary: 'Show the use of CPU, memory and disks in percent as a time series (default: the last hour)',
+    queryClass: 'queried',
+  },
+  'dom-series': {
+    usage:
+      'show dom-series [type (laser_rx_power|laser_output_power|laser_bias_current|module_temp|module_voltage)] [interface <interface>] [between <text-time> and <text-endtime>] [step <span>] [json]',
+    summary: 'Show the measurements of optical modules as a time series (default: the last hour)',
+    queryClass: 'queried',
+  },
   diff: {
     usage: `diff <text-time> [<text-endtime>] ${DIFF_OPTIONS}`,
     // Released OpenAPI documents require both times.

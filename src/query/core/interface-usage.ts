@@ -1,5 +1,6 @@
 import { isUnexpectedError } from '../../http/unexpected-error.ts'
 import { ApiError } from '../../model/messages/errors.ts'
+import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { SampleTimeRange, StatsStore } from '../../stats/store.ts'
@@ -8,6 +9,8 @@ import { parseTimeRange } from './time-range.ts'
 
 /** Covers 20 samples. */
 const DEFAULT_RANGE_MS = 5 * 60 * 1000
+/** Warn when the database lags behind the store by this much. */
+const LAG_WARNING_THRESHOLD_MS = 30_000
 
 /** Returns the time range of a statistics query in ms since the epoch, with `to` exclusive. */
 export function parseStatsRange(
@@ -21,19 +24,32 @@ export function parseStatsRange(
 }
 
 /** Reads from the database, with the time up to which it has samples. Rejects if it is unavailable. */
-export async function readStatistics<T>(
+export function readStatistics<T>(
   database: StatsStore,
   read: () => Promise<T[]>,
 ): Promise<{ items: T[]; storedUntil: number }> {
-  try {
+  return explainStatisticsFailure('interface statistics', async () => {
     // Query the checkpoint first: a multi-statement query reports a missing database only as "not executed".
     const checkpoint = await database.readCheckpoint()
     return { items: await read(), storedUntil: parseEntryTime(checkpoint?.id ?? '0-0') }
+  })
+}
+
+/** Adds what could not be read, and what to check, to a failure of the database. */
+export async function explainStatisticsFailure<T>(subject: string, read: () => Promise<T>): Promise<T> {
+  try {
+    return await read()
   } catch (error) {
     if (error instanceof ApiError || isUnexpectedError(error)) throw error
     throw new Error(
-      `cannot read interface statistics on this server: ${errorMessage(error)} (check the netq-influxdb and netq-stats-pushd services)`,
+      `cannot read ${subject} on this server: ${errorMessage(error)} (check the netq-influxdb and netq-stats-pushd services)`,
       { cause: error },
     )
   }
+}
+
+/** @param newest time of the newest sample in the store, or undefined if it has none */
+export function buildLagWarnings(newest: number | undefined, storedUntil: number): QueryWarning[] {
+  if (newest === undefined || newest - storedUntil < LAG_WARNING_THRESHOLD_MS) return []
+  return [queryWarnings.create('samples-late', { seconds: (newest - storedUntil) / 1000 })]
 }

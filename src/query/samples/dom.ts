@@ -6,7 +6,7 @@ import type { QueryArguments } from '../../tables/core/table.ts'
 import { createEnumSchema, nullableNumberSchema, numberSchema, stringSchema } from '../core/json-schema.ts'
 import { createColumnView, defineSampleQuery, formatKnown, type SampleColumn } from './sample-query.ts'
 
-const QUANTITY_BY_TYPE = {
+export const QUANTITY_BY_TYPE = {
   laser_rx_power: 'rxPower',
   laser_output_power: 'txPower',
   laser_bias_current: 'biasCurrent',
@@ -15,7 +15,7 @@ const QUANTITY_BY_TYPE = {
   module_voltage: 'voltage',
 } as const satisfies Record<string, OpticsQuantity>
 type DomType = keyof typeof QUANTITY_BY_TYPE
-const TYPES = Object.keys(QUANTITY_BY_TYPE) as DomType[]
+export const DOM_TYPES = Object.keys(QUANTITY_BY_TYPE) as DomType[]
 
 const STATES = ['ok', 'high warning', 'low warning', 'high alarm', 'low alarm', 'unknown'] as const
 const THRESHOLDS = [
@@ -36,7 +36,7 @@ interface DomRecord extends Record<(typeof THRESHOLDS)[number], number | null> {
 }
 
 /** The grammar requires a type, but a request on the socket may lack one. */
-const findType = (args: QueryArguments): DomType => TYPES.find((type) => args[type]) ?? 'laser_rx_power'
+const findType = (args: QueryArguments): DomType => DOM_TYPES.find((type) => args[type]) ?? 'laser_rx_power'
 const hasChannels = (type: DomType): boolean => type.startsWith('laser_')
 
 /** Handles `show dom`: one record per module, or per lane of a module. */
@@ -46,7 +46,7 @@ export const domHandler = defineSampleQuery({
   schema: {
     name: 'dom',
     fields: {
-      ...{ interface: stringSchema, type: createEnumSchema(...TYPES), channel: nullableNumberSchema },
+      ...{ interface: stringSchema, type: createEnumSchema(...DOM_TYPES), channel: nullableNumberSchema },
       ...Object.fromEntries(THRESHOLDS.map((name) => [name, nullableNumberSchema])),
       ...{ value: numberSchema, unit: stringSchema, state: createEnumSchema(...STATES) },
     },
@@ -69,7 +69,7 @@ export const domHandler = defineSampleQuery({
       ['Low Alarm', (record) => formatKnown(record.low_alarm_threshold)],
       ['High Warning', (record) => formatKnown(record.high_warning_threshold)],
       ['Low Warning', (record) => formatKnown(record.low_warning_threshold)],
-      ['Value', formatValue],
+      ['Value', formatOpticsValue],
       ['State', ({ state }) => state],
     ])
   },
@@ -102,6 +102,6 @@ function compareWithLimits(
 }
 
 /** Link budgets are in dBm, which is undefined without light. */
-function formatValue({ value, unit }: DomRecord): string {
+export function formatOpticsValue({ value, unit }: Pick<DomRecord, 'value' | 'unit'>): string {
   return `${value} ${unit}${unit === 'mW' && value > 0 ? ` (${(10 * Math.log10(value)).toFixed(2)} dBm)` : ''}`
 }

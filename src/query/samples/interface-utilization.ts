@@ -68,7 +68,7 @@ export const interfaceUtilizationHandler = defineSampleQuery({
       ],
       ['Over', ({ seconds }) => formatKnown(seconds, (known) => formatAge(Math.round(known) * 1000))],
     ]),
-  async readPast(samples, at, hostnames) {
+  async readPast({ samples }, at, hostnames) {
     const start = await samples.readStreamStart()
     if (start !== undefined && start <= at) return samples.readInterfacesAt(at, hostnames)
     const facts = start === undefined ? {} : { since: new Date(start).toISOString().replace(/\.\d+/, '') }

@@ -1,7 +1,9 @@
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import type { DiskSample, ResourceSample } from '../../model/protocol/samples.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { formatBytes } from '../../text/format/units.ts'
+import { explainStatisticsFailure } from '../core/interface-usage.ts'
 import { nullableNumberSchema, nullableStringSchema, stringSchema } from '../core/json-schema.ts'
 import {
   createColumnView,
@@ -69,6 +71,13 @@ export const resourceUtilHandler = defineSampleQuery({
   selector: { argument: 'name', label: 'disk' },
   toRecords: ({ data }, select, args) => toRecords(data, select, args),
   createView: (args) => createColumnView(selectColumns(args)),
+  readPast({ statistics: { gauges } }, at, hostnames, args) {
+    if (args.services)
+      throw new ApiError(apiErrors.create('latest-sample-only', { command: 'resource-util services' }))
+    return explainStatisticsFailure('recorded samples', () =>
+      gauges.readResourcesAt(Math.floor(at), hostnames),
+    )
+  },
 })
 
 function toRecords(sample: ResourceSample, select: ItemSelector, args: QueryArguments): ResourceRecord[] {

@@ -4,14 +4,19 @@ import { isSampleStale, OPTIONAL_SAMPLE_KINDS, type SampleKind } from '../../mod
 import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
 import type { LatestSample } from '../../store/read/latest-samples.ts'
-import type { SampleAccess } from '../../store/read/sample-access.ts'
 import { createNameFilter, getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, QuerySpec } from '../../tables/core/table.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { evaluateLiveness } from '../core/agent-liveness.ts'
 import { summarizeHostsForWarning } from '../core/agent-warnings.ts'
-import { defineQuery, type QueryHandler, readSelectedHosts, renderResultTable } from '../core/handler.ts'
+import {
+  defineQuery,
+  type QueryDataSources,
+  type QueryHandler,
+  readSelectedHosts,
+  renderResultTable,
+} from '../core/handler.ts'
 import { booleanSchema, type ResultSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { buildUnknownValueWarning } from '../core/not-found-warnings.ts'
 
@@ -38,7 +43,12 @@ interface SampleQuery<Kind extends SampleKind, Item> {
   toRecords(sample: LatestSample<Kind>, select: ItemSelector, args: QueryArguments): Item[]
   createView(args: QueryArguments): SampleView<Item>
   /** Absent if only the latest sample is kept. */
-  readPast?(samples: SampleAccess, at: number, hostnames: readonly string[]): Promise<SamplesByHost<Kind>>
+  readPast?(
+    sources: QueryDataSources,
+    at: number,
+    hostnames: readonly string[],
+    args: QueryArguments,
+  ): Promise<SamplesByHost<Kind>>
 }
 
 interface HostRecords<Item> {
@@ -59,13 +69,14 @@ export function defineSampleQuery<Kind extends SampleKind, Item extends object>(
   const { spec, kind, schema, selector } = query
   const current = { ...booleanSchema, description: 'false if the sample is stale; omitted otherwise' }
   const fields = { hostname: stringSchema, ...schema.fields, lastUpdated: timestampSchema, current }
-  return defineQuery(spec, { ...schema, fields }, async (params, { store, samples }, at) => {
+  return defineQuery(spec, { ...schema, fields }, async (params, sources, at) => {
+    const { store, samples } = sources
     const { args } = params
     const { agents, health, hostWarnings } = await readSelectedHosts(store, params, at)
     if (health.past && !query.readPast)
       throw new ApiError(apiErrors.create('latest-sample-only', { command: spec.name }))
     agents.sort((a, b) => naturalCompare(a.hostname, b.hostname))
-    const past = health.past && (await query.readPast?.(samples, at, agents.map(toHostname)))
+    const past = health.past && (await query.readPast?.(sources, at, agents.map(toHostname), args))
     const names = new NameSelection(args, selector.argument)
     const [hosts, missing, omitted] = [[] as HostRecords<Item>[], [] as AgentRecord[], [] as AgentRecord[]]
     let valueCount = 0

@@ -19,8 +19,10 @@ import {
   type SerializedQueryResult,
 } from '../core/handler.ts'
 import { domHandler } from '../samples/dom.ts'
+import { domSeriesHandler } from '../samples/dom-series.ts'
 import { ethtoolStatsHandler } from '../samples/ethtool-stats.ts'
 import { interfaceUtilizationHandler } from '../samples/interface-utilization.ts'
+import { resourceSeriesHandler } from '../samples/resource-series.ts'
 import { resourceUtilHandler } from '../samples/resource-util.ts'
 import { agentsHandler } from '../show/agents.ts'
 import { auditLogHandler } from '../show/audit.ts'
@@ -52,6 +54,8 @@ const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler
   'resource-util': resourceUtilHandler,
   dom: domHandler,
   'interface-rates': interfaceRatesHandler,
+  'resource-series': resourceSeriesHandler,
+  'dom-series': domSeriesHandler,
   changes: showChangesHandler,
   events: showEventsHandler,
   'mac-history': macHistoryHandler,

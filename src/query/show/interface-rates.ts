@@ -1,28 +1,19 @@
-import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { warningsToJson } from '../../model/messages/query-warnings.ts'
 import type { InterfaceCounter } from '../../model/protocol/counter-increases.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import {
   computeStepRates,
   MAX_SAMPLE_SPACING_MS,
+  requirePointLimit,
   type StepRates,
-  type Steps,
 } from '../../stats/rate-series.ts'
-import type { SampleTimeRange } from '../../stats/store.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
-import { formatIsoSeconds, parseDuration } from '../../text/parse/time.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { defineQuery, type QueryDataSources, type QueryParams } from '../core/handler.ts'
-import { parseStatsRange } from '../core/interface-usage.ts'
 import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
+import { planSteps, STEPS_SCHEMA_FIELDS, toStepsJson } from '../core/steps.ts'
 import { readSelectedInterfaces } from './interface-selection.ts'
-
-const DEFAULT_RANGE_MS = 3_600_000
-const DEFAULT_STEPS = 60
-/** Two sampling intervals, so that every step has a sample. */
-const MIN_STEP_MS = 30_000
-/** For all interfaces together: 64 ports with 300 steps each. */
-const MAX_POINTS = 20_000
 
 const formatBits = (rate: number) => formatSiUnits(rate, 'bit/s')
 const formatCount = (rate: number) => String(rate >= 100 ? Math.round(rate) : Number(rate.toPrecision(3)))
@@ -47,7 +38,7 @@ const INTERFACE_RATES_SCHEMA = {
     ...Object.fromEntries(RATES.map(([key]) => [key, nullableNumberSchema])),
     coveredSeconds: { ...numberSchema, description: 'the time that the rates are measured over; 0 in a gap' },
   },
-  extraFields: { from: timestampSchema, to: timestampSchema, stepSeconds: numberSchema },
+  extraFields: STEPS_SCHEMA_FIELDS,
 }
 
 interface RatePoint extends StepRates {
@@ -66,17 +57,13 @@ export const interfaceRatesHandler = defineQuery(
 
 async function showInterfaceRates(params: QueryParams, sources: QueryDataSources, now: number) {
   const { args } = params
-  const range = parseStatsRange(args, now, DEFAULT_RANGE_MS)
-  const steps = planSteps(range, args.span)
+  const steps = planSteps(args, now, 'interfaces')
   // The first increase of the range begins at a sample before it.
-  const widened = { ...range, from: Math.max(0, range.from - MAX_SAMPLE_SPACING_MS) }
+  const widened = { from: Math.max(0, steps.from - MAX_SAMPLE_SPACING_MS), to: steps.to }
   const { items, warnings } = await readSelectedInterfaces(params, sources, now, (filter) =>
     sources.statistics.readSamples(widened, filter),
   )
-  if (items.length * steps.count > MAX_POINTS)
-    throw new ApiError(
-      apiErrors.create('many-points', { points: items.length * steps.count, max: MAX_POINTS }),
-    )
+  requirePointLimit(items.length * steps.count)
   const points = items.flatMap(({ samples, ...port }) =>
     computeStepRates(samples, steps).map((step, i) => ({
       ...port,
@@ -85,24 +72,12 @@ async function showInterfaceRates(params: QueryParams, sources: QueryDataSources
     })),
   )
   if (args.json === true) {
-    const times = { from: range.from / 1000, to: (range.to - 1) / 1000, stepSeconds: steps.stepMs / 1000 }
-    const content = { 'interface-rates': points.map(toRecord), ...times, truncatedResult: false }
+    const content = { 'interface-rates': points.map(toRecord), ...toStepsJson(steps), truncatedResult: false }
     return { json: { ...warningsToJson(warnings), ...content }, warnings }
   }
   if (points.length === 0) return { text: 'No matching interface-rates records found\n', warnings }
   const headers = ['Hostname', 'Interface', 'Time', ...RATES.map(([, header]) => header)]
   return { text: `Matching interface-rates records:\n${formatTable(headers, points.map(toCells))}`, warnings }
-}
-
-function planSteps({ from, to }: SampleTimeRange, typed: unknown): Steps {
-  const lengthMs = Math.max(1, to - 1 - from)
-  const stepMs =
-    typed === undefined
-      ? MIN_STEP_MS * Math.ceil(lengthMs / DEFAULT_STEPS / MIN_STEP_MS)
-      : (parseDuration(String(typed)) ?? 0)
-  if (stepMs < MIN_STEP_MS)
-    throw new ApiError(apiErrors.create('short-step', { seconds: MIN_STEP_MS / 1000 }))
-  return { from, stepMs, count: Math.ceil(lengthMs / stepMs) }
 }
 
 const isBytes = (counter: InterfaceCounter) => counter.endsWith('_bytes')

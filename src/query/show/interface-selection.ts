@@ -11,11 +11,8 @@ import {
   type QueryDataSources,
   type QueryParams,
 } from '../core/handler.ts'
-import { readStatistics } from '../core/interface-usage.ts'
+import { buildLagWarnings, readStatistics } from '../core/interface-usage.ts'
 import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
-
-/** Warn when the database lags behind the statistics stream by this much. */
-const LAG_WARNING_THRESHOLD_MS = 30_000
 
 /** Reads the statistics of the interfaces that a query selects, in order and with their warnings. */
 export async function readSelectedInterfaces<T extends InterfaceKey>(
@@ -44,12 +41,6 @@ export async function readSelectedInterfaces<T extends InterfaceKey>(
     ...buildStatsAgentWarnings(agents, hostname),
   ]
   return { items, warnings }
-}
-
-/** @param streamEnd time of the newest stream entry, or undefined if the stream is empty */
-function buildLagWarnings(streamEnd: number | undefined, storedUntil: number): QueryWarning[] {
-  if (streamEnd === undefined || streamEnd - storedUntil < LAG_WARNING_THRESHOLD_MS) return []
-  return [queryWarnings.create('samples-late', { seconds: (streamEnd - storedUntil) / 1000 })]
 }
 
 function buildStatsAgentWarnings(

@@ -1,3 +1,4 @@
+import { unescape as unescapeQuery } from 'node:querystring'
 import { INTERFACE_COUNTERS } from '../../model/protocol/counter-increases.ts'
 import type { StatsStreamEntry } from '../../model/protocol/samples.ts'
 import { SAMPLES_MEASUREMENT } from './names-and-ports.ts'
@@ -36,3 +37,9 @@ function formatPoint(host: string, name: string, values: readonly string[], time
 function clampToInt64(digits: string): string {
   return digits.length >= 19 && BigInt(digits) > MAX_INT64 ? String(MAX_INT64) : digits
 }
+
+/** Percent-encodes unusual characters, because line protocol cannot escape every backslash. */
+export const encodeTagValue = (text: string): string =>
+  text.replace(/[^\w./:@+-]/gu, (char) => Buffer.from(char).toString('hex').replace(/../g, '%$&'))
+
+export const decodeTagValue = (value = ''): string => unescapeQuery(value)

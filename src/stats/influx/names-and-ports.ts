@@ -23,5 +23,8 @@ export function resolveInfluxHost(address: string | undefined): string {
   return address?.startsWith('127.') ? address : '127.0.0.1'
 }
 
-/** The fully qualified measurement, for a FROM clause. */
-export const QUALIFIED_SAMPLES_MEASUREMENT = `"${INFLUX_DATABASE}"."${SAMPLES_RETENTION_POLICY}"."${SAMPLES_MEASUREMENT}"`
+/** Returns a fully qualified measurement, for a FROM clause. */
+export const qualifyMeasurement = (measurement: string, policy = SAMPLES_RETENTION_POLICY) =>
+  `"${INFLUX_DATABASE}"."${policy}"."${measurement}"`
+
+export const QUALIFIED_SAMPLES_MEASUREMENT = qualifyMeasurement(SAMPLES_MEASUREMENT)

@@ -1,6 +1,7 @@
 import { INTERFACE_COUNTERS } from '../../model/protocol/counter-increases.ts'
 import type { StatsStreamEntry } from '../../model/protocol/samples.ts'
 import { NewerFormatError, requireSupportedVersion } from '../../platform/storage-format.ts'
+import type { GaugeStore } from '../gauge-store.ts'
 import type {
   InterfaceCounterDeltas,
   InterfaceFilter,
@@ -11,6 +12,7 @@ import type {
 } from '../store.ts'
 import { InfluxBadRequestError, InfluxClient } from './client.ts'
 import type { InfluxEndpoint } from './credentials.ts'
+import { InfluxGaugeStore } from './gauge-store.ts'
 import { queryInterfaceSamples, queryInterfaceUsage } from './interface-usage-query.ts'
 import { csvToLineProtocol, entryToLineProtocol } from './line-protocol.ts'
 import {
@@ -18,6 +20,7 @@ import {
   INFLUX_DATABASE,
   INFLUX_READER_USER,
   QUALIFIED_SAMPLES_MEASUREMENT,
+  qualifyMeasurement,
   SAMPLES_RETENTION_POLICY,
   STATE_RETENTION_POLICY,
 } from './names-and-ports.ts'
@@ -26,8 +29,8 @@ import { formatTimeCondition } from './series-selection.ts'
 /** InfluxDB rejects requests over 25 MB, and a point with long names and numbers takes 700 bytes. */
 const MAX_POINTS_PER_WRITE = 5000
 
-const PROGRESS_SOURCE = `"${INFLUX_DATABASE}"."${STATE_RETENTION_POLICY}"."progress"`
-const GAP_SOURCE = `"${INFLUX_DATABASE}"."${STATE_RETENTION_POLICY}"."gap"`
+const PROGRESS_SOURCE = qualifyMeasurement('progress', STATE_RETENTION_POLICY)
+const GAP_SOURCE = qualifyMeasurement('gap', STATE_RETENTION_POLICY)
 
 /**
  * Stores the samples in the local InfluxDB, together with the writer's state, so that the two stay consistent
@@ -36,10 +39,12 @@ const GAP_SOURCE = `"${INFLUX_DATABASE}"."${STATE_RETENTION_POLICY}"."gap"`
  * before which the stream was already trimmed; it stays open until the gap has been backfilled.
  */
 export class InfluxStore implements StatsStore {
+  readonly gauges: GaugeStore
   private readonly influx: InfluxClient
 
   constructor(endpoint: InfluxEndpoint) {
     this.influx = new InfluxClient(endpoint)
+    this.gauges = new InfluxGaugeStore(this.influx, this)
   }
 
   /** Any client may create the first administrator, so others must not reach InfluxDB (see read-proxy.ts). */

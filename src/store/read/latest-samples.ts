@@ -19,6 +19,17 @@ export interface LatestSample<Kind extends SampleKind> extends Sample<Kind> {
 /** Hosts per round trip. Bounds the size of a reply, and how long parsing blocks the event loop. */
 const HOSTS_PER_READ = 25
 
+/** Returns the time of each host's latest sample as stored, or null if it has none. */
+export function readSampleTimes(
+  { redis, keys }: StoreHandle,
+  kind: SampleKind,
+  hosts: readonly string[],
+): Promise<(string | null)[]> {
+  return runPipelined<string, string | null>(redis, hosts, (pipeline, host) =>
+    pipeline.hget(keys.samples(host), `${kind}:time`),
+  )
+}
+
 /**
  * Reads each host's latest sample of one kind from the local Redis (lua/samples.lua). Keep the reader between
  * reads: it fetches and parses only the samples that are new, and returns the same object for the others.
@@ -45,9 +56,7 @@ export class LatestSampleReader<Kind extends SampleKind> {
   async read(handle: StoreHandle, hostnames?: readonly string[]): Promise<Map<string, LatestSample<Kind>>> {
     const { redis, keys } = handle
     const hosts = hostnames ?? (await redis.smembers(keys.hosts)).sort()
-    const times = await runPipelined<string, string | null>(redis, hosts, (pipeline, host) =>
-      pipeline.hget(keys.samples(host), `${this.kind}:time`),
-    )
+    const times = await readSampleTimes(handle, this.kind, hosts)
     const isNew = (host: string, i: number) => times[i] && Number(times[i]) !== this.known.get(host)?.time
     const changed = hosts.filter(isNew)
     const fetched = new Map<string, LatestSample<Kind> | undefined>()

@@ -82,10 +82,10 @@ describe('show resource-util', () => {
     expect(JSON.parse(body).resource_util).toMatchObject([{ current: false, lastUpdated: time / 1000 }])
   })
 
-  test('has no past', async () => {
-    await expect(run('resource-util', {}, undefined, new FakeReader([], {}, past))).rejects.toThrow(
-      'Only the latest sample is kept',
-    )
+  test('has no past for services', async () => {
+    await expect(
+      run('resource-util', { services: true }, undefined, new FakeReader([], {}, past)),
+    ).rejects.toThrow('Only the latest sample is kept')
   })
 })
 

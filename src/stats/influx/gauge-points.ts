@@ -1,0 +1,81 @@
+import { MAX_POINT_CHARS } from '../../model/protocol/peer.ts'
+import type { OpticsQuantity, OpticsSample } from '../../model/protocol/samples.ts'
+import type { HostGaugeSample } from '../gauge-store.ts'
+import { encodeTagValue } from './line-protocol.ts'
+
+/** Each measurement, with a field that all of its points have. */
+export const COUNTED_FIELDS = { resource_util: 'disks', disk_util: 'percent', optics: 'lanes' } as const
+export type GaugeMeasurement = keyof typeof COUNTED_FIELDS
+
+/** The lanes of a module are fields such as `rx_power_1`, so that a module is a single series. */
+export const OPTICS_FIELDS: Readonly<Record<OpticsQuantity, { name: string; hasLanes: boolean }>> = {
+  rxPower: { name: 'rx_power', hasLanes: true },
+  txPower: { name: 'tx_power', hasLanes: true },
+  biasCurrent: { name: 'bias_current', hasLanes: true },
+  temperature: { name: 'temperature', hasLanes: false },
+  voltage: { name: 'voltage', hasLanes: false },
+}
+
+type Fields = Readonly<Record<string, unknown>>
+
+/** Converts a sample to line protocol, without points that are too long for a peer to fetch. */
+export function gaugeSampleToLineProtocol(sample: HostGaugeSample): string[] {
+  const toPoint = (
+    measurement: GaugeMeasurement,
+    names: Readonly<Record<string, string>>,
+    fields: Fields,
+  ) => {
+    const tags = Object.entries({ hostname: sample.hostname, ...names })
+    return formatGaugePoint(
+      measurement,
+      Object.fromEntries(tags.map(([tag, value]) => [tag, encodeTagValue(value)])),
+      fields,
+      sample.time,
+    )
+  }
+  const points =
+    sample.kind === 'optics'
+      ? Array.from(sample.data, ([port, module]) =>
+          toPoint('optics', { interface: port }, toOpticsFields(module)),
+        )
+      : [
+          toPoint(
+            'resource_util',
+            {},
+            {
+              cpu_percent: sample.data.cpuPercent,
+              memory_percent: sample.data.memoryPercent,
+              memory_total_bytes: sample.data.memoryTotalBytes,
+              memory_used_bytes: sample.data.memoryUsedBytes,
+              disks: sample.data.disks.length,
+            },
+          ),
+          ...sample.data.disks.map(({ name, mountPoint, percent, totalBytes, usedBytes }) =>
+            toPoint(
+              'disk_util',
+              { disk: name, mount_point: mountPoint },
+              { percent, total_bytes: totalBytes, used_bytes: usedBytes },
+            ),
+          ),
+        ]
+  return points.filter((point) => point.length <= MAX_POINT_CHARS)
+}
+
+function toOpticsFields(module: OpticsSample): Fields {
+  const fields: Record<string, number> = { lanes: 0 }
+  for (const [quantity, { name, hasLanes }] of Object.entries(OPTICS_FIELDS)) {
+    const values = module[quantity as OpticsQuantity]?.values ?? []
+    if (hasLanes) {
+      fields.lanes = Math.max(fields.lanes!, values.length)
+      for (const [i, value] of values.entries()) fields[`${name}_${i + 1}`] = value
+    } else if (values.length > 0) fields[name] = values[0]!
+  }
+  return fields
+}
+
+/** The tag values must be encoded. Fields are floats, and those without a number are left out. */
+export function formatGaugePoint(measurement: string, tags: Fields, fields: Fields, time: number): string {
+  const formatPairs = (pairs: [string, unknown][]) => pairs.map(([key, value]) => `${key}=${value}`).join(',')
+  const known = Object.entries(fields).filter(([, value]) => typeof value === 'number')
+  return `${measurement},${formatPairs(Object.entries(tags))} ${formatPairs(known)} ${time}`
+}
