@@ -19,6 +19,7 @@ import { CompareTimesPage } from './pages/compare.tsx'
 import { EventsPage } from './pages/events.tsx'
 import { LoginPage } from './pages/login.tsx'
 import { NodePage } from './pages/node/node.tsx'
+import { SearchPage } from './pages/search/search.tsx'
 import { SearchButton } from './pages/search/search-button.tsx'
 import { NetworkTablesPage } from './pages/tables.tsx'
 import { TerminalPage } from './pages/terminal.tsx'
@@ -43,6 +44,7 @@ const PAGES = [
   { path: '/trace', title: 'Trace', Page: TracePage },
   { path: '/compare', title: 'Compare', Page: withQueryCatalog(CompareTimesPage) },
   { path: '/terminal', title: 'Terminal', Page: TerminalPage },
+  { path: '/search', title: 'Search', Page: SearchPage, isHidden: true },
   // Reached through hostname links.
   { path: '/node', title: 'Node', Page: withQueryCatalog(NodePage), isHidden: true },
 ]

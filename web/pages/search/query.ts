@@ -33,6 +33,8 @@ function parseAddress(text: string): ParsedSearch | undefined {
   const ip = parseTypedIp(text)
   if (ip) {
     const { address, length } = ip
+    if (address.startsWith('127.') || address === '::1')
+      return refuse(`Every host has ${text}, so agents do not report it.`)
     return length !== undefined && clearHostBits(address, length) === address
       ? { kind: 'prefix', value: `${address}/${length}` }
       : { kind: 'ip', value: address }
