@@ -1,11 +1,15 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
+import { createGzip } from 'node:zlib'
 import { EXIT_STATUS_HEADER, READ_ONLY_USER_PREFIX } from '../model/protocol/local-api.ts'
 import { requestUnixSocket } from '../platform/net/unix-http-client.ts'
 import type { InstallPaths } from '../platform/paths.ts'
+import { acceptsGzip } from './static-files.ts'
 
 /** Covers the 55 s that netqd allows a queued query. */
 const QUERY_TIMEOUT_MS = 60_000
+/** Higher levels take twice the CPU time, and gain little on rows of JSON. */
+const GZIP_LEVEL = 3
 /** Only these response headers are passed on to the browser. */
 const FORWARDED_HEADERS = ['content-type', 'cache-control', 'retry-after', EXIT_STATUS_HEADER]
 
@@ -38,5 +42,11 @@ export async function proxyToNetqd(
     if (value !== undefined) response.setHeader(name, value)
   }
   response.statusCode = upstream.status
-  await pipeline(upstream.body, response)
+  response.setHeader('vary', 'accept-encoding')
+  // Gzip would hold back the events of a stream. The bodies contain no credentials, so their compressed size
+  // reveals none (BREACH), and the SameSite cookie keeps other sites from making requests to measure.
+  const isJson = upstream.getHeader('content-type')?.startsWith('application/json') === true
+  if (!isJson || !acceptsGzip(incoming.headers)) return pipeline(upstream.body, response)
+  response.setHeader('content-encoding', 'gzip')
+  await pipeline(upstream.body, createGzip({ level: GZIP_LEVEL }), response)
 }

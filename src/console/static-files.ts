@@ -17,6 +17,9 @@ interface StaticFile {
   readonly gzipped: Buffer
 }
 
+export const acceptsGzip = (headers: IncomingHttpHeaders): boolean =>
+  /\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/.test(String(headers['accept-encoding']))
+
 /** Serves the bundled front end from memory. */
 export class StaticFiles {
   private readonly files: ReadonlyMap<string, StaticFile>
@@ -37,8 +40,7 @@ export class StaticFiles {
     if (!file) return undefined
     if (headers['if-none-match'] === file.headers.etag)
       return { status: 304, headers: file.headers, body: '' }
-    const acceptsGzip = /\bgzip\b/.test(String(headers['accept-encoding']))
-    return acceptsGzip
+    return acceptsGzip(headers)
       ? { status: 200, headers: { ...file.headers, 'content-encoding': 'gzip' }, body: file.gzipped }
       : { status: 200, headers: file.headers, body: file.plain }
   }

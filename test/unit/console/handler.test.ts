@@ -31,7 +31,12 @@ async function startConsole(fetchAccount: Sessions['fetchAccount'], logIn?: Sess
       headers: { 'sec-fetch-site': 'same-origin' },
       body: JSON.stringify(body),
     })
-  return { paths, errors, postLogin, get: () => fetch(url, { headers: { cookie: '__Host-netq=a' } }) }
+  return {
+    paths,
+    errors,
+    postLogin,
+    get: (headers = {}) => fetch(url, { headers: { cookie: '__Host-netq=a', ...headers } }),
+  }
 }
 
 test('answers a bug with 500 and logs its stack', async () => {
@@ -65,6 +70,21 @@ test('forwards a REST request for its user, and passes on the status and selecte
     'no-store',
     null,
   ])
+})
+
+test.each([
+  ['application/json; charset=utf-8', 'gzip, br', 'gzip'],
+  ['application/json', 'identity', null],
+  ['application/json', 'gzip;q=0, br', null],
+  ['text/event-stream', 'gzip', null],
+])('sends %s to a client that accepts %s with the encoding %s', async (type, accepted, encoding) => {
+  const { get, paths } = await startConsole(alice)
+  const netqd = createServer((_, response) => response.writeHead(200, { 'content-type': type }).end('{}'))
+  mkdirSync(dirname(paths.netqdSocket), { recursive: true })
+  await once(netqd.listen(paths.netqdSocket), 'listening')
+  onTestFinished(() => void netqd.close())
+  const response = await get({ 'accept-encoding': accepted })
+  expect([response.headers.get('content-encoding'), await response.text()]).toEqual([encoding, '{}'])
 })
 
 test.each([
