@@ -76,6 +76,7 @@ export class Notifier {
       sources: [checks, new ThresholdSource(deps.paths, deps.log)],
       findCause: (conditions, signal) => checks.findCause(conditions, signal),
       listCheckResults: () => checks.listResults(),
+      listPendingChecks: () => checks.listPendingChecks(),
       connect: () => this.local.connectForAlerts(),
       getSettings: () => this.settings,
       getTime: Date.now,

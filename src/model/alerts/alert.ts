@@ -102,6 +102,8 @@ export interface ContinuousCheckResult
 export interface AlertingStatus {
   readonly time: number
   readonly checks: readonly ContinuousCheckResult[]
+  /** The checks that have yet to run, as after a failover. They are missing from `checks`. */
+  readonly pendingChecks?: readonly string[]
   /** The reasons that a source of conditions cannot evaluate. */
   readonly problems: readonly string[]
 }

@@ -24,6 +24,11 @@ export const builtinQueries = withNames({
     summary: 'Show changes to one or all tables, newest first (default: last hour)',
     queryClass: 'past',
   },
+  'key-changes': {
+    usage: 'show key-changes [between <text-time> and <text-endtime>] [json]',
+    summary: 'Show the latest changes to configuration, services, links and sessions (default: last hour)',
+    queryClass: 'past',
+  },
   events: {
     usage: `show events [level (${levels.join('|')})|severity (${levels.join('|')})] [type (${eventTypes.join('|')})] [between <text-time> and <text-endtime>] [absolute] [count] [json]`,
     summary: 'Show events at or above a severity level (default: last hour); absolute prints timestamps',

@@ -20,6 +20,7 @@ export interface AlertEngineDeps {
   readonly sources: readonly ConditionSource[]
   readonly findCause: CauseFinder
   listCheckResults(): readonly ContinuousCheckResult[]
+  listPendingChecks(): readonly string[]
   /** Rejects if the local Redis is unreachable. */
   connect(): Promise<StoreHandle>
   /** Returns undefined until the settings have been read. */
@@ -146,6 +147,12 @@ export class AlertEngine {
       problems.push(
         `${tracker.untrackedCount} conditions exceed the limit of ${MAX_CONDITIONS} and raise no alert`,
       )
-    return { time, checks: this.deps.listCheckResults(), problems }
+    const pendingChecks = this.deps.listPendingChecks()
+    return {
+      time,
+      checks: this.deps.listCheckResults(),
+      ...(pendingChecks.length > 0 && { pendingChecks }),
+      problems,
+    }
   }
 }

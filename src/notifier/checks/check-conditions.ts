@@ -50,6 +50,14 @@ export class CheckConditions {
     return this.active
   }
 
+  /** Returns the checks that have a test without a current outcome. */
+  listPendingChecks(): string[] {
+    const ids = [...(this.testIds ?? [])].filter(
+      (id) => !this.tests.has(id) || this.tests.get(id)!.isOutdated,
+    )
+    return [...new Set(ids.map((id) => id.split('\t')[0]!))]
+  }
+
   /** Describes the tests whose latest run was incomplete, if any. */
   describePartialTests(): string | undefined {
     const ids = [...this.tests].flatMap(([id, { isPartial }]) => (isPartial ? id.replace('\t', ': ') : []))

@@ -83,6 +83,10 @@ export class CheckSource implements ConditionSource {
     return [...this.results]
   }
 
+  listPendingChecks(): string[] {
+    return this.conditions.listPendingChecks()
+  }
+
   /** Returns the change that `explain` ranks first for these failures, if any. Never rejects. */
   async findCause(
     conditions: readonly AlertCondition[],

@@ -155,7 +155,10 @@ async function explainEmptyList(
   const matchesHost = createHostFilter(hostname)
   // A peer in an alert need not have an agent.
   const isHostKnown = alerts.some((alert) => involvesHost(alert, matchesHost))
-  const [agents, health] = await Promise.all([store.agents(matchesHost), store.health()])
+  // One agent settles it, and every open console asks every few seconds.
+  let matchCount = 0
+  const isFirstMatch = (name: string) => matchesHost(name) && matchCount++ === 0
+  const [agents, health] = await Promise.all([store.agents(isFirstMatch), store.health()])
   return [
     ...(isHostKnown ? [] : buildUnknownHostWarnings(agents, hostname, health)),
     ...(live ? [] : [queryWarnings.create('alerts-unverified')]),

@@ -65,6 +65,10 @@ export const ALERTS_SCHEMA: ResultSchema = {
           time: timestampSchema,
           current: { ...booleanSchema, description: 'false if the evaluation has stopped' },
           problems: createArraySchema(stringSchema),
+          pendingChecks: {
+            ...createArraySchema(stringSchema),
+            description: 'the checks that have yet to run',
+          },
           checks: createArraySchema(
             createObjectSchema({
               ...{ check: stringSchema, verdict: createEnumSchema(...CHECK_VERDICTS), time: timestampSchema },
@@ -100,9 +104,11 @@ export function toAlertJson(alert: Alert): Record<string, unknown> {
   }
 }
 
-export function toEvaluationJson({ time, problems, checks }: AlertingStatus, now: number): object {
+export function toEvaluationJson(status: AlertingStatus, now: number): object {
+  const { time, problems, checks, pendingChecks = [] } = status
   return {
     ...{ time: toSeconds(time), current: now - time <= MAX_ALERTING_STATUS_AGE_MS, problems },
+    pendingChecks,
     checks: checks.map(({ check, verdict, judged, failed, unknown, time: ranAt }) => ({
       ...{ check, verdict, time: toSeconds(ranAt) },
       ...{ judged, failed, unknown },

@@ -7,6 +7,7 @@ import { toPrintable } from '../../text/format/table.ts'
 import { alertsHandler } from '../alerts/handler.ts'
 import { addressHistoryHandler, macHistoryHandler } from '../changes/address-history.ts'
 import { stateDiffHandler } from '../changes/diff.ts'
+import { keyChangesHandler } from '../changes/key-changes.ts'
 import { showChangesHandler } from '../changes/show-changes.ts'
 import { showEventsHandler } from '../changes/show-events.ts'
 import { checkAllHandler } from '../checks/check-all-handler.ts'
@@ -57,6 +58,7 @@ const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler
   'resource-series': resourceSeriesHandler,
   'dom-series': domSeriesHandler,
   changes: showChangesHandler,
+  'key-changes': keyChangesHandler,
   events: showEventsHandler,
   'mac-history': macHistoryHandler,
   'address-history': addressHistoryHandler,

@@ -8,6 +8,9 @@ import {
 } from '../../model/alerts/alert.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
+/** Large enough that one call, and so one state of the store, covers a few thousand nodes. */
+const SCAN_COUNT = 10_000
+
 /** Returns the field of the `observed` hash that holds a row about the whole cluster. */
 export const formatClusterField = (key: string): string => `cluster\tcluster\t${key}`
 
@@ -33,7 +36,16 @@ export const parseAlertRows = (rows: readonly (readonly [key: string, text: stri
 
 /** Reads the open and the recently resolved alerts. */
 export async function readAlerts({ redis, keys }: StoreHandle): Promise<Alert[]> {
-  return parseAlerts(await redis.hgetall(keys.observed))
+  // The prefix covers the acknowledgments too. The hash also has rows for every agent.
+  const pattern = formatClusterField('alert*')
+  const observed: Record<string, string> = {}
+  let cursor = '0'
+  do {
+    const [next, flat] = await redis.hscan(keys.observed, cursor, 'MATCH', pattern, 'COUNT', SCAN_COUNT)
+    for (let i = 0; i < flat.length; i += 2) observed[flat[i]!] = flat[i + 1]!
+    cursor = next
+  } while (cursor !== '0')
+  return parseAlerts(observed)
 }
 
 /** Resolves to undefined if alerts were never evaluated. */

@@ -89,7 +89,7 @@ export function classifyLayer({ table, before, after }: ParsedChange, field?: st
   return isNetworkTable(table.name) ? CLASSIFIERS[table.name]!(field, rows) : 'host'
 }
 
-const STATE_FIELDS = ['state', 'adminState', 'status', 'lacp', 'portState']
+export const STATE_FIELDS = ['state', 'adminState', 'status', 'lacp', 'portState']
 const HEALTHY_STATES: readonly unknown[] = ['up', 'established', 'ok', 'forwarding']
 
 /** Returns true if a state field became healthy, or if a VNI came up. */

@@ -47,6 +47,7 @@ async function configure(text) {
 function createEngine(connect = async () => handle, sources: ConditionSource[] = []) {
   return new AlertEngine({
     ...{ log, connect, sources, findCause: async () => undefined, listCheckResults: () => [] },
+    listPendingChecks: () => [],
     ...{ getSettings: () => settings, getTime: () => now },
   })
 }

@@ -119,6 +119,26 @@ async function failSession(): Promise<[Rig, AlertCondition]> {
   return [rig, rig.list('bgp')[0]!]
 }
 
+test('names the checks that have yet to run', () => {
+  const conditions = new CheckConditions([])
+  const testIds = ['bgp\tSessions', 'bgp\tHold Time', 'mtu\tLinks']
+  const report = (...ids: string[]) => {
+    const reports = ids.map((id) => ({
+      id,
+      conditions: [],
+      unknownHosts: [],
+      undecided: [],
+      isPartial: false,
+    }))
+    conditions.update({ testIds, reports, results: [], hasMore: false })
+    return conditions.listPendingChecks()
+  }
+  expect(report(testIds[0]!)).toEqual(['bgp', 'mtu'])
+  expect(report(...testIds)).toEqual([])
+  conditions.invalidate()
+  expect(report(testIds[2]!)).toEqual(['bgp'])
+})
+
 test('gives the results of check all for the checks that apply', async () => {
   const rig = new Rig(createFabric().change('leaf01', 'swp51', { mtu: 1500 }))
   const { results } = await rig.run()
