@@ -57,7 +57,7 @@ async function openConsole(browser: Browser, { address }: LabServer): Promise<Pa
   const { page } = await openPage(browser, `https://${address}:${CONSOLE_PORT}`)
   page.on('pageerror', (error) => console.error(error))
   await logIn(page, 'root', PASSWORD)
-  await page.getByRole('button', { name: 'Log out' }).waitFor()
+  await page.getByRole('link', { name: 'Cluster', exact: true }).click()
   return page
 }
 

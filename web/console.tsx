@@ -2,8 +2,8 @@ import { type FunctionComponent, render } from 'preact'
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks'
 import type { ConsoleSession } from '../src/model/protocol/console-api.ts'
 import { formatAge } from '../src/text/format/duration.ts'
-import { LoadingIndicator, OfflineBanner, PageLink, WarningBanner } from './components/common.tsx'
-import { TimePicker } from './components/time-picker.tsx'
+import { LoadingIndicator, OfflineBanner, WarningBanner } from './components/common.tsx'
+import { Header } from './components/header.tsx'
 import { TimeScope } from './components/time-scope.tsx'
 import {
   type FetchError,
@@ -14,13 +14,15 @@ import {
 } from './lib/api.ts'
 import { useQueryCatalog } from './lib/query-catalog.ts'
 import { navigate, useLocation } from './lib/router.ts'
+import { AlertsPage } from './pages/alerts/alerts.tsx'
+import { LiveAlertsProvider } from './pages/alerts/use-alerts.tsx'
 import { ClusterPage } from './pages/cluster/cluster.tsx'
 import { CompareTimesPage } from './pages/compare.tsx'
 import { EventsPage } from './pages/events.tsx'
 import { LoginPage } from './pages/login.tsx'
 import { NodePage } from './pages/node/node.tsx'
+import { OverviewPage } from './pages/overview/overview.tsx'
 import { SearchPage } from './pages/search/search.tsx'
-import { SearchButton } from './pages/search/search-button.tsx'
 import { NetworkTablesPage } from './pages/tables.tsx'
 import { TerminalPage } from './pages/terminal.tsx'
 import { TopologyPage } from './pages/topology/topology.tsx'
@@ -35,14 +37,16 @@ const withQueryCatalog = (Page: FunctionComponent) =>
   }
 
 const PAGES = [
-  // Live pages poll for updates.
-  { path: '/cluster', title: 'Cluster', Page: ClusterPage, isLive: true },
+  // Live pages poll for updates. Unknown paths show the first page.
+  { path: '/overview', title: 'Overview', Page: OverviewPage, isLive: true },
+  { path: '/alerts', title: 'Alerts', Page: AlertsPage, isLive: true },
   { path: '/topology', title: 'Topology', Page: TopologyPage, isLive: true },
   { path: '/network', title: 'Network', Page: withQueryCatalog(NetworkTablesPage) },
   { path: '/validation', title: 'Validation', Page: withQueryCatalog(ValidationPage) },
   { path: '/events', title: 'Events', Page: withQueryCatalog(EventsPage) },
   { path: '/trace', title: 'Trace', Page: TracePage },
   { path: '/compare', title: 'Compare', Page: withQueryCatalog(CompareTimesPage) },
+  { path: '/cluster', title: 'Cluster', Page: ClusterPage, isLive: true },
   { path: '/terminal', title: 'Terminal', Page: TerminalPage },
   { path: '/search', title: 'Search', Page: SearchPage, isHidden: true },
   // Reached through hostname links.
@@ -78,42 +82,22 @@ function Shell({ session }: { readonly session: ConsoleSession }) {
   const { path } = useLocation()
   const activePage = PAGES.find((page) => path.startsWith(page.path)) ?? PAGES[0]!
   useEffect(() => {
-    document.title = `${activePage.title} - netq ${session.server}`
-  }, [activePage, session])
-  useEffect(() => {
     // A 401 calls the logout handler. The pages report other failures themselves.
     const check = () => fetchConsoleJson('/console/session', {}, SESSION_CHECK_INTERVAL_MS).catch(() => {})
     const timer = setInterval(check, SESSION_CHECK_INTERVAL_MS)
     return () => clearInterval(timer)
   }, [])
-  const logOut = () =>
-    fetchConsoleJson('/console/session', { method: 'DELETE' }).finally(() => location.assign('/'))
   return (
     <SessionContext.Provider value={session}>
-      <header>
-        <PageLink to="/cluster" class="brand">
-          <img src="/icon.svg" alt="" width="24" height="24" />
-          netq
-        </PageLink>
-        <nav aria-label="Pages">
-          {PAGES.filter(({ isHidden }) => !isHidden).map((page) => (
-            <PageLink key={page.path} to={page.path} current={page === activePage}>
-              {page.title}
-            </PageLink>
-          ))}
-        </nav>
-        <SearchButton />
-        <TimePicker />
-        <button type="button" class="plain" onClick={logOut} title={`${session.user} on ${session.server}`}>
-          Log out
-        </button>
-      </header>
-      <TimeScope>
-        <main>
-          <PageBoundary key={activePage.path} page={activePage} />
-          {!activePage.isLive && <RefreshButton />}
-        </main>
-      </TimeScope>
+      <LiveAlertsProvider>
+        <Header pages={PAGES.filter(({ isHidden }) => !isHidden)} activePage={activePage} />
+        <TimeScope>
+          <main>
+            <PageBoundary key={activePage.path} page={activePage} />
+            {!activePage.isLive && <RefreshButton />}
+          </main>
+        </TimeScope>
+      </LiveAlertsProvider>
     </SessionContext.Provider>
   )
 }

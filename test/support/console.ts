@@ -71,11 +71,11 @@ export class TestConsoles {
     return opened
   }
 
-  /** Opens the server's console and logs in. */
+  /** Opens the server's console, logs in and goes to the Cluster page. */
   async openLoggedIn(server: LabServer, user = 'root'): Promise<{ page: Page; errors: string[] }> {
     const opened = await this.open(server)
     await logIn(opened.page, user, PASSWORD)
-    await opened.page.getByRole('button', { name: 'Log out' }).waitFor()
+    await opened.page.getByRole('navigation').getByRole('link', { name: 'Cluster' }).click()
     return opened
   }
 }

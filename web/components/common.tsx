@@ -116,11 +116,13 @@ interface LinkProps {
   readonly current?: boolean
   readonly class?: string
   readonly title?: string
+  /** Leads to the current state, whatever time is selected. */
+  readonly isLive?: boolean
 }
 
 /** A link that navigates without a page load and keeps the selected time. */
-export function PageLink({ to, children, current = false, class: name, title }: LinkProps) {
-  const url = to.includes('?') ? to : buildUrl(to)
+export function PageLink({ to, children, current = false, class: name, title, isLive = false }: LinkProps) {
+  const url = isLive || to.includes('?') ? to : buildUrl(to)
   return (
     <a
       href={url}

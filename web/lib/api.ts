@@ -123,6 +123,8 @@ export interface PollState<T> {
   readonly error?: FetchError
   /** Time since the last successful response. */
   readonly ageMs: number
+  /** Polls now, such as after a change. */
+  refresh(): void
 }
 
 /**
@@ -135,9 +137,11 @@ export function usePolling<T>(
   timeoutMs: number,
   load: (previous: T | undefined) => Promise<T> = () => fetchConsoleJson<T>(path, {}, timeoutMs),
 ): PollState<T> {
-  const [polled, setPolled] = useState<{ data?: T; error?: FetchError; at: number }>({
+  const [polled, setPolled] = useState<{ data?: T; error?: FetchError; at: number; path: string }>({
     at: performance.now(),
+    path,
   })
+  const [refreshCount, setRefreshCount] = useState(0)
   const [now, setNow] = useState(performance.now())
   useEffect(() => {
     let timer: number | undefined
@@ -145,7 +149,7 @@ export function usePolling<T>(
     let latest: T | undefined
     const poll = async () => {
       const state = await load(latest).then(
-        (data) => ({ data, at: performance.now() }),
+        (data) => ({ data, at: performance.now(), path }),
         (error: FetchError) => ({ error }),
       )
       if (!isActive) return
@@ -160,9 +164,10 @@ export function usePolling<T>(
       clearTimeout(timer)
       clearInterval(ticker)
     }
-  }, [path, intervalMs, timeoutMs])
-  // Discard the data of the previous URL.
-  useEffect(() => () => setPolled({ at: performance.now() }), [path])
-  const { at, ...rest } = polled
-  return { ...rest, ageMs: Math.max(0, now - at) }
+  }, [path, intervalMs, timeoutMs, refreshCount])
+  // The data of the previous URL is discarded, and not shown even until this effect has run.
+  useEffect(() => setPolled((old) => (old.path === path ? old : { at: performance.now(), path })), [path])
+  const refresh = () => setRefreshCount((count) => count + 1)
+  const { at, path: polledPath, ...rest } = polled
+  return polledPath === path ? { ...rest, ageMs: Math.max(0, now - at), refresh } : { ageMs: 0, refresh }
 }

@@ -3,7 +3,8 @@
  * at a time. Two keep it busy, and leave room for a second tab.
  */
 const MAX_PENDING = 2
-const HISTORY_URL = /^\/api\/v1\/(diff|events|changes|\w+-history|.*[?&](around|against|changes|explain)=)/
+const HISTORY_URL =
+  /^\/api\/v1\/(diff|events|(key-)?changes|alerts\?.*between=|\w+-history|.*[?&](around|against|changes|explain)=)/
 
 let pendingCount = 0
 const waiters: (() => void)[] = []

@@ -35,7 +35,7 @@ it('logs in valid accounts, rejects others, and serves no data without a session
     expect((await page.request.get(path)).status(), path).toBe(401)
 
   await logIn(page, 'root', PASSWORD)
-  await page.getByRole('heading', { name: 'Cluster' }).waitFor()
+  await page.getByRole('region', { name: 'Network status' }).waitFor()
   expect(await findA11yViolations(page)).toEqual([])
   const [cookie] = await page.context().cookies()
   expect(cookie).toMatchObject({ name: '__Host-netq', httpOnly: true, secure: true, sameSite: 'Strict' })
@@ -77,7 +77,7 @@ it('mentions a locked account as a possible cause of a failed login', async () =
   }
   installFakePam(PASSWORD, paths)
   await logIn(page, 'root', PASSWORD)
-  await page.getByRole('heading', { name: 'Cluster' }).waitFor()
+  await page.getByRole('region', { name: 'Network status' }).waitFor()
 })
 
 it('asks for a one-time code, and shows the login page on every server once the account is locked', async () => {
@@ -107,7 +107,7 @@ it('asks for a one-time code, and shows the login page on every server once the 
   await page.getByText(INVALID_CREDENTIALS_MESSAGE).waitFor()
   await logIn(page, 'night-shift', PASSWORD)
   await answer(execFileSync('oathtool', ['--totp', secret], { encoding: 'utf8' }).trim())
-  await page.getByRole('heading', { name: 'Cluster' }).waitFor()
+  await page.getByRole('region', { name: 'Network status' }).waitFor()
 
   const [{ name, value }] = await page.context().cookies()
   const url = toConsoleUrl(other)
@@ -168,7 +168,7 @@ it('does not adopt a client-chosen session, and serves no files outside its bund
   await page.context().addCookies([{ ...chosenCookie, httpOnly: true, sameSite: 'Strict' }])
   expect((await page.request.get('/console/session')).status()).toBe(401)
   await logIn(page, 'root', PASSWORD)
-  await page.getByRole('heading', { name: 'Cluster' }).waitFor()
+  await page.getByRole('region', { name: 'Network status' }).waitFor()
   const cookies = await page.context().cookies()
   expect(cookies.map(({ value }) => value)).toEqual([expect.not.stringContaining('chosen')])
 
@@ -262,7 +262,7 @@ it('escapes network data in tables, CSV and SQL results, and shows check results
   await page.getByRole('link', { name: 'Cluster' }).click()
   await page.getByText(/was the master at|The master at .* is unknown/).waitFor()
   expect(page.url()).toMatch(/\/cluster\?around=20\d\d-/)
-  expect(await page.title()).toMatch(/^Cluster/)
+  expect(await page.title()).toMatch(/^(\([\d?]+\) )?Cluster/)
   expect(errors).toEqual([])
 })
 
@@ -272,9 +272,9 @@ it('shows on every page that netqd is down, with links to the other servers', as
   await expect.poll(() => page.evaluate('localStorage.length')).toBe(1)
   await server.services.kill('netqd')
   onTestFinished(() => server.services.start('netqd'))
-  for (const path of ['/network/bgp', '/validation', '/events']) {
+  for (const path of ['/overview', '/alerts', '/network/bgp', '/validation', '/events']) {
     await page.goto(path)
-    await page.getByText(/netqd/).waitFor()
+    await page.getByRole('status').getByText(/netqd/).waitFor()
     const link = page.getByRole('link', { name: `Open this page on ${other.address}` })
     expect(await link.getAttribute('href')).toBe(toConsoleUrl(other) + path)
   }

@@ -95,6 +95,7 @@ test('the console redirects to HTTPS, logs in, and links to the other servers', 
   const { page, errors } = opened!
   expect(new URL(page.url()).origin).toBe(new URL(`https://[${first}]:${CONSOLE_PORT}`).origin)
   await logIn(page, 'root', PASSWORD)
+  await page.getByRole('link', { name: 'Cluster', exact: true }).click()
   const expected = rig.addresses.map((ip) => `${ip} ${ip === first ? 'master' : 'replica'} ok`)
   await expect.poll(() => readServerCards(page), { timeout: 60_000 }).toEqual(expected)
   const overflow =

@@ -1,21 +1,23 @@
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useRef, useState } from 'preact/hooks'
 import type { ConsoleClusterStatus, ConsoleServerStatus } from '../../../src/model/protocol/console-api.ts'
 import { CONSOLE_PORT } from '../../../src/model/protocol/console-api.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { formatBytes } from '../../../src/text/format/units.ts'
 import { formatEndpoint } from '../../../src/text/net/endpoint.ts'
 import { type AdminAction, AdminActionForm } from '../../components/action-form.tsx'
+import { Age } from '../../components/age.tsx'
 import {
   HostLink,
   OfflineBanner,
-  rememberPeerServers,
+  PageLink,
   StatusBadge,
   StatusIcon,
   type StatusLevel,
 } from '../../components/common.tsx'
-import { useFetch, usePolling, useSession } from '../../lib/api.ts'
+import { useFetch, useSession } from '../../lib/api.ts'
 import { useLocation } from '../../lib/router.ts'
 import { ClusterActions, listServerActions } from './actions.tsx'
+import { HEALTH_LABELS, HEALTH_LEVELS, useClusterStatus } from './cluster-status.ts'
 import { FailoverHistory, PastClusterView } from './failover-history.tsx'
 
 const POLL_INTERVAL_MS = 1000
@@ -32,24 +34,17 @@ const toStatusLevel = (grade: ConsoleServerStatus['grade']): StatusLevel =>
 /** Shows the live cluster status, or the failover history if a time is selected. */
 export function ClusterPage() {
   const { around } = useLocation()
-  return around === undefined ? <LiveCluster /> : <PastClusterView around={around} />
+  return around === undefined ? <LiveCluster /> : <PastClusterView />
 }
 
 function LiveCluster() {
-  const { data, error, ageMs } = usePolling<ConsoleClusterStatus>(
-    '/console/cluster',
-    POLL_INTERVAL_MS,
-    REQUEST_TIMEOUT_MS,
-  )
+  const { data, error, ageMs } = useClusterStatus(POLL_INTERVAL_MS, REQUEST_TIMEOUT_MS)
   const master = data?.servers.find(({ role }) => role === 'master')?.server
   const names = useHostnames(data?.servers.map(({ server }) => server) ?? [])
   const { administers } = useSession()
   const [action, setAction] = useState<AdminAction>()
-  const peers = data?.servers.map(({ server }) => server).filter((server) => server !== data.self)
-  useEffect(() => peers && rememberPeerServers(peers), [peers?.join()])
   if (!data) return error ? <OfflineBanner reason={error.message} /> : null
   const isStale = error !== undefined || ageMs > STALE_AFTER_MS
-  const now = data.at * 1000 + ageMs
   return (
     <>
       <div class="title">
@@ -72,14 +67,13 @@ function LiveCluster() {
             name={names.get(server.server)}
             server={server}
             cluster={data}
-            now={now}
             isStale={isStale}
             actions={administers && !isStale ? listServerActions(server, data) : []}
             onSelect={setAction}
           />
         ))}
       </ul>
-      <FailoverHistory now={now} master={master} />
+      <FailoverHistory master={master} />
       <ClusterActions cluster={data} onSelect={setAction} />
     </>
   )
@@ -90,19 +84,6 @@ function useHostnames(servers: readonly string[]): ReadonlyMap<string, string> {
   const url = servers.length === 0 ? undefined : `/api/v1/resolve?addresses=${servers.join()}`
   const { data } = useFetch<{ owners: readonly { address: string; hostname: string }[] }>(url)
   return new Map(data?.owners.map(({ address, hostname }) => [address, hostname]))
-}
-
-const HEALTH_LABELS: Readonly<Record<ConsoleClusterStatus['state'], string>> = {
-  'in order': 'Healthy',
-  degraded: 'Degraded',
-  'no writes': 'Writes unavailable',
-  'not known': 'Health unknown',
-}
-const HEALTH_LEVELS: Readonly<Record<ConsoleClusterStatus['state'], StatusLevel>> = {
-  'in order': 'good',
-  degraded: 'warning',
-  'no writes': 'bad',
-  'not known': 'unknown',
 }
 
 /** The write rate is averaged over this many polls. */
@@ -133,6 +114,9 @@ function HealthSummary({ cluster }: { readonly cluster: ConsoleClusterStatus }) 
         {reasons.map((reason) => (
           <p key={reason}>{reason}</p>
         ))}
+        <p class="muted">
+          For the health of the network, see the <PageLink to="/overview">overview</PageLink>.
+        </p>
       </div>
       <dl>
         <Detail name="Agents">{agents ?? 'unknown: Redis on this server is not responding'}</Detail>
@@ -187,14 +171,12 @@ interface ServerCardProps {
   readonly name: string | undefined
   readonly server: ConsoleServerStatus
   readonly cluster: ConsoleClusterStatus
-  /** Epoch milliseconds, by the server's clock. */
-  readonly now: number
   readonly isStale: boolean
   readonly actions: readonly AdminAction[]
   readonly onSelect: (action: AdminAction) => void
 }
 
-function ServerCard({ name, server, cluster, now, isStale, actions, onSelect }: ServerCardProps) {
+function ServerCard({ name, server, cluster, isStale, actions, onSelect }: ServerCardProps) {
   const { role, status, since, redis, sentinel, agents, lagSeconds, version, room } = server
   const renderLiveness = (isUp: boolean | null) =>
     isUp === null ? (
@@ -217,7 +199,7 @@ function ServerCard({ name, server, cluster, now, isStale, actions, onSelect }: 
         {isStale ? `was ${status}` : status}
       </StatusBadge>
       <dl>
-        <Detail name="Time in state">{since === null ? 'unknown' : formatAge(now - since * 1000)}</Detail>
+        <Detail name="In this state since">{since === null ? 'unknown' : <Age time={since * 1000} />}</Detail>
         <Detail name="High availability">{renderHaState(cluster.formed, isMaster)}</Detail>
         <Detail name="Redis">{renderLiveness(redis)}</Detail>
         <Detail name="Sentinel">{renderLiveness(sentinel)}</Detail>

@@ -1,23 +1,22 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { ConsoleMasterChanges } from '../../../src/model/protocol/console-api.ts'
-import { formatAge } from '../../../src/text/format/duration.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
-import { formatIsoSeconds, parseTime } from '../../../src/text/parse/time.ts'
+import { Age } from '../../components/age.tsx'
 import { WarningBanner } from '../../components/common.tsx'
 import { useFetch, usePolling } from '../../lib/api.ts'
+import { formatAbsoluteTime, useReferenceTime, useTimeZone } from '../../lib/time.ts'
 
 /** The history is costly to fetch, so it is polled quickly only until it includes the current master. */
 const [POLL_INTERVAL_MS, FAST_POLL_INTERVAL_MS] = [30_000, 1000]
 
 interface FailoverHistoryProps {
   /** Epoch milliseconds. Failovers after `until` are hidden. */
-  readonly now: number
   readonly until?: number
   /** The current master. A new master records its failover shortly after promotion. */
   readonly master?: string | undefined
 }
 
-export function FailoverHistory({ now, until = now, master }: FailoverHistoryProps) {
+export function FailoverHistory({ until = Number.POSITIVE_INFINITY, master }: FailoverHistoryProps) {
   const [recordedMaster, setRecordedMaster] = useState<string>()
   const intervalMs =
     master === undefined || recordedMaster === master ? POLL_INTERVAL_MS : FAST_POLL_INTERVAL_MS
@@ -33,9 +32,7 @@ export function FailoverHistory({ now, until = now, master }: FailoverHistoryPro
         <ol class="changes">
           {changes.map(({ time, from, to, why, gapSeconds, resent }) => (
             <li key={time}>
-              <time dateTime={formatIsoSeconds(time * 1000)} title={formatIsoSeconds(time * 1000)}>
-                {formatAge(now - time * 1000)} ago
-              </time>
+              <Age time={time * 1000} />
               <span class="transition">
                 {from !== '' && from !== to ? `${from} → ` : ''}
                 <strong>{to}</strong>
@@ -61,17 +58,12 @@ export function FailoverHistory({ now, until = now, master }: FailoverHistoryPro
 }
 
 /** The cluster page for a past time. Only failovers are recorded, not the status of the servers. */
-export function PastClusterView({ around }: { readonly around: string }) {
+export function PastClusterView() {
   const { data } = useFetch<ConsoleMasterChanges>('/console/changes')
-  const now = Date.now()
-  const until = parseTime(around, now)
-  const last = until === undefined ? undefined : data?.changes.find(({ time }) => time * 1000 <= until)
-  const summary =
-    until === undefined
-      ? `This page cannot resolve the time ${around}; use a form such as 2h or 2026-11-23T15:00:00Z. Showing the latest failovers.`
-      : last
-        ? `${last.to} was the master at ${formatIsoSeconds(until)}.`
-        : `The master at ${formatIsoSeconds(until)} is unknown.`
+  const until = useReferenceTime()
+  const when = formatAbsoluteTime(until, useTimeZone())
+  const last = data?.changes.find(({ time }) => time * 1000 <= until)
+  const summary = last ? `${last.to} was the master at ${when}.` : `The master at ${when} is unknown.`
   return (
     <>
       <div class="title">
@@ -79,7 +71,7 @@ export function PastClusterView({ around }: { readonly around: string }) {
         <span class="live off">historical</span>
       </div>
       {data && <WarningBanner messages={[`${summary} No other cluster state is kept in history.`]} />}
-      <FailoverHistory now={now} {...(until === undefined ? {} : { until })} />
+      <FailoverHistory until={until} />
     </>
   )
 }

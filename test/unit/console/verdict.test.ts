@@ -1,0 +1,124 @@
+import { expect, test } from 'vitest'
+import { type AlertsResponse, countAlerts } from '../../../web/pages/alerts/alert-data.ts'
+import {
+  type AgentsResponse,
+  evaluateNetwork,
+  type VerdictInputs,
+} from '../../../web/pages/overview/verdict.ts'
+import { createAlert, createCondition, createEvaluation } from '../../support/api-alerts.ts'
+
+const pollAlerts = (overrides: Partial<AlertsResponse> = {}) => ({
+  data: { alerts: [], evaluation: createEvaluation(), ...overrides },
+  ageMs: 0,
+})
+const pollAgents = (...statuses: AgentsResponse['agents'][number]['status'][]) => ({
+  data: { agents: statuses.map((status, i) => ({ hostname: `leaf0${i + 1}`, status, lastChanged: 1 })) },
+  ageMs: 0,
+})
+const toResult = (check: string, verdict: 'passed' | 'failed' | 'unknown') => ({
+  ...{
+    check,
+    verdict,
+    judged: 8,
+    failed: Number(verdict === 'failed'),
+    unknown: Number(verdict === 'unknown'),
+  },
+})
+const withEvaluation = (overrides: Parameters<typeof createEvaluation>[0]) => ({
+  alerts: pollAlerts({ evaluation: createEvaluation(overrides) }),
+})
+const withAlert = (overrides: Parameters<typeof createAlert>[0]) => ({
+  alerts: pollAlerts({ alerts: [createAlert(overrides)] }),
+})
+const withNote = (code: string) => ({ alerts: pollAlerts({ notes: [{ code, sentence: `Note ${code}.` }] }) })
+const evaluate = (inputs: Partial<VerdictInputs>) =>
+  evaluateNetwork({ alerts: pollAlerts(), agents: pollAgents('Fresh', 'Fresh'), ...inputs })
+const error = { message: 'No response.' }
+
+test.each([
+  ['nothing is wrong', {}],
+  ['an alert is resolved', withAlert({ state: 'resolved' })],
+  ['alert notifications are off', withNote('alerts-not-sent')],
+])('the network is healthy if %s', (_, inputs) => {
+  expect(evaluate(inputs)).toEqual({
+    ...{ level: 'good', headline: 'The network is healthy', doubts: [] },
+    findings: ['No alerts', '1 check passed', '2 agents fresh'],
+  })
+})
+
+test.each<[string, Partial<VerdictInputs>, string]>([
+  ['bad', withAlert({}), '1 alert firing'],
+  ['bad', withAlert({ state: 'acknowledged' }), '1 alert firing (1 acknowledged)'],
+  ['bad', withEvaluation({ checks: [toResult('bgp', 'failed')] }), '1 check failed: bgp'],
+  ['bad', { agents: pollAgents('Fresh', 'Rotten') }, '1 agent rotten: leaf02'],
+  ['bad', { agents: pollAgents(...Array(6).fill('Rotten')) }, 'leaf04 and 2 more'],
+  ['warning', withAlert({ severity: 'WARNING' }), '1 alert firing'],
+  ['warning', withAlert({ severity: 'INFO', state: 'acknowledged' }), '1 acknowledged'],
+  ['warning', withAlert({ state: 'pending' }), '1 alert pending'],
+  ['unknown', { agents: pollAgents('Fresh', 'Waiting') }, '1 agent waiting: leaf02'],
+  ['unknown', { agents: pollAgents() }, 'No agent has reported'],
+  ['unknown', withEvaluation({ checks: [toResult('bgp', 'unknown')] }), 'unknown results: bgp'],
+  ['unknown', withEvaluation({ current: false }), 'not being evaluated'],
+  ['unknown', { alerts: pollAlerts({ evaluation: null }) }, 'not being evaluated'],
+  ['unknown', withEvaluation({ checks: [] }), 'No check has a result'],
+  ['unknown', withEvaluation({ pendingChecks: ['reachability'] }), 'without a result yet: reachability'],
+  ['unknown', withEvaluation({ problems: ['cannot run the checks'] }), 'cannot run the checks'],
+  ['unknown', withNote('stale'), 'Note stale.'],
+  ['unknown', withNote('of-a-later-release'), 'Note of-a-later-release.'],
+  ['unknown', { alerts: { ...pollAlerts(), error, ageMs: 6000 } }, 'The data is 6s old'],
+  ['unknown', { alerts: { ...pollAlerts(), ageMs: 26_000 } }, 'The data is 26s old'],
+  ['unknown', { agents: { ...pollAgents('Fresh'), ageMs: 26_000 } }, 'The data is 26s old'],
+  ['unknown', { agents: { error, ageMs: 0 } }, 'could not be loaded'],
+  ['unknown', { agents: { ageMs: 0 } }, 'Loading'],
+  ['unknown', { alerts: { ...withAlert({}).alerts, error } }, 'Last known: 1 alert firing'],
+])('the verdict is %s, and says why (%#)', (level, inputs, reason) => {
+  const { level: actual, headline, findings, doubts } = evaluate(inputs)
+  expect([actual, [headline, ...findings, ...doubts].join('\n')]).toEqual([
+    level,
+    expect.stringContaining(reason),
+  ])
+})
+
+test('a failed check is a warning only if its alerts are', () => {
+  const alerts = [createAlert({ severity: 'WARNING', conditions: [createCondition({ name: 'ntp' })] })]
+  const getLevel = (...failed: string[]) => {
+    const evaluation = createEvaluation({ checks: failed.map((check) => toResult(check, 'failed')) })
+    return evaluate({ alerts: pollAlerts({ alerts, evaluation }) }).level
+  }
+  expect([getLevel('ntp'), getLevel('ntp', 'bgp')]).toEqual(['warning', 'bad'])
+})
+
+test('a known fault stays visible on a stale replica, with the warning once', () => {
+  const toNotes = (seconds: number) => [{ code: 'stale', sentence: `STALE: ${seconds} s` }]
+  const alerts = pollAlerts({ alerts: [createAlert()], notes: toNotes(40) })
+  const agents = { ageMs: 0, data: { ...pollAgents('Fresh').data, notes: toNotes(42) } }
+  expect(evaluate({ alerts, agents })).toMatchObject({ level: 'bad', doubts: ['STALE: 40 s'] })
+})
+
+test('an earlier time is healthy only once check all has confirmed it', () => {
+  const alerts = pollAlerts({ evaluation: null, notes: [{ code: 'alerts-unverified', sentence: '' }] })
+  const unused = { ...toResult('bfd', 'unknown'), applicable: false }
+  const toChecks = (verdict: 'passed' | 'failed') => ({
+    data: { checks: [{ ...toResult('bgp', verdict), applicable: true }, unused] },
+    ageMs: 0,
+  })
+  const polls = [{ ageMs: 0 }, { error, ageMs: 0 }, toChecks('failed'), toChecks('passed')]
+  expect(polls.map((pastChecks) => evaluate({ alerts, pastChecks }).headline)).toEqual([
+    ...['Network status unknown', 'Network status unknown'],
+    ...['The network had faults', 'The network was healthy'],
+  ])
+})
+
+test.each([
+  ['0', pollAlerts()],
+  ['0', withAlert({ state: 'pending' }).alerts],
+  ['1', withAlert({ state: 'acknowledged' }).alerts],
+  ['1?', pollAlerts({ alerts: [createAlert()], evaluation: null })],
+  ['?', withEvaluation({ current: false }).alerts],
+  ['?', withEvaluation({ pendingChecks: ['bgp'] }).alerts],
+  ['?', withNote('no-agents').alerts],
+  ['?', { ...pollAlerts(), error }],
+  ['?', { ageMs: 0 }],
+])('the alert count is %s (%#)', (text, poll) => {
+  expect(countAlerts(poll).text).toBe(text)
+})

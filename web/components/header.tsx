@@ -1,0 +1,74 @@
+import { useEffect } from 'preact/hooks'
+import { fetchConsoleJson, useSession } from '../lib/api.ts'
+import { useLocation } from '../lib/router.ts'
+import { countAlerts } from '../pages/alerts/alert-data.ts'
+import { useLiveAlerts } from '../pages/alerts/use-alerts.tsx'
+import { useClusterStatus } from '../pages/cluster/cluster-status.ts'
+import { SearchButton } from '../pages/search/search-button.tsx'
+import { PageLink, StatusIcon } from './common.tsx'
+import { TimePicker } from './time-picker.tsx'
+
+/** The members of a cluster rarely change. */
+const PEERS_POLL_INTERVAL_MS = 60_000
+
+interface PageEntry {
+  readonly path: string
+  readonly title: string
+}
+
+interface HeaderProps {
+  readonly pages: readonly PageEntry[]
+  readonly activePage: PageEntry
+}
+
+export function Header({ pages, activePage }: HeaderProps) {
+  const { user, server } = useSession()
+  const logOut = () =>
+    fetchConsoleJson('/console/session', { method: 'DELETE' }).finally(() => location.assign('/'))
+  return (
+    <header>
+      <div class="header-bar">
+        <PageLink to="/overview" class="brand">
+          <img src="/icon.svg" alt="" width="24" height="24" />
+          netq
+        </PageLink>
+        <AlertCounter pageTitle={activePage.title} />
+        <SearchButton />
+        <TimePicker />
+        <button type="button" class="plain header-logout" onClick={logOut} title={`${user} on ${server}`}>
+          Log out
+        </button>
+      </div>
+      <nav aria-label="Pages">
+        {pages.map((page) => (
+          <PageLink key={page.path} to={page.path} current={page === activePage}>
+            {page.title}
+          </PageLink>
+        ))}
+      </nav>
+      <PeerRecorder />
+    </header>
+  )
+}
+
+/** Always counts the current alerts, so that an operator who is looking at the past notices a new one. */
+function AlertCounter({ pageTitle }: { readonly pageTitle: string }) {
+  const { server } = useSession()
+  const { around } = useLocation()
+  const { level, text, label } = countAlerts(useLiveAlerts())
+  useEffect(() => {
+    document.title = `${text === '0' ? '' : `(${text}) `}${pageTitle} - netq ${server}`
+  }, [text, pageTitle, server])
+  return (
+    <PageLink to="/alerts" class={`header-alerts ${level}`} isLive>
+      <StatusIcon level={level} />
+      {around === undefined ? label : `Now: ${label}`}
+    </PageLink>
+  )
+}
+
+/** Lets every page link to the other servers when this one fails. */
+function PeerRecorder() {
+  useClusterStatus(PEERS_POLL_INTERVAL_MS, PEERS_POLL_INTERVAL_MS)
+  return null
+}

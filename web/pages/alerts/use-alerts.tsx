@@ -1,0 +1,29 @@
+import { type ComponentChildren, createContext } from 'preact'
+import { useContext } from 'preact/hooks'
+import { type PollState, usePolling } from '../../lib/api.ts'
+import { buildUrl, useLocation } from '../../lib/router.ts'
+import { useQuery } from '../../lib/use-query.ts'
+import type { AlertsResponse } from './alert-data.ts'
+
+const POLL_INTERVAL_MS = 5000
+const REQUEST_TIMEOUT_MS = 20_000
+
+const LiveAlertsContext = createContext<PollState<AlertsResponse>>({ ageMs: 0, refresh() {} })
+
+/** Runs the one poll of the current alerts that the header and all pages share. */
+export function LiveAlertsProvider({ children }: { readonly children: ComponentChildren }) {
+  const poll = usePolling<AlertsResponse>('/api/v1/alerts?all=true', POLL_INTERVAL_MS, REQUEST_TIMEOUT_MS)
+  return <LiveAlertsContext.Provider value={poll}>{children}</LiveAlertsContext.Provider>
+}
+
+/** Returns the open and the recently resolved alerts, whatever time is selected. */
+export const useLiveAlerts = () => useContext(LiveAlertsContext)
+
+/** Like `useLiveAlerts`, for the selected time. */
+export function useAlerts(): PollState<AlertsResponse> {
+  const { around } = useLocation()
+  const live = useLiveAlerts()
+  const url = around && buildUrl('/api/v1/alerts', { all: 'true' }, around)
+  const past = useQuery<AlertsResponse>(url, POLL_INTERVAL_MS, true)
+  return around === undefined ? live : past
+}

@@ -1,0 +1,63 @@
+import type { ComponentChildren } from 'preact'
+import { PageLink, StatusIcon, type StatusLevel } from '../../components/common.tsx'
+import { toDisplayName } from '../../lib/query-catalog.ts'
+import { useLocation } from '../../lib/router.ts'
+import type { ApiCheckResult } from '../alerts/alert-data.ts'
+import { CheckHistoryStrip, useCheckHistory } from '../validation/history-strip.tsx'
+import { OverviewCard } from './overview-card.tsx'
+
+const WORST_FIRST = ['failed', 'unknown', 'passed'] as const
+const LEVELS: Readonly<Record<ApiCheckResult['verdict'], StatusLevel>> = {
+  passed: 'good',
+  failed: 'bad',
+  unknown: 'unknown',
+}
+
+interface ChecksCardProps {
+  readonly results: readonly ApiCheckResult[]
+  /** False if the results are only the last known ones. */
+  readonly isCurrent: boolean
+  /** Shown if there are no results. */
+  readonly children: ComponentChildren
+}
+
+/** Shows the result of each check that applies to the network, beside its hourly runs of the last day. */
+export function ChecksCard({ results, isCurrent, children }: ChecksCardProps) {
+  const { around } = useLocation()
+  const { strips, warnings } = useCheckHistory(around)
+  const sorted = results.toSorted((a, b) => WORST_FIRST.indexOf(a.verdict) - WORST_FIRST.indexOf(b.verdict))
+  const hasStrips = results.some(({ check }) => strips.has(check))
+  return (
+    <OverviewCard title="Checks" to="/validation" linkText="All checks">
+      {results.length === 0 ? (
+        children
+      ) : (
+        <>
+          <ul class="overview-checks" aria-label="Checks">
+            {sorted.map((result) => (
+              <li key={result.check}>
+                <PageLink to={`/validation/${result.check}`}>
+                  <StatusIcon level={isCurrent ? LEVELS[result.verdict] : 'unknown'} />
+                  <span>{toDisplayName(result.check)}</span>
+                  <span class={isCurrent && result.verdict === 'failed' ? 'state bad' : 'muted'}>
+                    {isCurrent ? formatResult(result) : `was ${result.verdict}`}
+                  </span>
+                  {strips.has(result.check) && <CheckHistoryStrip strip={strips.get(result.check)!} />}
+                </PageLink>
+              </li>
+            ))}
+          </ul>
+          <p class="overview-note" title={warnings.join('\n') || undefined}>
+            {hasStrips
+              ? 'Bars are the hourly runs of the last day, which can miss a short failure.'
+              : 'No hourly results are available for the last day.'}
+            {hasStrips && warnings.length > 0 && ' Their history is incomplete.'}
+          </p>
+        </>
+      )}
+    </OverviewCard>
+  )
+}
+
+const formatResult = ({ verdict, judged, failed, unknown }: ApiCheckResult): string =>
+  `${{ passed: judged, failed, unknown }[verdict]} ${verdict}`

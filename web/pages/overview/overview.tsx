@@ -1,0 +1,140 @@
+import { useState } from 'preact/hooks'
+import { LoadingIndicator, PageLink, StatusIcon } from '../../components/common.tsx'
+import { LiveIndicator, PollFailure } from '../../components/poll-status.tsx'
+import type { PollState } from '../../lib/api.ts'
+import { buildUrl, useLocation } from '../../lib/router.ts'
+import { useQuery } from '../../lib/use-query.ts'
+import {
+  type AlertsResponse,
+  isFullyEvaluated,
+  isOpen,
+  isOutdated,
+  listDoubts,
+} from '../alerts/alert-data.ts'
+import { AlertList, describeNoAlerts } from '../alerts/alert-list.tsx'
+import { useAlerts } from '../alerts/use-alerts.tsx'
+import { AgentsCard } from './agents-card.tsx'
+import { ChangesCard } from './changes-card.tsx'
+import { ChecksCard } from './checks-card.tsx'
+import { OverviewCard } from './overview-card.tsx'
+import { ServersCard } from './servers-card.tsx'
+import {
+  type AgentsResponse,
+  type CheckAllResponse,
+  evaluateNetwork,
+  type NetworkVerdict,
+  selectCheckResults,
+} from './verdict.ts'
+
+const AGENTS_POLL_INTERVAL_MS = 10_000
+const CHECKS_RETRY_INTERVAL_MS = 60_000
+/** `check all` takes 14 s at 1,000 nodes and delays other history queries, so there it waits for a click. */
+const MAX_AGENTS_CHECKED_UNASKED = 100
+const MAX_LISTED_ALERTS = 6
+/** With these warnings, all data of this server is old. */
+const STALE_STORE_CODES = ['stale', 'no-copy', 'no-writes', 'past-unknown']
+
+/** The landing page: is the network all right, and if not, where and why. */
+export function OverviewPage() {
+  const { around } = useLocation()
+  const isPast = around !== undefined
+  const alerts = useAlerts()
+  const agents = useQuery<AgentsResponse>(buildUrl('/api/v1/agents'), AGENTS_POLL_INTERVAL_MS, isPast)
+  const [requestedTime, setRequestedTime] = useState<string>()
+  const isLarge = (agents.data?.agents.length ?? 0) > MAX_AGENTS_CHECKED_UNASKED
+  const runsChecks = isPast && agents.data !== undefined && (!isLarge || requestedTime === around)
+  const checksUrl = runsChecks ? buildUrl('/api/v1/check-all') : undefined
+  const pastChecks = useQuery<CheckAllResponse>(checksUrl, CHECKS_RETRY_INTERVAL_MS, true)
+  const inputs = { alerts, agents, pastChecks: isPast ? pastChecks : undefined }
+  const isCurrent = (poll: PollState<AlertsResponse | AgentsResponse>) =>
+    !isOutdated(poll) && !listDoubts(poll.data).some(({ code }) => STALE_STORE_CODES.includes(code))
+  const worstPoll = [alerts, agents].find(isOutdated) ?? alerts
+  return (
+    <>
+      <h1 class="overview-heading">Overview</h1>
+      <VerdictBanner verdict={evaluateNetwork(inputs)} poll={worstPoll} />
+      <PollFailure poll={worstPoll} />
+      <div class="overview">
+        <div>
+          <AlertsCard poll={alerts} isPast={isPast} />
+          <ChangesCard />
+        </div>
+        <div>
+          <ChecksCard
+            results={selectCheckResults(inputs) ?? []}
+            isCurrent={isCurrent(alerts) && (isPast || alerts.data?.evaluation?.current === true)}
+          >
+            {isPast && isLarge && !runsChecks ? (
+              <button type="button" onClick={() => setRequestedTime(around)}>
+                Run the checks for this time
+              </button>
+            ) : runsChecks && !pastChecks.data && !pastChecks.error ? (
+              <LoadingIndicator />
+            ) : (
+              <p class="muted">No results</p>
+            )}
+          </ChecksCard>
+          <AgentsCard agents={agents.data?.agents} isCurrent={isCurrent(agents)} />
+          <ServersCard />
+        </div>
+      </div>
+    </>
+  )
+}
+
+function VerdictBanner({
+  verdict,
+  poll,
+}: {
+  readonly verdict: NetworkVerdict
+  readonly poll: PollState<unknown>
+}) {
+  const { level, headline, findings, doubts } = verdict
+  return (
+    <section class={`overview-verdict ${level}`} aria-label="Network status">
+      <StatusIcon level={level} />
+      <div>
+        {/* The ages below change every second, so only the headline is announced. */}
+        <h2 aria-live="polite">{headline}</h2>
+        {findings.length > 0 && (
+          <ul>
+            {findings.map((finding, i) => (
+              <li key={i}>{finding}</li>
+            ))}
+          </ul>
+        )}
+        {doubts.map((doubt, i) => (
+          <p key={i}>{doubt}</p>
+        ))}
+      </div>
+      {!isOutdated(poll) && <LiveIndicator poll={poll} isOutdated={false} />}
+    </section>
+  )
+}
+
+function AlertsCard({
+  poll,
+  isPast,
+}: {
+  readonly poll: PollState<AlertsResponse>
+  readonly isPast: boolean
+}) {
+  const { data, error } = poll
+  const open = data?.alerts.filter(isOpen) ?? []
+  const resolvedCount = (data?.alerts.length ?? 0) - open.length
+  return (
+    <OverviewCard title="Alerts" to="/alerts" linkText="All alerts">
+      {!data && (error ? <p class="muted">Unknown</p> : <LoadingIndicator />)}
+      {data && open.length === 0 && (
+        <p class="muted">
+          {describeNoAlerts(isPast, !isOutdated(poll) && isFullyEvaluated(data))}{' '}
+          {resolvedCount > 0 && <PageLink to="/alerts">{resolvedCount} recently resolved</PageLink>}
+        </p>
+      )}
+      {open.length > 0 && <AlertList label="Alerts" alerts={open.slice(0, MAX_LISTED_ALERTS)} />}
+      {open.length > MAX_LISTED_ALERTS && (
+        <PageLink to="/alerts">{open.length - MAX_LISTED_ALERTS} more open</PageLink>
+      )}
+    </OverviewCard>
+  )
+}

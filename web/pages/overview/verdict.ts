@@ -1,0 +1,162 @@
+import { formatAge } from '../../../src/text/format/duration.ts'
+import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
+import type { ApiResponse } from '../../lib/api-rows.ts'
+import {
+  type AlertsResponse,
+  type ApiAlert,
+  type ApiCheckResult,
+  isFiring,
+  isOpen,
+  isOutdated,
+  isSevere,
+  listDoubts,
+  type Polled,
+} from '../alerts/alert-data.ts'
+
+export interface AgentsResponse extends ApiResponse {
+  readonly agents: readonly {
+    readonly hostname: string
+    readonly status: 'Fresh' | 'Waiting' | 'Rotten'
+    /** The last heartbeat, in epoch seconds. */
+    readonly lastChanged: number | null
+  }[]
+}
+
+export interface CheckAllResponse extends ApiResponse {
+  readonly checks: readonly (ApiCheckResult & { readonly applicable: boolean })[]
+}
+
+export interface VerdictInputs {
+  readonly alerts: Polled<AlertsResponse>
+  readonly agents: Polled<AgentsResponse>
+  /** Only for an earlier time. The history has no continuous results, so `check all` takes their place. */
+  readonly pastChecks?: Polled<CheckAllResponse> | undefined
+}
+
+export interface NetworkVerdict {
+  readonly level: 'good' | 'warning' | 'bad' | 'unknown'
+  readonly headline: string
+  /** Short phrases on what was found, worst first. */
+  readonly findings: readonly string[]
+  /** Sentences on why the findings may be stale or incomplete. */
+  readonly doubts: readonly string[]
+}
+
+const MAX_NAMES = 4
+
+/** Returns the results of the checks that apply to the network, or undefined if there are none to be had. */
+export function selectCheckResults({
+  alerts,
+  pastChecks,
+}: VerdictInputs): readonly ApiCheckResult[] | undefined {
+  if (!pastChecks) return alerts.data?.evaluation?.checks
+  return pastChecks.data?.checks.filter(({ applicable }) => applicable)
+}
+
+/** Gives one verdict for the network. It is `good` only if current and complete evidence shows no fault. */
+export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
+  const { alerts, agents, pastChecks } = inputs
+  const open = alerts.data?.alerts.filter(isOpen) ?? []
+  const checks = selectCheckResults(inputs) ?? []
+  const listChecks = (verdict: string) => checks.flatMap((one) => (one.verdict === verdict ? one.check : []))
+  const listAgents = (status: string) =>
+    agents.data?.agents.flatMap((one) => (one.status === status ? one.hostname : [])) ?? []
+  const [failed, undecided] = [listChecks('failed'), listChecks('unknown')]
+  const [rotten, waiting] = [listAgents('Rotten'), listAgents('Waiting')]
+  const findings = [
+    ...describeAlerts(open),
+    ...describeNames(failed, 'check', 'failed'),
+    ...describeNames(rotten, 'agent', 'rotten'),
+    ...describeNames(waiting, 'agent', 'waiting'),
+    ...describeNames(undecided, 'check', 'with unknown results'),
+  ]
+
+  const outdated = [alerts, agents].find(isOutdated)
+  if (outdated) {
+    const age = outdated.data
+      ? `The data is ${formatAge(outdated.ageMs)} old.`
+      : 'The data could not be loaded.'
+    const lastKnown = findings.map((finding, i) => (i === 0 ? `Last known: ${finding}` : finding))
+    return { level: 'unknown', headline: 'Network status unknown', findings: lastKnown, doubts: [age] }
+  }
+  if (!alerts.data || !agents.data)
+    return { level: 'unknown', headline: 'Loading the network status', findings: [], doubts: [] }
+
+  const doubts = listVerdictDoubts(alerts.data, agents.data, pastChecks, checks.length)
+  const [has, is] = pastChecks ? ['had', 'was'] : ['has', 'is']
+  const toVerdict = (level: NetworkVerdict['level'], headline: string) => ({
+    level,
+    headline,
+    findings,
+    doubts,
+  })
+  const hasSevereAlert = open.some((alert) => isFiring(alert) && isSevere(alert))
+  if (hasSevereAlert || rotten.length > 0 || failed.some((check) => !isMinorFailure(check, open)))
+    return toVerdict('bad', `The network ${has} faults`)
+  if (doubts.length > 0) return toVerdict('unknown', 'Network status unknown')
+  if (open.length > 0) return toVerdict('warning', `The network ${has} warnings`)
+  if (findings.length > 0) return toVerdict('unknown', 'No faults found, but results are incomplete')
+  return {
+    ...toVerdict('good', `The network ${is} healthy`),
+    findings: [
+      'No alerts',
+      `${pluralize(checks.length, 'check')} passed`,
+      `${pluralize(agents.data.agents.length, 'agent')} fresh`,
+    ],
+  }
+}
+
+/** Only its alerts tell how much a failed check matters. Without one, it counts as a fault. */
+function isMinorFailure(check: string, open: readonly ApiAlert[]): boolean {
+  const raised = open.filter(({ conditions }) =>
+    conditions.some(({ source, name, clearedAt }) => source === 'check' && name === check && !clearedAt),
+  )
+  return raised.length > 0 && !raised.some(isSevere)
+}
+
+function describeAlerts(open: readonly ApiAlert[]): string[] {
+  const firing = open.filter(isFiring).length
+  const acknowledged = open.filter(({ state }) => state === 'acknowledged').length
+  const pending = open.length - firing
+  const suffix = acknowledged > 0 ? ` (${acknowledged} acknowledged)` : ''
+  return [
+    ...(firing > 0 ? [`${pluralize(firing, 'alert')} firing${suffix}`] : []),
+    ...(pending > 0 ? [`${pluralize(pending, 'alert')} pending`] : []),
+  ]
+}
+
+function describeNames(names: readonly string[], noun: string, state: string): string[] {
+  if (names.length === 0) return []
+  const more = names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : ''
+  return [`${pluralize(names.length, noun)} ${state}: ${names.slice(0, MAX_NAMES).join(', ')}${more}`]
+}
+
+/** The findings name these agents already. */
+const AGENT_STATUS_CODES = ['rotten', 'waiting']
+
+function listVerdictDoubts(
+  alerts: AlertsResponse,
+  agents: AgentsResponse,
+  pastChecks: VerdictInputs['pastChecks'],
+  checkCount: number,
+): string[] {
+  const warnings = [alerts, agents, pastChecks?.data]
+    .flatMap(listDoubts)
+    .filter(({ code }) => !AGENT_STATUS_CODES.includes(code))
+  // The responses repeat a warning with different ages.
+  const sentences = [...Map.groupBy(warnings, ({ code }) => code).values()].map(([first]) => first!.sentence)
+  const add = (code: string, sentence: string) => {
+    if (!warnings.some((warning) => warning.code === code)) sentences.push(sentence)
+  }
+  const { current = false, problems = [], pendingChecks = [] } = alerts.evaluation ?? {}
+  if (agents.agents.length === 0) add('no-agents', 'No agent has reported.')
+  if (pastChecks) {
+    if (pastChecks.error) sentences.push(`The checks could not be run. ${pastChecks.error.message}`)
+    else if (!pastChecks.data) sentences.push('The checks have not been run for this time yet.')
+  } else if (!current) add('alerts-not-evaluated', 'Alerts and checks are not being evaluated.')
+  else if (problems.length > 0) add('alerts-incomplete', `The evaluation is incomplete: ${problems[0]}`)
+  else if (pendingChecks.length > 0)
+    sentences.push(`Checks without a result yet: ${pendingChecks.join(', ')}.`)
+  if (checkCount === 0 && sentences.length === 0) sentences.push('No check has a result yet.')
+  return sentences
+}
