@@ -17,8 +17,8 @@ import { navigate, useLocation } from './lib/router.ts'
 import { AlertsPage } from './pages/alerts/alerts.tsx'
 import { LiveAlertsProvider } from './pages/alerts/use-alerts.tsx'
 import { ClusterPage } from './pages/cluster/cluster.tsx'
-import { CompareTimesPage } from './pages/compare.tsx'
-import { EventsPage } from './pages/events.tsx'
+import { CompareTimesPage } from './pages/compare/compare.tsx'
+import { EventsPage } from './pages/events/events.tsx'
 import { LoginPage } from './pages/login.tsx'
 import { NodePage } from './pages/node/node.tsx'
 import { OverviewPage } from './pages/overview/overview.tsx'
@@ -43,9 +43,9 @@ const PAGES = [
   { path: '/topology', title: 'Topology', Page: TopologyPage, isLive: true },
   { path: '/network', title: 'Network', Page: withQueryCatalog(NetworkTablesPage) },
   { path: '/validation', title: 'Validation', Page: withQueryCatalog(ValidationPage) },
-  { path: '/events', title: 'Events', Page: withQueryCatalog(EventsPage) },
+  { path: '/events', title: 'Events', Page: EventsPage },
   { path: '/trace', title: 'Trace', Page: TracePage },
-  { path: '/compare', title: 'Compare', Page: withQueryCatalog(CompareTimesPage) },
+  { path: '/compare', title: 'Compare', Page: CompareTimesPage },
   { path: '/cluster', title: 'Cluster', Page: ClusterPage, isLive: true },
   { path: '/terminal', title: 'Terminal', Page: TerminalPage },
   { path: '/search', title: 'Search', Page: SearchPage, isHidden: true },

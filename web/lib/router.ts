@@ -1,5 +1,5 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
-import { formatIsoSeconds, isSnapshotName, parseTime } from '../../src/text/parse/time.ts'
+import { parseTime } from '../../src/text/parse/time.ts'
 import { getServerTime } from './server-clock.ts'
 
 /** URL parameter for the selected time, in the format of `netq ... around <text-time>`. */
@@ -86,13 +86,4 @@ export function useLocation(): PageLocation {
     }
   }, [])
   return current
-}
-
-/**
- * Converts a relative time such as `2h` to a timestamp, so that URLs can be shared. Snapshot names are kept.
- */
-export function toAbsoluteTime(value: string): string {
-  const text = value.trim()
-  const time = parseTime(text, getServerTime())
-  return time === undefined || isSnapshotName(text) ? text : formatIsoSeconds(time)
 }

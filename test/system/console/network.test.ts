@@ -189,8 +189,8 @@ it('does not show a node as healthy while some results are unknown', async () =>
 it('shows events on a timeline, and links each to the topology at that time', async () => {
   const page = await visit('/events')
   const events = page.getByRole('list', { name: 'Events' }).getByRole('listitem')
-  const first = 'BGP: spine01 swp1: session state changed from established to failed: Interface down'
-  await events.filter({ hasText: first }).waitFor()
+  const first = 'swp1: session state changed from established to failed: Interface down'
+  await events.filter({ hasText: 'spine01' }).filter({ hasText: first }).waitFor()
   expect(await events.count()).toBe(6)
   expect(await findA11yViolations(page)).toEqual([])
   await page.getByRole('searchbox').fill('server02')
@@ -204,13 +204,14 @@ it('shows events on a timeline, and links each to the topology at that time', as
 
 it('compares two times, with absolute times in the URL', async () => {
   const page = await visit('/compare')
-  const differences = () => readCells(page, 'Differences')
-  await page.getByRole('link', { name: 'bgp ~ 2' }).waitFor()
-  await page.getByLabel('From').fill('6h')
+  const differences = () =>
+    page.getByRole('list', { name: 'LLDP neighbors' }).getByRole('listitem').allTextContents()
+  await page.getByRole('link', { name: 'BGP sessions 2 changed' }).waitFor()
+  await page.getByLabel('From', { exact: true }).fill('6h')
   await page.getByRole('button', { name: 'Compare' }).click()
-  await page.getByRole('link', { name: 'lldp − 4' }).click()
-  await expect.poll(async () => (await differences()).length).toBe(4 * 5)
-  expect((await differences()).slice(0, 4)).toEqual(['− removed', 'lldp', 'leaf01', 'swp51 spine01 swp1'])
+  await page.getByRole('link', { name: 'LLDP neighbors −4' }).click()
+  await expect.poll(async () => (await differences()).length).toBe(4)
+  expect((await differences())[0]).toBe('−leaf01swp51 spine01 swp1removed')
   expect(Object.fromEntries(new URL(page.url()).searchParams)).toEqual({
     ...{ from: '2026-11-23T09:00:00Z', to: '2026-11-23T15:00:00Z', table: 'lldp' },
   })

@@ -1,3 +1,4 @@
+import { isAgingEntry, isDynamicRoute } from '../../../model/queries/routine-changes.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { isLoopbackOrLinkLocal } from '../../../tables/l3/route.ts'
 import { BGP_STATE_SHUT_DOWN } from '../../../tables/routing/bgp.ts'
@@ -18,15 +19,6 @@ function byField(usual: Layer, exceptions: Partial<Record<Layer, readonly string
   return (field = '') => LAYERS.find((layer) => exceptions[layer]?.includes(field)) ?? usual
 }
 
-const DYNAMIC_PROTOCOLS = new Set([
-  ...['kernel', 'bgp', 'ospf', 'isis', 'rip', 'ripng', 'babel', 'eigrp', 'openfabric', 'nhrp'],
-  ...['zebra', 'bird', 'ra', 'dhcp'],
-])
-/** A route that several protocols have installed lists them all. */
-const isDynamicRoute = ({ protocol }: Row) =>
-  String(protocol)
-    .split(' ')
-    .every((name) => DYNAMIC_PROTOCOLS.has(name))
 /** These interfaces inherit or generate their MAC address. */
 const DERIVED_MAC_TYPES: readonly unknown[] = ['bridge', 'bond', 'team', 'vlan', 'vxlan']
 
@@ -98,7 +90,5 @@ export const isRecovery = ({ table, before, after }: ParsedChange, field = '') =
   (table.name === 'evpn' && !before)
 
 /** Returns true for an ARP, NDP or MAC entry that appeared or expired. A move is not aging. */
-export function isAging({ table, before, after }: ParsedChange): boolean {
-  if ((table.name !== 'neighbor' && table.name !== 'mac') || (before && after)) return false
-  return (before ?? after)!.row.origin !== true
-}
+export const isAging = ({ table, before, after }: ParsedChange): boolean =>
+  isAgingEntry(table.name, before?.row, after?.row)
