@@ -20,6 +20,7 @@ import {
   stringSchema,
   timestampSchema,
 } from '../core/json-schema.ts'
+import { defineColumns, withFormat } from '../core/result-columns.ts'
 
 const orNull = (schema: JsonSchema): JsonSchema => ({ ...schema, type: [schema.type, 'null'] })
 
@@ -29,8 +30,13 @@ export const acknowledgmentSchema = orNull(
 
 export const ALERTS_SCHEMA: ResultSchema = {
   name: 'alerts',
+  columns: defineColumns({
+    ...{ id: 'ID', severity: 'Severity', state: 'State', since: 'Started' },
+    resolvedAt: { title: 'Lasted', span: ['since', 'resolvedAt'] },
+    summary: 'Summary',
+  }),
   fields: {
-    id: stringSchema,
+    id: withFormat(stringSchema, 'alert-id'),
     state: createEnumSchema(...ALERT_STATES),
     severity: createEnumSchema(...SEVERITIES),
     hostname: stringSchema,
@@ -41,19 +47,22 @@ export const ALERTS_SCHEMA: ResultSchema = {
     cause: orNull(createObjectSchema({ hostname: stringSchema, text: stringSchema, time: timestampSchema })),
     acknowledgment: acknowledgmentSchema,
     silenced: booleanSchema,
-    conditions: createArraySchema(
-      createObjectSchema({
-        source: createEnumSchema(...CONDITION_SOURCES),
-        name: { ...stringSchema, description: 'the event type, the check or the threshold rule' },
-        scope: stringSchema,
-        severity: createEnumSchema(...SEVERITIES),
-        hostname: stringSchema,
-        interface: nullableStringSchema,
-        peer: nullableStringSchema,
-        message: stringSchema,
-        since: timestampSchema,
-        clearedAt: orNull(timestampSchema),
-      }),
+    conditions: withFormat(
+      createArraySchema(
+        createObjectSchema({
+          source: createEnumSchema(...CONDITION_SOURCES),
+          name: { ...stringSchema, description: 'the event type, the check or the threshold rule' },
+          scope: stringSchema,
+          severity: createEnumSchema(...SEVERITIES),
+          hostname: stringSchema,
+          interface: nullableStringSchema,
+          peer: nullableStringSchema,
+          message: stringSchema,
+          since: timestampSchema,
+          clearedAt: orNull(timestampSchema),
+        }),
+      ),
+      'count',
     ),
     omittedConditions: numberSchema,
   },

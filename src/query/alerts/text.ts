@@ -4,6 +4,8 @@ import { formatAge } from '../../text/format/duration.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatTable, toPrintable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { toHeaders } from '../core/result-columns.ts'
+import { ALERTS_SCHEMA } from './json.ts'
 
 const LABEL_CHARS = 15
 const MAX_SUGGESTED_CHECKS = 3
@@ -22,7 +24,9 @@ export function formatAlertList(alerts: readonly Alert[], at: number): string {
     ...(hasResolved ? [resolvedAt === undefined ? '-' : formatAge(resolvedAt - since)] : []),
     summary,
   ])
-  const headers = ['ID', 'Severity', 'State', 'Started', ...(hasResolved ? ['Lasted'] : []), 'Summary']
+  const headers = toHeaders(
+    ALERTS_SCHEMA.columns.filter(({ field }) => hasResolved || field !== 'resolvedAt'),
+  )
   return `Matching alerts records:\n${formatTable(headers, rows)}`
 }
 

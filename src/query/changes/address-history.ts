@@ -26,6 +26,7 @@ import {
   stringSchema,
   timestampSchema,
 } from '../core/json-schema.ts'
+import { defineColumns, toHeaders } from '../core/result-columns.ts'
 import {
   ADDRESS_EVENT_ACTIONS,
   type AddressLocation,
@@ -65,13 +66,16 @@ const TIMELINE_FIELDS = {
   sentence: stringSchema,
 }
 
+const TIMELINE_COLUMNS = defineColumns({ time: 'When', sentence: 'What' })
+
 /** @param getKeyPrefixes returns the row key prefixes of the requested address */
 function createAddressHistoryHandler(
   spec: QuerySpec,
   tables: readonly Table[],
   getKeyPrefixes: (args: QueryParams['args']) => readonly string[],
 ): QueryHandler {
-  return defineQuery(spec, { name: spec.name, fields: TIMELINE_FIELDS }, async (params, sources, now) => {
+  const schema = { name: spec.name, fields: TIMELINE_FIELDS, columns: TIMELINE_COLUMNS }
+  return defineQuery(spec, schema, async (params, sources, now) => {
     const keyPrefixes = getKeyPrefixes(params.args)
     const vlan = parseVlanArgument(params.args)
     const isKeyWanted = (key: string) => keyPrefixes.some((prefix) => key.startsWith(prefix))
@@ -97,7 +101,7 @@ function createAddressHistoryHandler(
       name: spec.name,
       count: timeline.length,
       isTruncated,
-      headers: ['When', 'What'],
+      headers: toHeaders(TIMELINE_COLUMNS),
       cells: () => timeline.map((entry) => [formatAge(now - entry.time), describeAddressEvent(entry)]),
       records: () =>
         timeline.map((entry) => ({

@@ -24,13 +24,12 @@ import {
 } from '../core/handler.ts'
 import {
   booleanSchema,
-  createArraySchema,
-  createObjectSchema,
   nullableTimestampSchema,
   numberSchema,
   stringSchema,
   timestampSchema,
 } from '../core/json-schema.ts'
+import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
 import { parseTimeRange } from '../core/time-range.ts'
 import { isAging } from './causes/layers.ts'
 import { formatRowName } from './change-summary.ts'
@@ -59,14 +58,21 @@ const countsSchema = {
   removed: numberSchema,
   changed: numberSchema,
 }
+const COUNT_COLUMNS = defineColumns({
+  table: 'Table',
+  added: 'Added',
+  removed: 'Removed',
+  changed: 'Changed',
+})
 const DIFF_SCHEMA = {
   name: 'differences',
+  columns: defineColumns({ table: 'Table', hostname: 'Hostname', what: 'What', change: 'Change' }),
   fields: { ...changeSummaryFields, lastChanged: nullableTimestampSchema },
   extraFields: {
     from: timestampSchema,
     to: timestampSchema,
     complete: { ...booleanSchema, description: 'false if some data could not be compared; see `notes`' },
-    tables: createArraySchema(createObjectSchema(countsSchema)),
+    tables: createListSchema(countsSchema, COUNT_COLUMNS),
   },
 }
 
@@ -217,8 +223,8 @@ function renderDiffText(
   const heading = isTruncated ? `First ${changes.length} differences:\n` : ''
   const folded = pluralize(foldedCount, 'ARP, NDP or MAC entry', 'ARP, NDP or MAC entries')
   return [
-    formatTable(['Table', 'Added', 'Removed', 'Changed'], countRows),
-    ...(rows.length > 0 ? [heading + formatTable(['Table', 'Hostname', 'What', 'Change'], rows)] : []),
+    formatTable(toHeaders(COUNT_COLUMNS), countRows),
+    ...(rows.length > 0 ? [heading + formatTable(toHeaders(DIFF_SCHEMA.columns), rows)] : []),
     ...(foldedCount > 0 ? [`Not shown: ${folded} learned or aged out. To list them, add: aging\n`] : []),
   ].join('\n')
 }

@@ -4,10 +4,11 @@ import { getTableTitle, tables } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { defineQuery, renderResultTable } from '../core/handler.ts'
 import { createEnumSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
+import { toHeaders } from '../core/result-columns.ts'
 import { classifyLayer, isNetworkTable, LAYERS, type Layer, STATE_FIELDS } from './causes/layers.ts'
 import { formatRowName, summarizeChange } from './change-summary.ts'
 import { type ParsedChange, readChanges } from './history-range-scan.ts'
-import { CHANGE_SUMMARY_HEADERS } from './show-changes.ts'
+import { CHANGE_SUMMARY_COLUMNS } from './show-changes.ts'
 
 /** Routes, neighbors, MAC addresses and probes change all the time, and mostly as effects. */
 const KEY_TABLES = tables.filter(({ name, isLarge }) => isNetworkTable(name) && !isLarge && name !== 'probe')
@@ -20,6 +21,7 @@ const MAX_GROUPS = 50
 
 const KEY_CHANGES_SCHEMA = {
   name: 'key-changes',
+  columns: CHANGE_SUMMARY_COLUMNS,
   fields: {
     ...{ hostname: stringSchema, table: stringSchema, what: stringSchema, change: stringSchema },
     layer: createEnumSchema(...LAYERS),
@@ -57,7 +59,7 @@ export const keyChangesHandler = defineQuery(
       name: KEY_CHANGES_SCHEMA.name,
       count: groups.length,
       isTruncated: scan.isTruncated || omitted !== undefined,
-      headers: CHANGE_SUMMARY_HEADERS,
+      headers: toHeaders(CHANGE_SUMMARY_COLUMNS),
       cells: () => groups.map(toCells),
       records: () => groups.map(toKeyChangeJson),
     }

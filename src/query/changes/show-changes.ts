@@ -3,6 +3,7 @@ import { getTableTitle, selectTables } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { defineQuery, renderResultTable } from '../core/handler.ts'
 import { stringSchema, timestampSchema } from '../core/json-schema.ts'
+import { defineColumns, toHeaders } from '../core/result-columns.ts'
 import { classifyLayer } from './causes/layers.ts'
 import { formatRowName, summarizeChange, TEXT_ACTIONS } from './change-summary.ts'
 import { type ParsedChange, readChanges } from './history-range-scan.ts'
@@ -16,7 +17,19 @@ export const changeSummaryFields = {
   ...describeChangeFields(),
 }
 
-const CHANGES_SCHEMA = { name: 'changes', fields: { ...changeSummaryFields, lastChanged: timestampSchema } }
+export const CHANGE_SUMMARY_COLUMNS = defineColumns({
+  lastChanged: 'When',
+  hostname: 'Hostname',
+  table: 'Table',
+  what: 'What',
+  change: 'Change',
+})
+
+const CHANGES_SCHEMA = {
+  name: 'changes',
+  columns: CHANGE_SUMMARY_COLUMNS,
+  fields: { ...changeSummaryFields, lastChanged: timestampSchema },
+}
 
 /** Handles `show changes`: recent changes across all tables, such as those that preceded an incident. */
 export const showChangesHandler = defineQuery(
@@ -29,7 +42,7 @@ export const showChangesHandler = defineQuery(
       name: 'changes',
       count,
       isTruncated,
-      headers: CHANGE_SUMMARY_HEADERS,
+      headers: toHeaders(CHANGE_SUMMARY_COLUMNS),
       cells: () => formatChangeRows(items, now),
       records: () => items.map(toChangeSummaryJson),
     }
@@ -80,9 +93,7 @@ export function groupSimilarChanges(
   })
 }
 
-export const CHANGE_SUMMARY_HEADERS = ['When', 'Hostname', 'Table', 'What', 'Change']
-
-/** Formats changes from any table and host as rows under CHANGE_SUMMARY_HEADERS. */
+/** Formats changes from any table and host as rows under CHANGE_SUMMARY_COLUMNS. */
 function formatChangeRows(changes: readonly ParsedChange[], now: number): string[][] {
   const formatWhen = ({ changed }: ParsedChange) => formatAge(now - changed)
   return groupSimilarChanges(changes, formatWhen).map(({ first, subject, summary: change }) => [

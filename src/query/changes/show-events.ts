@@ -9,12 +9,14 @@ import { formatAge } from '../../text/format/duration.ts'
 import { formatIsoMillis } from '../../text/parse/time.ts'
 import { defineQuery, type QueryParams, renderResultTable } from '../core/handler.ts'
 import { booleanSchema, createEnumSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
+import { defineColumns, toHeaders } from '../core/result-columns.ts'
 import { scanHistory } from './history-range-scan.ts'
 
 const EVENT_SOURCE_TABLES = tables.filter(({ toEvent }) => toEvent)
 
 const EVENTS_SCHEMA = {
   name: 'events',
+  columns: defineColumns({ time: 'When', severity: 'Severity', type: 'Type', message: 'Message' }),
   fields: {
     time: timestampSchema,
     hostname: stringSchema,
@@ -42,7 +44,7 @@ export const showEventsHandler = defineQuery(
       name: 'events',
       count,
       isTruncated,
-      headers: ['When', 'Severity', 'Type', 'Message'],
+      headers: toHeaders(EVENTS_SCHEMA.columns),
       cells: () =>
         items.map(({ time, severity, type, message }) => [formatWhen(time), severity, type, message]),
       records: () => items.map((event) => ({ ...event, time: event.time / 1000 })),

@@ -1,3 +1,4 @@
+import type { ResultColumn } from '../../model/protocol/column-annotations.ts'
 import { lastChangedColumn } from '../../tables/core/columns.ts'
 import type { Column, StoredRow, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import {
@@ -8,7 +9,8 @@ import {
 } from '../core/handler.ts'
 import { createEnumSchema, type ResultSchema } from '../core/json-schema.ts'
 import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
-import { type ResultTable, renderCell } from '../core/result-table.ts'
+import { defineColumns, toHeaders } from '../core/result-columns.ts'
+import { describeColumns, type ResultTable, renderCell } from '../core/result-table.ts'
 import { describeTableFields } from '../core/row-schema.ts'
 import { formatFieldChanges, formatValueChange, isCompoundValue } from './field-diff.ts'
 import { type HistoryScanResult, type ParsedChange, readChanges } from './history-range-scan.ts'
@@ -41,15 +43,32 @@ export async function queryTableChanges(
   return renderResultTable(buildChangesTable(table, spec, scan, now), params, [...scan.warnings, ...notFound])
 }
 
+/** The changed fields that no other column shows. */
+const OTHER_COLUMN: ResultColumn = { title: 'Other', field: 'after' }
+const CLOSING_COLUMNS = defineColumns({ dbState: 'DB State', lastChanged: lastChangedColumn.header })
+
+const listChangeColumns = (spec: TableQuerySpec) =>
+  (spec.changeColumns ?? spec.columns).filter(({ header }) => header !== lastChangedColumn.header)
+
+/** Describes the columns of `changes`. JSON lacks the computed ones, so the key fields stand in for them. */
+export function describeChangeColumns(table: Table, spec: TableQuerySpec): ResultColumn[] {
+  const columns = describeColumns(table, { ...spec, columns: listChangeColumns(spec) })
+  const keys = table.keys.filter((key) => !columns.some(({ field }) => field === key))
+  const withKeys = columns.map((column) =>
+    column.field === 'hostname' || table.fields.includes(column.field) || keys.length === 0
+      ? column
+      : { ...column, parts: [column.field, ...keys] },
+  )
+  return [...withKeys, OTHER_COLUMN, ...CLOSING_COLUMNS]
+}
+
 function buildChangesTable(
   table: Table,
   spec: TableQuerySpec,
   { items, count, isTruncated }: HistoryScanResult<ParsedChange>,
   now: number,
 ): ResultTable {
-  const columns = (spec.changeColumns ?? spec.columns).filter(
-    ({ header }) => header !== lastChangedColumn.header,
-  )
+  const columns = listChangeColumns(spec)
   const otherChanges = items.map((change) => formatHiddenChanges(table, columns, change, now))
   const hasOtherColumn = otherChanges.some((text) => text !== '')
   return {
@@ -58,9 +77,8 @@ function buildChangesTable(
     isTruncated,
     headers: [
       ...columns.map(({ header }) => header),
-      ...(hasOtherColumn ? ['Other'] : []),
-      'DB State',
-      lastChangedColumn.header,
+      ...(hasOtherColumn ? [OTHER_COLUMN.title] : []),
+      ...toHeaders(CLOSING_COLUMNS),
     ],
     cells: () =>
       items.map((change, i) => [

@@ -3,6 +3,7 @@ import { checkSpecs, toCheckName } from '../../model/queries/check-specs.ts'
 import { formatTable } from '../../text/format/table.ts'
 import type { QueryHandler, QueryParams } from '../core/handler.ts'
 import { stringSchema } from '../core/json-schema.ts'
+import { defineColumns, toHeaders } from '../core/result-columns.ts'
 import { applicableSchema, isApplicable, NOT_APPLICABLE } from './applicability.ts'
 import { interfacesCheck } from './builtin/interfaces.ts'
 import { checkComparisonSchema, compareWithEarlier } from './compare-with-earlier.ts'
@@ -14,8 +15,10 @@ import {
   formatRankedChanges,
   toExplanationJson,
 } from './explanation-report.ts'
-import { EXIT_STATUS_BY_VERDICT, TEST_COUNT_SCHEMAS, verdictSchema } from './handler.ts'
+import { EXIT_STATUS_BY_VERDICT, TEST_COUNT_SCHEMAS, VERDICT_COLUMNS, verdictSchema } from './handler.ts'
 import { ALL_CHECKS } from './index.ts'
+
+const COLUMNS = [...defineColumns({ check: 'Check' }), ...VERDICT_COLUMNS]
 
 /** Handles `netq check all`: runs every check on one snapshot and prints a line for each. */
 export const checkAllHandler: QueryHandler = {
@@ -24,6 +27,7 @@ export const checkAllHandler: QueryHandler = {
     line: checkSpecs.all,
     records: {
       name: 'checks',
+      columns: COLUMNS,
       fields: {
         check: stringSchema,
         verdict: verdictSchema,
@@ -85,7 +89,7 @@ export const checkAllHandler: QueryHandler = {
     const cells = [...counted, ...unused].map(({ check, verdict, judged, failed, unknown, applicable }) =>
       [check, applicable ? verdict : NOT_APPLICABLE, judged, failed, unknown].map(String),
     )
-    const table = formatTable(['Check', 'Verdict', 'Judged', 'Failed', 'Unknown'], cells)
+    const table = formatTable(toHeaders(COLUMNS), cells)
     const footnote =
       unused.length > 0 ? 'Not applicable: no node uses the feature, so the check is not counted.\n' : ''
     const opening = explanation

@@ -7,7 +7,8 @@ import { lldpTable } from '../../tables/link/lldp.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import type { QueryDataSources, QueryParams } from '../core/handler.ts'
-import { createArraySchema, createEnumSchema, createObjectSchema, stringSchema } from '../core/json-schema.ts'
+import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
+import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
 import { parseAgainstTime } from '../core/time-range.ts'
 import { type CheckFinding, type CheckResult, dedupeFindings, toFindingKey } from './engine/evaluate.ts'
 import { type CheckRun, runChecks } from './engine/run.ts'
@@ -41,8 +42,15 @@ export interface CheckComparison {
 
 const TEXT_FIELDS = ['check', 'hostname', 'what', 'reason', 'test'].map((key) => [key, stringSchema])
 const CHANGE_FIELDS = { change: createEnumSchema(...CHANGE_KINDS), ...Object.fromEntries(TEXT_FIELDS) }
+const CHANGE_COLUMNS = defineColumns({
+  change: 'Change',
+  check: 'Check',
+  hostname: 'Hostname',
+  what: 'What',
+  reason: 'Reason',
+})
 export const checkComparisonSchema = {
-  ...createArraySchema(createObjectSchema(CHANGE_FIELDS)),
+  ...createListSchema(CHANGE_FIELDS, CHANGE_COLUMNS),
   description: 'Only with `against`: findings that differ from the earlier time',
 }
 
@@ -174,7 +182,7 @@ function formatComparison(changes: readonly CheckChange[], earlierMs: number, is
   if (isEmpty) return `${summary}Nothing to check.\n`
   if (changes.length === 0) return summary
   const cells = changes.map((entry) => Object.values(toChangeRecord(entry)).slice(0, 5))
-  return `${summary}\n${formatTable(['Change', 'Check', 'Hostname', 'What', 'Reason'], cells)}`
+  return `${summary}\n${formatTable(toHeaders(CHANGE_COLUMNS), cells)}`
 }
 
 function toChangeRecord({ change, check, finding: { hostname, about, reason, test } }: CheckChange) {

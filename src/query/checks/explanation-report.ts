@@ -6,22 +6,25 @@ import { formatTable, toPrintable, truncatePrintable } from '../../text/format/t
 import type { CauseRow } from '../changes/causes/fold.ts'
 import { LAYERS } from '../changes/causes/layers.ts'
 import { CHANGE_STATUSES, POLL_DELAY_MS } from '../changes/causes/rank.ts'
-import { CHANGE_SUMMARY_HEADERS, changeSummaryFields, toChangeSummaryJson } from '../changes/show-changes.ts'
+import { CHANGE_SUMMARY_COLUMNS, changeSummaryFields, toChangeSummaryJson } from '../changes/show-changes.ts'
 import {
   booleanSchema,
-  createArraySchema,
   createEnumSchema,
-  createObjectSchema,
   nullableNumberSchema,
   nullableStringSchema,
   numberSchema,
   timestampSchema,
 } from '../core/json-schema.ts'
+import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
 import type { FailureExplanation } from './explain-failures.ts'
 
 const MAX_TEXT_ROWS = 12
 const MAX_ALERT_CAUSE_CHARS = 300
 const STATUS_NOTES = { active: '', undone: ' (since undone)', repair: ' (back to normal)' }
+const CAUSE_COLUMNS = [
+  ...CHANGE_SUMMARY_COLUMNS,
+  ...defineColumns({ layer: { title: 'Layer', parts: ['status', 'layer'] } }),
+]
 
 /** A lead that ranks below three others is too weak, even if none of those is plausible. */
 const findProbableCause = ({ causes }: FailureExplanation) =>
@@ -67,7 +70,7 @@ export function formatRankedChanges(explanation: FailureExplanation, at: number)
   return [
     cells.length === 0
       ? 'No changes were recorded in the minute before the failure.'
-      : `Changes around the start of the failure, causes first:\n${formatTable([...CHANGE_SUMMARY_HEADERS, 'Layer'], cells).trimEnd()}`,
+      : `Changes around the start of the failure, causes first:\n${formatTable(toHeaders(CAUSE_COLUMNS), cells).trimEnd()}`,
     hidden > 0 && `${pluralize(hidden, 'lower-ranked change')} not shown; add json to list all.`,
     !isComplete &&
       'There were too many changes to read them all. For one node, run: netq <hostname> show changes',
@@ -96,13 +99,13 @@ export function toExplanationJson(explanation: FailureExplanation): object {
   }
 }
 
-const changeSchema = createObjectSchema({
+const causeFields = {
   ...changeSummaryFields,
   lastChanged: timestampSchema,
   rank: { ...numberSchema, description: 'The row in the text output. Similar changes share one' },
   layer: createEnumSchema(...LAYERS),
   status: createEnumSchema(...CHANGE_STATUSES),
-})
+}
 
 export const EXPLANATION_SCHEMAS = {
   probableCause: {
@@ -114,7 +117,7 @@ export const EXPLANATION_SCHEMAS = {
     description: 'Only with `explain`: the `rank` of the changes that `probableCause` describes',
   },
   changes: {
-    ...createArraySchema(changeSchema),
+    ...createListSchema(causeFields, CAUSE_COLUMNS),
     description: 'Only with `explain`: changes around the start of the failure, causes first',
   },
   changesComplete: { ...booleanSchema, description: 'Only with `explain`: false if `changes` was cut short' },

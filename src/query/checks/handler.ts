@@ -1,6 +1,7 @@
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import { type QueryWarning, warningsToJson } from '../../model/messages/query-warnings.ts'
+import type { ResultColumn } from '../../model/protocol/column-annotations.ts'
 import { EPOCH_SECONDS_DESCRIPTION } from '../../model/protocol/console-api.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatTable } from '../../text/format/table.ts'
@@ -13,6 +14,7 @@ import {
   type ResultSchema,
   stringSchema,
 } from '../core/json-schema.ts'
+import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
 import { applicableSchema, isApplicable, NOT_APPLICABLE } from './applicability.ts'
 import { type CheckComparison, checkComparisonSchema, compareWithEarlier } from './compare-with-earlier.ts'
 import type { CheckFinding, SuppressedFailure } from './engine/evaluate.ts'
@@ -35,6 +37,13 @@ export const EXIT_STATUS_BY_VERDICT: Readonly<Record<CheckVerdict, number>> = {
 export const CHECK_VERDICTS: readonly CheckVerdict[] = ['passed', 'failed', 'unknown']
 export const verdictSchema = createEnumSchema(...CHECK_VERDICTS)
 export const TEST_COUNT_SCHEMAS = { judged: numberSchema, failed: numberSchema, unknown: numberSchema }
+export const VERDICT_COLUMNS = defineColumns({
+  verdict: 'Verdict',
+  judged: 'Judged',
+  failed: 'Failed',
+  unknown: 'Unknown',
+})
+const TEST_COLUMNS = [...defineColumns({ number: 'Test', name: 'Name' }), ...VERDICT_COLUMNS]
 
 /** Creates the handler of `netq check <name>`. */
 export function createCheckHandler(declared: CheckDefinition): QueryHandler {
@@ -102,22 +111,25 @@ function formatReport({ check, result, explanation, snapshot: { at } }: CheckRep
   const cells = tests.map((test) =>
     Object.values(test.verdict === 'unknown' ? { ...test, verdict: unknownLabel } : test).map(String),
   )
-  sections.push(formatTable(['Test', 'Name', 'Verdict', 'Judged', 'Failed', 'Unknown'], cells))
+  sections.push(formatTable(toHeaders(TEST_COLUMNS), cells))
   return sections.join('\n')
 }
 
 interface LastColumn<F extends CheckFinding = CheckFinding> {
-  readonly header: string
+  readonly column: ResultColumn
   cell(finding: F): string
 }
 
+const LAST_CHANGED: ResultColumn = { title: 'Last Changed', field: 'lastChanged' }
+const FAILING_FOR: ResultColumn = { title: 'Failing For', field: 'failingSince' }
+
 const createLastChangedColumn = (at: number): LastColumn => ({
-  header: 'Last Changed',
+  column: LAST_CHANGED,
   cell: ({ since }) => (since === undefined ? '-' : formatAge(at - since)),
 })
 
 const SUPPRESSED_BY_COLUMN: LastColumn<SuppressedFailure> = {
-  header: 'Suppressed By',
+  column: { title: 'Suppressed By', field: 'suppressedBy' },
   cell: ({ suppressedBy }) => suppressedBy,
 }
 
@@ -126,7 +138,7 @@ function createFailingForColumn({ onsets, searchedFrom }: FailureExplanation, at
     const onset = onsets.get(finding)
     return onset ? formatAge(at - onset.changed) : `over ${formatAge(at - searchedFrom)}`
   }
-  return { header: 'Failing For', cell }
+  return { column: FAILING_FOR, cell }
 }
 
 function formatFindings<F extends CheckFinding>(
@@ -139,8 +151,14 @@ function formatFindings<F extends CheckFinding>(
     const subject = keys.map((key) => finding.about[key] ?? '-')
     return [finding.hostname, ...subject, finding.reason, lastColumn.cell(finding)]
   })
-  return formatTable(['Hostname', ...keys.map((key) => columns[key]!), 'Reason', lastColumn.header], cells)
+  const shown = Object.fromEntries(keys.map((key) => [key, columns[key]!]))
+  return formatTable(toHeaders(listFindingColumns(shown, lastColumn.column)), cells)
 }
+
+const listFindingColumns = (subject: CheckDefinition['columns'], last: ResultColumn) => [
+  ...defineColumns({ hostname: 'Hostname', ...subject, reason: 'Reason' }),
+  last,
+]
 
 function toReportJson({ check, result, explanation, comparison }: CheckReport): object {
   const toRecord = ({ hostname, about, reason, since, test }: CheckFinding) => {
@@ -167,12 +185,6 @@ function toReportJson({ check, result, explanation, comparison }: CheckReport): 
   }
 }
 
-const createListSchema = (properties: object, description?: string) => ({
-  type: 'array',
-  items: { type: 'object', properties },
-  ...(description && { description }),
-})
-
 function describeRecords(check: CheckDefinition): ResultSchema {
   const fields = {
     hostname: stringSchema,
@@ -187,19 +199,27 @@ function describeRecords(check: CheckDefinition): ResultSchema {
   return {
     name: 'failedNodes',
     fields: { ...fields, failingSince: { ...nullableTimestampSchema, description } },
+    columns: listFindingColumns(check.columns, { ...LAST_CHANGED, parts: ['failingSince', 'lastChanged'] }),
+    views: { explain: listFindingColumns(check.columns, FAILING_FOR) },
     extraFields: {
       ...EXPLANATION_SCHEMAS,
       against: checkComparisonSchema,
       verdict: verdictSchema,
       applicable: applicableSchema,
       judged: { ...numberSchema, description: 'Number of items checked, such as sessions' },
-      suppressedNodes: createListSchema(
-        { ...fields, suppressedBy: stringSchema },
-        'Suppressed failures; absent if none',
-      ),
-      unknownNodes: createListSchema(fields),
+      suppressedNodes: {
+        ...createListSchema(
+          { ...fields, suppressedBy: stringSchema },
+          listFindingColumns(check.columns, SUPPRESSED_BY_COLUMN.column),
+        ),
+        description: 'Suppressed failures; absent if none',
+      },
+      unknownNodes: createListSchema(fields, listFindingColumns(check.columns, LAST_CHANGED)),
       summary: { type: 'object', properties: counters },
-      tests: createListSchema({ number: numberSchema, name: stringSchema, verdict, ...TEST_COUNT_SCHEMAS }),
+      tests: createListSchema(
+        { number: numberSchema, name: stringSchema, verdict, ...TEST_COUNT_SCHEMAS },
+        TEST_COLUMNS,
+      ),
     },
   }
 }

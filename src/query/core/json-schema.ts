@@ -1,3 +1,4 @@
+import type { ResultColumn } from '../../model/protocol/column-annotations.ts'
 import { EPOCH_SECONDS_DESCRIPTION } from '../../model/protocol/console-api.ts'
 
 /** A JSON Schema fragment in the dialect of OpenAPI 3.1. */
@@ -9,6 +10,10 @@ export interface ResultSchema {
   readonly name: string
   /** The fields of each record. */
   readonly fields: Readonly<Record<string, JsonSchema>>
+  /** The columns of the text output. Empty only if they depend on the request, as in SQL. */
+  readonly columns: readonly ResultColumn[]
+  /** Other column sets, by the keyword that selects them. The first one that applies wins. */
+  readonly views?: Readonly<Record<string, readonly ResultColumn[]>>
   /** The type of a record's further fields, if their names depend on the data. */
   readonly otherFields?: JsonSchema
   /** Additional top-level fields. */

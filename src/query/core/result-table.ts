@@ -1,3 +1,4 @@
+import type { ResultColumn } from '../../model/protocol/column-annotations.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { hostnameColumn, lastChangedColumn } from '../../tables/core/columns.ts'
 import type { Column, StoredRow, Table, TableQuerySpec } from '../../tables/core/table.ts'
@@ -108,7 +109,28 @@ export function buildResultSchema(table: Table, spec: TableQuerySpec): ResultSch
       lastChanged: timestampSchema,
       current: { ...booleanSchema, description: 'false if the row may be stale; omitted otherwise' },
     },
+    columns: describeColumns(table, spec),
+    views: Object.fromEntries(
+      Object.entries(spec.views ?? {}).map(([keyword, view]) => [keyword, describeColumns(table, view)]),
+    ),
   }
+}
+
+/** Pairs each column with the field of the JSON records that holds its value. */
+export function describeColumns(table: Table, spec: ColumnSpec): ResultColumn[] {
+  const fields = [...table.fields, ...listJoinedFields(spec)]
+  const computed = listDerivedColumns(table, spec).map(([name]) => name)
+  return spec.columns.map(({ header, field: declared, parts, placeholder }) => {
+    const name = toCamelCase(header)
+    const field = declared ?? fields.find((other) => other.toLowerCase() === name.toLowerCase()) ?? name
+    return {
+      title: header,
+      field,
+      ...(parts && { parts }),
+      ...(field !== name && computed.includes(name) && { duplicate: name }),
+      ...(placeholder !== undefined && { placeholder }),
+    }
+  })
 }
 
 /** Returns `?` for a malformed row. Any host can push one, and it must not hide the others. */

@@ -19,6 +19,7 @@ export function describeTableFields(tables: readonly Table[]): Record<string, Js
       const types = typesByField.get(field) ?? new Set()
       typesByField.set(field, types.add(JSON_TYPES[getFieldType(table, field)]))
     }
+  const formats = new Map(tables.flatMap(({ formats = {} }) => Object.entries(formats)))
   return Object.fromEntries(
     [...typesByField].map(([field, types]) => [
       field,
@@ -27,6 +28,7 @@ export function describeTableFields(tables: readonly Table[]): Record<string, Js
         ...(types.has('array') && { items: stringSchema }),
         // Generators default to 32 bits, which a 4-byte AS number overflows.
         ...(types.has('integer') && { format: 'int64' }),
+        ...(formats.has(field) && { 'x-format': formats.get(field) }),
       },
     ]),
   )

@@ -186,7 +186,7 @@ function buildParameterSchema({ values, choices }: RestParameter): JsonSchema {
 }
 
 function buildResponseSchema(
-  { name, fields, otherFields, extraFields = {} }: ResultSchema,
+  { name, fields, columns, views = {}, otherFields, extraFields = {} }: ResultSchema,
   isPaged = false,
 ): JsonSchema {
   return {
@@ -200,6 +200,8 @@ function buildResponseSchema(
       [name]: {
         type: 'array',
         items: { ...buildRecordSchema(fields), ...(otherFields && { additionalProperties: otherFields }) },
+        'x-columns': columns,
+        ...(Object.keys(views).length > 0 && { 'x-views': views }),
       },
       count: { ...numberSchema, description: `number of matching records; replaces ${name} when count=true` },
       ...extraFields,

@@ -3,8 +3,9 @@ import { builtinQueries } from '../../model/queries/specs.ts'
 import type { OpticsSeries } from '../../stats/gauge-store.ts'
 import { createNameFilter } from '../../tables/core/filters.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { formatMeasurement } from '../../text/format/units.ts'
 import { createEnumSchema, nullableNumberSchema, stringSchema } from '../core/json-schema.ts'
-import { DOM_TYPES, formatOpticsValue, QUANTITY_BY_TYPE } from './dom.ts'
+import { DOM_TYPES, QUANTITY_BY_TYPE } from './dom.ts'
 import { formatKnown } from './sample-query.ts'
 import { defineSeriesQuery } from './series-query.ts'
 
@@ -25,9 +26,9 @@ export const domSeriesHandler = defineSeriesQuery<OpticsSeries>({
     unit: stringSchema,
   },
   columns: [
-    ['Interface', (series) => series.interface],
-    ['Type', (series) => TYPES[findTypeIndex(series)]!],
-    ['Channel', ({ channel }) => formatKnown(channel)],
+    ['Interface', 'interface', (series) => series.interface],
+    ['Type', 'type', (series) => TYPES[findTypeIndex(series)]!],
+    ['Channel', 'channel', ({ channel }) => formatKnown(channel)],
   ],
   async read(store, steps, hostnames, args) {
     const type = TYPES.find((name) => args[name] === true)
@@ -47,5 +48,6 @@ export const domSeriesHandler = defineSeriesQuery<OpticsSeries>({
     channel: series.channel ?? null,
     unit: OPTICS_UNITS[series.quantity],
   }),
-  formatValue: (value, { quantity }) => formatOpticsValue({ value, unit: OPTICS_UNITS[quantity] }),
+  format: 'measurement',
+  formatValue: (value, { quantity }) => formatMeasurement(value, OPTICS_UNITS[quantity]),
 })

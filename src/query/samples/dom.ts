@@ -3,7 +3,9 @@ import { OPTICS_UNITS, type OpticsQuantity, type OpticsReading } from '../../mod
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
+import { formatMeasurement } from '../../text/format/units.ts'
 import { createEnumSchema, nullableNumberSchema, numberSchema, stringSchema } from '../core/json-schema.ts'
+import { withFormat } from '../core/result-columns.ts'
 import { createColumnView, defineSampleQuery, formatKnown, type SampleColumn } from './sample-query.ts'
 
 export const QUANTITY_BY_TYPE = {
@@ -48,7 +50,11 @@ export const domHandler = defineSampleQuery({
     fields: {
       ...{ interface: stringSchema, type: createEnumSchema(...DOM_TYPES), channel: nullableNumberSchema },
       ...Object.fromEntries(THRESHOLDS.map((name) => [name, nullableNumberSchema])),
-      ...{ value: numberSchema, unit: stringSchema, state: createEnumSchema(...STATES) },
+      ...{
+        value: withFormat(numberSchema, 'measurement'),
+        unit: stringSchema,
+        state: createEnumSchema(...STATES),
+      },
     },
   },
   selector: { argument: 'interface', label: 'port with optical diagnostics' },
@@ -60,17 +66,17 @@ export const domHandler = defineSampleQuery({
       .filter(({ channel }) => wanted === undefined || channel === null || channel === Number(wanted))
   },
   createView(args) {
-    const channel: SampleColumn<DomRecord> = ['Channel', (record) => formatKnown(record.channel)]
+    const channel: SampleColumn<DomRecord> = ['Channel', 'channel', (record) => formatKnown(record.channel)]
     return createColumnView<DomRecord>([
-      ['Interface', (record) => record.interface],
-      ['Type', ({ type }) => type],
+      ['Interface', 'interface', (record) => record.interface],
+      ['Type', 'type', ({ type }) => type],
       ...(hasChannels(findType(args)) ? [channel] : []),
-      ['High Alarm', (record) => formatKnown(record.high_alarm_threshold)],
-      ['Low Alarm', (record) => formatKnown(record.low_alarm_threshold)],
-      ['High Warning', (record) => formatKnown(record.high_warning_threshold)],
-      ['Low Warning', (record) => formatKnown(record.low_warning_threshold)],
-      ['Value', formatOpticsValue],
-      ['State', ({ state }) => state],
+      ['High Alarm', 'high_alarm_threshold', (record) => formatKnown(record.high_alarm_threshold)],
+      ['Low Alarm', 'low_alarm_threshold', (record) => formatKnown(record.low_alarm_threshold)],
+      ['High Warning', 'high_warning_threshold', (record) => formatKnown(record.high_warning_threshold)],
+      ['Low Warning', 'low_warning_threshold', (record) => formatKnown(record.low_warning_threshold)],
+      ['Value', 'value', ({ value, unit }) => formatMeasurement(value, unit)],
+      ['State', 'state', ({ state }) => state],
     ])
   },
 })
@@ -99,9 +105,4 @@ function compareWithLimits(
   if (value > (highWarning ?? value)) return 'high warning'
   if (value < (lowWarning ?? value)) return 'low warning'
   return highAlarm === undefined || lowAlarm === undefined ? 'unknown' : 'ok'
-}
-
-/** Link budgets are in dBm, which is undefined without light. */
-export function formatOpticsValue({ value, unit }: Pick<DomRecord, 'value' | 'unit'>): string {
-  return `${value} ${unit}${unit === 'mW' && value > 0 ? ` (${(10 * Math.log10(value)).toFixed(2)} dBm)` : ''}`
 }

@@ -2,6 +2,7 @@ import { type DriverSample, withoutQueueCounters } from '../../model/protocol/sa
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { numberSchema, stringSchema } from '../core/json-schema.ts'
+import { defineColumns } from '../core/result-columns.ts'
 import { defineSampleQuery } from './sample-query.ts'
 
 /** The other keys are the driver's counters, in lowercase. */
@@ -30,7 +31,8 @@ export const ethtoolStatsHandler = defineSampleQuery({
       return counters.length > 0 ? [{ ...record, [COUNTERS]: counters }] : []
     }),
   createView: () => ({
-    headers: ['Interface', 'Counter', 'Value'],
+    // `counter` and `value` stand for the name and the value of each further field of a record.
+    columns: defineColumns({ interface: 'Interface', counter: 'Counter', value: 'Value' }),
     toRows: (record) => record[COUNTERS].map(([name, value]) => [record.interface, name, String(value)]),
   }),
 })

@@ -4,8 +4,9 @@ import { computeUtilizationPercent } from '../../model/protocol/samples.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { formatAge } from '../../text/format/duration.ts'
-import { formatSiUnits } from '../../text/format/units.ts'
+import { formatPortSpeed } from '../../text/format/units.ts'
 import { nullableNumberSchema, stringSchema } from '../core/json-schema.ts'
+import { withFormat } from '../core/result-columns.ts'
 import {
   createColumnView,
   defineSampleQuery,
@@ -28,7 +29,10 @@ interface UtilizationRecord extends TrafficFields {
 const selectDirections = (args: QueryArguments): readonly Direction[] =>
   args.rx ? ['rx'] : args.tx ? ['tx'] : DIRECTIONS
 
-const utilSchema = { ...nullableNumberSchema, description: "Percent of the port's speed; null if unknown" }
+const utilSchema = {
+  ...withFormat(nullableNumberSchema, 'percent'),
+  description: "Percent of the port's speed; null if unknown",
+}
 
 /** Handles `show interface-utilization`: the traffic between the last two samples. */
 export const interfaceUtilizationHandler = defineSampleQuery({
@@ -40,8 +44,15 @@ export const interfaceUtilizationHandler = defineSampleQuery({
       interface: stringSchema,
       ...{ rxBytes: nullableNumberSchema, rxDrop: nullableNumberSchema, rxErrors: nullableNumberSchema },
       ...{ txBytes: nullableNumberSchema, txDrop: nullableNumberSchema, txErrors: nullableNumberSchema },
-      ...{ rxUtil: utilSchema, txUtil: utilSchema, speedMbps: nullableNumberSchema },
-      seconds: { ...nullableNumberSchema, description: 'The period that the amounts cover' },
+      ...{
+        rxUtil: utilSchema,
+        txUtil: utilSchema,
+        speedMbps: withFormat(nullableNumberSchema, 'megabits-per-second'),
+      },
+      seconds: {
+        ...withFormat(nullableNumberSchema, 'seconds'),
+        description: 'The period that the amounts cover',
+      },
     },
   },
   selector: { argument: 'interface', label: 'physical interface' },
@@ -59,14 +70,18 @@ export const interfaceUtilizationHandler = defineSampleQuery({
     }),
   createView: (args) =>
     createColumnView<UtilizationRecord>([
-      ['Interface', (record) => record.interface],
+      ['Interface', 'interface', (record) => record.interface],
       ...selectDirections(args).flatMap(listTrafficColumns),
       [
         'Port Speed',
-        ({ speedMbps }) =>
-          speedMbps === null ? 'unknown' : formatSiUnits(speedMbps * 1e6, '').replace(/(\.0)? /, ''),
+        'speedMbps',
+        ({ speedMbps }) => (speedMbps === null ? 'unknown' : formatPortSpeed(speedMbps)),
       ],
-      ['Over', ({ seconds }) => formatKnown(seconds, (known) => formatAge(Math.round(known) * 1000))],
+      [
+        'Over',
+        'seconds',
+        ({ seconds }) => formatKnown(seconds, (known) => formatAge(Math.round(known) * 1000)),
+      ],
     ]),
   async readPast({ samples }, at, hostnames) {
     const start = await samples.readStreamStart()
@@ -95,6 +110,7 @@ function listTrafficColumns(direction: Direction): SampleColumn<UtilizationRecor
   const prefix = direction.toUpperCase()
   return (['Bytes', 'Drop', 'Errors', 'Util'] as const).map((field) => [
     `${prefix} ${field}`,
+    `${direction}${field}`,
     (record) => formatKnown(record[`${direction}${field}`], field === 'Util' ? formatPercent : String),
   ])
 }

@@ -16,8 +16,8 @@ export const resourceSeriesHandler = defineSeriesQuery<ResourceSeries>({
     mountPoint: nullableStringSchema,
   },
   columns: [
-    ['Resource', ({ resource }) => resource],
-    ['Mounted On', ({ disk }) => disk?.mountPoint ?? '-'],
+    ['Resource', 'resource', ({ resource }) => resource],
+    ['Mounted On', 'mountPoint', ({ disk }) => disk?.mountPoint ?? '-'],
   ],
   async read(store, steps, hostnames, args) {
     const wanted = RESOURCES.find((resource) => args[resource] === true)
@@ -29,5 +29,6 @@ export const resourceSeriesHandler = defineSeriesQuery<ResourceSeries>({
     diskName: disk?.name ?? null,
     mountPoint: disk?.mountPoint ?? null,
   }),
+  format: 'percent',
   formatValue: formatPercent,
 })

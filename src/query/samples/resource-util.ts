@@ -5,6 +5,7 @@ import type { QueryArguments } from '../../tables/core/table.ts'
 import { formatBytes } from '../../text/format/units.ts'
 import { explainStatisticsFailure } from '../core/interface-usage.ts'
 import { nullableNumberSchema, nullableStringSchema, stringSchema } from '../core/json-schema.ts'
+import { withFormat } from '../core/result-columns.ts'
 import {
   createColumnView,
   defineSampleQuery,
@@ -29,26 +30,47 @@ interface ResourceRecord {
 }
 
 type Column = SampleColumn<ResourceRecord>
-const CPU_COLUMN: Column = ['CPU Utilization', (r) => formatKnown(r.cpuUtilization, formatPercent)]
-const MEMORY_COLUMN: Column = ['Memory Utilization', (r) => formatKnown(r.memoryUtilization, formatPercent)]
-const MEMORY_USED_COLUMN: Column = ['Used', (r) => formatKnown(r.memoryUsedBytes, formatBytes)]
+const CPU_COLUMN: Column = [
+  'CPU Utilization',
+  'cpuUtilization',
+  (r) => formatKnown(r.cpuUtilization, formatPercent),
+]
+const MEMORY_COLUMN: Column = [
+  'Memory Utilization',
+  'memoryUtilization',
+  (r) => formatKnown(r.memoryUtilization, formatPercent),
+]
+const MEMORY_USED_COLUMN: Column = [
+  'Used',
+  'memoryUsedBytes',
+  (r) => formatKnown(r.memoryUsedBytes, formatBytes),
+]
 const DISK_COLUMNS: readonly Column[] = [
-  ['Disk Name', (r) => r.diskName ?? '-'],
-  ['Total', (r) => formatKnown(r.totalBytes, formatBytes)],
-  ['Used', (r) => formatKnown(r.usedBytes, formatBytes)],
-  ['Disk Utilization', (r) => formatKnown(r.diskUtilization, formatPercent)],
+  ['Disk Name', 'diskName', (r) => r.diskName ?? '-'],
+  ['Total', 'totalBytes', (r) => formatKnown(r.totalBytes, formatBytes)],
+  ['Used', 'usedBytes', (r) => formatKnown(r.usedBytes, formatBytes)],
+  ['Disk Utilization', 'diskUtilization', (r) => formatKnown(r.diskUtilization, formatPercent)],
 ]
 
 function selectColumns(args: QueryArguments): readonly Column[] {
   if (args.cpu) return [CPU_COLUMN]
   if (args.memory)
-    return [MEMORY_COLUMN, ['Total', (r) => formatKnown(r.memoryTotalBytes, formatBytes)], MEMORY_USED_COLUMN]
-  if (args.services) return [['Service', (r) => r.service!], CPU_COLUMN, MEMORY_COLUMN, MEMORY_USED_COLUMN]
-  if (args.disk) return [...DISK_COLUMNS, ['Mounted On', (r) => r.mountPoint!]]
+    return [
+      MEMORY_COLUMN,
+      ['Total', 'memoryTotalBytes', (r) => formatKnown(r.memoryTotalBytes, formatBytes)],
+      MEMORY_USED_COLUMN,
+    ]
+  if (args.services)
+    return [['Service', 'service', (r) => r.service!], CPU_COLUMN, MEMORY_COLUMN, MEMORY_USED_COLUMN]
+  if (args.disk) return [...DISK_COLUMNS, ['Mounted On', 'mountPoint', (r) => r.mountPoint!]]
   return [CPU_COLUMN, MEMORY_COLUMN, ...DISK_COLUMNS]
 }
 
-const percentSchema = { ...nullableNumberSchema, description: 'Percent; null if unknown' }
+const bytesSchema = withFormat(nullableNumberSchema, 'bytes')
+const percentSchema = {
+  ...withFormat(nullableNumberSchema, 'percent'),
+  description: 'Percent; null if unknown',
+}
 
 /** Handles `show resource-util`: one record per disk, unless the command selects another resource. */
 export const resourceUtilHandler = defineSampleQuery({
@@ -59,15 +81,16 @@ export const resourceUtilHandler = defineSampleQuery({
     fields: {
       service: { ...stringSchema, description: 'Only with `services`' },
       ...{ cpuUtilization: percentSchema, memoryUtilization: percentSchema },
-      ...{ memoryTotalBytes: nullableNumberSchema, memoryUsedBytes: nullableNumberSchema },
+      ...{ memoryTotalBytes: bytesSchema, memoryUsedBytes: bytesSchema },
       ...{ diskName: nullableStringSchema, mountPoint: nullableStringSchema },
       ...{
-        totalBytes: nullableNumberSchema,
-        usedBytes: nullableNumberSchema,
+        totalBytes: bytesSchema,
+        usedBytes: bytesSchema,
         diskUtilization: percentSchema,
       },
     },
   },
+  viewKeywords: ['cpu', 'memory', 'services', 'disk'],
   selector: { argument: 'name', label: 'disk' },
   toRecords: ({ data }, select, args) => toRecords(data, select, args),
   createView: (args) => createColumnView(selectColumns(args)),

@@ -1,5 +1,6 @@
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
+import type { ResultColumn } from '../../model/protocol/column-annotations.ts'
 import { isSampleStale, OPTIONAL_SAMPLE_KINDS, type SampleKind } from '../../model/protocol/samples.ts'
 import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
@@ -19,6 +20,7 @@ import {
 } from '../core/handler.ts'
 import { booleanSchema, type ResultSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { buildUnknownValueWarning } from '../core/not-found-warnings.ts'
+import { toHeaders } from '../core/result-columns.ts'
 
 type SamplesByHost<Kind extends SampleKind> = ReadonlyMap<string, LatestSample<Kind>>
 
@@ -27,7 +29,7 @@ export type ItemSelector = <T>(items: Iterable<readonly [string, T]>) => (readon
 
 /** The text form of a query, without the first column, Hostname, and the last one, the sample's age. */
 export interface SampleView<Item> {
-  readonly headers: readonly string[]
+  readonly columns: readonly ResultColumn[]
   toRows(record: Item): string[][]
 }
 
@@ -35,7 +37,9 @@ interface SampleQuery<Kind extends SampleKind, Item> {
   readonly spec: QuerySpec
   readonly kind: Kind
   /** Without the fields that all sample queries have. */
-  readonly schema: ResultSchema
+  readonly schema: Omit<ResultSchema, 'columns' | 'views'>
+  /** The keywords for which `createView` returns other columns, rather than just fewer. */
+  readonly viewKeywords?: readonly string[]
   /** The argument that selects items by name, and what to call such an item. */
   readonly selector: { readonly argument: string; readonly label: string }
   /** Explains an empty result if hosts have reported samples. */
@@ -66,10 +70,17 @@ const MAX_RESULT_VALUES = 1_500_000
 export function defineSampleQuery<Kind extends SampleKind, Item extends object>(
   query: SampleQuery<Kind, Item>,
 ): QueryHandler {
-  const { spec, kind, schema, selector } = query
+  const { spec, kind, schema, selector, viewKeywords = [] } = query
   const current = { ...booleanSchema, description: 'false if the sample is stale; omitted otherwise' }
   const fields = { hostname: stringSchema, ...schema.fields, lastUpdated: timestampSchema, current }
-  return defineQuery(spec, { ...schema, fields }, async (params, sources, at) => {
+  const listColumns = (args: QueryArguments) => [
+    { title: 'Hostname', field: 'hostname' },
+    ...query.createView(args).columns,
+    { title: 'Last Updated', field: 'lastUpdated' },
+  ]
+  const views = Object.fromEntries(viewKeywords.map((word) => [word, listColumns({ [word]: true })]))
+  const result = { ...schema, fields, columns: listColumns({}), views }
+  return defineQuery(spec, result, async (params, sources, at) => {
     const { store, samples } = sources
     const { args } = params
     const { agents, health, hostWarnings } = await readSelectedHosts(store, params, at)
@@ -114,7 +125,7 @@ export function defineSampleQuery<Kind extends SampleKind, Item extends object>(
       name: schema.name,
       count,
       isTruncated: omitted.length > 0,
-      headers: ['Hostname', ...view.headers, 'Last Updated'],
+      headers: toHeaders(listColumns(args)),
       cells: () => hosts.flatMap((host) => toCells(host, view, at)),
       records: () => hosts.flatMap(toJsonRecords),
     }
@@ -201,13 +212,13 @@ function warnAbout(
   return agents.length > 0 ? [queryWarnings.create(code, facts)] : []
 }
 
-export type SampleColumn<Item> = readonly [header: string, cell: (record: Item) => string]
+export type SampleColumn<Item> = readonly [title: string, field: string, cell: (record: Item) => string]
 
 /** Creates a view with one row per record. */
 export function createColumnView<Item>(columns: readonly SampleColumn<Item>[]): SampleView<Item> {
   return {
-    headers: columns.map(([header]) => header),
-    toRows: (record) => [columns.map(([, cell]) => cell(record))],
+    columns: columns.map(([title, field]) => ({ title, field })),
+    toRows: (record) => [columns.map(([, , cell]) => cell(record))],
   }
 }
 

@@ -2,13 +2,14 @@ import { type QueryWarning, queryWarnings } from '../../model/messages/query-war
 import type { GaugeKind, GaugeSeries, GaugeStore } from '../../stats/gauge-store.ts'
 import { requirePointLimit, type Steps } from '../../stats/rate-series.ts'
 import type { SampleAccess } from '../../store/read/sample-access.ts'
-import type { QueryArguments, QuerySpec } from '../../tables/core/table.ts'
+import type { FieldFormat, QueryArguments, QuerySpec } from '../../tables/core/table.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { buildResultJson, defineQuery, type QueryHandler, readSelectedHosts } from '../core/handler.ts'
 import { buildLagWarnings, explainStatisticsFailure } from '../core/interface-usage.ts'
 import { type JsonSchema, nullableNumberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
+import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
 import { planSteps, STEPS_SCHEMA_FIELDS, toStepsJson } from '../core/steps.ts'
 import { formatKnown, type SampleColumn } from './sample-query.ts'
 
@@ -21,6 +22,8 @@ interface SeriesQuery<Series extends GaugeSeries> {
   /** Returns the series in the order in which those of one host are shown. */
   read(store: GaugeStore, steps: Steps, hostnames: readonly string[], args: QueryArguments): Promise<Series[]>
   toFields(series: Series): object
+  /** Tells clients how `formatValue` presents a value. */
+  readonly format: FieldFormat
   formatValue(value: number, series: Series): string
 }
 
@@ -35,12 +38,19 @@ export function defineSeriesQuery<Series extends GaugeSeries>(query: SeriesQuery
   const { spec, columns } = query
   const { name } = spec
   const fields = {
-    ...{ hostname: stringSchema, ...query.fields, time: timestampSchema },
-    ...Object.fromEntries(STATISTICS.map((statistic) => [statistic, statisticSchema])),
+    ...{ hostname: stringSchema, ...query.fields, time: withFormat(timestampSchema, 'time') },
+    ...Object.fromEntries(
+      STATISTICS.map((statistic) => [statistic, withFormat(statisticSchema, query.format)]),
+    ),
   }
+  const allColumns = defineColumns({
+    hostname: 'Hostname',
+    ...Object.fromEntries(columns.map(([title, field]) => [field, title])),
+    ...{ time: 'Time', average: 'Average', minimum: 'Minimum', maximum: 'Maximum' },
+  })
   return defineQuery(
     spec,
-    { name, fields, extraFields: STEPS_SCHEMA_FIELDS },
+    { name, fields, columns: allColumns, extraFields: STEPS_SCHEMA_FIELDS },
     async (params, sources, now) => {
       const { args } = params
       const { gauges } = sources.statistics
@@ -70,21 +80,13 @@ export function defineSeriesQuery<Series extends GaugeSeries>(query: SeriesQuery
         return { json: buildResultJson({ [name]: records, ...toStepsJson(steps) }, {}, warnings), warnings }
       }
       if (points.length === 0) return { text: `No matching ${name} records found\n`, warnings }
-      const headers = [
-        'Hostname',
-        ...columns.map(([header]) => header),
-        'Time',
-        'Average',
-        'Minimum',
-        'Maximum',
-      ]
       const rows = points.map(({ series, step, time }) => [
-        ...[series.hostname, ...columns.map(([, cell]) => cell(series)), formatIsoSeconds(time)],
+        ...[series.hostname, ...columns.map(([, , cell]) => cell(series)), formatIsoSeconds(time)],
         ...STATISTICS.map((key) =>
           formatKnown(step?.[key], (value) => query.formatValue(roundValue(value), series)),
         ),
       ])
-      return { text: `Matching ${name} records:\n${formatTable(headers, rows)}`, warnings }
+      return { text: `Matching ${name} records:\n${formatTable(toHeaders(allColumns), rows)}`, warnings }
     },
   )
 }

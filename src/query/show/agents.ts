@@ -28,20 +28,24 @@ import {
   numberSchema,
   stringSchema,
 } from '../core/json-schema.ts'
+import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
 
-const HEADERS = [
-  'Hostname',
-  'Status',
-  'NTP Sync',
-  'Version',
-  'Sys Uptime',
-  'Agent Uptime',
-  'Reinitialize Time',
-  'Last Changed',
-]
+const COLUMNS = defineColumns({
+  hostname: 'Hostname',
+  status: 'Status',
+  ntpSync: 'NTP Sync',
+  version: 'Version',
+  sysUptime: 'Sys Uptime',
+  agentUptime: 'Agent Uptime',
+  reinitializeTime: 'Reinitialize Time',
+  lastChanged: 'Last Changed',
+})
+
+const uptimeSchema = withFormat(nullableTimestampSchema, 'uptime')
 
 const AGENTS_SCHEMA = {
   name: 'agents',
+  columns: COLUMNS,
   fields: {
     hostname: stringSchema,
     status: createEnumSchema('Fresh', 'Waiting', 'Rotten'),
@@ -49,10 +53,10 @@ const AGENTS_SCHEMA = {
     ntpSync: createEnumSchema('yes', 'no', 'unknown'),
     version: stringSchema,
     protocol: nullableNumberSchema,
-    sysUptime: nullableTimestampSchema,
-    agentUptime: nullableTimestampSchema,
-    reinitializeTime: nullableTimestampSchema,
-    skewSeconds: numberSchema,
+    sysUptime: uptimeSchema,
+    agentUptime: uptimeSchema,
+    reinitializeTime: uptimeSchema,
+    skewSeconds: withFormat(numberSchema, 'seconds'),
     skew: { ...numberSchema, description: 'alias of skewSeconds' },
     spooledBatches: numberSchema,
     spooledBytes: numberSchema,
@@ -86,7 +90,7 @@ export const agentsHandler = defineQuery(
     const resultTable = {
       name: 'agents',
       count: agents.length,
-      headers: HEADERS,
+      headers: toHeaders(COLUMNS),
       cells: () => agents.map((agent) => formatAgentRow(agent, health, at)),
       records: () => agents.map((agent) => toAgentJson(agent, pendingByHost.get(agent.hostname), health, at)),
     }

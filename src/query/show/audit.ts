@@ -24,14 +24,23 @@ import {
   stringSchema,
   timestampSchema,
 } from '../core/json-schema.ts'
+import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
 import { parseTimeRange } from '../core/time-range.ts'
 
 const DEFAULT_RANGE_MS = 86_400_000
 
 const AUDIT_SCHEMA = {
   name: 'audit',
+  columns: defineColumns({
+    time: 'Time',
+    server: 'Server',
+    user: { title: 'User', parts: ['user', 'runAs'] },
+    source: { title: 'From', parts: ['source', 'address'] },
+    result: { title: 'Result', parts: ['result', 'code', 'count'] },
+    action: { title: 'Action', parts: ['action', 'arguments'] },
+  }),
   fields: {
-    time: timestampSchema,
+    time: withFormat(timestampSchema, 'time'),
     server: stringSchema,
     user: stringSchema,
     runAs: { ...nullableStringSchema, description: 'the account that the command ran as, if it differs' },
@@ -82,7 +91,7 @@ export const auditLogHandler = defineQuery(
       name: 'audit',
       count: matching.length,
       isTruncated,
-      headers: ['Time', 'Server', 'User', 'From', 'Result', 'Action'],
+      headers: toHeaders(AUDIT_SCHEMA.columns),
       cells: () =>
         entries.map((entry) => [
           ...[formatIsoSeconds(entry.time), entry.server, formatAuditUser(entry), formatAuditSource(entry)],

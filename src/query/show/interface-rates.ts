@@ -12,9 +12,11 @@ import { formatSiUnits } from '../../text/format/units.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { defineQuery, type QueryDataSources, type QueryParams } from '../core/handler.ts'
 import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
+import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
 import { planSteps, STEPS_SCHEMA_FIELDS, toStepsJson } from '../core/steps.ts'
 import { readSelectedInterfaces } from './interface-selection.ts'
 
+const isBytes = (counter: InterfaceCounter) => counter.endsWith('_bytes')
 const formatBits = (rate: number) => formatSiUnits(rate, 'bit/s')
 const formatCount = (rate: number) => String(rate >= 100 ? Math.round(rate) : Number(rate.toPrecision(3)))
 
@@ -31,11 +33,20 @@ const RATES: readonly (readonly [key: string, header: string, counter: Interface
 
 const INTERFACE_RATES_SCHEMA = {
   name: 'interface-rates',
+  columns: [
+    ...defineColumns({ hostname: 'Hostname', interface: 'Interface', time: 'Time' }),
+    ...RATES.map(([field, title]) => ({ title, field })),
+  ],
   fields: {
     hostname: stringSchema,
     interface: stringSchema,
-    time: timestampSchema,
-    ...Object.fromEntries(RATES.map(([key]) => [key, nullableNumberSchema])),
+    time: withFormat(timestampSchema, 'time'),
+    ...Object.fromEntries(
+      RATES.map(([key, , counter]) => [
+        key,
+        isBytes(counter) ? withFormat(nullableNumberSchema, 'bits-per-second') : nullableNumberSchema,
+      ]),
+    ),
     coveredSeconds: { ...numberSchema, description: 'the time that the rates are measured over; 0 in a gap' },
   },
   extraFields: STEPS_SCHEMA_FIELDS,
@@ -76,11 +87,10 @@ async function showInterfaceRates(params: QueryParams, sources: QueryDataSources
     return { json: { ...warningsToJson(warnings), ...content }, warnings }
   }
   if (points.length === 0) return { text: 'No matching interface-rates records found\n', warnings }
-  const headers = ['Hostname', 'Interface', 'Time', ...RATES.map(([, header]) => header)]
+  const headers = toHeaders(INTERFACE_RATES_SCHEMA.columns)
   return { text: `Matching interface-rates records:\n${formatTable(headers, points.map(toCells))}`, warnings }
 }
 
-const isBytes = (counter: InterfaceCounter) => counter.endsWith('_bytes')
 const getRate = ({ rates }: RatePoint, counter: InterfaceCounter) =>
   rates ? rates[counter] * (isBytes(counter) ? 8 : 1) : null
 

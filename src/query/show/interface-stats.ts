@@ -1,4 +1,5 @@
 import { type QueryWarning, warningsToJson } from '../../model/messages/query-warnings.ts'
+import type { ResultColumn } from '../../model/protocol/column-annotations.ts'
 import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../model/protocol/counter-increases.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { InterfaceCounterDeltas } from '../../stats/store.ts'
@@ -8,51 +9,70 @@ import { formatSiUnits } from '../../text/format/units.ts'
 import { defineQuery, type QueryDataSources, type QueryParams } from '../core/handler.ts'
 import { parseStatsRange } from '../core/interface-usage.ts'
 import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
+import { toHeaders, withFormat } from '../core/result-columns.ts'
 import { readSelectedInterfaces } from './interface-selection.ts'
 
-type UsageColumn = readonly [header: string, cell: (usage: InterfaceCounterDeltas) => string]
-
-const totalCell = (counter: InterfaceCounter) => (usage: InterfaceCounterDeltas) =>
-  String(usage.totals[counter])
-const rateCell = (counter: InterfaceCounter) => (usage: InterfaceCounterDeltas) => {
-  const bits = toPerSecond(usage, usage.totals[counter] * 8)
-  return bits === null ? '-' : formatSiUnits(bits, 'bit/s')
+interface UsageColumn extends ResultColumn {
+  cell(usage: InterfaceCounterDeltas): string
 }
+
+const totalColumn = (title: string, field: InterfaceCounter): UsageColumn => ({
+  title,
+  field,
+  cell: (usage) => String(usage.totals[field]),
+})
+const rateColumn = (title: string, direction: 'rx' | 'tx'): UsageColumn => ({
+  title,
+  field: `${direction}BitsPerSecond`,
+  cell(usage) {
+    const bits = toPerSecond(usage, usage.totals[`${direction}_bytes`] * 8)
+    return bits === null ? '-' : formatSiUnits(bits, 'bit/s')
+  },
+})
 const KEY_COLUMNS: readonly UsageColumn[] = [
-  ['Hostname', ({ hostname }) => hostname],
-  ['Interface', (usage) => usage.interface],
+  { title: 'Hostname', field: 'hostname', cell: ({ hostname }) => hostname },
+  { title: 'Interface', field: 'interface', cell: (usage) => usage.interface },
 ]
-const DURATION_COLUMN: UsageColumn = ['Over', ({ from, to }) => formatAge(to - from)]
+const DURATION_COLUMN: UsageColumn = {
+  title: 'Over',
+  field: 'firstSample',
+  span: ['firstSample', 'lastSample'],
+  cell: ({ from, to }) => formatAge(to - from),
+}
 const TRAFFIC_COLUMNS: readonly UsageColumn[] = [
   ...KEY_COLUMNS,
-  ['RX Rate', rateCell('rx_bytes')],
-  ['TX Rate', rateCell('tx_bytes')],
-  ['RX Bytes', totalCell('rx_bytes')],
-  ['TX Bytes', totalCell('tx_bytes')],
-  ['RX Packets', totalCell('rx_packets')],
-  ['TX Packets', totalCell('tx_packets')],
-  ['RX Multicast', totalCell('rx_multicast')],
+  rateColumn('RX Rate', 'rx'),
+  rateColumn('TX Rate', 'tx'),
+  totalColumn('RX Bytes', 'rx_bytes'),
+  totalColumn('TX Bytes', 'tx_bytes'),
+  totalColumn('RX Packets', 'rx_packets'),
+  totalColumn('TX Packets', 'tx_packets'),
+  totalColumn('RX Multicast', 'rx_multicast'),
   DURATION_COLUMN,
 ]
 const ERROR_COLUMNS: readonly UsageColumn[] = [
   ...KEY_COLUMNS,
-  ['RX Errors', totalCell('rx_errs')],
-  ['RX Drops', totalCell('rx_drop')],
-  ['RX Frame', totalCell('rx_frame')],
-  ['TX Errors', totalCell('tx_errs')],
-  ['TX Drops', totalCell('tx_drop')],
-  ['TX Carrier', totalCell('tx_carrier')],
-  ['TX Colls', totalCell('tx_colls')],
+  totalColumn('RX Errors', 'rx_errs'),
+  totalColumn('RX Drops', 'rx_drop'),
+  totalColumn('RX Frame', 'rx_frame'),
+  totalColumn('TX Errors', 'tx_errs'),
+  totalColumn('TX Drops', 'tx_drop'),
+  totalColumn('TX Carrier', 'tx_carrier'),
+  totalColumn('TX Colls', 'tx_colls'),
   DURATION_COLUMN,
 ]
 
+const rateSchema = withFormat(nullableNumberSchema, 'bits-per-second')
+
 const INTERFACE_STATS_SCHEMA = {
   name: 'interface-stats',
+  columns: TRAFFIC_COLUMNS.map(({ cell, ...column }) => column),
+  views: { errors: ERROR_COLUMNS.map(({ cell, ...column }) => column) },
   fields: {
     hostname: stringSchema,
     interface: stringSchema,
-    rxBitsPerSecond: nullableNumberSchema,
-    txBitsPerSecond: nullableNumberSchema,
+    rxBitsPerSecond: rateSchema,
+    txBitsPerSecond: rateSchema,
     ...Object.fromEntries(INTERFACE_COUNTERS.map((counter) => [counter, numberSchema])),
     samples: numberSchema,
     firstSample: timestampSchema,
@@ -77,8 +97,8 @@ async function showInterfaceStats(params: QueryParams, sources: QueryDataSources
   if (args.json === true) return { json: toStatsJson(usages, range, warnings), warnings }
   if (usages.length === 0) return { text: 'No matching interface-stats records found\n', warnings }
   const columns = args.errors === true ? ERROR_COLUMNS : TRAFFIC_COLUMNS
-  const headers = columns.map(([header]) => header)
-  const cells = usages.map((usage) => columns.map(([, cell]) => cell(usage)))
+  const headers = toHeaders(columns)
+  const cells = usages.map((usage) => columns.map(({ cell }) => cell(usage)))
   return { text: `Matching interface-stats records:\n${formatTable(headers, cells)}`, warnings }
 }
 

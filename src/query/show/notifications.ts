@@ -10,11 +10,21 @@ import {
   stringSchema,
   timestampSchema,
 } from '../core/json-schema.ts'
+import { defineColumns, toHeaders } from '../core/result-columns.ts'
 
-const HEADERS = ['When', 'Integration', 'Filter', 'Outcome', 'Tries', 'Severity', 'Message']
+const COLUMNS = defineColumns({
+  time: 'When',
+  integration: 'Integration',
+  filter: 'Filter',
+  outcome: { title: 'Outcome', parts: ['outcome', 'problem'] },
+  tries: 'Tries',
+  severity: 'Severity',
+  message: 'Message',
+})
 
 const NOTIFICATIONS_SCHEMA = {
   name: 'notifications',
+  columns: COLUMNS,
   fields: {
     time: timestampSchema,
     integration: stringSchema,
@@ -44,7 +54,7 @@ export const notificationLogHandler = defineQuery(
     const resultTable = {
       name: 'notifications',
       count: matching.length,
-      headers: HEADERS,
+      headers: toHeaders(COLUMNS),
       cells: () =>
         matching.map(({ time, integration, filter, outcome, tries, problem, event }) => {
           const result = problem === undefined ? outcome : `${outcome}: ${problem}`

@@ -12,11 +12,13 @@ import { MissingRowTracker } from '../core/collection-warnings.ts'
 import { defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
 import { stringSchema } from '../core/json-schema.ts'
 import { buildUnknownValueWarning } from '../core/not-found-warnings.ts'
+import { defineColumns, toHeaders } from '../core/result-columns.ts'
 
 const OWNER_FIELDS = ['address', 'hostname', 'interface', 'vrf'] as const
 
 const RESOLVE_SCHEMA = {
   name: 'owners',
+  columns: defineColumns({ address: 'Address', hostname: 'Hostname', interface: 'Interface', vrf: 'VRF' }),
   fields: Object.fromEntries(OWNER_FIELDS.map((field) => [field, stringSchema])),
 }
 
@@ -49,7 +51,7 @@ export const resolveAddressHandler = defineQuery(
       name: 'owners',
       count: owners.length,
       isTruncated: missing.isTruncated,
-      headers: ['Address', 'Hostname', 'Interface', 'VRF'],
+      headers: toHeaders(RESOLVE_SCHEMA.columns),
       cells: () => owners.map((owner) => OWNER_FIELDS.map((field) => owner[field])),
       records: () => owners,
     }

@@ -14,21 +14,32 @@ import {
   renderResultTable,
 } from '../core/handler.ts'
 import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
+import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
 
 const DAY_MS = 86_400_000
 
 /** A shorter history is too little to extrapolate daily growth from. */
 const MIN_GROWTH_SAMPLE_MS = 3_600_000
 
+const sinceSchema = withFormat(timestampSchema, 'time')
+const sizeSchema = withFormat(numberSchema, 'bytes')
+
 const RETENTION_SCHEMA = {
   name: 'retention',
+  columns: defineColumns({
+    table: 'Table',
+    days: { title: 'Kept For', parts: ['days', 'gigabytes'] },
+    since: 'Kept Since',
+    bytes: 'Size',
+    bytesPerDay: 'More A Day',
+  }),
   fields: {
     table: stringSchema,
-    days: numberSchema,
-    gigabytes: nullableNumberSchema,
-    since: timestampSchema,
-    bytes: numberSchema,
-    bytesPerDay: nullableNumberSchema,
+    days: withFormat(numberSchema, 'days'),
+    gigabytes: withFormat(nullableNumberSchema, 'gigabytes'),
+    since: sinceSchema,
+    bytes: sizeSchema,
+    bytesPerDay: withFormat(nullableNumberSchema, 'bytes'),
   },
 }
 
@@ -54,7 +65,7 @@ export const retentionHandler = defineQuery(
     const resultTable = {
       name: 'retention',
       count: tables.length,
-      headers: ['Table', 'Kept For', 'Kept Since', 'Size', 'More A Day'],
+      headers: toHeaders(RETENTION_SCHEMA.columns),
       cells: () =>
         tables.map(({ table, days, gigabytes, since, bytes, bytesPerDay }) => [
           table,
@@ -71,7 +82,8 @@ export const retentionHandler = defineQuery(
 
 const STORAGE_SCHEMA = {
   name: 'past',
-  fields: { hostname: stringSchema, since: timestampSchema, bytes: numberSchema },
+  columns: defineColumns({ hostname: 'Hostname', since: 'Kept Since', bytes: 'Size' }),
+  fields: { hostname: stringSchema, since: sinceSchema, bytes: sizeSchema },
 }
 
 /** Handles `show storage`: the extent of this server's history, and its disk usage by host. */
@@ -111,7 +123,7 @@ export const historyStorageHandler = defineQuery(
     const resultTable = {
       name: 'past',
       count: hosts.length,
-      headers: ['Hostname', 'Kept Since', 'Size'],
+      headers: toHeaders(STORAGE_SCHEMA.columns),
       cells: () =>
         hosts.map((entry) => [entry.hostname, formatIsoSeconds(entry.since), formatBytes(entry.bytes)]),
       records: () => hosts.map((entry) => ({ ...entry, since: entry.since / 1000 })),

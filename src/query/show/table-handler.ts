@@ -2,7 +2,12 @@ import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { applyQueryView, type StoredRow, type Table, type TableQuerySpec } from '../../tables/core/table.ts'
 import { toPrintable } from '../../text/format/table.ts'
-import { type ChangeFilter, describeChangeFields, queryTableChanges } from '../changes/table-changes.ts'
+import {
+  type ChangeFilter,
+  describeChangeColumns,
+  describeChangeFields,
+  queryTableChanges,
+} from '../changes/table-changes.ts'
 import type { QueryHandler, QueryParams } from '../core/handler.ts'
 import { buildResultSchema } from '../core/result-table.ts'
 import type { RowFilter } from './row-selector.ts'
@@ -11,12 +16,17 @@ import { resolveViewArguments } from './view-arguments.ts'
 
 /** Creates the handler for one `show` query of a table. */
 export function createTableHandler(table: Table, spec: TableQuerySpec): QueryHandler {
-  const { name, fields } = buildResultSchema(table, spec)
+  const { name, fields, columns, views } = buildResultSchema(table, spec)
   const changeFields = Object.entries(describeChangeFields(table)).map(([field, schema]) => {
     const description = `Only with \`changes\`${schema.description ? `: ${schema.description}` : ''}`
     return [field, { ...schema, description }]
   })
-  const records = { name, fields: { ...fields, ...Object.fromEntries(changeFields) } }
+  const records = {
+    name,
+    fields: { ...fields, ...Object.fromEntries(changeFields) },
+    columns,
+    views: { changes: describeChangeColumns(table, spec), ...views },
+  }
   return {
     name: spec.name,
     command: { line: spec, records, isPaged: true },

@@ -20,12 +20,14 @@ import {
   numberSchema,
   stringSchema,
 } from '../core/json-schema.ts'
+import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
 
 /** NetQ's ten columns, then ours. */
-const HEADERS = [
-  ...['TCA Name', 'Event Name', 'Scope', 'Severity', 'Channel/s', 'Active', 'Threshold', 'Unit'],
-  ...['Threshold Type', 'Suppress Until', 'Recovery', 'Duration', 'Matches'],
-]
+const COLUMNS = defineColumns({
+  ...{ name: 'TCA Name', eventId: 'Event Name', scope: 'Scope', severity: 'Severity', channels: 'Channel/s' },
+  ...{ active: 'Active', threshold: 'Threshold', unit: 'Unit', thresholdType: 'Threshold Type' },
+  ...{ suppressUntil: 'Suppress Until', recovery: 'Recovery', duration: 'Duration', matches: 'Matches' },
+})
 
 /** The key of a scope's second parameter. NetQ has `ifname` and `s_name`. */
 const SCOPE_KEYS: Readonly<Partial<Record<ObjectKind, string>>> = {
@@ -38,6 +40,7 @@ const SCOPE_KEYS: Readonly<Partial<Record<ObjectKind, string>>> = {
 
 const TCA_SCHEMA = {
   name: 'tca',
+  columns: COLUMNS,
   fields: {
     name: stringSchema,
     eventId: stringSchema,
@@ -50,9 +53,12 @@ const TCA_SCHEMA = {
     threshold: nullableNumberSchema,
     unit: nullableStringSchema,
     thresholdType: createEnumSchema('user_set', 'vendor_set'),
-    suppressUntil: nullableTimestampSchema,
+    suppressUntil: withFormat(nullableTimestampSchema, 'time'),
     recovery: nullableNumberSchema,
-    duration: { ...numberSchema, description: 'how long the rule must be true, in seconds' },
+    duration: {
+      ...withFormat(numberSchema, 'seconds'),
+      description: 'how long the rule must be true, in seconds',
+    },
     matches: { ...numberSchema, description: 'the number of objects in the scope that have a current value' },
     default: booleanSchema,
     by: stringSchema,
@@ -79,7 +85,13 @@ export const thresholdRulesHandler = defineQuery(
     ]
     const records = rules.map((coverage) => toRecord(coverage, at))
     const cells = () => records.map((record, i) => toCells(record, rules[i]!))
-    const table = { name: 'tca', count: rules.length, headers: HEADERS, cells, records: () => records }
+    const table = {
+      name: 'tca',
+      count: rules.length,
+      headers: toHeaders(COLUMNS),
+      cells,
+      records: () => records,
+    }
     return renderResultTable(table, params, warnings, { health, at })
   },
 )

@@ -24,18 +24,24 @@ import {
   numberSchema,
   stringSchema,
 } from '../core/json-schema.ts'
+import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
 import type { ResultTable } from '../core/result-table.ts'
 import { parseTimeRange } from '../core/time-range.ts'
 
 /** Servers record their own state under this table name and pseudo-hostname. */
 const CLUSTER_TABLE = 'cluster'
 
-const HEADERS = ['Name', 'Type', 'Verdict', 'When', 'Judged', 'Failed', 'Unknown', 'Failing For', 'First']
+const columns = defineColumns({
+  ...{ name: 'Name', check: 'Type', verdict: 'Verdict', time: 'When' },
+  ...{ judged: 'Judged', failed: 'Failed', unknown: 'Unknown' },
+  failingSince: { title: 'Failing For', span: ['failingSince', 'time'] },
+  first: 'First',
+})
 
 const fields = {
   name: stringSchema,
   check: stringSchema,
-  every: { ...numberSchema, description: 'interval between runs, in seconds' },
+  every: { ...withFormat(numberSchema, 'seconds'), description: 'interval between runs, in seconds' },
   verdict: createEnumSchema(...CHECK_VERDICTS),
   time: nullableTimestampSchema,
   judged: numberSchema,
@@ -45,7 +51,7 @@ const fields = {
   first: nullableStringSchema,
 }
 
-const VALIDATION_SCHEMA = { name: 'validation', fields }
+const VALIDATION_SCHEMA = { name: 'validation', fields, columns }
 
 /** Handles `show validation`: the latest result of each scheduled check, now or at an earlier time. */
 export const validationStatusHandler = defineQuery(
@@ -63,7 +69,7 @@ export const validationStatusHandler = defineQuery(
   },
 )
 
-const VALIDATION_HISTORY_SCHEMA = { name: 'validation-history', fields }
+const VALIDATION_HISTORY_SCHEMA = { name: 'validation-history', fields, columns }
 
 /** Handles `show validation-history`: every run of the scheduled checks in a time range. */
 export const validationHistoryHandler = defineQuery(
@@ -115,7 +121,7 @@ function buildValidationRows(
   at: number,
 ): Pick<ResultTable, 'headers' | 'cells' | 'records'> {
   return {
-    headers: HEADERS,
+    headers: toHeaders(columns),
     cells: () =>
       validations.map(({ name, check, result }) => {
         if (!result) return [name, check, 'unknown', '-', '0', '0', '0', '-', 'not run yet']

@@ -17,7 +17,7 @@ import { sqlFieldsByView } from './views.ts'
 
 const columnFields = { name: stringSchema, type: createEnumSchema(...Object.keys(SQLITE_COLUMN_TYPES)) }
 const extraFields = { columns: createArraySchema(createObjectSchema(columnFields)) }
-const SQL_SCHEMA = { name: 'query', fields: {}, extraFields }
+const SQL_SCHEMA = { name: 'query', fields: {}, columns: [], extraFields }
 
 /**
  * Handles `netq query`: SQL over current state, past state and changes (see

@@ -23,6 +23,7 @@ import {
   stringSchema,
   timestampSchema,
 } from '../core/json-schema.ts'
+import { defineColumns, withFormat } from '../core/result-columns.ts'
 import { addLinkErrors, linkErrorsSchema } from './link-errors.ts'
 import { EMPTY_HOP, getPathMtu, startPath, type TracePath } from './path.ts'
 import { markUntraceable } from './path-outcomes.ts'
@@ -184,6 +185,11 @@ function describeRecords(): ResultSchema {
   }
   const oneWay = {
     name: 'paths',
+    // The text output has a row per hop, and prints the outcome of each path below them.
+    columns: defineColumns({
+      id: { title: 'Id', parts: ['id', 'verdict'] },
+      hops: { title: 'Hop', parts: ['hops', 'errors', 'unknown', 'warnings'] },
+    }),
     fields: {
       id: numberSchema,
       verdict: createEnumSchema(...VERDICTS),
@@ -195,7 +201,7 @@ function describeRecords(): ResultSchema {
       errors: reasons,
       unknown: { ...reasons, description: 'Reason that the trace stopped' },
       warnings: reasons,
-      hops: { type: 'array', items: { type: 'object', properties: hop } },
+      hops: withFormat({ type: 'array', items: { type: 'object', properties: hop } }, 'hops'),
       tunnels: {
         type: 'array',
         description: 'The VXLAN tunnels that the path enters. Hops are numbered from 1',

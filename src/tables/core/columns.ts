@@ -11,7 +11,8 @@ export const lastChangedColumn: Column = {
 
 /** Creates a column that shows one field, or `placeholder` if the field is empty. */
 export function fieldColumn(header: string, field: string, placeholder = ''): Column {
-  return { header, cell: ({ row }) => formatCell(row[field]) || placeholder }
+  const meaning = placeholder === '' || placeholder === '-' ? {} : { placeholder }
+  return { header, field, ...meaning, cell: ({ row }) => formatCell(row[field]) || placeholder }
 }
 
 export function formatCell(value: FieldValue | undefined): string {

@@ -4,6 +4,18 @@ export type FieldValue = string | number | boolean | readonly string[] | null
 /** A `list` is a list of strings. */
 export type FieldType = 'text' | 'integer' | 'boolean' | 'list'
 
+/**
+ * How a value reads, where its type does not say. Three apply to seconds since the epoch: `age` is shown as
+ * the time ago, `uptime` as the time since, and `time` as a date and time. `measurement` has its unit in the
+ * field `unit`. `count` and `hops` summarize a list.
+ */
+export type FieldFormat =
+  | ('age' | 'uptime' | 'time')
+  | ('days' | 'seconds' | 'milliseconds' | 'milliseconds-at-most')
+  | ('bytes' | 'gigabytes' | 'bits-per-second' | 'megabits-per-second')
+  | ('percent' | 'at-least' | 'measurement')
+  | ('alert-id' | 'count' | 'hops')
+
 /** A row as the agent builds it and the store holds it: camelCase fields in declared order. */
 export type Row = Readonly<Record<string, FieldValue>>
 
@@ -25,6 +37,12 @@ export type QueryArguments = Readonly<Record<string, string | true>>
 
 export interface Column {
   readonly header: string
+  /** The field that holds the cell's value. Defaults to the header in camelCase. */
+  readonly field?: string
+  /** All the fields that the cell combines, in order and including its own. */
+  readonly parts?: readonly string[]
+  /** What an empty value means, if more than that there is none. */
+  readonly placeholder?: string
   /** @param now the reference time for ages, in milliseconds since the epoch */
   cell(stored: StoredRow, now: number): string
 }
@@ -142,6 +160,8 @@ export interface Table {
   readonly fields: readonly string[]
   /** The fields that are not strings, by type. Any field may be null. */
   readonly types?: Readonly<Partial<Record<Exclude<FieldType, 'text'>, readonly string[]>>>
+  /** The units and other formats of fields, for clients that display them. */
+  readonly formats?: Readonly<Record<string, FieldFormat>>
   /** Fields that SQL omits, because they would change the columns of a released `select *`. */
   readonly omittedFromSql?: readonly string[]
   /** The fields that identify a row on its host. */

@@ -14,6 +14,7 @@ const keys = ['service', 'vrf']
 
 const uptime: Column = {
   header: 'Uptime',
+  field: 'since',
   cell: ({ row }, now) => (typeof row.since === 'number' ? formatAge(now - row.since * 1000) : '-'),
 }
 
@@ -29,6 +30,7 @@ export const servicesTable: Table = {
   name: 'services',
   fields: [...keys, 'pid', 'enabled', 'active', 'monitored', 'status', 'since'],
   types: { integer: ['pid', 'since'], boolean: ['enabled', 'active', 'monitored'] },
+  formats: { since: 'uptime' },
   keys,
   shows: [
     {

@@ -14,6 +14,7 @@ import type { Column, EventDraft, Row, Table, TableChange, TableQuerySpec } from
 const markPrimary = (name: unknown, role: unknown) => `${name}${role === 'primary' ? '(P)' : ''}`
 const localColumn: Column = {
   header: hostnameColumn.header,
+  parts: ['hostname', 'role'],
   cell: (stored) => markPrimary(stored.hostname, stored.row.role),
 }
 const peer: Column = {
@@ -32,6 +33,7 @@ export const clagTable: Table = {
     ...['anycastIp', 'dual', 'single', 'down'],
   ],
   types: { list: ['dual', 'single', 'down'] },
+  formats: { dual: 'count' },
   keys: ['sysMac'],
   shows: [createQuerySpec('clag'), createQuerySpec('mlag')],
   toEvent,

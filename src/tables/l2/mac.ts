@@ -10,6 +10,7 @@ import type { Column, Table } from '../core/table.ts'
 
 const egressPortColumn: Column = {
   header: 'Egress Port',
+  parts: ['egressPort', 'vtep'],
   cell: ({ row }) => (row.vtep === null ? String(row.egressPort) : `${row.egressPort}:${row.vtep}`),
 }
 

@@ -22,6 +22,7 @@ export const packetFilterTable: Table = {
   name: 'filter',
   fields: ['kind', 'name', 'interface', 'hook', 'family', 'drops', 'dropped'],
   types: { integer: ['dropped'] },
+  formats: { dropped: 'at-least' },
   keys: ['kind', 'name', 'interface', 'hook'],
   shows: [
     {

@@ -8,10 +8,12 @@ export const PROBE_STATES = ['ok', 'lossy', 'down', 'unknown'] as const
 
 const lossColumn: Column = {
   header: 'Loss',
+  field: 'lossPercent',
   cell: ({ row }) => (typeof row.lossPercent === 'number' ? `${row.lossPercent}%` : '-'),
 }
 const rttColumn: Column = {
   header: 'RTT',
+  field: 'rttMs',
   cell: ({ row }) => (typeof row.rttMs === 'number' ? `<${row.rttMs} ms` : '-'),
 }
 
@@ -24,6 +26,7 @@ export const probeTable: Table = {
   name: 'probe',
   fields: ['vrf', 'source', 'target', 'targetHostname', 'kind', 'state', 'lossPercent', 'rttMs'],
   types: { integer: ['lossPercent', 'rttMs'] },
+  formats: { lossPercent: 'percent', rttMs: 'milliseconds-at-most' },
   keys: ['vrf', 'source', 'target'],
   shows: [
     {

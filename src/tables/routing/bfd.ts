@@ -11,9 +11,14 @@ import type { Column, EventDraft, Row, Table, TableChange } from '../core/table.
 
 const ENDPOINT_FIELDS = ['vrf', 'interface', 'localAddress', 'peer']
 
-const stateColumn: Column = { header: 'State', cell: ({ row }) => formatState(row) }
+const stateColumn: Column = {
+  header: 'State',
+  parts: ['state', 'diagnostic', 'peerDiagnostic'],
+  cell: ({ row }) => formatState(row),
+}
 const detectionColumn: Column = {
   header: 'Detection',
+  field: 'detectionTime',
   cell: ({ row }) => (row.detectionTime === null ? '-' : `${row.detectionTime} ms`),
 }
 
@@ -31,6 +36,11 @@ export const bfdTable: Table = {
   types: {
     integer: ['transmitInterval', 'receiveInterval', 'multiplier', 'detectionTime'],
     boolean: ['multihop'],
+  },
+  formats: {
+    transmitInterval: 'milliseconds',
+    receiveInterval: 'milliseconds',
+    detectionTime: 'milliseconds',
   },
   keys: [...ENDPOINT_FIELDS, 'multihop'],
   shows: [

@@ -43,6 +43,10 @@ export const bgpDetailsTable: Table = {
     ],
     list: ['sentFamilies', 'receivedFamilies', 'stalePathTimes', 'activeFamilies', 'missingPolicies'],
   },
+  formats: {
+    ...{ holdTime: 'seconds', keepalive: 'seconds', lastReset: 'age' },
+    ...{ configuredHoldTime: 'seconds', configuredKeepalive: 'seconds' },
+  },
   keys,
   // FRR reports the age of the reset in whole seconds.
   tolerances: { lastReset: 5 },
@@ -88,6 +92,7 @@ export const bgpTable: Table = {
         ...session,
         {
           header: 'PfxRx',
+          parts: ['state', 'reason', 'pfxRx', 'missingPolicies'],
           cell: ({ row }) =>
             row.state === 'established'
               ? formatPrefixCounts(row) + formatMissingPolicies(row)
@@ -95,7 +100,10 @@ export const bgpTable: Table = {
         },
         'Last Changed',
       ),
-      changeColumns: [...session, { header: 'State', cell: ({ row }) => formatState(row) }],
+      changeColumns: [
+        ...session,
+        { header: 'State', parts: ['state', 'reason'], cell: ({ row }) => formatState(row) },
+      ],
       joins: [bgpPrefixesTable, bgpDetailsTable],
       filter: buildFilter,
     },

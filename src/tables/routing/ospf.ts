@@ -36,6 +36,7 @@ export const ospfTable: Table = {
     boolean: ['passive'],
     list: ['neighbors', 'neighborStates', 'neighborAddresses'],
   },
+  formats: { helloInterval: 'seconds', deadInterval: 'seconds' },
   keys,
   shows: [
     {

@@ -16,3 +16,12 @@ export function formatBytes(bytes: number): string {
   for (; Math.round(scaled * 10) / 10 >= 1024 && exponent < units.length - 1; exponent++) scaled /= 1024
   return `${scaled.toFixed(1)} ${units[exponent]}`
 }
+
+/** Adds dBm to an optical power, because link budgets are in dBm. It is undefined without light. */
+export function formatMeasurement(value: number, unit: string): string {
+  return `${value} ${unit}${unit === 'mW' && value > 0 ? ` (${(10 * Math.log10(value)).toFixed(2)} dBm)` : ''}`
+}
+
+/** Formats the speed of a port: `100M`, `2.5G`. */
+export const formatPortSpeed = (megabitsPerSecond: number): string =>
+  formatSiUnits(megabitsPerSecond * 1e6, '').replace(/(\.0)? /, '')
