@@ -1,21 +1,17 @@
 import { Component } from 'preact'
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { HostLink, StatusBadge, type StatusLevel } from './common.tsx'
+import { useMemo, useRef } from 'preact/hooks'
+import { buildUrl } from '../lib/router.ts'
+import { findRowLevel, type LazyTableRow, type TableCell } from '../lib/table/cells.ts'
+import type { TableColumn } from '../lib/table/columns.ts'
+import { humanizeField } from '../lib/table/labels.ts'
+import { type ColumnLayout, type ColumnMeasure, layOutColumns, MIN_PROSE_PX } from '../lib/table/layout.ts'
+import { LEVEL_ORDER } from '../lib/table/status.ts'
+import { formatAbsoluteTime, type TimeZoneChoice, useTimeZone } from '../lib/time.ts'
+import { useRowWindow } from '../lib/use-row-window.ts'
+import { useElementWidth } from '../lib/use-width.ts'
+import { HostLink, PageLink, StatusBadge } from './common.tsx'
 
-export interface TableCell {
-  readonly text: string
-  readonly sortKey: string | number
-  /** Tooltip text. */
-  readonly title?: string
-  readonly level?: StatusLevel
-  /** The text is a hostname, and links to its node page. */
-  readonly isHost?: boolean
-  /** The text is a placeholder for a missing value, and is not exported. */
-  readonly isEmpty?: boolean
-}
-
-/** Builds the cells of a row on demand, because few of 50,000 rows are ever displayed. */
-export type LazyTableRow = (column: number) => TableCell
+export type { TableCell }
 
 export const toLazyRow =
   (cells: readonly TableCell[]): LazyTableRow =>
@@ -24,58 +20,64 @@ export const toLazyRow =
 
 export interface DataTableProps {
   readonly name: string
+  /** The keys of the columns, which `sort` refers to. */
   readonly headers: readonly string[]
+  /** By key. A column without an entry is primary, and is headed by its key in words. */
+  readonly columns?: ReadonlyMap<string, TableColumn>
   readonly rows: readonly LazyTableRow[]
   /** The sort column, prefixed with `-` for descending order. Empty keeps the original order. */
   readonly sort: string
   readonly onSort: (sort: string) => void
 }
 
-/** Must match tables.css. The table is virtualized: only visible rows are rendered. */
-const ROW_HEIGHT_PX = 34
-/** Rows rendered beyond each edge of the viewport, which advances in steps of SCROLL_STEP_ROWS. */
-const OVERSCAN_ROWS = 16
-const SCROLL_STEP_ROWS = 8
-/** A column is as wide as its longest cell, up to this limit. */
-const MAX_COLUMN_CHARS = 44
-/** Column widths are estimated from this many evenly spaced rows. */
+/** Column widths are estimated from the longest cells of this many evenly spaced rows. */
 const WIDTH_SAMPLE_ROWS = 500
-/** Extra width for a plain cell, a cell with a status icon, and a header with its sort arrow. */
-const PADDING_CHARS = { plain: 3, badge: 5, header: 5 }
-/** Status columns sort problems first. */
-const LEVEL_SORT_ORDER: readonly (StatusLevel | undefined)[] = [
-  'bad',
-  'warning',
-  'unknown',
-  undefined,
-  'good',
-]
+const MEASURED_CELLS = 12
+/** Must match tables.css: the padding of a cell, and the room for a status icon or a sort arrow. */
+const EXTRA_PX = { padding: 22, icon: 24, arrow: 12 }
+const FONT_SIZE_PX = { cell: 14, heading: 13 }
+/** These explain a failure, so they stay in view on a phone even if they are short. */
+const MESSAGE_FIELDS = ['reason', 'message', 'summary', 'problem', 'diagnostic', 'change']
 
 const collator = new Intl.Collator('en', { numeric: true })
 const compareCells = (a: TableCell, b: TableCell) =>
-  LEVEL_SORT_ORDER.indexOf(a.level) - LEVEL_SORT_ORDER.indexOf(b.level) ||
+  LEVEL_ORDER.indexOf(a.level) - LEVEL_ORDER.indexOf(b.level) ||
   (typeof a.sortKey === 'number' && typeof b.sortKey === 'number'
     ? a.sortKey - b.sortKey
     : collator.compare(String(a.sortKey), String(b.sortKey)))
 
-const FIELD_LABELS = new Map([
-  ['judged', 'checked'],
-  ['what', 'item'],
-  ['why', 'reason'],
-])
+function measureColumns(
+  headers: readonly string[],
+  columns: readonly TableColumn[],
+  rows: readonly LazyTableRow[],
+): ColumnMeasure[] {
+  const context = new OffscreenCanvas(0, 0).getContext('2d')!
+  const { fontFamily } = getComputedStyle(document.body)
+  // The table's digits are all equally wide, which a canvas cannot be told.
+  const measure = (text: string) => Math.ceil(context.measureText(text.replace(/\d/g, '0')).width)
+  context.font = `600 ${FONT_SIZE_PX.heading}px ${fontFamily}`
+  const headingWidths = columns.map(({ heading }) => measure(heading) + EXTRA_PX.arrow)
+  context.font = `${FONT_SIZE_PX.cell}px ${fontFamily}`
+  const stride = Math.ceil(rows.length / WIDTH_SAMPLE_ROWS)
+  const sample = rows.filter((_, i) => i % stride === 0)
+  return columns.map(({ isSecondary }, i) => {
+    const cells = sample.map((row) => row(i))
+    const longest = [...new Map(cells.map((cell) => [cell.text, cell])).values()]
+      .sort((a, b) => b.text.length - a.text.length)
+      .slice(0, MEASURED_CELLS)
+    const cellWidths = longest.map(({ text, level }) => measure(text) + (level ? EXTRA_PX.icon : 0))
+    const naturalPx = Math.max(headingWidths[i]!, ...cellWidths) + EXTRA_PX.padding
+    const isLongText =
+      naturalPx > MIN_PROSE_PX && longest[0]?.time === undefined && /\s/.test(longest[0]?.text ?? '')
+    return { naturalPx, isSecondary, isProse: isLongText || MESSAGE_FIELDS.includes(headers[i]!) }
+  })
+}
 
-/** Turns a JSON key into a column label: `peerHostname` becomes `peer hostname`. */
-export const humanizeField = (field: string) =>
-  FIELD_LABELS.get(field) ??
-  field.replace(/(?<=[a-z\d])[A-Z](?![A-Z])/g, (letter) => ` ${letter.toLowerCase()}`)
-
-/** Returns the width of a cell in characters. */
-const measureCell = ({ text, level }: TableCell) =>
-  text.length + (level ? PADDING_CHARS.badge : PADDING_CHARS.plain)
-
-export function DataTable({ name, headers, rows, sort, onSort }: DataTableProps) {
+/** A sortable table that renders only the rows in view. No cell is ever cut: long ones wrap. */
+export function DataTable({ name, headers, columns: described, rows, sort, onSort }: DataTableProps) {
   const container = useRef<HTMLDivElement>(null)
-  const [viewport, setViewport] = useState({ first: 0, count: 40 })
+  const viewPx = useElementWidth(container)
+  const zone = useTimeZone()
   const column = headers.indexOf(sort.replace(/^-/, ''))
   const sorted = useMemo(() => {
     if (column < 0) return rows
@@ -83,63 +85,67 @@ export function DataTable({ name, headers, rows, sort, onSort }: DataTableProps)
     const cells = rows.map((row) => ({ row, cell: row(column) }))
     return cells.sort((a, b) => direction * compareCells(a.cell, b.cell)).map(({ row }) => row)
   }, [rows, sort, column])
-  const widths = useMemo(() => {
-    const stride = Math.ceil(rows.length / WIDTH_SAMPLE_ROWS)
-    const sample = rows.filter((_, i) => i % stride === 0)
-    return headers.map((header, i) => {
-      const widest = sample.reduce((max, row) => Math.max(max, measureCell(row(i))), 0)
-      return Math.max(humanizeField(header).length + PADDING_CHARS.header, Math.min(MAX_COLUMN_CHARS, widest))
-    })
-  }, [headers, rows])
-  const updateViewport = () => {
-    const { scrollTop = 0, clientHeight = 0 } = container.current ?? {}
-    const first = Math.max(
-      0,
-      Math.floor(scrollTop / ROW_HEIGHT_PX / SCROLL_STEP_ROWS) * SCROLL_STEP_ROWS - OVERSCAN_ROWS,
-    )
-    const count = Math.ceil(clientHeight / ROW_HEIGHT_PX) + 2 * OVERSCAN_ROWS + SCROLL_STEP_ROWS
-    setViewport((previous) =>
-      previous.first === first && previous.count === count ? previous : { first, count },
-    )
+  const columns = useMemo(
+    () => headers.map((key) => described?.get(key) ?? { heading: humanizeField(key), isSecondary: false }),
+    [headers, described],
+  )
+  const measures = useMemo(() => measureColumns(headers, columns, rows), [columns, rows])
+  const layout = useMemo(() => layOutColumns(measures, viewPx), [measures, viewPx])
+  // Rows are laid out only once the width is known.
+  const { first, end, abovePx, belowPx, onScroll } = useRowWindow(
+    container,
+    viewPx > 0 ? rows.length : 0,
+    sort,
+  )
+  const { widths, stacked } = layout
+  const style = {
+    width: `${widths.reduce((sum, width) => sum + width, 0)}px`,
+    '--columns': widths.flatMap((width, i) => (stacked.includes(i) ? [] : `${width}px`)).join(' '),
+    '--view': `${viewPx}px`,
   }
-  useEffect(updateViewport, [rows])
-  useEffect(() => {
-    addEventListener('resize', updateViewport)
-    return () => removeEventListener('resize', updateViewport)
-  }, [])
-  const first = Math.min(viewport.first, Math.max(0, sorted.length - viewport.count))
-  const visible = sorted.slice(first, first + viewport.count)
-  const rowsBelow = sorted.length - first - visible.length
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, and is to scroll by keys
-    <section class="table" ref={container} onScroll={updateViewport} tabIndex={0} aria-label={name}>
+    <section class="table data-table" ref={container} onScroll={onScroll} tabIndex={0} aria-label={name}>
       <table
+        class={stacked.length > 0 ? 'has-lines' : undefined}
         aria-rowcount={rows.length + 1}
-        style={{ width: `${widths.reduce((sum, width) => sum + width, 0)}ch` }}
+        style={style}
       >
         <colgroup>
           {headers.map((header, i) => (
-            <col key={header} style={{ width: `${widths[i]!}ch` }} />
+            <col key={header} style={{ width: `${widths[i]!}px` }} />
           ))}
         </colgroup>
         <thead>
           <tr>
             {headers.map((header, i) => (
-              <th key={header} scope="col" aria-sort={toAriaSort(sort, i === column)}>
+              <th
+                key={header}
+                scope="col"
+                class={stacked.includes(i) ? 'own-line' : undefined}
+                aria-sort={toAriaSort(sort, i === column)}
+              >
                 <button type="button" onClick={() => onSort(sort === header ? `-${header}` : header)}>
-                  {humanizeField(header)}
+                  {columns[i]!.heading}
                 </button>
               </th>
             ))}
           </tr>
         </thead>
         <tbody>
-          {first > 0 && <tr key="above" style={{ height: `${first * ROW_HEIGHT_PX}px` }} />}
-          {visible.map((row, i) => (
+          {first > 0 && <tr key="above" style={{ height: `${abovePx}px` }} />}
+          {sorted.slice(first, end).map((row, i) => (
             // Keyed by index, so that rows that stay visible during scrolling are not rendered again.
-            <TableRow key={first + i} row={row} index={first + i} headers={headers} widths={widths} />
+            <TableRow
+              key={first + i}
+              row={row}
+              index={first + i}
+              columns={columns}
+              layout={layout}
+              zone={zone}
+            />
           ))}
-          {rowsBelow > 0 && <tr key="below" style={{ height: `${rowsBelow * ROW_HEIGHT_PX}px` }} />}
+          {belowPx > 0 && <tr key="below" style={{ height: `${belowPx}px` }} />}
         </tbody>
       </table>
     </section>
@@ -149,39 +155,46 @@ export function DataTable({ name, headers, rows, sort, onSort }: DataTableProps)
 interface TableRowProps {
   readonly row: LazyTableRow
   readonly index: number
-  readonly headers: readonly string[]
-  /** Column widths in characters. */
-  readonly widths: readonly number[]
+  readonly columns: readonly TableColumn[]
+  readonly layout: ColumnLayout
+  readonly zone: TimeZoneChoice
 }
 
 class TableRow extends Component<TableRowProps> {
-  override shouldComponentUpdate(next: TableRowProps): boolean {
-    // `widths` is recomputed whenever the headers or rows change.
-    return next.row !== this.props.row || next.widths !== this.props.widths
+  override shouldComponentUpdate({ row, layout, zone }: TableRowProps): boolean {
+    // `layout` is recomputed whenever the columns change.
+    return row !== this.props.row || layout !== this.props.layout || zone !== this.props.zone
   }
 
-  render({ row, index, headers, widths }: TableRowProps) {
+  render({ row, index, columns, layout: { stacked }, zone }: TableRowProps) {
+    const level = findRowLevel(row)
     return (
-      <tr aria-rowindex={index + 2}>
-        {headers.map((header, i) => {
+      <tr aria-rowindex={index + 2} class={level && `row-${level}`}>
+        {columns.map(({ heading }, i) => {
           const cell = row(i)
-          const { text, title, level, isHost } = cell
-          const isClipped = measureCell(cell) > widths[i]!
+          const hasOwnLine = stacked.includes(i)
           return (
-            <td key={header} title={title ?? (isClipped ? text : undefined)}>
-              {level ? (
-                <StatusBadge level={level}>{text}</StatusBadge>
-              ) : isHost ? (
-                <HostLink name={text} />
-              ) : (
-                text
-              )}
+            <td
+              key={i}
+              class={
+                [hasOwnLine && 'own-line', cell.isEmpty && 'no-value'].filter(Boolean).join(' ') || undefined
+              }
+              data-heading={hasOwnLine && stacked.length > 1 ? heading : undefined}
+              title={cell.time === undefined ? cell.title : formatAbsoluteTime(cell.time, zone)}
+            >
+              {renderCell(cell)}
             </td>
           )
         })}
       </tr>
     )
   }
+}
+
+function renderCell({ text, level, isHost, link }: TableCell) {
+  if (level) return <StatusBadge level={level}>{text}</StatusBadge>
+  if (link) return <PageLink to={buildUrl(link.path, link.params)}>{text}</PageLink>
+  return isHost ? <HostLink name={text} /> : text
 }
 
 const toAriaSort = (sort: string, isColumn: boolean) =>

@@ -1,13 +1,15 @@
-import { formatCsv } from '../../src/text/format/csv.ts'
-import { formatAge } from '../../src/text/format/duration.ts'
-import { formatIsoSeconds } from '../../src/text/parse/time.ts'
-import type { StatusLevel } from '../components/common.tsx'
-import type { LazyTableRow, TableCell } from '../components/table.tsx'
-import { getDisplayValue } from './display-value.ts'
 import { type ApiNote, listNoteTexts } from './notes.ts'
-import { type FieldSchemas, isTimestampField } from './query-catalog.ts'
+import { buildLazyRows, type LazyTableRow } from './table/cells.ts'
+import {
+  type ApiRow,
+  describeColumns,
+  type FieldSchemas,
+  listColumns,
+  omitRedundant,
+} from './table/columns.ts'
+import { formatAbsoluteTime, type TimeZoneChoice } from './time-text.ts'
 
-export type ApiRow = Readonly<Record<string, unknown>>
+export { type ApiRow, listNonEmptyFields } from './table/columns.ts'
 
 /** A REST API response: result arrays plus optional warnings. */
 export interface ApiResponse extends ApiRow {
@@ -30,102 +32,22 @@ export function getResponseTime({ notes = [] }: ApiResponse): number | undefined
   return typeof time === 'string' ? Date.parse(time) : undefined
 }
 
-/** Status values of agents, checks and sessions. */
-const STATUS_LEVELS: Readonly<Record<string, StatusLevel>> = {
-  Fresh: 'good',
-  Waiting: 'warning',
-  Rotten: 'bad',
-  passed: 'good',
-  failed: 'bad',
-  unknown: 'unknown',
-}
-const STATUS_FIELDS = ['status', 'verdict', 'state']
-const HOST_FIELDS = ['hostname', 'peerHostname']
-/** Shown first, because only three columns fit on a phone. */
-const LEADING_FIELDS = ['hostname', 'state']
-
-const EMPTY_CELL = '-'
-const isEmpty = (value: unknown) =>
-  value === undefined || value === null || value === '' || (Array.isArray(value) && value.length === 0)
-
-const formatValue = (value: unknown): string => {
-  if (isEmpty(value)) return EMPTY_CELL
-  if (typeof value === 'boolean') return value ? 'yes' : 'no'
-  if (Array.isArray(value)) return value.map(formatValue).join(', ')
-  return typeof value === 'object' ? JSON.stringify(value) : String(value)
-}
-
 /**
- * Builds the headers and rows of a table, omitting fields that are empty in every row.
- * @param now epoch milliseconds
+ * Builds the columns and rows of a `DataTable`: the CLI's columns first, and none that is empty in every row.
+ * @param now the time that ages are relative to, in epoch milliseconds
  */
 export function toTableData(fields: FieldSchemas, rows: readonly ApiRow[], now: number) {
-  const headers = chooseColumns(fields, rows)
-  return { headers, rows: toLazyRows(fields, headers, rows, now) }
+  const headers = omitRedundant(fields, listColumns(fields, rows))
+  return { headers, columns: describeColumns(fields, headers), rows: toLazyRows(fields, headers, rows, now) }
 }
 
-export const listNonEmptyFields = (fields: FieldSchemas, rows: readonly ApiRow[]) =>
-  Object.keys(fields).filter((field) => rows.some((row) => !isEmpty(row[field])))
-
-/** Chooses and orders the columns. A SQL result has no declared fields, and keeps its own column order. */
-export function chooseColumns(fields: FieldSchemas, rows: readonly ApiRow[]): string[] {
-  if (Object.keys(fields).length === 0) return Object.keys(rows[0] ?? {})
-  return sortColumns(listNonEmptyFields(fields, rows), rows)
-}
-
-/** Moves columns that have the same value in every row to the end, because they are the least informative. */
-function sortColumns(headers: readonly string[], rows: readonly ApiRow[]): string[] {
-  const rank = (field: string) => {
-    if (LEADING_FIELDS.includes(field)) return LEADING_FIELDS.indexOf(field)
-    const isConstant = rows.length > 1 && rows.every((row) => row[field] === rows[0]![field])
-    return LEADING_FIELDS.length + Number(isConstant)
-  }
-  const ranks = new Map(headers.map((field) => [field, rank(field)]))
-  return headers.toSorted((a, b) => ranks.get(a)! - ranks.get(b)!)
-}
-
+/** @param zone applies to the fields that are shown as a date and time */
 export function toLazyRows(
   fields: FieldSchemas,
   headers: readonly string[],
   rows: readonly ApiRow[],
   now: number,
+  zone: TimeZoneChoice = 'utc',
 ): LazyTableRow[] {
-  const toCell = (field: string, value: unknown): TableCell => {
-    if (typeof value === 'number' && isTimestampField(fields[field] ?? {}))
-      return {
-        text: `${formatAge(now - value * 1000)} ago`,
-        sortKey: value,
-        title: formatIsoSeconds(value * 1000),
-      }
-    const text = formatValue(value)
-    const level = STATUS_FIELDS.includes(field) ? STATUS_LEVELS[text] : undefined
-    const isHost = HOST_FIELDS.includes(field) && !isEmpty(value)
-    return {
-      text,
-      sortKey: typeof value === 'number' ? value : text,
-      ...(level ? { level } : {}),
-      isHost,
-      isEmpty: isEmpty(value),
-    }
-  }
-  return rows.map(
-    (row): LazyTableRow =>
-      (column) =>
-        toCell(headers[column]!, getDisplayValue(row, headers[column]!)),
-  )
-}
-
-/** Formats rows as RFC 4180 CSV, with ISO 8601 timestamps. */
-export function formatTableCsv(headers: readonly string[], rows: readonly LazyTableRow[]): string {
-  const toCsvCell = ({ text, title, isEmpty }: TableCell) => (isEmpty ? null : (title ?? text))
-  const cells = rows.map((row) => headers.map((_, i) => toCsvCell(row(i))))
-  return formatCsv(headers, cells, { lineEnd: '\r\n', quotesEveryCell: true })
-}
-
-export function downloadFile(name: string, type: string, text: string): void {
-  const link = document.createElement('a')
-  link.href = URL.createObjectURL(new Blob([text], { type }))
-  link.download = name
-  link.click()
-  URL.revokeObjectURL(link.href)
+  return buildLazyRows(fields, headers, rows, { now, formatTime: (time) => formatAbsoluteTime(time, zone) })
 }

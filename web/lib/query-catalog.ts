@@ -1,16 +1,9 @@
-import { EPOCH_SECONDS_DESCRIPTION } from '../../src/model/protocol/console-api.ts'
 import { formatIsoSeconds } from '../../src/text/parse/time.ts'
 import { type FetchError, useFetch } from './api.ts'
 import { resolveSelectedTime, type UrlParams } from './router.ts'
+import { describeFields, type FieldSchemas, type Schema } from './table/columns.ts'
 
-/** The subset of an OpenAPI schema that the console uses. */
-interface Schema {
-  readonly type?: string | readonly string[]
-  readonly enum?: readonly string[]
-  readonly description?: string
-  readonly properties?: Readonly<Record<string, Schema>>
-  readonly items?: Schema
-}
+export type { FieldSchemas }
 
 export interface ApiParameter {
   readonly name: string
@@ -27,9 +20,9 @@ export interface ApiQuery {
   readonly parameters: readonly ApiParameter[]
   /** The arrays in the response, with their fields. The first one is the main result. */
   readonly lists: ReadonlyMap<string, FieldSchemas>
+  /** The same arrays as the server describes them, with the columns of all views. */
+  readonly listSchemas: ReadonlyMap<string, Schema>
 }
-
-export type FieldSchemas = Readonly<Record<string, Schema>>
 
 interface OpenApi {
   readonly paths: Readonly<
@@ -75,7 +68,8 @@ function toApiQuery(get: OpenApi['paths'][string]['get']): ApiQuery | undefined 
     title: toDisplayName(name),
     summary,
     parameters,
-    lists: new Map(lists.map(([key, { items }]) => [key, items?.properties ?? {}])),
+    lists: new Map(lists.map(([key, list]) => [key, describeFields(list)])),
+    listSchemas: new Map(lists),
   }
 }
 
@@ -85,9 +79,6 @@ export const toDisplayName = (name: string) =>
     .replace(/^past$/, 'storage')
     .replace(/\bown$/, 'custom')
     .replaceAll('-', ' ')
-
-export const isTimestampField = ({ description = '' }: Schema) =>
-  description.includes(EPOCH_SECONDS_DESCRIPTION)
 
 /** Matches the default range of the CLI. */
 const DEFAULT_RANGE_MS = 3_600_000

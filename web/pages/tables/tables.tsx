@@ -1,0 +1,125 @@
+import { useMemo } from 'preact/hooks'
+import { LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
+import { useFetch } from '../../lib/api.ts'
+import { type ApiResponse, getResponseTime, getResponseWarnings } from '../../lib/api-rows.ts'
+import { type ApiQuery, getQueryCatalog, toTimeParams } from '../../lib/query-catalog.ts'
+import { buildUrl, navigate, resolveSelectedTime, type UrlParams, useLocation } from '../../lib/router.ts'
+import { getServerTime } from '../../lib/server-clock.ts'
+import { toParameterLabel } from '../../lib/table/labels.ts'
+import { groupBySubject, toQueryTitle } from '../../lib/table/subjects.ts'
+import { ParameterForm } from './parameter-form.tsx'
+import { ResultTable } from './result-table.tsx'
+
+const DEFAULT_QUERY = 'agents'
+/** URL parameters that belong to the page and are not passed to the query. */
+const PAGE_PARAMS = ['find', 'sort', 'columns', 'problems', 'around']
+
+const toPagePath = (name: string) => `/network/${name}`
+
+/** Offers a parameter form and a result table for every query in the catalog. */
+export function NetworkTablesPage() {
+  const { path } = useLocation()
+  // Checks have their own page.
+  const queries = getQueryCatalog().filter(({ name }) => !name.startsWith('check-'))
+  const name = path.split('/')[2] || DEFAULT_QUERY
+  const query = queries.find((candidate) => candidate.name === name)
+  const groups = groupBySubject(queries.map((candidate) => candidate.name))
+  return (
+    <div class="network">
+      <a class="skip" href="#results">
+        Skip to results
+      </a>
+      <nav class="query-list" aria-label="Queries">
+        {groups.map(([subject, names]) => (
+          <details key={subject} open={names.includes(name)}>
+            <summary>{subject}</summary>
+            {names.map((member) => (
+              <PageLink key={member} to={toPagePath(member)} current={member === name}>
+                {toQueryTitle(member)}
+              </PageLink>
+            ))}
+          </details>
+        ))}
+      </nav>
+      <label class="query-select">
+        Query
+        <select value={name} onChange={(event) => navigate(buildUrl(toPagePath(event.currentTarget.value)))}>
+          {groups.map(([subject, names]) => (
+            <optgroup key={subject} label={subject}>
+              {names.map((member) => (
+                <option key={member} value={member}>
+                  {toQueryTitle(member)}
+                </option>
+              ))}
+            </optgroup>
+          ))}
+        </select>
+      </label>
+      {query ? (
+        <QueryView key={name} query={query} />
+      ) : (
+        <WarningBanner messages={[`Unknown query ${name}.`]} />
+      )}
+    </div>
+  )
+}
+
+function QueryView({ query }: { readonly query: ApiQuery }) {
+  const { path, search, around } = useLocation()
+  const pageParams = Object.fromEntries(search)
+  const { find = '', sort = '', columns = '', problems = '' } = pageParams
+  const params = Object.fromEntries([
+    // A required choice that includes `all` needs no question.
+    ...query.parameters
+      .filter(({ required, schema }) => required && schema.enum?.includes('all'))
+      .map(({ name }) => [name, 'all'] as const),
+    ...Object.entries(pageParams).filter(([name]) => !PAGE_PARAMS.includes(name)),
+  ])
+  const missing = query.parameters.filter(({ name, required }) => required && !params[name])
+  const [timeParams, timeWarning] = toTimeParams(query, params, around)
+  const url = `/api/v1/${query.name}?${new URLSearchParams({ ...params, ...timeParams })}`
+  const { data, error, loading } = useFetch<ApiResponse>(missing.length > 0 ? undefined : url)
+  // Ages are fixed with the data: a heartbeat that aged on the screen would contradict its status.
+  const now = useMemo(() => {
+    const isAtSelectedTime = around !== undefined && Object.keys(timeParams).length > 0
+    const selected = isAtSelectedTime ? resolveSelectedTime(around) : undefined
+    return (data && getResponseTime(data)) ?? selected ?? getServerTime()
+  }, [data])
+  const update = (overrides: UrlParams) => navigate(buildUrl(path, { ...pageParams, ...overrides }), false)
+  return (
+    <section class="results" id="results" tabIndex={-1} aria-busy={loading}>
+      <div class="query-title">
+        <h1>{toQueryTitle(query.name)}</h1>
+        <p class="muted">{query.summary}</p>
+      </div>
+      <ParameterForm
+        key={url}
+        parameters={query.parameters}
+        params={params}
+        onSubmit={(submitted) => navigate(buildUrl(path, { find, sort, columns, problems, ...submitted }))}
+      />
+      {missing.map(({ name, description }) => (
+        <p key={name} role="status">
+          {toParameterLabel(name)} is required: {description}.
+        </p>
+      ))}
+      <WarningBanner messages={timeWarning === undefined ? [] : [timeWarning]} />
+      {error && !loading && <WarningBanner messages={[error.message]} level="bad" />}
+      {loading && missing.length === 0 && <LoadingIndicator />}
+      {data && <WarningBanner messages={getResponseWarnings(data)} />}
+      {data && !error && missing.length === 0 && (
+        <ResultTable
+          query={query}
+          params={params}
+          response={data}
+          now={now}
+          view={{ find, sort, columns, problems }}
+          onChange={update}
+        />
+      )}
+      {typeof data?.nextCursor === 'string' && (
+        <PageLink to={buildUrl(path, { ...pageParams, cursor: data.nextCursor })}>Next page</PageLink>
+      )}
+    </section>
+  )
+}
