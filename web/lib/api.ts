@@ -129,11 +129,12 @@ export interface PollState<T> {
 
 /**
  * Polls a URL. The last good data is kept when a request fails.
+ * @param intervalMs a function of the latest result must be the same one at each render
  * @param load replaces the single fetch; it receives the previous result
  */
 export function usePolling<T>(
   path: string,
-  intervalMs: number,
+  intervalMs: number | ((latest: NoInfer<T> | undefined) => number),
   timeoutMs: number,
   load: (previous: T | undefined) => Promise<T> = () => fetchConsoleJson<T>(path, {}, timeoutMs),
 ): PollState<T> {
@@ -155,7 +156,7 @@ export function usePolling<T>(
       if (!isActive) return
       if ('data' in state) latest = state.data
       setPolled((previous) => ('data' in state ? state : { ...previous, ...state }))
-      timer = window.setTimeout(poll, intervalMs)
+      timer = window.setTimeout(poll, typeof intervalMs === 'number' ? intervalMs : intervalMs(latest))
     }
     poll()
     const ticker = setInterval(() => setNow(performance.now()), 1000)

@@ -380,6 +380,26 @@ export const queryWarnings = defineCatalog({
     (f) => `INCOMPLETE: the result was truncated to ${pluralize(f.rows, 'row')}. Narrow the query.`,
   ),
 
+  // Topology.
+  'topology-pending': defineMessage(
+    { parts: safeTextSchema },
+    (f) => `INCOMPLETE: the server is still reading these inputs: ${f.parts}. Try again in a few seconds.`,
+  ),
+  'topology-unavailable': defineMessage(
+    { part: safeTextSchema, problem: safeTextSchema },
+    (f) =>
+      `INCOMPLETE: ${f.part === 'history' ? 'links that LLDP has lost are' : f.part === 'blueprint' ? 'blueprint mismatches are' : 'traffic is'} not shown: ${f.problem}`,
+  ),
+  'topology-conditions-omitted': defineMessage(
+    { conditions: numberFactSchema },
+    (f) =>
+      `INCOMPLETE: the alerts omit ${f.conditions} of their conditions, so a link or node that looks healthy may fail a check. To list all failures: netq check all`,
+  ),
+  'topology-neighbors-omitted': defineMessage(
+    hostSample({}),
+    (f) => `INCOMPLETE: too many LLDP neighbors on ${formatHostnames(f)}; some are not shown.`,
+  ),
+
   // Samples.
   'samples-stale': defineMessage(
     hostSample({ seconds: numberFactSchema }),

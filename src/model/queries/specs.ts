@@ -38,6 +38,11 @@ export const builtinQueries = withNames({
     usage: `show alerts [<alert-id>] [pending|firing|acknowledged|resolved|all] [severity (${levels.join('|')})] [around <text-time>|between <text-time> and <text-endtime>] [count] [json]`,
     summary: 'Show the open alerts, worst first, or one alert with its cause and conditions',
   },
+  topology: {
+    usage: 'show topology [summary] [around <text-time>] [json]',
+    summary: 'Show the links with their state, traffic and failing checks; summary shows the worst',
+    queryClass: 'topology',
+  },
   'mac-history': {
     usage: 'show mac-history <mac> [vlan <1-4096>] [between <text-time> and <text-endtime>] [json]',
     summary: 'Show where and when a MAC address was learned, moved or removed (default: last day)',

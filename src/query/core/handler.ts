@@ -60,6 +60,8 @@ export interface QueryDataSources {
   audit(from: number, isWanted: (entry: AuditEntry) => boolean): Promise<AuditLogExcerpt>
   /** The current cluster state, from cts-auth. */
   servers(): Promise<ClusterView>
+  /** The same object for all live queries of a thread. Handlers key the caches that they share by it. */
+  readonly cacheKey?: object
 }
 
 /** Retention and disk usage of the local history. */

@@ -70,7 +70,7 @@ function listEndpoints({ hostname, row: { targetHostname } }: StoredRow): string
     : [hostname]
 }
 
-function groupByEndpoint(pairs: readonly StoredRow[]): Map<string, StoredRow[]> {
+export function groupByEndpoint(pairs: readonly StoredRow[]): Map<string, StoredRow[]> {
   const groups = new Map<string, StoredRow[]>()
   for (const pair of pairs)
     for (const host of listEndpoints(pair)) groups.get(host)?.push(pair) ?? groups.set(host, [pair])
@@ -81,7 +81,7 @@ function groupByEndpoint(pairs: readonly StoredRow[]): Map<string, StoredRow[]> 
  * Gives each failing pair to one of its ends: repeatedly, to the host with the most failing pairs left. A tie
  * goes to the host with fewer pairs in all, since a larger share of them fails.
  */
-function assignBlame(
+export function assignBlame(
   failing: readonly StoredRow[],
   pairsByHost: ReadonlyMap<string, readonly StoredRow[]>,
 ): Map<string, StoredRow[]> {

@@ -129,7 +129,7 @@ class RestHandler {
     const request = parseRequest(url, watches !== undefined)
     this.tokens.authorize(incoming, grant, request)
     const queryClass = classifyQuery(request)
-    if (watches && queryClass !== 'now' && queryClass !== 'compared')
+    if (watches && !['now', 'compared', 'topology'].includes(queryClass))
       throw new ApiError(apiErrors.create('only-now'))
     const recordLatency = this.deps.latency?.start(request.question, queryClass)
     const execute = async () => {

@@ -43,6 +43,7 @@ export class QueryDispatcher {
       compared: new QueryWorker(location, log),
       queried: new QueryWorker(location, log),
       continuous: new QueryWorker(location, log, { ...DEFAULT_LIMITS, seconds: MAX_POLL_SECONDS }),
+      topology: new QueryWorker(location, log),
     }
     this.scraper = new QueryWorker(location, log)
   }

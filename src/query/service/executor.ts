@@ -118,6 +118,7 @@ export class QueryExecutor {
       thresholds: (...selection) => this.read((handle) => readThresholdOverview(handle, ...selection)),
       blueprint: () => this.read(readBlueprint),
       customChecks: () => this.read(readCustomChecks),
+      ...(!isHistorical && { cacheKey: this }),
     }
     if (request.question === CONTINUOUS_CHECKS_QUERY)
       return executeContinuousQuery(this.checkMonitor, request, sources, Date.now())

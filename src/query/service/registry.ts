@@ -38,12 +38,14 @@ import { thresholdRulesHandler } from '../show/thresholds.ts'
 import { validationHistoryHandler, validationStatusHandler } from '../show/validations.ts'
 import { sqlHandler } from '../sql/handler.ts'
 import { sqlFieldsHandler, sqlTablesHandler } from '../sql/show-tables-and-fields.ts'
+import { topologyHandler } from '../topology/handler.ts'
 import { traceHandler } from '../trace/handler.ts'
 
 /** Handlers for queries that are not tied to one table. The type requires one for every spec. */
 const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler>> = {
   agents: agentsHandler,
   alerts: alertsHandler,
+  topology: topologyHandler,
   audit: auditLogHandler,
   notifications: notificationLogHandler,
   validation: validationStatusHandler,

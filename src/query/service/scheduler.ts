@@ -27,6 +27,7 @@ export class QueryScheduler {
     past: new ExecutionSlots(1),
     queried: new ExecutionSlots(1),
     continuous: new ExecutionSlots(1),
+    topology: new ExecutionSlots(1),
   }
 
   /** @param maxPerClient limit on a client's pending live queries, and separately on its checks */
@@ -38,6 +39,7 @@ export class QueryScheduler {
       past: new RequestQueue(this.slots.past, SLOW_QUERY_LIMITS),
       queried: new RequestQueue(this.slots.queried, SLOW_QUERY_LIMITS),
       continuous: new RequestQueue(this.slots.continuous, SLOW_QUERY_LIMITS),
+      topology: new RequestQueue(this.slots.topology, limits),
     }
   }
 }

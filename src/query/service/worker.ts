@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm'
 import type { MessagePort } from 'node:worker_threads'
 import { isUnexpectedError } from '../../http/unexpected-error.ts'
 import { ApiError, type ErrorValue } from '../../model/messages/errors.ts'
-import { CONTINUOUS_CHECKS_QUERY } from '../../model/queries/specs.ts'
+import { classifyQuery } from '../../model/queries/specs.ts'
 import { describeUnexpectedError, errorMessage } from '../../platform/log.ts'
 import type { SerializedQueryResult } from '../core/handler.ts'
 import { type ScrapeRequest, scrapeStore } from '../metrics/scrape.ts'
@@ -49,15 +49,15 @@ export function serveWorkerQueries(port: MessagePort, location: ServerPathsAndAd
     const reply = await handleTask(task)
     // A transferred stream keeps its backpressure.
     port.postMessage(reply, 'stream' in reply ? [reply.stream!] : [])
-    releaseGarbage('scrape' in task || task.request.question === CONTINUOUS_CHECKS_QUERY)
+    releaseGarbage('scrape' in task || ['continuous', 'topology'].includes(classifyQuery(task.request)))
   })
 }
 
 /** A thread that holds more after a query returns it at once. */
 const MAX_IDLE_HEAP_BYTES = 96 * 2 ** 20
 /**
- * The threads of recurring tasks are collected only after this much growth. The continuous checks keep their
- * rows, and the next scrape needs the same memory and compiled code again.
+ * The threads of recurring tasks are collected only after this much growth. The continuous checks and the
+ * topology keep their rows, and the next scrape needs the same memory and compiled code again.
  */
 const MAX_HEAP_GROWTH_BYTES = 128 * 2 ** 20
 let keptBytes = 0

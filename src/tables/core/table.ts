@@ -63,8 +63,9 @@ export interface QuerySpec {
 /**
  * Each class has its own queue, so that slow history (`past`), cross-host (`compared`) and SQL (`queried`)
  * queries do not delay live ones (`now`). The checks behind alerts (`continuous`) delay none of them.
+ * `topology` has a thread for its cache, so that open consoles neither wait for a check nor delay one.
  */
-export type QueryQueueClass = 'now' | 'past' | 'compared' | 'queried' | 'continuous'
+export type QueryQueueClass = 'now' | 'past' | 'compared' | 'queried' | 'continuous' | 'topology'
 
 /** A `show` query over the rows of one table. */
 export interface TableQuerySpec extends QuerySpec {

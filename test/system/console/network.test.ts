@@ -61,8 +61,10 @@ it('shows the topology, its failed links and its unresponsive agents', async () 
   expect(await nodes.getByRole('link', { name: `${MARKUP} no agent` }).count()).toBe(1)
   expect(await links(page)).toEqual(['19 up', '2 down'])
   expect(await readCells(page, 'Link problems')).toEqual([
-    ...['down', 'spine01', 'swp1', 'leaf01', 'swp51', '20m:0s ago', 'spine01 swp1 is down'],
-    ...['down', 'server02', 'eth1', 'leaf01', 'swp2', '3h:0m:0s ago', 'server02 eth1 is down'],
+    ...['down', 'leaf01', 'swp51', 'spine01', 'swp1', '', '20m:0s ago'],
+    'leaf01 swp51 is down check interfaces',
+    ...['down', 'leaf01', 'swp2', 'server02', 'eth1', '', '3h:0m:0s ago'],
+    'leaf01 swp2 is down check interfaces',
   ])
   expect(await findA11yViolations(page)).toEqual([])
 
@@ -121,7 +123,7 @@ it('draws links that differ from the blueprint', async () => {
   await expect.poll(() => links(page)).toContain('1 blueprint mismatch')
   const rows = await readCells(page, 'Links')
   expect(rows.slice(0, 5)).toEqual(['blueprint mismatch', ...cable])
-  expect(rows[6]).toBe('expected by the blueprint; miscabled: connected to spine01 swp2')
+  expect(rows[7]).toBe('expected by the blueprint; miscabled: connected to spine01 swp2 check topology')
   synthetic.extraSources = {}
 })
 

@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { buildLeafSpine, type FabricSizes } from '../../../lab/fabric/topology.ts'
-import { buildTopologyGraph, type TopologyRows } from '../../../web/pages/topology/graph.ts'
+import { buildTopologyGraph, type TopologyRows } from '../../../src/query/topology/graph.ts'
+import { inferTiers } from '../../../src/query/topology/tiers.ts'
 import { layOutTopology, NODE_HEIGHT_PX } from '../../../web/pages/topology/layout.ts'
-import { inferTiers } from '../../../web/pages/topology/tiers.ts'
 
-const NO_ROWS: TopologyRows = { agents: [], lldp: [], changes: [], down: [], bgp: [], misplaced: [] }
+const NO_ROWS: TopologyRows = { agents: [], lldp: [], lost: [], down: [], bgp: [], misplaced: [] }
 const agents = (...names: string[]) => names.map((hostname) => ({ hostname, status: 'Fresh' }))
 const lldpRow = (hostname: string, port: string, peerHostname: string, peerInterface: string) => ({
   ...{ hostname, interface: port, peerHostname, peerInterface },
@@ -43,8 +43,7 @@ describe('buildTopologyGraph', () => {
 
   it('keeps a failed cable after LLDP has dropped the neighbor', () => {
     const before = lldpRow('leaf01', 'swp51', 'spine01', 'swp1')
-    const gone = { hostname: 'leaf01', interface: 'swp51', dbState: 'Del', before }
-    const rows = { agents: agents('leaf01', 'spine01'), changes: [gone] }
+    const rows = { agents: agents('leaf01', 'spine01'), lost: [before] }
     const down = [{ hostname: 'spine01', interface: 'swp1', adminState: 'down', lastChanged: 7 }]
     const line = 'leaf01:swp51 spine01:swp1'
     expect(states({ ...rows, down })).toContain(`${line} down spine01 swp1 is administratively down`)

@@ -88,6 +88,7 @@ const SAMPLE_QUERIES: readonly QueryRequest[] = [
   ),
   { question: 'alerts', args: {} },
   { question: 'audit', args: {} },
+  { question: 'topology', args: {} },
   { question: 'resource-util', args: {} },
   { question: 'interface-utilization', args: {} },
   { question: 'ethtool-stats', args: { 'physical-port': 'swp1', rx: true } },

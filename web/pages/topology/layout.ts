@@ -1,13 +1,12 @@
-import type { CableBundle } from './graph.ts'
-import { buildNeighborMap } from './tiers.ts'
+import { buildNeighborMap, type HostPair } from '../../../src/text/net/neighbor-map.ts'
 
 /** Must match topology.css. */
 export const NODE_HEIGHT_PX = 32
 const GAP_PX = 8
 const RACK_PADDING_PX = 12
 /** Space for link lines: between tiers, between leaves and their servers, and between racks. */
-const TIER_GAP_PX = 72
-const LEAF_GAP_PX = 40
+const TIER_GAP_PX = 104
+const LEAF_GAP_PX = 72
 const RACK_GAP_PX = 20
 /** A node's width is that of its name, plus padding, plus room for a status label. */
 const CHAR_WIDTH_PX = 8
@@ -23,12 +22,12 @@ const MAX_LEAVES_PER_RACK = 4
 /** More lines than this are unreadable. */
 export const MAX_DRAWN_LINKS = 300
 
-interface Point {
+export interface Point {
   readonly x: number
   readonly y: number
 }
 
-interface Area extends Point {
+export interface Area extends Point {
   readonly width: number
   readonly height: number
 }
@@ -60,7 +59,7 @@ type Tiers = ReadonlyMap<string, number | undefined>
  */
 export function layOutTopology(
   tiers: Tiers,
-  bundles: readonly CableBundle[],
+  bundles: readonly HostPair[],
   availableWidth: number,
 ): TopologyLayout {
   const width = Math.max(availableWidth, NODE_WIDTH_PX.min + 2 * RACK_PADDING_PX)
@@ -179,7 +178,7 @@ function layOutWithNodeWidth(nodeWidth: number, tiers: Tiers, racks: readonly Ra
 }
 
 /** Leaves that share a server or a cable form one rack. Nodes connected to no leaf go in a final rack. */
-function groupIntoRacks(tiers: Tiers, bundles: readonly CableBundle[]): Rack[] {
+function groupIntoRacks(tiers: Tiers, bundles: readonly HostPair[]): Rack[] {
   const neighbors = buildNeighborMap(bundles)
   const listLeaves = (name: string) =>
     [...(neighbors.get(name) ?? [])].filter((peer) => tiers.get(peer) === 1)

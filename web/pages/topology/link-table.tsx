@@ -1,84 +1,149 @@
 import { useMemo } from 'preact/hooks'
-import { formatAge } from '../../../src/text/format/duration.ts'
-import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
-import type { StatusLevel } from '../../components/common.tsx'
-import { DataTable, type TableCell, toLazyRow } from '../../components/table.tsx'
+import { rankLinkState, type TopologyLink } from '../../../src/model/protocol/topology.ts'
+import { naturalCompare } from '../../../src/text/format/natural-sort.ts'
+import { Age } from '../../components/age.tsx'
+import { HostLink, StatusBadge } from '../../components/common.tsx'
 import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
-import type { CableBundle, CableState, TopologyCable } from './graph.ts'
+import type { LinkBundle } from './graph.ts'
+import { DestinationLinks, PortLink, useGrowingList } from './problem-list.tsx'
+import {
+  compareByState,
+  formatTraffic,
+  LINK_STATE_LABELS,
+  LINK_STATE_LEVELS,
+  listDestinations,
+  listReasons,
+} from './problems.ts'
 
-export const CABLE_STATE_LABELS: Readonly<Record<CableState, string>> = {
-  up: 'up',
-  missing: 'blueprint mismatch',
-  failed: 'BGP failed',
-  down: 'down',
-  unknown: 'unknown',
-}
-export const CABLE_STATE_LEVELS: Readonly<Record<CableState, StatusLevel>> = {
-  up: 'good',
-  missing: 'warning',
-  failed: 'bad',
-  down: 'bad',
-  unknown: 'unknown',
-}
+const INITIAL_ROWS = { problems: 8, all: 64 }
 
-const HOST_COLUMN = 'hostname'
-const COLUMNS = ['state', HOST_COLUMN, 'interface', 'peerHostname', 'peerInterface', 'since', 'reason']
+type Column = readonly [key: string, heading: string, toSortKey: (link: TopologyLink) => string | number]
+const COLUMNS: readonly Column[] = [
+  ['state', 'State', ({ state }) => -rankLinkState(state)],
+  ['hostname', 'Hostname', (link) => link.hostname],
+  ['interface', 'Interface', (link) => link.interface],
+  ['peerHostname', 'Peer', (link) => link.peerHostname ?? ''],
+  ['peerInterface', 'Peer interface', (link) => link.peerInterface ?? ''],
+  ['traffic', 'Traffic', (link) => link.bitsPerSecond ?? -1],
+  ['since', 'Since', (link) => link.since ?? 0],
+  ['reason', 'Reason', (link) => link.reason],
+]
 
 interface LinkTableProps {
   readonly title: string
-  readonly bundles: readonly CableBundle[]
+  readonly bundles: readonly LinkBundle[]
   /** Shows only the links of this host, and omits the hostname column. */
-  readonly hostname?: string
+  readonly hostname?: string | undefined
   /** Shows only links that are not up. */
   readonly problemsOnly?: boolean
 }
 
+/** Lists links, worst first. It is not a `DataTable`, because a reason wraps and has links of its own. */
 export function LinkTable({ title, bundles, hostname, problemsOnly = false }: LinkTableProps) {
   const { path, search } = useLocation()
-  const rows = useMemo(
+  const params = Object.fromEntries(search)
+  const { sort = '' } = params
+  const links = useMemo(
     () =>
       bundles
         .filter(({ hosts }) => hostname === undefined || hosts.includes(hostname))
-        .flatMap(({ cables }) => cables.filter(({ state }) => !problemsOnly || state !== 'up'))
-        .sort((a, b) => Number(a.state === 'up') - Number(b.state === 'up'))
-        .map((cable) => toLazyRow(toCells(cable, hostname))),
-    [bundles, hostname, problemsOnly],
+        .flatMap((bundle) => bundle.links.filter(({ state }) => !problemsOnly || state !== 'up'))
+        .map((link) => (link.peerHostname === hostname ? reverseLink(link) : link))
+        .sort(createComparator(sort)),
+    [bundles, hostname, problemsOnly, sort],
   )
-  if (rows.length === 0) return null
-  const params = Object.fromEntries(search)
+  const [shown, moreButton] = useGrowingList(links, problemsOnly ? INITIAL_ROWS.problems : INITIAL_ROWS.all)
+  if (links.length === 0) return null
   return (
-    <section>
+    <section aria-label={title}>
       <h2>{title}</h2>
-      <DataTable
-        name={title}
-        headers={COLUMNS.filter((header) => header !== HOST_COLUMN || hostname === undefined)}
-        rows={rows}
-        sort={params.sort ?? ''}
-        onSort={(sort) => navigate(buildUrl(path, { ...params, sort }), false)}
-      />
+      <table class="topology-table">
+        <thead>
+          <tr>
+            {COLUMNS.filter(([key]) => key !== 'hostname' || hostname === undefined).map(([key, heading]) => (
+              <th
+                key={key}
+                scope="col"
+                aria-sort={sort === key ? 'ascending' : sort === `-${key}` ? 'descending' : 'none'}
+              >
+                <button
+                  type="button"
+                  onClick={() =>
+                    navigate(buildUrl(path, { ...params, sort: sort === key ? `-${key}` : key }), false)
+                  }
+                >
+                  {heading}
+                </button>
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {shown.map((link) => (
+            <LinkRow
+              key={[link.hostname, link.interface, link.peerHostname, link.peerInterface].join('\t')}
+              link={link}
+              hasHostname={hostname === undefined}
+            />
+          ))}
+        </tbody>
+      </table>
+      {moreButton}
     </section>
   )
 }
 
-function toCells({ ends, state, reason, since }: TopologyCable, of: string | undefined): TableCell[] {
-  const [local, remote] = ends[1].hostname === of ? ends.toReversed() : ends
-  return [
-    { ...toTextCell(CABLE_STATE_LABELS[state]), level: CABLE_STATE_LEVELS[state] },
-    ...(of === undefined ? [toHostCell(local!)] : []),
-    ...[toTextCell(local!.port), toHostCell(remote!), toTextCell(remote!.port)],
-    since === undefined
-      ? toTextCell('-')
-      : {
-          text: `${formatAge(Date.now() - since * 1000)} ago`,
-          sortKey: since,
-          title: formatIsoSeconds(since * 1000),
-        },
-    toTextCell(reason || '-'),
-  ]
+const reverseLink = (link: TopologyLink): TopologyLink => ({
+  ...{ ...link, hostname: link.peerHostname!, interface: link.peerInterface! },
+  ...{ peerHostname: link.hostname, peerInterface: link.interface },
+})
+
+function createComparator(sort: string): (a: TopologyLink, b: TopologyLink) => number {
+  const toSortKey = COLUMNS.find(([key]) => key === sort.replace(/^-/, ''))?.[2]
+  if (!toSortKey)
+    return (a, b) =>
+      compareByState(a, b) ||
+      (b.since ?? 0) - (a.since ?? 0) ||
+      naturalCompare(`${a.hostname} ${a.interface}`, `${b.hostname} ${b.interface}`)
+  return (a, b) => {
+    const [first, second] = (sort.startsWith('-') ? [b, a] : [a, b]).map(toSortKey)
+    return typeof first === 'number' ? first - Number(second) : naturalCompare(first!, String(second))
+  }
 }
 
-const toTextCell = (text: string): TableCell => ({ text, sortKey: text })
-const toHostCell = ({ hostname }: TopologyCable['ends'][number]): TableCell => ({
-  ...toTextCell(hostname),
-  isHost: true,
-})
+function LinkRow({ link, hasHostname }: { readonly link: TopologyLink; readonly hasHostname: boolean }) {
+  const { state, hostname, since } = link
+  const reasons = listReasons(link)
+  return (
+    <tr>
+      <td class="topology-state">
+        <StatusBadge level={LINK_STATE_LEVELS[state]}>{LINK_STATE_LABELS[state]}</StatusBadge>
+      </td>
+      {hasHostname && (
+        <td>
+          <HostLink name={hostname} />
+        </td>
+      )}
+      <td>
+        <PortLink hostname={hostname} port={link.interface} />
+      </td>
+      <td class="topology-peer">
+        <HostLink name={link.peerHostname!} />
+      </td>
+      <td>
+        <PortLink hostname={link.peerHostname!} port={link.peerInterface!} />
+      </td>
+      <td class="topology-figure">{formatTraffic(link)}</td>
+      <td class="topology-figure">{since !== null && <Age time={since * 1000} />}</td>
+      <td class="topology-reason">
+        {reasons.map((reason, i) => (
+          <p key={reason} class={i === 0 ? undefined : 'muted'}>
+            {reason}
+          </p>
+        ))}
+        {state !== 'up' && ' '}
+        {state !== 'up' && <DestinationLinks destinations={listDestinations(link.problems, state)} />}
+      </td>
+    </tr>
+  )
+}

@@ -1,9 +1,11 @@
+import { buildNeighborMap } from '../../text/net/neighbor-map.ts'
 import type { CableBundle, TopologyGraph } from './graph.ts'
 
 /** Port names typical of servers (Linux and hypervisors), or a MAC address. */
 const HOST_PORT = /^(eth\d|en[opsx]|em\d|ib|vmnic|[\da-f]{2}(:[\da-f]{2}){5}$)/
 /** Names of switch management ports. */
 const MANAGEMENT_PORT = /^(eth0|mgmt\d*|ma\d|me0|fxp0|Management\d.*)$/
+export const isManagementPort = (port: string): boolean => MANAGEMENT_PORT.test(port)
 const LEAF_NAME = /leaf|(^|[^a-z])tor([^a-z]|$)/
 
 /**
@@ -17,7 +19,7 @@ export function inferTiers({ nodes, bundles }: TopologyGraph): ReadonlyMap<strin
     bundles.flatMap(({ cables }) =>
       cables.flatMap(({ ends: [peer, other] }) =>
         [[peer, other] as const, [other, peer] as const].flatMap(([local, remote]) =>
-          MANAGEMENT_PORT.test(local.port) && !isHost(local.hostname) ? remote.hostname : [],
+          isManagementPort(local.port) && !isHost(local.hostname) ? remote.hostname : [],
         ),
       ),
     ),
@@ -34,16 +36,6 @@ export function inferTiers({ nodes, bundles }: TopologyGraph): ReadonlyMap<strin
   // Treat switches that no server can reach as leaves.
   for (const name of connected) if (!tiers.has(name)) tiers.set(name, 1)
   return lowerBorderLeaves(tiers, neighbors)
-}
-
-export function buildNeighborMap(bundles: readonly CableBundle[]): ReadonlyMap<string, ReadonlySet<string>> {
-  const neighbors = new Map<string, Set<string>>()
-  for (const { hosts } of bundles)
-    for (const [peer, other] of [hosts, hosts.toReversed() as [string, string]]) {
-      const set = neighbors.get(peer) ?? new Set()
-      neighbors.set(peer, set.add(other))
-    }
-  return neighbors
 }
 
 function mapPorts(bundles: readonly CableBundle[]): ReadonlyMap<string, ReadonlySet<string>> {

@@ -1,0 +1,173 @@
+import { isUnexpectedError } from '../../http/unexpected-error.ts'
+import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
+import { SLOW_TOPOLOGY_PARTS, type SlowTopologyPart } from '../../model/protocol/topology.ts'
+import { errorMessage } from '../../platform/log.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
+import type { QueryDataSources } from '../core/handler.ts'
+import { buildTopologyGraph, type FlatRow, toPortKey } from './graph.ts'
+import { type AssessedTopology, assessTopology } from './health.ts'
+import {
+  type LostNeighbors,
+  readBlueprintFailures,
+  readLostNeighbors,
+  readTopologyState,
+  readTraffic,
+  type TopologyState,
+  type Traffic,
+} from './inputs.ts'
+
+/** Up to this size every part is read quickly, so a query waits for all of them. */
+export const MAX_AGENTS_OF_SMALL_NETWORK = 100
+
+/** When a part is read again. In a large network, the previous result is served for up to `maxAgeMs`. */
+const LIFETIMES = {
+  state: { smallMs: 1000, largeMs: 8000, maxAgeMs: 25_000 },
+  history: { smallMs: 60_000, largeMs: 120_000, maxAgeMs: 240_000 },
+  blueprint: { smallMs: 5000, largeMs: 30_000, maxAgeMs: 90_000 },
+  traffic: { smallMs: 5000, largeMs: 25_000, maxAgeMs: 60_000 },
+} as const
+type Lifetime = (typeof LIFETIMES)[keyof typeof LIFETIMES]
+
+const RETRY_INTERVAL_MS = 5000
+/** A neighbor that disappears is remembered until the cached history is sure to have it. */
+const NEIGHBOR_MEMORY_MS = 2 * LIFETIMES.history.maxAgeMs
+const MAX_PROBLEM_CHARS = 500
+
+/** The outcome of a read that began at `time`, in epoch milliseconds. */
+type Reading<T> = { readonly time: number } & (
+  | { readonly value: T; readonly error?: undefined }
+  | { readonly value?: undefined; readonly error: unknown }
+)
+
+/** One input, with at most one read in flight. */
+class CachedPart<T> {
+  private readonly lifetime: Lifetime
+  private latest: Reading<T> | undefined
+  private inFlight: Promise<void> | undefined
+
+  constructor(lifetime: Lifetime) {
+    this.lifetime = lifetime
+  }
+
+  /** Returns the latest reading, unless it is too old. A clock that was set back outdates it as well. */
+  get(now: number): Reading<T> | undefined {
+    return this.latest && Math.abs(now - this.latest.time) <= this.lifetime.maxAgeMs ? this.latest : undefined
+  }
+
+  /** Reads again if that is due. Never rejects. */
+  async refresh(now: number, isLarge: boolean, read: () => Promise<T>): Promise<Reading<T>> {
+    const { latest, lifetime } = this
+    const usualMs = isLarge ? lifetime.largeMs : lifetime.smallMs
+    const intervalMs = latest?.error === undefined ? usualMs : Math.min(lifetime.smallMs, RETRY_INTERVAL_MS)
+    if (!latest || Math.abs(now - latest.time) >= intervalMs)
+      this.inFlight ??= read()
+        .then(
+          (value): Reading<T> => ({ time: now, value }),
+          (error: unknown): Reading<T> => ({ time: now, error }),
+        )
+        .then((reading) => {
+          this.latest = reading
+          this.inFlight = undefined
+        })
+    await this.inFlight
+    return this.latest!
+  }
+}
+
+export interface TopologySnapshot extends AssessedTopology {
+  readonly state: TopologyState
+  readonly warnings: readonly QueryWarning[]
+  readonly pending: readonly SlowTopologyPart[]
+  readonly unavailable: readonly SlowTopologyPart[]
+  /** When the state and the traffic were read, in epoch milliseconds. */
+  readonly time: number
+  readonly trafficTime: number | undefined
+}
+
+/**
+ * Shares the topology between queries, so that its cost does not grow with the number of open consoles. It
+ * reads only when it is queried. In a large network, it reads in the background and serves what it has.
+ */
+export class TopologyCache {
+  private readonly state = new CachedPart<TopologyState>(LIFETIMES.state)
+  private readonly history = new CachedPart<LostNeighbors>(LIFETIMES.history)
+  private readonly blueprint = new CachedPart<FlatRow[]>(LIFETIMES.blueprint)
+  private readonly traffic = new CachedPart<Traffic>(LIFETIMES.traffic)
+  private readonly seenNeighbors = new Map<string, { readonly row: FlatRow; readonly time: number }>()
+  private built: { readonly inputs: readonly unknown[]; readonly snapshot: TopologySnapshot } | undefined
+  private readonly isShared: boolean
+
+  /** @param isShared false for a cache that serves one query, which must wait for every part */
+  constructor(isShared: boolean) {
+    this.isShared = isShared
+  }
+
+  /** Rejects if the state cannot be read. */
+  async read(sources: QueryDataSources, at: number, isPast = false): Promise<TopologySnapshot> {
+    const isLarge = (state: TopologyState | undefined) =>
+      this.isShared && (state?.agents.length ?? 0) > MAX_AGENTS_OF_SMALL_NETWORK
+    const cached = this.state.get(at)
+    const refreshed = this.state.refresh(at, isLarge(cached?.value), () => readTopologyState(sources, at))
+    const { value: state, error, time } = cached && isLarge(cached.value) ? cached : await refreshed
+    if (!state) throw error
+    if (!isLarge(state)) await this.refreshSlowParts(sources, state, at, false, isPast)
+    // After the reply, which a read of the history would delay.
+    else setImmediate(() => this.refreshSlowParts(sources, state, at, true, isPast))
+    return this.build(state, time, at)
+  }
+
+  private async refreshSlowParts(
+    sources: QueryDataSources,
+    { agents }: TopologyState,
+    at: number,
+    isLarge: boolean,
+    isPast: boolean,
+  ): Promise<void> {
+    const hostnames = agents.map(({ hostname }) => String(hostname))
+    await Promise.all([
+      this.history.refresh(at, isLarge, () => readLostNeighbors(sources, at)),
+      this.blueprint.refresh(at, isLarge, () => readBlueprintFailures(sources, at)),
+      this.traffic.refresh(at, isLarge, () => readTraffic(sources, hostnames, at, isPast)),
+    ])
+  }
+
+  private build(state: TopologyState, time: number, at: number): TopologySnapshot {
+    const parts = {
+      history: this.history.get(at),
+      blueprint: this.blueprint.get(at),
+      traffic: this.traffic.get(at),
+    }
+    const inputs = [state, ...Object.values(parts)]
+    if (this.built?.inputs.every((input, i) => input === inputs[i])) return this.built.snapshot
+    const unavailable = SLOW_TOPOLOGY_PARTS.filter((part) => parts[part]?.error !== undefined)
+    const explain = (part: SlowTopologyPart) => {
+      const { error } = parts[part]!
+      if (isUnexpectedError(error)) throw error
+      const problem = truncatePrintable(errorMessage(error), MAX_PROBLEM_CHARS)
+      return queryWarnings.create('topology-unavailable', { part, problem })
+    }
+    const graph = buildTopologyGraph({
+      ...state,
+      lost: [...this.rememberNeighbors(state, time), ...(parts.history?.value?.rows ?? [])],
+      misplaced: parts.blueprint?.value ?? [],
+    })
+    const snapshot = {
+      ...assessTopology(graph, state, parts.traffic?.value ?? new Map()),
+      ...{ state, time, unavailable, trafficTime: parts.traffic?.value && parts.traffic.time },
+      pending: SLOW_TOPOLOGY_PARTS.filter((part) => !parts[part]),
+      warnings: [...state.warnings, ...(parts.history?.value?.warnings ?? []), ...unavailable.map(explain)],
+    }
+    this.built = { inputs, snapshot }
+    return snapshot
+  }
+
+  /** Returns the neighbors that earlier states had, and this one lacks. */
+  private rememberNeighbors({ lldp }: TopologyState, time: number): FlatRow[] {
+    for (const row of lldp) this.seenNeighbors.set(toPortKey(row), { row, time })
+    const lost: FlatRow[] = []
+    for (const [port, seen] of this.seenNeighbors)
+      if (Math.abs(time - seen.time) > NEIGHBOR_MEMORY_MS) this.seenNeighbors.delete(port)
+      else if (seen.time !== time) lost.push(seen.row)
+    return lost
+  }
+}

@@ -1,0 +1,131 @@
+import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
+import {
+  type FullTopology,
+  LINK_STATES,
+  type LinkState,
+  type SummarizedTopology,
+  type TopologyLink,
+} from '../../model/protocol/topology.ts'
+import { builtinQueries } from '../../model/queries/specs.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { formatTable } from '../../text/format/table.ts'
+import { formatSiUnits } from '../../text/format/units.ts'
+import { summarizeHostsForWarning } from '../core/agent-warnings.ts'
+import { buildResultJson, createHostFilter, defineQuery } from '../core/handler.ts'
+import { formatKnown, formatPercent } from '../samples/sample-query.ts'
+import { TopologyCache, type TopologySnapshot } from './cache.ts'
+import type { AssessedTopology } from './health.ts'
+import { TOPOLOGY_SCHEMA } from './schema.ts'
+import { compareByTrouble, describeNode, MAX_SUMMARY_LINKS, summarizeTopology } from './summary.ts'
+
+const MAX_LINKS = 100_000
+const MAX_LOSSY_PATHS = 100
+
+const sharedCaches = new WeakMap<object, TopologyCache>()
+
+function getCache(key: object | undefined): TopologyCache {
+  if (!key) return new TopologyCache(false)
+  if (!sharedCaches.has(key)) sharedCaches.set(key, new TopologyCache(true))
+  return sharedCaches.get(key)!
+}
+
+/** Handles `show topology`: the links and nodes, with what is wrong with each. */
+export const topologyHandler = defineQuery(
+  builtinQueries.topology,
+  TOPOLOGY_SCHEMA,
+  async ({ hostname, args }, sources, at) => {
+    const snapshot = await getCache(sources.cacheKey).read(sources, at, args.around === true)
+    const selected = hostname === undefined ? snapshot : selectHosts(snapshot, createHostFilter(hostname))
+    const { nodes, links, lossyPaths } = selected
+    const isSummary = args.summary === true
+    const toAge = (time: number) => Math.max(0, at - time) / 1000
+    const content: FullTopology | SummarizedTopology = {
+      ...(isSummary ? summarizeTopology(selected) : { links: links.slice(0, MAX_LINKS), nodes }),
+      lossyPaths: lossyPaths.slice(0, isSummary ? MAX_SUMMARY_LINKS : MAX_LOSSY_PATHS),
+      counts: {
+        nodes: nodes.length,
+        links: countByState(links),
+        measuredLinks: links.filter(({ bitsPerSecond }) => bitsPerSecond !== null).length,
+        lossyPaths: lossyPaths.length,
+      },
+      checksComplete: snapshot.state.areAlertsEvaluated && snapshot.omittedConditions === 0,
+      pending: snapshot.pending,
+      unavailable: snapshot.unavailable,
+      ageSeconds: toAge(snapshot.time),
+      trafficAgeSeconds: snapshot.trafficTime === undefined ? null : toAge(snapshot.trafficTime),
+    }
+    const warnings = buildWarnings(snapshot)
+    if (hostname !== undefined && nodes.length === 0)
+      warnings.push(queryWarnings.create('unknown-host', { hostname }))
+    if (args.json !== true) return { text: formatTopology(content, selected), warnings }
+    const isTruncated = !isSummary && links.length > MAX_LINKS
+    const freshness = { health: snapshot.state.health, at: snapshot.time }
+    return { json: buildResultJson(content, { isTruncated }, warnings, freshness), warnings }
+  },
+)
+
+/** Selects the matching hosts, their links and their neighbors. */
+function selectHosts(all: AssessedTopology, matches: (hostname: string) => boolean): AssessedTopology {
+  const isSelected = ({ hostname, peerHostname }: Pick<TopologyLink, 'hostname' | 'peerHostname'>) =>
+    matches(hostname) || (peerHostname !== null && matches(peerHostname))
+  const links = all.links.filter(isSelected)
+  const ends = new Set(links.flatMap(({ hostname, peerHostname }) => [hostname, peerHostname]))
+  return {
+    ...all,
+    nodes: all.nodes.filter(({ hostname }) => ends.has(hostname) || matches(hostname)),
+    links,
+    loosePorts: all.loosePorts.filter(isSelected),
+    lossyPaths: all.lossyPaths.filter(isSelected),
+  }
+}
+
+function countByState(links: readonly TopologyLink[]): Record<LinkState, number> {
+  const counts = Object.fromEntries(LINK_STATES.map((state) => [state, 0])) as Record<LinkState, number>
+  for (const { state } of links) counts[state]++
+  return counts
+}
+
+function buildWarnings(snapshot: TopologySnapshot): QueryWarning[] {
+  const { state, pending, omittedConditions: conditions, truncatedHosts } = snapshot
+  const truncated = summarizeHostsForWarning(truncatedHosts, (hostname) => ({ hostname }))
+  return [
+    ...snapshot.warnings,
+    ...(state.alerts.live ? [] : [queryWarnings.create('alerts-unverified')]),
+    ...(conditions > 0 ? [queryWarnings.create('topology-conditions-omitted', { conditions })] : []),
+    ...(truncatedHosts.length > 0 ? [queryWarnings.create('topology-neighbors-omitted', truncated)] : []),
+    ...(pending.length > 0 ? [queryWarnings.create('topology-pending', { parts: pending.join(', ') })] : []),
+  ]
+}
+
+const LINK_HEADERS = [
+  'Hostname',
+  'Interface',
+  'Peer Hostname',
+  'Peer Interface',
+  'State',
+  'Traffic',
+  'Util',
+  'Reason',
+]
+
+function formatTopology(content: FullTopology | SummarizedTopology, { nodes }: AssessedTopology): string {
+  const { links, counts, ageSeconds } = content
+  const states = LINK_STATES.filter((state) => state === 'up' || counts.links[state] > 0)
+  const totals = states.map((state) => `${counts.links[state]} ${state}`).join(', ')
+  const age = ageSeconds >= 1 ? ` (read ${formatAge(ageSeconds * 1000)} ago)` : ''
+  const troubled = links.filter(({ state }) => state !== 'up').sort(compareByTrouble)
+  const linkCells = [...troubled, ...links.filter(({ state }) => state === 'up')].map((link) => [
+    ...[link.hostname, link.interface, link.peerHostname ?? '-', link.peerInterface ?? '-', link.state],
+    formatKnown(link.bitsPerSecond, (bits) => formatSiUnits(bits, 'bit/s')),
+    formatKnown(link.utilization, formatPercent),
+    link.reason || '-',
+  ])
+  const nodeCells = nodes
+    .filter(({ level }) => level === 'bad' || level === 'warning')
+    .map((node) => [node.hostname, describeNode(node)])
+  return [
+    `Nodes: ${counts.nodes}. Links: ${totals}${age}\n`,
+    ...(linkCells.length > 0 ? [formatTable(LINK_HEADERS, linkCells)] : []),
+    ...(nodeCells.length > 0 ? [formatTable(['Hostname', 'Node Problem'], nodeCells)] : []),
+  ].join('\n')
+}

@@ -1,0 +1,97 @@
+import {
+  findWorstState,
+  type GroupLink,
+  NODE_LEVELS,
+  type NodeGroup,
+  type NodeLevel,
+  rankLinkState,
+  type SummarizedTopology,
+  type TopologyLink,
+  type TopologyNode,
+} from '../../model/protocol/topology.ts'
+import { type AssessedTopology, compareByLoad } from './health.ts'
+
+export const MAX_SUMMARY_LINKS = 5
+/** A tier of up to this many nodes is shown node by node. A larger one shows only its worst nodes singly. */
+const MAX_UNGROUPED_NODES = 6
+const MAX_SINGLED_OUT_NODES = 3
+/** A ring or a chain has as many tiers as nodes. The higher ones are shown as one. */
+const MAX_TIER = 3
+
+/** Reduces a topology to a size that does not depend on that of the network. */
+export function summarizeTopology({
+  nodes,
+  links,
+  loosePorts,
+}: AssessedTopology): Pick<SummarizedTopology, 'links' | 'groups' | 'groupLinks'> {
+  const members = groupNodes(nodes, links)
+  const indexes = new Map(members.flatMap((group, i) => group.map(({ hostname }) => [hostname, i] as const)))
+  const listEnds = (link: TopologyLink) =>
+    [indexes.get(link.hostname)!, indexes.get(link.peerHostname!)!].sort((a, b) => a - b)
+  const groupLinks = [...Map.groupBy(links, (link) => listEnds(link).join()).values()].map(
+    (all): GroupLink => {
+      const state = findWorstState(all)
+      const worst = all.find((link) => link.state === state)!
+      const [from, to] = listEnds(worst) as [number, number]
+      const hostname = worst.problems[0]?.hostname ?? worst.hostname
+      return { from, to, links: all.length, state, hostname, reason: worst.reason }
+    },
+  )
+  const notable = [...links, ...loosePorts].filter(
+    (link) => link.state !== 'up' || link.bitsPerSecond !== null,
+  )
+  return {
+    links: notable.sort(compareByTrouble).slice(0, MAX_SUMMARY_LINKS),
+    groups: members.map(toGroup),
+    groupLinks,
+  }
+}
+
+const hasFaults = ({ problems }: TopologyLink) => problems.some(({ name }) => name !== 'utilization')
+
+/** Worst first; then errors and drops before load; then the newest and the busiest. */
+export const compareByTrouble = (a: TopologyLink, b: TopologyLink): number =>
+  rankLinkState(b.state) - rankLinkState(a.state) ||
+  Number(hasFaults(b)) - Number(hasFaults(a)) ||
+  (b.since ?? 0) - (a.since ?? 0) ||
+  compareByLoad(a, b)
+
+const rankLevel = ({ level }: TopologyNode) => NODE_LEVELS.indexOf(level)
+const capTier = ({ tier }: TopologyNode) => (tier === null ? null : Math.min(tier, MAX_TIER))
+
+function groupNodes(nodes: readonly TopologyNode[], links: readonly TopologyLink[]): TopologyNode[][] {
+  const linkTrouble = new Map<string | null, number>()
+  for (const { hostname, peerHostname, state } of links)
+    for (const name of [hostname, peerHostname])
+      linkTrouble.set(name, (linkTrouble.get(name) ?? 0) + rankLinkState(state))
+  // Having no agent is not a problem.
+  const rankOwn = (node: TopologyNode) => (node.level === 'unknown' ? 0 : rankLevel(node))
+  const rankLinks = ({ hostname }: TopologyNode) => linkTrouble.get(hostname) ?? 0
+  return [...Map.groupBy(nodes, capTier).values()].flatMap((tier) => {
+    if (tier.length <= MAX_UNGROUPED_NODES) return tier.map((node) => [node])
+    const worst = tier
+      .filter((node) => rankOwn(node) + rankLinks(node) > 0)
+      .sort((a, b) => rankOwn(b) - rankOwn(a) || rankLinks(b) - rankLinks(a))
+      .slice(0, MAX_SINGLED_OUT_NODES)
+    const singles = tier.filter((node) => worst.includes(node)).map((node) => [node])
+    return [...singles, tier.filter((node) => !worst.includes(node))]
+  })
+}
+
+function toGroup(members: readonly TopologyNode[]): NodeGroup {
+  const worst = members.reduce((a, b) => (rankLevel(b) > rankLevel(a) ? b : a))
+  const count = (level: NodeLevel) => members.filter((node) => node.level === level).length
+  return {
+    tier: capTier(worst),
+    hostname: members.length === 1 ? worst.hostname : null,
+    levels: { good: count('good'), unknown: count('unknown'), warning: count('warning'), bad: count('bad') },
+    worstHostname: worst.hostname,
+    reason: describeNode(worst),
+  }
+}
+
+/** Returns a node's worst problem, or an empty string. */
+export function describeNode({ hostname, agentStatus, problems }: TopologyNode): string {
+  if (agentStatus === 'Rotten' || agentStatus === 'Waiting') return `${hostname}: agent is ${agentStatus}`
+  return problems[0]?.message ?? (agentStatus === null ? `${hostname} has no agent` : '')
+}

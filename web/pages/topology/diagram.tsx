@@ -1,0 +1,130 @@
+import { useMemo, useRef, useState } from 'preact/hooks'
+import { PageLink, StatusIcon } from '../../components/common.tsx'
+import { buildUrl } from '../../lib/router.ts'
+import { useElementWidth } from '../../lib/use-width.ts'
+import type { MapNode, Subgraph } from './graph.ts'
+import { layOutTopology, type TopologyLayout } from './layout.ts'
+import { LinkLines } from './link-lines.tsx'
+import { formatUtilization } from './problems.ts'
+import { ZoomFrame } from './zoom-frame.tsx'
+
+/** More nodes would be unreadable and slow to render. */
+export const MAX_DRAWN_NODES = 1500
+/** Room for an arc between two nodes of the top row, and for the icons on the corners of nodes. */
+const MARGIN_PX = { top: 36, bottom: 16 }
+
+/** @param find the search, whose change resets the zoom */
+export function Diagram({ nodes, bundles, found, find }: Subgraph & { readonly find: string }) {
+  const viewport = useRef<HTMLElement>(null)
+  const width = useElementWidth(viewport)
+  const [pointed, setPointed] = useState<string>()
+  const drawn = useMemo(() => {
+    // Prefer nodes with an agent, because the others are known only from unverified LLDP data.
+    const prioritized = [...nodes.values()]
+      .sort((a, b) => Number(!a.agentStatus) - Number(!b.agentStatus))
+      .slice(0, MAX_DRAWN_NODES)
+    const names = new Set(prioritized.map(({ hostname }) => hostname))
+    const shown = [...nodes.values()].filter(({ hostname }) => names.has(hostname))
+    const tiers = new Map(shown.map(({ hostname, tier }) => [hostname, tier ?? undefined]))
+    const visibleBundles = bundles.filter((bundle) => bundle.hosts.every((name) => names.has(name)))
+    const layout = layOutTopology(tiers, visibleBundles, width)
+    // Part of the memo, so that pointing at a node and zooming do not render every node again.
+    const boxes = (
+      <ul aria-label="Nodes">
+        {shown.map((node) => (
+          <NodeBox
+            key={node.hostname}
+            node={node}
+            layout={layout}
+            isFound={found.has(node.hostname)}
+            onPoint={setPointed}
+          />
+        ))}
+      </ul>
+    )
+    return { bundles: visibleBundles, tiers, layout, boxes }
+  }, [nodes, bundles, found, width])
+  const { layout, tiers } = drawn
+  const selected =
+    pointed !== undefined && tiers.has(pointed) ? pointed : found.size === 1 ? [...found][0] : undefined
+  const height = MARGIN_PX.top + layout.height + MARGIN_PX.bottom
+  return (
+    <ZoomFrame viewport={viewport} width={width} height={height} subject={find}>
+      {(scale) => (
+        <div
+          class={`diagram ${layout.isDense ? 'dense' : ''}`}
+          style={{ height: `${layout.height}px`, top: `${MARGIN_PX.top}px` }}
+        >
+          {layout.racks.map(({ x, y, width, height }) => (
+            <div
+              key={`${x} ${y}`}
+              class="rack"
+              style={{ left: `${x}px`, top: `${y}px`, width: `${width}px`, height: `${height}px` }}
+            />
+          ))}
+          <LinkLines
+            bundles={drawn.bundles}
+            layout={layout}
+            tiers={tiers}
+            scale={scale}
+            selected={selected}
+          />
+          {drawn.boxes}
+        </div>
+      )}
+    </ZoomFrame>
+  )
+}
+
+/** Returns the word or two that fit beside a node's name. */
+function toStatusLabel({ agentStatus, lossPercent, problems: [worst] }: MapNode): string {
+  if (agentStatus === undefined) return 'no agent'
+  if (agentStatus !== 'Fresh') return agentStatus.toLowerCase()
+  if (lossPercent !== null) return `${lossPercent}% loss`
+  return worst === undefined ? '' : worst.source === 'threshold' ? 'threshold' : worst.name.toLowerCase()
+}
+
+interface NodeBoxProps {
+  readonly node: MapNode
+  readonly layout: TopologyLayout
+  readonly isFound: boolean
+  readonly onPoint: (hostname: string | undefined) => void
+}
+
+function NodeBox({ node, layout, isFound, onPoint }: NodeBoxProps) {
+  const { hostname, agentStatus, level, utilization, problems } = node
+  const label = toStatusLabel(node)
+  const { x, y } = layout.positions.get(hostname)!
+  const details = [
+    `${hostname} ${label}`.trim(),
+    ...problems.map(({ message }) => message),
+    ...(utilization === null ? [] : [`Busiest port: ${formatUtilization(utilization)}`]),
+  ]
+  const [enter, leave] = [() => onPoint(hostname), () => onPoint(undefined)]
+  return (
+    <li
+      style={{ left: `${x}px`, top: `${y}px`, width: `${layout.nodeWidth}px` }}
+      onPointerEnter={enter}
+      onPointerLeave={leave}
+      onFocusIn={enter}
+      onFocusOut={leave}
+    >
+      <PageLink
+        to={buildUrl('/topology', { find: hostname })}
+        class={`node level-${level} ${agentStatus === undefined ? 'agentless' : ''} ${isFound ? 'found' : ''}`}
+        title={details.join('\n')}
+      >
+        <span class="name">{hostname}</span>
+        {label !== '' && <span class="status-label">{label}</span>}
+        {utilization !== null && utilization >= 1 && (
+          <span class="topology-load" style={{ width: `${Math.min(100, utilization)}%` }} />
+        )}
+      </PageLink>
+      {level !== 'good' && (
+        <span class="marker">
+          <StatusIcon level={level} />
+        </span>
+      )}
+    </li>
+  )
+}

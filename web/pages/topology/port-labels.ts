@@ -1,0 +1,133 @@
+import type { Curve } from './curves.ts'
+import type { LinkBundle } from './graph.ts'
+import { type Area, NODE_HEIGHT_PX, type Point, type TopologyLayout } from './layout.ts'
+import { formatUtilization } from './problems.ts'
+
+/** Sizes on the screen, at any zoom. They must match topology.css. */
+const LABEL_PX = { height: 13, perChar: 6.6, padding: 4 }
+const MARKER_PX = 20
+const MAX_LABEL_CHARS = 18
+/** From here on, a link is drawn thick and has its utilization written on it. */
+export const BUSY_PERCENT = 50
+
+/** Where on its line a label may go, best first, as fractions of the way from its own end. */
+const PORT_FRACTIONS = Array.from({ length: 11 }, (_, i) => 0.04 + i * 0.04)
+const MIDDLE_FRACTIONS = [0.5, 0.42, 0.58, 0.34, 0.66, 0.26, 0.74]
+
+export interface LineLabel extends Area {
+  readonly text: string
+  readonly kind: 'port' | 'utilization'
+  readonly bundle: LinkBundle
+}
+
+export interface LineAnnotations {
+  /** The center of the status icon of each line that is not up. */
+  readonly markers: ReadonlyMap<LinkBundle, Point>
+  readonly labels: readonly LineLabel[]
+}
+
+/**
+ * Places status icons, port names and utilization along the lines. No label covers a node, an icon or another
+ * label. The selected node's links come first, then those with problems. Any other node has all of its ports
+ * named or none, because a partial set would be read as complete.
+ * @param scale the zoom factor; labels keep their size on the screen, so zooming in makes room
+ */
+export function annotateLines(
+  curves: readonly Curve<LinkBundle>[],
+  { positions, nodeWidth }: TopologyLayout,
+  scale: number,
+  selected: string | undefined,
+): LineAnnotations {
+  const space = new OccupiedSpace()
+  for (const position of positions.values())
+    space.add({ ...position, width: nodeWidth, height: NODE_HEIGHT_PX })
+  const findRoom = (points: readonly Point[], width: number, height: number) =>
+    points
+      .map(({ x, y }): Area => ({ x: x - width / 2, y: y - height / 2, width, height }))
+      .find((area) => space.isFree(area))
+
+  const markers = new Map<LinkBundle, Point>()
+  for (const { bundle, locate } of curves) {
+    if (bundle.state === 'up') continue
+    const area = findRoom(MIDDLE_FRACTIONS.map(locate), MARKER_PX, MARKER_PX)
+    if (area) space.add(area)
+    markers.set(bundle, area ? { x: area.x + MARKER_PX / 2, y: area.y + MARKER_PX / 2 } : locate(0.5))
+  }
+
+  const place = (bundle: LinkBundle, kind: LineLabel['kind'], text: string, points: readonly Point[]) => {
+    const width = (text.length * LABEL_PX.perChar + LABEL_PX.padding) / scale
+    const area = findRoom(points, width, LABEL_PX.height / scale)
+    const label = area && { ...area, text, kind, bundle }
+    if (label) space.add(label)
+    return label
+  }
+  const placePort = ({ curve: { bundle, hosts, locate }, side }: (typeof ends)[number]) => {
+    const points = PORT_FRACTIONS.map((fraction) => locate(side === 0 ? fraction : 1 - fraction))
+    return place(bundle, 'port', formatPorts(bundle, hosts[side]!), points)
+  }
+  const isSelected = ({ hosts }: Curve<LinkBundle>) => selected !== undefined && hosts.includes(selected)
+  const ends = curves.flatMap((curve) => [0, 1].map((side) => ({ curve, side })))
+  const byPriority = Object.groupBy(ends, ({ curve }) =>
+    isSelected(curve) ? 'selected' : curve.bundle.state === 'up' ? 'other' : 'troubled',
+  )
+  const labels = [...(byPriority.selected ?? []), ...(byPriority.troubled ?? [])].map(placePort)
+  for (const curve of curves) {
+    const { utilization } = curve.bundle
+    if (utilization !== null && utilization >= (isSelected(curve) ? 1 : BUSY_PERCENT))
+      labels.push(
+        place(
+          curve.bundle,
+          'utilization',
+          formatUtilization(utilization),
+          MIDDLE_FRACTIONS.map(curve.locate),
+        ),
+      )
+  }
+  for (const ports of Map.groupBy(byPriority.other ?? [], ({ curve, side }) => curve.hosts[side]).values()) {
+    const placed = ports.map(placePort)
+    if (placed.every((label) => label !== undefined)) labels.push(...placed)
+    else for (const label of placed) if (label) space.delete(label)
+  }
+  return { markers, labels: labels.filter((label) => label !== undefined) }
+}
+
+/** Names the port of the worst link, and counts the others: `swp1 +3`. */
+function formatPorts({ links, state }: LinkBundle, hostname: string): string {
+  const link = links.find((other) => other.state === state)!
+  const port = (link.hostname === hostname ? link.interface : link.peerInterface) ?? ''
+  // The end of a long name, as of `TenGigabitEthernet1/0/1`, is what tells ports apart.
+  const name = port.length > MAX_LABEL_CHARS ? `…${port.slice(1 - MAX_LABEL_CHARS)}` : port
+  return links.length > 1 ? `${name} +${links.length - 1}` : name
+}
+
+const CELL_PX = 128
+
+/** Rectangles in a grid, so that a test for overlap does not visit all of them. */
+class OccupiedSpace {
+  private readonly cells = new Map<string, Set<Area>>()
+
+  add(area: Area): void {
+    for (const cell of this.listCells(area)) cell.add(area)
+  }
+
+  delete(area: Area): void {
+    for (const cell of this.listCells(area)) cell.delete(area)
+  }
+
+  isFree(a: Area): boolean {
+    const overlaps = (b: Area) =>
+      a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height
+    return !this.listCells(a).some((cell) => [...cell].some(overlaps))
+  }
+
+  private listCells({ x, y, width, height }: Area): Set<Area>[] {
+    const cells: Set<Area>[] = []
+    for (let column = Math.floor(x / CELL_PX); column * CELL_PX <= x + width; column++)
+      for (let row = Math.floor(y / CELL_PX); row * CELL_PX <= y + height; row++) {
+        const key = `${column} ${row}`
+        if (!this.cells.has(key)) this.cells.set(key, new Set())
+        cells.push(this.cells.get(key)!)
+      }
+    return cells
+  }
+}
