@@ -50,7 +50,7 @@ const PAGES = [
   { path: '/terminal', title: 'Terminal', Page: TerminalPage },
   { path: '/search', title: 'Search', Page: SearchPage, isHidden: true },
   // Reached through hostname links.
-  { path: '/node', title: 'Node', Page: withQueryCatalog(NodePage), isHidden: true },
+  { path: '/node', title: 'Node', Page: withQueryCatalog(NodePage), isLive: true, isHidden: true },
 ]
 
 function Console() {

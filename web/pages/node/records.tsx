@@ -1,0 +1,114 @@
+import type { ComponentChildren } from 'preact'
+import { useMemo } from 'preact/hooks'
+import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
+import { DataTable } from '../../components/table.tsx'
+import { getResponseRows, toTableData } from '../../lib/api-rows.ts'
+import { getQueryCatalog, toTimeParams } from '../../lib/query-catalog.ts'
+import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
+import { useReferenceTime } from '../../lib/time.ts'
+import { LinkTable } from '../topology/link-table.tsx'
+import { useTopology } from '../topology/use-topology.ts'
+import { QueryProblems } from './query-problems.tsx'
+import { useNodeQuery } from './use-node-query.ts'
+
+/** Section titles, by query name. */
+const SESSION_QUERIES = { bgp: 'BGP sessions', ospf: 'OSPF neighbors', bfd: 'BFD sessions', clag: 'MLAG' }
+const HISTORY_QUERIES = { events: 'Events (last 24 hours)', changes: 'Changes (last 24 hours)' }
+const SESSION_INTERVAL_MS = 15_000
+const HISTORY_INTERVAL_MS = 60_000
+const DAY_MS = 86_400_000
+/** The host is implied by the page, and the message already summarizes the other fields. */
+const HIDDEN_FIELDS = ['hostname', 'subject', 'before', 'after', 'dbState', 'type', 'recovers']
+
+interface NodeLinksProps {
+  readonly hostname: string
+  /** Set for a host without an agent. It is shown above the links, if a neighbor reports the host. */
+  readonly agentless?: ComponentChildren
+}
+
+export function NodeLinks({ hostname, agentless }: NodeLinksProps) {
+  const { data, error } = useTopology(useLocation().around)
+  const problem = error && (
+    <WarningBanner messages={[data ? `Link data is stale: ${error.message}` : error.message]} level="bad" />
+  )
+  if (!data) return problem ?? <LoadingIndicator />
+  if (agentless && !data.graph.nodes.has(hostname))
+    return <WarningBanner messages={[`Unknown host ${hostname}.`]} />
+  return (
+    <>
+      {agentless && (
+        <WarningBanner messages={[`${hostname} has no agent. Showing data reported by its neighbors.`]} />
+      )}
+      {agentless}
+      {problem}
+      <LinkTable title="Links" bundles={data.graph.bundles} hostname={hostname} />
+    </>
+  )
+}
+
+interface NodeRecordsProps {
+  readonly hostname: string
+  /** False while the agent is not Fresh. */
+  readonly isCurrent: boolean
+}
+
+/** Shows a node's sessions, and its recent events and changes. */
+export function NodeRecords(props: NodeRecordsProps) {
+  return (
+    <>
+      {Object.entries({ ...SESSION_QUERIES, ...HISTORY_QUERIES }).map(([queryName, title]) => (
+        <QuerySection key={queryName} title={title} queryName={queryName} {...props} />
+      ))}
+    </>
+  )
+}
+
+interface QuerySectionProps extends NodeRecordsProps {
+  readonly title: string
+  readonly queryName: string
+}
+
+/** Shows the result of one query for this host. Session sections are hidden when empty. */
+function QuerySection({ hostname, isCurrent, title, queryName }: QuerySectionProps) {
+  const { path, search, around } = useLocation()
+  const now = useReferenceTime()
+  const query = getQueryCatalog().find((candidate) => candidate.name === queryName)!
+  const [[list = '', fields = {}] = []] = query.lists
+  const isHistorical = queryName in HISTORY_QUERIES
+  const range = isHistorical
+    ? { between: '1d', and: 'now', ...toTimeParams(query, {}, around, DAY_MS)[0] }
+    : {}
+  const poll = useNodeQuery(
+    queryName,
+    { hostname, ...range },
+    isHistorical ? HISTORY_INTERVAL_MS : SESSION_INTERVAL_MS,
+  )
+  const { data, error } = poll
+  const table = useMemo(() => {
+    const visibleFields = Object.fromEntries(
+      Object.entries(fields).filter(([field]) => !HIDDEN_FIELDS.includes(field)),
+    )
+    return toTableData(visibleFields, data ? getResponseRows(data, list) : [], now)
+  }, [data])
+  const isEmpty = table.rows.length === 0
+  const isUnreadable = data?.notes?.some(({ code }) => code === 'unreadable')
+  if (isEmpty && !isHistorical && !isUnreadable && (!error || data)) return null
+  const pageParams = Object.fromEntries(search)
+  return (
+    <section class="node-section">
+      <h2>
+        {title} {!isCurrent && !isHistorical && <span class="muted">as last reported</span>}
+      </h2>
+      <QueryProblems polls={[poll]} />
+      {data && isHistorical && isEmpty && <p class="muted">None.</p>}
+      {!isEmpty && (
+        <DataTable
+          name={title}
+          {...table}
+          sort={pageParams[queryName] ?? ''}
+          onSort={(sort) => navigate(buildUrl(path, { ...pageParams, [queryName]: sort }), false)}
+        />
+      )}
+    </section>
+  )
+}

@@ -1,0 +1,152 @@
+import { useMemo } from 'preact/hooks'
+import { formatBytes } from '../../../src/text/format/units.ts'
+import { WarningBanner } from '../../components/common.tsx'
+import type { PollState } from '../../lib/api.ts'
+import { type ApiResponse, type ApiRow, getResponseRows } from '../../lib/api-rows.ts'
+import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
+import { useReferenceTime, useTimeZone } from '../../lib/time.ts'
+import { formatZone } from '../../lib/time-text.ts'
+import { ChartCard, SampleValue } from './chart-card.tsx'
+import { PortSection } from './port-charts.tsx'
+import { QueryProblems } from './query-problems.tsx'
+import {
+  buildChartData,
+  type ChartRange,
+  DEFAULT_RANGE,
+  groupGaugeRows,
+  RANGES,
+  SAMPLE_INTERVALS_MS,
+  type StepGrid,
+} from './series.ts'
+import { UNITS } from './units.ts'
+import { type ChartScope, useNodeQuery, useSeriesQuery } from './use-node-query.ts'
+
+const UNAVAILABLE_STATUS = 503
+
+/** Shows the charts of a node, or its latest samples if this server has no InfluxDB. */
+export function NodeStatistics({ hostname, isCurrent }: Pick<ChartScope, 'hostname' | 'isCurrent'>) {
+  const { search } = useLocation()
+  const typed = search.get('range') ?? DEFAULT_RANGE.name
+  const range = RANGES.find(({ name }) => name === typed) ?? DEFAULT_RANGE
+  const series = useSeriesQuery('resource-series', { hostname }, range)
+  const hasDatabase = series.data !== undefined || series.error?.status !== UNAVAILABLE_STATUS
+  const scope = { hostname, range, isCurrent, hasDatabase }
+  const names = RANGES.map(({ name }) => name).join(', ')
+  return (
+    <>
+      {!hasDatabase && (
+        <WarningBanner
+          messages={[
+            `Charts need the influxdb package on this telemetry server, so only the latest values are shown. Reason: ${series.error?.message}`,
+          ]}
+        />
+      )}
+      {typed !== range.name && (
+        <WarningBanner
+          messages={[`Invalid range "${typed}": expected one of ${names}. Showing ${range.name}.`]}
+        />
+      )}
+      <PortSection scope={scope}>{hasDatabase && <RangePicker range={range} />}</PortSection>
+      <ResourceSection scope={scope} series={hasDatabase ? series : undefined} />
+    </>
+  )
+}
+
+function RangePicker({ range }: { readonly range: ChartRange }) {
+  const { path, search } = useLocation()
+  const zone = formatZone(useReferenceTime(), useTimeZone())
+  const select = (name: string) =>
+    navigate(buildUrl(path, { ...Object.fromEntries(search), range: name }), false)
+  const minutes = range.stepSeconds / 60
+  const step = minutes < 1 ? `${range.stepSeconds} s` : minutes < 60 ? `${minutes} min` : `${minutes / 60} h`
+  return (
+    <div class="node-range">
+      <span class="muted">
+        {step} averages, {zone === 'UTC' ? zone : `UTC${zone}`}
+      </span>
+      <fieldset aria-label="Chart range">
+        {RANGES.map(({ name }) => (
+          <button key={name} type="button" aria-pressed={name === range.name} onClick={() => select(name)}>
+            {name}
+          </button>
+        ))}
+      </fieldset>
+    </div>
+  )
+}
+
+const RESOURCES = [
+  { resource: 'cpu', title: 'CPU', label: 'Busy', field: 'cpuUtilization' },
+  {
+    resource: 'memory',
+    title: 'Memory',
+    label: 'Used',
+    field: 'memoryUtilization',
+    totalField: 'memoryTotalBytes',
+  },
+  { resource: 'disk', title: 'Disk', field: 'diskUtilization', totalField: 'totalBytes' },
+]
+
+interface ResourceSectionProps {
+  readonly scope: ChartScope
+  readonly series: PollState<ApiResponse & StepGrid> | undefined
+}
+
+function ResourceSection({ scope: { hostname, isCurrent }, series }: ResourceSectionProps) {
+  const { around } = useLocation()
+  // Earlier samples are in the database.
+  const hasSamples = around === undefined || series?.data !== undefined
+  const latest = useNodeQuery(
+    hasSamples ? 'resource-util' : undefined,
+    { hostname },
+    SAMPLE_INTERVALS_MS.resources,
+  )
+  const response = series?.data
+  const charts = useMemo(
+    () =>
+      response &&
+      RESOURCES.map(({ resource, label }) => {
+        const rows = getResponseRows(response, 'resource-series').filter((row) => row.resource === resource)
+        return buildChartData(
+          response,
+          groupGaugeRows(rows, (row) => label ?? String(row.mountPoint)),
+        )
+      }),
+    [response],
+  )
+  if (!series && !hasSamples) return null
+  const disks = latest.data ? getResponseRows(latest.data, 'resource_util') : []
+  const [fullest] = disks.toSorted((a, b) => Number(b.diskUtilization) - Number(a.diskUtilization))
+  const describe = (row: ApiRow, { resource, field, totalField }: (typeof RESOURCES)[number]) => {
+    if (typeof row[field] !== 'number') return 'unknown'
+    const total =
+      totalField && typeof row[totalField] === 'number' ? ` of ${formatBytes(row[totalField])}` : ''
+    const place = resource === 'disk' && disks.length > 1 ? ` on ${row.mountPoint}` : ''
+    return `${UNITS.percent.format(row[field])}${total}${place}`
+  }
+  return (
+    <section class="node-section">
+      <h2>Resources</h2>
+      <QueryProblems polls={series ? [series, latest] : [latest]} />
+      <div class="node-charts">
+        {RESOURCES.map((entry, i) => (
+          <ChartCard
+            key={entry.resource}
+            title={entry.title}
+            sample={
+              fullest && (
+                <SampleValue row={fullest} isCurrent={isCurrent && !latest.error}>
+                  {describe(fullest, entry)}
+                </SampleValue>
+              )
+            }
+            unit={UNITS.percent}
+            data={charts?.[i]}
+            poll={series}
+            isCurrent={isCurrent && fullest?.current !== false}
+          />
+        ))}
+      </div>
+    </section>
+  )
+}

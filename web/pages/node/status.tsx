@@ -1,0 +1,158 @@
+import { useState } from 'preact/hooks'
+import { formatAge } from '../../../src/text/format/duration.ts'
+import { Age } from '../../components/age.tsx'
+import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
+import { useFetch } from '../../lib/api.ts'
+import { type ApiResponse, type ApiRow, getResponseRows, getResponseWarnings } from '../../lib/api-rows.ts'
+import { toDisplayName } from '../../lib/query-catalog.ts'
+import { buildUrl, useLocation } from '../../lib/router.ts'
+import { getServerTime } from '../../lib/server-clock.ts'
+import { useReferenceTime } from '../../lib/time.ts'
+import { type ApiAlert, isFullyEvaluated, isOpen, isOutdated, listDoubts } from '../alerts/alert-data.ts'
+import { AlertList, describeNoAlerts } from '../alerts/alert-list.tsx'
+import { useAlerts } from '../alerts/use-alerts.tsx'
+import { useNodeQuery } from './use-node-query.ts'
+
+const INITIAL_ALERTS = 4
+/** `check all` reads the whole network even for one host, and holds up other queries: 14 s at 1,000 nodes. */
+const MAX_AUTO_CHECKED_NODES = 100
+const INVENTORY_INTERVAL_MS = 300_000
+
+interface StatusProps {
+  readonly hostname: string
+  /** Undefined for a node that only its neighbors report. */
+  readonly agent: ApiRow | undefined
+}
+
+const involvesHost = ({ hostname, cause, conditions }: ApiAlert, name: string) =>
+  [
+    hostname,
+    cause?.hostname,
+    ...conditions.flatMap((condition) => [condition.hostname, condition.peer]),
+  ].includes(name)
+
+/** Shows what is wrong on a node: its open alerts, and the checks that fail or are incomplete. */
+export function NodeProblems({ hostname, agent }: StatusProps) {
+  const { around } = useLocation()
+  const poll = useAlerts()
+  const [isExpanded, setExpanded] = useState(false)
+  const alerts = poll.data?.alerts.filter((alert) => isOpen(alert) && involvesHost(alert, hostname)) ?? []
+  const shown = isExpanded ? alerts : alerts.slice(0, INITIAL_ALERTS)
+  const isCertain = poll.data !== undefined && !isOutdated(poll) && isFullyEvaluated(poll.data)
+  const revision = [agent?.status, ...alerts.map(({ id }) => id)].join()
+  return (
+    <section class="card node-problems" aria-label="Problems">
+      <h2>Alerts</h2>
+      <WarningBanner messages={poll.error ? [poll.error.message] : []} level="bad" />
+      <WarningBanner messages={getResponseWarnings({ notes: listDoubts(poll.data) })} />
+      {!poll.data && !poll.error && <LoadingIndicator />}
+      {poll.data && alerts.length === 0 && (
+        <p class="muted">{describeNoAlerts(around !== undefined, isCertain)}</p>
+      )}
+      {alerts.length > 0 && <AlertList label="Alerts" alerts={shown} />}
+      {shown.length < alerts.length && (
+        <button type="button" onClick={() => setExpanded(true)}>
+          Show {alerts.length - shown.length} more
+        </button>
+      )}
+      {agent && (poll.data ?? poll.error) && <NodeChecks key={revision} hostname={hostname} />}
+    </section>
+  )
+}
+
+/** Runs the checks once, and on request. In a large network it only offers to. */
+function NodeChecks({ hostname }: Pick<StatusProps, 'hostname'>) {
+  const [requestCount, setRequestCount] = useState(0)
+  const agents = useFetch<{ count: number }>(buildUrl('/api/v1/agents', { count: 'true' }))
+  const isSmall = agents.data !== undefined && agents.data.count <= MAX_AUTO_CHECKED_NODES
+  return (
+    <section class="node-checks" aria-label="Checks">
+      <h3>Checks</h3>
+      {isSmall || requestCount > 0 ? (
+        <CheckResults
+          key={requestCount}
+          hostname={hostname}
+          onRepeat={() => setRequestCount(requestCount + 1)}
+        />
+      ) : (
+        !agents.loading && (
+          <button type="button" onClick={() => setRequestCount(1)}>
+            Run all checks on this node
+          </button>
+        )
+      )}
+    </section>
+  )
+}
+
+function CheckResults({
+  hostname,
+  onRepeat,
+}: Pick<StatusProps, 'hostname'> & { readonly onRepeat: () => void }) {
+  const { around } = useLocation()
+  const [startedAt] = useState(getServerTime)
+  const { data, error } = useFetch<ApiResponse>(buildUrl('/api/v1/check-all', { hostname }))
+  if (!data && !error) return <LoadingIndicator />
+  const results = data ? getResponseRows(data, 'checks') : []
+  const failed = results.filter(({ verdict }) => verdict === 'failed')
+  const incomplete = results
+    .filter(({ unknown }) => Number(unknown) > 0)
+    .map(({ check }) => toDisplayName(String(check)))
+  return (
+    <>
+      {error && <StatusBadge level="unknown">{error.message}</StatusBadge>}
+      {data && failed.length + incomplete.length === 0 && (
+        <StatusBadge level="good">No failed checks</StatusBadge>
+      )}
+      {failed.map(({ check, failed: count }) => (
+        <PageLink key={check} to={`/validation/${check}`}>
+          <StatusBadge level="bad">
+            {toDisplayName(String(check))}: {String(count)} failed
+          </StatusBadge>
+        </PageLink>
+      ))}
+      {incomplete.length > 0 && (
+        <StatusBadge level="unknown">Incomplete results: {incomplete.join(', ')}</StatusBadge>
+      )}
+      {around === undefined && (
+        <span class="muted node-checked">
+          <Age time={startedAt} />
+          <button type="button" onClick={onRepeat}>
+            Run again
+          </button>
+        </span>
+      )}
+    </>
+  )
+}
+
+/** Shows the node's inventory and the details of its agent. */
+export function SystemInformation({ hostname, agent }: StatusProps & { readonly agent: ApiRow }) {
+  const now = useReferenceTime()
+  const inventory = useNodeQuery('inventory-brief', { hostname }, INVENTORY_INTERVAL_MS)
+  const [system = {}] = inventory.data ? getResponseRows(inventory.data, 'inventory') : []
+  // A silent node may be powered off.
+  const isFresh = agent.status === 'Fresh'
+  const details: Readonly<Record<string, unknown>> = {
+    ...{ Model: system.switch, OS: system.os, CPU: system.cpu, ASIC: system.asic, Ports: system.ports },
+    Agent: agent.version,
+    Uptime:
+      isFresh && typeof agent.sysUptime === 'number' ? formatAge(now - agent.sysUptime * 1000) : 'unknown',
+    'NTP sync': isFresh ? agent.ntpSync : 'unknown',
+  }
+  return (
+    <div class="card">
+      <dl class="node-system" aria-label="System information">
+        {Object.entries(details).map(([label, value]) =>
+          value === undefined || value === null || value === '' ? null : (
+            <div key={label}>
+              <dt>{label}</dt>
+              <dd>{String(value)}</dd>
+            </div>
+          ),
+        )}
+      </dl>
+      <WarningBanner messages={inventory.error ? [inventory.error.message] : []} level="bad" />
+    </div>
+  )
+}
