@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { basename, join, relative } from 'node:path'
 import { step } from './progress.mjs'
 import { SetupError } from './setup-error.mjs'
 
@@ -41,6 +41,8 @@ export async function build(root) {
           target: 'es2022',
           jsx: 'automatic',
           jsxImportSource: 'preact',
+          preserveSymlinks: true,
+          metafile: true,
           loader: { '.html': 'copy', '.svg': 'copy' },
           logLevel: 'silent',
           write: false,
@@ -191,7 +193,10 @@ function listPackages({ inputs, outputs }) {
       .map((one) => one.path)
       .filter((name) => !name.startsWith('node:') && name !== '<runtime>')
     const folders = files.map(findPackageDirectory).filter((folder) => folder !== undefined)
-    return [basename(path), { bundled: [...new Set(folders)].sort(), loaded: [...new Set(names)].sort() }]
+    return [
+      relative('dist', path),
+      { bundled: [...new Set(folders)].sort(), loaded: [...new Set(names)].sort() },
+    ]
   })
 }
 

@@ -11,7 +11,14 @@ import {
   type ServiceName,
 } from '../src/platform/service-catalog.ts'
 import { renderInfluxConfig } from '../src/stats/influx/config.ts'
-import { type Cpu, collectLicenses, copyModule, ensurePackage, listRuntimeModules } from './deb-modules.ts'
+import {
+  type Cpu,
+  collectLicenses,
+  copyModule,
+  ensurePackage,
+  listRuntimeModules,
+  WEB_BUNDLES,
+} from './deb-modules.ts'
 import { node24 } from './modules.mjs'
 
 interface Build {
@@ -167,8 +174,8 @@ function stageServer(staging: string, { root, version }: Build): void {
     put(staging, `${LIB}/${name}`, readFileSync(join(root, 'packaging/netq-ts', name)), 0o755)
   for (const file of readdirSync(join(root, 'dist/web')))
     put(staging, `${LIB}/web/${file}`, readFileSync(join(root, 'dist/web', file)))
-  const license = readFileSync(join(root, 'node_modules/preact/LICENSE'))
-  put(staging, 'usr/share/doc/netq-ts/preact-license.gz', gzip(license))
+  const bundles = WEB_BUNDLES.map((file) => join(root, 'dist', file))
+  put(staging, 'usr/share/doc/netq-ts/web-licences.gz', gzip(collectLicenses(root, bundles)))
   put(staging, 'etc/pam.d/netq', readFileSync(join(root, 'packaging/netq-ts/pam')))
   put(staging, 'usr/sbin/cts-backup', readFileSync(join(root, 'packaging/netq-ts/cts-backup')), 0o755)
 }

@@ -30,7 +30,7 @@ export function listRuntimeModules(root: string, bundles: readonly string[], cpu
   const locked = readLockFile(root)
   const found = new Set<string>()
   const wanted: { name: string; from: string; optional: boolean }[] = bundles.flatMap((path) =>
-    listLoadedPackages(path).map((name) => ({ name, from: '', optional: false })),
+    listLoadedPackages(root, path).map((name) => ({ name, from: '', optional: false })),
   )
   for (let next = wanted.pop(); next; next = wanted.pop()) {
     const folder = resolveDependency(locked, next.name, next.from)
@@ -110,23 +110,24 @@ function readLockFile(root: string): Record<string, Locked> {
   return JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')).packages
 }
 
-const listLoadedPackages = (path: string): string[] => readPackageList(path).loaded.map(toPackageName)
+const listLoadedPackages = (root: string, path: string): string[] =>
+  readPackageList(root, path).loaded.map(toPackageName)
 
 /** Reads the list that scripts/build.mjs writes. */
-function readPackageList(bundle: string): { readonly bundled: string[]; readonly loaded: string[] } {
-  return JSON.parse(readFileSync(join(dirname(bundle), 'packages.json'), 'utf8'))[basename(bundle)]
+function readPackageList(
+  root: string,
+  bundle: string,
+): { readonly bundled: string[]; readonly loaded: string[] } {
+  const dist = join(root, 'dist')
+  return JSON.parse(readFileSync(join(dist, 'packages.json'), 'utf8'))[relative(dist, bundle)]
 }
 
-/**
- * Concatenates the licenses of the packages in these bundles.
- * @param extra directories of further packages
- */
-export function collectLicenses(
-  root: string,
-  bundles: readonly string[],
-  extra: readonly string[] = [],
-): string {
-  const folders = [...new Set([...bundles.flatMap((path) => readPackageList(path).bundled), ...extra])].sort()
+/** The bundles of the web console, relative to dist. */
+export const WEB_BUNDLES = ['web/console.js', 'web/style.css']
+
+/** Concatenates the licenses of the packages in these bundles. */
+export function collectLicenses(root: string, bundles: readonly string[]): string {
+  const folders = [...new Set(bundles.flatMap((path) => readPackageList(root, path).bundled))].sort()
   return folders
     .map((folder) => {
       const { name, version, license } = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))

@@ -134,7 +134,11 @@ test('the tarball contains the programs and their licenses, and depends on the p
 
   expect(packedFiles).toContain('dist/licences.txt')
   const licenses = read('dist/licences.txt')
-  for (const path of new Set([...bundles.flatMap(({ bundled }) => bundled), 'node_modules/preact']))
+  for (const path of new Set([
+    ...bundles.flatMap(({ bundled }) => bundled),
+    'node_modules/preact',
+    'node_modules/uplot',
+  ]))
     expect(licenses).toMatch(new RegExp(`^${path.split('node_modules/').at(-1)} \\d`, 'm'))
 })
 
