@@ -54,6 +54,11 @@ export function buildAddressTimeline(sightings: readonly AddressLocationChange[]
   for (const sighting of [...sightings].sort((a, b) => a.time - b.time)) {
     const entry = toTimelineEntry(sighting)
     if (!entry) continue
+    // An arrival or departure that has been undone cannot be half of a later move.
+    for (const event of arrivals)
+      if (event.vlan === entry.vlan && event.to === entry.from) arrivals.delete(event)
+    for (const event of departures)
+      if (event.vlan === entry.vlan && event.from === entry.to) departures.delete(event)
     const isDeparture = entry.what === 'gone' && sighting.after?.kind === 'far'
     const isArrival = entry.what === 'learned'
     const counterpart = [...(isDeparture ? arrivals : isArrival ? departures : [])].find(

@@ -54,6 +54,20 @@ it('tracks a MAC address that is learned, moves between ports and switches, and 
   ])
 })
 
+it('keeps the order of two moves when an address returns within a minute', async () => {
+  const history = createFixture()
+  history.add(NOW - 50 * SECOND, 'leaf01', { mac: macRow('swp1') })
+  history.add(NOW - 40 * SECOND, 'leaf02', { mac: macRow('swp3') })
+  history.add(NOW - 39 * SECOND, 'leaf01', { mac: remoteRow })
+  history.add(NOW - 20 * SECOND, 'leaf02', { mac: remoteRow })
+  history.add(NOW - 19 * SECOND, 'leaf01', { mac: macRow('swp1') })
+  expect(await readTimeline(history, 'mac-history', { mac: MAC })).toEqual([
+    '50s     learned on leaf01 swp1, VLAN 10',
+    '40s     moved from leaf01 swp1 to leaf02 swp3, VLAN 10',
+    '20s     moved from leaf02 swp3 to leaf01 swp1, VLAN 10',
+  ])
+})
+
 it('shows the location of an address that never moved', async () => {
   const history = createFixture()
   history.add(NOW - 47 * HOUR, 'leaf01', { mac: macRow('swp1'), neighbor: neighborRow(MAC) })
