@@ -119,6 +119,12 @@ export async function findIp(ip: string, reader: SearchReader): Promise<Finding>
       : [],
     async readHistory(past) {
       const events = await past.read('address-history', { ip })
+      // That query omits remote entries, the only trace of a host behind a VTEP without an agent.
+      if (events.length + addresses.length + neighbors.length === 0)
+        return toChangeEntries(
+          await past.readChanges(`${family}-neighbors`, { ip }),
+          (row) => phrase`ARP/ND entry with ${linkSearch(row.macAddress)} on ${linkPort(row)}`,
+        )
       // A move to another port changes only the bridge entries.
       const macs = listUnique([...locations.map(({ mac }) => mac), ...listEventMacs(events)]).slice(
         0,
@@ -251,6 +257,8 @@ export async function findMac(mac: string, reader: SearchReader): Promise<Findin
           )}`,
         ]
       : []
+  if (owners.length === 0)
+    details.push(['No agent reports this address as its own. A learned entry remains until it ages out.'])
   const isFound = owners.length + seers.length > 0
   const traceTarget = ips.find((ip) => !isLinkLocal(ip))
   return {
@@ -275,7 +283,14 @@ export async function findMac(mac: string, reader: SearchReader): Promise<Findin
     async readHistory(past) {
       const events = await past.read('mac-history', { mac })
       if (events.length > 0 || isFound) return events.map((event) => toAddressEntry(event))
-      // The address of a routed port is in no bridge.
+      // That query omits remote entries, and the address of a routed port is in no bridge.
+      const remote = await past.readChanges('macs', { mac })
+      if (remote.length > 0)
+        return toChangeEntries(
+          remote,
+          ({ hostname, vtep }) =>
+            phrase`Remote entry on ${linkHost(hostname)}${vtep ? ` (VTEP ${vtep})` : ''}`,
+        )
       const changes = (await past.readChanges('interfaces', {})).filter(({ before, after }) =>
         [before, after].some((row) => row?.macAddress === mac),
       )

@@ -43,7 +43,7 @@ function parseAddress(text: string): ParsedSearch | undefined {
   if (mac) return { kind: 'mac', value: mac }
   const cause = explainInvalidIp(text)
   if (cause) return refuse(`${text} is not a valid address: ${cause}.`)
-  if (/^\d+\.[\d./]*$/.test(text))
+  if (/^\d{1,3}\.[\d./]*$/.test(text))
     return refuse(`${text} is not a valid IPv4 address or prefix. Examples: 10.1.2.3, 10.1.2.0/24`)
   if (
     /^[\da-f]*(:[\da-f.]*){2,}(\/\d*)?$|^[\da-f]{2}(-[\da-f]{0,2}){3,}$|^[\da-f]{4}\.[\da-f]{4}\.[\da-f]*$/i.test(
