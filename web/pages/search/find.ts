@@ -108,7 +108,7 @@ export function explainAbsence(
     details: [[detail]],
   })
   if (!history) return toAnswer('unknown', 'Searching the history.')
-  if (history.entries.length > 0) return toAnswer('warning', 'It appears in the history.')
+  if (history.entries.length > 0) return { level: 'warning', headline: [headline], details: [] }
   if (hasGaps(history.reader))
     return toAnswer('unknown', 'The history is incomplete, so it may have existed earlier.')
   if (history.reader.historyStart !== undefined)

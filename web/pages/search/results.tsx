@@ -60,8 +60,8 @@ export function AnswerCard({ answers, links, lastEntry, text }: AnswerCardProps)
           ))}
           {lastEntry && (
             <p>
-              Latest record, <Age time={lastEntry.time} />: <PhraseText text={lastEntry.text} />.{' '}
-              <MomentLinks entry={lastEntry} text={text} />
+              Latest record in the history, <Age time={lastEntry.time} />:{' '}
+              <PhraseText text={lastEntry.text} />. <MomentLinks entry={lastEntry} text={text} />
             </p>
           )}
         </div>
