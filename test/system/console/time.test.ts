@@ -27,6 +27,11 @@ beforeAll(async () => {
   addLine(BEGIN, '', 'router bgp 65001', 1)
   addLine(BEGIN, 'router bgp 65001', 'timers bgp 3 9', 2)
   addLine(NOW - 21 * MINUTE, 'router bgp 65001', 'neighbor swp51 shutdown', 3)
+  const routes = Array.from({ length: 2100 }, (_, i) => ({
+    ...{ vrf: 'default', prefix: `10.9.${i >> 8}.${i & 255}/32`, type: 'unicast', metric: 20 },
+    ...{ origin: false, protocol: 'bgp', nexthops: ['swp51'] },
+  }))
+  synthetic.fixture.add(NOW - 21 * MINUTE, 'leaf01', { route: routes })
   fabric.cut(NOW - 20 * MINUTE, 'leaf01', 'swp51')
   fabric.silence(NOW - 5 * MINUTE, 'server02')
   await synthetic.start()
@@ -116,5 +121,8 @@ it('compares from the start of history if that is later, with the configuration 
     .poll(() => readRows('leaf01 frr'))
     .toEqual(['router bgp 65001', '  timers bgp 3 9', '+  neighbor swp51 shutdown'])
   expect((await readRows('Interfaces'))[0]).toMatch(/^~leaf01swp51state up → down/)
+  // More routes than a result can hold hide neither each other's count nor the hosts after them.
+  await page.getByText(/^Routes \+2100.*Listed separately/).waitFor()
+  expect(await readRows('BGP sessions')).toHaveLength(2)
   expect(await findA11yViolations(page)).toEqual([])
 })

@@ -54,6 +54,7 @@ export function CompareTimesPage() {
               (adjusted.from === adjusted.historyStart
                 ? 'This is as far back as history reaches.'
                 : 'This is as far back as history reaches, after a minute for the first reports of the agents.')}
+            {around !== undefined && to !== around && ' The selected time does not apply to this range.'}
           </p>
           <WarningBanner messages={getResponseWarnings(data)} />
           {(data.tables.length > 1 || table !== '') && (
