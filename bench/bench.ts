@@ -23,6 +23,7 @@ import { type Bench, type BenchOptions, BenchReport } from './report.ts'
 import { scale } from './scale.ts'
 import { runThresholdSource, thresholds } from './thresholds.ts'
 import { tls } from './tls.ts'
+import { topology } from './topology.ts'
 
 const benches: Record<string, Bench> = {
   failover,
@@ -46,6 +47,7 @@ const benches: Record<string, Bench> = {
   checks,
   alerts,
   thresholds,
+  topology,
   'large-analysis': largeAnalysis,
   console: consoles,
   prometheus,

@@ -23,11 +23,11 @@ import { readPid, readUsage, startCpuMeter } from './process-usage.ts'
 import type { Bench } from './report.ts'
 import { seedStore } from './seed-store.ts'
 
-const PORTS = Array.from({ length: 64 }, (_, i) => `swp${i + 1}`)
+export const PORTS = Array.from({ length: 64 }, (_, i) => `swp${i + 1}`)
 const BGP_PORTS = PORTS.slice(-8)
 /** The first port of every hundredth host has receive errors. */
 const FAULTY_HOST_STEP = 100
-const SESSION = 'bb'
+export const SESSION = 'bb'
 const CPU = 'CPU of the evaluator'
 
 /** None but the first is ever true. All of them cover every host, and so do the default rules. */
@@ -119,7 +119,7 @@ export async function runThresholdSource(root: string): Promise<number> {
   return 0
 }
 
-const LINK: Row = {
+export const LINK: Row = {
   ...Object.fromEntries(linkTable.fields.map((field) => [field, null])),
   ...{ type: 'swp', state: 'up', adminState: 'up', vrf: 'default', mtu: 9216, members: [], vlans: [] },
 }
@@ -166,7 +166,7 @@ const ENCODED_DOCUMENTS = Object.entries(DOCUMENTS).map(
 )
 
 /** A fake agent that sends every kind of sample through the store's own functions. */
-class SampleSender {
+export class SampleSender {
   private readonly redis: Redis
   private readonly host: string
   private readonly isFaulty: boolean
@@ -181,11 +181,18 @@ class SampleSender {
 
   /** Sends the samples that are due in this second of the agent's life. */
   async send(second: number, time: number): Promise<void> {
-    const call = (name: string, ...args: (string | number)[]) =>
-      this.redis.call('FCALL', name, 0, this.host, SESSION, ...args)
     const isDue = (kind: keyof SampleData) => (second * 1000) % SAMPLE_INTERVALS_MS[kind] === 0
-    if (isDue('interfaces')) await call('netq_apply', this.seq, ++this.seq, time, this.formatCounters(time))
-    for (const [kind, text] of ENCODED_DOCUMENTS) if (isDue(kind)) await call('netq_sample', kind, time, text)
+    if (isDue('interfaces')) await this.sendCounters(time)
+    for (const [kind, text] of ENCODED_DOCUMENTS)
+      if (isDue(kind)) await this.call('netq_sample', kind, time, text)
+  }
+
+  async sendCounters(time: number): Promise<void> {
+    await this.call('netq_apply', this.seq, ++this.seq, time, this.formatCounters(time))
+  }
+
+  private call(name: string, ...args: (string | number)[]): Promise<unknown> {
+    return this.redis.call('FCALL', name, 0, this.host, SESSION, ...args)
   }
 
   private formatCounters(time: number): string {

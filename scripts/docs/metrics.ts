@@ -65,7 +65,7 @@ const SECTIONS = [
 const LABELS: Readonly<Record<string, string | ((values: string) => string)>> = {
   check: (values) => `The health endpoint: ${values}.`,
   class:
-    'The queue of a query: `now` (current state), `past` (history), `compared` (checks and traces) or `queried` (SQL and the audit log).',
+    'The queue of a query: `now` (current state), `past` (history), `compared` (checks and traces), `queried` (SQL and the audit log) or `topology`.',
   le: 'The upper bound of a histogram bucket, in seconds.',
   limit: 'The [limit](error-codes.md#limits) that the agents have reached.',
   program: '`redis` or `sentinel`. Only Redis reports the memory of its connections.',

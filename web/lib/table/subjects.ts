@@ -4,7 +4,7 @@ import { humanizeField } from './labels.ts'
 const QUERIES_BY_SUBJECT: Readonly<Record<string, readonly string[]>> = {
   Nodes: ['agents', 'services', 'resource-util', 'resource-series', 'sensors', 'ntp', 'running-config'],
   Interfaces: [
-    ...['interfaces', 'interfaces-type', 'interfaces-physical', 'lldp', 'dom', 'dom-series'],
+    ...['interfaces', 'interfaces-type', 'interfaces-physical', 'lldp', 'topology', 'dom', 'dom-series'],
     ...['interface-utilization', 'interface-stats', 'interface-rates', 'ethtool-stats'],
   ],
   'Layer 2': ['macs', 'mac-history', 'vlan', 'vlan-ports', 'stp-topology', 'mlag', 'clag'],

@@ -27,7 +27,7 @@ interface NodeLinksProps {
 }
 
 export function NodeLinks({ hostname, agentless }: NodeLinksProps) {
-  const { data, error } = useTopology(useLocation().around)
+  const { data, error } = useTopology(useLocation().around, hostname)
   const problem = error && (
     <WarningBanner messages={[data ? `Link data is stale: ${error.message}` : error.message]} level="bad" />
   )

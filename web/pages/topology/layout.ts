@@ -3,6 +3,7 @@ import { buildNeighborMap, type HostPair } from '../../../src/text/net/neighbor-
 /** Must match topology.css. */
 export const NODE_HEIGHT_PX = 32
 const GAP_PX = 8
+const MAX_TIER_SPACING_PX = 160
 const RACK_PADDING_PX = 12
 /** Space for link lines: between tiers, between leaves and their servers, and between racks. */
 const TIER_GAP_PX = 104
@@ -107,7 +108,12 @@ function layOutWithNodeWidth(nodeWidth: number, tiers: Tiers, racks: readonly Ra
   /** Places a tier, staggering alternate rows so that lines pass between nodes. Returns its bottom edge. */
   const placeTier = (names: readonly string[], y: number) => {
     const columns = countColumns(width)
-    const left = (width - rowWidth(Math.min(columns, names.length))) / 2
+    // A short tier spreads out, which makes room for its port labels.
+    const pitch = Math.max(
+      nodeWidth + GAP_PX,
+      Math.min(nodeWidth + MAX_TIER_SPACING_PX, width / names.length),
+    )
+    const left = (width - (Math.min(columns, names.length) - 1) * pitch - nodeWidth) / 2
     const rows: (readonly string[])[] = []
     for (let rest = names; rest.length > 0; ) {
       const capacity = Math.max(1, columns - (rows.length % 2))
@@ -119,7 +125,7 @@ function layOutWithNodeWidth(nodeWidth: number, tiers: Tiers, racks: readonly Ra
       const shift = columns > 1 ? (row % 2) / 2 : 0
       for (const [i, name] of rowNames.entries()) {
         positions.set(name, {
-          x: left + (i + shift) * (nodeWidth + GAP_PX),
+          x: left + (i + shift) * pitch,
           y: y + row * (NODE_HEIGHT_PX + GAP_PX),
         })
         bendY.set(name, end)

@@ -4,7 +4,7 @@ import { type Area, NODE_HEIGHT_PX, type Point, type TopologyLayout } from './la
 import { formatUtilization } from './problems.ts'
 
 /** Sizes on the screen, at any zoom. They must match topology.css. */
-const LABEL_PX = { height: 13, perChar: 6.6, padding: 4 }
+const LABEL_PX = { height: 13, perChar: 6.8, padding: 3 }
 const MARKER_PX = 20
 const MAX_LABEL_CHARS = 18
 /** From here on, a link is drawn thick and has its utilization written on it. */

@@ -10,6 +10,7 @@ import { compareByState, LINK_STATE_LABELS, LINK_STATE_LEVELS, listCaveats } fro
 import { connectBoxes, layOutSummary, SUMMARY_HEIGHT_PX } from './summary-layout.ts'
 import type { TopologySummaryPoll } from './use-topology.ts'
 
+const MAX_LINKS_OF_THIN_LINE = 8
 const TIER_NAMES = ['servers', 'leaves', 'spines', 'superspines']
 
 /** A small map for a card. A large tier is one box, beside which its worst nodes are shown singly. */
@@ -43,7 +44,11 @@ function SummaryMap({ groups, groupLinks }: SummarizedTopology) {
     <div class="diagram" ref={frame} style={{ height: `${SUMMARY_HEIGHT_PX}px` }}>
       <svg class="lines" aria-hidden="true">
         {lines.map(({ from, to, state, links, d }) => (
-          <path key={`${from} ${to}`} class={`line ${state} ${links > 8 ? 'many' : ''}`} d={d} />
+          <path
+            key={`${from} ${to}`}
+            class={`line ${state} ${state === 'up' && links > MAX_LINKS_OF_THIN_LINE ? 'many' : ''}`}
+            d={d}
+          />
         ))}
       </svg>
       <ul aria-label="Nodes">

@@ -1,0 +1,96 @@
+import { describe, expect, it } from 'vitest'
+import { buildLeafSpine, type FabricSizes } from '../../../lab/fabric/topology.ts'
+import type { NodeGroup, TopologyLink } from '../../../src/model/protocol/topology.ts'
+import { routeLinks } from '../../../web/pages/topology/curves.ts'
+import { toGraph } from '../../../web/pages/topology/graph.ts'
+import { type Area, layOutTopology, NODE_HEIGHT_PX } from '../../../web/pages/topology/layout.ts'
+import { annotateLines } from '../../../web/pages/topology/port-labels.ts'
+import { listCaveats, listDestinations } from '../../../web/pages/topology/problems.ts'
+import { layOutSummary, SUMMARY_HEIGHT_PX } from '../../../web/pages/topology/summary-layout.ts'
+
+const overlaps = (a: Area, b: Area) =>
+  a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height
+const findOverlaps = (areas: readonly Area[]) =>
+  areas.filter((a, i) => areas.slice(i + 1).some((b) => overlaps(a, b)))
+
+describe('port labels', () => {
+  function annotate(sizes: FabricSizes, width: number, scale: number, selected?: string) {
+    const { nodes, cables } = buildLeafSpine(sizes)
+    const links = cables.map(
+      ([a, b]): TopologyLink => ({
+        ...{ hostname: a.node, interface: a.port, peerHostname: b.node, peerInterface: b.port },
+        ...{ state: 'up', reason: '', since: null, bitsPerSecond: null, utilization: null, problems: [] },
+      }),
+    )
+    const { bundles } = toGraph({ nodes: [], links })
+    const tiers = new Map(
+      nodes.map(({ name, role }) => [name, role === 'spine' ? 2 : role === 'server' ? 0 : 1]),
+    )
+    const layout = layOutTopology(tiers, bundles, width)
+    const { labels } = annotateLines(routeLinks(bundles, layout), layout, scale, selected)
+    const boxes = [...layout.positions.values()].map((point) => ({
+      ...point,
+      width: layout.nodeWidth,
+      height: NODE_HEIGHT_PX,
+    }))
+    expect(findOverlaps([...labels, ...boxes])).toEqual([])
+    return { labels, portCount: 2 * bundles.length }
+  }
+  const CROWDED = { spines: 4, leaves: 16, servers: 0, exits: 0 }
+
+  it('name every port of a small network', () => {
+    const { labels, portCount } = annotate({ spines: 2, leaves: 4, servers: 4, exits: 1 }, 1232, 1)
+    expect(labels).toHaveLength(portCount)
+  })
+
+  it('appear on zooming in, if there was no room', () => {
+    const [before, after] = [1, 4].map((scale) => annotate(CROWDED, 1232, scale).labels.length)
+    expect(after).toBeGreaterThan(1.5 * before!)
+  })
+
+  it("name both ends of the selected node's links, even on a phone", () => {
+    const { labels } = annotate(CROWDED, 358, 1, 'leaf02')
+    const uplinks = labels.filter(
+      ({ bundle: { hosts } }) => hosts.includes('leaf02') && hosts.includes('spine01'),
+    )
+    expect(uplinks.map(({ text }) => text).sort()).toEqual(['swp2', 'swp51'])
+  })
+})
+
+it.each([310, 600])('fits the largest summary in a card of %d pixels', (width) => {
+  const levels = { good: 1, unknown: 0, warning: 0, bad: 0 }
+  const groups = [null, 0, 1, 2, 3].flatMap((tier) =>
+    (tier === 2 ? [...'abcdef'] : [...'abc', null]).map(
+      (hostname): NodeGroup => ({ tier, hostname, levels, worstHostname: 'a', reason: '' }),
+    ),
+  )
+  const areas = layOutSummary(groups, width)
+  expect(findOverlaps(areas)).toEqual([])
+  for (const area of areas) {
+    expect(area.x).toBeGreaterThanOrEqual(-0.001)
+    expect(area.x + area.width).toBeLessThanOrEqual(width + 0.001)
+    expect(area.y + area.height).toBeLessThanOrEqual(SUMMARY_HEIGHT_PX)
+  }
+})
+
+it('leads from a problem to its alert first, and from a link without an alert to its check', () => {
+  const problem = {
+    source: 'check',
+    level: 'bad',
+    hostname: 'leaf01',
+    interface: 'swp1',
+    message: '',
+  } as const
+  const problems = ['mtu', 'bgp'].map((name) => ({ ...problem, name, alertId: '3' }))
+  expect(listDestinations(problems, 'failed').map(({ path }) => path)).toEqual([
+    ...['/alerts/3', '/validation/mtu', '/validation/bgp'],
+  ])
+  expect(listDestinations([], 'down').map(({ path }) => path)).toEqual(['/validation/interfaces'])
+})
+
+it('has a caveat for each input that is missing', () => {
+  expect(listCaveats({ checksComplete: true, pending: [], unavailable: [] })).toEqual([])
+  expect(listCaveats({ checksComplete: false, pending: ['traffic'], unavailable: ['history'] })).toEqual([
+    ...['Failing checks may be missing.', 'Still reading traffic.', 'Cannot read lost links.'],
+  ])
+})

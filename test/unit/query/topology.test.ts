@@ -1,0 +1,278 @@
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
+import { afterAll, describe, expect, it } from 'vitest'
+import { buildLeafSpine, type FabricSizes } from '../../../lab/fabric/topology.ts'
+import type { StoredAlert, StoredCondition } from '../../../src/model/alerts/alert.ts'
+import type { QueryRequest } from '../../../src/model/protocol/local-api.ts'
+import type { FullTopology, SummarizedTopology } from '../../../src/model/protocol/topology.ts'
+import type { QueryDataSources } from '../../../src/query/core/handler.ts'
+import { LocalHistory } from '../../../src/query/core/time-range.ts'
+import { MAX_AGENTS_OF_SMALL_NETWORK } from '../../../src/query/topology/cache.ts'
+import type { Row, StoredRow } from '../../../src/tables/core/table.ts'
+import {
+  agent,
+  FakeReader,
+  HOUR,
+  healthy,
+  NOW,
+  SECOND,
+  show,
+  stored,
+} from '../../support/query/fake-reader.ts'
+import { buildInterfaceSample, createFakeSamples } from '../../support/query/fake-samples.ts'
+import { HistoryFixture } from '../../support/query/history-fixture.ts'
+import { createAlert, createAlertingStatus, createCondition } from '../../support/query/sample-alerts.ts'
+
+type Result = FullTopology & SummarizedTopology & { readonly notes?: readonly { code: string }[] }
+
+const fixture = new HistoryFixture(NOW - 48 * HOUR)
+afterAll(() => fixture.close())
+
+/** A healthy leaf-spine fabric in a fake store, which a test then breaks. */
+class FakeFabric {
+  readonly tables: Record<string, StoredRow[]> = { link: [], bgp: [], probe: [] }
+  readonly hostnames: readonly string[]
+  alerts: StoredAlert[] = []
+  evaluatedAt = NOW
+  rotten: string[] = []
+  history = fixture.history
+  sources: Partial<QueryDataSources> = { samples: createFakeSamples() }
+  scanCount = 0
+
+  constructor(sizes: FabricSizes = { spines: 2, leaves: 4, servers: 4, exits: 0 }) {
+    const { nodes, cables } = buildLeafSpine(sizes)
+    this.hostnames = nodes.map(({ name }) => name)
+    this.tables.lldp = cables
+      .flatMap(([a, b]) => [[a, b] as const, [b, a] as const])
+      .map(([a, b]) => stored(a.node, { interface: a.port, peerHostname: b.node, peerInterface: b.port }))
+  }
+
+  add(table: string, hostname: string, row: Row): this {
+    this.tables[table]!.push(stored(hostname, row))
+    return this
+  }
+
+  fail(...conditions: Partial<StoredCondition>[]): this {
+    const id = String(this.alerts.length + 1)
+    this.alerts.push(
+      createAlert(id, NOW, { conditions: conditions.map((fields) => createCondition(NOW, fields)) }),
+    )
+    return this
+  }
+
+  /** Takes leaf01 swp51 down, and has LLDP forget both of its ends. */
+  cutUplink(): void {
+    this.add('link', 'leaf01', { interface: 'swp51', state: 'down' })
+    this.tables.lldp = this.tables.lldp!.filter(
+      ({ hostname, row }) => !['leaf01 swp51', 'spine01 swp1'].includes(`${hostname} ${row.interface}`),
+    )
+  }
+
+  async run(request: Omit<QueryRequest, 'question'>, at = NOW) {
+    const agents = this.hostnames.map((name) =>
+      agent(name, { seen: this.rotten.includes(name) ? NOW - HOUR : at }),
+    )
+    const store = new FakeReader(agents, this.tables, { ...healthy, markerTime: at })
+    const live = { status: createAlertingStatus(this.evaluatedAt), areNotificationsOn: true }
+    store.alertOverview = { alerts: this.alerts, live }
+    const scan = store.scan.bind(store)
+    store.scan = (...args) => {
+      this.scanCount++
+      return scan(...args)
+    }
+    return show({ question: 'topology', ...request }, store, at, this.history, [], undefined, this.sources)
+  }
+
+  async query(args: QueryRequest['args'] = {}, at = NOW): Promise<Result> {
+    return JSON.parse((await this.run({ args: { ...args, json: true } }, at)).body)
+  }
+}
+
+const listTroubledLinks = ({ links }: Result) =>
+  links
+    .filter(({ state }) => state !== 'up')
+    .map((link) => `${link.hostname} ${link.interface} ${link.state}`)
+const listTroubledNodes = ({ nodes }: Result) =>
+  nodes.filter(({ level }) => level !== 'good').map(({ hostname, level }) => `${hostname} ${level}`)
+const listCodes = ({ notes = [] }: Result) => notes.map(({ code }) => code)
+const MTU = { name: 'mtu', scope: 'link', message: 'MTU Mismatch' } as const
+
+describe('alert conditions', () => {
+  it('mark the link that they name, once for both ends, and lead to their alert', async () => {
+    const fabric = new FakeFabric().fail(MTU, {
+      ...MTU,
+      hostname: 'spine01',
+      interface: 'swp1',
+      peer: 'leaf01',
+    })
+    const result = await fabric.query()
+    expect(listTroubledLinks(result)).toEqual(['leaf01 swp51 failing'])
+    expect(listTroubledNodes(result)).toEqual([])
+    expect(result.links.find(({ state }) => state === 'failing')).toMatchObject({
+      reason: 'MTU Mismatch',
+      problems: [{ source: 'check', name: 'mtu', alertId: '1' }],
+    })
+    expect(result).toMatchObject({ checksComplete: true, counts: { links: { up: 17, failing: 1 } } })
+    expect((await fabric.run({ args: {} })).body).toMatch(
+      /^Nodes: 10\. Links: 17 up, 1 failing\n\n.*\n.*\nleaf01 +swp51 +spine01 +swp1 +failing .* MTU Mismatch\n/,
+    )
+  })
+
+  it('reach a cable through a subinterface or a bond', async () => {
+    const result = await new FakeFabric()
+      .add('link', 'leaf02', { interface: 'bond1', type: 'bond', state: 'up', members: ['swp1'] })
+      .fail({ ...MTU, interface: 'swp51.10', severity: 'WARNING' })
+      .fail({ ...MTU, hostname: 'leaf02', interface: 'bond1.20', peer: 'server01' })
+      .query()
+    expect(listTroubledLinks(result)).toEqual(['leaf01 swp51 degraded', 'leaf02 swp1 failing'])
+  })
+
+  it('mark the node if they concern a path, or a port without a cable', async () => {
+    const fabric = new FakeFabric()
+      .fail({ name: 'reachability', scope: 'path' })
+      .fail({ ...MTU, hostname: 'leaf02', interface: 'swp9', severity: 'WARNING' })
+    const result = await fabric.query()
+    expect(listTroubledLinks(result)).toEqual([])
+    expect(listTroubledNodes(result)).toEqual(['leaf01 bad', 'leaf02 warning'])
+    expect((await fabric.query({ summary: true })).links).toMatchObject([
+      { interface: 'swp9', peerHostname: null },
+    ])
+  })
+
+  it('are ignored once cleared or resolved', async () => {
+    const fabric = new FakeFabric().fail({ ...MTU, clearedAt: NOW })
+    fabric.alerts.push(createAlert('2', NOW, { state: 'resolved', omitted: 3 }))
+    const result = await fabric.query()
+    expect([listTroubledLinks(result), result.checksComplete]).toEqual([[], true])
+  })
+
+  it('are incomplete if the evaluation has stopped, or an alert omits some', async () => {
+    const fabric = new FakeFabric()
+    fabric.evaluatedAt = NOW - HOUR
+    const stopped = await fabric.query()
+    expect([stopped.checksComplete, listCodes(stopped)]).toEqual([false, ['alerts-not-evaluated']])
+    fabric.evaluatedAt = NOW
+    fabric.alerts.push(createAlert('1', NOW, { omitted: 3 }))
+    const omitted = await fabric.query()
+    expect([omitted.checksComplete, listCodes(omitted)]).toEqual([false, ['topology-conditions-omitted']])
+  })
+})
+
+it('puts probe loss on the node that the probes have in common, and on no link', async () => {
+  const fabric = new FakeFabric()
+  const probe = { vrf: 'default', source: 'a', target: '10.0.0.3', targetHostname: 'leaf01', state: 'lossy' }
+  fabric
+    .add('probe', 'spine01', { ...probe, lossPercent: 10 })
+    .add('probe', 'leaf03', { ...probe, lossPercent: 30 })
+  fabric.add('probe', 'leaf04', { ...probe, state: 'unknown' })
+  const result = await fabric.query()
+  expect([listTroubledLinks(result), listTroubledNodes(result)]).toEqual([[], ['leaf01 warning']])
+  expect(result.nodes[0]).toMatchObject({ hostname: 'leaf01', lossPercent: 30 })
+  expect(result.lossyPaths.map(({ hostname, lossPercent }) => `${hostname} ${lossPercent}`)).toEqual([
+    'leaf03 30',
+    'spine01 10',
+  ])
+})
+
+it('ranks errors and drops above load, and uses no stale sample', async () => {
+  const fabric = new FakeFabric()
+  const load = (percent: number) => ({ tx_bytes: percent * 1.875e7, tx_packets: 1e6, speed_mbps: 1000 })
+  const interfaces = {
+    leaf01: buildInterfaceSample(NOW, {
+      swp51: load(95),
+      swp52: { ...load(2), rx_errs: 30 },
+      eth0: load(70),
+    }),
+    leaf02: buildInterfaceSample(NOW, {
+      swp51: { ...load(1), rx_drop: 3000 },
+      swp52: { ...load(40), rx_drop: 3 },
+    }),
+    leaf03: buildInterfaceSample(NOW - HOUR, { swp51: load(99) }),
+    leaf04: buildInterfaceSample(NOW, { swp9: load(60) }),
+  }
+  fabric.sources = { samples: createFakeSamples({ interfaces }) }
+  const { links, counts } = await fabric.query({ summary: true })
+  expect(
+    links.map((link) => link.reason || `${link.hostname} ${link.interface} ${link.utilization}`),
+  ).toEqual([
+    ...['leaf01 swp52: 2 errors/s', 'leaf02 swp51: 200 drops/s', 'leaf01 swp51: 95% utilization'],
+    ...['leaf04 swp9 60', 'leaf02 swp52 40'],
+  ])
+  expect(counts.measuredLinks).toBe(4)
+})
+
+it('selects a host with its neighbors, and reports an unknown one', async () => {
+  const fabric = new FakeFabric()
+  const { nodes } = JSON.parse(
+    (await fabric.run({ hostname: 'server01', args: { json: true } })).body,
+  ) as Result
+  expect(nodes.map(({ hostname }) => hostname)).toEqual(['leaf01', 'leaf02', 'server01'])
+  expect((await fabric.run({ hostname: 'nobody', args: {} })).warnings).toMatchObject([
+    { code: 'unknown-host' },
+  ])
+})
+
+it('still shows the links if the history cannot be read, and says so', async () => {
+  const fabric = new FakeFabric()
+  fabric.history = new LocalHistory('/nowhere', 'ts01')
+  const result = await fabric.query()
+  expect(result).toMatchObject({ unavailable: ['history'], counts: { links: { up: 18 } } })
+  expect(listCodes(result)).toEqual(['topology-unavailable'])
+})
+
+it('summarizes 1,000 nodes in a few groups, with the troubled ones singly', async () => {
+  const fabric = new FakeFabric({ spines: 4, leaves: 200, servers: 796, exits: 0 }).fail(MTU)
+  fabric.rotten = fabric.hostnames.filter((name) => name.startsWith('server')).slice(0, 5)
+  const result = await fabric.query({ summary: true })
+  const names = result.groups.map(
+    ({ hostname, levels }) => hostname ?? `${levels.good} good, ${levels.bad} bad`,
+  )
+  expect(names).toEqual([
+    ...['leaf01', '199 good, 0 bad', ...fabric.rotten.slice(0, 3), '791 good, 2 bad'],
+    ...['spine01', 'spine02', 'spine03', 'spine04'],
+  ])
+  const troubled = result.groupLinks.filter(({ state }) => state !== 'up')
+  expect(troubled.map(({ from, to, links }) => [names[from], names[to], links])).toEqual([
+    ['leaf01', 'spine01', 1],
+  ])
+  expect(JSON.stringify(result).length).toBeLessThan(10_000)
+})
+
+describe('the shared cache', () => {
+  const share = (fabric: FakeFabric) => {
+    fabric.sources = { ...fabric.sources, cacheKey: {} }
+    return fabric
+  }
+  const createLarge = () =>
+    share(new FakeFabric({ spines: 2, leaves: MAX_AGENTS_OF_SMALL_NETWORK, servers: 0, exits: 0 }))
+
+  it('keeps a link that failed after the history was read', async () => {
+    const fabric = share(new FakeFabric())
+    await fabric.query()
+    fabric.cutUplink()
+    expect(listTroubledLinks(await fabric.query({}, NOW + 2 * SECOND))).toEqual(['leaf01 swp51 down'])
+  })
+
+  it('does not wait for the slow inputs of a large network, and names them', async () => {
+    const fabric = createLarge()
+    const first = await fabric.query()
+    expect(first).toMatchObject({ pending: ['history', 'blueprint', 'traffic'], trafficAgeSeconds: null })
+    expect(listCodes(first)).toEqual(['topology-pending'])
+    await expect.poll(async () => (await fabric.query()).pending).toEqual([])
+    expect(fabric.scanCount).toBe(1)
+  })
+
+  it('serves the previous state with its age while it reads the next, but never an old one', async () => {
+    const fabric = createLarge()
+    await fabric.query()
+    fabric.cutUplink()
+    const cached = await fabric.query({}, NOW + 10 * SECOND)
+    expect([cached.ageSeconds, listTroubledLinks(cached)]).toEqual([10, []])
+    await yieldToEventLoop()
+    const next = await fabric.query({}, NOW + 11 * SECOND)
+    expect([next.ageSeconds, listTroubledLinks(next)]).toEqual([1, ['leaf01 swp51 down']])
+    expect(await fabric.query({}, NOW + 100 * SECOND)).toMatchObject({
+      ageSeconds: 0,
+      trafficAgeSeconds: null,
+    })
+  })
+})
