@@ -1,3 +1,4 @@
+import type { HistoryDb } from '../../history/storage/history-db.ts'
 import { queryWarnings } from '../../model/messages/query-warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { getTableTitle, tables } from '../../tables/index.ts'
@@ -17,6 +18,8 @@ const EDIT_LAYERS: readonly Layer[] = ['configuration', 'admin state']
 /** In the other layers, only these tables have rows whose coming and going is news. */
 const MEMBERSHIP_TABLES = ['services', 'lldp', 'bgp', 'ospf', 'bfd', 'clag']
 const GROUP_WINDOW_MS = 10_000
+/** A new agent has reported all its tables by then. */
+const FIRST_REPORT_MS = 60_000
 const MAX_GROUPS = 50
 
 const KEY_CHANGES_SCHEMA = {
@@ -41,7 +44,7 @@ export const keyChangesHandler = defineQuery(
   KEY_CHANGES_SCHEMA,
   async (params, sources, now) => {
     const scan = await readChanges(KEY_TABLES, params, sources, now, keepKeyFields)
-    const all = groupChanges(scan.items)
+    const all = groupChanges(omitFirstReports(scan.items, scan.range.file))
     const groups = all.slice(0, MAX_GROUPS)
     const omitted = all[MAX_GROUPS]?.newest
     const warnings = omitted
@@ -87,19 +90,28 @@ function keepKeyFields(change: ParsedChange): ParsedChange | undefined {
   return { ...change, before: { ...before, row: { ...after.row, ...oldValues } } }
 }
 
+/** The rows of a new agent's first report are new only to netq. */
+function omitFirstReports(changes: readonly ParsedChange[], { agents }: HistoryDb): ParsedChange[] {
+  const hosts = new Set(changes.map(({ hostname }) => hostname))
+  const firstSeen = new Map([...hosts].map((host) => [host, agents.readFirstSeen(host) ?? 0]))
+  return changes.filter(
+    ({ hostname, before, changed }) => before || changed > firstSeen.get(hostname)! + FIRST_REPORT_MS,
+  )
+}
+
 /** Collapses a burst, such as all ports of a line card going down. The input and the result are newest first. */
 function groupChanges(changes: readonly ParsedChange[]): KeyChangeGroup[] {
   const groups: KeyChangeGroup[] = []
-  const oldestByKey = new Map<string, KeyChangeGroup>()
+  const latestByKey = new Map<string, KeyChangeGroup>()
   for (const change of changes) {
     const { hostname, table, before, after } = change
     const outcome = before && after ? summarizeChange(change) : String(before === undefined)
     const key = [hostname, table.name, outcome].join('\t')
-    const group = oldestByKey.get(key)
+    const group = latestByKey.get(key)
     if (group && group.newest.changed - change.changed <= GROUP_WINDOW_MS) group.similar++
     else {
       groups.push({ newest: change, similar: 0 })
-      oldestByKey.set(key, groups.at(-1)!)
+      latestByKey.set(key, groups.at(-1)!)
     }
   }
   return groups

@@ -39,6 +39,7 @@ it('lists edits and changes of state, collapses a burst, and leaves out the rest
     link: link('veth1', { type: 'veth' }),
     neighbor: toRow('neighbor', { ipAddress: '10.0.0.9', interface: 'swp1' }),
   })
+  history.add(NOW - 4 * MINUTE, 'new-leaf', { link: link('swp1') })
   const result = await query(history)
   expect(result['key-changes']).toMatchObject([
     {
