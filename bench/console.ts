@@ -6,10 +6,12 @@ import type { LabServer } from '../lab/cluster/server.ts'
 import { logIn, openBrowser, openPage } from '../lab/util/browser.ts'
 import { until } from '../lab/util/until.ts'
 import { CONSOLE_PORT } from '../src/model/protocol/console-api.ts'
+import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import type { Row } from '../src/tables/core/table.ts'
 import { macTable } from '../src/tables/l2/mac.ts'
 import { Clos, type NodeTables } from './clos.ts'
 import { waitUntilHealthy, withCluster } from './clusters.ts'
+import { ALERT_COUNT, seedOverviewNetwork } from './overview-network.ts'
 import { readPid, readUsage } from './process-usage.ts'
 import type { Bench, BenchReport } from './report.ts'
 import { seedStore } from './seed-store.ts'
@@ -17,40 +19,50 @@ import { seedStore } from './seed-store.ts'
 const [HOSTS, MACS] = [50, 1000]
 const [VIEW, FRAME] = ['50,000 rows, time to render', '50,000 rows, scroll frame time']
 const DRAWN = '280 nodes, time to render'
+const OVERVIEW = 'overview of 1,000 nodes, time to complete'
+const COLD_OVERVIEW = `${OVERVIEW}, first after a start of netqd`
+const OVERVIEW_BYTES = 'overview of 1,000 nodes, first view'
+const COLD_TRIALS = 3
 const CORRECT = 'master killed, until a console is correct'
 /** Frames per scroll and pixels per frame; faster than reading speed. */
 const [FRAMES, STEP] = [200, 300]
 
 export const consoles: Bench = {
-  usage: `  console [rows] [nodes] [killed] [trials]
-                        in Chromium: 50,000 rows, a topology of 280 nodes, and the consoles while the master is killed`,
+  usage: `  console [overview] [rows] [nodes] [killed] [trials]
+                        in Chromium: the overview of 1,000 nodes, 50,000 rows, a topology of 280 nodes, and the consoles while the master is killed`,
   async run({ parts, trials = 10 }, report) {
-    await withCluster(async (cluster) => {
-      for (const server of cluster.servers) {
-        installFakePam(PASSWORD, server.paths)
-        server.extras = ['netq-gui']
+    const isSelected = (part: string) => parts.length === 0 || parts.includes(part)
+    // Its network would change the other measurements.
+    if (isSelected('overview'))
+      await withConsoles(({ servers }, browser) => measureOverview(servers[0]!, browser, trials, report))
+    if (!['nodes', 'rows', 'killed'].some(isSelected)) return
+    await withConsoles(async (cluster, browser) => {
+      const [server] = cluster.servers
+      // These parts need only one server.
+      for (const [part, measure] of Object.entries({ nodes: measureTopology, rows: measureRows })) {
+        if (!isSelected(part)) continue
+        await server!.start()
+        await measure(server!, browser, trials, report)
+        await server!.stop()
       }
-      const browser = await openBrowser(join(cluster.folder, 'browser'))
-      try {
-        const [server] = cluster.servers
-        // These parts need only one server.
-        for (const [part, measure] of Object.entries({ nodes: measureTopology, rows: measureRows })) {
-          if (parts.length > 0 && !parts.includes(part)) continue
-          await server!.start()
-          await measure(server!, browser, trials, report)
-          await server!.stop()
-        }
-        if (parts.length === 0 || parts.includes('killed')) {
-          await cluster.start()
-          await cluster.enableHa()
-          await waitUntilHealthy(cluster)
-          await measureFailover(cluster, browser, trials, report)
-        }
-      } finally {
-        await browser.close()
-      }
+      if (!isSelected('killed')) return
+      await cluster.start()
+      await cluster.enableHa()
+      await waitUntilHealthy(cluster)
+      await measureFailover(cluster, browser, trials, report)
     })
   },
+}
+
+async function withConsoles(use: (cluster: LabCluster, browser: Browser) => Promise<void>): Promise<void> {
+  await withCluster(async (cluster) => {
+    for (const server of cluster.servers) {
+      installFakePam(PASSWORD, server.paths)
+      server.extras = ['netq-gui']
+    }
+    const browser = await openBrowser(join(cluster.folder, 'browser'))
+    await use(cluster, browser).finally(() => browser.close())
+  })
 }
 
 async function openConsole(browser: Browser, { address }: LabServer): Promise<Page> {
@@ -60,6 +72,69 @@ async function openConsole(browser: Browser, { address }: LabServer): Promise<Pa
   await page.getByRole('link', { name: 'Cluster', exact: true }).click()
   return page
 }
+
+/** Measures a first view, with an empty browser cache. */
+async function measureOverview(
+  server: LabServer,
+  browser: Browser,
+  trials: number,
+  report: BenchReport,
+): Promise<void> {
+  await server.start()
+  const stopReports = await seedOverviewNetwork(server)
+  try {
+    await server.services.start('netq-history')
+    const query = (question: string) =>
+      callDaemon(server.paths.netqdSocket, '/v1/show', { question, args: { json: true } })
+    await until('the history has the network', async () => Boolean(await query('key-changes')), 120_000)
+    const page = await openConsole(browser, server)
+    const devTools = await page.context().newCDPSession(page)
+    await devTools.send('Network.enable')
+    await devTools.send('Network.setCacheDisabled', { cacheDisabled: true })
+    await page.addInitScript(buildPaintTimer(COMPLETE_OVERVIEW))
+    const view = async (name: string) => {
+      await page.goto('/')
+      report.add(name, 'ms', (await page.evaluate('window.seen')) as number)
+      await page.waitForLoadState('networkidle')
+      const { bytes, problems } = (await page.evaluate(OVERVIEW_OUTCOME)) as {
+        bytes: number
+        problems: string[]
+      }
+      report.add(OVERVIEW_BYTES, 'KB', bytes / 1000)
+      for (const problem of problems) report.fail(problem)
+      await page.goto('/icon.svg')
+    }
+    for (let n = 0; n < COLD_TRIALS; n++) {
+      await page.goto('/icon.svg')
+      await server.services.kill('netqd')
+      await server.services.start('netqd')
+      await until('netqd responds', async () => Boolean(await query('notifications')))
+      await view(COLD_OVERVIEW)
+    }
+    for (let n = 0; n < trials; n++) await view(OVERVIEW)
+    await page.close()
+  } finally {
+    stopReports()
+  }
+  report.note(`the overview had ${ALERT_COUNT} firing alerts`)
+  for (const name of [OVERVIEW, COLD_OVERVIEW])
+    report.target(`${name}, median`, report.quantile(name, 0.5), 1500, 'ms')
+  report.target(`${OVERVIEW_BYTES}, max`, report.quantile(OVERVIEW_BYTES, 1), 150, 'KB')
+}
+
+/** Browser selector: matches once every card has its data. */
+const COMPLETE_OVERVIEW =
+  'main:has(.alert-list):has(.overview-counts):has(.topology-summary):not(:has(.loading))'
+
+/** Browser expression: the bytes of all responses with their headers, and the requests that failed. */
+const OVERVIEW_OUTCOME = `(() => {
+  const entries = ['navigation', 'resource'].flatMap((type) => performance.getEntriesByType(type))
+  const failed = entries.filter(({ responseStatus }) => responseStatus !== 200)
+  return {
+    bytes: entries.reduce((sum, { transferSize }) => sum + transferSize, 0),
+    problems: failed.map(({ name, responseStatus }) => name + ': status ' + responseStatus),
+  }
+})()`
 
 async function measureRows(
   server: LabServer,
