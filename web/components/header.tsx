@@ -30,7 +30,7 @@ export function Header({ pages, activePage }: HeaderProps) {
       <div class="header-bar">
         <PageLink to="/overview" class="brand">
           <img src="/icon.svg" alt="" width="24" height="24" />
-          netq
+          <span class="header-wide">netq</span>
         </PageLink>
         <AlertCounter pageTitle={activePage.title} />
         <SearchButton />
@@ -62,7 +62,11 @@ function AlertCounter({ pageTitle }: { readonly pageTitle: string }) {
   return (
     <PageLink to="/alerts" class={`header-alerts ${level}`} isLive>
       <StatusIcon level={level} />
-      {around === undefined ? label : `Now: ${label}`}
+      {around !== undefined && 'Now: '}
+      <span class="header-wide">{label}</span>
+      <span class="header-narrow" aria-hidden="true">
+        {text}
+      </span>
     </PageLink>
   )
 }

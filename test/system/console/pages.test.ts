@@ -12,6 +12,7 @@ const { NETQ_PICTURES } = process.env
 const SCREENSHOT_DIR = NETQ_PICTURES && resolve(import.meta.dirname, '../../..', NETQ_PICTURES)
 
 const PAGES = {
+  overview: ['/overview', '1 agent rotten: server04'],
   cluster: ['/cluster', 'failover: the master was lost'],
   topology: ['/topology', 'spine01 swp1 is down'],
   node: ['/node?hostname=leaf01', 'Interface down'],

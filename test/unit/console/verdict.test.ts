@@ -88,6 +88,13 @@ test('a failed check is a warning only if its alerts are', () => {
   expect([getLevel('ntp'), getLevel('ntp', 'bgp')]).toEqual(['warning', 'bad'])
 })
 
+test('a gap on one host makes the results incomplete, not unknown', () => {
+  expect(evaluate(withNote('unreadable'))).toMatchObject({
+    ...{ level: 'unknown', headline: 'No faults found, but results are incomplete' },
+    doubts: ['Note unreadable.'],
+  })
+})
+
 test('a known fault stays visible on a stale replica, with the warning once', () => {
   const toNotes = (seconds: number) => [{ code: 'stale', sentence: `STALE: ${seconds} s` }]
   const alerts = pollAlerts({ alerts: [createAlert()], notes: toNotes(40) })

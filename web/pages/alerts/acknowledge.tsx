@@ -53,7 +53,7 @@ export function AcknowledgeForm({ alert, isDetailed = false }: AcknowledgeFormPr
           {isDetailed && !isUndo && (
             <input
               aria-label="Comment"
-              placeholder="Comment (optional)"
+              placeholder="Comment"
               value={comment}
               onInput={(event) => setComment(event.currentTarget.value)}
             />

@@ -66,10 +66,7 @@ export function PastClusterView() {
   const summary = last ? `${last.to} was the master at ${when}.` : `The master at ${when} is unknown.`
   return (
     <>
-      <div class="title">
-        <h1>Cluster</h1>
-        <span class="live off">historical</span>
-      </div>
+      <h1>Cluster</h1>
       {data && <WarningBanner messages={[`${summary} No other cluster state is kept in history.`]} />}
       <FailoverHistory until={until} />
     </>

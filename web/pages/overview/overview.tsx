@@ -16,6 +16,7 @@ import { useAlerts } from '../alerts/use-alerts.tsx'
 import { AgentsCard } from './agents-card.tsx'
 import { ChangesCard } from './changes-card.tsx'
 import { ChecksCard } from './checks-card.tsx'
+import { LinkCards } from './link-cards.tsx'
 import { OverviewCard } from './overview-card.tsx'
 import { ServersCard } from './servers-card.tsx'
 import {
@@ -57,6 +58,7 @@ export function OverviewPage() {
       <div class="overview">
         <div>
           <AlertsCard poll={alerts} isPast={isPast} />
+          <LinkCards />
           <ChangesCard />
         </div>
         <div>

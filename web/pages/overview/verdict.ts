@@ -1,6 +1,7 @@
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
+import type { ApiNote } from '../../lib/notes.ts'
 import {
   type AlertsResponse,
   type ApiAlert,
@@ -82,7 +83,13 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
   if (!alerts.data || !agents.data)
     return { level: 'unknown', headline: 'Loading the network status', findings: [], doubts: [] }
 
-  const doubts = listVerdictDoubts(alerts.data, agents.data, pastChecks, checks.length)
+  const warnings = listWarnings([alerts.data, agents.data, pastChecks?.data])
+  const gaps = warnings.filter(({ code }) => HOST_WARNING_CODES.includes(code))
+  const blockers = listBlockers(
+    inputs,
+    warnings.filter((warning) => !gaps.includes(warning)),
+  )
+  const doubts = [...blockers, ...gaps.map(({ sentence }) => sentence)]
   const [has, is] = pastChecks ? ['had', 'was'] : ['has', 'is']
   const toVerdict = (level: NetworkVerdict['level'], headline: string) => ({
     level,
@@ -93,9 +100,10 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
   const hasSevereAlert = open.some((alert) => isFiring(alert) && isSevere(alert))
   if (hasSevereAlert || rotten.length > 0 || failed.some((check) => !isMinorFailure(check, open)))
     return toVerdict('bad', `The network ${has} faults`)
-  if (doubts.length > 0) return toVerdict('unknown', 'Network status unknown')
+  if (blockers.length > 0) return toVerdict('unknown', 'Network status unknown')
   if (open.length > 0) return toVerdict('warning', `The network ${has} warnings`)
-  if (findings.length > 0) return toVerdict('unknown', 'No faults found, but results are incomplete')
+  if (findings.length + gaps.length > 0)
+    return toVerdict('unknown', 'No faults found, but results are incomplete')
   return {
     ...toVerdict('good', `The network ${is} healthy`),
     findings: [
@@ -134,22 +142,27 @@ function describeNames(names: readonly string[], noun: string, state: string): s
 /** The findings name these agents already. */
 const AGENT_STATUS_CODES = ['rotten', 'waiting']
 
-function listVerdictDoubts(
-  alerts: AlertsResponse,
-  agents: AgentsResponse,
-  pastChecks: VerdictInputs['pastChecks'],
-  checkCount: number,
-): string[] {
-  const warnings = [alerts, agents, pastChecks?.data]
-    .flatMap(listDoubts)
-    .filter(({ code }) => !AGENT_STATUS_CODES.includes(code))
-  // The responses repeat a warning with different ages.
-  const sentences = [...Map.groupBy(warnings, ({ code }) => code).values()].map(([first]) => first!.sentence)
+/** These concern single hosts, so the results for the rest of the network hold. */
+const HOST_WARNING_CODES = [
+  ...['unreadable', 'more-unreadable', 'left-out', 'no-rows', 'limited', 'more-limited', 'hellos-late'],
+  ...['name-asked-for', 'more-names-asked-for', 'new-hosts-wait'],
+]
+
+/** Keeps one warning of each code, because the responses repeat a warning with different ages. */
+function listWarnings(responses: readonly (ApiResponse | undefined)[]): ApiNote[] {
+  const all = responses.flatMap(listDoubts).filter(({ code }) => !AGENT_STATUS_CODES.includes(code))
+  return [...Map.groupBy(all, ({ code }) => code).values()].map(([first]) => first!)
+}
+
+/** Lists the reasons that nothing can be said about the network as a whole. */
+function listBlockers(inputs: VerdictInputs, warnings: readonly ApiNote[]): string[] {
+  const { alerts, agents, pastChecks } = inputs
+  const sentences = warnings.map(({ sentence }) => sentence)
   const add = (code: string, sentence: string) => {
     if (!warnings.some((warning) => warning.code === code)) sentences.push(sentence)
   }
-  const { current = false, problems = [], pendingChecks = [] } = alerts.evaluation ?? {}
-  if (agents.agents.length === 0) add('no-agents', 'No agent has reported.')
+  const { current = false, problems = [], pendingChecks = [] } = alerts.data?.evaluation ?? {}
+  if (!agents.data?.agents.length) add('no-agents', 'No agent has reported.')
   if (pastChecks) {
     if (pastChecks.error) sentences.push(`The checks could not be run. ${pastChecks.error.message}`)
     else if (!pastChecks.data) sentences.push('The checks have not been run for this time yet.')
@@ -157,6 +170,7 @@ function listVerdictDoubts(
   else if (problems.length > 0) add('alerts-incomplete', `The evaluation is incomplete: ${problems[0]}`)
   else if (pendingChecks.length > 0)
     sentences.push(`Checks without a result yet: ${pendingChecks.join(', ')}.`)
-  if (checkCount === 0 && sentences.length === 0) sentences.push('No check has a result yet.')
+  if (!selectCheckResults(inputs)?.length && sentences.length === 0)
+    sentences.push('No check has a result yet.')
   return sentences
 }
