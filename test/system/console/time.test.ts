@@ -1,7 +1,8 @@
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { openBrowser } from '../../../lab/util/browser.ts'
+import { queryWarnings } from '../../../src/model/messages/query-warnings.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
 import { HOUR, NOW, SECOND } from '../../support/query/fake-reader.ts'
 import { BEGIN, SyntheticConsole, SyntheticFabric } from './synthetic-console.ts'
@@ -33,7 +34,6 @@ beforeAll(async () => {
   }))
   synthetic.fixture.add(NOW - 21 * MINUTE, 'leaf01', { route: routes })
   fabric.cut(NOW - 20 * MINUTE, 'leaf01', 'swp51')
-  fabric.silence(NOW - 5 * MINUTE, 'server02')
   await synthetic.start()
   browser = await openBrowser(join(synthetic.directory, 'browser'))
   page = await browser.newPage({ baseURL: synthetic.address, timezoneId: 'Europe/Berlin' })
@@ -109,8 +109,18 @@ it('shows an error in place of the page for an invalid time in the URL', async (
 })
 
 it('shows a note that several responses carry once', async () => {
-  await page.goto('/node?hostname=server02&around=1s', { waitUntil: 'networkidle' })
-  await expect.poll(() => page.getByText(/^ROTTEN: /).count()).toBe(1)
+  // A fake stalled replica, whose data is older in each response.
+  let seconds = 0
+  await page.route(/\/api\/v1\/(?!openapi)/, async (route) => {
+    const response = await route.fetch()
+    const json = await response.json()
+    const stale = queryWarnings.toMessage(queryWarnings.create('stale', { seconds: ++seconds }))
+    await route.fulfill({ response, json: { ...json, notes: [...(json.notes ?? []), stale] } })
+  })
+  onTestFinished(() => page.unrouteAll({ behavior: 'ignoreErrors' }))
+  await page.goto('/node?hostname=leaf01&around=1m', { waitUntil: 'networkidle' })
+  await expect.poll(() => page.getByText(/^STALE: /).count()).toBe(1)
+  expect(await page.locator('.remarks[hidden]').count(), 'banners that held it back').toBeGreaterThan(0)
   expect(await page.getByText(/^PAST: /).count()).toBe(0)
 })
 
@@ -121,7 +131,7 @@ it('compares from the start of history if that is later, with the configuration 
     .poll(() => readRows('leaf01 frr'))
     .toEqual(['router bgp 65001', '  timers bgp 3 9', '+  neighbor swp51 shutdown'])
   expect((await readRows('Interfaces'))[0]).toMatch(/^~leaf01swp51state up → down/)
-  // More routes than a result can hold hide neither each other's count nor the hosts after them.
+  // More routes than a result can hold are counted, and do not displace the other differences.
   await page.getByText(/^Routes \+2100.*Listed separately/).waitFor()
   expect(await readRows('BGP sessions')).toHaveLength(2)
   expect(await findA11yViolations(page)).toEqual([])

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { buildConfigDiff, type ConfigLine } from '../../../web/pages/compare/config-lines.ts'
+import { buildConfigDiff, type ConfigRow } from '../../../web/pages/compare/config-lines.ts'
 import {
   type Difference,
   groupDifferences,
@@ -63,13 +63,13 @@ it('lists changed fields, and only the changed items of a list', () => {
 })
 
 describe('configuration', () => {
-  const top = (line: string): ConfigLine => ({ section: '', line })
-  const bgp = (line: string): ConfigLine => ({ section: 'router bgp 1', line })
+  const top = (line: string): ConfigRow => ({ section: '', line })
+  const bgp = (line: string): ConfigRow => ({ section: 'router bgp 1', line })
   const neighbors = [1, 2, 3, 4, 5].map((i) => bgp(`neighbor ${i}`))
   const head = [top('hostname a'), top('router bgp 1'), ...neighbors]
   const [before, after] = ['old', 'new'].map((name) => [...head, bgp(name), top('end')]) as [
-    ConfigLine[],
-    ConfigLine[],
+    ConfigRow[],
+    ConfigRow[],
   ]
   const changes = [differ('config', bgp('old'), null), differ('config', null, bgp('new'))]
   const SIGNS = { added: '+', removed: '-', changed: '~', context: ' ', gap: '...' }

@@ -12,7 +12,7 @@ import { Counts, DifferenceList } from './difference-list.tsx'
 import {
   countChanges,
   type DifferenceGroup,
-  getTableTitle,
+  getSectionTitle,
   groupDifferences,
   sortDifferences,
 } from './differences.ts'
@@ -67,7 +67,7 @@ export function CompareTimesPage() {
               {data.tables.map((counts) => (
                 <li key={counts.table}>
                   <PageLink to={toUrl({ table: counts.table })} current={table === counts.table}>
-                    {getTableTitle(counts.table)}
+                    {getSectionTitle(counts.table)}
                     <Counts counts={counts} />
                   </PageLink>
                 </li>
@@ -84,7 +84,7 @@ export function CompareTimesPage() {
             .filter((counts) => unlistedTables.includes(counts.table))
             .map((counts) => (
               <p key={counts.table} class="compare-group compare-unlisted">
-                <PageLink to={toUrl({ table: counts.table })}>{getTableTitle(counts.table)}</PageLink>
+                <PageLink to={toUrl({ table: counts.table })}>{getSectionTitle(counts.table)}</PageLink>
                 <Counts counts={counts} />
                 <span class="muted">Listed separately, because the result is large.</span>
               </p>

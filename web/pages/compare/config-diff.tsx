@@ -3,7 +3,7 @@ import { Age } from '../../components/age.tsx'
 import { HostLink, WarningBanner } from '../../components/common.tsx'
 import { useFetch } from '../../lib/api.ts'
 import { buildUrl } from '../../lib/router.ts'
-import { buildConfigDiff, type ConfigLine, type DiffLine } from './config-lines.ts'
+import { buildConfigDiff, type ConfigRow, type DiffLine } from './config-lines.ts'
 import { CHANGE_SIGNS, type Difference } from './differences.ts'
 import type { DiffResponse } from './use-comparison.ts'
 
@@ -28,7 +28,7 @@ export function ConfigDiff({ rows, range }: ConfigDiffProps) {
 }
 
 interface ConfigResponse {
-  readonly config: readonly (ConfigLine & { readonly source: string })[]
+  readonly config: readonly (ConfigRow & { readonly source: string })[]
 }
 
 function HostConfigDiff({ rows, range, isEager }: ConfigDiffProps & { readonly isEager: boolean }) {

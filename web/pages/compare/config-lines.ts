@@ -3,7 +3,7 @@
 import { CHANGE_KINDS, type ChangeKind, type Difference } from './differences.ts'
 
 /** A row of the `config` table. */
-export interface ConfigLine {
+export interface ConfigRow {
   /** The lines that enclose this one, joined by SECTION_SEPARATOR. */
   readonly section: string
   readonly line: string
@@ -20,15 +20,15 @@ const CONTEXT_LINES = 3
 const GAP: DiffLine = { kind: 'gap', text: '' }
 
 const splitSection = (section: string): string[] => (section === '' ? [] : section.split(SECTION_SEPARATOR))
-const toPath = ({ section, line }: ConfigLine): string[] => [...splitSection(section), line]
+const toPath = ({ section, line }: ConfigRow): string[] => [...splitSection(section), line]
 const toKey = (path: readonly string[]): string => path.join(SECTION_SEPARATOR)
-const getKey = (line: ConfigLine): string => toKey(toPath(line))
-const getLine = ({ before, after }: Difference) => (after ?? before) as unknown as ConfigLine
+const getKey = (line: ConfigRow): string => toKey(toPath(line))
+const getLine = ({ before, after }: Difference) => (after ?? before) as unknown as ConfigRow
 
 /** Merges two versions into one list, with each removed line after the line that preceded it. */
-function mergeVersions(before: readonly ConfigLine[], after: readonly ConfigLine[]): ConfigLine[] {
-  const removedAfter = new Map<string, ConfigLine[]>(after.map((line) => [getKey(line), []]))
-  const leading: ConfigLine[] = []
+function mergeVersions(before: readonly ConfigRow[], after: readonly ConfigRow[]): ConfigRow[] {
+  const removedAfter = new Map<string, ConfigRow[]>(after.map((line) => [getKey(line), []]))
+  const leading: ConfigRow[] = []
   let removed = leading
   for (const line of before) {
     const following = removedAfter.get(getKey(line))
@@ -40,12 +40,12 @@ function mergeVersions(before: readonly ConfigLine[], after: readonly ConfigLine
 }
 
 /** Puts each line below its section's header, adding headers that are missing. Siblings keep their order. */
-function nestLines(lines: readonly ConfigLine[]): ConfigLine[] {
+function nestLines(lines: readonly ConfigRow[]): ConfigRow[] {
   type Tree = Map<string, Tree>
   const root: Tree = new Map()
   for (const line of lines)
     toPath(line).reduce((tree, text) => tree.get(text) ?? tree.set(text, new Map()).get(text)!, root)
-  const flatten = (tree: Tree, path: readonly string[]): ConfigLine[] =>
+  const flatten = (tree: Tree, path: readonly string[]): ConfigRow[] =>
     [...tree].flatMap(([line, inner]) => [{ section: toKey(path), line }, ...flatten(inner, [...path, line])])
   return flatten(root, [])
 }
@@ -56,7 +56,7 @@ function nestLines(lines: readonly ConfigLine[]): ConfigLine[] {
  */
 export function buildConfigDiff(
   changes: readonly Difference[],
-  versions?: { readonly before: readonly ConfigLine[]; readonly after: readonly ConfigLine[] },
+  versions?: { readonly before: readonly ConfigRow[]; readonly after: readonly ConfigRow[] },
 ): DiffLine[] {
   const kinds = new Map(changes.map((change) => [getKey(getLine(change)), CHANGE_KINDS[change.dbState]]))
   const merged = versions ? mergeVersions(versions.before, versions.after) : []

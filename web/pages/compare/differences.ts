@@ -34,7 +34,7 @@ const TABLE_TITLES: Readonly<Record<string, string>> = {
   ...{ ntp: 'NTP', filter: 'Packet filters', probe: 'Probes', config: 'Configuration' },
 }
 
-export const getTableTitle = (table: string): string =>
+export const getSectionTitle = (table: string): string =>
   TABLE_TITLES[table] ?? table.replace(/^./, (letter) => letter.toUpperCase()).replaceAll('-', ' ')
 
 /** By table: fields that change on a healthy network. */
@@ -85,7 +85,7 @@ export function groupDifferences(differences: readonly Difference[], canFold: bo
   )
   const sections: DifferenceGroup[] = [...byTable]
     .sort(([a], [b]) => Number(b === 'config') - Number(a === 'config'))
-    .map(([table, rows]) => ({ title: getTableTitle(table), rows }))
+    .map(([table, rows]) => ({ title: getSectionTitle(table), rows }))
   return { sections, folds }
 }
 

@@ -18,7 +18,7 @@ export interface DiffResponse extends ApiResponse {
 export type ComparisonParams = Readonly<Record<'from' | 'to' | 'hostname' | 'table', string>>
 
 export interface Comparison extends FetchState<DiffResponse> {
-  /** Set if history starts after the requested time, to the start and the time compared instead (epoch ms). */
+  /** Set if history starts after the requested time. Both are epoch milliseconds. */
   readonly adjusted?: { readonly historyStart: number; readonly from: number }
   /** Tables that are counted but have no rows in `data`, because the result was too large. */
   readonly unlistedTables: readonly string[]

@@ -10,7 +10,7 @@ import {
   type EventGroup,
   getEventText,
   getTypeLabel,
-  isProblem,
+  isProblemEvent,
   type NetworkEvent,
   toEventLevel,
 } from './event-rows.ts'
@@ -43,7 +43,7 @@ export function EventList({
 
 function EventRow({ latest: event, earlier }: EventGroup) {
   const [isOpen, setIsOpen] = useState(false)
-  const problemCount = earlier.filter(isProblem).length
+  const problemCount = earlier.filter(isProblemEvent).length
   return (
     <li>
       <div class="events-row">

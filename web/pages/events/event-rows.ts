@@ -22,7 +22,8 @@ export function toEventLevel({ severity, recovers }: NetworkEvent): EventLevel {
   return severity === 'WARNING' ? 'warning' : 'bad'
 }
 
-export const isProblem = (event: NetworkEvent): boolean => ['bad', 'warning'].includes(toEventLevel(event))
+export const isProblemEvent = (event: NetworkEvent): boolean =>
+  ['bad', 'warning'].includes(toEventLevel(event))
 
 const TYPE_LABELS: Readonly<Record<string, string>> = {
   BgpSession: 'BGP',
