@@ -5,7 +5,7 @@ import { HOUR, NOW, SECOND } from './fake-reader.ts'
 import type { HistoryFixture } from './history-fixture.ts'
 
 export const SERVER_MAC = '00:02:00:00:00:1a'
-export const MOVED_AT = NOW - 2 * HOUR
+const MOVED_AT = NOW - 2 * HOUR
 
 /** Writes synthetic nodes, and the rows that locate an address, to a history. */
 export class SearchableNetwork {

@@ -266,6 +266,6 @@ it('shows the age of the data, and refetches on Refresh or on an unchanged searc
   await page.getByRole('button', { name: /^Updated .* ago: Refresh$/ }).click()
   await expect.poll(() => failed.count()).toBe(4)
   fabric.cut(NOW - 2 * SECOND, 'leaf03', 'swp51')
-  await page.getByRole('button', { name: 'Search', exact: true }).click()
+  await page.getByRole('main').getByRole('button', { name: 'Search', exact: true }).click()
   await expect.poll(() => failed.count()).toBe(6)
 })

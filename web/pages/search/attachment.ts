@@ -3,19 +3,19 @@ import {
   joinPhrases,
   type Link,
   linkPort,
+  linkQuery,
   linkSearch,
-  linkTable,
   listPhrases,
   listUnique,
   type Phrase,
   phrase,
 } from './finding.ts'
-import type { LldpRow, MacRow, Port, SearchReader } from './reader.ts'
+import type { InterfaceRef, LldpRow, MacRow, SearchReader } from './reader.ts'
 
 /**
  * What a bridge entry says about a MAC address, the most telling first. `indirect` is a port with another
- * device in between, such as a hypervisor or a switch without an agent. `adjacent` faces a bridge that has the
- * address itself, which can be a host or another switch.
+ * device in between, such as a hypervisor or a switch without an agent. `adjacent` faces a bridge that has
+ * the address itself, which can be a host or another switch.
  */
 const ROLES = ['access', 'indirect', 'adjacent', 'own', 'uplink', 'remote'] as const
 
@@ -35,14 +35,14 @@ export interface MacLocation {
 /** Limits the requests per host, owner or MAC address in one search. */
 export const MAX_LOOKUPS = 4
 
-const toPort = ({ hostname, egressPort }: MacRow): Port => ({ hostname, interface: egressPort })
+const toPort = ({ hostname, egressPort }: MacRow): InterfaceRef => ({ hostname, interface: egressPort })
 const isLearned = ({ origin, remote }: MacRow) => !origin && !remote
 export const isEdge = ({ role }: MacEntry) => role === 'access' || role === 'indirect'
 
 /** Finds the port at which a MAC address enters the network. */
 export async function locateMac(
   mac: string,
-  owners: readonly Port[],
+  owners: readonly InterfaceRef[],
   reader: SearchReader,
 ): Promise<MacLocation> {
   const rows = await reader.read('macs', { mac })
@@ -75,7 +75,7 @@ async function readCables(hostnames: readonly string[], reader: SearchReader): P
 function classifyEntries(
   rows: readonly MacRow[],
   cables: readonly LldpRow[],
-  owners: readonly Port[],
+  owners: readonly InterfaceRef[],
 ): MacEntry[] {
   const cablesByPort = Map.groupBy(cables, (cable) => `${cable.hostname} ${cable.interface}`)
   const forwarders = new Set(rows.filter(({ origin }) => !origin).map(({ hostname }) => hostname))
@@ -106,7 +106,7 @@ function classifyEntries(
 
 async function describeAttachment(
   entries: readonly MacEntry[],
-  owners: readonly Port[],
+  owners: readonly InterfaceRef[],
   reader: SearchReader,
 ): Promise<Phrase> {
   const edges = entries.filter(isEdge)
@@ -147,7 +147,7 @@ async function describeSegment({ hostname, vlan, bridge }: MacRow, reader: Searc
 
 /** Names the LLDP neighbors of an interface, or of the ports below it. Empty if it has none. */
 export async function describeCabling(
-  { hostname, interface: name }: Port,
+  { hostname, interface: name }: InterfaceRef,
   reader: SearchReader,
 ): Promise<Phrase> {
   const [cables, links] = await Promise.all([
@@ -182,5 +182,5 @@ export const toMacEvidence = ({ mac, entries }: MacLocation): Evidence => ({
     describeRole(entry),
     entry.vlan ?? entry.bridge ?? '',
   ]),
-  source: linkTable('macs', { mac }),
+  source: linkQuery('macs', { mac }),
 })

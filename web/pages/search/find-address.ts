@@ -14,8 +14,8 @@ import {
   joinPhrases,
   linkHost,
   linkPort,
+  linkQuery,
   linkSearch,
-  linkTable,
   listPhrases,
   listUnique,
   type Phrase,
@@ -25,8 +25,8 @@ import { dropNeighborAging, listEventMacs, toAddressEntry, toChangeEntries } fro
 import {
   type AddressRow,
   getIpFamily,
+  type InterfaceRef,
   type NeighborRow,
-  type Port,
   type RouteRow,
   readBothFamilies,
   type SearchReader,
@@ -34,7 +34,7 @@ import {
 
 /** An interface that has the address, with its place in the network. */
 interface Owner {
-  readonly port: Port
+  readonly port: InterfaceRef
   readonly location: MacLocation | undefined
   readonly isDown: boolean
   readonly text: Phrase
@@ -44,13 +44,14 @@ const NO_MAC = '00:00:00:00:00:00'
 /** Each costs one scan of the history. */
 const MAX_MAC_HISTORIES = 2
 
-const isSamePort = (a: Port, b: Port) => a.hostname === b.hostname && a.interface === b.interface
+const isSamePort = (a: InterfaceRef, b: InterfaceRef) =>
+  a.hostname === b.hostname && a.interface === b.interface
 const isLinkLocal = (ip: string) => /^(fe[89ab][\da-f]:|169\.254\.)/.test(ip)
 
 const stripLength = (address: string) => address.split('/')[0]!
 const getLength = (prefix: string) => Number.parseInt(prefix.split('/')[1] ?? '0', 10)
 
-async function readOwner(port: Port, reader: SearchReader): Promise<Owner> {
+async function readOwner(port: InterfaceRef, reader: SearchReader): Promise<Owner> {
   const links = await reader.read('interfaces', { hostname: port.hostname })
   const link = links.find((row) => isSamePort(row, port))
   const mac = link?.macAddress
@@ -103,15 +104,15 @@ export async function findIp(ip: string, reader: SearchReader): Promise<Finding>
         ? [answerOwned(ip, addresses, owners, foreignTexts)]
         : answerUnowned(ip, foreignMacs.length, foreignTexts),
     evidence: [
-      toAddressEvidence('Configured on', addresses, linkTable(`${family}-addresses`, { ip })),
+      toAddressEvidence('Configured on', addresses, linkQuery(`${family}-addresses`, { ip })),
       ...locations.map(toMacEvidence),
-      toNeighborEvidence(neighbors, linkTable(`${family}-neighbors`, { ip })),
-      toRouteEvidence('Longest-prefix routes', routes, linkTable(`${family}-routes`, { ip })),
+      toNeighborEvidence(neighbors, linkQuery(`${family}-neighbors`, { ip })),
+      toRouteEvidence('Longest-prefix routes', routes, linkQuery(`${family}-routes`, { ip })),
     ],
     links: isRouted
       ? [
           { text: 'Trace to it', path: '/trace', params: { to: ip } },
-          linkTable(`${family}-routes`, { ip }, 'Routes to it'),
+          linkQuery(`${family}-routes`, { ip }, 'Routes to it'),
           ...(addresses.length > 1
             ? [{ text: 'Check for duplicate addresses', path: '/validation/addresses', params: {} }]
             : []),
@@ -268,12 +269,12 @@ export async function findMac(mac: string, reader: SearchReader): Promise<Findin
         title: 'Configured on',
         headers: ['Interface'],
         rows: owners.length > 1 ? owners.map((port) => [linkPort(port)]) : [],
-        source: linkTable('resolve', { addresses: mac }),
+        source: linkQuery('resolve', { addresses: mac }),
       },
       toMacEvidence(location),
       toNeighborEvidence(
         neighbors,
-        linkTable('ip-neighbors', { mac }),
+        linkQuery('ip-neighbors', { mac }),
         edgeHosts.length > 0 ? ' on the access switch' : '',
       ),
     ],
@@ -339,13 +340,13 @@ export async function findPrefix(prefix: string, reader: SearchReader): Promise<
       toRouteEvidence(
         'Routes',
         routes.toSorted((a, b) => Number(b.origin) - Number(a.origin)),
-        linkTable(`${family}-routes`, { ip: prefix }),
+        linkQuery(`${family}-routes`, { ip: prefix }),
       ),
-      toRouteEvidence('Covering routes', covering, linkTable(`${family}-routes`, { ip: network })),
+      toRouteEvidence('Covering routes', covering, linkQuery(`${family}-routes`, { ip: network })),
       toAddressEvidence(
         'Addresses in the prefix',
         addresses,
-        linkTable(`${family}-addresses`, { ip: prefix }),
+        linkQuery(`${family}-addresses`, { ip: prefix }),
       ),
     ],
     links: [],

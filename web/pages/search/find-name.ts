@@ -9,8 +9,8 @@ import {
   type Link,
   linkHost,
   linkPort,
+  linkQuery,
   linkSearch,
-  linkTable,
   listPhrases,
   listUnique,
   phrase,
@@ -94,7 +94,7 @@ export async function findHost(
           statuses.get(host)!,
           linkSearch(toHostSearch(host), 'Cables and addresses'),
         ]),
-        source: linkTable('agents', { hostname }),
+        source: linkQuery('agents', { hostname }),
       },
     ],
     links: [],
@@ -116,7 +116,7 @@ async function describeHost(hostname: string, status: string, reader: SearchRead
     answers: [{ headline: phrase`${linkHost(hostname)} ${place}`, details: [[`Agent status: ${status}`]] }],
     evidence: [
       toCableEvidence(cables, { hostname }),
-      toAddressEvidence('Addresses', addresses.filter(isGlobal), linkTable('ip-addresses', { hostname })),
+      toAddressEvidence('Addresses', addresses.filter(isGlobal), linkQuery('ip-addresses', { hostname })),
     ],
     links: [
       { ...linkHost(hostname), text: 'Open node' },
@@ -239,7 +239,7 @@ async function findInterfaces(
           link.mtu ?? '',
           linkSearch(linkPort(link).text, 'Cable and addresses'),
         ]),
-        source: linkTable('interfaces', params),
+        source: linkQuery('interfaces', params),
       },
     ],
     links: [],
@@ -281,7 +281,7 @@ async function describeInterface(
       toAddressEvidence(
         'Addresses',
         addresses,
-        linkTable(addresses[0]?.address.includes(':') ? 'ipv6-addresses' : 'ip-addresses', addressParams),
+        linkQuery(addresses[0]?.address.includes(':') ? 'ipv6-addresses' : 'ip-addresses', addressParams),
       ),
       {
         title: 'Learned MAC addresses',
@@ -289,7 +289,7 @@ async function describeInterface(
         rows: macs
           .filter(({ origin }) => !origin)
           .map((row) => [linkSearch(row.macAddress), row.vlan ?? row.bridge ?? '']),
-        source: linkTable('macs', macParams),
+        source: linkQuery('macs', macParams),
       },
     ],
     links: [
@@ -303,5 +303,5 @@ const toCableEvidence = (cables: readonly LldpRow[], params: Link['params']): Ev
   title: 'LLDP neighbors',
   headers: ['Port', 'Neighbor'],
   rows: cables.map((cable) => [linkPort(cable), linkPeer(cable)]),
-  source: linkTable('lldp', params),
+  source: linkQuery('lldp', params),
 })

@@ -3,8 +3,8 @@ import {
   type Finding,
   linkHost,
   linkPort,
+  linkQuery,
   linkSearch,
-  linkTable,
   listPhrases,
   listUnique,
   phrase,
@@ -53,10 +53,10 @@ export async function findVni(vni: string, reader: SearchReader): Promise<Findin
         title: `VTEPs of VNI ${vni}`,
         headers: ['Interface', 'VTEP address', 'VLAN', 'EVPN type', 'VRF'],
         rows: hosts.map(toRow),
-        source: linkTable('vxlan', { vni }),
+        source: linkQuery('vxlan', { vni }),
       },
     ],
-    links: evpn.length > 0 ? [linkTable('evpn', { vni }, 'EVPN details')] : [],
+    links: evpn.length > 0 ? [linkQuery('evpn', { vni }, 'EVPN details')] : [],
     readHistory: async (past) =>
       toChangeEntries(
         await past.readChanges('vxlan', { vni }),
@@ -77,10 +77,10 @@ export async function findVlan(vlan: string, reader: SearchReader): Promise<Find
         title: `Members of VLAN ${vlan}`,
         headers: ['Interface', 'Ports'],
         rows: rows.map((row) => [linkPort(row), listPhrases(row.ports, 12)]),
-        source: linkTable('vlan-ports', { vlan }),
+        source: linkQuery('vlan-ports', { vlan }),
       },
     ],
-    links: hosts.length > 0 ? [linkTable('macs', { vlan }, `MAC addresses in VLAN ${vlan}`)] : [],
+    links: hosts.length > 0 ? [linkQuery('macs', { vlan }, `MAC addresses in VLAN ${vlan}`)] : [],
     readHistory: async (past) =>
       toChangeEntries(
         await past.readChanges('vlan-ports', { vlan }),

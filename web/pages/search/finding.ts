@@ -1,4 +1,4 @@
-import type { Port, SearchReader } from './reader.ts'
+import type { InterfaceRef, SearchReader } from './reader.ts'
 
 export interface Link {
   readonly text: string
@@ -64,7 +64,7 @@ export function listPhrases(parts: readonly PhrasePart[], max = 4): Phrase {
 
 export const linkHost = (hostname: string): Link => ({ text: hostname, path: '/node', params: { hostname } })
 
-export const linkPort = ({ hostname, interface: name }: Port): Link => ({
+export const linkPort = ({ hostname, interface: name }: InterfaceRef): Link => ({
   text: `${hostname} ${name}`,
   path: '/node',
   params: { hostname, interface: name },
@@ -72,7 +72,7 @@ export const linkPort = ({ hostname, interface: name }: Port): Link => ({
 
 export const linkSearch = (q: string, text = q): Link => ({ text, path: '/search', params: { q } })
 
-export const linkTable = (query: string, params: Link['params'], text = 'Open table'): Link => ({
+export const linkQuery = (query: string, params: Link['params'], text = 'Open table'): Link => ({
   text,
   path: `/network/${query}`,
   params,

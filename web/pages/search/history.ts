@@ -1,6 +1,6 @@
 import { linkPeer } from './attachment.ts'
 import { type HistoryEntry, joinPhrases, linkPort, linkSearch, type Phrase, phrase } from './finding.ts'
-import type { AddressEventRow, LldpRow, RowChange } from './reader.ts'
+import type { AddressEventRow, ChangeRow, LldpRow } from './reader.ts'
 
 function parseLocation(location: string) {
   const [hostname = '', name = '', mac] = location.split(' ')
@@ -34,8 +34,8 @@ export function toAddressEntry(
 }
 
 /**
- * Drops the routine aging of ARP and ND entries from the chronological events of an IP address. It keeps a new
- * MAC address and, while no node owns the address, the first entry to appear and the last to go.
+ * Drops the routine aging of ARP and ND entries from the chronological events of an IP address. It keeps a
+ * new MAC address and, while no node owns the address, the first entry to appear and the last to go.
  */
 export function dropNeighborAging(events: readonly AddressEventRow[]): AddressEventRow[] {
   const [owners, neighbors] = [new Set<string>(), new Set<string>()]
@@ -64,7 +64,7 @@ export const listEventMacs = (events: readonly AddressEventRow[]): string[] =>
  * @param labels the fields that matter, with their names; an update of any other field is left out
  */
 export function toChangeEntries<T extends object>(
-  changes: readonly RowChange<T>[],
+  changes: readonly ChangeRow<T>[],
   describe: (row: T & { readonly hostname: string }) => Phrase,
   labels: Partial<Record<keyof T, string>> = {},
 ): HistoryEntry[] {
@@ -83,5 +83,5 @@ export function toChangeEntries<T extends object>(
   })
 }
 
-export const toCableEntries = (changes: readonly RowChange<LldpRow>[]) =>
+export const toCableEntries = (changes: readonly ChangeRow<LldpRow>[]) =>
   toChangeEntries(changes, (row) => phrase`LLDP neighbor ${linkPeer(row)} on ${linkPort(row)}`)

@@ -8,7 +8,7 @@ import {
 } from '../../../src/text/net/typed-address.ts'
 import { compileGlob } from '../../../src/text/parse/glob.ts'
 
-/** What a user searches for, in canonical form. A `name` is a host or an interface, a `number` a VNI or a VLAN. */
+/** A search in canonical form. A `name` is a host or an interface, and a `number` a VNI or a VLAN. */
 export type SearchQuery =
   | { readonly kind: 'ip' | 'prefix' | 'mac' | 'host' | 'name'; readonly value: string }
   | { readonly kind: 'vni' | 'vlan' | 'number'; readonly value: string }
@@ -17,7 +17,7 @@ export type SearchQuery =
 export type ParsedSearch = SearchQuery | { readonly kind: 'invalid'; readonly reason: string }
 
 export const SEARCH_HINT = 'Host, interface, IP, MAC, prefix, VNI or VLAN'
-export const MAX_VLAN_ID = 4094
+const MAX_VLAN_ID = 4094
 const MAX_VNI = 2 ** 24 - 1
 const MAX_SEARCH_CHARS = 128
 
@@ -88,7 +88,7 @@ export function describeQuery(query: SearchQuery): string {
   return `${labels[query.kind]} ${query.value}`
 }
 
-/** Returns the hostnames that contain the text, in any case: the exact name, then those that start with it. */
+/** Returns the hostnames that contain the text in any case: exact, then prefix, then other matches. */
 export function matchHostnames(hostnames: readonly string[], text: string): string[] {
   const needle = normalizeHostname(text)
   const matches = compileGlob(`*${needle}*`)

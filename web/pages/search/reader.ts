@@ -2,17 +2,17 @@ import type { ApiNote } from '../../lib/notes.ts'
 
 type Params = Readonly<Record<string, string>>
 
-export interface Port {
+export interface InterfaceRef {
   readonly hostname: string
   readonly interface: string
 }
 
-export interface AddressRow extends Port {
+export interface AddressRow extends InterfaceRef {
   readonly address: string
   readonly vrf: string
 }
 
-export interface NeighborRow extends Port {
+export interface NeighborRow extends InterfaceRef {
   readonly ipAddress: string
   readonly macAddress: string
   readonly vrf: string
@@ -40,7 +40,7 @@ export interface MacRow {
   readonly remote: boolean
 }
 
-export interface LinkRow extends Port {
+export interface LinkRow extends InterfaceRef {
   readonly state: string
   readonly adminState: string
   readonly mtu: number | null
@@ -50,13 +50,13 @@ export interface LinkRow extends Port {
   readonly vni: number | null
 }
 
-export interface LldpRow extends Port {
+export interface LldpRow extends InterfaceRef {
   readonly peerHostname: string
   readonly peerInterface: string
   readonly peerPortId?: string | null
 }
 
-export interface VxlanRow extends Port {
+interface VxlanRow extends InterfaceRef {
   readonly vni: number
   readonly vtepIp: string | null
   readonly vlan: number | null
@@ -70,7 +70,7 @@ interface EvpnRow {
   readonly inKernel: boolean
 }
 
-interface VlanRow extends Port {
+interface VlanRow extends InterfaceRef {
   readonly ports: readonly string[]
 }
 
@@ -84,7 +84,7 @@ export interface AddressEventRow {
   readonly to: string | null
 }
 
-export interface RowChange<T> {
+export interface ChangeRow<T> {
   readonly hostname: string
   readonly before: T | null
   readonly after: T | null
@@ -112,7 +112,7 @@ interface QueryRows {
   vxlan: VxlanRow
   evpn: EvpnRow
   'vlan-ports': VlanRow
-  resolve: Port
+  resolve: InterfaceRef
   'mac-history': AddressEventRow
   'address-history': AddressEventRow
 }
@@ -165,7 +165,7 @@ export class SearchReader {
   readChanges<Q extends keyof QueryRows>(
     query: Q,
     params: Params,
-  ): Promise<readonly RowChange<QueryRows[Q]>[]> {
+  ): Promise<readonly ChangeRow<QueryRows[Q]>[]> {
     return this.request(query, { ...params, changes: 'true' })
   }
 
