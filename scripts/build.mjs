@@ -37,6 +37,9 @@ export async function build(root) {
           outdir: join(root, 'dist/web'),
           bundle: true,
           minify: true,
+          // A module that the console imports on demand is a file of its own.
+          splitting: true,
+          chunkNames: '[name]',
           format: 'esm',
           target: 'es2022',
           jsx: 'automatic',
@@ -92,6 +95,9 @@ export async function build(root) {
         )
         renameSync(`${path}.new`, path)
       }
+      for (const name of readdirSync(join(root, 'dist/web')))
+        if (!outputs[0].outputFiles.some(({ path }) => basename(path) === name))
+          rmSync(join(root, 'dist/web', name))
       const packages = outputs.flatMap(({ metafile }) => (metafile ? listPackages(metafile) : []))
       writeFileSync(join(root, 'dist/packages.json'), JSON.stringify(Object.fromEntries(packages)))
     } catch (error) {
@@ -255,9 +261,6 @@ function removeStaleBundles(root, entries) {
     const path = join(root, 'dist', name)
     if (/\.c?js$/.test(name) && !wanted.includes(path)) rmSync(path)
   }
-  for (const name of readdirSync(join(root, 'dist/web')))
-    if (!pages.some((page) => basename(page) === name.replace(/\.js$/, '.tsx')))
-      rmSync(join(root, 'dist/web', name))
 }
 
 /**

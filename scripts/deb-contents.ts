@@ -17,7 +17,7 @@ import {
   copyModule,
   ensurePackage,
   listRuntimeModules,
-  WEB_BUNDLES,
+  listWebBundles,
 } from './deb-modules.ts'
 import { node24 } from './modules.mjs'
 
@@ -174,8 +174,7 @@ function stageServer(staging: string, { root, version }: Build): void {
     put(staging, `${LIB}/${name}`, readFileSync(join(root, 'packaging/netq-ts', name)), 0o755)
   for (const file of readdirSync(join(root, 'dist/web')))
     put(staging, `${LIB}/web/${file}`, readFileSync(join(root, 'dist/web', file)))
-  const bundles = WEB_BUNDLES.map((file) => join(root, 'dist', file))
-  put(staging, 'usr/share/doc/netq-ts/web-licences.gz', gzip(collectLicenses(root, bundles)))
+  put(staging, 'usr/share/doc/netq-ts/web-licences.gz', gzip(collectLicenses(root, listWebBundles(root))))
   put(staging, 'etc/pam.d/netq', readFileSync(join(root, 'packaging/netq-ts/pam')))
   put(staging, 'usr/sbin/cts-backup', readFileSync(join(root, 'packaging/netq-ts/cts-backup')), 0o755)
 }

@@ -122,8 +122,9 @@ function readPackageList(
   return JSON.parse(readFileSync(join(dist, 'packages.json'), 'utf8'))[relative(dist, bundle)]
 }
 
-/** The bundles of the web console, relative to dist. */
-export const WEB_BUNDLES = ['web/console.js', 'web/style.css']
+/** Returns the paths of the web console's files. */
+export const listWebBundles = (root: string): string[] =>
+  readdirSync(join(root, 'dist/web')).map((file) => join(root, 'dist/web', file))
 
 /** Concatenates the licenses of the packages in these bundles. */
 export function collectLicenses(root: string, bundles: readonly string[]): string {

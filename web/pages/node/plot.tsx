@@ -1,5 +1,6 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import uPlot from 'uplot'
+import type uPlot from 'uplot'
+import { WarningBanner } from '../../components/common.tsx'
 import { useTimeZone } from '../../lib/time.ts'
 import { formatWallTime, type TimeZoneChoice } from '../../lib/time-text.ts'
 import { useElementWidth } from '../../lib/use-width.ts'
@@ -27,8 +28,39 @@ interface PlotProps {
   readonly onCursor: (step: number | undefined) => void
 }
 
+type PlotLibrary = typeof uPlot
+
+/** Loaded on first use, because it would add a quarter to the script of every page. */
+let loadedLibrary: PlotLibrary | undefined
+
 /** Draws a time series on a canvas. The pointer and the arrow keys move a cursor, which all plots share. */
-export function Plot({ label, data, unit, cursor, onCursor }: PlotProps) {
+export function Plot(props: PlotProps) {
+  const [state, setState] = useState<{ library?: PlotLibrary | undefined; hasFailed?: true }>({
+    library: loadedLibrary,
+  })
+  useEffect(() => {
+    if (state.library) return
+    import('uplot').then(
+      (module) => {
+        loadedLibrary = module.default
+        setState({ library: loadedLibrary })
+      },
+      () => setState({ hasFailed: true }),
+    )
+  }, [])
+  if (state.hasFailed)
+    return <WarningBanner messages={['The charts could not be loaded. Reload the page.']} />
+  return state.library ? <LoadedPlot {...props} Library={state.library} /> : <div class="node-plot" />
+}
+
+function LoadedPlot({
+  label,
+  data,
+  unit,
+  cursor,
+  onCursor,
+  Library,
+}: PlotProps & { readonly Library: PlotLibrary }) {
   const element = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot>(undefined)
   const width = useElementWidth(element)
@@ -36,7 +68,8 @@ export function Plot({ label, data, unit, cursor, onCursor }: PlotProps) {
   const isDark = useDarkScheme()
   useLayoutEffect(() => {
     const options = buildOptions(element.current!, data.lines.length, unit, zone, onCursor)
-    plot.current = new uPlot(options, [[]], element.current!)
+    if (zone === 'utc') options.tzDate = (seconds) => Library.tzDate(new Date(seconds * 1000), 'Etc/UTC')
+    plot.current = new Library(options, [[]], element.current!)
     return () => plot.current!.destroy()
   }, [data.lines.length, unit, zone, isDark])
   useLayoutEffect(() => {
@@ -77,7 +110,8 @@ export function Plot({ label, data, unit, cursor, onCursor }: PlotProps) {
 /** A canvas does not follow the style sheet, so it is drawn again when the scheme changes. */
 function useDarkScheme(): boolean {
   const [query] = useState(() => matchMedia('(prefers-color-scheme: dark)'))
-  const [isDark, setDark] = useState(query.matches)
+  // Chromium skips the event if `matches` was read after the change, so a render must not read it.
+  const [isDark, setDark] = useState(() => query.matches)
   useEffect(() => {
     const update = () => setDark(query.matches)
     query.addEventListener('change', update)
@@ -121,7 +155,6 @@ function buildOptions(
     height: HEIGHT_PX,
     padding: [8, 16, 0, 0],
     legend: { show: false },
-    ...(zone === 'utc' && { tzDate: (seconds) => uPlot.tzDate(new Date(seconds * 1000), 'Etc/UTC') }),
     cursor: {
       y: false,
       drag: { x: false, y: false },

@@ -1,10 +1,11 @@
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
-import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
+import { LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
 import { DataTable } from '../../components/table.tsx'
 import { getResponseRows, toTableData } from '../../lib/api-rows.ts'
 import { getQueryCatalog, toTimeParams } from '../../lib/query-catalog.ts'
 import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
+import type { LazyTableRow } from '../../lib/table/cells.ts'
 import { useReferenceTime } from '../../lib/time.ts'
 import { LinkTable } from '../topology/link-table.tsx'
 import { useTopology } from '../topology/use-topology.ts'
@@ -13,12 +14,13 @@ import { useNodeQuery } from './use-node-query.ts'
 
 /** Section titles, by query name. */
 const SESSION_QUERIES = { bgp: 'BGP sessions', ospf: 'OSPF neighbors', bfd: 'BFD sessions', clag: 'MLAG' }
-const HISTORY_QUERIES = { events: 'Events (last 24 hours)', changes: 'Changes (last 24 hours)' }
+const HISTORY_QUERIES = { events: 'Events (last 24 hours)', 'key-changes': 'Key changes (last 24 hours)' }
 const SESSION_INTERVAL_MS = 15_000
 const HISTORY_INTERVAL_MS = 60_000
+const AGE_REFRESH_MS = 10_000
 const DAY_MS = 86_400_000
 /** The host is implied by the page, and the message already summarizes the other fields. */
-const HIDDEN_FIELDS = ['hostname', 'subject', 'before', 'after', 'dbState', 'type', 'recovers']
+const HIDDEN_FIELDS = ['hostname', 'subject', 'before', 'after', 'dbState', 'type', 'recovers', 'layer']
 
 interface NodeLinksProps {
   readonly hostname: string
@@ -27,11 +29,13 @@ interface NodeLinksProps {
 }
 
 export function NodeLinks({ hostname, agentless }: NodeLinksProps) {
-  const { data, error } = useTopology(useLocation().around, hostname)
-  const problem = error && (
-    <WarningBanner messages={[data ? `Link data is stale: ${error.message}` : error.message]} level="bad" />
+  // The name of a host without an agent may not be a valid parameter.
+  const { data, error, isStale } = useTopology(useLocation().around, agentless ? '' : hostname)
+  const staleness = ['Link data is stale.', error?.message ?? []].flat().join(' ')
+  const problem = (error || isStale) && (
+    <WarningBanner messages={[data || !error ? staleness : error.message]} level="bad" />
   )
-  if (!data) return problem ?? <LoadingIndicator />
+  if (!data) return problem || <LoadingIndicator />
   if (agentless && !data.graph.nodes.has(hostname))
     return <WarningBanner messages={[`Unknown host ${hostname}.`]} />
   return (
@@ -85,20 +89,30 @@ function QuerySection({ hostname, isCurrent, title, queryName }: QuerySectionPro
   )
   const { data, error } = poll
   const table = useMemo(() => {
-    const visibleFields = Object.fromEntries(
-      Object.entries(fields).filter(([field]) => !HIDDEN_FIELDS.includes(field)),
+    // The Network page has the fields that the CLI's table omits.
+    const visibleFields = Object.entries(fields).filter(
+      ([field, { position }]) => !HIDDEN_FIELDS.includes(field) && (isHistorical || position !== undefined),
     )
-    return toTableData(visibleFields, data ? getResponseRows(data, list) : [], now)
-  }, [data])
+    const { rows, ...rest } = toTableData(
+      Object.fromEntries(visibleFields),
+      data ? getResponseRows(data, list) : [],
+      now,
+    )
+    return { ...rest, rows: isCurrent ? rows : rows.map(withoutGoodStates) }
+  }, [data, isCurrent, Math.floor(now / AGE_REFRESH_MS)])
   const isEmpty = table.rows.length === 0
   const isUnreadable = data?.notes?.some(({ code }) => code === 'unreadable')
   if (isEmpty && !isHistorical && !isUnreadable && (!error || data)) return null
   const pageParams = Object.fromEntries(search)
   return (
     <section class="node-section">
-      <h2>
-        {title} {!isCurrent && !isHistorical && <span class="muted">as last reported</span>}
-      </h2>
+      <div class="node-toolbar">
+        <h2>{title}</h2>
+        {!isCurrent && !isHistorical && <span class="muted">as last reported</span>}
+        {queryName === 'key-changes' && (
+          <PageLink to={buildUrl('/network/changes', { hostname })}>All changes</PageLink>
+        )}
+      </div>
       <QueryProblems polls={[poll]} />
       {data && isHistorical && isEmpty && <p class="muted">None.</p>}
       {!isEmpty && (
@@ -112,3 +126,11 @@ function QuerySection({ hostname, isCurrent, title, queryName }: QuerySectionPro
     </section>
   )
 }
+
+/** A session that was established when its node fell silent may not be now. */
+const withoutGoodStates =
+  (row: LazyTableRow): LazyTableRow =>
+  (column) => {
+    const cell = row(column)
+    return cell.level === 'good' ? { ...cell, level: 'unknown' } : cell
+  }
