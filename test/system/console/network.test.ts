@@ -133,14 +133,20 @@ it('traces the forward and return paths, and shows where packets are dropped', a
   await page.getByLabel('Source').fill('server01')
   await page.getByLabel('Destination').fill('10.1.2.101')
   await page.getByRole('button', { name: 'Trace' }).click()
-  const nodes = page.getByRole('list', { name: 'Forward path: nodes' }).getByRole('link')
+  const forward = page.getByRole('region', { name: 'Forward path' })
+  const nodes = forward.getByRole('list', { name: /: hop \d/ }).getByRole('listitem')
   await expect.poll(() => nodes.allTextContents()).toHaveLength(6)
-  const paths = page.getByRole('list', { name: 'Forward path: hops' }).getByRole('listitem')
-  expect(await paths.allTextContents()).toEqual([
-    expect.stringMatching(/^dropped.*spine02.*no route/),
-    expect.stringMatching(/^delivered.*spine01.*server02/),
+  expect(await nodes.filter({ hasText: 'no route' }).allTextContents()).toEqual([
+    expect.stringContaining('spine02'),
   ])
-  expect(await nodes.filter({ hasText: 'spine02' }).getAttribute('title')).toMatch(/no route/)
+  await forward.getByText('2 paths, hop by hop').click()
+  const paths = forward.getByRole('list', { name: 'Forward path: hops' }).getByRole('listitem')
+  await expect
+    .poll(() => paths.allTextContents())
+    .toEqual([
+      expect.stringMatching(/^Path 1: dropped.*spine02.*no route/),
+      expect.stringMatching(/^Path 2: delivered.*spine01.*server02/),
+    ])
   expect(new URL(page.url()).searchParams.get('to')).toBe('10.1.2.101')
 })
 

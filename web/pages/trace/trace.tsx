@@ -1,44 +1,39 @@
-import { useMemo, useRef } from 'preact/hooks'
 import { parseTypedMac } from '../../../src/text/net/typed-address.ts'
-import {
-  LoadingIndicator,
-  PageLink,
-  StatusBadge,
-  StatusIcon,
-  type StatusLevel,
-  WarningBanner,
-} from '../../components/common.tsx'
+import { LoadingIndicator, StatusBadge, type StatusLevel, WarningBanner } from '../../components/common.tsx'
 import { useFetch } from '../../lib/api.ts'
 import { type ApiResponse, getResponseWarnings } from '../../lib/api-rows.ts'
-import { buildUrl, navigate, type UrlParams, useLocation } from '../../lib/router.ts'
-import { useElementWidth } from '../../lib/use-width.ts'
-import { layOutPaths, type PathOutcome, type TracedPathJson } from './path-layout.ts'
+import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
+import { PathDiagram } from './path-diagram.tsx'
+import { PathList } from './path-list.tsx'
+import {
+  describeAsymmetry,
+  formatHeadline,
+  isNote,
+  listDistinct,
+  listFindings,
+  type OneWayTrace,
+  type PathVerdict,
+  type TraceFinding,
+  type TraceResult,
+} from './trace-result.ts'
 
-const OUTCOME_LEVELS: Readonly<Record<PathOutcome, StatusLevel>> = {
+const VERDICT_LEVELS: Readonly<Record<PathVerdict, StatusLevel>> = {
   delivered: 'good',
   dropped: 'bad',
   unknown: 'unknown',
 }
-/** Reuses the line styles of the topology page. */
-const LINE_CLASSES: Readonly<Record<PathOutcome, string>> = {
-  delivered: 'up',
-  dropped: 'down',
-  unknown: 'unknown',
-}
+const PROBE_LEVELS: Readonly<Record<string, StatusLevel>> = { ok: 'good', lossy: 'warning', down: 'bad' }
 
 const FIELDS = [
-  { name: 'from', label: 'Source', hint: 'server01', required: true },
+  { name: 'from', label: 'Source', hint: 'Host, IP or MAC', required: true },
   { name: 'to', label: 'Destination', hint: 'Host, IP or MAC', required: true },
   { name: 'vlan', label: 'VLAN (MAC only)', hint: '', required: false },
   { name: 'vrf', label: 'VRF', hint: 'default', required: false },
 ] as const
 const ADDRESS = /^[\d./]+$|:/
 
-interface TraceResponse extends ApiResponse {
-  readonly verdict: PathOutcome
-  readonly paths: readonly TracedPathJson[]
-  readonly back?: { readonly paths: readonly TracedPathJson[] }
-}
+/** More would push the diagram off the screen. */
+const MAX_OPEN_FINDINGS = 5
 
 /** Shows the forward and return paths between a host and an address, and where packets are dropped. */
 export function TracePage() {
@@ -49,28 +44,26 @@ export function TracePage() {
   const isMac = parseTypedMac(to) !== undefined && (vlan !== '' || /\W/.test(to))
   const params = { ...(isMac ? { mac: to, vlan } : named), from, vrf, bidir: 'true' }
   const hasInput = from !== '' && to !== ''
-  const { data, error, loading } = useFetch<TraceResponse>(
+  const { data, error, loading } = useFetch<TraceResult & ApiResponse>(
     hasInput ? buildUrl('/api/v1/trace', params, around ?? '') : undefined,
   )
-  const submit = (values: UrlParams) => navigate(buildUrl(path, values))
+  const submit = (form: FormData) =>
+    navigate(
+      buildUrl(path, Object.fromEntries(FIELDS.map(({ name }) => [name, String(form.get(name)).trim()]))),
+    )
   return (
-    <section class="results" aria-busy={loading}>
-      <div class="title">
-        <h1>Trace</h1>
-        {hasInput && data && !error && (
-          <StatusBadge level={OUTCOME_LEVELS[data.verdict]}>{data.verdict}</StatusBadge>
-        )}
-      </div>
+    <section class="trace-page" aria-busy={loading}>
+      <h1>Trace</h1>
       <form
         key={search.toString()}
-        class="parameters"
+        class="trace-form"
         onSubmit={(event) => {
           event.preventDefault()
-          submit(Object.fromEntries(new FormData(event.currentTarget)) as UrlParams)
+          submit(new FormData(event.currentTarget))
         }}
       >
         {FIELDS.map(({ name, label, hint, required }) => (
-          <label key={name}>
+          <label key={name} class={`trace-${name}`}>
             {label}
             <input
               name={name}
@@ -90,70 +83,92 @@ export function TracePage() {
       {hasInput && loading && <LoadingIndicator />}
       {hasInput && data && !error && (
         <>
-          <WarningBanner messages={getResponseWarnings(data, around)} />
-          <PathsSection title="Forward path" paths={data.paths} />
-          {data.back && <PathsSection title="Return path" paths={data.back.paths} />}
+          <WarningBanner messages={getResponseWarnings(data)} />
+          <TraceSummary result={data} />
+          <DirectionSection title="Forward path" trace={data} />
+          {data.back && <DirectionSection title="Return path" trace={data.back} />}
         </>
       )}
     </section>
   )
 }
 
-/** Draws all paths in one diagram, and lists the hops of each. */
-function PathsSection({
-  title,
-  paths,
-}: {
-  readonly title: string
-  readonly paths: readonly TracedPathJson[]
-}) {
-  const frame = useRef<HTMLDivElement>(null)
-  const width = useElementWidth(frame)
-  const { nodes, edges, nodeWidth, height } = useMemo(() => layOutPaths(paths, width), [paths, width])
+function TraceSummary({ result }: { readonly result: TraceResult }) {
+  const findings = listFindings(result)
+  const level =
+    result.verdict === 'delivered' && findings.length > 0 ? 'warning' : VERDICT_LEVELS[result.verdict]
+  const asymmetry = result.back && describeAsymmetry(result, result.back)
   return (
-    <section class="paths">
-      <h2>{title}</h2>
-      <div class="diagram" ref={frame} style={{ height: `${height}px` }}>
-        <svg class="lines" aria-hidden="true">
-          {edges.map(({ d, verdict }) => (
-            <path key={d} class={`line ${LINE_CLASSES[verdict]}`} d={d} />
-          ))}
-        </svg>
-        <ul aria-label={`${title}: nodes`}>
-          {nodes.map(({ name, x, y, outcome, details }) => (
-            <li key={name} style={{ left: `${x}px`, top: `${y}px`, width: `${nodeWidth}px` }}>
-              <PageLink
-                to={buildUrl('/node', { hostname: name })}
-                class="node"
-                title={[name, ...details].join('\n')}
-              >
-                <span class="name">{name}</span>
-              </PageLink>
-              {outcome !== 'delivered' && (
-                <span class="marker">
-                  <StatusIcon level={OUTCOME_LEVELS[outcome]} />
-                </span>
-              )}
-            </li>
+    <section class={`card trace-summary ${level}`} aria-label="Result">
+      <h2>
+        <StatusBadge level={level}>{formatHeadline(result)}</StatusBadge>
+      </h2>
+      {findings.length > 0 && <FindingList findings={findings.slice(0, MAX_OPEN_FINDINGS)} />}
+      {findings.length > MAX_OPEN_FINDINGS && (
+        <details>
+          <summary>{findings.length - MAX_OPEN_FINDINGS} more</summary>
+          <FindingList findings={findings.slice(MAX_OPEN_FINDINGS)} />
+        </details>
+      )}
+      {asymmetry && <p class="muted">{asymmetry}</p>}
+    </section>
+  )
+}
+
+function FindingList({ findings }: { readonly findings: readonly TraceFinding[] }) {
+  return (
+    <ul>
+      {findings.map(({ level, text, scope }) => (
+        <li key={text}>
+          <StatusBadge level={level}>
+            {text} <span class="muted">({scope})</span>
+          </StatusBadge>
+        </li>
+      ))}
+    </ul>
+  )
+}
+
+function DirectionSection({ title, trace }: { readonly title: string; readonly trace: OneWayTrace }) {
+  const { from, to, paths, pathMtu, probe } = trace
+  const delivered = paths.filter(({ verdict }) => verdict === 'delivered').length
+  const notes = listDistinct(
+    paths.flatMap(({ warnings }) => warnings.filter(isNote).map(({ sentence }) => sentence)),
+  )
+  const unknown = paths.filter(({ verdict }) => verdict === 'unknown').length
+  const counts = [
+    [paths.length - delivered - unknown, 'dropped'],
+    [unknown, 'unknown'],
+    [delivered, 'delivered'],
+  ]
+  return (
+    <section class="card trace-direction" aria-label={title}>
+      <div class="trace-heading">
+        <h2>{title}</h2>
+        <span>
+          {from} → {to}
+        </span>
+        <span class="muted">
+          {counts.flatMap(([count, word]) => (count === 0 ? [] : `${count} ${word}`)).join(', ')}
+        </span>
+        {pathMtu !== null && <span class="muted">MTU {pathMtu}</span>}
+        {probe && (
+          <StatusBadge level={PROBE_LEVELS[probe.state] ?? 'unknown'}>
+            Probe {probe.state}: {probe.source} → {probe.target}
+            {!!probe.lossPercent && `, ${probe.lossPercent}% loss`}
+            {!!probe.rttMs && `, RTT <${probe.rttMs} ms`}
+          </StatusBadge>
+        )}
+      </div>
+      <PathDiagram trace={trace} label={title} />
+      {notes.length > 0 && (
+        <ul class="trace-notes muted" aria-label={`${title}: notes`}>
+          {notes.map((note) => (
+            <li key={note}>{note}</li>
           ))}
         </ul>
-      </div>
-      <ol aria-label={`${title}: hops`}>
-        {paths.map(({ id, verdict, hops, errors, unknown, warnings, mtu }) => (
-          <li key={id}>
-            <StatusBadge level={OUTCOME_LEVELS[verdict]}>{verdict}</StatusBadge>
-            <div>
-              {hops
-                .map(({ hostname, inPort, outPort }) => [inPort, hostname, outPort].filter(Boolean).join(' '))
-                .join(' → ')}
-              {[...errors, ...unknown, ...warnings].map(({ sentence }) => (
-                <p key={sentence}>{sentence}</p>
-              ))}
-            </div>
-            <span class="muted">{mtu !== null && `MTU ${mtu}`}</span>
-          </li>
-        ))}
-      </ol>
+      )}
+      <PathList paths={paths} label={title} />
     </section>
   )
 }

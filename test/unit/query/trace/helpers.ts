@@ -95,3 +95,45 @@ export const getMac = (network: FakeNetwork, hostname: string, name: string) =>
     network.rows('link').find((item) => item.hostname === hostname && item.row.interface === name)!.row
       .macAddress,
   )
+
+/** The leaf-spine network with further spines, which route toward server02 only. */
+export function wideLeafSpine(spineCount: number): FakeNetwork {
+  const prefix = '10.1.2.0/24'
+  const network = leafSpine().drop(
+    'route',
+    ({ hostname, row }) => hostname === 'leaf01' && row.prefix === prefix,
+  )
+  const uplinks = Array.from({ length: spineCount }, (_, i) => {
+    const [spine, port] = [`spine${String(i + 1).padStart(2, '0')}`, `swp${51 + i}`]
+    if (i >= 2) {
+      network.node(spine).routed('leaf01', port, spine, 'swp1').routed('leaf02', port, spine, 'swp2')
+      network.route(spine, prefix, [`${linkLocal('leaf02', port)}: swp2`])
+    }
+    return `${linkLocal(spine, 'swp1')}: ${port}`
+  })
+  return network.route('leaf01', prefix, uplinks)
+}
+
+/** The overlay, with leaf02 as the gateway from VLAN 10 to 172.16.20.103 in VLAN 20, which is on leaf01. */
+export function centralGateway(): FakeNetwork {
+  const network = overlay()
+  for (const i of [1, 2]) {
+    network.link(`leaf0${i}`, 'vni20', { type: 'vxlan', master: 'bridge', vlans: ['20'], pvid: 20, vni: 20 })
+    network.put('vxlan', `leaf0${i}`, {
+      ...{ vni: 20, interface: 'vni20', protocol: 'EVPN', vtepIp: `10.0.0.1${i}`, vlan: 20 },
+      replicationList: [`10.0.0.1${3 - i}`],
+    })
+  }
+  for (const vlan of [10, 20]) {
+    const mac = network.link('leaf02', `vlan${vlan}`, { type: 'vlan', parent: 'bridge', vlans: [`${vlan}`] })
+    network.address('leaf02', `vlan${vlan}`, `172.16.${vlan}.1/24`)
+    network.learned('leaf01', mac, `vni${vlan}`, { vlan, vtep: '10.0.0.12', remote: true })
+  }
+  network.link('leaf01', 'swp3', { master: 'bridge', vlans: ['20'], pvid: 20 })
+  const nic = network.node('server03').link('server03', 'eth1', { type: 'eth' })
+  network.cable('leaf01', 'swp3', 'server03', 'eth1').address('server03', 'eth1', '172.16.20.103/24')
+  network.learned('leaf01', nic, 'swp3', { vlan: 20 })
+  network.learned('leaf02', nic, 'vni20', { vlan: 20, vtep: '10.0.0.11', remote: true })
+  network.route('server03', '0.0.0.0/0', ['172.16.20.1: eth1'])
+  return network.route('server01', '0.0.0.0/0', ['172.16.10.1: eth1'])
+}
