@@ -43,7 +43,8 @@ export function TracePage() {
   // Without a VLAN, 12 hex digits are a container's hostname.
   const isMac = parseTypedMac(to) !== undefined && (vlan !== '' || /\W/.test(to))
   const params = { ...(isMac ? { mac: to, vlan } : named), from, vrf, bidir: 'true' }
-  const hasInput = from !== '' && to !== ''
+  const lacksVlan = isMac && vlan === ''
+  const hasInput = from !== '' && to !== '' && !lacksVlan
   const { data, error, loading } = useFetch<TraceResult & ApiResponse>(
     hasInput ? buildUrl('/api/v1/trace', params, around ?? '') : undefined,
   )
@@ -79,6 +80,7 @@ export function TracePage() {
           Trace
         </button>
       </form>
+      {lacksVlan && <WarningBanner messages={['Enter the VLAN of the MAC address.']} level="bad" />}
       {error && !loading && <WarningBanner messages={[error.message]} level="bad" />}
       {hasInput && loading && <LoadingIndicator />}
       {hasInput && data && !error && (

@@ -3,6 +3,7 @@ import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { type FetchError, fetchConsoleJson } from '../../lib/api.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
 import { buildUrl, resolveSelectedTime, useLocation } from '../../lib/router.ts'
+import { getServerTime } from '../../lib/server-clock.ts'
 import { formatAbsoluteTime, useReferenceTime, useTimeZone } from '../../lib/time.ts'
 import {
   BEST_TO_WORST,
@@ -14,8 +15,6 @@ import {
   toStripStart,
   toStrips,
 } from './hourly-results.ts'
-
-export type { HourlyCheckResults }
 
 const REFRESH_INTERVAL_MS = 180_000
 /** A refresh reads back this far, because a run can reach this server's history late. */
@@ -49,7 +48,7 @@ interface HistoryResponse extends ApiResponse {
  * @param until the selected time in epoch milliseconds; undefined for now
  */
 async function fetchRuns(name: string, until?: number, previous?: LoadedRuns): Promise<LoadedRuns> {
-  const loadedAt = Date.now()
+  const loadedAt = getServerTime()
   const start = toStripStart(until ?? loadedAt)
   // A response with warnings may lack runs that have arrived since.
   const isUpdate =
@@ -98,7 +97,7 @@ export function useCheckHistory(around: string | undefined, name = ''): CheckHis
     }
   }, [key, until, visit])
   const loaded = state?.key === key ? state : undefined
-  const start = toStripStart(until ?? Date.now())
+  const start = toStripStart(useReferenceTime())
   return useMemo(
     () => ({
       strips: toStrips(loaded?.runs ?? [], start),

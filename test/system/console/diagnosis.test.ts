@@ -1,0 +1,126 @@
+import { join } from 'node:path'
+import type { Browser, Page } from 'playwright-core'
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
+import { openBrowser, openPage } from '../../../lab/util/browser.ts'
+import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
+import { HOUR, NOW, SECOND } from '../../support/query/fake-reader.ts'
+import { overlay } from '../../unit/query/trace/helpers.ts'
+import { SyntheticConsole, SyntheticFabric } from './synthetic-console.ts'
+
+const VIEWPORTS = [
+  { width: 1440, height: 900 },
+  { width: 390, height: 844 },
+]
+
+let synthetic: SyntheticConsole
+let browser: Browser
+
+beforeEach(needsBrowser)
+beforeAll(async () => {
+  if (!hasBrowser) return
+  synthetic = new SyntheticConsole()
+  const fabric = new SyntheticFabric(synthetic.fixture, { spines: 2, leaves: 2, servers: 2, exits: 0 })
+  synthetic.fixture.observe(NOW - HOUR, 'cluster', 'cluster', 'validation bgp', {
+    ...{ check: 'bgp', every: HOUR, at: NOW - HOUR, verdict: 'passed', judged: 8, failed: 0, unknown: 0 },
+  })
+  fabric.cut(NOW - 1200 * SECOND, 'leaf01', 'swp51')
+  synthetic.traceNetwork = overlay()
+    .drop('route', ({ hostname, row }) => hostname === 'spine01' && row.prefix === '10.0.0.12/32')
+    .reader()
+  await synthetic.start()
+  browser = await openBrowser(join(synthetic.directory, 'browser'))
+})
+afterAll(async () => {
+  await browser?.close()
+  synthetic?.close()
+})
+
+async function createPage(): Promise<Page> {
+  const { page, errors } = await openPage(browser, synthetic.address)
+  onTestFinished(async () => {
+    await page.context().close()
+    expect(errors).toEqual([])
+  })
+  await page.clock.install({ time: NOW })
+  return page
+}
+
+it('draws the ports and the tunnel of a trace, and the reason at the hop that drops', async () => {
+  const page = await createPage()
+  await page.goto('/trace?from=server01&to=172.16.10.102')
+  await page.getByRole('heading', { name: 'Dropped at spine01 on 1 of 2 paths' }).waitFor()
+  const forward = page.getByRole('region', { name: 'Forward path' })
+  const port = forward.getByRole('link', { name: 'swp51' })
+  expect(await port.getAttribute('href')).toBe('/node?hostname=leaf01&interface=swp51')
+  expect(await forward.getByText('VXLAN VNI 10 10.0.0.11 → 10.0.0.12').count()).toBe(1)
+  expect(await page.locator('.trace-hop.bad').allTextContents()).toEqual([
+    expect.stringMatching(/spine01.*no route/),
+  ])
+  const destination = page.getByLabel('Destination')
+  await destination.fill('2001:0db8:aaaa:bbbb:cccc:dddd:eeee:0001')
+  for (const viewport of VIEWPORTS) {
+    await page.setViewportSize(viewport)
+    await forward.locator(viewport.width > 720 ? '.across' : '.down').waitFor()
+    expect(await forward.locator('.trace-links path').count()).toBe(5)
+    expect(await destination.evaluate((input) => input.scrollWidth - input.clientWidth), 'clipped').toBe(0)
+    expect(await page.locator('html').evaluate((html) => html.scrollWidth)).toBe(viewport.width)
+  }
+  expect(await findA11yViolations(page)).toEqual([])
+})
+
+it('shows the cause and the failures of a check on the first screen, and keeps its history current', async () => {
+  const page = await createPage()
+  const { promise: released, resolve: release } = Promise.withResolvers<void>()
+  await page.route(/explain=true/, (route) => released.then(() => route.continue()))
+  await page.goto('/validation/bgp')
+  const cause = page.getByRole('region', { name: 'Probable cause' })
+  const failures = page.getByRole('region', { name: 'Failures' })
+  // A slow search for the cause does not hold back the failures.
+  await cause.getByText('Searching history').waitFor()
+  expect(await failures.count()).toBe(1)
+  release()
+  await cause.getByText(/link swp5?1: state: up -> down/).waitFor()
+  const links = await cause
+    .getByRole('link')
+    .evaluateAll((all) => all.map((link) => link.getAttribute('href')))
+  expect(links.map((link) => decodeURIComponent(link!))).toEqual([
+    expect.stringMatching(/^\/node\?hostname=(leaf01&interface=swp51|spine01&interface=swp1)$/),
+    '/compare?from=2026-11-23T14:39:30Z&to=2026-11-23T14:40:30Z',
+  ])
+  expect(await failures.getByText('Interface down').count()).toBe(2)
+  for (const viewport of VIEWPORTS) {
+    await page.setViewportSize(viewport)
+    const [above, below] = [(await cause.boundingBox())!, (await failures.boundingBox())!]
+    expect(above.y).toBeLessThan(below.y)
+    expect(below.y + below.height).toBeLessThan(viewport.height)
+  }
+  await failures.getByRole('button', { name: 'Show as a table' }).click()
+  await failures.getByRole('cell', { name: 'leaf01' }).first().waitFor()
+
+  await page.getByRole('img', { name: 'Last 24 hours: passed in 1' }).waitFor()
+  synthetic.fixture.observe(NOW - SECOND, 'cluster', 'cluster', 'validation bgp', {
+    ...{ check: 'bgp', every: HOUR, at: NOW, verdict: 'failed', judged: 8, failed: 2, unknown: 0 },
+  })
+  const refresh = page.waitForRequest(/validation-history/)
+  await page.clock.fastForward('03:00')
+  expect((await refresh).url()).toContain('name=bgp&between=15m')
+  await page.getByRole('img', { name: 'Last 24 hours: failed in 1, passed in 1' }).waitFor()
+})
+
+it('lists the continuous results, marked as such, until all checks have run', async () => {
+  const page = await createPage()
+  const checks = [{ check: 'bgp', verdict: 'failed', judged: 99, failed: 9, unknown: 0 }]
+  // A fake response, because the synthetic console evaluates no alerts.
+  await page.route('**/alerts?count=true', (route) =>
+    route.fulfill({ json: { evaluation: { current: true, checks } } }),
+  )
+  const { promise: released, resolve: release } = Promise.withResolvers<void>()
+  await page.route('**/check-all', (route) => released.then(() => route.continue()))
+  await page.goto('/validation')
+  await page.getByRole('link', { name: /^bgp .* 99 checked, 9 failed/ }).waitFor()
+  const mark = page.getByText(/latest results of the continuous checks/)
+  expect(await mark.count()).toBe(1)
+  release()
+  await page.getByRole('link', { name: /^bgp .* checked, 2 failed/ }).waitFor()
+  expect(await mark.count()).toBe(0)
+})
