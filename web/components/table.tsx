@@ -33,8 +33,8 @@ export interface DataTableProps {
 /** Column widths are estimated from the longest cells of this many evenly spaced rows. */
 const WIDTH_SAMPLE_ROWS = 500
 const MEASURED_CELLS = 12
-/** Must match tables.css: the padding of a cell, and the room for a status icon or a sort arrow. */
-const EXTRA_PX = { padding: 22, icon: 24, arrow: 12 }
+/** Must match tables.css: a cell's padding, a status icon, and what a sort arrow needs beyond the padding. */
+const EXTRA_PX = { padding: 22, icon: 24, heading: 3 }
 const FONT_SIZE_PX = { cell: 14, heading: 13 }
 /** These explain a failure, so they stay in view on a phone even if they are short. */
 const MESSAGE_FIELDS = ['reason', 'message', 'summary', 'problem', 'diagnostic', 'change']
@@ -56,7 +56,7 @@ function measureColumns(
   // The table's digits are all equally wide, which a canvas cannot be told.
   const measure = (text: string) => Math.ceil(context.measureText(text.replace(/\d/g, '0')).width)
   context.font = `600 ${FONT_SIZE_PX.heading}px ${fontFamily}`
-  const headingWidths = columns.map(({ heading }) => measure(heading) + EXTRA_PX.arrow)
+  const headingWidths = columns.map(({ heading }) => measure(heading) + EXTRA_PX.heading)
   context.font = `${FONT_SIZE_PX.cell}px ${fontFamily}`
   const stride = Math.ceil(rows.length / WIDTH_SAMPLE_ROWS)
   const sample = rows.filter((_, i) => i % stride === 0)

@@ -26,4 +26,6 @@ export interface ListAnnotations {
 /** On the schema of a field. */
 export interface FieldAnnotations {
   readonly 'x-format'?: FieldFormat
+  /** The heading of a field that has no column, if its name would be mistaken for another. */
+  readonly 'x-title'?: string
 }

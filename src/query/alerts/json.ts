@@ -33,7 +33,7 @@ export const ALERTS_SCHEMA: ResultSchema = {
   columns: defineColumns({
     ...{ id: 'ID', severity: 'Severity', state: 'State', since: 'Started' },
     resolvedAt: { title: 'Lasted', span: ['since', 'resolvedAt'] },
-    summary: 'Summary',
+    summary: { title: 'Summary', parts: ['summary', 'cause'] },
   }),
   fields: {
     id: withFormat(stringSchema, 'alert-id'),

@@ -59,7 +59,7 @@ const LOCATORS_BY_TABLE: Readonly<Record<string, (row: Row) => AddressLocation>>
 const TIMELINE_FIELDS = {
   time: timestampSchema,
   hostname: stringSchema,
-  what: createEnumSchema(...ADDRESS_EVENT_ACTIONS),
+  what: { ...createEnumSchema(...ADDRESS_EVENT_ACTIONS), 'x-title': 'Action' },
   vlan: nullableNumberSchema,
   from: nullableStringSchema,
   to: nullableStringSchema,

@@ -1,6 +1,6 @@
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { getDisplayValue } from '../display-value.ts'
-import { type ApiRow, type FieldSchema, type FieldSchemas, isEmptyValue } from './columns.ts'
+import { type ApiRow, type FieldSchema, type FieldSchemas, HOST_FIELDS, isEmptyValue } from './columns.ts'
 import { humanizeField } from './labels.ts'
 import { type CellLevel, findLevel, findProblemLevel } from './status.ts'
 import { EMPTY_TEXT, formatValue, getFormat, type TimeContext } from './value-text.ts'
@@ -27,7 +27,6 @@ export interface LazyTableRow {
   record?: ApiRow
 }
 
-const HOST_FIELDS = ['hostname', 'peerHostname', 'targetHostname']
 /** The fields that name a port, with the field that names its host. */
 const HOST_FIELD_BY_PORT_FIELD = new Map([
   ['interface', 'hostname'],

@@ -40,6 +40,8 @@ const REDUNDANT_FIELDS = ['before', 'after', 'skew']
 /** Marks a row that may be stale. It follows the CLI's columns directly, as the CLI's `?` does. */
 const CURRENT_FIELD = 'current'
 
+export const HOST_FIELDS = ['hostname', 'peerHostname', 'targetHostname']
+
 export const isTimestampField = ({ description = '' }: Schema) =>
   description.includes(EPOCH_SECONDS_DESCRIPTION)
 
@@ -82,7 +84,10 @@ export const listNonEmptyFields = (fields: FieldSchemas, rows: readonly ApiRow[]
 export function listColumns(fields: FieldSchemas, rows: readonly ApiRow[]): string[] {
   if (Object.keys(fields).length === 0) return Object.keys(rows[0] ?? {})
   const filled = listNonEmptyFields(fields, rows)
-  const rank = (field: string) => fields[field]!.position ?? Number.MAX_SAFE_INTEGER
+  // Of the others, a state and the links to nodes are the most useful.
+  const rank = (field: string) =>
+    fields[field]!.position ??
+    Number.MAX_SAFE_INTEGER - Number(field === 'state' || HOST_FIELDS.includes(field))
   return Object.keys(fields)
     .filter((field) => filled.includes(field) || fields[field]!.placeholder !== undefined)
     .sort((a, b) => rank(a) - rank(b))
@@ -95,7 +100,9 @@ export const omitRedundant = (fields: FieldSchemas, headers: readonly string[]) 
 export function describeColumns(fields: FieldSchemas, headers: readonly string[]): Map<string, TableColumn> {
   const hasPositions = Object.values(fields).some(({ position }) => position !== undefined)
   const describe = (field: string): TableColumn => ({
-    heading: Object.hasOwn(fields, field) ? (fields[field]!.heading ?? humanizeField(field)) : field,
+    heading: Object.hasOwn(fields, field)
+      ? (fields[field]!.heading ?? fields[field]!['x-title'] ?? humanizeField(field))
+      : field,
     isSecondary: hasPositions && fields[field]?.position === undefined,
   })
   return new Map(headers.map((field) => [field, describe(field)]))

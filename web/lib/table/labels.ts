@@ -38,6 +38,7 @@ export function humanizeField(name: string): string {
 /** Released column heads cannot change in the CLI. These few are hard to read. */
 const REWORDED_TITLES = new Map([
   ['Judged', 'Checked'],
+  ['Other', 'Changed Fields'],
   ['More A Day', 'Growth per Day'],
 ])
 

@@ -47,7 +47,17 @@ export const LEVEL_ORDER: readonly (CellLevel | undefined)[] = [
 ]
 
 /** The fields that say whether the object of a row is healthy. The others qualify that, or are no verdict. */
-const VERDICT_FIELDS = ['state', 'status', 'verdict', 'outcome', 'result', 'ntpSync', 'drops', 'current']
+const VERDICT_FIELDS = [
+  'state',
+  'status',
+  'verdict',
+  'outcome',
+  'result',
+  'ntpSync',
+  'drops',
+  'inKernel',
+  'current',
+]
 
 /** Returns the status that a field reports, if any. */
 export function findLevel(row: ApiRow, field: string): CellLevel | undefined {

@@ -5,6 +5,8 @@ import { toParameterLabel } from '../../lib/table/labels.ts'
 
 /** These need no field: the page has a time picker, a row count and a link to the next page. */
 const HIDDEN_PARAMS = ['around', 'count', 'cursor']
+/** These get a field only if a link sets them: no table needs pages, and the others repeat or do nothing. */
+const LINK_PARAMS = ['limit', 'level', 'absolute']
 /** More flags than this are folded, such as one for each table. */
 const MAX_OPEN_FLAGS = 8
 /** A field is this much wider than its text, for its padding and for wide letters. */
@@ -18,10 +20,9 @@ interface ParameterFormProps {
 }
 
 export function ParameterForm({ parameters, params, onSubmit }: ParameterFormProps) {
-  // The table scrolls through any number of rows, so only a link asks for pages.
-  const visible = parameters.filter(
-    ({ name }) => !HIDDEN_PARAMS.includes(name) && (name !== 'limit' || params.limit),
-  )
+  const visible = parameters
+    .filter(({ name }) => !HIDDEN_PARAMS.includes(name) && (!LINK_PARAMS.includes(name) || params[name]))
+    .sort((a, b) => Number(b.name === 'sql') - Number(a.name === 'sql'))
   const flags = visible.filter(({ schema }) => schema.type === 'boolean')
   const checkboxes = flags.map(({ name, description }) => (
     <label key={name} class="query-flag" title={description}>

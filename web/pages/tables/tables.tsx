@@ -85,9 +85,10 @@ function QueryView({ query }: { readonly query: ApiQuery }) {
     const selected = isAtSelectedTime ? resolveSelectedTime(around) : undefined
     return (data && getResponseTime(data)) ?? selected ?? getServerTime()
   }, [data])
+  const isLoading = loading && missing.length === 0
   const update = (overrides: UrlParams) => navigate(buildUrl(path, { ...pageParams, ...overrides }), false)
   return (
-    <section class="results" id="results" tabIndex={-1} aria-busy={loading}>
+    <section class="results" id="results" tabIndex={-1} aria-busy={isLoading}>
       <div class="query-title">
         <h1>{toQueryTitle(query.name)}</h1>
         <p class="muted">{query.summary}</p>
@@ -105,7 +106,7 @@ function QueryView({ query }: { readonly query: ApiQuery }) {
       ))}
       <WarningBanner messages={timeWarning === undefined ? [] : [timeWarning]} />
       {error && !loading && <WarningBanner messages={[error.message]} level="bad" />}
-      {loading && missing.length === 0 && <LoadingIndicator />}
+      {isLoading && <LoadingIndicator />}
       {data && <WarningBanner messages={getResponseWarnings(data)} />}
       {data && !error && missing.length === 0 && (
         <ResultTable
