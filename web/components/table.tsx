@@ -5,7 +5,7 @@ import { findRowLevel, type LazyTableRow, type TableCell } from '../lib/table/ce
 import type { TableColumn } from '../lib/table/columns.ts'
 import { humanizeField } from '../lib/table/labels.ts'
 import { type ColumnLayout, type ColumnMeasure, layOutColumns, MIN_PROSE_PX } from '../lib/table/layout.ts'
-import { LEVEL_ORDER } from '../lib/table/status.ts'
+import { LEVEL_ORDER, STATE_FIELDS } from '../lib/table/status.ts'
 import { formatAbsoluteTime, type TimeZoneChoice, useTimeZone } from '../lib/time.ts'
 import { useRowWindow } from '../lib/use-row-window.ts'
 import { useElementWidth } from '../lib/use-width.ts'
@@ -33,11 +33,11 @@ export interface DataTableProps {
 /** Column widths are estimated from the longest cells of this many evenly spaced rows. */
 const WIDTH_SAMPLE_ROWS = 500
 const MEASURED_CELLS = 12
-/** Must match tables.css: a cell's padding, a status icon, and what a sort arrow needs beyond the padding. */
-const EXTRA_PX = { padding: 22, icon: 24, heading: 3 }
+/** A cell's padding and a status icon, as in tables.css; the rest of a sort arrow; and a safety margin. */
+const EXTRA_PX = { padding: 22, icon: 24, heading: 3, sampled: 16 }
 const FONT_SIZE_PX = { cell: 14, heading: 13 }
 /** These explain a failure, so they stay in view on a phone even if they are short. */
-const MESSAGE_FIELDS = ['reason', 'message', 'summary', 'problem', 'diagnostic', 'change']
+const MESSAGE_FIELDS = ['reason', 'message', 'summary', 'problem', 'diagnostic', 'change', 'action']
 
 const collator = new Intl.Collator('en', { numeric: true })
 const compareCells = (a: TableCell, b: TableCell) =>
@@ -45,6 +45,14 @@ const compareCells = (a: TableCell, b: TableCell) =>
   (typeof a.sortKey === 'number' && typeof b.sortKey === 'number'
     ? a.sortKey - b.sortKey
     : collator.compare(String(a.sortKey), String(b.sortKey)))
+
+/** Returns the row with the longest text in a field, without building cells; or none if there are no rows. */
+function findLongest(rows: readonly LazyTableRow[], field: string): LazyTableRow[] {
+  const count = ({ record }: LazyTableRow) => String(record?.[field] ?? '').length
+  return rows.length === 0
+    ? []
+    : [rows.reduce((longest, row) => (count(row) > count(longest) ? row : longest))]
+}
 
 function measureColumns(
   headers: readonly string[],
@@ -61,15 +69,18 @@ function measureColumns(
   const stride = Math.ceil(rows.length / WIDTH_SAMPLE_ROWS)
   const sample = rows.filter((_, i) => i % stride === 0)
   return columns.map(({ isSecondary }, i) => {
-    const cells = sample.map((row) => row(i))
+    const isMessage = MESSAGE_FIELDS.includes(headers[i]!)
+    // The sample may miss the few rows that have a reason.
+    const cells = [...sample, ...(isMessage ? findLongest(rows, headers[i]!) : [])].map((row) => row(i))
     const longest = [...new Map(cells.map((cell) => [cell.text, cell])).values()]
       .sort((a, b) => b.text.length - a.text.length)
       .slice(0, MEASURED_CELLS)
     const cellWidths = longest.map(({ text, level }) => measure(text) + (level ? EXTRA_PX.icon : 0))
-    const naturalPx = Math.max(headingWidths[i]!, ...cellWidths) + EXTRA_PX.padding
-    const isLongText =
-      naturalPx > MIN_PROSE_PX && longest[0]?.time === undefined && /\s/.test(longest[0]?.text ?? '')
-    return { naturalPx, isSecondary, isProse: isLongText || MESSAGE_FIELDS.includes(headers[i]!) }
+    const naturalPx =
+      Math.max(headingWidths[i]!, ...cellWidths) + EXTRA_PX.padding + (stride > 1 ? EXTRA_PX.sampled : 0)
+    const { text = '', time } = longest[0] ?? {}
+    const isProse = isMessage || (naturalPx > MIN_PROSE_PX && time === undefined && /\s/.test(text))
+    return { naturalPx, isSecondary, isProse, isState: STATE_FIELDS.includes(headers[i]!) }
   })
 }
 
@@ -97,10 +108,10 @@ export function DataTable({ name, headers, columns: described, rows, sort, onSor
     viewPx > 0 ? rows.length : 0,
     sort,
   )
-  const { widths, stacked } = layout
+  const { widths, order, stacked } = layout
   const style = {
     width: `${widths.reduce((sum, width) => sum + width, 0)}px`,
-    '--columns': widths.flatMap((width, i) => (stacked.includes(i) ? [] : `${width}px`)).join(' '),
+    '--columns': order.flatMap((i) => (stacked.includes(i) ? [] : `${widths[i]}px`)).join(' '),
     '--view': `${viewPx}px`,
   }
   return (
@@ -112,20 +123,20 @@ export function DataTable({ name, headers, columns: described, rows, sort, onSor
         style={style}
       >
         <colgroup>
-          {headers.map((header, i) => (
-            <col key={header} style={{ width: `${widths[i]!}px` }} />
+          {order.map((i) => (
+            <col key={headers[i]} style={{ width: `${widths[i]!}px` }} />
           ))}
         </colgroup>
         <thead>
           <tr>
-            {headers.map((header, i) => (
+            {order.map((i) => (
               <th
-                key={header}
+                key={headers[i]}
                 scope="col"
                 class={stacked.includes(i) ? 'own-line' : undefined}
                 aria-sort={toAriaSort(sort, i === column)}
               >
-                <button type="button" onClick={() => onSort(sort === header ? `-${header}` : header)}>
+                <button type="button" onClick={() => onSort(sort === headers[i] ? `-${sort}` : headers[i]!)}>
                   {columns[i]!.heading}
                 </button>
               </th>
@@ -166,11 +177,11 @@ class TableRow extends Component<TableRowProps> {
     return row !== this.props.row || layout !== this.props.layout || zone !== this.props.zone
   }
 
-  render({ row, index, columns, layout: { stacked }, zone }: TableRowProps) {
+  render({ row, index, columns, layout: { order, stacked }, zone }: TableRowProps) {
     const level = findRowLevel(row)
     return (
       <tr aria-rowindex={index + 2} class={level && `row-${level}`}>
-        {columns.map(({ heading }, i) => {
+        {order.map((i) => {
           const cell = row(i)
           const hasOwnLine = stacked.includes(i)
           return (
@@ -179,7 +190,7 @@ class TableRow extends Component<TableRowProps> {
               class={
                 [hasOwnLine && 'own-line', cell.isEmpty && 'no-value'].filter(Boolean).join(' ') || undefined
               }
-              data-heading={hasOwnLine && stacked.length > 1 ? heading : undefined}
+              data-heading={hasOwnLine && stacked.length > 1 ? columns[i]!.heading : undefined}
               title={cell.time === undefined ? cell.title : formatAbsoluteTime(cell.time, zone)}
             >
               {renderCell(cell)}

@@ -9,7 +9,7 @@ import {
 } from './table/columns.ts'
 import { formatAbsoluteTime, type TimeZoneChoice } from './time-text.ts'
 
-export { type ApiRow, listNonEmptyFields } from './table/columns.ts'
+export type { ApiRow }
 
 /** A REST API response: result arrays plus optional warnings. */
 export interface ApiResponse extends ApiRow {

@@ -12,10 +12,11 @@ import { formatTable } from '../../text/format/table.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { summarizeHostsForWarning } from '../core/agent-warnings.ts'
 import { buildResultJson, createHostFilter, defineQuery } from '../core/handler.ts'
+import { toHeaders } from '../core/result-columns.ts'
 import { formatKnown, formatPercent } from '../samples/sample-query.ts'
 import { TopologyCache, type TopologySnapshot } from './cache.ts'
 import type { AssessedTopology } from './health.ts'
-import { TOPOLOGY_SCHEMA } from './schema.ts'
+import { NODE_TITLES, TOPOLOGY_SCHEMA } from './schema.ts'
 import { compareByTrouble, describeNode, MAX_SUMMARY_LINKS, summarizeTopology } from './summary.ts'
 
 const MAX_LINKS = 100_000
@@ -97,17 +98,6 @@ function buildWarnings(snapshot: TopologySnapshot): QueryWarning[] {
   ]
 }
 
-const LINK_HEADERS = [
-  'Hostname',
-  'Interface',
-  'Peer Hostname',
-  'Peer Interface',
-  'State',
-  'Traffic',
-  'Util',
-  'Reason',
-]
-
 function formatTopology(content: FullTopology | SummarizedTopology, { nodes }: AssessedTopology): string {
   const { links, counts, ageSeconds } = content
   const states = LINK_STATES.filter((state) => state === 'up' || counts.links[state] > 0)
@@ -125,7 +115,7 @@ function formatTopology(content: FullTopology | SummarizedTopology, { nodes }: A
     .map((node) => [node.hostname, describeNode(node)])
   return [
     `Nodes: ${counts.nodes}. Links: ${totals}${age}\n`,
-    ...(linkCells.length > 0 ? [formatTable(LINK_HEADERS, linkCells)] : []),
-    ...(nodeCells.length > 0 ? [formatTable(['Hostname', 'Node Problem'], nodeCells)] : []),
+    ...(linkCells.length > 0 ? [formatTable(toHeaders(TOPOLOGY_SCHEMA.columns), linkCells)] : []),
+    ...(nodeCells.length > 0 ? [formatTable(Object.values(NODE_TITLES), nodeCells)] : []),
   ].join('\n')
 }

@@ -17,55 +17,75 @@ import {
   type ResultSchema,
   stringSchema,
 } from '../core/json-schema.ts'
+import { createListSchema, defineColumns, withFormat } from '../core/result-columns.ts'
 
 const describe = (schema: JsonSchema, description: string): JsonSchema => ({ ...schema, description })
-const createListSchema = (fields: object, description: string) =>
-  describe(createArraySchema(createObjectSchema(fields)), description)
+const describeList = (fields: object, titles: Readonly<Record<string, string>>, description: string) =>
+  describe(createListSchema(fields, defineColumns(titles)), description)
 const createCountsSchema = (keys: readonly string[]) =>
   createObjectSchema(Object.fromEntries(keys.map((key) => [key, numberSchema])))
 
 const state = createEnumSchema(...LINK_STATES)
 const tier = describe(nullableNumberSchema, '0 for servers, 1 for leaves, 2 for spines; null if unknown')
 const parts = createArraySchema(createEnumSchema(...SLOW_TOPOLOGY_PARTS))
-const problems = createListSchema(
-  {
-    ...{ source: createEnumSchema(...PROBLEM_SOURCES), name: stringSchema },
-    ...{ level: createEnumSchema('warning', 'bad'), hostname: stringSchema, interface: nullableStringSchema },
-    ...{ message: stringSchema, alertId: nullableStringSchema },
-  },
+const problems = describe(
+  createArraySchema(
+    createObjectSchema({
+      ...{ source: createEnumSchema(...PROBLEM_SOURCES), name: stringSchema },
+      ...{
+        level: createEnumSchema('warning', 'bad'),
+        hostname: stringSchema,
+        interface: nullableStringSchema,
+      },
+      ...{ message: stringSchema, alertId: nullableStringSchema },
+    }),
+  ),
   'Up to 6, worst first',
 )
+
+export const NODE_TITLES = { hostname: 'Hostname', problems: 'Node Problem' }
+const percent = withFormat(nullableNumberSchema, 'percent')
 
 /** Describes the types in model/protocol/topology.ts. */
 export const TOPOLOGY_SCHEMA: ResultSchema = {
   name: 'links',
+  columns: defineColumns({
+    ...{ hostname: 'Hostname', interface: 'Interface', peerHostname: 'Peer Hostname' },
+    ...{ peerInterface: 'Peer Interface', state: 'State', bitsPerSecond: 'Traffic', utilization: 'Util' },
+    reason: 'Reason',
+  }),
   fields: {
     ...{ hostname: stringSchema, interface: stringSchema },
     peerHostname: describe(nullableStringSchema, 'null in a summary, for a port without a known neighbor'),
     ...{ peerInterface: nullableStringSchema, state, reason: stringSchema, since: nullableTimestampSchema },
-    bitsPerSecond: describe(nullableNumberSchema, 'In the busier direction; null if unknown'),
-    utilization: describe(nullableNumberSchema, "Percent of the port's speed; null if unknown"),
+    bitsPerSecond: describe(
+      withFormat(nullableNumberSchema, 'bits-per-second'),
+      'In the busier direction; null if unknown',
+    ),
+    utilization: describe(percent, "Percent of the port's speed; null if unknown"),
     problems,
   },
   extraFields: {
-    nodes: createListSchema(
+    nodes: describeList(
       {
         hostname: stringSchema,
         agentStatus: describe(nullableStringSchema, 'Fresh, Waiting or Rotten; null without an agent'),
         ...{ tier, level: createEnumSchema(...NODE_LEVELS) },
-        utilization: describe(nullableNumberSchema, 'Of the busiest port, in percent'),
+        utilization: describe(percent, 'Of the busiest port, in percent'),
         ...{ lossPercent: nullableNumberSchema, problems },
       },
+      NODE_TITLES,
       'Not with `summary`',
     ),
-    groups: createListSchema(
+    groups: describeList(
       {
         ...{ tier, hostname: describe(nullableStringSchema, 'null for several nodes') },
         ...{ levels: createCountsSchema(NODE_LEVELS), worstHostname: stringSchema, reason: stringSchema },
       },
+      { hostname: 'Hostname', reason: 'Reason' },
       'Only with `summary`: single nodes, and the other nodes of each tier',
     ),
-    groupLinks: createListSchema(
+    groupLinks: describeList(
       {
         from: numberSchema,
         to: numberSchema,
@@ -74,15 +94,17 @@ export const TOPOLOGY_SCHEMA: ResultSchema = {
         hostname: stringSchema,
         reason: stringSchema,
       },
+      { hostname: 'Hostname', state: 'State', reason: 'Reason' },
       'Only with `summary`: the worst link between two groups, which `from` and `to` index',
     ),
-    lossyPaths: createListSchema(
+    lossyPaths: describeList(
       {
         hostname: stringSchema,
         peerHostname: nullableStringSchema,
         target: stringSchema,
         lossPercent: numberSchema,
       },
+      { hostname: 'Hostname', peerHostname: 'Peer Hostname', target: 'Target', lossPercent: 'Loss' },
       'The worst end-to-end probe loss between two nodes; up to 100, or 5 with `summary`',
     ),
     counts: createObjectSchema({

@@ -2,21 +2,20 @@ import { findExactIncrease } from '../../model/protocol/counter-increases.ts'
 import { isSampleStale } from '../../model/protocol/samples.ts'
 import type { LatestSample } from '../../store/read/latest-samples.ts'
 import type { SampleAccess } from '../../store/read/sample-access.ts'
-import {
-  createArraySchema,
-  createObjectSchema,
-  type JsonSchema,
-  numberSchema,
-  stringSchema,
-} from '../core/json-schema.ts'
+import { createArraySchema, type JsonSchema, numberSchema, stringSchema } from '../core/json-schema.ts'
+import { createListSchema, defineColumns, withFormat } from '../core/result-columns.ts'
 import type { LinkErrors, TraceResult } from './trace.ts'
 
 export const linkErrorsSchema: JsonSchema = {
-  ...createArraySchema(
-    createObjectSchema({
+  ...createListSchema(
+    {
       ...{ hostname: stringSchema, interface: stringSchema, paths: createArraySchema(numberSchema) },
-      ...{ seconds: numberSchema, rxErrors: numberSchema, rxDrops: numberSchema },
+      ...{ seconds: withFormat(numberSchema, 'seconds'), rxErrors: numberSchema, rxDrops: numberSchema },
       ...{ txErrors: numberSchema, txDrops: numberSchema },
+    },
+    defineColumns({
+      ...{ hostname: 'Hostname', interface: 'Interface', rxErrors: 'RX Errors', rxDrops: 'RX Drops' },
+      ...{ txErrors: 'TX Errors', txDrops: 'TX Drops', seconds: 'Over', paths: 'Paths' },
     }),
   ),
   description: 'The ports on the paths with errors or drops in the last minutes; omitted if none is known',

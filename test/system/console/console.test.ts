@@ -220,7 +220,7 @@ it('escapes network data in tables, CSV and SQL results, and shows check results
   expect(await findA11yViolations(page)).toEqual([])
 
   await page.goto('/network/interfaces?find=leaf01&sort=-interface')
-  const cells = page.locator('td:nth-child(3)')
+  const cells = page.locator('td:nth-child(2)')
   await until('the rows are in descending order', async () => {
     expect(await cells.allTextContents()).toEqual(['swp1', '=1+1', names[0]])
     return true

@@ -154,11 +154,11 @@ it('applies the column selection to the table and the CSV, and keeps it at anoth
   const page = await visit('/network/bgp?find=spine01')
   await page.getByText('Columns', { exact: true }).first().click()
   const columns = page.getByRole('group', { name: 'Columns' })
-  for (const column of ['vrf', 'asn', 'peer asn', 'reason', 'neighbor', 'last changed'])
+  for (const column of ['VRF', 'ASN', 'Peer ASN', 'Reason', 'Neighbor', 'Last Changed'])
     await columns.getByLabel(column, { exact: true }).uncheck()
   const headers = () => page.getByRole('columnheader').allTextContents()
-  await expect.poll(headers).toEqual(['hostname', 'state', 'peer name', 'peer hostname'])
-  expect(page.url()).toMatch(/columns=hostname%2Cstate%2CpeerName%2CpeerHostname/)
+  await expect.poll(headers).toEqual(['Hostname', 'State', 'Peer Hostname', 'Peer Name'])
+  expect(page.url()).toMatch(/columns=hostname%2Cstate%2CpeerHostname%2CpeerName/)
   const download = page.waitForEvent('download')
   await page.getByRole('button', { name: 'CSV' }).click()
   expect(await text(await (await download).createReadStream())).toMatch(
@@ -265,7 +265,7 @@ it('shows the age of the data, and refetches on Refresh or on an unchanged searc
   const failed = page.getByRole('cell', { name: 'failed' })
   await expect.poll(() => failed.count()).toBe(2)
   // Failures sort first.
-  expect((await readCells(page, 'bgp')).slice(1, 2)).toEqual(['failed'])
+  expect((await readCells(page, 'BGP')).slice(5, 6)).toEqual(['failed'])
 
   fabric.cut(NOW - 2 * SECOND, 'leaf02', 'swp51')
   await page.clock.runFor(20_000)

@@ -4,6 +4,7 @@ import type {
   ResultColumn,
 } from '../../../src/model/protocol/column-annotations.ts'
 import { EPOCH_SECONDS_DESCRIPTION } from '../../../src/model/protocol/console-api.ts'
+import { getDisplayValue } from '../display-value.ts'
 import { humanizeField, rewordTitle } from './labels.ts'
 
 /** The subset of an OpenAPI schema that the console uses. */
@@ -74,8 +75,8 @@ export function describeFields(list: Schema, params: Readonly<Record<string, str
   return fields
 }
 
-export const listNonEmptyFields = (fields: FieldSchemas, rows: readonly ApiRow[]) =>
-  Object.keys(fields).filter((field) => rows.some((row) => !isEmptyValue(row[field])))
+const listNonEmptyFields = (fields: FieldSchemas, rows: readonly ApiRow[]) =>
+  Object.keys(fields).filter((field) => rows.some((row) => !isEmptyValue(getDisplayValue(row, field))))
 
 /**
  * Lists the fields that have a value in some row: the CLI's first, and then the others. A SQL result has no

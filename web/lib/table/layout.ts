@@ -6,10 +6,14 @@ export interface ColumnMeasure {
   /** The column holds sentences or lists, which read well when wrapped. */
   readonly isProse: boolean
   readonly isSecondary: boolean
+  /** The column says whether a row is healthy. */
+  readonly isState: boolean
 }
 
 export interface ColumnLayout {
   readonly widths: readonly number[]
+  /** The indexes of the columns from left to right. */
+  readonly order: readonly number[]
   /** The columns that get a line of their own below the others, because the screen is too narrow. */
   readonly stacked: readonly number[]
 }
@@ -18,7 +22,7 @@ export interface ColumnLayout {
 export const MIN_PROSE_PX = 220
 /** Columns beyond the view are wide, because a row that is tall for a cell out of sight looks broken. */
 const MAX_COLUMN_PX = 900
-const MAX_STACKED_VIEW_PX = 720
+const MAX_NARROW_VIEW_PX = 720
 /** A narrow table spreads its columns by up to this much. The last one takes the rest. */
 const MAX_SPREAD_PX = 40
 
@@ -33,8 +37,8 @@ export function layOutColumns(columns: readonly ColumnMeasure[], viewPx: number)
     prose.includes(i) ? naturalPx : Math.min(naturalPx, MAX_COLUMN_PX),
   )
   const measure = (some: readonly number[]) => sum(some.map((i) => widths[i]!))
-  const isStacked =
-    viewPx <= MAX_STACKED_VIEW_PX && measure(primary) > viewPx && prose.length < columns.length
+  const isNarrow = viewPx <= MAX_NARROW_VIEW_PX && measure(primary) > viewPx
+  const isStacked = isNarrow && prose.length < columns.length
   let roomPx = viewPx - (measure(primary) - measure(prose))
   for (const [n, i] of prose.toSorted((a, b) => widths[a]! - widths[b]!).entries()) {
     const sharePx = Math.max(MIN_PROSE_PX, Math.floor(roomPx / (prose.length - n)))
@@ -47,7 +51,11 @@ export function layOutColumns(columns: readonly ColumnMeasure[], viewPx: number)
   const spreadPx = Math.min(MAX_SPREAD_PX, Math.floor(surplusPx / inLine.length))
   for (const i of inLine)
     widths[i]! += i === inLine.at(-1) ? surplusPx - spreadPx * (inLine.length - 1) : spreadPx
-  return { widths, stacked }
+  // Only three columns fit on a phone, and the state must be one of them.
+  const state = primary.find((i) => columns[i]!.isState) ?? 0
+  const isStateHidden = isNarrow && state > 1 && measure(indexes.slice(0, state + 1)) > viewPx
+  const order = isStateHidden ? indexes.toSpliced(state, 1).toSpliced(1, 0, state) : indexes
+  return { widths, order, stacked }
 }
 
 /** The height of a row of one line. Must match tables.css. */

@@ -17,21 +17,21 @@ const STATE_LEVELS = toLevels({
   warning: [
     ...['waiting', 'warning', 'lossy', 'high', 'absent', 'dormant', 'testing', 'restarting', 'partial'],
     ...['init', 'attempt', 'exstart', 'exchange', 'loading', 'no neighbor'],
-    ...['pending', 'acknowledged', 'high warning', 'low warning'],
+    ...['pending', 'acknowledged', 'high warning', 'low warning', 'degraded'],
   ],
   bad: [
     ...['rotten', 'failed', 'down', 'error', 'fail', 'crit', 'bad', 'missing', 'invalid', 'dead', 'dropped'],
-    ...['firing', 'refused', 'denied', 'high alarm', 'low alarm'],
+    ...['failing', 'firing', 'refused', 'denied', 'high alarm', 'low alarm'],
   ],
   unknown: ['unknown'],
   unused: ['shut down', 'shutdown', 'skipped', 'silenced', 'stopped', 'exited'],
 })
 const SEVERITY_LEVELS = toLevels({ bad: ['critical', 'error'], warning: ['warning'] })
 
+export const STATE_FIELDS = ['state', 'status', 'verdict', 'outcome', 'result']
+
 const LEVELS_BY_FIELD = new Map([
-  ...['state', 'status', 'verdict', 'outcome', 'result', 'backup', 'lacp', 'bfd'].map(
-    (field) => [field, STATE_LEVELS] as const,
-  ),
+  ...[...STATE_FIELDS, 'backup', 'lacp', 'bfd'].map((field) => [field, STATE_LEVELS] as const),
   ['ntpSync', toLevels({ good: ['yes'], bad: ['no'], unknown: ['unknown'] })],
   ['drops', toLevels({ bad: ['all'], warning: ['some'] })],
   ['inKernel', toLevels({ bad: ['false'] })],
@@ -47,17 +47,7 @@ export const LEVEL_ORDER: readonly (CellLevel | undefined)[] = [
 ]
 
 /** The fields that say whether the object of a row is healthy. The others qualify that, or are no verdict. */
-const VERDICT_FIELDS = [
-  'state',
-  'status',
-  'verdict',
-  'outcome',
-  'result',
-  'ntpSync',
-  'drops',
-  'inKernel',
-  'current',
-]
+const VERDICT_FIELDS = [...STATE_FIELDS, 'ntpSync', 'drops', 'inKernel', 'current']
 
 /** Returns the status that a field reports, if any. */
 export function findLevel(row: ApiRow, field: string): CellLevel | undefined {

@@ -80,7 +80,8 @@ function formatList(list: readonly unknown[], schema: FieldSchema, row: ApiRow, 
 
 /** A message reads as its sentence, and any other object as its labeled values. */
 function formatObject(object: ApiRow, { properties = {} }: FieldSchema, times: TimeContext): string {
-  if (typeof object.sentence === 'string') return object.sentence
+  const message = object.sentence ?? object.message
+  if (typeof message === 'string') return message
   if (typeof object.text === 'string') return [object.hostname, object.text].filter(Boolean).join(': ')
   return Object.entries(object)
     .filter(([, value]) => !isEmptyValue(value))

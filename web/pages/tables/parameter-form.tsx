@@ -31,28 +31,41 @@ export function ParameterForm({ parameters, params, onSubmit }: ParameterFormPro
     </label>
   ))
   const isFolded = flags.length > MAX_OPEN_FLAGS
+  // On a phone, an unused form would push the table off the screen.
+  const [isOpen, setOpen] = useState(
+    () =>
+      !matchMedia('(max-width: 720px)').matches ||
+      visible.some(({ name, required }) => required || params[name]),
+  )
   return (
-    <form
-      class="parameters query-form"
-      onSubmit={(event) => {
-        event.preventDefault()
-        onSubmit(Object.fromEntries(new FormData(event.currentTarget)) as UrlParams)
-      }}
+    <details
+      class="query-options"
+      open={isOpen}
+      onToggle={({ currentTarget }) => setOpen(currentTarget.open)}
     >
-      {visible
-        .filter((parameter) => !flags.includes(parameter))
-        .map((parameter) => (
-          <ParameterField key={parameter.name} parameter={parameter} value={params[parameter.name] ?? ''} />
-        ))}
-      {!isFolded && checkboxes}
-      <button type="submit">Search</button>
-      {isFolded && (
-        <details class="query-flags" open={flags.some(({ name }) => params[name] === 'true')}>
-          <summary>More options</summary>
-          <div>{checkboxes}</div>
-        </details>
-      )}
-    </form>
+      <summary>Search options</summary>
+      <form
+        class="parameters query-form"
+        onSubmit={(event) => {
+          event.preventDefault()
+          onSubmit(Object.fromEntries(new FormData(event.currentTarget)) as UrlParams)
+        }}
+      >
+        {visible
+          .filter((parameter) => !flags.includes(parameter))
+          .map((parameter) => (
+            <ParameterField key={parameter.name} parameter={parameter} value={params[parameter.name] ?? ''} />
+          ))}
+        {!isFolded && checkboxes}
+        <button type="submit">Search</button>
+        {isFolded && (
+          <details class="query-flags" open={flags.some(({ name }) => params[name] === 'true')}>
+            <summary>More options</summary>
+            <div>{checkboxes}</div>
+          </details>
+        )}
+      </form>
+    </details>
   )
 }
 
