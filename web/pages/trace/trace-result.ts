@@ -34,7 +34,7 @@ export interface TraceHop {
   readonly mtu: number | null
 }
 
-export interface TraceTunnel {
+interface TraceTunnel {
   readonly vni: number
   readonly fromVtep: string | null
   readonly toVtep: string
