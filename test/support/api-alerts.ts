@@ -7,6 +7,7 @@ const SINCE_SECONDS = Date.parse('2026-11-23T15:00:00.400Z') / 1000
 export const createCondition = (overrides: Partial<ApiCondition> = {}): ApiCondition => ({
   ...{ source: 'check', name: 'mtu', scope: 'link', severity: 'ERROR', hostname: 'leaf01' },
   ...{ interface: 'swp51', peer: 'spine01', message: 'MTU Mismatch', since: SINCE_SECONDS, clearedAt: null },
+  examplePath: null,
   ...overrides,
 })
 

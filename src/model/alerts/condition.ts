@@ -16,6 +16,13 @@ type ConditionSourceName = (typeof CONDITION_SOURCES)[number]
  */
 export type ConditionScope = 'node' | 'link' | 'session' | 'path' | 'local'
 
+/** The arguments of a trace that follows one of the failed paths. */
+export interface ExamplePath {
+  readonly from: string
+  readonly to: string
+  readonly vrf: string
+}
+
 /** One thing that is wrong, such as a failed session or a crossed threshold. An alert groups conditions. */
 export interface AlertCondition {
   /** Identifies the condition within its source, across runs and failovers. It holds no measured value. */
@@ -29,6 +36,7 @@ export interface AlertCondition {
   readonly interface?: string
   /** The node at the other end of the link, session or path. */
   readonly peer?: string
+  readonly examplePath?: ExamplePath
   /** One printable line that names the host and the object: `leaf01 swp51: BGP session is down`. */
   readonly message: string
   /** When the condition began, in epoch milliseconds. */

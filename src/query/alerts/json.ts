@@ -57,6 +57,10 @@ export const ALERTS_SCHEMA: ResultSchema = {
           hostname: stringSchema,
           interface: nullableStringSchema,
           peer: nullableStringSchema,
+          examplePath: {
+            ...orNull(createObjectSchema({ from: stringSchema, to: stringSchema, vrf: stringSchema })),
+            description: 'the arguments of a trace that follows one of the failed paths',
+          },
           message: stringSchema,
           since: timestampSchema,
           clearedAt: orNull(timestampSchema),
@@ -107,6 +111,7 @@ export function toAlertJson(alert: Alert): Record<string, unknown> {
     conditions: alert.conditions.map(({ source, name, scope, message, ...condition }) => ({
       ...{ source, name, scope, severity: condition.severity, hostname: condition.hostname },
       ...{ interface: condition.interface ?? null, peer: condition.peer ?? null, message },
+      examplePath: condition.examplePath ?? null,
       ...{ since: toSeconds(condition.since), clearedAt: toSeconds(condition.clearedAt) },
     })),
     omittedConditions: alert.omitted ?? 0,

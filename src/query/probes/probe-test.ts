@@ -133,9 +133,11 @@ function moveBlameToSwitches(
 
 /** @param attached the failing hosts behind the culprit, if it is their switch */
 function toFailure(culprit: string, pairs: readonly StoredRow[], attached?: readonly string[]): TestFinding {
-  const { row, agentTime: since } = pairs.reduce((first, next) =>
-    next.agentTime < first.agentTime ? next : first,
-  )
+  const {
+    hostname,
+    row,
+    agentTime: since,
+  } = pairs.reduce((first, next) => (next.agentTime < first.agentTime ? next : first))
   const format = (from: Row, field: string) => formatFieldForEvent(from, field) ?? '?'
   const peers = pairs.map((pair) =>
     pair.hostname === culprit
@@ -148,6 +150,11 @@ function toFailure(culprit: string, pairs: readonly StoredRow[], attached?: read
     about: {
       pairs: String(pairs.length),
       example: `${format(row, 'source')} to ${format(row, 'target')}${formatVrfSuffix(format(row, 'vrf'))}`,
+    },
+    examplePath: {
+      from: hostname,
+      to: format(row, 'target'),
+      vrf: formatFieldForEvent(row, 'vrf') ?? 'default',
     },
     reason: attached
       ? `probes ${problem} for all hosts behind this node: ${formatShortList(attached)}`

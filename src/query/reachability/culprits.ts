@@ -131,7 +131,8 @@ function toFinding(flows: readonly FailedFlow[], reason: string, hostname: strin
   )
   const [port] = ports
   const pathStop = { code: end.stop.reason.code, ...(port && ports.size === 1 && { interface: port }) }
-  return { verdict, about: { pairs: String(pairs), example }, reason, pathStop }
+  const examplePath = { from: source.hostname, to: destination.ip, vrf: source.vrf }
+  return { verdict, about: { pairs: String(pairs), example }, reason, pathStop, examplePath }
 }
 
 function findAffectedHost(flows: readonly FailedFlow[], selected: ReadonlySet<string>): string | undefined {

@@ -10,15 +10,16 @@ const listUrls = (overrides: Parameters<typeof createAlert>[0]) =>
   )
 
 test('links to the checks, the ports of the cause first, the topology, a trace and the onset', () => {
+  const examplePath = { from: 'leaf02', to: '10.0.0.5', vrf: 'red' }
   const conditions = [
     createCondition({ hostname: 'spine01', interface: 'swp1' }),
     createCondition(),
     createCondition({ source: 'event', name: 'BgpSession', scope: 'session' }),
-    createCondition({ name: 'reachability', scope: 'path', interface: null, peer: 'leaf03' }),
+    createCondition({ name: 'reachability', scope: 'path', interface: null, examplePath }),
   ]
   expect(listUrls({ conditions })).toEqual([
     ...['/validation/mtu', '/validation/bgp', '/validation/reachability'],
-    ...['/node leaf01 swp51', '/node spine01 swp1', '/topology leaf01', '/trace leaf01 leaf03'],
+    ...['/node leaf01 swp51', '/node spine01 swp1', '/topology leaf01', '/trace leaf02 10.0.0.5 red'],
     '/compare 2026-11-23T14:59:00Z 2026-11-23T15:00:11Z',
   ])
 })

@@ -1,4 +1,4 @@
-import type { AlertCondition } from '../../../src/model/alerts/condition.ts'
+import type { AlertCondition, ExamplePath } from '../../../src/model/alerts/condition.ts'
 import type { Severity } from '../../../src/model/events/notifications.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
 
@@ -8,6 +8,7 @@ export interface ApiCondition
   extends Pick<AlertCondition, 'source' | 'name' | 'scope' | 'severity' | 'hostname' | 'message' | 'since'> {
   readonly interface: string | null
   readonly peer: string | null
+  readonly examplePath: ExamplePath | null
   readonly clearedAt: number | null
 }
 

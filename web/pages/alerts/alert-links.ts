@@ -48,10 +48,12 @@ export function listAlertLinks(alert: ApiAlert): AlertLink[] {
     path: '/node',
     params: { hostname, interface: port ?? '' },
   })
-  const toTraceLink = ({ scope, hostname: from, peer: to }: ApiCondition): AlertLink[] =>
-    scope === 'path' && to !== null
-      ? [{ label: `Trace ${from} to ${to}`, path: '/trace', params: { from, to } }]
-      : []
+  const toTraceLink = ({ examplePath }: ApiCondition): AlertLink[] => {
+    if (!examplePath) return []
+    const { from, to, vrf } = examplePath
+    const params = { from, to, vrf: vrf === 'default' ? '' : vrf }
+    return [{ label: `Trace ${from} to ${to}`, path: '/trace', params }]
+  }
   const onNodes = alert.conditions.filter(isAboutNode)
   const checks = keepFirst(alert.conditions.flatMap(toCheckLink))
   if (onNodes.length === 0) return [{ label: 'Telemetry servers', path: '/cluster', params: {} }, ...checks]

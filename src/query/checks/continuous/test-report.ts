@@ -1,4 +1,4 @@
-import type { AlertCondition } from '../../../model/alerts/condition.ts'
+import type { AlertCondition, ExamplePath } from '../../../model/alerts/condition.ts'
 import { formatConditionKey, formatTestId, type TestReport } from '../../../model/alerts/continuous-checks.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import type { CheckFinding, CheckResult } from '../engine/evaluate.ts'
@@ -41,6 +41,7 @@ export function buildTestReport(
     conditions.push({
       ...{ key, source: 'check', name: check, hostname, ...classification },
       ...Object.fromEntries(location.map(([field, name]) => [field, truncatePrintable(name)])),
+      ...(finding.examplePath && { examplePath: toPrintablePath(finding.examplePath) }),
       message: truncatePrintable(formatMessage(check, finding), MAX_MESSAGE_CHARS),
       since: Math.min(since, snapshot.at),
     })
@@ -63,6 +64,12 @@ export function buildTestReport(
   }
   return { report, findings }
 }
+
+const toPrintablePath = ({ from, to, vrf }: ExamplePath): ExamplePath => ({
+  from: truncatePrintable(from),
+  to: truncatePrintable(to),
+  vrf: truncatePrintable(vrf),
+})
 
 /** For example `leaf01 swp51: BGP session to spine01: not established`. */
 function formatMessage(check: string, { hostname, test, about, reason }: CheckFinding): string {

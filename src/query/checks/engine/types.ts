@@ -1,3 +1,4 @@
+import type { ExamplePath } from '../../../model/alerts/condition.ts'
 /**
  * A check is a declaration of its name, tables and tests. Each test evaluates one node at a time against a
  * snapshot. The verdict, text and JSON are derived from the findings (evaluate.ts, ../handler.ts).
@@ -23,6 +24,7 @@ export interface TestFinding {
   readonly since?: number
   /** For a path: the code of the reason that it ends, and the interface on this host at which it does. */
   readonly pathStop?: { readonly code: string; readonly interface?: string }
+  readonly examplePath?: ExamplePath
 }
 
 /** The outcome of one test on one node. */

@@ -58,6 +58,7 @@ describe('the Probes test', () => {
     expect((await evaluate(buildMesh(3))).findings).toEqual([
       {
         ...{ hostname: 'h3', verdict: 'failed', since: NOW - HOUR },
+        examplePath: { from: 'h1', to: '10.0.0.3', vrf: 'default' },
         about: { pairs: '6', example: '10.0.0.1 to 10.0.0.3' },
         reason: 'probes get no reply between this node and h1, h2, h4',
       },

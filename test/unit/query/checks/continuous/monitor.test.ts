@@ -176,6 +176,7 @@ test('ignores the routes of workloads, and locates a missing route to a loopback
   rig.log('spine01', 'route', 'default 10.0.0.2/32 0')
   await rig.run()
   expect(rig.list('reachability')).toMatchObject([{ hostname: 'spine01', scope: 'path', severity: 'ERROR' }])
+  expect(rig.list('reachability')[0]!.examplePath).toEqual({ from: 'leaf01', to: '10.0.0.2', vrf: 'default' })
 })
 
 test('follows a route that breaks and returns, while the other nodes keep their parsed routes', async () => {
