@@ -19,9 +19,8 @@ export interface ApiResponse extends ApiRow {
 export const getResponseRows = (response: ApiResponse, list: string) =>
   (response[list] ?? []) as readonly ApiRow[]
 
-/** Returns the notes to pass to `WarningBanner`. They are the same whether or not a time is selected. */
-export const getResponseWarnings = ({ notes = [] }: ApiResponse, _around?: string): string[] =>
-  listNoteTexts(notes)
+/** Returns the notes to pass to `WarningBanner`. */
+export const getResponseWarnings = ({ notes = [] }: ApiResponse): string[] => listNoteTexts(notes)
 
 /**
  * Returns the time of a historical response in epoch milliseconds. Only the server can resolve snapshot

@@ -23,7 +23,7 @@ const RECENT_RANGE = { between: '15m', and: 'now' }
 const MAX_PAUSE_MS = 600_000
 /** Worse results have taller bars, so that they stand out without color. */
 const BAR_HEIGHTS: Readonly<Record<string, number>> = { passed: 0.3, unknown: 0.6, failed: 1 }
-const INCOMPLETE_HISTORY_CODES = ['past-begins', 'changes-unknown', 'changes-cut', 'forgotten']
+const INCOMPLETE_HISTORY_CODES = ['changes-unknown', 'changes-cut', 'forgotten']
 
 interface CheckHistory {
   /** Keyed by check name. Empty if history is unavailable. */
