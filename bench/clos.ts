@@ -82,7 +82,8 @@ export class Clos {
     return `${leafSubnet(this.leaves[leaf]!)}.1`
   }
 
-  *generateTables(): Generator<readonly [hostname: string, tables: NodeTables]> {
+  /** @param only the tables to generate; all by default */
+  *generateTables(only?: readonly string[]): Generator<readonly [hostname: string, tables: NodeTables]> {
     for (const node of this.nodes) {
       const isLeaf = node.name.startsWith('leaf')
       const commonTables = this.common(node)
@@ -92,7 +93,8 @@ export class Clos {
         : commonTables
       const links = nodeTables.find(([name]) => name === 'link')![1]
       const withSettings: NodeTables = [...nodeTables, ['forwarding', links.map(toForwardingRow)]]
-      yield [node.name, withSettings.map(([name, rows]) => [name, rows.map((row) => completeRow(name, row))])]
+      const wanted = withSettings.filter(([name]) => only?.includes(name) ?? true)
+      yield [node.name, wanted.map(([name, rows]) => [name, rows.map((row) => completeRow(name, row))])]
     }
   }
 

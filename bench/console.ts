@@ -13,7 +13,7 @@ import { Clos, type NodeTables } from './clos.ts'
 import { waitUntilHealthy, withCluster } from './clusters.ts'
 import { ALERT_COUNT, seedOverviewNetwork } from './overview-network.ts'
 import { readPid, readUsage } from './process-usage.ts'
-import type { Bench, BenchReport } from './report.ts'
+import { type Bench, type BenchReport, printProgress } from './report.ts'
 import { seedStore } from './seed-store.ts'
 
 const [HOSTS, MACS] = [50, 1000]
@@ -23,6 +23,7 @@ const OVERVIEW = 'overview of 1,000 nodes, time to complete'
 const COLD_OVERVIEW = `${OVERVIEW}, first after a start of netqd`
 const OVERVIEW_BYTES = 'overview of 1,000 nodes, first view'
 const COLD_TRIALS = 3
+const STARTUP_TIMEOUT_MS = 120_000
 const CORRECT = 'master killed, until a console is correct'
 /** Frames per scroll and pixels per frame; faster than reading speed. */
 const [FRAMES, STEP] = [200, 300]
@@ -83,10 +84,16 @@ async function measureOverview(
   await server.start()
   const stopReports = await seedOverviewNetwork(server)
   try {
+    printProgress('the store has the network')
     await server.services.start('netq-history')
     const query = (question: string) =>
-      callDaemon(server.paths.netqdSocket, '/v1/show', { question, args: { json: true } })
-    await until('the history has the network', async () => Boolean(await query('key-changes')), 120_000)
+      callDaemon(server.paths.netqdSocket, '/v1/show', { question, args: { json: true } }, STARTUP_TIMEOUT_MS)
+    await until(
+      'the history has the network',
+      async () => Boolean(await query('key-changes')),
+      STARTUP_TIMEOUT_MS,
+    )
+    printProgress('the history has the network')
     const page = await openConsole(browser, server)
     const devTools = await page.context().newCDPSession(page)
     await devTools.send('Network.enable')

@@ -2,7 +2,7 @@ import type { LabServer } from '../lab/cluster/server.ts'
 import { ALERT_KEY_PREFIX, type AlertingStatus, type StoredAlert } from '../src/model/alerts/alert.ts'
 import { checkNames } from '../src/model/queries/check-specs.ts'
 import { formatClusterField } from '../src/store/read/alerts.ts'
-import { Clos, type NodeTables } from './clos.ts'
+import { Clos } from './clos.ts'
 import { connectToStore } from './clusters.ts'
 import { seedStore } from './seed-store.ts'
 
@@ -18,11 +18,7 @@ const DAY_MS = 86_400_000
  */
 export async function seedOverviewNetwork(server: LabServer): Promise<() => void> {
   const clos = new Clos()
-  const isSeeded = ([table]: NodeTables[number]) => SEEDED_TABLES.includes(table)
-  await seedStore(
-    server,
-    Array.from(clos.generateTables(), ([host, nodeTables]) => [host, nodeTables.filter(isSeeded)] as const),
-  )
+  await seedStore(server, clos.generateTables(SEEDED_TABLES))
   const { redis, keys } = await connectToStore(server)
   const pickTime = (rangeMs: number) => Date.now() - Math.floor(Math.random() * rangeMs)
   const pipeline = redis.pipeline()
