@@ -34,7 +34,9 @@ export const formatFiringTime = ({ since, firedAt }: ApiAlert): string =>
 /** Returns the range from shortly before the fault until the alert fired. */
 export function getOnsetRange(alert: ApiAlert): { readonly from: string; readonly to: string } {
   const start = 1000 * Math.min(alert.since, alert.cause?.time ?? alert.since)
-  return { from: formatIsoSeconds(start - LEAD_MS), to: formatFiringTime(alert) }
+  // Rounding up could give a time in the future, which the server rejects.
+  const to = alert.firedAt === null ? 'now' : formatIsoSeconds(1000 * Math.floor(alert.firedAt))
+  return { from: formatIsoSeconds(start - LEAD_MS), to }
 }
 
 /** Lists the pages that tell more about an alert, those of its most significant conditions first. */
