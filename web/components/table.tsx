@@ -32,9 +32,9 @@ export interface DataTableProps {
 
 /** Column widths are estimated from the longest cells of this many evenly spaced rows. */
 const WIDTH_SAMPLE_ROWS = 500
-const MEASURED_CELLS = 12
+const MEASURED_CELLS = 40
 /** A cell's padding and a status icon, as in tables.css; the rest of a sort arrow; and a safety margin. */
-const EXTRA_PX = { padding: 22, icon: 24, heading: 3, sampled: 16 }
+const EXTRA_PX = { padding: 22, icon: 24, heading: 3, estimate: 12 }
 const FONT_SIZE_PX = { cell: 14, heading: 13 }
 /** These explain a failure, so they stay in view on a phone even if they are short. */
 const MESSAGE_FIELDS = ['reason', 'message', 'summary', 'problem', 'diagnostic', 'change', 'action']
@@ -72,12 +72,12 @@ function measureColumns(
     const isMessage = MESSAGE_FIELDS.includes(headers[i]!)
     // The sample may miss the few rows that have a reason.
     const cells = [...sample, ...(isMessage ? findLongest(rows, headers[i]!) : [])].map((row) => row(i))
-    const longest = [...new Map(cells.map((cell) => [cell.text, cell])).values()]
-      .sort((a, b) => b.text.length - a.text.length)
-      .slice(0, MEASURED_CELLS)
+    const distinct = [...new Map(cells.map((cell) => [`${cell.level} ${cell.text}`, cell])).values()]
+    const longest = distinct.sort((a, b) => b.text.length - a.text.length).slice(0, MEASURED_CELLS)
+    const isEstimate = stride > 1 || distinct.length > longest.length
     const cellWidths = longest.map(({ text, level }) => measure(text) + (level ? EXTRA_PX.icon : 0))
     const naturalPx =
-      Math.max(headingWidths[i]!, ...cellWidths) + EXTRA_PX.padding + (stride > 1 ? EXTRA_PX.sampled : 0)
+      Math.max(headingWidths[i]!, ...cellWidths) + EXTRA_PX.padding + (isEstimate ? EXTRA_PX.estimate : 0)
     const { text = '', time } = longest[0] ?? {}
     const isProse = isMessage || (naturalPx > MIN_PROSE_PX && time === undefined && /\s/.test(text))
     return { naturalPx, isSecondary, isProse, isState: STATE_FIELDS.includes(headers[i]!) }

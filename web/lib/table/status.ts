@@ -71,6 +71,8 @@ export const isSilentAgent = ({ status }: ApiRow): boolean => status === 'Rotten
 
 /** Returns the worst status of a row that needs attention, or undefined. */
 export function findProblemLevel(row: ApiRow): CellLevel | undefined {
-  const levels = VERDICT_FIELDS.map((field) => (field in row ? findLevel(row, field) : undefined))
+  // This runs for every row of a result, and the large tables have no such field.
+  if (!VERDICT_FIELDS.some((field) => field in row)) return undefined
+  const levels = VERDICT_FIELDS.filter((field) => field in row).map((field) => findLevel(row, field))
   return (['bad', 'warning', 'unknown'] as const).find((level) => levels.includes(level))
 }
