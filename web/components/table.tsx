@@ -5,18 +5,13 @@ import { findRowLevel, type LazyTableRow, type TableCell } from '../lib/table/ce
 import type { TableColumn } from '../lib/table/columns.ts'
 import { humanizeField } from '../lib/table/labels.ts'
 import { type ColumnLayout, type ColumnMeasure, layOutColumns, MIN_PROSE_PX } from '../lib/table/layout.ts'
-import { LEVEL_ORDER, STATE_FIELDS } from '../lib/table/status.ts'
+import { HEALTH_FIELDS, LEVEL_ORDER } from '../lib/table/status.ts'
 import { formatAbsoluteTime, type TimeZoneChoice, useTimeZone } from '../lib/time.ts'
 import { useRowWindow } from '../lib/use-row-window.ts'
 import { useElementWidth } from '../lib/use-width.ts'
 import { HostLink, PageLink, StatusBadge } from './common.tsx'
 
 export type { TableCell }
-
-export const toLazyRow =
-  (cells: readonly TableCell[]): LazyTableRow =>
-  (column) =>
-    cells[column]!
 
 export interface DataTableProps {
   readonly name: string
@@ -80,7 +75,7 @@ function measureColumns(
       Math.max(headingWidths[i]!, ...cellWidths) + EXTRA_PX.padding + (isEstimate ? EXTRA_PX.estimate : 0)
     const { text = '', time } = longest[0] ?? {}
     const isProse = isMessage || (naturalPx > MIN_PROSE_PX && time === undefined && /\s/.test(text))
-    return { naturalPx, isSecondary, isProse, isState: STATE_FIELDS.includes(headers[i]!) }
+    return { naturalPx, isSecondary, isProse, isState: HEALTH_FIELDS.includes(headers[i]!) }
   })
 }
 
@@ -191,7 +186,7 @@ class TableRow extends Component<TableRowProps> {
                 [hasOwnLine && 'own-line', cell.isEmpty && 'no-value'].filter(Boolean).join(' ') || undefined
               }
               data-heading={hasOwnLine && stacked.length > 1 ? columns[i]!.heading : undefined}
-              title={cell.time === undefined ? cell.title : formatAbsoluteTime(cell.time, zone)}
+              title={cell.time === undefined ? undefined : formatAbsoluteTime(cell.time, zone)}
             >
               {renderCell(cell)}
             </td>

@@ -2,10 +2,10 @@ import { type ApiNote, listNoteTexts } from './notes.ts'
 import { buildLazyRows, type LazyTableRow } from './table/cells.ts'
 import {
   type ApiRow,
-  describeColumns,
   type FieldSchemas,
   listColumns,
   omitRedundant,
+  toTableColumns,
 } from './table/columns.ts'
 import { formatAbsoluteTime, type TimeZoneChoice } from './time-text.ts'
 
@@ -37,7 +37,7 @@ export function getResponseTime({ notes = [] }: ApiResponse): number | undefined
  */
 export function toTableData(fields: FieldSchemas, rows: readonly ApiRow[], now: number) {
   const headers = omitRedundant(fields, listColumns(fields, rows))
-  return { headers, columns: describeColumns(fields, headers), rows: toLazyRows(fields, headers, rows, now) }
+  return { headers, columns: toTableColumns(fields, headers), rows: toLazyRows(fields, headers, rows, now) }
 }
 
 /** @param zone applies to the fields that are shown as a date and time */

@@ -3,8 +3,6 @@ import { type FetchError, useFetch } from './api.ts'
 import { resolveSelectedTime, type UrlParams } from './router.ts'
 import { describeFields, type FieldSchemas, type Schema } from './table/columns.ts'
 
-export type { FieldSchemas }
-
 export interface ApiParameter {
   readonly name: string
   readonly required: boolean

@@ -1,4 +1,4 @@
-/** The OpenAPI extensions that tell a client how the CLI presents a list. The console's tables follow them. */
+/** The OpenAPI extensions that tell a client, such as the console, how the CLI presents a list. */
 
 import type { FieldFormat } from '../../tables/core/table.ts'
 
@@ -6,7 +6,7 @@ import type { FieldFormat } from '../../tables/core/table.ts'
 export interface ResultColumn {
   readonly title: string
   readonly field: string
-  /** All the fields that the cell combines, in order and including `field`, such as a state and its reason. */
+  /** The fields that the cell combines, in order and including `field`: a state and its reason. */
   readonly parts?: readonly string[]
   /** A field that only repeats the cell as text. */
   readonly duplicate?: string

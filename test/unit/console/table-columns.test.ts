@@ -4,11 +4,11 @@ import { buildOpenApiDocument } from '../../../src/query/rest/openapi.ts'
 import { buildLazyRows, findRowLevel } from '../../../web/lib/table/cells.ts'
 import {
   type ApiRow,
-  describeColumns,
   describeFields,
   listColumns,
   omitRedundant,
   type Schema,
+  toTableColumns,
 } from '../../../web/lib/table/columns.ts'
 import { formatTableCsv, listCsvHeads } from '../../../web/lib/table/csv.ts'
 import { humanizeField, toParameterLabel } from '../../../web/lib/table/labels.ts'
@@ -66,7 +66,7 @@ describe.each(queries)('$name', ({ name, parameters, lists }) => {
     for (const list of lists)
       for (const view of ['', ...Object.keys(list['x-views'] ?? {})]) {
         const fields = describeFields(list, { [view]: 'true' })
-        const columns = describeColumns(fields, omitRedundant(fields, Object.keys(fields)))
+        const columns = toTableColumns(fields, omitRedundant(fields, Object.keys(fields)))
         const headings = [...columns.values()].map(({ heading }) => heading)
         expect(
           headings.filter((heading, i) => isRaw(heading) || headings.indexOf(heading) < i),
@@ -106,7 +106,7 @@ function render(query: string, records: readonly ApiRow[], params = {}) {
   const fields = describeFields(getList(query), params)
   const shown = toShownRecords(getList(query), records)
   const headers = omitRedundant(fields, listColumns(fields, shown))
-  const headings = [...describeColumns(fields, headers).values()].map(({ heading }) => heading)
+  const headings = [...toTableColumns(fields, headers).values()].map(({ heading }) => heading)
   const times = { now: NOW_SECONDS * 1000, formatTime: (time: number) => new Date(time).toISOString() }
   return buildLazyRows(fields, headers, shown, times).map((row) => ({
     cells: Object.fromEntries(headings.map((heading, i) => [heading, row(i)])),

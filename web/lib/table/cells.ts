@@ -8,8 +8,6 @@ import { EMPTY_TEXT, formatValue, getFormat, type TimeContext } from './value-te
 export interface TableCell {
   readonly text: string
   readonly sortKey: string | number
-  /** Tooltip text. */
-  readonly title?: string
   /** The tooltip is this time, in epoch milliseconds. */
   readonly time?: number
   readonly level?: CellLevel

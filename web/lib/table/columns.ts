@@ -98,7 +98,7 @@ export const omitRedundant = (fields: FieldSchemas, headers: readonly string[]) 
   headers.filter((field) => !fields[field]?.isRedundant)
 
 /** The columns of a SQL result are named as they were typed. */
-export function describeColumns(fields: FieldSchemas, headers: readonly string[]): Map<string, TableColumn> {
+export function toTableColumns(fields: FieldSchemas, headers: readonly string[]): Map<string, TableColumn> {
   const hasPositions = Object.values(fields).some(({ position }) => position !== undefined)
   const describe = (field: string): TableColumn => ({
     heading: Object.hasOwn(fields, field)

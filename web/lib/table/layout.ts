@@ -1,4 +1,4 @@
-/** The geometry of a table, in pixels. A cell that is wider than its column wraps, so rows differ in height. */
+/** The geometry of a table, in pixels. Long cells wrap, so rows differ in height. */
 
 export interface ColumnMeasure {
   /** The width at which no cell wraps. */

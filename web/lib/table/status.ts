@@ -28,10 +28,10 @@ const STATE_LEVELS = toLevels({
 })
 const SEVERITY_LEVELS = toLevels({ bad: ['critical', 'error'], warning: ['warning'] })
 
-export const STATE_FIELDS = ['state', 'status', 'verdict', 'outcome', 'result']
+export const HEALTH_FIELDS = ['state', 'status', 'verdict', 'outcome', 'result']
 
 const LEVELS_BY_FIELD = new Map([
-  ...[...STATE_FIELDS, 'backup', 'lacp', 'bfd'].map((field) => [field, STATE_LEVELS] as const),
+  ...[...HEALTH_FIELDS, 'backup', 'lacp', 'bfd'].map((field) => [field, STATE_LEVELS] as const),
   ['ntpSync', toLevels({ good: ['yes'], bad: ['no'], unknown: ['unknown'] })],
   ['drops', toLevels({ bad: ['all'], warning: ['some'] })],
   ['inKernel', toLevels({ bad: ['false'] })],
@@ -47,7 +47,7 @@ export const LEVEL_ORDER: readonly (CellLevel | undefined)[] = [
 ]
 
 /** The fields that say whether the object of a row is healthy. The others qualify that, or are no verdict. */
-const VERDICT_FIELDS = [...STATE_FIELDS, 'ntpSync', 'drops', 'inKernel', 'current']
+const VERDICT_FIELDS = [...HEALTH_FIELDS, 'ntpSync', 'drops', 'inKernel', 'current']
 
 /** Returns the status that a field reports, if any. */
 export function findLevel(row: ApiRow, field: string): CellLevel | undefined {

@@ -8,7 +8,7 @@ import { getServerTime } from '../../lib/server-clock.ts'
 import { toParameterLabel } from '../../lib/table/labels.ts'
 import { groupBySubject, toQueryTitle } from '../../lib/table/subjects.ts'
 import { ParameterForm } from './parameter-form.tsx'
-import { ResultTable } from './result-table.tsx'
+import { QueryTable } from './query-table.tsx'
 
 const DEFAULT_QUERY = 'agents'
 /** URL parameters that belong to the page and are not passed to the query. */
@@ -109,7 +109,7 @@ function QueryView({ query }: { readonly query: ApiQuery }) {
       {isLoading && <LoadingIndicator />}
       {data && <WarningBanner messages={getResponseWarnings(data)} />}
       {data && !error && missing.length === 0 && (
-        <ResultTable
+        <QueryTable
           query={query}
           params={params}
           response={data}

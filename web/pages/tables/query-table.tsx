@@ -8,36 +8,36 @@ import type { ApiQuery } from '../../lib/query-catalog.ts'
 import type { UrlParams } from '../../lib/router.ts'
 import { findRowLevel } from '../../lib/table/cells.ts'
 import {
-  describeColumns,
   describeFields,
   listColumns,
   omitRedundant,
   type TableColumn,
+  toTableColumns,
 } from '../../lib/table/columns.ts'
 import { formatTableCsv, listCsvHeads } from '../../lib/table/csv.ts'
 import { toShownRecords, toSourceRecords } from '../../lib/table/records.ts'
 import { toQueryTitle } from '../../lib/table/subjects.ts'
 import { useTimeZone } from '../../lib/time.ts'
 
-interface ResultTableProps {
+interface QueryTableProps {
   readonly query: ApiQuery
   readonly params: UrlParams
   readonly response: ApiResponse
   /** The time that ages are relative to, in epoch milliseconds. */
   readonly now: number
-  /** The page's own URL parameters. `columns` is a comma-separated list of fields, or empty for the default. */
+  /** The page's own URL parameters. `columns` lists fields, or is empty for the default ones. */
   readonly view: Readonly<Record<'find' | 'sort' | 'columns' | 'problems', string>>
   readonly onChange: (pageParams: UrlParams) => void
 }
 
-export function ResultTable({ query, params, response, now, view, onChange }: ResultTableProps) {
+export function QueryTable({ query, params, response, now, view, onChange }: QueryTableProps) {
   const { find, sort, columns: selection } = view
   const zone = useTimeZone()
   const [[list = '', schema = {}] = []] = query.listSchemas
   const { fields, records, columns } = useMemo(() => {
     const fields = describeFields(schema, params)
     const records = toShownRecords(schema, getResponseRows(response, list))
-    return { fields, records, columns: describeColumns(fields, listColumns(fields, records)) }
+    return { fields, records, columns: toTableColumns(fields, listColumns(fields, records)) }
   }, [response])
   const defaults = useMemo(() => omitRedundant(fields, [...columns.keys()]), [columns])
   const { headers, rows } = useMemo(() => {
