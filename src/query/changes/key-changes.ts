@@ -99,7 +99,7 @@ function omitFirstReports(changes: readonly ParsedChange[], { agents }: HistoryD
   )
 }
 
-/** Collapses a burst, such as all ports of a line card going down. The input and the result are newest first. */
+/** Collapses a burst, such as all ports of a line card going down. Both lists are newest first. */
 function groupChanges(changes: readonly ParsedChange[]): KeyChangeGroup[] {
   const groups: KeyChangeGroup[] = []
   const latestByKey = new Map<string, KeyChangeGroup>()

@@ -101,7 +101,7 @@ export interface AlertCount {
   readonly label: string
 }
 
-/** Counts the firing alerts. Zero is neutral, because only the overview knows whether the network is healthy. */
+/** Counts the firing alerts. Zero is neutral: it takes more to call the network healthy. */
 export function countAlerts(poll: Polled<AlertsResponse>): AlertCount {
   const unknown: AlertCount = { level: 'unknown', text: '?', label: 'Alerts unknown' }
   if (!poll.data || isOutdated(poll)) return unknown
