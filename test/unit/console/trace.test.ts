@@ -4,14 +4,14 @@ import {
   describeAsymmetry,
   formatHeadline,
   listFindings,
-  type TraceResult,
+  type TraceJson,
 } from '../../../web/pages/trace/trace-result.ts'
 import { type FakeNetwork, linkLocal } from '../../support/query/fake-network.ts'
 import { centralGateway, leafSpine, overlay, traceJson, wideLeafSpine } from '../query/trace/helpers.ts'
 
 const FAR = '10.1.2.101'
 
-const runTrace = (network: FakeNetwork, to = FAR, from = 'server01'): Promise<TraceResult> =>
+const runTrace = (network: FakeNetwork, to = FAR, from = 'server01'): Promise<TraceJson> =>
   traceJson(network, to, from, { bidir: true })
 
 const dropRoute = (network: FakeNetwork, host: string, prefix = '10.1.2.0/24') =>

@@ -6,9 +6,9 @@ import {
   buildPathGraph,
   countStages,
   type GraphLink,
-  type GraphNode,
   type GraphPort,
   type GraphTunnel,
+  type HopNode,
 } from './path-graph.ts'
 import type { OneWayTrace } from './trace-result.ts'
 
@@ -117,7 +117,7 @@ function measureLinks(frame: HTMLElement, links: readonly GraphLink[], isAcross:
   })
 }
 
-function HopCard({ node }: { readonly node: GraphNode }) {
+function HopCard({ node }: { readonly node: HopNode }) {
   const { hostnames, isMonitored, level, isDestination, details, problems } = node
   const hostname = isMonitored && hostnames.length === 1 ? hostnames[0] : undefined
   const name = hostnames.length > 1 ? `${hostnames.length} nodes` : (hostnames[0] ?? 'Not monitored')

@@ -4,12 +4,12 @@ import {
   formatPortErrors,
   getStopReason,
   isNote,
+  LEVELS_WORST_FIRST,
   listDistinct,
   type OneWayTrace,
   type ProblemLevel,
   type TracedPath,
   toStopLevel,
-  WORST_FIRST,
 } from './trace-result.ts'
 
 type Level = ProblemLevel | undefined
@@ -25,7 +25,7 @@ export interface GraphPort {
 }
 
 /** A node at one position of the paths, or a group of nodes that did not fit. */
-export interface GraphNode {
+export interface HopNode {
   readonly id: string
   /** Empty beyond the monitored network. */
   readonly hostnames: readonly string[]
@@ -59,7 +59,7 @@ export interface GraphTunnel {
 
 /** Stage n holds hop n of every path, so links join only adjacent stages, even in a loop. */
 export interface PathGraph {
-  readonly stages: readonly (readonly GraphNode[])[]
+  readonly stages: readonly (readonly HopNode[])[]
   readonly links: readonly GraphLink[]
   readonly tunnels: readonly GraphTunnel[]
 }
@@ -91,7 +91,7 @@ const NOT_STARTED_CODES = ['no-source', 'several-sources', 'no-way-back', 'no-ta
 /** The MTU is shown on the two ports instead. */
 const LINK_WARNING_CODE = 'mtu-differs'
 
-const pickWorst = (levels: readonly Level[]) => WORST_FIRST.find((level) => levels.includes(level))
+const pickWorst = (levels: readonly Level[]) => LEVELS_WORST_FIRST.find((level) => levels.includes(level))
 
 function hasStarted(path: TracedPath): boolean {
   const isAtSource = path.hops.length === 1 && path.hops[0]!.outPort === null
@@ -263,7 +263,7 @@ function toLinkEnd(
   return { id: `${place.id} ${side} ${name}`, nodeId: place.id, peerRow: peer.row, visit, port }
 }
 
-function toNode(id: string, visits: readonly Visit[], inEnds: LinkEnd[], outEnds: LinkEnd[]): GraphNode {
+function toNode(id: string, visits: readonly Visit[], inEnds: LinkEnd[], outEnds: LinkEnd[]): HopNode {
   const hostnames = listDistinct(visits.map(({ hostname }) => hostname))
     .filter(Boolean)
     .sort(naturalCompare)
@@ -275,7 +275,7 @@ function toNode(id: string, visits: readonly Visit[], inEnds: LinkEnd[], outEnds
     id,
     hostnames,
     isMonitored: visits.every(({ isMonitored }) => isMonitored),
-    level: WORST_FIRST.findLast((level) => stops.includes(level)),
+    level: LEVELS_WORST_FIRST.findLast((level) => stops.includes(level)),
     isDestination: visits.some(
       ({ path, stage }) => path.verdict === 'delivered' && stage === path.hops.length - 1,
     ),
@@ -283,7 +283,7 @@ function toNode(id: string, visits: readonly Visit[], inEnds: LinkEnd[], outEnds
     outPorts: toPorts(outEnds),
     details: hostnames.length > 1 ? [] : listDistinct(visits.flatMap(({ details }) => details)),
     problems: [...problems.values()].sort(
-      (a, b) => WORST_FIRST.indexOf(a.level) - WORST_FIRST.indexOf(b.level),
+      (a, b) => LEVELS_WORST_FIRST.indexOf(a.level) - LEVELS_WORST_FIRST.indexOf(b.level),
     ),
   }
 }

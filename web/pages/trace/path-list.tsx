@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { StatusBadge } from '../../components/common.tsx'
-import { getStopReason, type TracedPath, type TraceHop, toStopLevel } from './trace-result.ts'
+import { getStopReason, type TracedPath, type TraceHopJson, toStopLevel } from './trace-result.ts'
 
 /** Lists every path as text, with the next hops and the nodes that the diagram leaves out. */
 export function PathList({
@@ -48,7 +48,7 @@ export function PathList({
   )
 }
 
-function describeHop(hop: TraceHop): string {
+function describeHop(hop: TraceHopJson): string {
   const steps = [
     ['in', hop.inPort],
     ['VLAN', hop.inVlan],

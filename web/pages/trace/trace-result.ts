@@ -18,7 +18,7 @@ export interface TraceMessage {
   readonly sentence: string
 }
 
-export interface TraceHop {
+export interface TraceHopJson {
   readonly hostname: string
   readonly inPort: string | null
   readonly inVlan: number | null
@@ -51,7 +51,7 @@ export interface TracedPath {
   readonly errors: readonly TraceMessage[]
   readonly unknown: readonly TraceMessage[]
   readonly warnings: readonly TraceMessage[]
-  readonly hops: readonly TraceHop[]
+  readonly hops: readonly TraceHopJson[]
   readonly tunnels: readonly TraceTunnel[]
 }
 
@@ -77,7 +77,7 @@ export interface OneWayTrace {
   } | null
 }
 
-export interface TraceResult extends OneWayTrace {
+export interface TraceJson extends OneWayTrace {
   readonly verdict: PathVerdict
   readonly back?: OneWayTrace
   readonly truncatedResult: boolean
@@ -122,10 +122,15 @@ export function formatPortErrors(port: PortErrors): string {
   return `${port.hostname} ${port.interface}: ${amounts} in the last ${formatAge(port.seconds * 1000)}`
 }
 
-export const WORST_FIRST: readonly (ProblemLevel | undefined)[] = ['bad', 'unknown', 'warning', undefined]
+export const LEVELS_WORST_FIRST: readonly (ProblemLevel | undefined)[] = [
+  'bad',
+  'unknown',
+  'warning',
+  undefined,
+]
 
 /** Lists each problem of both directions once, worst first. */
-export function listFindings(result: TraceResult): TraceFinding[] {
+export function listFindings(result: TraceJson): TraceFinding[] {
   const directions = [
     ['forward', result] as const,
     ...(result.back ? [['return', result.back] as const] : []),
@@ -165,7 +170,7 @@ export function listFindings(result: TraceResult): TraceFinding[] {
   for (const [name, { paths }] of directions)
     if (paths.length === 0)
       findings.push({ level: 'unknown', text: 'no path was found', scope: `${name} path` })
-  return findings.sort((a, b) => WORST_FIRST.indexOf(a.level) - WORST_FIRST.indexOf(b.level))
+  return findings.sort((a, b) => LEVELS_WORST_FIRST.indexOf(a.level) - LEVELS_WORST_FIRST.indexOf(b.level))
 }
 
 /** The return path reports the same MTU mismatch with its ends swapped. */
@@ -175,7 +180,7 @@ function toKey({ code, facts, sentence }: TraceMessage): string {
 }
 
 /** States the verdict in a few words: `Dropped at spine01`. */
-export function formatHeadline(result: TraceResult): string {
+export function formatHeadline(result: TraceJson): string {
   if (result.verdict === 'unknown') return 'Delivery unknown'
   if (result.verdict === 'delivered')
     return listFindings(result).length > 0 ? 'Delivered, with warnings' : 'Delivered'

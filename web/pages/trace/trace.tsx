@@ -14,7 +14,7 @@ import {
   type OneWayTrace,
   type PathVerdict,
   type TraceFinding,
-  type TraceResult,
+  type TraceJson,
 } from './trace-result.ts'
 
 const VERDICT_LEVELS: Readonly<Record<PathVerdict, StatusLevel>> = {
@@ -45,7 +45,7 @@ export function TracePage() {
   const params = { ...(isMac ? { mac: to, vlan } : named), from, vrf, bidir: 'true' }
   const lacksVlan = isMac && vlan === ''
   const hasInput = from !== '' && to !== '' && !lacksVlan
-  const { data, error, loading } = useFetch<TraceResult & ApiResponse>(
+  const { data, error, loading } = useFetch<TraceJson & ApiResponse>(
     hasInput ? buildUrl('/api/v1/trace', params, around ?? '') : undefined,
   )
   const submit = (form: FormData) =>
@@ -95,7 +95,7 @@ export function TracePage() {
   )
 }
 
-function TraceSummary({ result }: { readonly result: TraceResult }) {
+function TraceSummary({ result }: { readonly result: TraceJson }) {
   const findings = listFindings(result)
   const level =
     result.verdict === 'delivered' && findings.length > 0 ? 'warning' : VERDICT_LEVELS[result.verdict]

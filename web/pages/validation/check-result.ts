@@ -5,7 +5,7 @@ import type { ApiResponse, ApiRow } from '../../lib/api-rows.ts'
 import type { CheckCounts, Verdict } from './verdicts.ts'
 
 /** Each check adds fields that name the failing object. */
-export interface Finding extends ApiRow {
+export interface FindingJson extends ApiRow {
   readonly hostname: string
   readonly reason: string
   readonly test: string
@@ -14,7 +14,7 @@ export interface Finding extends ApiRow {
   readonly suppressedBy?: string
 }
 
-export interface RankedChange extends ApiRow {
+export interface RankedChangeJson extends ApiRow {
   readonly hostname: string
   readonly table: string
   readonly what: string
@@ -37,13 +37,13 @@ export interface CheckResponse extends ApiResponse {
   readonly verdict: Verdict
   readonly applicable: boolean
   readonly judged: number
-  readonly failedNodes: readonly Finding[]
-  readonly unknownNodes: readonly Finding[]
-  readonly suppressedNodes?: readonly Finding[]
+  readonly failedNodes: readonly FindingJson[]
+  readonly unknownNodes: readonly FindingJson[]
+  readonly suppressedNodes?: readonly FindingJson[]
   /** This and the following fields are absent without `explain`, or if nothing failed. */
   readonly probableCause?: string | null
   readonly probableCauseRank?: number | null
-  readonly changes?: readonly RankedChange[]
+  readonly changes?: readonly RankedChangeJson[]
   readonly changesComplete?: boolean
   readonly tests: readonly TestResult[]
 }
@@ -55,7 +55,7 @@ const COMPARE_MARGIN_MS = 30_000
  * Returns the parameters of the Compare page for the time around a change.
  * @param now epoch milliseconds; the server rejects later times
  */
-export function toCompareRange({ lastChanged }: RankedChange, now: number): { from: string; to: string } {
+export function toCompareRange({ lastChanged }: RankedChangeJson, now: number): { from: string; to: string } {
   const [from, to] = [lastChanged * 1000 - COMPARE_MARGIN_MS, lastChanged * 1000 + COMPARE_MARGIN_MS]
   return { from: formatIsoSeconds(from), to: to < now ? formatIsoSeconds(to) : 'now' }
 }

@@ -7,10 +7,10 @@ import { getServerTime } from '../../lib/server-clock.ts'
 import { formatAbsoluteTime, useReferenceTime, useTimeZone } from '../../lib/time.ts'
 import {
   BEST_TO_WORST,
-  type CheckRun,
   HOUR_MS,
   type HourlyCheckResults,
   keepWorstRuns,
+  type ScheduledRun,
   STRIP_HOURS,
   toStripStart,
   toStrips,
@@ -33,14 +33,14 @@ interface CheckHistory {
 }
 
 interface LoadedRuns {
-  readonly runs: readonly CheckRun[]
+  readonly runs: readonly ScheduledRun[]
   readonly warnings: readonly string[]
   /** In epoch milliseconds. */
   readonly loadedAt: number
 }
 
 interface HistoryResponse extends ApiResponse {
-  readonly 'validation-history': readonly CheckRun[]
+  readonly 'validation-history': readonly ScheduledRun[]
 }
 
 /**

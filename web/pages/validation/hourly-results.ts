@@ -6,7 +6,7 @@ export const BEST_TO_WORST = ['passed', 'unknown', 'failed']
 export type HourlyCheckResults = readonly (string | undefined)[]
 
 /** A row of `validation-history`. The time is in epoch seconds. */
-export interface CheckRun {
+export interface ScheduledRun {
   readonly name: string
   readonly verdict: string
   readonly time: number
@@ -16,8 +16,8 @@ export interface CheckRun {
 export const toStripStart = (until: number) => (Math.floor(until / HOUR_MS) - STRIP_HOURS + 1) * HOUR_MS
 
 /** Keeps the worst run of each check and hour since `start`, so that merging a run twice changes nothing. */
-export function keepWorstRuns(runs: readonly CheckRun[], start: number): CheckRun[] {
-  const worst = new Map<string, CheckRun>()
+export function keepWorstRuns(runs: readonly ScheduledRun[], start: number): ScheduledRun[] {
+  const worst = new Map<string, ScheduledRun>()
   for (const { name, verdict, time } of runs) {
     const key = `${Math.floor((time * 1000) / HOUR_MS)} ${name}`
     const isWorse = BEST_TO_WORST.indexOf(verdict) > BEST_TO_WORST.indexOf(worst.get(key)?.verdict ?? '')
@@ -27,7 +27,7 @@ export function keepWorstRuns(runs: readonly CheckRun[], start: number): CheckRu
 }
 
 /** Returns the strip of each check that has run since `start`. */
-export function toStrips(runs: readonly CheckRun[], start: number): Map<string, HourlyCheckResults> {
+export function toStrips(runs: readonly ScheduledRun[], start: number): Map<string, HourlyCheckResults> {
   const strips = new Map<string, (string | undefined)[]>()
   for (const { name, verdict, time } of keepWorstRuns(runs, start)) {
     const hour = Math.floor((time * 1000 - start) / HOUR_MS)

@@ -10,7 +10,7 @@ import type { ApiQuery } from '../../lib/query-catalog.ts'
 import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
 import { humanizeField } from '../../lib/table/labels.ts'
 import { useReferenceTime } from '../../lib/time.ts'
-import { type CheckResponse, type Finding, isSet, toNodeParams } from './check-result.ts'
+import { type CheckResponse, type FindingJson, isSet, toNodeParams } from './check-result.ts'
 
 /** A list wraps, so that a phone shows each reason whole. The table has the remaining rows. */
 const MAX_LISTED_FINDINGS = 10
@@ -33,7 +33,7 @@ const STATUS_NOTES = { active: '', undone: ' (since undone)', repair: ' (back to
 interface FindingSectionProps {
   readonly query: ApiQuery
   readonly list: keyof typeof FINDING_LISTS
-  readonly rows: readonly Finding[]
+  readonly rows: readonly FindingJson[]
 }
 
 export function FindingSection({ query, list, rows }: FindingSectionProps) {
@@ -66,7 +66,7 @@ export function FindingSection({ query, list, rows }: FindingSectionProps) {
   )
 }
 
-function FindingSubject({ row }: { readonly row: Finding }) {
+function FindingSubject({ row }: { readonly row: FindingJson }) {
   const others = Object.entries(row).filter(
     ([field, value]) => !PLACED_FIELDS.includes(field) && isSet(value),
   )
