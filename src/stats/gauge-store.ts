@@ -10,7 +10,7 @@ export type HostGaugeSample = {
   [Kind in GaugeKind]: Sample<Kind> & { readonly kind: Kind; readonly hostname: string }
 }[GaugeKind]
 
-export interface GaugeSummary {
+interface GaugeSummary {
   readonly average: number
   readonly minimum: number
   readonly maximum: number

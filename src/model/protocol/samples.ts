@@ -4,6 +4,7 @@
  *
  * Interface counters travel in batches and are also appended to the statistics stream. The other kinds are
  * JSON documents that an agent sends outside its spool, and only to a master that supports them.
+ * Each server records the resources and optics in its InfluxDB (stats/gauge-recorder.ts).
  *
  * A value that a host cannot measure is undefined, never 0.
  */

@@ -28,8 +28,8 @@ export async function queryResourceSeries(
 ): Promise<ResourceSeries[]> {
   const summarize = (measurement: GaugeMeasurement, fields: string) =>
     summarizeFields(client, measurement, fields, steps, { hostnames })
-  const hosts = await summarize('resource_util', '(cpu|memory)_percent')
-  const disks = await summarize('disk_util', 'percent')
+  const hosts = await summarize('resource_util', '^(cpu|memory)_percent$')
+  const disks = await summarize('disk_util', '^percent$')
   return [
     ...hosts.map(
       ({ field, tags, ...series }): ResourceSeries => ({
@@ -55,7 +55,7 @@ export async function queryOpticsSeries(
 ): Promise<OpticsSeries[]> {
   const quantities = wanted ? [wanted] : (Object.keys(OPTICS_FIELDS) as OpticsQuantity[])
   const names = quantities.map((quantity) => OPTICS_FIELDS[quantity].name)
-  const found = await summarizeFields(client, 'optics', `(${names.join('|')})(_[0-9]+)?`, steps, filter)
+  const found = await summarizeFields(client, 'optics', `^(${names.join('|')})(_[0-9]+)?$`, steps, filter)
   return found.map(({ field, tags, ...series }) => {
     const [, name, lane] = /^(.*?)(?:_(\d+))?$/.exec(field)!
     return {
@@ -85,7 +85,7 @@ async function summarizeFields(
   if (samples > MAX_SAMPLES[kind])
     throw new ApiError(apiErrors.create('many-gauge-samples', { samples, max: MAX_SAMPLES[kind] }))
   requirePointLimit(selection.count * count)
-  const columns = ['mean', 'min', 'max'].map((aggregate) => `${aggregate}(/^${fields}$/)`).join(', ')
+  const columns = ['mean', 'min', 'max'].map((aggregate) => `${aggregate}(${new RegExp(fields)})`).join(', ')
   const [found = []] = await client.query(
     `SELECT ${columns} ${selection.source} GROUP BY *, time(${stepMs}ms, ${from % stepMs}ms) fill(none)`,
   )

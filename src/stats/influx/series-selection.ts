@@ -29,8 +29,8 @@ export async function selectSeries(
 }
 
 /**
- * Translates a filter to FROM and WHERE clauses, so that InfluxDB reads no other series, and counts those that
- * match. Returns undefined if none does.
+ * Translates a filter to FROM and WHERE clauses, so that InfluxDB reads no other series, and counts those
+ * that match. Returns undefined if none does.
  */
 export async function findSeries(
   client: InfluxClient,

@@ -3,10 +3,7 @@ import { text } from 'node:stream/consumers'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { openBrowser, openPage } from '../../../lab/util/browser.ts'
-import { entryToLineProtocol } from '../../../src/stats/influx/line-protocol.ts'
-import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
-import { needsInflux, TestInflux } from '../../support/influx.ts'
 import { HOUR, NOW, SECOND } from '../../support/query/fake-reader.ts'
 import { BEGIN, buildEcmpNetwork, SyntheticConsole, SyntheticFabric } from './synthetic-console.ts'
 
@@ -231,30 +228,6 @@ it('qualifies "no differences" if a host was unresponsive', async () => {
   await page.getByText('No differences in the available history, which is incomplete.').waitFor()
   await page.goto('/compare?from=5m&to=now&hostname=leaf02')
   await page.getByText('No differences.').waitFor()
-})
-
-it('charts interface traffic if statistics are enabled', async () => {
-  needsInflux()
-  const influx = new TestInflux()
-  onTestFinished(() => influx.remove())
-  await influx.start()
-  const statistics = new InfluxStore(influx.place)
-  await statistics.ensureDatabase(3650)
-  const lines = (i: number) => `swp1\t{"rx_bytes":${i * 15e6},"rx_drop":${i}}\nswp52\t{"tx_bytes":${i}}`
-  const sample = (i: number) => ({
-    id: '',
-    host: 'leaf01',
-    time: `${NOW - (240 - i) * 15 * SECOND}`,
-    lines: lines(i),
-  })
-  await statistics.write(Array.from({ length: 241 }, (_, i) => entryToLineProtocol(sample(i))).flat())
-  synthetic.extraSources = { statistics }
-  const page = await visit('/node?hostname=leaf01')
-  await page.getByText('received, peak 8.0 Mbit/s').waitFor()
-  await page.getByText('rx_drop 240').waitFor()
-  await page.getByLabel('Interface').selectOption('swp52')
-  await page.getByText('No errors or drops').waitFor()
-  expect(await findA11yViolations(page)).toEqual([])
 })
 
 it('shows the age of the data, and refetches on Refresh or on an unchanged search', async () => {

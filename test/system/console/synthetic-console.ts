@@ -29,6 +29,9 @@ import { FakeNetwork, linkLocal } from '../../support/query/fake-network.ts'
 import { HOUR, NOW, SECOND, show } from '../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../support/query/history-fixture.ts'
 
+/** The history stands in for the live store, but these queries read other sources for the past. */
+const SAMPLE_QUERIES = ['resource-util', 'interface-utilization', 'dom']
+
 export const BEGIN = NOW - 48 * HOUR
 
 /**
@@ -103,6 +106,10 @@ export class SyntheticConsole {
     const at = parseAroundTime(request, NOW) ?? NOW
     const [suppressions, servers] = [undefined, undefined]
     const store = (request.question === 'trace' && this.traceNetwork) || past.openAt(at, NOW)
+    if (SAMPLE_QUERIES.includes(request.question) && request.args.around !== true) {
+      const { past: _, ...health } = await store.health()
+      store.health = async () => health
+    }
     const { body, exit } = await show(request, store, at, past, suppressions, servers, this.extraSources)
     return {
       status: 200,

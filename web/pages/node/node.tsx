@@ -34,7 +34,7 @@ function Node({ name }: { readonly name: string }) {
     <div class="title node-title">
       <h1>{hostname}</h1>
       {agent && <AgentBadge status={isLost ? undefined : String(agent.status)} />}
-      {agent && <LiveIndicator poll={agents} isOutdated={isLost} />}
+      {agent && (agent.status === 'Fresh' || isLost) && <LiveIndicator poll={agents} isOutdated={isLost} />}
       <PageLink to={buildUrl('/topology', { find: hostname })}>Show in topology</PageLink>
     </div>
   )

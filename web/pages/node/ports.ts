@@ -3,7 +3,7 @@ import { naturalCompare } from '../../../src/text/format/natural-sort.ts'
 type Row = Readonly<Record<string, unknown>>
 
 /** In bits per second. */
-export interface PortTraffic {
+interface PortTraffic {
   readonly received: number
   readonly sent: number
 }

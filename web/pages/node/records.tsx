@@ -98,8 +98,8 @@ function QuerySection({ hostname, isCurrent, title, queryName }: QuerySectionPro
       data ? getResponseRows(data, list) : [],
       now,
     )
-    return { ...rest, rows: isCurrent ? rows : rows.map(withoutGoodStates) }
-  }, [data, isCurrent, Math.floor(now / AGE_REFRESH_MS)])
+    return { ...rest, rows: isCurrent && !error ? rows : rows.map(withoutGoodStates) }
+  }, [data, error, isCurrent, Math.floor(now / AGE_REFRESH_MS)])
   const isEmpty = table.rows.length === 0
   const isUnreadable = data?.notes?.some(({ code }) => code === 'unreadable')
   if (isEmpty && !isHistorical && !isUnreadable && (!error || data)) return null

@@ -23,7 +23,7 @@ export const RANGES: readonly ChartRange[] = [
 export const DEFAULT_RANGE = RANGES[1]!
 
 /**
- * Returns the parameters of a time series query. A live range is relative, so that the server's clock applies.
+ * Returns the parameters of a series query. A live range is relative, so that the server's clock applies.
  * @param end the selected time in epoch milliseconds, or undefined for now
  */
 export function toRangeParams({ seconds, stepSeconds }: ChartRange, end: number | undefined) {

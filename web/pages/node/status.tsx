@@ -16,6 +16,8 @@ import { useNodeQuery } from './use-node-query.ts'
 const INITIAL_ALERTS = 4
 /** `check all` reads the whole network even for one host, and holds up other queries: 14 s at 1,000 nodes. */
 const MAX_AUTO_CHECKED_NODES = 100
+/** An older result is no longer green. */
+const MAX_CHECK_AGE_MS = 60_000
 const INVENTORY_INTERVAL_MS = 300_000
 
 interface StatusProps {
@@ -91,6 +93,7 @@ function CheckResults({
 }: Pick<StatusProps, 'hostname'> & { readonly onRepeat: () => void }) {
   const { around } = useLocation()
   const [startedAt] = useState(getServerTime)
+  const isRecent = useReferenceTime() - startedAt < MAX_CHECK_AGE_MS
   const { data, error } = useFetch<ApiResponse>(buildUrl('/api/v1/check-all', { hostname }))
   if (!data && !error) return <LoadingIndicator />
   const results = data ? getResponseRows(data, 'checks') : []
@@ -102,7 +105,7 @@ function CheckResults({
     <>
       {error && <StatusBadge level="unknown">{error.message}</StatusBadge>}
       {data && failed.length + incomplete.length === 0 && (
-        <StatusBadge level="good">No failed checks</StatusBadge>
+        <StatusBadge level={isRecent ? 'good' : 'unused'}>No failed checks</StatusBadge>
       )}
       {failed.map(({ check, failed: count }) => (
         <PageLink key={check} to={`/validation/${check}`}>
