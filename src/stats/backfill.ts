@@ -1,6 +1,6 @@
 import { errorMessage, type Logger } from '../platform/log.ts'
 import { pluralize } from '../text/format/plurals-and-periods.ts'
-import type { SampleArchive, SampleTimeRange } from './store.ts'
+import type { SampleArchive, SampleTimeRange } from './sample-archive.ts'
 
 /** Adjacent minutes are fetched together up to this many points, which is about 2 MB. */
 const MAX_POINTS_PER_FETCH = 10_000

@@ -1,6 +1,6 @@
 import type { OpticsQuantity, Sample } from '../model/protocol/samples.ts'
 import type { Steps } from './rate-series.ts'
-import type { InterfaceFilter, InterfaceKey, SampleArchive } from './store.ts'
+import type { InterfaceFilter, InterfaceKey, SampleArchive } from './sample-archive.ts'
 
 /** The kinds of sample whose values are recorded as they are, unlike counters. */
 export const GAUGE_KINDS = ['resources', 'optics'] as const

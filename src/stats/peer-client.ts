@@ -4,7 +4,8 @@ import { parseEntryTime } from '../model/protocol/entry-id.ts'
 import { fetchPeerAddresses } from '../platform/net/peer-addresses.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { StatsPeers, StoredSampleCounts } from './backfill.ts'
-import type { SampleTimeRange, StatsStore } from './store.ts'
+import type { SampleTimeRange } from './sample-archive.ts'
+import type { StatsStore } from './store.ts'
 
 /** Allows for counting a day's samples, or transferring a few thousand. */
 const REQUEST_TIMEOUT_MS = 30_000

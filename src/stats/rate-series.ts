@@ -6,7 +6,7 @@ import {
   mapCounters,
 } from '../model/protocol/counter-increases.ts'
 import { SAMPLE_INTERVALS_MS } from '../model/protocol/samples.ts'
-import type { SampleTimeRange } from './store.ts'
+import type { SampleTimeRange } from './sample-archive.ts'
 
 /** Samples further apart have a gap between them. Its traffic is known only in total, so it has no rate. */
 export const MAX_SAMPLE_SPACING_MS = 4 * SAMPLE_INTERVALS_MS.interfaces

@@ -1,6 +1,7 @@
 import type { CounterSample, CounterValues } from '../model/protocol/counter-increases.ts'
 import type { StatsStreamEntry } from '../model/protocol/samples.ts'
 import type { GaugeStore } from './gauge-store.ts'
+import type { InterfaceFilter, InterfaceKey, SampleArchive, SampleTimeRange } from './sample-archive.ts'
 
 /** The position up to which netq-stats-pushd has written the stream. */
 export interface StatsCheckpoint {
@@ -8,24 +9,6 @@ export interface StatsCheckpoint {
   readonly id: string
   /** The replication ID of the Redis that the entry was read from. */
   readonly replid: string
-}
-
-/** A time range in epoch milliseconds. `to` is exclusive. */
-export interface SampleTimeRange {
-  readonly from: number
-  readonly to: number
-}
-
-/** The database applies a filter itself, so the cost of a read follows from what it selects. */
-export interface InterfaceFilter {
-  /** An empty list selects nothing. */
-  readonly hostnames?: readonly string[]
-  readonly matchesInterface?: (name: string) => boolean
-}
-
-export interface InterfaceKey {
-  readonly hostname: string
-  readonly interface: string
 }
 
 export interface InterfaceSampleSeries extends InterfaceKey {
@@ -39,23 +22,6 @@ export interface InterfaceCounterDeltas extends InterfaceKey {
   readonly to: number
   readonly samples: number
   readonly totals: CounterValues
-}
-
-/**
- * Samples that servers backfill from each other. Times are in epoch milliseconds. A point is a sample in the
- * wire format between servers, which callers pass on without parsing it.
- */
-export interface SampleArchive {
-  /** Writes the result of a peer's `readPoints`. Returns the error if some points are rejected for good. */
-  write(points: readonly string[]): Promise<string | undefined>
-  /** Returns the times before which samples may be missing. */
-  listGaps(): Promise<number[]>
-  /** Returns the time from which samples may be missing. If absent, a gap spans the whole retention. */
-  readGapStart?(gap: number): Promise<number>
-  closeGap(gap: number): Promise<void>
-  /** Counts the samples in each minute of the range, omitting empty minutes. */
-  countByMinute(range: SampleTimeRange): Promise<[minute: number, count: number][]>
-  readPoints(range: SampleTimeRange): Promise<string[]>
 }
 
 /** A server's database of interface samples, and the state of its writer. */

@@ -1,6 +1,6 @@
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
-import type { InterfaceFilter, InterfaceKey } from '../../stats/store.ts'
+import type { InterfaceFilter, InterfaceKey } from '../../stats/sample-archive.ts'
 import { buildReplicaWarnings, isReplicaStale } from '../../store/read/replica-staleness.ts'
 import { createNameFilter } from '../../tables/core/filters.ts'
 import { linkTable } from '../../tables/link/link.ts'

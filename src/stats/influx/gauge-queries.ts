@@ -7,7 +7,7 @@ import {
 } from '../../model/protocol/samples.ts'
 import type { GaugeKind, GaugeSeries, OpticsSeries, ResourceSeries } from '../gauge-store.ts'
 import { MAX_SAMPLE_SPACING_MS, requirePointLimit, type Steps } from '../rate-series.ts'
-import type { InterfaceFilter } from '../store.ts'
+import type { InterfaceFilter } from '../sample-archive.ts'
 import type { InfluxClient, InfluxSeries } from './client.ts'
 import { type GaugeMeasurement, OPTICS_FIELDS } from './gauge-points.ts'
 import { decodeTagValue } from './line-protocol.ts'

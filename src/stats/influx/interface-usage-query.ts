@@ -4,13 +4,8 @@ import {
   mapCounters,
   sumCounterIncreases,
 } from '../../model/protocol/counter-increases.ts'
-import type {
-  InterfaceCounterDeltas,
-  InterfaceFilter,
-  InterfaceKey,
-  InterfaceSampleSeries,
-  SampleTimeRange,
-} from '../store.ts'
+import type { InterfaceFilter, InterfaceKey, SampleTimeRange } from '../sample-archive.ts'
+import type { InterfaceCounterDeltas, InterfaceSampleSeries } from '../store.ts'
 import type { InfluxClient, InfluxSeries } from './client.ts'
 import { selectSeries } from './series-selection.ts'
 

@@ -1,6 +1,6 @@
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { SAMPLE_INTERVALS_MS } from '../../model/protocol/samples.ts'
-import type { InterfaceFilter, SampleTimeRange } from '../store.ts'
+import type { InterfaceFilter, SampleTimeRange } from '../sample-archive.ts'
 import type { InfluxClient } from './client.ts'
 import { decodeTagValue } from './line-protocol.ts'
 import { INFLUX_DATABASE, qualifyMeasurement, SAMPLES_MEASUREMENT } from './names-and-ports.ts'

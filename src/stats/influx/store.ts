@@ -2,14 +2,8 @@ import { INTERFACE_COUNTERS } from '../../model/protocol/counter-increases.ts'
 import type { StatsStreamEntry } from '../../model/protocol/samples.ts'
 import { NewerFormatError, requireSupportedVersion } from '../../platform/storage-format.ts'
 import type { GaugeStore } from '../gauge-store.ts'
-import type {
-  InterfaceCounterDeltas,
-  InterfaceFilter,
-  InterfaceSampleSeries,
-  SampleTimeRange,
-  StatsCheckpoint,
-  StatsStore,
-} from '../store.ts'
+import type { InterfaceFilter, SampleTimeRange } from '../sample-archive.ts'
+import type { InterfaceCounterDeltas, InterfaceSampleSeries, StatsCheckpoint, StatsStore } from '../store.ts'
 import { InfluxBadRequestError, InfluxClient } from './client.ts'
 import type { InfluxEndpoint } from './credentials.ts'
 import { InfluxGaugeStore } from './gauge-store.ts'

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { SAMPLE_INTERVALS_MS as AGENT_INTERVALS_MS } from '../../../src/model/protocol/samples.ts'
+import { SAMPLE_INTERVALS_MS } from '../../../src/model/protocol/samples.ts'
 import { findBusiestPort, listPorts, type PortRows } from '../../../web/pages/node/ports.ts'
 import {
   buildChartData,
   findIsolatedValues,
+  POLL_INTERVALS_MS,
   RANGES,
-  SAMPLE_INTERVALS_MS,
   toRangeParams,
 } from '../../../web/pages/node/series.ts'
 import { formatTick, toDbm, UNITS } from '../../../web/pages/node/units.ts'
@@ -83,10 +83,10 @@ test('a range ends at the selected time, in whole steps of at least two samples'
   expect(toRangeParams(RANGES[2]!, Date.parse('2026-11-23T15:00:00Z'))).toEqual({
     ...{ between: '2026-11-23T09:00:00Z', and: '2026-11-23T15:00:00Z', step: '120s' },
   })
-  expect(AGENT_INTERVALS_MS).toMatchObject(SAMPLE_INTERVALS_MS)
+  expect(SAMPLE_INTERVALS_MS).toMatchObject(POLL_INTERVALS_MS)
   for (const { seconds, stepSeconds } of RANGES) {
     expect(seconds % stepSeconds).toBe(0)
-    expect(1000 * stepSeconds).toBeGreaterThanOrEqual(2 * SAMPLE_INTERVALS_MS.interfaces)
+    expect(1000 * stepSeconds).toBeGreaterThanOrEqual(2 * POLL_INTERVALS_MS.interfaces)
   }
 })
 

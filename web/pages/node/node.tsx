@@ -8,7 +8,7 @@ import { isOutdated } from '../alerts/alert-data.ts'
 import { QueryProblems } from './query-problems.tsx'
 import { NodeLinks, NodeRecords } from './records.tsx'
 import { NodeStatistics } from './statistics.tsx'
-import { NodeProblems, SystemInformation } from './status.tsx'
+import { NodeStatus, SystemInformation } from './status.tsx'
 import { useNodeQuery } from './use-node-query.ts'
 
 const AGENT_INTERVAL_MS = 5000
@@ -48,7 +48,7 @@ function Node({ name }: { readonly name: string }) {
           hostname={name}
           agentless={
             <div class="node-summary">
-              <NodeProblems hostname={name} agent={undefined} />
+              <NodeStatus hostname={name} agent={undefined} />
             </div>
           }
         />
@@ -64,7 +64,7 @@ function Node({ name }: { readonly name: string }) {
           <SilenceNotice agent={agent} />
           <QueryProblems polls={[{ data: agents.data }]} />
           <div class="node-summary">
-            <NodeProblems hostname={hostname} agent={agent} />
+            <NodeStatus hostname={hostname} agent={agent} />
             <SystemInformation hostname={hostname} agent={agent} />
           </div>
           <NodeStatistics hostname={hostname} isCurrent={agent.status === 'Fresh' && !isLost} />

@@ -5,7 +5,7 @@ import { type ApiResponse, type ApiRow, getResponseRows } from '../../lib/api-ro
 import { useLocation } from '../../lib/router.ts'
 import { ChartCard, SampleValue } from './chart-card.tsx'
 import { QueryProblems } from './query-problems.tsx'
-import { buildChartData, groupGaugeRows, SAMPLE_INTERVALS_MS, type StepGrid } from './series.ts'
+import { buildChartData, groupGaugeRows, POLL_INTERVALS_MS, type StepGrid } from './series.ts'
 import { type ChartUnit, toDbm, UNITS } from './units.ts'
 import { type ChartScope, useNodeQuery, useSeriesQuery } from './use-node-query.ts'
 
@@ -29,7 +29,7 @@ const STATE_LEVELS: Readonly<Record<string, StatusLevel>> = {
 }
 
 /** The shortest step of `dom-series`. */
-const MIN_STEP_SECONDS = (2 * SAMPLE_INTERVALS_MS.optics) / 1000
+const MIN_STEP_SECONDS = (2 * POLL_INTERVALS_MS.optics) / 1000
 
 interface OpticsProps {
   readonly scope: ChartScope
@@ -75,7 +75,7 @@ function OpticsCard({ scope, port, measurement: { type, title, unit, convert }, 
   const { around } = useLocation()
   const params = { hostname: scope.hostname, type, interface: port }
   // The module's limits are not recorded, so its state is known only now.
-  const latest = useNodeQuery(around === undefined ? 'dom' : undefined, params, SAMPLE_INTERVALS_MS.optics)
+  const latest = useNodeQuery(around === undefined ? 'dom' : undefined, params, POLL_INTERVALS_MS.optics)
   const response = series?.data
   const data = useMemo(() => {
     if (!response) return undefined

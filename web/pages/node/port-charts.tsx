@@ -11,7 +11,7 @@ import { ChartCard, SampleValue } from './chart-card.tsx'
 import { OpticsCharts } from './optics-charts.tsx'
 import { findBusiestPort, listPorts, type Port } from './ports.ts'
 import { QueryProblems } from './query-problems.tsx'
-import { buildChartData, SAMPLE_INTERVALS_MS } from './series.ts'
+import { buildChartData, POLL_INTERVALS_MS } from './series.ts'
 import { formatTick, UNITS } from './units.ts'
 import { type ChartScope, useNodeQuery, useSelectedTime, useSeriesQuery } from './use-node-query.ts'
 
@@ -40,7 +40,7 @@ export function PortSection({
   const { hostname, hasDatabase } = scope
   const { path, search } = useLocation()
   const end = useSelectedTime()
-  const links = useNodeQuery('interfaces', { hostname }, SAMPLE_INTERVALS_MS.interfaces)
+  const links = useNodeQuery('interfaces', { hostname }, POLL_INTERVALS_MS.interfaces)
   const addresses = useFetch<ApiResponse>(buildUrl('/api/v1/ip-addresses', { hostname }))
   const cluster = useFetch<ConsoleClusterStatus>('/console/cluster')
   // The store keeps counters for a day at most, and the database for weeks.
@@ -49,7 +49,7 @@ export function PortSection({
   const counters = useNodeQuery(
     pastRange ? 'interface-stats' : 'interface-utilization',
     { hostname, ...pastRange },
-    SAMPLE_INTERVALS_MS.interfaces,
+    POLL_INTERVALS_MS.interfaces,
   )
   const counterRows = getRows(counters, pastRange ? 'interface-stats' : 'port_stats')
   const linkRows = getRows(links, 'link')

@@ -14,8 +14,8 @@ import {
   type ChartRange,
   DEFAULT_RANGE,
   groupGaugeRows,
+  POLL_INTERVALS_MS,
   RANGES,
-  SAMPLE_INTERVALS_MS,
   type StepGrid,
 } from './series.ts'
 import { UNITS } from './units.ts'
@@ -99,7 +99,7 @@ function ResourceSection({ scope: { hostname, isCurrent }, series }: ResourceSec
   const latest = useNodeQuery(
     hasSamples ? 'resource-util' : undefined,
     { hostname },
-    SAMPLE_INTERVALS_MS.resources,
+    POLL_INTERVALS_MS.resources,
   )
   const response = series?.data
   const charts = useMemo(

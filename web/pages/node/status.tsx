@@ -34,7 +34,7 @@ const involvesHost = ({ hostname, cause, conditions }: ApiAlert, name: string) =
   ].includes(name)
 
 /** Shows what is wrong on a node: its open alerts, and the checks that fail or are incomplete. */
-export function NodeProblems({ hostname, agent }: StatusProps) {
+export function NodeStatus({ hostname, agent }: StatusProps) {
   const { around } = useLocation()
   const poll = useAlerts()
   const [isExpanded, setExpanded] = useState(false)
