@@ -85,8 +85,7 @@ it('zooms and pans, keeps the view while polling, and leaves the wheel to the pa
   await page.setViewportSize({ width: 900, height: 600 })
   const map = page.getByRole('region', { name: 'Map' })
   const reset = page.getByRole('button', { name: /^Reset zoom/ })
-  const expectZoom = (percent: number) =>
-    expect.poll(() => reset.textContent()).toBe(`Reset zoom from ${percent}%`)
+  const expectZoom = (percent: number) => expect.poll(() => reset.textContent()).toBe(`${percent}%`)
   const node = map.getByRole('link', { name: 'spine02', exact: true })
   const locate = async () => {
     const { x, y, width, height } = (await node.boundingBox())!

@@ -11,7 +11,7 @@ import { ZoomFrame } from './zoom-frame.tsx'
 /** More nodes would be unreadable and slow to render. */
 export const MAX_DRAWN_NODES = 1500
 /** Room for an arc between two nodes of the top row, and for the icons on the corners of nodes. */
-const MARGIN_PX = { top: 36, bottom: 16 }
+const MARGIN_PX = { top: 44, bottom: 16 }
 
 /** @param find the search, whose change resets the zoom */
 export function Diagram({ nodes, bundles, found, find }: Subgraph & { readonly find: string }) {
@@ -28,6 +28,7 @@ export function Diagram({ nodes, bundles, found, find }: Subgraph & { readonly f
     const tiers = new Map(shown.map(({ hostname, tier }) => [hostname, tier ?? undefined]))
     const visibleBundles = bundles.filter((bundle) => bundle.hosts.every((name) => names.has(name)))
     const layout = layOutTopology(tiers, visibleBundles, width)
+    const troubledEnds = new Set(visibleBundles.flatMap(({ state, hosts }) => (state === 'up' ? [] : hosts)))
     // Part of the memo, so that pointing at a node and zooming do not render every node again.
     const boxes = (
       <ul aria-label="Nodes">
@@ -37,6 +38,7 @@ export function Diagram({ nodes, bundles, found, find }: Subgraph & { readonly f
             node={node}
             layout={layout}
             isFound={found.has(node.hostname)}
+            hasTroubledLink={troubledEnds.has(node.hostname)}
             onPoint={setPointed}
           />
         ))}
@@ -88,10 +90,12 @@ interface NodeBoxProps {
   readonly node: MapNode
   readonly layout: TopologyLayout
   readonly isFound: boolean
+  /** A line may pass behind other nodes, so its ends stand out. */
+  readonly hasTroubledLink: boolean
   readonly onPoint: (hostname: string | undefined) => void
 }
 
-function NodeBox({ node, layout, isFound, onPoint }: NodeBoxProps) {
+function NodeBox({ node, layout, isFound, hasTroubledLink, onPoint }: NodeBoxProps) {
   const { hostname, agentStatus, level, utilization, problems } = node
   const label = toStatusLabel(node)
   const { x, y } = layout.positions.get(hostname)!
@@ -111,7 +115,7 @@ function NodeBox({ node, layout, isFound, onPoint }: NodeBoxProps) {
     >
       <PageLink
         to={buildUrl('/topology', { find: hostname })}
-        class={`node level-${level} ${agentStatus === undefined ? 'agentless' : ''} ${isFound ? 'found' : ''}`}
+        class={`node level-${level} ${agentStatus === undefined ? 'agentless' : ''} ${isFound ? 'found' : ''} ${hasTroubledLink ? 'topology-end' : ''}`}
         title={details.join('\n')}
       >
         <span class="name">{hostname}</span>

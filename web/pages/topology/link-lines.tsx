@@ -41,10 +41,9 @@ export function LinkLines({ bundles, layout, tiers, scale, selected }: LinkLines
     // In a dense layout, the position of a server already shows its leaves.
     const hasRoom = (bundle: LinkBundle) =>
       bundles.length <= MAX_DRAWN_LINKS && !(layout.isDense && isWithinRack(bundle))
-    return routeLinks(
-      bundles.filter((bundle) => notable.has(bundle) || isSelected(bundle) || hasRoom(bundle)),
-      layout,
-    )
+    const others = bundles.filter((bundle) => !notable.has(bundle) && (isSelected(bundle) || hasRoom(bundle)))
+    // The worst come last, and so lie on top.
+    return routeLinks([...others, ...[...notable].reverse()], layout)
   }, [bundles, layout, selected])
   const { markers, labels } = useMemo(() => annotateLines(curves, layout, scale, selected), [curves, scale])
   // Healthy lines between racks pass behind the racks in their way.

@@ -6,13 +6,23 @@ import { formatUtilization } from './problems.ts'
 /** Sizes on the screen, at any zoom. They must match topology.css. */
 const LABEL_PX = { height: 13, perChar: 6.8, padding: 3 }
 const MARKER_PX = 20
+/** Among more lines of one node, at 100%, it is unclear which one a label belongs to. */
+const MAX_LABELED_FAN_LINES = 12
 const MAX_LABEL_CHARS = 18
 /** From here on, a link is drawn thick and has its utilization written on it. */
 export const BUSY_PERCENT = 50
 
 /** Where on its line a label may go, best first, as fractions of the way from its own end. */
 const PORT_FRACTIONS = Array.from({ length: 11 }, (_, i) => 0.04 + i * 0.04)
+/** Further from its node, the label of an ordinary line could be taken for that of a crossing one. */
+const NEAR_FRACTIONS = PORT_FRACTIONS.slice(0, 4)
 const MIDDLE_FRACTIONS = [0.5, 0.42, 0.58, 0.34, 0.66, 0.26, 0.74]
+
+interface LineEnd {
+  readonly curve: Curve<LinkBundle>
+  /** Indexes the curve's hosts. */
+  readonly side: number
+}
 
 export interface LineLabel extends Area {
   readonly text: string
@@ -28,7 +38,7 @@ export interface LineAnnotations {
 
 /**
  * Places status icons, port names and utilization along the lines. No label covers a node, an icon or another
- * label. The selected node's links come first, then those with problems. Any other node has all of its ports
+ * label. Links with problems come first, then those of the selected node. Any other node has all of its ports
  * named or none, because a partial set would be read as complete.
  * @param scale the zoom factor; labels keep their size on the screen, so zooming in makes room
  */
@@ -61,16 +71,19 @@ export function annotateLines(
     if (label) space.add(label)
     return label
   }
-  const placePort = ({ curve: { bundle, hosts, locate }, side }: (typeof ends)[number]) => {
-    const points = PORT_FRACTIONS.map((fraction) => locate(side === 0 ? fraction : 1 - fraction))
+  const placePort = ({ curve: { bundle, hosts, locate }, side }: LineEnd, fractions: readonly number[]) => {
+    const points = fractions.map((fraction) => locate(side === 0 ? fraction : 1 - fraction))
     return place(bundle, 'port', formatPorts(bundle, hosts[side]!), points)
   }
   const isSelected = ({ hosts }: Curve<LinkBundle>) => selected !== undefined && hosts.includes(selected)
-  const ends = curves.flatMap((curve) => [0, 1].map((side) => ({ curve, side })))
-  const byPriority = Object.groupBy(ends, ({ curve }) =>
-    isSelected(curve) ? 'selected' : curve.bundle.state === 'up' ? 'other' : 'troubled',
-  )
-  const labels = [...(byPriority.selected ?? []), ...(byPriority.troubled ?? [])].map(placePort)
+  const isCrowded = curves.filter(isSelected).length > MAX_LABELED_FAN_LINES * scale
+  const ends = curves.flatMap((curve) => [0, 1].map((side): LineEnd => ({ curve, side })))
+  const byPriority = Object.groupBy(ends, ({ curve, side }) => {
+    if (curve.bundle.state !== 'up') return 'troubled'
+    return isSelected(curve) && !(isCrowded && curve.hosts[side] === selected) ? 'selected' : 'other'
+  })
+  const preferred = [...(byPriority.troubled ?? []), ...(byPriority.selected ?? [])]
+  const labels = preferred.map((end) => placePort(end, PORT_FRACTIONS))
   for (const curve of curves) {
     const { utilization } = curve.bundle
     if (utilization !== null && utilization >= (isSelected(curve) ? 1 : BUSY_PERCENT))
@@ -84,7 +97,7 @@ export function annotateLines(
       )
   }
   for (const ports of Map.groupBy(byPriority.other ?? [], ({ curve, side }) => curve.hosts[side]).values()) {
-    const placed = ports.map(placePort)
+    const placed = ports.map((end) => placePort(end, NEAR_FRACTIONS))
     if (placed.every((label) => label !== undefined)) labels.push(...placed)
     else for (const label of placed) if (label) space.delete(label)
   }

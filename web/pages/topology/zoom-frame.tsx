@@ -65,6 +65,7 @@ export function ZoomFrame({ viewport, width, height, subject, children }: ZoomFr
   useEffect(() => listenForZoomGestures(viewport.current!, zoom), [minScale])
   useEffect(() => listenForDrags(viewport.current!, pan), [])
 
+  const percent = `${Math.round(100 * scale)}%`
   const onKeyDown = (event: KeyboardEvent) => {
     if (event.ctrlKey || event.metaKey || event.altKey) return
     if (event.key === '+' || event.key === '=') zoom(STEP_FACTOR)
@@ -82,9 +83,13 @@ export function ZoomFrame({ viewport, width, height, subject, children }: ZoomFr
         >
           −
         </button>
-        <button type="button" title="Reset the zoom (0)" onClick={reset}>
-          <span class="topology-hidden">Reset zoom from </span>
-          {Math.round(100 * scale)}%
+        <button
+          type="button"
+          aria-label={`Reset zoom from ${percent}`}
+          title="Reset the zoom (0)"
+          onClick={reset}
+        >
+          {percent}
         </button>
         <button
           type="button"
