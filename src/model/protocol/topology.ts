@@ -100,8 +100,11 @@ export interface GroupLink extends Pick<TopologyLink, 'state' | 'hostname' | 're
   readonly links: number
 }
 
-/** The inputs that take long to read in a large network, and may follow in a later result. */
-export const SLOW_TOPOLOGY_PARTS = ['history', 'blueprint', 'traffic'] as const
+/**
+ * The inputs that take long to read in a large network, and may follow in a later result. `ports` is the
+ * state of the ports, BGP sessions and probes.
+ */
+export const SLOW_TOPOLOGY_PARTS = ['ports', 'history', 'blueprint', 'traffic'] as const
 export type SlowTopologyPart = (typeof SLOW_TOPOLOGY_PARTS)[number]
 
 interface TopologyCommon {

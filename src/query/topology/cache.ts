@@ -43,7 +43,7 @@ type Reading<T> = { readonly time: number } & (
 class CachedPart<T> {
   private readonly lifetime: Lifetime
   private latest: Reading<T> | undefined
-  private inFlight: Promise<void> | undefined
+  private inFlight: Promise<Reading<T>> | undefined
 
   constructor(lifetime: Lifetime) {
     this.lifetime = lifetime
@@ -59,18 +59,23 @@ class CachedPart<T> {
     const { latest, lifetime } = this
     const usualMs = isLarge ? lifetime.largeMs : lifetime.smallMs
     const intervalMs = latest?.error === undefined ? usualMs : Math.min(lifetime.smallMs, RETRY_INTERVAL_MS)
-    if (!latest || Math.abs(now - latest.time) >= intervalMs)
-      this.inFlight ??= read()
-        .then(
-          (value): Reading<T> => ({ time: now, value }),
-          (error: unknown): Reading<T> => ({ time: now, error }),
-        )
-        .then((reading) => {
-          this.latest = reading
-          this.inFlight = undefined
-        })
-    await this.inFlight
-    return this.latest!
+    const isDue = !latest || Math.abs(now - latest.time) >= intervalMs
+    return isDue ? this.reload(now, read) : (this.inFlight ?? latest)
+  }
+
+  /** Reads again, unless a read is in flight. Never rejects. */
+  reload(now: number, read: () => Promise<T>): Promise<Reading<T>> {
+    this.inFlight ??= read()
+      .then(
+        (value): Reading<T> => ({ time: now, value }),
+        (error: unknown): Reading<T> => ({ time: now, error }),
+      )
+      .then((reading) => {
+        this.latest = reading
+        this.inFlight = undefined
+        return reading
+      })
+    return this.inFlight
   }
 }
 
@@ -107,12 +112,21 @@ export class TopologyCache {
     const isLarge = (state: TopologyState | undefined) =>
       this.isShared && (state?.agents.length ?? 0) > MAX_AGENTS_OF_SMALL_NETWORK
     const cached = this.state.get(at)
-    const refreshed = this.state.refresh(at, isLarge(cached?.value), () => readTopologyState(sources, at))
+    // A query that has to wait for a large network gets its neighbors and alerts first.
+    const maxAgentsInFull = this.isShared && !cached?.value ? MAX_AGENTS_OF_SMALL_NETWORK : undefined
+    const refreshed = this.state.refresh(at, isLarge(cached?.value), () =>
+      readTopologyState(sources, at, maxAgentsInFull),
+    )
     const { value: state, error, time } = cached && isLarge(cached.value) ? cached : await refreshed
     if (!state) throw error
     if (!isLarge(state)) await this.refreshSlowParts(sources, state, at, false, isPast)
-    // After the reply, which a read of the history would delay.
-    else setImmediate(() => this.refreshSlowParts(sources, state, at, true, isPast))
+    // After the reply, which the reads would delay.
+    else
+      setImmediate(async () => {
+        if (this.state.get(at)?.value?.isPartial)
+          await this.state.reload(at, () => readTopologyState(sources, at))
+        await this.refreshSlowParts(sources, state, at, true, isPast)
+      })
     return this.build(state, time, at)
   }
 
@@ -139,8 +153,9 @@ export class TopologyCache {
     }
     const inputs = [state, ...Object.values(parts)]
     if (this.built?.inputs.every((input, i) => input === inputs[i])) return this.built.snapshot
-    const unavailable = SLOW_TOPOLOGY_PARTS.filter((part) => parts[part]?.error !== undefined)
-    const explain = (part: SlowTopologyPart) => {
+    const names = SLOW_TOPOLOGY_PARTS.filter((part) => part !== 'ports')
+    const unavailable = names.filter((part) => parts[part]?.error !== undefined)
+    const explain = (part: keyof typeof parts) => {
       const { error } = parts[part]!
       if (isUnexpectedError(error)) throw error
       const problem = truncatePrintable(errorMessage(error), MAX_PROBLEM_CHARS)
@@ -154,7 +169,7 @@ export class TopologyCache {
     const snapshot = {
       ...assessTopology(graph, state, parts.traffic?.value ?? new Map()),
       ...{ state, time, unavailable, trafficTime: parts.traffic?.value && parts.traffic.time },
-      pending: SLOW_TOPOLOGY_PARTS.filter((part) => !parts[part]),
+      pending: SLOW_TOPOLOGY_PARTS.filter((part) => (part === 'ports' ? state.isPartial : !parts[part])),
       warnings: [...state.warnings, ...(parts.history?.value?.warnings ?? []), ...unavailable.map(explain)],
     }
     this.built = { inputs, snapshot }

@@ -52,13 +52,20 @@ export interface TopologyState extends Pick<TopologyRows, 'agents' | 'lldp' | 'd
   readonly bonds: readonly FlatRow[]
   /** The current probes that lose packets. */
   readonly lossyProbes: readonly StoredRow[]
+  /** True if the ports, sessions and probes were not read. */
+  readonly isPartial: boolean
   readonly alerts: AlertOverview
   readonly areAlertsEvaluated: boolean
   readonly health: StoreHealth
   readonly warnings: readonly QueryWarning[]
 }
 
-export async function readTopologyState({ store }: QueryDataSources, at: number): Promise<TopologyState> {
+/** @param maxAgentsInFull with more agents, only the LLDP table is read, which has a tenth of the rows */
+export async function readTopologyState(
+  { store }: QueryDataSources,
+  at: number,
+  maxAgentsInFull = Number.POSITIVE_INFINITY,
+): Promise<TopologyState> {
   const [{ agents, health, hostWarnings }, alerts] = await Promise.all([
     readSelectedHosts(store, { args: {} }, at),
     store.alerts(),
@@ -67,7 +74,8 @@ export async function readTopologyState({ store }: QueryDataSources, at: number)
   const hostnames = [...byName.keys()].sort(naturalCompare)
   const missing = new MissingRowTracker()
   const rows = new Map(TABLES.map(({ name }) => [name, new Map<string, StoredRow[]>()]))
-  const pages = store.scan([...rows.keys()], hostnames, {
+  const isPartial = agents.length > maxAgentsInFull
+  const pages = store.scan(isPartial ? [lldpTable.name] : [...rows.keys()], hostnames, {
     isWantedText: (text, table) => WANTED_TEXTS[table]?.test(text) ?? true,
     onMissing: missing.record,
     ignoresKeys: true,
@@ -101,8 +109,12 @@ export async function readTopologyState({ store }: QueryDataSources, at: number)
     lossyProbes: [...rows.get(probeTable.name)!]
       .flatMap(([hostname, stored]) => (isCurrent(hostname, probeTable.name) ? stored : []))
       .filter(({ row }) => row.state === 'lossy' || row.state === 'down'),
+    isPartial,
     alerts,
-    areAlertsEvaluated: alerts.live !== undefined && alertingWarnings.length === 0,
+    areAlertsEvaluated:
+      alerts.live !== undefined &&
+      alertingWarnings.length === 0 &&
+      !alerts.live.status?.pendingChecks?.length,
     health,
     warnings: [
       ...hostWarnings,

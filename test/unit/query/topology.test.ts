@@ -32,7 +32,7 @@ class FakeFabric {
   readonly tables: Record<string, StoredRow[]> = { link: [], bgp: [], probe: [] }
   readonly hostnames: readonly string[]
   alerts: StoredAlert[] = []
-  evaluatedAt = NOW
+  status = createAlertingStatus(NOW)
   rotten: string[] = []
   history = fixture.history
   sources: Partial<QueryDataSources> = { samples: createFakeSamples() }
@@ -72,7 +72,7 @@ class FakeFabric {
       agent(name, { seen: this.rotten.includes(name) ? NOW - HOUR : at }),
     )
     const store = new FakeReader(agents, this.tables, { ...healthy, markerTime: at })
-    const live = { status: createAlertingStatus(this.evaluatedAt), areNotificationsOn: true }
+    const live = { status: this.status, areNotificationsOn: true }
     store.alertOverview = { alerts: this.alerts, live }
     const scan = store.scan.bind(store)
     store.scan = (...args) => {
@@ -145,12 +145,14 @@ describe('alert conditions', () => {
     expect([listTroubledLinks(result), result.checksComplete]).toEqual([[], true])
   })
 
-  it('are incomplete if the evaluation has stopped, or an alert omits some', async () => {
+  it('are incomplete if the evaluation has stopped or only just begun, or an alert omits some', async () => {
     const fabric = new FakeFabric()
-    fabric.evaluatedAt = NOW - HOUR
+    fabric.status = createAlertingStatus(NOW - HOUR)
     const stopped = await fabric.query()
     expect([stopped.checksComplete, listCodes(stopped)]).toEqual([false, ['alerts-not-evaluated']])
-    fabric.evaluatedAt = NOW
+    fabric.status = createAlertingStatus(NOW, { pendingChecks: ['mtu'] })
+    expect((await fabric.query()).checksComplete).toBe(false)
+    fabric.status = createAlertingStatus(NOW)
     fabric.alerts.push(createAlert('1', NOW, { omitted: 3 }))
     const omitted = await fabric.query()
     expect([omitted.checksComplete, listCodes(omitted)]).toEqual([false, ['topology-conditions-omitted']])
@@ -253,17 +255,22 @@ describe('the shared cache', () => {
   })
 
   it('does not wait for the slow inputs of a large network, and names them', async () => {
-    const fabric = createLarge()
+    const fabric = createLarge().fail(MTU).add('link', 'leaf02', { interface: 'swp51', state: 'down' })
     const first = await fabric.query()
-    expect(first).toMatchObject({ pending: ['history', 'blueprint', 'traffic'], trafficAgeSeconds: null })
+    expect(listTroubledLinks(first)).toEqual(['leaf01 swp51 failing'])
+    expect(first).toMatchObject({
+      pending: ['ports', 'history', 'blueprint', 'traffic'],
+      trafficAgeSeconds: null,
+    })
     expect(listCodes(first)).toEqual(['topology-pending'])
     await expect.poll(async () => (await fabric.query()).pending).toEqual([])
-    expect(fabric.scanCount).toBe(1)
+    expect(listTroubledLinks(await fabric.query())).toEqual(['leaf01 swp51 failing', 'leaf02 swp51 down'])
+    expect(fabric.scanCount).toBe(2)
   })
 
   it('serves the previous state with its age while it reads the next, but never an old one', async () => {
     const fabric = createLarge()
-    await fabric.query()
+    await expect.poll(async () => (await fabric.query()).pending).toEqual([])
     fabric.cutUplink()
     const cached = await fabric.query({}, NOW + 10 * SECOND)
     expect([cached.ageSeconds, listTroubledLinks(cached)]).toEqual([10, []])

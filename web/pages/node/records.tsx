@@ -8,6 +8,7 @@ import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
 import type { LazyTableRow } from '../../lib/table/cells.ts'
 import { useReferenceTime } from '../../lib/time.ts'
 import { LinkTable } from '../topology/link-table.tsx'
+import { listCaveats } from '../topology/problems.ts'
 import { useTopology } from '../topology/use-topology.ts'
 import { QueryProblems } from './query-problems.tsx'
 import { useNodeQuery } from './use-node-query.ts'
@@ -46,6 +47,7 @@ export function NodeLinks({ hostname, agentless }: NodeLinksProps) {
       {agentless}
       {problem}
       <LinkTable title="Links" bundles={data.graph.bundles} hostname={hostname} />
+      {data.pending.length > 0 && <p class="muted">{listCaveats(data).join(' ')}</p>}
     </>
   )
 }

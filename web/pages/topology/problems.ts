@@ -104,7 +104,12 @@ export function listCaveats({
   pending,
   unavailable,
 }: Pick<FullTopology, 'checksComplete' | 'pending' | 'unavailable'>): string[] {
-  const names = { history: 'lost links', blueprint: 'the blueprint', traffic: 'traffic' }
+  const names = {
+    ports: 'port states',
+    history: 'lost links',
+    blueprint: 'the blueprint',
+    traffic: 'traffic',
+  }
   const format = (parts: typeof pending) => parts.map((part) => names[part]).join(', ')
   return [
     ...(checksComplete ? [] : ['Failing checks may be missing.']),
