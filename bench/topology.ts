@@ -100,7 +100,7 @@ export const topology: Bench = {
   },
 }
 
-/** Generates only the tables that the topology reads: 64 ports, the neighbors, the sessions and the probes. */
+/** Generates only the tables that the topology reads: 64 ports, neighbors, sessions and probes. */
 function* generateTables(): Generator<readonly [hostname: string, tables: NodeTables]> {
   const link = PORTS.map((name) => ({ ...LINK, interface: name }))
   const probe = Array.from({ length: PROBES_PER_NODE }, (_, i) => ({

@@ -12,13 +12,13 @@
  * | `failed` | The link is up, but a BGP session over it is not established |
  * | `down` | An end is down |
  */
-export const LINK_STATES = ['up', 'unknown', 'degraded', 'missing', 'failing', 'failed', 'down'] as const
-export type LinkState = (typeof LINK_STATES)[number]
+export const CABLE_STATES = ['up', 'unknown', 'degraded', 'missing', 'failing', 'failed', 'down'] as const
+export type LinkState = (typeof CABLE_STATES)[number]
 
-export const rankLinkState = (state: LinkState): number => LINK_STATES.indexOf(state)
+export const rankLinkState = (state: LinkState): number => CABLE_STATES.indexOf(state)
 
 export const findWorstState = (links: readonly { readonly state: LinkState }[]): LinkState =>
-  LINK_STATES[links.reduce((worst, { state }) => Math.max(worst, rankLinkState(state)), 0)]!
+  CABLE_STATES[links.reduce((worst, { state }) => Math.max(worst, rankLinkState(state)), 0)]!
 
 /** Ordered from best to worst. A node without an agent is `unknown`. */
 export const NODE_LEVELS = ['good', 'unknown', 'warning', 'bad'] as const

@@ -27,7 +27,7 @@ export interface CableBundle {
   readonly state: LinkState
 }
 
-export interface GraphNode {
+export interface CabledNode {
   readonly name: string
   /** Undefined for a node without an agent, which is known only from its neighbors. */
   readonly agentStatus: TopologyNode['agentStatus'] | undefined
@@ -36,7 +36,7 @@ export interface GraphNode {
 }
 
 export interface TopologyGraph {
-  readonly nodes: ReadonlyMap<string, GraphNode>
+  readonly nodes: ReadonlyMap<string, CabledNode>
   readonly bundles: readonly CableBundle[]
   /** Hosts that report more than MAX_NEIGHBORS neighbors. */
   readonly truncatedHosts: readonly string[]
@@ -70,7 +70,7 @@ interface Adjacency {
 
 export const joinKey = (...words: readonly string[]) => words.join('\t')
 const endKey = ({ hostname, port }: CableEnd) => joinKey(hostname, port)
-export const toPairKey = (first: string, second: string) =>
+export const toHostPairKey = (first: string, second: string) =>
   first < second ? joinKey(first, second) : joinKey(second, first)
 const asText = (value: unknown) => (typeof value === 'string' ? value : '')
 
@@ -83,7 +83,7 @@ export function buildTopologyGraph({
   bgp,
   misplaced,
 }: TopologyRows): TopologyGraph {
-  const status = new Map(agents.map((row) => [asText(row.hostname), row.status as GraphNode['agentStatus']]))
+  const status = new Map(agents.map((row) => [asText(row.hostname), row.status as CabledNode['agentStatus']]))
   const resolver = new HostResolver(status.keys(), () => lldp.map((row) => asText(row.peerHostname)))
   const resolveHost = (name: unknown) => resolver.resolve(asText(name)) ?? normalizeHostname(asText(name))
   const toAdjacency = (row: FlatRow, isGone: boolean): Adjacency => ({
@@ -110,13 +110,14 @@ export function buildTopologyGraph({
     return { hosts: [first.hostname, second.hostname], cables: items, state: findWorstState(items) }
   })
   const names = new Set([...status.keys(), ...bundles.flatMap(({ hosts }) => hosts)])
-  const nodes = [...names].sort(naturalCompare).map((name): [string, GraphNode] => {
+  const nodes = [...names].sort(naturalCompare).map((name): [string, CabledNode] => {
     return [name, { name, agentStatus: status.get(name), failedSessions: unattachedFailures.get(name) ?? [] }]
   })
   return { nodes: new Map(nodes), bundles, truncatedHosts }
 }
 
-const cablePairKey = ({ ends: [first, second] }: TopologyCable) => toPairKey(first.hostname, second.hostname)
+const cablePairKey = ({ ends: [first, second] }: TopologyCable) =>
+  toHostPairKey(first.hostname, second.hostname)
 export const toPortKey = (row: FlatRow) => joinKey(asText(row.hostname), asText(row.interface))
 
 /**
@@ -213,7 +214,7 @@ function applyFailedSessions(
     .map((row) => {
       const hostname = asText(row.hostname)
       const port = joinKey(hostname, asText(row.peerName))
-      const pair = toPairKey(hostname, resolveHost(row.peerHostname))
+      const pair = toHostPairKey(hostname, resolveHost(row.peerHostname))
       const reason = asText(row.reason)
       const peer = asText(row.peerHostname) || asText(row.peerName)
       return {

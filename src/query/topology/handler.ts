@@ -1,7 +1,7 @@
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import {
+  CABLE_STATES,
   type FullTopology,
-  LINK_STATES,
   type LinkState,
   type SummarizedTopology,
   type TopologyLink,
@@ -81,7 +81,7 @@ function selectHosts(all: AssessedTopology, matches: (hostname: string) => boole
 }
 
 function countByState(links: readonly TopologyLink[]): Record<LinkState, number> {
-  const counts = Object.fromEntries(LINK_STATES.map((state) => [state, 0])) as Record<LinkState, number>
+  const counts = Object.fromEntries(CABLE_STATES.map((state) => [state, 0])) as Record<LinkState, number>
   for (const { state } of links) counts[state]++
   return counts
 }
@@ -100,7 +100,7 @@ function buildWarnings(snapshot: TopologySnapshot): QueryWarning[] {
 
 function formatTopology(content: FullTopology | SummarizedTopology, { nodes }: AssessedTopology): string {
   const { links, counts, ageSeconds } = content
-  const states = LINK_STATES.filter((state) => state === 'up' || counts.links[state] > 0)
+  const states = CABLE_STATES.filter((state) => state === 'up' || counts.links[state] > 0)
   const totals = states.map((state) => `${counts.links[state]} ${state}`).join(', ')
   const age = ageSeconds >= 1 ? ` (read ${formatAge(ageSeconds * 1000)} ago)` : ''
   const troubled = links.filter(({ state }) => state !== 'up').sort(compareByTrouble)

@@ -13,14 +13,14 @@ import { truncatePrintable } from '../../text/format/table.ts'
 import { formatShortList } from '../checks/engine/row-tests.ts'
 import { assignBlame, groupByEndpoint } from '../probes/probe-test.ts'
 import {
-  type GraphNode,
+  type CabledNode,
   joinKey,
   type TopologyCable,
   type TopologyGraph,
-  toPairKey,
+  toHostPairKey,
   toPortKey,
 } from './graph.ts'
-import type { PortTraffic, TopologyState, Traffic } from './inputs.ts'
+import type { PortCounterRates, TopologyState, Traffic } from './inputs.ts'
 import { inferTiers, isManagementPort } from './tiers.ts'
 
 const HIGH_UTILIZATION_PERCENT = 90
@@ -106,7 +106,7 @@ class FindingPlacer {
         const key = joinKey(hostname, port)
         if (!this.cablesByPort.get(key)?.push(cable)) this.cablesByPort.set(key, [cable])
       }
-    this.cablesByPair = new Map(bundles.map((bundle) => [toPairKey(...bundle.hosts), bundle.cables]))
+    this.cablesByPair = new Map(bundles.map((bundle) => [toHostPairKey(...bundle.hosts), bundle.cables]))
     this.membersByBond = new Map(bonds.map((row) => [toPortKey(row), row.members]))
     this.downPorts = new Set(down.filter(({ current }) => current !== false).map(toPortKey))
   }
@@ -158,13 +158,13 @@ class FindingPlacer {
     const ports = new Set([name, parent, ...(Array.isArray(members) ? members.map(String) : [])])
     const cables = [...ports].flatMap((port) => this.findCables(hostname, port))
     // A miscabled port has two cables: the expected one and the actual one.
-    const toPeer = peer === undefined ? [] : (this.cablesByPair.get(toPairKey(hostname, peer)) ?? [])
+    const toPeer = peer === undefined ? [] : (this.cablesByPair.get(toHostPairKey(hostname, peer)) ?? [])
     const matching = cables.filter((cable) => toPeer.includes(cable))
     return matching.length > 0 ? matching : cables
   }
 }
 
-function listCounterProblems(hostname: string, port: string, rates: PortTraffic): TopologyProblem[] {
+function listCounterProblems(hostname: string, port: string, rates: PortCounterRates): TopologyProblem[] {
   const { utilization, errorsPerSecond, dropsPerSecond, packetsPerSecond } = rates
   const problems: TopologyProblem[] = []
   const add = (name: string, text: string) =>
@@ -182,7 +182,7 @@ function listCounterProblems(hostname: string, port: string, rates: PortTraffic)
 
 /** Lists the failed sessions that run over none of the node's cables, unless an alert has them. */
 function listSessionFindings(
-  { name: hostname, failedSessions }: GraphNode,
+  { name: hostname, failedSessions }: CabledNode,
   placer: FindingPlacer,
 ): Finding[] {
   if (placer.list(hostname).some(({ problem }) => problem.name.toLowerCase() === 'bgp')) return []
@@ -211,14 +211,14 @@ function selectProblems(findings: readonly Finding[]): TopologyProblem[] {
   return [...groups.values()].slice(0, MAX_PROBLEMS_PER_ITEM).map(([first]) => first!)
 }
 
-function toLevel({ agentStatus }: GraphNode, [worst]: readonly TopologyProblem[]): NodeLevel {
+function toLevel({ agentStatus }: CabledNode, [worst]: readonly TopologyProblem[]): NodeLevel {
   if (agentStatus === 'Rotten' || worst?.level === 'bad') return 'bad'
   if (agentStatus === 'Waiting' || worst) return 'warning'
   return agentStatus === undefined ? 'unknown' : 'good'
 }
 
-function findBusiest(ports: Iterable<PortTraffic | undefined>): PortTraffic | undefined {
-  let busiest: PortTraffic | undefined
+function findBusiest(ports: Iterable<PortCounterRates | undefined>): PortCounterRates | undefined {
+  let busiest: PortCounterRates | undefined
   for (const rates of ports) if (rates && (!busiest || compareByLoad(rates, busiest) < 0)) busiest = rates
   return busiest
 }
@@ -237,7 +237,7 @@ type Connection = Omit<TopologyCable, 'ends'> & {
 function toLink(
   cable: Connection,
   findings: readonly Finding[],
-  rates: PortTraffic | undefined,
+  rates: PortCounterRates | undefined,
 ): TopologyLink {
   const [local, remote] = cable.ends
   const problems = findings.length === 0 ? [] : selectProblems(findings)
@@ -263,7 +263,7 @@ function toLink(
 function listLoosePorts(
   hostname: string,
   placer: FindingPlacer,
-  ports: ReadonlyMap<string, PortTraffic> = new Map(),
+  ports: ReadonlyMap<string, PortCounterRates> = new Map(),
 ): TopologyLink[] {
   const findings = placer
     .list(hostname)
@@ -303,7 +303,7 @@ function toLossyPath(probe: StoredRow): LossyPath {
 /** Lists the worst probe between each two nodes. */
 function listLossyPaths(probes: readonly StoredRow[]): LossyPath[] {
   const paths = probes.map(toLossyPath).sort((a, b) => b.lossPercent - a.lossPercent)
-  const byPair = Map.groupBy(paths, (path) => toPairKey(path.hostname, path.peerHostname ?? path.target))
+  const byPair = Map.groupBy(paths, (path) => toHostPairKey(path.hostname, path.peerHostname ?? path.target))
   return [...byPair.values()].map(([worst]) => worst!)
 }
 

@@ -176,7 +176,7 @@ export async function readBlueprintFailures(sources: QueryDataSources, at: numbe
 }
 
 /** The rates of a port between its last two samples. */
-export interface PortTraffic {
+export interface PortCounterRates {
   /** In the busier direction. */
   readonly bitsPerSecond: number
   readonly utilization: number | null
@@ -187,7 +187,7 @@ export interface PortTraffic {
 }
 
 /** By hostname and port. Hosts without a current sample are absent. */
-export type Traffic = ReadonlyMap<string, ReadonlyMap<string, PortTraffic>>
+export type Traffic = ReadonlyMap<string, ReadonlyMap<string, PortCounterRates>>
 
 export async function readTraffic(
   { samples }: QueryDataSources,
@@ -195,10 +195,10 @@ export async function readTraffic(
   at: number,
   isPast: boolean,
 ): Promise<Traffic> {
-  const traffic = new Map<string, ReadonlyMap<string, PortTraffic>>()
+  const traffic = new Map<string, ReadonlyMap<string, PortCounterRates>>()
   const add = (byHost: ReadonlyMap<string, LatestSample<'interfaces'>>) => {
     for (const [hostname, sample] of byHost)
-      if (!isSampleStale('interfaces', sample.time, at)) traffic.set(hostname, toPortTraffic(sample))
+      if (!isSampleStale('interfaces', sample.time, at)) traffic.set(hostname, toCounterRates(sample))
   }
   if (isPast) add(await samples.readInterfacesAt(at, hostnames))
   else
@@ -207,8 +207,8 @@ export async function readTraffic(
   return traffic
 }
 
-function toPortTraffic({ time, data, previous }: LatestSample<'interfaces'>): Map<string, PortTraffic> {
-  const ports = new Map<string, PortTraffic>()
+function toCounterRates({ time, data, previous }: LatestSample<'interfaces'>): Map<string, PortCounterRates> {
+  const ports = new Map<string, PortCounterRates>()
   for (const [name, counters] of data) {
     const increase = findExactIncrease(previous?.data.get(name), counters)
     if (!previous || !increase || ports.size === MAX_ROWS_PER_HOST) continue

@@ -1,5 +1,5 @@
 import {
-  LINK_STATES,
+  CABLE_STATES,
   NODE_LEVELS,
   PROBLEM_SOURCES,
   SLOW_TOPOLOGY_PARTS,
@@ -25,7 +25,7 @@ const describeList = (fields: object, titles: Readonly<Record<string, string>>, 
 const createCountsSchema = (keys: readonly string[]) =>
   createObjectSchema(Object.fromEntries(keys.map((key) => [key, numberSchema])))
 
-const state = createEnumSchema(...LINK_STATES)
+const state = createEnumSchema(...CABLE_STATES)
 const tier = describe(nullableNumberSchema, '0 for servers, 1 for leaves, 2 for spines; null if unknown')
 const parts = createArraySchema(createEnumSchema(...SLOW_TOPOLOGY_PARTS))
 const problems = describe(
@@ -108,7 +108,7 @@ export const TOPOLOGY_SCHEMA: ResultSchema = {
       'The worst end-to-end probe loss between two nodes; up to 100, or 5 with `summary`',
     ),
     counts: createObjectSchema({
-      ...{ nodes: numberSchema, links: createCountsSchema(LINK_STATES) },
+      ...{ nodes: numberSchema, links: createCountsSchema(CABLE_STATES) },
       ...{ measuredLinks: numberSchema, lossyPaths: numberSchema },
     }),
     checksComplete: describe(booleanSchema, 'false if failing checks may be missing'),

@@ -34,6 +34,8 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/agent/sample/driver-counters.ts': { why: 'a script of its own', literals: ['/^port /m'] },
   'src/agent/probe/fping.ts': { why: 'fping', literals: ['*'] },
   'src/agent/sources/vtysh-wrapper.ts': { why: "SONiC's vtysh, and Docker", literals: ['*'] },
+  'src/query/topology/inputs.ts': { why: 'field values in stored rows', literals: ['*'] },
+  'src/query/topology/tiers.ts': { why: 'names of ports and hosts', literals: ['*'] },
   'src/query/trace/router.ts': { why: 'selectors of ip rule', literals: ['from all l3mdev set'] },
   'src/server/probes/endpoints.ts': { why: 'names of interfaces and VRFs', literals: ['*'] },
   'src/notifier/channels/classify-response.ts': { why: 'responses of receivers', literals: ['*'] },

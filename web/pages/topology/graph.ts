@@ -19,12 +19,12 @@ export interface LinkBundle extends HostPair {
   readonly utilization: number | null
 }
 
-export interface TopologyGraph {
+export interface MapGraph {
   readonly nodes: ReadonlyMap<string, MapNode>
   readonly bundles: readonly LinkBundle[]
 }
 
-export function toGraph({ nodes, links }: Pick<FullTopology, 'nodes' | 'links'>): TopologyGraph {
+export function toGraph({ nodes, links }: Pick<FullTopology, 'nodes' | 'links'>): MapGraph {
   const byPair = Map.groupBy(links, ({ hostname, peerHostname }) =>
     [hostname, peerHostname].sort().join('\t'),
   )
@@ -44,13 +44,13 @@ export function toGraph({ nodes, links }: Pick<FullTopology, 'nodes' | 'links'>)
   }
 }
 
-export interface Subgraph extends TopologyGraph {
+export interface Subgraph extends MapGraph {
   /** Hosts that match the search; empty if there is no search. */
   readonly found: ReadonlySet<string>
 }
 
 /** Selects the hosts that match the search, and their neighbors. An exact name selects only that host. */
-export function filterGraph({ nodes, bundles }: TopologyGraph, find: string): Subgraph {
+export function filterGraph({ nodes, bundles }: MapGraph, find: string): Subgraph {
   const needle = find.trim().toLowerCase()
   if (needle === '') return { nodes, bundles, found: new Set() }
   const found = new Set(

@@ -1,4 +1,4 @@
-import { LINK_STATES, type LinkState } from '../../../src/model/protocol/topology.ts'
+import { CABLE_STATES, type LinkState } from '../../../src/model/protocol/topology.ts'
 import { BUSY_PERCENT } from './port-labels.ts'
 import { LINK_STATE_LABELS } from './problems.ts'
 
@@ -11,7 +11,7 @@ interface LegendProps {
 export function Legend({ counts, busyCount = 0 }: LegendProps) {
   const states = [
     'up' as const,
-    ...LINK_STATES.toReversed().filter((state) => state !== 'up' && counts[state]),
+    ...CABLE_STATES.toReversed().filter((state) => state !== 'up' && counts[state]),
   ]
   const entries = states.map((state): [string, string] => [
     state,

@@ -39,7 +39,7 @@ export function useGrowingList<T>(
 
 const INITIAL_ROWS = 8
 
-export function NodeProblems({ nodes }: { readonly nodes: readonly MapNode[] }) {
+export function TroubledNodes({ nodes }: { readonly nodes: readonly MapNode[] }) {
   const troubled = nodes
     .filter(({ level }) => level === 'bad' || level === 'warning')
     .sort((a, b) => Number(b.level === 'bad') - Number(a.level === 'bad'))

@@ -9,7 +9,7 @@ import { MAX_DRAWN_LINKS } from './layout.ts'
 import { Legend } from './legend.tsx'
 import { isBusy } from './link-lines.tsx'
 import { LinkTable } from './link-table.tsx'
-import { NodeProblems, ProbeLoss } from './problem-list.tsx'
+import { ProbeLoss, TroubledNodes } from './problem-list.tsx'
 import { listCaveats } from './problems.ts'
 import { useTopology } from './use-topology.ts'
 
@@ -101,7 +101,7 @@ function Body({ topology: { counts, lossyPaths }, subgraph, find }: BodyProps) {
       bundles={bundles}
       problemsOnly={!isFiltered}
     />,
-    <NodeProblems key="nodes" nodes={[...nodes.values()]} />,
+    <TroubledNodes key="nodes" nodes={[...nodes.values()]} />,
     <ProbeLoss
       key="loss"
       paths={lossyPaths.filter(({ hostname, peerHostname }) => isFound(hostname) || isFound(peerHostname))}

@@ -2,7 +2,7 @@ import type { FullTopology, SummarizedTopology } from '../../../src/model/protoc
 import { fetchConsoleJson, type PollState, usePolling } from '../../lib/api.ts'
 import { type ApiResponse, getResponseWarnings } from '../../lib/api-rows.ts'
 import { buildUrl } from '../../lib/router.ts'
-import { type TopologyGraph, toGraph } from './graph.ts'
+import { type MapGraph, toGraph } from './graph.ts'
 
 const POLL_INTERVAL_MS = 10_000
 const PENDING_POLL_INTERVAL_MS = 2000
@@ -15,7 +15,7 @@ const STALE_AFTER_MS = 40_000
 type WithWarnings<T> = T & { readonly warnings: readonly string[] }
 
 export interface TopologyPoll<T> extends PollState<WithWarnings<T>> {
-  /** True if the data may no longer be that of the present. `ageMs` includes its time in the server's cache. */
+  /** True if the data may be outdated. `ageMs` includes its time in the server's cache. */
   readonly isStale: boolean
 }
 
@@ -47,7 +47,7 @@ function useTopologyQuery<Json extends FullTopology | SummarizedTopology, Extra>
 export function useTopology(
   around: string | undefined,
   hostname = '',
-): TopologyPoll<FullTopology & { readonly graph: TopologyGraph }> {
+): TopologyPoll<FullTopology & { readonly graph: MapGraph }> {
   return useTopologyQuery({ hostname }, around, (json: FullTopology) => ({ graph: toGraph(json) }))
 }
 
