@@ -72,7 +72,7 @@ export const topology: Bench = {
         const readCpu = startCpuMeter(new Map([['netqd', netqd]]))
         const polls: Promise<unknown>[] = []
         for (let second = 0, start = performance.now(); second < minutes * 60; second++) {
-          await delay(start + second * 1000 - performance.now())
+          await delay(Math.max(0, start + second * 1000 - performance.now()))
           await sendSamples(nodes.filter((_, i) => (i + second) % SAMPLE_INTERVAL_SECONDS === 0))
           const poll = async (i: number) => {
             await delay((i * POLL_INTERVAL_MS) / CONSOLES + 1000 * Math.random())
