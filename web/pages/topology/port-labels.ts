@@ -24,7 +24,7 @@ interface LineEnd {
   readonly side: number
 }
 
-export interface LineLabel extends Area {
+interface LineLabel extends Area {
   readonly text: string
   readonly kind: 'port' | 'utilization'
   readonly bundle: LinkBundle
