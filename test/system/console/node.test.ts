@@ -145,7 +145,7 @@ it('shows the latest values without InfluxDB, and does not run check all unasked
   expect(listQueries('check-all')).toHaveLength(1)
 })
 
-it('shows nothing of a silent node as good or current', async () => {
+it('shows nothing that a silent node reported as good or current', async () => {
   synthetic.extraSources = { samples }
   const { page } = await openConsole()
   await page.goto('/node?hostname=leaf02')
@@ -158,6 +158,8 @@ it('shows nothing of a silent node as good or current', async () => {
   ]
   for (const text of texts) await page.getByText(text).waitFor()
   await page.getByRole('cell', { name: 'established' }).first().waitFor()
-  await page.getByRole('heading', { name: 'Links' }).waitFor()
-  expect(await page.getByRole('main').locator('.status-icon.good').count()).toBe(0)
+  // Only its five links are green, because its neighbors still report them.
+  const links = page.getByRole('region', { name: 'Links' })
+  await expect.poll(() => links.locator('.status-icon.good').count()).toBe(5)
+  expect(await page.getByRole('main').locator('.status-icon.good').count()).toBe(5)
 })
