@@ -28,6 +28,8 @@ export async function build(root) {
   const entries = listEntries(root)
   await step('Bundling the programs', async () => {
     const esbuild = await import('esbuild')
+    // The chunks of earlier builds would be served and packaged.
+    rmSync(join(root, 'dist/web'), { recursive: true, force: true })
     try {
       const outputs = await Promise.all([
         esbuild.build({
@@ -39,7 +41,8 @@ export async function build(root) {
           minify: true,
           // A module that the console imports on demand is a file of its own.
           splitting: true,
-          chunkNames: '[name]',
+          // The hash keeps a page that was open during an upgrade from loading code of another release.
+          chunkNames: '[name]-[hash]',
           format: 'esm',
           target: 'es2022',
           jsx: 'automatic',

@@ -17,17 +17,9 @@ import { navigate, useLocation } from './lib/router.ts'
 import { AlertsPage } from './pages/alerts/alerts.tsx'
 import { LiveAlertsProvider } from './pages/alerts/use-alerts.tsx'
 import { ClusterPage } from './pages/cluster/cluster.tsx'
-import { CompareTimesPage } from './pages/compare/compare.tsx'
-import { EventsPage } from './pages/events/events.tsx'
 import { LoginPage } from './pages/login.tsx'
-import { NodePage } from './pages/node/node.tsx'
 import { OverviewPage } from './pages/overview/overview.tsx'
 import { SearchPage } from './pages/search/search.tsx'
-import { NetworkTablesPage } from './pages/tables/tables.tsx'
-import { TerminalPage } from './pages/terminal.tsx'
-import { TopologyPage } from './pages/topology/topology.tsx'
-import { TracePage } from './pages/trace/trace.tsx'
-import { ValidationPage } from './pages/validation/validation.tsx'
 
 /** Renders a page once the query catalog has loaded, or shows why it could not be loaded. */
 const withQueryCatalog = (Page: FunctionComponent) =>
@@ -36,21 +28,44 @@ const withQueryCatalog = (Page: FunctionComponent) =>
     return isLoaded ? <Page /> : error ? <OfflineBanner reason={error.message} /> : <LoadingIndicator />
   }
 
+type DeferredPages = typeof import('./pages/deferred.ts')
+let deferredPages: DeferredPages | undefined
+
+/** Renders a page once its code has loaded. A browser remembers a failed import, so only a reload helps. */
+const defer = (name: keyof DeferredPages) =>
+  function PageLoader() {
+    const [pages, setPages] = useState(deferredPages)
+    const [hasFailed, setFailed] = useState(false)
+    useEffect(() => {
+      import('./pages/deferred.ts').then(
+        (loaded) => {
+          deferredPages = loaded
+          setPages(loaded)
+        },
+        () => setFailed(true),
+      )
+    }, [])
+    const Page = pages?.[name]
+    if (Page) return <Page />
+    const reason = `This page could not be loaded from ${location.host}. Reload it to try again.`
+    return hasFailed ? <OfflineBanner reason={reason} /> : <LoadingIndicator />
+  }
+
 const PAGES = [
   // Live pages poll for updates. Unknown paths show the first page.
   { path: '/overview', title: 'Overview', Page: OverviewPage, isLive: true },
   { path: '/alerts', title: 'Alerts', Page: AlertsPage, isLive: true },
-  { path: '/topology', title: 'Topology', Page: TopologyPage, isLive: true },
-  { path: '/network', title: 'Network', Page: withQueryCatalog(NetworkTablesPage) },
-  { path: '/validation', title: 'Validation', Page: withQueryCatalog(ValidationPage) },
-  { path: '/events', title: 'Events', Page: EventsPage },
-  { path: '/trace', title: 'Trace', Page: TracePage },
-  { path: '/compare', title: 'Compare', Page: CompareTimesPage },
+  { path: '/topology', title: 'Topology', Page: defer('TopologyPage'), isLive: true },
+  { path: '/network', title: 'Network', Page: withQueryCatalog(defer('NetworkTablesPage')) },
+  { path: '/validation', title: 'Validation', Page: withQueryCatalog(defer('ValidationPage')) },
+  { path: '/events', title: 'Events', Page: defer('EventsPage') },
+  { path: '/trace', title: 'Trace', Page: defer('TracePage') },
+  { path: '/compare', title: 'Compare', Page: defer('CompareTimesPage') },
   { path: '/cluster', title: 'Cluster', Page: ClusterPage, isLive: true },
-  { path: '/terminal', title: 'Terminal', Page: TerminalPage },
+  { path: '/terminal', title: 'Terminal', Page: defer('TerminalPage') },
   { path: '/search', title: 'Search', Page: SearchPage, isHidden: true },
   // Reached through hostname links.
-  { path: '/node', title: 'Node', Page: withQueryCatalog(NodePage), isLive: true, isHidden: true },
+  { path: '/node', title: 'Node', Page: withQueryCatalog(defer('NodePage')), isLive: true, isHidden: true },
 ]
 
 function Console() {

@@ -55,10 +55,11 @@ async function openOverview(): Promise<{ page: Page; errors: string[] }> {
 const waitForVerdict = (page: Page, text: string) =>
   page.getByLabel('Network status').getByText(text).waitFor()
 
-it('the bundle leaves a third of the first view of 150 KB for data', () => {
+it('the files of the first view leave 80 of its 150 KB for data', () => {
   const directory = join(import.meta.dirname, '../../../dist/web')
-  const sizes = readdirSync(directory).map((name) => gzipSync(readFileSync(join(directory, name))).length)
-  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(100_000)
+  const loaded = readdirSync(directory).filter((name) => !/^(deferred|uPlot)/.test(name))
+  const sizes = loaded.map((name) => gzipSync(readFileSync(join(directory, name))).length)
+  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(70_000)
 })
 
 it('leads from the landing page to the cause, and reports a failed acknowledgment', async () => {
