@@ -81,9 +81,13 @@ function Console() {
     })
   }, [session])
   useEffect(() => {
-    fetchConsoleJson<ConsoleSession>('/console/session').then(setSession, (error: FetchError) => {
-      if (error.status !== 401) setErrorMessage(error.message)
-    })
+    const load = () =>
+      fetchConsoleJson<ConsoleSession>('/console/session').then(setSession, (error: FetchError) => {
+        if (error.status === 401) return
+        setErrorMessage(error.message)
+        setTimeout(load, SESSION_CHECK_INTERVAL_MS)
+      })
+    load()
   }, [])
   if (session === null) return <LoginPage notice={endReason} onLogin={setSession} />
   if (session) return <Shell session={session} />
@@ -143,7 +147,10 @@ function RefreshButton() {
 
 /** An error boundary. Without it, a page that throws would appear to load forever. */
 function PageBoundary({ page }: { readonly page: (typeof PAGES)[number] }) {
-  const [renderError] = useErrorBoundary((error) => reportError(error))
+  const [renderError, reset] = useErrorBoundary((error) => reportError(error))
+  // Another alert, node or table of the same page may well render.
+  const { visit, path, search } = useLocation()
+  useEffect(() => reset, [visit, path, String(search)])
   if (renderError === undefined) return <page.Page />
   const message = `This page failed to render (${renderError}). The same data is available from the CLI; see: netq help`
   return <WarningBanner messages={[message]} level="bad" />

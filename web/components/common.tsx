@@ -36,7 +36,7 @@ export type StatusLevel = 'good' | 'warning' | 'bad' | 'unknown' | 'unused'
 
 const ICON_PATHS: Readonly<Record<StatusLevel, string>> = {
   good: 'M4.5 8.3 7 10.800l4.5-5',
-  warning: 'M8 4.500V8l2.5 1.5',
+  warning: 'M8 4.500v4m0 2.900v.1',
   bad: 'M5.5 5.500l5 5m0-5l-5 5',
   unknown: 'M6.2 6.300a1.9 1.9 0 1 1 2.6 1.800q-.8.3-.8 1.100m0 2v.1',
   unused: 'M5 8h6',

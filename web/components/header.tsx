@@ -58,6 +58,10 @@ function AlertCounter({ pageTitle }: { readonly pageTitle: string }) {
   const { level, text, label } = countAlerts(useLiveAlerts())
   useEffect(() => {
     document.title = `${text === '0' ? '' : `(${text}) `}${pageTitle} - netq ${server}`
+    // The tab of a session that has ended must not keep its last count.
+    return () => {
+      document.title = `Logged out - netq ${server}`
+    }
   }, [text, pageTitle, server])
   return (
     <PageLink to="/alerts" class={`header-alerts ${level}`} isLive>

@@ -1,6 +1,7 @@
 import { createContext } from 'preact'
 import { useContext, useEffect, useState } from 'preact/hooks'
 import type { ConsoleSession } from '../../src/model/protocol/console-api.ts'
+import { getElapsedMs } from './elapsed-time.ts'
 import { queueIfHistorical } from './history-queue.ts'
 import { useLocation } from './router.ts'
 import { syncServerClock } from './server-clock.ts'
@@ -53,10 +54,10 @@ export function fetchConsoleJson<T>(
 
 /** Returns a successful response, whose body may still be streaming. Throws FetchError. */
 export async function fetchOrThrow(path: string, init: RequestInit): Promise<Response> {
-  const sentAt = performance.now()
+  const sentAt = getElapsedMs()
   const response = await fetch(path, init).catch(() => undefined)
   if (!response) throw new FetchError(0, `${location.host} is not responding.`)
-  syncServerClock(response.headers, performance.now() - sentAt)
+  syncServerClock(response.headers, getElapsedMs() - sentAt)
   if (response.ok) return response
   const { code, detail, facts } = ((await response.json().catch(() => undefined)) ?? {}) as {
     code?: string
@@ -84,9 +85,7 @@ const activeFetches = new Set<{ readonly at: number }>()
 
 /** Returns undefined if the page has no such fetch. */
 export const getOldestDataAgeMs = () =>
-  activeFetches.size === 0
-    ? undefined
-    : performance.now() - Math.min(...[...activeFetches].map(({ at }) => at))
+  activeFetches.size === 0 ? undefined : getElapsedMs() - Math.min(...[...activeFetches].map(({ at }) => at))
 
 /**
  * Fetches a URL whenever it changes or the user navigates to the page again. Does nothing if `path` is
@@ -101,7 +100,7 @@ export function useFetch<T>(path: string | undefined, refreshKey = 0): FetchStat
   const requestKey = path && `${visit} ${path}`
   useEffect(() => {
     if (path === undefined) return
-    const entry = { at: performance.now() }
+    const entry = { at: getElapsedMs() }
     activeFetches.add(entry)
     const update = (result: FetchState<T>) =>
       activeFetches.has(entry) && setState({ ...result, key: requestKey, path })
@@ -139,35 +138,47 @@ export function usePolling<T>(
   load: (previous: T | undefined) => Promise<T> = () => fetchConsoleJson<T>(path, {}, timeoutMs),
 ): PollState<T> {
   const [polled, setPolled] = useState<{ data?: T; error?: FetchError; at: number; path: string }>({
-    at: performance.now(),
+    at: getElapsedMs(),
     path,
   })
   const [refreshCount, setRefreshCount] = useState(0)
-  const [now, setNow] = useState(performance.now())
+  const [now, setNow] = useState(getElapsedMs())
   useEffect(() => {
     let timer: number | undefined
     let isActive = true
     let latest: T | undefined
+    let dueAt = Number.POSITIVE_INFINITY
     const poll = async () => {
+      clearTimeout(timer)
+      dueAt = Number.POSITIVE_INFINITY
       const state = await load(latest).then(
-        (data) => ({ data, at: performance.now(), path }),
+        (data) => ({ data, at: getElapsedMs(), path }),
         (error: FetchError) => ({ error }),
       )
       if (!isActive) return
       if ('data' in state) latest = state.data
       setPolled((previous) => ('data' in state ? state : { ...previous, ...state }))
-      timer = window.setTimeout(poll, typeof intervalMs === 'number' ? intervalMs : intervalMs(latest))
+      const delayMs = typeof intervalMs === 'number' ? intervalMs : intervalMs(latest)
+      dueAt = getElapsedMs() + delayMs
+      timer = window.setTimeout(poll, delayMs)
+    }
+    // Timers stand still while a laptop sleeps, and are throttled in a hidden tab.
+    const tick = () => {
+      setNow(getElapsedMs())
+      if (getElapsedMs() > dueAt) poll()
     }
     poll()
-    const ticker = setInterval(() => setNow(performance.now()), 1000)
+    const ticker = setInterval(tick, 1000)
+    document.addEventListener('visibilitychange', tick)
     return () => {
       isActive = false
       clearTimeout(timer)
       clearInterval(ticker)
+      document.removeEventListener('visibilitychange', tick)
     }
   }, [path, intervalMs, timeoutMs, refreshCount])
   // The data of the previous URL is discarded, and not shown even until this effect has run.
-  useEffect(() => setPolled((old) => (old.path === path ? old : { at: performance.now(), path })), [path])
+  useEffect(() => setPolled((old) => (old.path === path ? old : { at: getElapsedMs(), path })), [path])
   const refresh = () => setRefreshCount((count) => count + 1)
   const { at, path: polledPath, ...rest } = polled
   return polledPath === path ? { ...rest, ageMs: Math.max(0, now - at), refresh } : { ageMs: 0, refresh }

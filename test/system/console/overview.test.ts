@@ -135,3 +135,22 @@ it('stops showing a healthy network when the server stops responding', async () 
   await page.getByRole('link', { name: 'Open this page on 10.0.0.5' }).waitFor()
   await page.getByRole('list', { name: 'Checks' }).getByText('was passed').waitFor()
 })
+
+it('does not show the verdict from before a laptop slept, nor a count after the session ended', async () => {
+  const { page } = await openOverview()
+  await page.clock.install({ time: NOW })
+  let isOnline = true
+  // A request without a network stays pending.
+  await page.route('**/api/v1/alerts?all=true', async (route) => {
+    if (isOnline) await route.fulfill({ json: { alerts: [], evaluation: createEvaluation() } })
+  })
+  await page.goto('/overview')
+  await waitForVerdict(page, 'The network is healthy')
+  isOnline = false
+  // As after sleep, only the wall clock has advanced.
+  await page.clock.setSystemTime(NOW + 8.5 * HOUR)
+  await waitForVerdict(page, 'The data is 8h')
+  await page.route('**/console/session', (route) => route.fulfill({ status: 401, json: {} }))
+  await page.clock.fastForward(6 * SECOND)
+  await expect.poll(() => page.title()).toMatch(/^Logged out/)
+})

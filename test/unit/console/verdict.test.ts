@@ -38,6 +38,7 @@ const error = { message: 'No response.' }
 test.each([
   ['nothing is wrong', {}],
   ['an alert is resolved', withAlert({ state: 'resolved' })],
+  ['a telemetry server is degraded', { cluster: { data: { state: 'degraded' as const }, ageMs: 0 } }],
   ['alert notifications are off', withNote('alerts-not-sent')],
 ])('the network is healthy if %s', (_, inputs) => {
   expect(evaluate(inputs)).toEqual({
@@ -64,6 +65,15 @@ test.each<[string, Partial<VerdictInputs>, string]>([
   ['unknown', withEvaluation({ pendingChecks: ['reachability'] }), 'without a result yet: reachability'],
   ['unknown', withEvaluation({ problems: ['cannot run the checks'] }), 'cannot run the checks'],
   ['unknown', withNote('stale'), 'Note stale.'],
+  ['unknown', withNote('no-writes'), 'Note no-writes.'],
+  ['unknown', withNote('no-copy'), 'Note no-copy.'],
+  ['unknown', withNote('clock-behind'), 'Note clock-behind.'],
+  ['unknown', { cluster: { data: { state: 'no writes' }, ageMs: 0 } }, 'accept no writes'],
+  [
+    'warning',
+    withAlert({ conditions: [createCondition({ source: 'event', name: 'Cluster' })] }),
+    'The telemetry servers need attention',
+  ],
   ['unknown', withNote('of-a-later-release'), 'Note of-a-later-release.'],
   ['unknown', { alerts: { ...pollAlerts(), error, ageMs: 6000 } }, 'The data is 6s old'],
   ['unknown', { alerts: { ...pollAlerts(), ageMs: 26_000 } }, 'The data is 26s old'],

@@ -9,15 +9,23 @@ const POLL_INTERVAL_MS = 5000
 const REQUEST_TIMEOUT_MS = 20_000
 
 const LiveAlertsContext = createContext<PollState<AlertsResponse>>({ ageMs: 0, refresh() {} })
+const LiveResponseContext = createContext<AlertsResponse | undefined>(undefined)
 
 /** Runs the one poll of the current alerts that the header and all pages share. */
 export function LiveAlertsProvider({ children }: { readonly children: ComponentChildren }) {
   const poll = usePolling<AlertsResponse>('/api/v1/alerts?all=true', POLL_INTERVAL_MS, REQUEST_TIMEOUT_MS)
-  return <LiveAlertsContext.Provider value={poll}>{children}</LiveAlertsContext.Provider>
+  return (
+    <LiveAlertsContext.Provider value={poll}>
+      <LiveResponseContext.Provider value={poll.data}>{children}</LiveResponseContext.Provider>
+    </LiveAlertsContext.Provider>
+  )
 }
 
 /** Returns the open and the recently resolved alerts, whatever time is selected. */
 export const useLiveAlerts = () => useContext(LiveAlertsContext)
+
+/** Like `useLiveAlerts`, without the age, which renders its reader every second. */
+export const useLiveAlertsResponse = () => useContext(LiveResponseContext)
 
 /** Like `useLiveAlerts`, for the selected time. */
 export function useAlerts(): PollState<AlertsResponse> {

@@ -14,6 +14,7 @@ import {
   StatusIcon,
   type StatusLevel,
 } from '../../components/common.tsx'
+import { LiveIndicator } from '../../components/poll-status.tsx'
 import { useFetch, useSession } from '../../lib/api.ts'
 import { useLocation } from '../../lib/router.ts'
 import { ClusterActions, listServerActions } from './actions.tsx'
@@ -38,7 +39,8 @@ export function ClusterPage() {
 }
 
 function LiveCluster() {
-  const { data, error, ageMs } = useClusterStatus(POLL_INTERVAL_MS, REQUEST_TIMEOUT_MS)
+  const poll = useClusterStatus(POLL_INTERVAL_MS, REQUEST_TIMEOUT_MS)
+  const { data, error, ageMs } = poll
   const master = data?.servers.find(({ role }) => role === 'master')?.server
   const names = useHostnames(data?.servers.map(({ server }) => server) ?? [])
   const { administers } = useSession()
@@ -49,9 +51,7 @@ function LiveCluster() {
     <>
       <div class="title">
         <h1>Cluster</h1>
-        <span class={isStale ? 'live off' : 'live'}>
-          {isStale ? `updated ${formatAge(ageMs)} ago` : 'live'}
-        </span>
+        <LiveIndicator poll={poll} isOutdated={isStale} />
         <span class="muted">reported by {data.self}</span>
       </div>
       {isStale ? (

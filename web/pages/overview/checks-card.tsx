@@ -21,7 +21,7 @@ interface ChecksCardProps {
   readonly children: ComponentChildren
 }
 
-/** Shows the result of each check that applies to the network, beside its hourly runs of the last day. */
+/** Shows the result of each check that applies to the network, beside its results of the last day. */
 export function ChecksCard({ results, isCurrent, children }: ChecksCardProps) {
   const { around } = useLocation()
   const { strips, warnings } = useCheckHistory(around)
@@ -49,8 +49,8 @@ export function ChecksCard({ results, isCurrent, children }: ChecksCardProps) {
           </ul>
           <p class="overview-note" title={warnings.join('\n') || undefined}>
             {hasStrips
-              ? 'Bars are the hourly runs of the last day, which can miss a short failure.'
-              : 'No hourly results are available for the last day.'}
+              ? 'Bars: worst result per hour over the last day.'
+              : 'No results are available for the last 24 hours.'}
             {hasStrips && warnings.length > 0 && ' Their history is incomplete.'}
           </p>
         </>

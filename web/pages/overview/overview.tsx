@@ -13,6 +13,7 @@ import {
 } from '../alerts/alert-data.ts'
 import { AlertList, describeNoAlerts } from '../alerts/alert-list.tsx'
 import { useAlerts } from '../alerts/use-alerts.tsx'
+import { useClusterStatus } from '../cluster/cluster-status.ts'
 import { AgentsCard } from './agents-card.tsx'
 import { ChangesCard } from './changes-card.tsx'
 import { ChecksCard } from './checks-card.tsx'
@@ -28,6 +29,7 @@ import {
 } from './verdict.ts'
 
 const AGENTS_POLL_INTERVAL_MS = 10_000
+const CLUSTER_POLL_INTERVAL_MS = 5000
 const CHECKS_RETRY_INTERVAL_MS = 60_000
 /** `check all` takes 14 s at 1,000 nodes and delays other history queries, so there it waits for a click. */
 const MAX_AGENTS_CHECKED_UNASKED = 100
@@ -46,9 +48,12 @@ export function OverviewPage() {
   const runsChecks = isPast && agents.data !== undefined && (!isLarge || requestedTime === around)
   const checksUrl = runsChecks ? buildUrl('/api/v1/check-all') : undefined
   const pastChecks = useQuery<CheckAllResponse>(checksUrl, CHECKS_RETRY_INTERVAL_MS, true)
-  const inputs = { alerts, agents, pastChecks: isPast ? pastChecks : undefined }
+  const cluster = useClusterStatus(CLUSTER_POLL_INTERVAL_MS, CLUSTER_POLL_INTERVAL_MS)
+  const inputs = { alerts, agents, ...(isPast ? { pastChecks } : { cluster }) }
   const isCurrent = (poll: PollState<AlertsResponse | AgentsResponse>) =>
-    !isOutdated(poll) && !listDoubts(poll.data).some(({ code }) => STALE_STORE_CODES.includes(code))
+    !isOutdated(poll) &&
+    (isPast || cluster.data?.state !== 'no writes') &&
+    !listDoubts(poll.data).some(({ code }) => STALE_STORE_CODES.includes(code))
   const worstPoll = [alerts, agents].find(isOutdated) ?? alerts
   return (
     <>
@@ -77,7 +82,7 @@ export function OverviewPage() {
             )}
           </ChecksCard>
           <AgentsCard agents={agents.data?.agents} isCurrent={isCurrent(agents)} />
-          <ServersCard />
+          <ServersCard poll={isPast ? undefined : cluster} />
         </div>
       </div>
     </>

@@ -1,27 +1,19 @@
+import type { ConsoleClusterStatus } from '../../../src/model/protocol/console-api.ts'
 import { LoadingIndicator, StatusBadge } from '../../components/common.tsx'
-import { useLocation } from '../../lib/router.ts'
-import { isOutdated } from '../alerts/alert-data.ts'
-import { HEALTH_LABELS, HEALTH_LEVELS, useClusterStatus } from '../cluster/cluster-status.ts'
+import { isOutdated, type Polled } from '../alerts/alert-data.ts'
+import { HEALTH_LABELS, HEALTH_LEVELS } from '../cluster/cluster-status.ts'
 import { OverviewCard } from './overview-card.tsx'
 
-const POLL_INTERVAL_MS = 5000
-
-/** Shows the health of netq's own servers, which is no part of the network's verdict. */
-export function ServersCard() {
-  const { around } = useLocation()
+/** Shows the health of netq's own servers. `poll` is undefined for an earlier time. */
+export function ServersCard({ poll }: { readonly poll: Polled<ConsoleClusterStatus> | undefined }) {
   return (
     <OverviewCard title="Telemetry servers" to="/cluster" linkText="Details">
-      {around === undefined ? (
-        <ServerHealth />
-      ) : (
-        <p class="muted">Their health is not kept in the history.</p>
-      )}
+      {poll ? <ServerHealth poll={poll} /> : <p class="muted">Their health is not kept in the history.</p>}
     </OverviewCard>
   )
 }
 
-function ServerHealth() {
-  const poll = useClusterStatus(POLL_INTERVAL_MS, POLL_INTERVAL_MS)
+function ServerHealth({ poll }: { readonly poll: Polled<ConsoleClusterStatus> }) {
   if (isOutdated(poll)) return <StatusBadge level="unknown">{HEALTH_LABELS['not known']}</StatusBadge>
   if (!poll.data) return <LoadingIndicator />
   const { state, reasons, servers, formed } = poll.data

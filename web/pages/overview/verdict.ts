@@ -1,3 +1,4 @@
+import type { ConsoleClusterStatus } from '../../../src/model/protocol/console-api.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
@@ -13,6 +14,7 @@ import {
   listDoubts,
   type Polled,
 } from '../alerts/alert-data.ts'
+import { isAboutNode } from '../alerts/alert-links.ts'
 
 export interface AgentsResponse extends ApiResponse {
   readonly agents: readonly {
@@ -32,6 +34,8 @@ export interface VerdictInputs {
   readonly agents: Polled<AgentsResponse>
   /** Only for an earlier time. The history has no continuous results, so `check all` takes their place. */
   readonly pastChecks?: Polled<CheckAllResponse> | undefined
+  /** Only for the present. */
+  readonly cluster?: Polled<Pick<ConsoleClusterStatus, 'state'>> | undefined
 }
 
 export interface NetworkVerdict {
@@ -90,18 +94,20 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
     warnings.filter((warning) => !gaps.includes(warning)),
   )
   const doubts = [...blockers, ...gaps.map(({ sentence }) => sentence)]
-  const [has, is] = pastChecks ? ['had', 'was'] : ['has', 'is']
+  const [has, is, need] = pastChecks ? ['had', 'was', 'needed'] : ['has', 'is', 'need']
   const toVerdict = (level: NetworkVerdict['level'], headline: string) => ({
     level,
     headline,
     findings,
     doubts,
   })
-  const hasSevereAlert = open.some((alert) => isFiring(alert) && isSevere(alert))
+  const inNetwork = open.filter(({ conditions }) => conditions.length === 0 || conditions.some(isAboutNode))
+  const hasSevereAlert = inNetwork.some((alert) => isFiring(alert) && isSevere(alert))
   if (hasSevereAlert || rotten.length > 0 || failed.some((check) => !isMinorFailure(check, open)))
     return toVerdict('bad', `The network ${has} faults`)
   if (blockers.length > 0) return toVerdict('unknown', 'Network status unknown')
-  if (open.length > 0) return toVerdict('warning', `The network ${has} warnings`)
+  if (inNetwork.length > 0) return toVerdict('warning', `The network ${has} warnings`)
+  if (open.length > 0) return toVerdict('warning', `The telemetry servers ${need} attention`)
   if (findings.length + gaps.length > 0)
     return toVerdict('unknown', 'No faults found, but results are incomplete')
   return {
@@ -156,12 +162,15 @@ function listWarnings(responses: readonly (ApiResponse | undefined)[]): ApiNote[
 
 /** Lists the reasons that nothing can be said about the network as a whole. */
 function listBlockers(inputs: VerdictInputs, warnings: readonly ApiNote[]): string[] {
-  const { alerts, agents, pastChecks } = inputs
+  const { alerts, agents, pastChecks, cluster } = inputs
   const sentences = warnings.map(({ sentence }) => sentence)
   const add = (code: string, sentence: string) => {
     if (!warnings.some((warning) => warning.code === code)) sentences.push(sentence)
   }
   const { current = false, problems = [], pendingChecks = [] } = alerts.data?.evaluation ?? {}
+  // Agents stay fresh for 90 s after their last accepted heartbeat.
+  if (cluster?.data?.state === 'no writes' && !isOutdated(cluster))
+    add('no-writes', 'The telemetry servers accept no writes, so newer changes are not shown.')
   if (!agents.data?.agents.length) add('no-agents', 'No agent has reported.')
   if (pastChecks) {
     if (pastChecks.error) sentences.push(`The checks could not be run. ${pastChecks.error.message}`)

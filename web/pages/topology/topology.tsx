@@ -1,7 +1,7 @@
 import { useMemo } from 'preact/hooks'
 import type { FullTopology } from '../../../src/model/protocol/topology.ts'
-import { formatAge } from '../../../src/text/format/duration.ts'
 import { HostLink, LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
+import { LiveIndicator, PollFailure } from '../../components/poll-status.tsx'
 import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
 import { Diagram, MAX_DRAWN_NODES } from './diagram.tsx'
 import { filterGraph, type Subgraph } from './graph.ts'
@@ -19,7 +19,8 @@ const MAX_NODES_ABOVE_PROBLEMS = 40
 /** Shows the topology and its problems, for the entire network or for matching hosts and their neighbors. */
 export function TopologyPage() {
   const { path, search, around } = useLocation()
-  const { data, error, ageMs, isStale } = useTopology(around)
+  const poll = useTopology(around)
+  const { data, error, isStale } = poll
   const find = search.get('find') ?? ''
   const subgraph = useMemo(() => data && filterGraph(data.graph, find), [data, find])
   // Memoized, because the age changes every second and the rest does not.
@@ -27,20 +28,18 @@ export function TopologyPage() {
     () => subgraph && data && <Body topology={data} subgraph={subgraph} find={find} />,
     [subgraph],
   )
-  if (!data || !subgraph)
-    return error ? <WarningBanner messages={[error.message]} level="bad" /> : <LoadingIndicator />
+  if (!data || !subgraph) return error ? <PollFailure poll={poll} /> : <LoadingIndicator />
   const hiddenCount = subgraph.nodes.size - MAX_DRAWN_NODES
   return (
     <>
       <div class="title">
         <h1>Topology</h1>
-        <span class={isStale || around !== undefined ? 'live off' : 'live'}>
-          {around !== undefined ? 'historical' : isStale ? `updated ${formatAge(ageMs)} ago` : 'live'}
-        </span>
+        <LiveIndicator poll={poll} isOutdated={isStale} />
       </div>
-      {error && <WarningBanner messages={[`${error.message} The data shown is stale.`]} level="bad" />}
+      <PollFailure poll={poll} />
       <WarningBanner
         messages={[
+          ...(isStale ? ['The data shown is stale.'] : []),
           ...data.warnings,
           ...(hiddenCount > 0 ? [`${hiddenCount} nodes are not shown. Search for a host to find it.`] : []),
         ]}

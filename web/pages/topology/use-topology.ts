@@ -7,7 +7,7 @@ import { type MapGraph, toGraph } from './graph.ts'
 const POLL_INTERVAL_MS = 10_000
 const PENDING_POLL_INTERVAL_MS = 2000
 const REQUEST_TIMEOUT_MS = 60_000
-/** Historical data does not change, so it is polled with the longest possible timer. */
+/** Historical data does not change, so a complete result gets the longest possible timer. */
 const NEVER_MS = 2 ** 31 - 1
 /** Above the sum of the poll interval and the longest time for which the server caches the state. */
 const STALE_AFTER_MS = 40_000
@@ -19,8 +19,10 @@ export interface TopologyPoll<T> extends PollState<WithWarnings<T>> {
   readonly isStale: boolean
 }
 
-const getLiveIntervalMs = (data: Pick<FullTopology, 'pending'> | undefined) =>
+const getLiveIntervalMs = (data: Pick<FullTopology, 'pending'> | undefined): number =>
   data?.pending.length ? PENDING_POLL_INTERVAL_MS : POLL_INTERVAL_MS
+const getPastIntervalMs: typeof getLiveIntervalMs = (data) =>
+  data?.pending.length === 0 ? NEVER_MS : getLiveIntervalMs(data)
 
 function useTopologyQuery<Json extends FullTopology | SummarizedTopology, Extra>(
   params: Readonly<Record<string, string>>,
@@ -35,7 +37,7 @@ function useTopologyQuery<Json extends FullTopology | SummarizedTopology, Extra>
     const notes = (json.notes ?? []).filter(({ code }) => code !== 'topology-pending')
     return { ...json, ...derive(json), warnings: getResponseWarnings({ notes }) }
   }
-  const poll = usePolling(url, isLive ? getLiveIntervalMs : NEVER_MS, REQUEST_TIMEOUT_MS, load)
+  const poll = usePolling(url, isLive ? getLiveIntervalMs : getPastIntervalMs, REQUEST_TIMEOUT_MS, load)
   const ageMs = poll.ageMs + 1000 * (poll.data?.ageSeconds ?? 0)
   return { ...poll, ageMs, isStale: isLive && (poll.error !== undefined || ageMs > STALE_AFTER_MS) }
 }

@@ -2,15 +2,18 @@ import { useEffect, useMemo, useState } from 'preact/hooks'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { type FetchError, fetchConsoleJson } from '../../lib/api.ts'
 import type { ApiResponse } from '../../lib/api-rows.ts'
-import { buildUrl, resolveSelectedTime, useLocation } from '../../lib/router.ts'
+import { buildUrl, resolveSelectedTime, type UrlParams, useLocation } from '../../lib/router.ts'
 import { getServerTime } from '../../lib/server-clock.ts'
 import { formatAbsoluteTime, useReferenceTime, useTimeZone } from '../../lib/time.ts'
+import type { AlertsResponse } from '../alerts/alert-data.ts'
+import { useLiveAlertsResponse } from '../alerts/use-alerts.tsx'
 import {
   BEST_TO_WORST,
+  type CheckRun,
   HOUR_MS,
   type HourlyCheckResults,
   keepWorstRuns,
-  type ScheduledRun,
+  listContinuousRuns,
   STRIP_HOURS,
   toStripStart,
   toStrips,
@@ -33,14 +36,14 @@ interface CheckHistory {
 }
 
 interface LoadedRuns {
-  readonly runs: readonly ScheduledRun[]
+  readonly runs: readonly CheckRun[]
   readonly warnings: readonly string[]
   /** In epoch milliseconds. */
   readonly loadedAt: number
 }
 
 interface HistoryResponse extends ApiResponse {
-  readonly 'validation-history': readonly ScheduledRun[]
+  readonly 'validation-history': readonly CheckRun[]
 }
 
 /**
@@ -59,17 +62,23 @@ async function fetchRuns(name: string, until?: number, previous?: LoadedRuns): P
     until === undefined
       ? { between: '1d', and: 'now' }
       : { between: formatIsoSeconds(start), and: formatIsoSeconds(until) }
-  const url = buildUrl('/api/v1/validation-history', { name, ...(isUpdate ? RECENT_RANGE : day) }, '')
-  const { notes = [], 'validation-history': rows } = await fetchConsoleJson<HistoryResponse>(url)
+  const fetchRange = <T,>(query: string, params: UrlParams) =>
+    fetchConsoleJson<T>(buildUrl(`/api/v1/${query}`, { ...params, ...(isUpdate ? RECENT_RANGE : day) }, ''))
+  const scheduled = await fetchRange<HistoryResponse>('validation-history', { name })
+  // The header's poll has the alerts that are open now.
+  const alerts = await fetchRange<AlertsResponse>('alerts', until === undefined ? { resolved: 'true' } : {})
+  const rows = [...scheduled['validation-history'], ...listContinuousRuns(alerts, start, until ?? loadedAt)]
   const runs = keepWorstRuns([...(isUpdate ? previous.runs : []), ...rows], start)
-  const gaps = notes.filter(
+  const gaps = [...(scheduled.notes ?? []), ...(alerts.notes ?? [])].filter(
     ({ code }) => code === 'stale' || (runs.length > 0 && INCOMPLETE_HISTORY_CODES.includes(code)),
   )
-  return { runs, warnings: gaps.map(({ sentence }) => sentence), loadedAt }
+  // Both responses report a gap.
+  const warnings = [...new Map(gaps.map(({ code, sentence }) => [code, sentence])).values()]
+  return { runs, warnings, loadedAt }
 }
 
 /**
- * Loads the results of the scheduled checks for the last 24 hours, and keeps live results current.
+ * Loads the results of the scheduled and continuous checks for the last 24 hours, and keeps live results current.
  * @param name of the only check to load
  */
 export function useCheckHistory(around: string | undefined, name = ''): CheckHistory {
@@ -98,13 +107,15 @@ export function useCheckHistory(around: string | undefined, name = ''): CheckHis
   }, [key, until, visit])
   const loaded = state?.key === key ? state : undefined
   const start = toStripStart(useReferenceTime())
-  return useMemo(
-    () => ({
-      strips: toStrips(loaded?.runs ?? [], start),
+  const alerts = useLiveAlertsResponse()
+  const live = around === undefined ? alerts : undefined
+  return useMemo(() => {
+    const current = live?.evaluation ? listContinuousRuns(live, start, 1000 * live.evaluation.time) : []
+    return {
+      strips: toStrips(loaded ? [...loaded.runs, ...current] : [], start),
       warnings: (loaded?.warnings ?? []).map((sentence) => `24-hour results: ${sentence}`),
-    }),
-    [loaded, start],
-  )
+    }
+  }, [loaded, live, start])
 }
 
 /** Draws 24 hours of results up to the selected time, one bar per hour. */
@@ -121,14 +132,13 @@ export function CheckHistoryStrip({ strip }: { readonly strip: HourlyCheckResult
       viewBox={`0 0 ${STRIP_HOURS} 1`}
       preserveAspectRatio="none"
       role="img"
-      aria-label={`Last ${STRIP_HOURS} hours: ${counts.join(', ') || 'no scheduled run'}`}
+      aria-label={`Last ${STRIP_HOURS} hours: ${counts.join(', ') || 'no result'}`}
     >
       {strip.map((verdict, hour) => {
         const height = BAR_HEIGHTS[verdict ?? ''] ?? 0
-        const result = verdict ? `scheduled run ${verdict}` : 'no scheduled run'
         return (
           <g key={hour}>
-            <title>{`Hour from ${formatAbsoluteTime(start + hour * HOUR_MS, zone)}: ${result}`}</title>
+            <title>{`Hour from ${formatAbsoluteTime(start + hour * HOUR_MS, zone)}: ${verdict ?? 'no result'}`}</title>
             <rect x={hour} width="1" height="1" fill="transparent" />
             <rect class={verdict} x={hour + 0.1} y={1 - height} width="0.8" height={height} />
           </g>
