@@ -155,10 +155,14 @@ async function explainEmptyList(
   const matchesHost = createHostFilter(hostname)
   // A peer in an alert need not have an agent.
   const isHostKnown = alerts.some((alert) => involvesHost(alert, matchesHost))
-  // One agent settles it, and every open console asks every few seconds.
+  // One live agent settles it, and every open console asks every few seconds. In the history, the first name
+  // may be that of an agent that did not exist at the time.
   let matchCount = 0
   const isFirstMatch = (name: string) => matchesHost(name) && matchCount++ === 0
-  const [agents, health] = await Promise.all([store.agents(isFirstMatch), store.health()])
+  const [agents, health] = await Promise.all([
+    store.agents(live ? isFirstMatch : matchesHost),
+    store.health(),
+  ])
   return [
     ...(isHostKnown ? [] : buildUnknownHostWarnings(agents, hostname, health)),
     ...(live ? [] : [queryWarnings.create('alerts-unverified')]),

@@ -214,6 +214,15 @@ describe('the history', () => {
     expect(formatWarnings((await runAt(5)).warnings)).toContain('does not record whether alerts were')
   })
 
+  it('knows the agents of that time, although the first by name came later', async () => {
+    fixture.add(NOW - 8 * HOUR, 'leaf12', { ntp: [] })
+    fixture.add(NOW - HOUR, 'leaf11', { ntp: [] })
+    const at = NOW - 3.5 * HOUR
+    const request = { ...parse('show alerts around 1h'), hostname: 'leaf1*' }
+    const { warnings } = await fixture.query(request, fixture.history.openAt(at, NOW), at)
+    expect(warnings.filter(isNotFoundWarning)).toEqual([])
+  })
+
   it.each([
     ['now and 9h', '3,1'],
     ['now and 1h', '3'],
