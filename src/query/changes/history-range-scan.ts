@@ -6,6 +6,7 @@ import {
 } from '../../history/read/change-scan.ts'
 import { readPrunedHistory } from '../../history/read/point-in-time-reader.ts'
 import type { RowKeyFilter } from '../../history/storage/chunk.ts'
+import type { HistoryDb } from '../../history/storage/history-db.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import { buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
@@ -64,13 +65,13 @@ export async function readChanges(
   params: QueryParams,
   sources: QueryDataSources,
   now: number,
-  filter: (change: ParsedChange) => ParsedChange | undefined = (change) => change,
+  filter: (change: ParsedChange, file: HistoryDb) => ParsedChange | undefined = (change) => change,
 ): Promise<HistoryScanResult<ParsedChange>> {
   const missing = new MissingRowTracker()
-  const scan = await scanHistory(tables, params, sources, now, (transition) => {
+  const scan = await scanHistory(tables, params, sources, now, (transition, file) => {
     const change = parseTransition(transition)
     if (!change) missing.record(transition.hostname, 'no-row')
-    return change && filter(change)
+    return change && filter(change, file)
   })
   return { ...scan, warnings: [...scan.warnings, ...missing.warnings] }
 }
@@ -89,7 +90,7 @@ export async function scanHistory<T>(
   params: QueryParams,
   { history }: QueryDataSources,
   now: number,
-  select: (transition: RowTransition) => T | undefined,
+  select: (transition: RowTransition, file: HistoryDb) => T | undefined,
   { serverTables = [], isKeyWanted }: ScanOptions = {},
 ): Promise<HistoryScanResult<T>> {
   const { range, warnings: rangeWarnings } = resolveChangeRange(params, tables, history, now)
@@ -98,7 +99,9 @@ export async function scanHistory<T>(
   // Deduplicate, because a host can have the same name as a server.
   const hosts = [...new Set([...range.hosts, ...servers])].filter(matchesHost).sort(naturalCompare)
   const names = [...tables.map(({ name }) => name), ...serverTables]
-  const scan = await scanHistoryRange({ ...range, isKeyWanted }, hosts, names, params, select)
+  const scan = await scanHistoryRange({ ...range, isKeyWanted }, hosts, names, params, (transition) =>
+    select(transition, range.file),
+  )
   if (scan.since === range.to && range.from < range.to) throw new ApiError(apiErrors.create('many-changes'))
   const warnings = [
     ...rangeWarnings,

@@ -7,6 +7,7 @@ import { defineQuery, renderResultTable } from '../core/handler.ts'
 import { createEnumSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { toHeaders } from '../core/result-columns.ts'
 import { classifyLayer, isNetworkTable, LAYERS, type Layer, STATE_FIELDS } from './causes/layers.ts'
+import { listChangedFields } from './causes/row-timeline.ts'
 import { formatRowName, summarizeChange } from './change-summary.ts'
 import { type ParsedChange, readChanges } from './history-range-scan.ts'
 import { CHANGE_SUMMARY_COLUMNS } from './show-changes.ts'
@@ -43,8 +44,11 @@ export const keyChangesHandler = defineQuery(
   builtinQueries['key-changes'],
   KEY_CHANGES_SCHEMA,
   async (params, sources, now) => {
-    const scan = await readChanges(KEY_TABLES, params, sources, now, keepKeyFields)
-    const all = groupChanges(omitFirstReports(scan.items, scan.range.file))
+    const isFirstReport = createFirstReportFilter()
+    const scan = await readChanges(KEY_TABLES, params, sources, now, (change, file) =>
+      isFirstReport(change, file) ? undefined : keepKeyFields(change),
+    )
+    const all = groupChanges(scan.items)
     const groups = all.slice(0, MAX_GROUPS)
     const omitted = all[MAX_GROUPS]?.newest
     const warnings = omitted
@@ -70,13 +74,6 @@ export const keyChangesHandler = defineQuery(
   },
 )
 
-function listChangedFields({ table, before, after }: ParsedChange): string[] {
-  if (!before || !after) return []
-  return table.fields.filter(
-    (field) => JSON.stringify(before.row[field]) !== JSON.stringify(after.row[field]),
-  )
-}
-
 /** Narrows an update to its edits and changes of state. Returns undefined if the change is not a key one. */
 function keepKeyFields(change: ParsedChange): ParsedChange | undefined {
   const { table, before, after } = change
@@ -84,19 +81,24 @@ function keepKeyFields(change: ParsedChange): ParsedChange | undefined {
   if (!before || !after) return isEdit() || MEMBERSHIP_TABLES.includes(table.name) ? change : undefined
   // A line of configuration can only move, which it does whenever another is inserted above it.
   if (table.name === 'config') return undefined
-  const fields = listChangedFields(change).filter((field) => STATE_FIELDS.includes(field) || isEdit(field))
+  const fields = listChangedFields(change)
+    .filter((field) => field !== undefined)
+    // An agent of another release reports other fields.
+    .filter((field) => field in before.row && field in after.row)
+    .filter((field) => STATE_FIELDS.includes(field) || isEdit(field))
   if (fields.length === 0) return undefined
   const oldValues = Object.fromEntries(fields.map((field) => [field, before.row[field] ?? null]))
   return { ...change, before: { ...before, row: { ...after.row, ...oldValues } } }
 }
 
-/** The rows of a new agent's first report are new only to netq. */
-function omitFirstReports(changes: readonly ParsedChange[], { agents }: HistoryDb): ParsedChange[] {
-  const hosts = new Set(changes.map(({ hostname }) => hostname))
-  const firstSeen = new Map([...hosts].map((host) => [host, agents.readFirstSeen(host) ?? 0]))
-  return changes.filter(
-    ({ hostname, before, changed }) => before || changed > firstSeen.get(hostname)! + FIRST_REPORT_MS,
-  )
+/** The rows of a new agent's first report are new only to netq, and can be more than a scan holds. */
+function createFirstReportFilter() {
+  const firstSeen = new Map<string, number>()
+  return ({ hostname, before, changed }: ParsedChange, { agents }: HistoryDb): boolean => {
+    if (before) return false
+    if (!firstSeen.has(hostname)) firstSeen.set(hostname, agents.readFirstSeen(hostname) ?? 0)
+    return changed <= firstSeen.get(hostname)! + FIRST_REPORT_MS
+  }
 }
 
 /** Collapses a burst, such as all ports of a line card going down. Both lists are newest first. */
@@ -118,9 +120,7 @@ function groupChanges(changes: readonly ParsedChange[]): KeyChangeGroup[] {
 }
 
 function toKeyChangeJson({ newest, similar }: KeyChangeGroup): Record<string, unknown> {
-  const fields = listChangedFields(newest)
-  const layers =
-    fields.length === 0 ? [classifyLayer(newest)] : fields.map((one) => classifyLayer(newest, one))
+  const layers = listChangedFields(newest).map((field) => classifyLayer(newest, field))
   return {
     ...{ hostname: newest.hostname, table: getTableTitle(newest.table.name), what: formatRowName(newest) },
     ...{ change: summarizeChange(newest), layer: LAYERS.find((layer) => layers.includes(layer)) },

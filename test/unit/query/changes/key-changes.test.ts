@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest'
+import { MAX_CHANGES_PER_RESULT } from '../../../../src/query/changes/history-range-scan.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { findTable } from '../../../../src/tables/index.ts'
 import { HOUR, NOW, SECOND } from '../../../support/query/fake-reader.ts'
@@ -55,6 +56,22 @@ it('lists edits and changes of state, collapses a burst, and leaves out the rest
   expect(result.truncatedResult).toBe(false)
   const { body } = await history.query({ question: 'key-changes', args: {} })
   expect(body).toMatch(/30m:0s +leaf01 +link +swp\d +state: up -> down \(and 2 similar\)/)
+})
+
+it('is not crowded out by the first report of a large node', async () => {
+  const history = createFixture(['swp1'])
+  history.add(NOW - 10 * MINUTE, 'leaf01', { link: link('swp1', { mtu: 1500 }) })
+  const links = Array.from({ length: MAX_CHANGES_PER_RESULT + 1 }, (_, i) => link(`vlan${i}`))
+  history.add(NOW - 5 * MINUTE, 'new-leaf', { link: links })
+  expect(await query(history)).toMatchObject({ 'key-changes': [{ what: 'swp1' }], truncatedResult: false })
+})
+
+it('does not take the fields that an upgraded agent adds for edits', async () => {
+  const history = createFixture([])
+  const { kind: _, learning: __, ...released } = link('swp1')
+  history.add(NOW - 2 * HOUR, 'leaf01', { link: released })
+  history.add(NOW - 5 * MINUTE, 'leaf01', { link: link('swp1', { learning: true }) })
+  expect((await query(history))['key-changes']).toEqual([])
 })
 
 it('keeps the newest 50, and says where the list ends', async () => {
