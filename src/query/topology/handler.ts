@@ -8,6 +8,7 @@ import {
 } from '../../model/protocol/topology.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { formatAge } from '../../text/format/duration.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { summarizeHostsForWarning } from '../core/agent-warnings.ts'
@@ -98,13 +99,19 @@ function buildWarnings(snapshot: TopologySnapshot): QueryWarning[] {
   ]
 }
 
+/** Worst first, and the links that are up by name. */
+const compareForListing = (a: TopologyLink, b: TopologyLink): number =>
+  (a.state === 'up' && b.state === 'up' ? 0 : compareByTrouble(a, b)) ||
+  naturalCompare(a.hostname, b.hostname) ||
+  naturalCompare(a.interface, b.interface)
+
 function formatTopology(content: FullTopology | SummarizedTopology, { nodes }: AssessedTopology): string {
   const { links, counts, ageSeconds } = content
   const states = CABLE_STATES.filter((state) => state === 'up' || counts.links[state] > 0)
   const totals = states.map((state) => `${counts.links[state]} ${state}`).join(', ')
   const age = ageSeconds >= 1 ? ` (read ${formatAge(ageSeconds * 1000)} ago)` : ''
-  const troubled = links.filter(({ state }) => state !== 'up').sort(compareByTrouble)
-  const linkCells = [...troubled, ...links.filter(({ state }) => state === 'up')].map((link) => [
+  // A summary is already in order.
+  const linkCells = ('groups' in content ? links : links.toSorted(compareForListing)).map((link) => [
     ...[link.hostname, link.interface, link.peerHostname ?? '-', link.peerInterface ?? '-', link.state],
     formatKnown(link.bitsPerSecond, (bits) => formatSiUnits(bits, 'bit/s')),
     formatKnown(link.utilization, formatPercent),

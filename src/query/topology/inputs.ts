@@ -1,6 +1,6 @@
 import { forEachHost, forEachTransition, type RowTransition } from '../../history/read/change-scan.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import type { QueryWarning } from '../../model/messages/query-warnings.ts'
+import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import { findExactIncrease } from '../../model/protocol/counter-increases.ts'
 import { computeUtilizationPercent, isSampleStale } from '../../model/protocol/samples.ts'
 import type { AlertOverview, StoreHealth } from '../../model/queries/store-reader.ts'
@@ -96,7 +96,7 @@ export async function readTopologyState(
   const links = flatten(linkTable.name, ['interface', 'type', 'state', 'adminState', 'members'])
   const titles = new Set(TABLES.map(({ name }) => getTableTitle(name)))
   const unreadable = listUnreadableTables(agents).filter(({ table }) => titles.has(table))
-  const alertingWarnings = buildAlertingWarnings(alerts, at)
+  const alertingWarnings = buildEvaluationWarnings(alerts, at)
   return {
     agents: agents.map((agent) => ({
       hostname: agent.hostname,
@@ -111,10 +111,7 @@ export async function readTopologyState(
       .filter(({ row }) => row.state === 'lossy' || row.state === 'down'),
     isPartial,
     alerts,
-    areAlertsEvaluated:
-      alerts.live !== undefined &&
-      alertingWarnings.length === 0 &&
-      !alerts.live.status?.pendingChecks?.length,
+    areAlertsEvaluated: alerts.live !== undefined && alertingWarnings.length === 0,
     health,
     warnings: [
       ...hostWarnings,
@@ -123,6 +120,15 @@ export async function readTopologyState(
       ...alertingWarnings,
     ],
   }
+}
+
+/** After a failover, the alerts are current before the checks have run. */
+function buildEvaluationWarnings(alerts: AlertOverview, at: number): QueryWarning[] {
+  const warnings = buildAlertingWarnings(alerts, at)
+  const status = alerts.live?.status
+  if (!status || warnings.length > 0 || (status.checks.length > 0 && !status.pendingChecks?.length))
+    return warnings
+  return [queryWarnings.create('alerts-incomplete', { problem: 'not all checks have run yet' })]
 }
 
 function toFlatRow(

@@ -150,8 +150,11 @@ describe('alert conditions', () => {
     fabric.status = createAlertingStatus(NOW - HOUR)
     const stopped = await fabric.query()
     expect([stopped.checksComplete, listCodes(stopped)]).toEqual([false, ['alerts-not-evaluated']])
-    fabric.status = createAlertingStatus(NOW, { pendingChecks: ['mtu'] })
-    expect((await fabric.query()).checksComplete).toBe(false)
+    for (const fields of [{ checks: [] }, { pendingChecks: ['mtu'] }]) {
+      fabric.status = createAlertingStatus(NOW, fields)
+      const begun = await fabric.query()
+      expect([begun.checksComplete, listCodes(begun)]).toEqual([false, ['alerts-incomplete']])
+    }
     fabric.status = createAlertingStatus(NOW)
     fabric.alerts.push(createAlert('1', NOW, { omitted: 3 }))
     const omitted = await fabric.query()
@@ -200,6 +203,13 @@ it('ranks errors and drops above load, and uses no stale sample', async () => {
     ...['leaf04 swp9 60', 'leaf02 swp52 40'],
   ])
   expect(counts.measuredLinks).toBe(4)
+})
+
+it('lists the worst link first, and the others by name', async () => {
+  const fabric = new FakeFabric().fail({ ...MTU, interface: 'swp52', peer: 'spine02' })
+  fabric.tables.lldp!.reverse()
+  const { body } = await fabric.run({ hostname: 'leaf01', args: {} })
+  expect(body.match(/(?<=^leaf01 +)swp\d+/gm)).toEqual(['swp52', 'swp1', 'swp2', 'swp49', 'swp51'])
 })
 
 it('selects a host with its neighbors, and reports an unknown one', async () => {
