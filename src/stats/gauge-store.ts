@@ -22,9 +22,12 @@ export interface GaugeSeries {
   readonly steps: readonly (GaugeSummary | undefined)[]
 }
 
+export const RESOURCE_NAMES = ['cpu', 'memory', 'disk'] as const
+export type ResourceName = (typeof RESOURCE_NAMES)[number]
+
 /** In percent. */
 export interface ResourceSeries extends GaugeSeries {
-  readonly resource: 'cpu' | 'memory' | 'disk'
+  readonly resource: ResourceName
   readonly disk?: { readonly name: string; readonly mountPoint: string }
 }
 
@@ -42,9 +45,12 @@ export interface GaugeStore extends SampleArchive {
   readProgress(): Promise<number | undefined>
   /** Saves that time and, in the same write, records a gap from `gapStart` up to it. */
   saveProgress(newest: number, gapStart?: number): Promise<void>
-  /** The series queries throw ApiError if they select too many samples or points. */
-  readResourceSeries(steps: Steps, hostnames: readonly string[]): Promise<ResourceSeries[]>
-  /** @param quantity default: all */
+  /** The series queries read all resources or quantities by default. They throw ApiError if too large. */
+  readResourceSeries(
+    steps: Steps,
+    hostnames: readonly string[],
+    resource?: ResourceName,
+  ): Promise<ResourceSeries[]>
   readOpticsSeries(steps: Steps, filter: InterfaceFilter, quantity?: OpticsQuantity): Promise<OpticsSeries[]>
   /** Returns each host's last sample before a time, if it is recent. Services are not recorded. */
   readResourcesAt(at: number, hostnames: readonly string[]): Promise<Map<string, Sample<'resources'>>>

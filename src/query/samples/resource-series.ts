@@ -1,17 +1,15 @@
 import { builtinQueries } from '../../model/queries/specs.ts'
-import type { ResourceSeries } from '../../stats/gauge-store.ts'
+import { RESOURCE_NAMES, type ResourceSeries } from '../../stats/gauge-store.ts'
 import { createEnumSchema, nullableStringSchema } from '../core/json-schema.ts'
 import { formatPercent } from './sample-query.ts'
 import { defineSeriesQuery } from './series-query.ts'
-
-const RESOURCES = ['cpu', 'memory', 'disk'] as const
 
 /** Handles `show resource-series`: the use of CPU, memory and each disk over time, in percent. */
 export const resourceSeriesHandler = defineSeriesQuery<ResourceSeries>({
   spec: builtinQueries['resource-series'],
   kind: 'resources',
   fields: {
-    resource: createEnumSchema(...RESOURCES),
+    resource: createEnumSchema(...RESOURCE_NAMES),
     diskName: nullableStringSchema,
     mountPoint: nullableStringSchema,
   },
@@ -19,10 +17,9 @@ export const resourceSeriesHandler = defineSeriesQuery<ResourceSeries>({
     ['Resource', 'resource', ({ resource }) => resource],
     ['Mounted On', 'mountPoint', ({ disk }) => disk?.mountPoint ?? '-'],
   ],
-  async read(store, steps, hostnames, args) {
-    const wanted = RESOURCES.find((resource) => args[resource] === true)
-    const found = await store.readResourceSeries(steps, hostnames)
-    return found.filter(({ resource }) => resource === (wanted ?? resource))
+  read(store, steps, hostnames, args) {
+    const wanted = RESOURCE_NAMES.find((resource) => args[resource] === true)
+    return store.readResourceSeries(steps, hostnames, wanted)
   },
   toFields: ({ resource, disk }) => ({
     resource,

@@ -5,7 +5,7 @@ import {
   SAMPLE_INTERVALS_MS,
   type Sample,
 } from '../../model/protocol/samples.ts'
-import type { GaugeKind, GaugeSeries, OpticsSeries, ResourceSeries } from '../gauge-store.ts'
+import type { GaugeKind, GaugeSeries, OpticsSeries, ResourceName, ResourceSeries } from '../gauge-store.ts'
 import { MAX_SAMPLE_SPACING_MS, requirePointLimit, type Steps } from '../rate-series.ts'
 import type { InterfaceFilter } from '../sample-archive.ts'
 import type { InfluxClient, InfluxSeries } from './client.ts'
@@ -25,11 +25,13 @@ export async function queryResourceSeries(
   client: InfluxClient,
   steps: Steps,
   hostnames: readonly string[],
+  wanted: ResourceName | undefined,
 ): Promise<ResourceSeries[]> {
   const summarize = (measurement: GaugeMeasurement, fields: string) =>
     summarizeFields(client, measurement, fields, steps, { hostnames })
-  const hosts = await summarize('resource_util', '^(cpu|memory)_percent$')
-  const disks = await summarize('disk_util', '^percent$')
+  const hosts =
+    wanted === 'disk' ? [] : await summarize('resource_util', `^(${wanted ?? 'cpu|memory'})_percent$`)
+  const disks = (wanted ?? 'disk') === 'disk' ? await summarize('disk_util', '^percent$') : []
   return [
     ...hosts.map(
       ({ field, tags, ...series }): ResourceSeries => ({

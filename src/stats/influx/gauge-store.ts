@@ -1,5 +1,11 @@
 import type { OpticsQuantity, Sample } from '../../model/protocol/samples.ts'
-import type { GaugeStore, HostGaugeSample, OpticsSeries, ResourceSeries } from '../gauge-store.ts'
+import type {
+  GaugeStore,
+  HostGaugeSample,
+  OpticsSeries,
+  ResourceName,
+  ResourceSeries,
+} from '../gauge-store.ts'
 import type { Steps } from '../rate-series.ts'
 import type { InterfaceFilter, SampleTimeRange } from '../sample-archive.ts'
 import type { StatsStore } from '../store.ts'
@@ -88,8 +94,12 @@ export class InfluxGaugeStore implements GaugeStore {
     return points
   }
 
-  readResourceSeries(steps: Steps, hostnames: readonly string[]): Promise<ResourceSeries[]> {
-    return queryResourceSeries(this.influx, steps, hostnames)
+  readResourceSeries(
+    steps: Steps,
+    hostnames: readonly string[],
+    resource?: ResourceName,
+  ): Promise<ResourceSeries[]> {
+    return queryResourceSeries(this.influx, steps, hostnames, resource)
   }
 
   readOpticsSeries(

@@ -200,6 +200,18 @@ test('expects no gauges from a peer of an older release', async () => {
   })
 })
 
+test('does not count the disks toward the limits of another resource', async () => {
+  const [disk] = buildResources(1).disks
+  const disks = Array.from({ length: 100 }, (_, i) => ({ ...disk!, mountPoint: `/mnt/${i}` }))
+  const { gauges } = databases[0]!
+  await gauges.writeSamples([
+    { kind: 'resources', hostname: 'leaf02', time: START, data: { ...buildResources(1), disks } },
+  ])
+  const steps = { from: END - 300 * MINUTE, to: END, stepMs: MINUTE, count: 300 }
+  expect(await gauges.readResourceSeries(steps, ['leaf02'], 'cpu')).toMatchObject([{ resource: 'cpu' }])
+  await expect(gauges.readResourceSeries(steps, ['leaf02'], 'disk')).rejects.toThrow(/30000 points/)
+})
+
 test('limits the series of one host', async () => {
   const rogue = await redis.addAgent('rogue')
   const ports = Array.from({ length: MAX_INTERFACES_PER_HOST + 5 }, (_, i) => [`p${i}`, {}] as const)

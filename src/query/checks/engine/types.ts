@@ -1,9 +1,9 @@
-import type { ExamplePath } from '../../../model/alerts/condition.ts'
 /**
  * A check is a declaration of its name, tables and tests. Each test evaluates one node at a time against a
  * snapshot. The verdict, text and JSON are derived from the findings (evaluate.ts, ../handler.ts).
  */
 
+import type { ExamplePath } from '../../../model/alerts/condition.ts'
 import type { QueryWarning } from '../../../model/messages/query-warnings.ts'
 import type { StoreHealth } from '../../../model/queries/store-reader.ts'
 import type { QuerySpec, Row, Table } from '../../../tables/core/table.ts'
