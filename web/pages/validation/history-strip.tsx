@@ -78,7 +78,7 @@ async function fetchRuns(name: string, until?: number, previous?: LoadedRuns): P
 }
 
 /**
- * Loads the results of the scheduled and continuous checks for the last 24 hours, and keeps live results current.
+ * Loads the results of the scheduled and continuous checks for the last 24 hours, and keeps them current.
  * @param name of the only check to load
  */
 export function useCheckHistory(around: string | undefined, name = ''): CheckHistory {
@@ -136,9 +136,10 @@ export function CheckHistoryStrip({ strip }: { readonly strip: HourlyCheckResult
     >
       {strip.map((verdict, hour) => {
         const height = BAR_HEIGHTS[verdict ?? ''] ?? 0
+        const from = formatAbsoluteTime(start + hour * HOUR_MS, zone)
         return (
           <g key={hour}>
-            <title>{`Hour from ${formatAbsoluteTime(start + hour * HOUR_MS, zone)}: ${verdict ?? 'no result'}`}</title>
+            <title>{`Hour from ${from}: ${verdict ?? 'no result'}`}</title>
             <rect x={hour} width="1" height="1" fill="transparent" />
             <rect class={verdict} x={hour + 0.1} y={1 - height} width="0.8" height={height} />
           </g>
