@@ -1,6 +1,7 @@
 import { formatCell } from '../../tables/core/columns.ts'
 import type { Row, Table } from '../../tables/core/table.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { formatFieldChanges } from './field-diff.ts'
 import type { ParsedChange } from './history-range-scan.ts'
 
@@ -20,12 +21,25 @@ export function formatRowName({ table, before, after }: ParsedChange): string {
 /** Describes a change to any table in one self-contained line. */
 export function summarizeChange({ table, before, after }: ParsedChange, actions = TEXT_ACTIONS): string {
   const isConfig = table.name === 'config'
-  if (before && after && !isConfig) return formatFieldChanges(before.row, after.row, table.fields).join(', ')
+  if (before && after && !isConfig) {
+    const [oldRow, newRow] = [withIsoTimes(table, before.row), withIsoTimes(table, after.row)]
+    return formatFieldChanges(oldRow, newRow, table.fields).join(', ')
+  }
   // A line of configuration is its own key, so only its position can change.
   const action = before && after ? 'moved' : after ? actions.added : actions.removed
   const maxLength = isConfig ? MAX_LINE_LENGTH : MAX_ROW_TEXT_LENGTH
   const rowText = truncatePrintable(summarizeRow(table, (after ?? before)!.row), maxLength)
   return rowText === '' ? action : `${action}: ${rowText}`
+}
+
+/** Replaces epoch seconds, such as the start of a service. An agent can report any number as a time. */
+function withIsoTimes({ formats = {} }: Table, row: Row): Row {
+  const times = Object.entries(formats).flatMap(([field, format]) => {
+    const value = row[field]
+    const time = typeof value === 'number' && (format === 'age' || format === 'uptime') ? value * 1000 : NaN
+    return Number.isNaN(new Date(time).getTime()) ? [] : [[field, formatIsoSeconds(time)] as const]
+  })
+  return { ...row, ...Object.fromEntries(times) }
 }
 
 type OptionalValue = Row[string] | undefined
@@ -61,6 +75,7 @@ const ROW_SUMMARIES: Readonly<Record<string, (row: Row) => string>> = {
       withLabel('floods to', row.replicationList),
     ]),
   evpn: (row) => joinValues([row.type, withLabel('VTEP', row.vtepIp), withLabel('import', row.importRt)]),
+  services: (row) => joinValues([row.status, withLabel('PID', row.pid)]),
   // The key says it all.
   rule: () => '',
   lldp: () => '',

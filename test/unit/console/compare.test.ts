@@ -62,6 +62,12 @@ it('lists changed fields, and only the changed items of a list', () => {
   ])
 })
 
+it('shows the restart of a service as times', () => {
+  expect(
+    listFieldChanges({ before: { since: 1_795_446_000 }, after: { since: 1_795_446_060 } }),
+  ).toMatchObject([{ removed: '2026-11-23 15:00:00 UTC', added: '2026-11-23 15:01:00 UTC' }])
+})
+
 describe('configuration', () => {
   const top = (line: string): ConfigRow => ({ section: '', line })
   const bgp = (line: string): ConfigRow => ({ section: 'router bgp 1', line })

@@ -21,6 +21,9 @@ export interface TimeContext {
 export const getFormat = (schema: FieldSchema): FieldFormat | undefined =>
   schema['x-format'] ?? (isTimestampField(schema) ? 'age' : undefined)
 
+/** An agent can report any number as a time, and formatting one that no date can hold would throw. */
+export const isDate = (epochSeconds: number) => !Number.isNaN(new Date(epochSeconds * 1000).getTime())
+
 /** Formats a value of a row as the CLI does, by the schema of its field. */
 export function formatValue(value: unknown, schema: FieldSchema, row: ApiRow, times: TimeContext): string {
   if (isEmptyValue(value)) return schema.placeholder ?? EMPTY_TEXT

@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks'
 import { Age } from '../../components/age.tsx'
 import { HostLink } from '../../components/common.tsx'
 import { getDisplayValue } from '../../lib/display-value.ts'
+import { useTimeZone } from '../../lib/time.ts'
 import {
   CHANGE_KINDS,
   CHANGE_SIGNS,
@@ -16,13 +17,14 @@ const PAGE_ROWS = 200
 
 export function DifferenceList({ title, rows }: DifferenceGroup) {
   const [limit, setLimit] = useState(INITIAL_ROWS)
+  const zone = useTimeZone()
   const shown = rows.slice(0, limit)
   return (
     <>
       <ul class="compare-rows" aria-label={title}>
         {shown.map((row, i) => {
           const kind = CHANGE_KINDS[row.dbState]
-          const fields = listFieldChanges(row)
+          const fields = listFieldChanges(row, zone)
           return (
             <li key={i} class={`compare-${kind}`}>
               <b>{CHANGE_SIGNS[kind]}</b>

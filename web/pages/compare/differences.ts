@@ -2,6 +2,8 @@
 
 import { isAgingEntry, isDynamicRoute } from '../../../src/model/queries/routine-changes.ts'
 import { subtractList } from '../../../src/text/parse/subtract-list.ts'
+import { isDate } from '../../lib/table/value-text.ts'
+import { formatAbsoluteTime, type TimeZoneChoice } from '../../lib/time-text.ts'
 
 type Row = Readonly<Record<string, unknown>>
 
@@ -103,17 +105,27 @@ export interface FieldChange {
   readonly isList: boolean
 }
 
+/** The fields of services and BGP sessions that hold epoch seconds. */
+const TIME_FIELDS = ['since', 'lastReset']
+
 function formatValue(value: unknown): string {
   if (typeof value === 'boolean') return value ? 'yes' : 'no'
   return Array.isArray(value) ? value.join(', ') : String(value ?? '')
 }
 
 /** Lists the fields that differ in a changed row. An added or removed row has none. */
-export function listFieldChanges({ before, after }: Pick<Difference, 'before' | 'after'>): FieldChange[] {
+export function listFieldChanges(
+  { before, after }: Pick<Difference, 'before' | 'after'>,
+  zone: TimeZoneChoice = 'utc',
+): FieldChange[] {
   if (!before || !after) return []
   return Object.keys({ ...before, ...after }).flatMap((field): FieldChange[] => {
     const [oldValue, newValue] = [before[field], after[field]]
-    const [oldText, newText] = [formatValue(oldValue), formatValue(newValue)]
+    const format = (value: unknown) =>
+      TIME_FIELDS.includes(field) && typeof value === 'number' && isDate(value)
+        ? formatAbsoluteTime(value * 1000, zone)
+        : formatValue(value)
+    const [oldText, newText] = [format(oldValue), format(newValue)]
     if (oldText === newText) return []
     if (Array.isArray(oldValue) && Array.isArray(newValue)) {
       const removed = formatValue(subtractList(oldValue, newValue))
