@@ -60,6 +60,17 @@ it('is operated by keyboard, and leaves the keys of fields and the terminal alon
   expect(errors).toEqual([])
 })
 
+it('scans more than a day of history only on request', async () => {
+  const ranges = new Set<string | null>()
+  page.on('request', (request) => ranges.add(new URL(request.url()).searchParams.get('between')))
+  await page.goto('/search?q=00:02:00:00:00:99')
+  const link = page.getByRole('link', { name: 'Search 30 days of history' })
+  await link.waitFor()
+  expect(ranges).not.toContain('30d')
+  await link.click()
+  await expect.poll(() => ranges.has('30d')).toBe(true)
+})
+
 it('leads from an address to its port, and to its port before a move, on a phone', async () => {
   await page.setViewportSize({ width: 390, height: 844 })
   await page.goto('/search?q=10.1.10')

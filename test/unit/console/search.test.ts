@@ -63,7 +63,7 @@ describe('an address', () => {
       '10.1.10.11 is server01 eth1, attached to leaf02 swp3, VLAN 10, VNI 10010',
     ])
     expect(rows.slice(1)).toEqual([
-      'leaf02 swp3|Access port|10',
+      'leaf02 swp3|Access port or uplink: no LLDP neighbor|10',
       'leaf01 vxlan0|Remote, behind VTEP 10.0.0.2|10',
     ])
     expect(history[0]).toBe(`MAC ${SERVER_MAC} moved from leaf01 swp1 to leaf02 swp3, VLAN 10`)
@@ -93,6 +93,21 @@ describe('an address', () => {
     expect(headline).toBe('10.1.10.11 is server01 eth1, attached to leaf02 swp3, VLAN 10, VNI 10010')
     expect(rows).toContain('access7 bond0|Uplink, toward leaf02|10')
     expect(urls.filter((url) => url.includes('access'))).toEqual([])
+  })
+
+  it('is not attached to an uplink that has no LLDP neighbor', async () => {
+    network.addHost('core')
+    network.put('core', 'mac', { macAddress: SERVER_MAC, egressPort: 'swp49' })
+    expect((await search(SERVER_MAC)).headline).toContain(
+      'learned on core swp49 and leaf02 swp3 (the access port is unknown without LLDP)',
+    )
+    network.addNeighbor('leaf02', 'swp3', 'server01', 'eth1')
+    const { headline, rows } = await search(SERVER_MAC)
+    expect(headline).toBe(`${SERVER_MAC} is server01 eth1, attached to leaf02 swp3, VLAN 10, VNI 10010`)
+    expect(rows.slice(0, 2)).toEqual([
+      'leaf02 swp3|Access port|10',
+      'core swp49|Learned on a port without an LLDP neighbor|10',
+    ])
   })
 
   it('without an owner is located by ARP, and has the longest-prefix routes', async () => {

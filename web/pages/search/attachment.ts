@@ -15,9 +15,10 @@ import type { InterfaceRef, LldpRow, MacRow, SearchReader } from './reader.ts'
 /**
  * What a bridge entry says about a MAC address, the most telling first. `indirect` is a port with another
  * device in between, such as a hypervisor or a switch without an agent. `adjacent` faces a bridge that has
- * the address itself, which can be a host or another switch.
+ * the address itself, which can be a host or another switch. `unverified` has no LLDP neighbor, so it may be
+ * an access port or an uplink. It is `transit` if LLDP shows that the access port is another one.
  */
-const ROLES = ['access', 'indirect', 'adjacent', 'own', 'uplink', 'remote'] as const
+const ROLES = ['access', 'indirect', 'unverified', 'adjacent', 'own', 'uplink', 'transit', 'remote'] as const
 
 interface MacEntry extends MacRow {
   readonly role: (typeof ROLES)[number]
@@ -37,7 +38,7 @@ export const MAX_LOOKUPS = 4
 
 const toPort = ({ hostname, egressPort }: MacRow): InterfaceRef => ({ hostname, interface: egressPort })
 const isLearned = ({ origin, remote }: MacRow) => !origin && !remote
-export const isEdge = ({ role }: MacEntry) => role === 'access' || role === 'indirect'
+export const isEdge = ({ role }: MacEntry) => ['access', 'indirect', 'unverified'].includes(role)
 
 /** Finds the port at which a MAC address enters the network. */
 export async function locateMac(
@@ -89,18 +90,18 @@ function classifyEntries(
     const direct = peers.find(
       (cable) => ownerHosts.has(cable.peerHostname) || cable.peerPortId === row.macAddress,
     )
-    if (direct || peers.length === 0) return { ...row, role: 'access', peer: direct?.peerHostname }
+    if (direct) return { ...row, role: 'access', peer: direct.peerHostname }
+    if (peers.length === 0) return { ...row, role: 'unverified' }
     const forwarder = peers.find(({ peerHostname }) => forwarders.has(peerHostname))
     return { ...row, role: forwarder ? 'uplink' : 'indirect', peer: (forwarder ?? peers[0]!).peerHostname }
   })
   // If LLDP confirms the access port, the other devices are switches on the way to it.
-  const isConfirmed = entries.some(
-    ({ role, peer }) => role === 'adjacent' || (role === 'access' && peer !== undefined),
-  )
+  const isConfirmed = entries.some(({ role }) => role === 'adjacent' || role === 'access')
   return entries
-    .map(
-      (entry): MacEntry => (isConfirmed && entry.role === 'indirect' ? { ...entry, role: 'uplink' } : entry),
-    )
+    .map((entry): MacEntry => {
+      if (!isConfirmed || entry.role === 'access' || !isEdge(entry)) return entry
+      return { ...entry, role: entry.role === 'indirect' ? 'uplink' : 'transit' }
+    })
     .sort((a, b) => ROLES.indexOf(a.role) - ROLES.indexOf(b.role))
 }
 
@@ -122,7 +123,12 @@ async function describeAttachment(
     )
     const distinct = [...new Map(segments.map((segment) => [JSON.stringify(segment), segment])).values()]
     const more = listUnique(edges.map(({ vlan }) => vlan)).length > distinct.length ? 'more VLANs' : ''
-    return joinPhrases([phrase`attached to ${listPhrases(ports)}`, joinPhrases([...distinct, more], '; ')])
+    // Of several ports, one without LLDP may be the other half of an MLAG bond, or merely on the way.
+    const isAmbiguous = ports.length > 1 && edges.some(({ role }) => role === 'unverified')
+    const place = isAmbiguous
+      ? phrase`learned on ${listPhrases(ports)} (the access port is unknown without LLDP)`
+      : phrase`attached to ${listPhrases(ports)}`
+    return joinPhrases([place, joinPhrases([...distinct, more], '; ')])
   }
   const adjacent = entries.filter(({ role }) => role === 'adjacent').map((entry) => linkPort(toPort(entry)))
   if (adjacent.length > 0) return phrase`learned on ${listPhrases(adjacent)}`
@@ -167,6 +173,8 @@ function describeRole({ role, peer, vtep }: MacEntry): Phrase {
   const labels = {
     access: 'Access port',
     indirect: `Edge port, through ${peer}`,
+    unverified: 'Access port or uplink: no LLDP neighbor',
+    transit: 'Learned on a port without an LLDP neighbor',
     adjacent: `Link to the owner, ${peer}`,
     own: 'Own address',
     uplink: `Uplink, toward ${peer}`,

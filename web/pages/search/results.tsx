@@ -158,7 +158,6 @@ interface HistoryListProps {
   /** Undefined while it loads. */
   readonly history: SearchHistory | undefined
   readonly text: string
-
   readonly children: ComponentChildren
 }
 

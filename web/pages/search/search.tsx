@@ -24,7 +24,7 @@ type AgentsResponse = ApiResponse & { readonly agents: readonly AgentRow[] }
 export function SearchPage() {
   const { search, visit } = useLocation()
   const text = (search.get('q') ?? '').trim()
-  const days = search.get('days') ?? undefined
+  const days = search.get('days') ?? '1'
   const query = parseSearch(text)
   const submit = (event: SubmitEvent) => {
     event.preventDefault()
@@ -56,7 +56,7 @@ export function SearchPage() {
         <p class="muted">Find where something is and where it was. Press / on any page to search.</p>
       ) : query.kind === 'invalid' ? (
         <WarningBanner messages={[query.reason]} level="bad" />
-      ) : days !== undefined && !RANGE_LABELS.has(days) ? (
+      ) : !RANGE_LABELS.has(days) ? (
         <WarningBanner messages={['The parameter days must be 1, 7 or 30.']} level="bad" />
       ) : (
         <AgentLoader key={`${visit} ${text} ${search.get('around')}`} query={query} text={text} days={days} />
@@ -68,7 +68,7 @@ export function SearchPage() {
 interface SearchProps {
   readonly query: SearchQuery
   readonly text: string
-  readonly days: string | undefined
+  readonly days: string
 }
 
 /** The agents name the hosts, tell whose data is stale, and resolve the selected time. */
@@ -105,20 +105,13 @@ function useReader<T>(
   return state && state.key === key ? { reader: state.reader, result: state.result! } : undefined
 }
 
-function SearchResults({
-  query,
-  text,
-  days: chosenDays,
-  response,
-}: SearchProps & { readonly response: AgentsResponse }) {
+function SearchResults({ query, text, days, response }: SearchProps & { readonly response: AgentsResponse }) {
   const time = getResponseTime(response)
   const current = useReader(text, time === undefined ? {} : { around: formatIsoSeconds(time) }, (reader) => {
     reader.addNotes(response.notes)
     return findCurrent(query, response.agents, reader)
   })
   const isAbsent = current?.result.answers.length === 0
-  // An unknown name is usually a typo, which does not justify scanning a month of every host's history.
-  const days = chosenDays ?? (isAbsent && query.kind !== 'name' ? '30' : '1')
   const range =
     time === undefined
       ? { between: `${days}d`, and: 'now' }
@@ -130,7 +123,10 @@ function SearchResults({
   const answers = isAbsent
     ? [explainAbsence(describeQuery(query), reader, history, RANGE_LABELS.get(days)!)]
     : finding.answers
-
+  // Something unknown is usually a typo, which does not justify scanning a month of history unasked.
+  const canLookFurther =
+    isAbsent && days !== '30' && history?.entries.length === 0 && history.reader.historyStart === undefined
+  const furtherLink = { text: 'Search 30 days of history', path: '/search', params: { q: text, days: '30' } }
   const historyList = (
     <HistoryList key={days} history={history} text={text}>
       <select
@@ -152,7 +148,7 @@ function SearchResults({
     <StaleHostsContext.Provider value={listStaleHosts(response.agents)}>
       <AnswerCard
         answers={answers}
-        links={finding.links}
+        links={canLookFurther ? [furtherLink, ...finding.links] : finding.links}
         lastEntry={isAbsent ? history?.entries[0] : undefined}
         text={text}
       />
