@@ -121,6 +121,11 @@ it('charts the busiest data port, its optics and the resources, with one query e
   expect(Object.fromEntries(listQueries('interface-rates').at(-1)!.searchParams)).toMatchObject({
     ...{ interface: 'swp52', between: '2026-11-23T14:05:00Z', and: '2026-11-23T14:20:00Z' },
   })
+
+  // A module that has no recorded samples still shows its state.
+  await page.route('**/api/v1/dom-series?*', (route) => route.fulfill({ json: { 'dom-series': [] } }))
+  await page.goto('/node?hostname=leaf01&interface=swp1')
+  await page.getByText('-0.97 dBm, ok').waitFor()
   expect(errors).toEqual([])
 })
 

@@ -53,7 +53,7 @@ const listReadable = (page: Page, selector: string) =>
     .map((cell) => cell.textContent)`)
 
 it("shows the CLI's columns and whole reasons, and scrolls through rows of different heights", async () => {
-  const page = await visit('/network/bgp?vrf=red&around=1h', 1440)
+  const page = await visit('/network/bgp?vrf=red&around=1h&count=true', 1440)
   expect(await listReadable(page, 'th')).toEqual([
     'Hostname',
     'Neighbor',

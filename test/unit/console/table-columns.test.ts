@@ -164,6 +164,11 @@ describe('cells', () => {
     expect([rotten!.cells['NTP Sync']!.level, rotten!.texts['Sys Uptime']]).toEqual(['unknown', '1m:0s'])
   })
 
+  it('survives a time that no date can hold', () => {
+    const [{ time }] = Object.values(render('services', [{ since: 1e15 }])[0]!.cells) as [{ time?: number }]
+    expect(time).toBeUndefined()
+  })
+
   it('tells a failed link from one that is shut down', () => {
     const rows = render(
       'interfaces',
@@ -173,6 +178,18 @@ describe('cells', () => {
       ['bad', 'bad'],
       [undefined, 'unused'],
     ])
+  })
+
+  it('marks an MLAG pair that is up, but has lost its backup link or a bond', () => {
+    const pair = { peerRole: 'primary', state: 'up', backup: 'up', dual: ['bond1'], single: [], down: [] }
+    const faults = [{}, { backup: 'down' }, { single: ['bond2'] }, { down: ['bond2 conflicted'] }]
+    const rows = render(
+      'mlag',
+      faults.map((fault) => ({ ...pair, ...fault })),
+    )
+    expect(rows.map(({ level }) => level)).toEqual([undefined, 'bad', 'warning', 'bad'])
+    expect(Object.keys(rows[3]!.texts).slice(-3)).toEqual(['Down', 'Single', 'Peer Role'])
+    expect(render('evpn', [{ inKernel: true, duplicates: ['10.1.1.1'] }])[0]!.level).toBe('bad')
   })
 
   it('links both ends of a cable to their ports, and an alert to its page', () => {

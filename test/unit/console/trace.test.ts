@@ -220,6 +220,15 @@ it('shows the errors of a port at that port', async () => {
   expect(listFindings(result)).toMatchObject([{ text: 'spine02 swp1: 12 RX errors in the last 4m:0s' }])
 })
 
+it('warns of probe loss that is too small to change the verdict', async () => {
+  const probe = { source: '10.1.1.101', target: FAR, state: 'lossy', lossPercent: 5, rttMs: 1 }
+  const result = { ...(await runTrace(leafSpine())), probe }
+  expect(formatHeadline(result)).toBe('Delivered, with warnings')
+  expect(listFindings(result)).toMatchObject([
+    { text: `5% of the probes from 10.1.1.101 to ${FAR} are lost` },
+  ])
+})
+
 it('lists an MTU mismatch once for both directions', async () => {
   expect(listFindings(await runTrace(leafSpine().change('leaf01', 'swp51', { mtu: 1400 })))).toMatchObject([
     { scope: '1 of 2 forward paths, 1 of 2 return paths' },

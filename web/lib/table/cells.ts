@@ -3,7 +3,7 @@ import { getDisplayValue } from '../display-value.ts'
 import { type ApiRow, type FieldSchema, type FieldSchemas, HOST_FIELDS, isEmptyValue } from './columns.ts'
 import { humanizeField } from './labels.ts'
 import { type CellLevel, findLevel, findProblemLevel } from './status.ts'
-import { EMPTY_TEXT, formatValue, getFormat, type TimeContext } from './value-text.ts'
+import { EMPTY_TEXT, formatValue, getFormat, isDate, type TimeContext } from './value-text.ts'
 
 export interface TableCell {
   readonly text: string
@@ -60,8 +60,10 @@ function buildCell(fields: FieldSchemas, field: string, row: ApiRow, times: Time
     return { text: formatAge(to - from), sortKey: to - from, time: Number(value) * 1000 }
   }
   const text = formatValue(value, schema, row, times)
-  if (typeof value === 'number')
-    return { text, sortKey: value, ...(TIME_FORMATS.includes(getFormat(schema)) && { time: value * 1000 }) }
+  if (typeof value === 'number') {
+    const isTime = TIME_FORMATS.includes(getFormat(schema)) && isDate(value)
+    return { text, sortKey: value, ...(isTime && { time: value * 1000 }) }
+  }
   const [level, link] = [findLevel(row, field), findLink(field, schema, row)]
   const isHost = HOST_FIELDS.includes(field) && isSingleName(value)
   return { text, sortKey: text, isHost, ...(level && { level }), ...(link && { link }) }

@@ -38,8 +38,8 @@ export interface TableColumn {
 
 /** The complete rows of a change, which its other fields summarize, and the old name of `skewSeconds`. */
 const REDUNDANT_FIELDS = ['before', 'after', 'skew']
-/** Marks a row that may be stale. It follows the CLI's columns directly, as the CLI's `?` does. */
-const CURRENT_FIELD = 'current'
+/** These say why a row is marked as stale or faulty, so they follow the CLI's columns directly. */
+const PROBLEM_FIELDS = ['current', 'down', 'single', 'duplicates']
 
 export const HOST_FIELDS = ['hostname', 'peerHostname', 'targetHostname']
 
@@ -69,7 +69,8 @@ export function describeFields(list: Schema, params: Readonly<Record<string, str
     annotate(field, { heading: rewordTitle(title), ...rest })
     if (duplicate !== undefined) annotate(duplicate, { isRedundant: true })
   }
-  if (fields[CURRENT_FIELD]) annotate(CURRENT_FIELD, { position })
+  for (const field of PROBLEM_FIELDS)
+    if (fields[field]) annotate(field, { position: fields[field].position ?? position++ })
   for (const field of REDUNDANT_FIELDS)
     if (fields[field] && fields[field].position === undefined) annotate(field, { isRedundant: true })
   return fields

@@ -46,17 +46,28 @@ export const LEVEL_ORDER: readonly (CellLevel | undefined)[] = [
   'good',
 ]
 
+/** These lists name faults: MLAG bonds that are held down or attached once, and duplicate EVPN addresses. */
+const LEVEL_BY_LIST_FIELD = new Map<string, CellLevel>([
+  ['down', 'bad'],
+  ['single', 'warning'],
+  ['duplicates', 'bad'],
+])
+
 /** The fields that say whether the object of a row is healthy. The others qualify that, or are no verdict. */
-const VERDICT_FIELDS = [...HEALTH_FIELDS, 'ntpSync', 'drops', 'inKernel', 'current']
+const VERDICT_FIELDS = [
+  ...[...HEALTH_FIELDS, 'backup', 'ntpSync', 'drops', 'inKernel', 'current'],
+  ...LEVEL_BY_LIST_FIELD.keys(),
+]
 
 /** Returns the status that a field reports, if any. */
 export function findLevel(row: ApiRow, field: string): CellLevel | undefined {
-  const levels = LEVELS_BY_FIELD.get(field)
+  const [levels, value] = [LEVELS_BY_FIELD.get(field), row[field]]
   // A removed row has no state any more. The severity of a rule or a resolved alert is no present problem.
-  if (!levels || row.dbState === 'Del') return undefined
+  if (row.dbState === 'Del') return undefined
+  if (!levels) return Array.isArray(value) && value.length > 0 ? LEVEL_BY_LIST_FIELD.get(field) : undefined
   if (field === 'severity' && (row.state === 'resolved' || 'thresholdType' in row)) return undefined
   // An OSPF interface lists the states of all its neighbors.
-  const found = String(row[field])
+  const found = String(value)
     .toLowerCase()
     .split(', ')
     .map((word) => levels.get(word))

@@ -45,23 +45,20 @@ export function OpticsCharts({ scope, port }: OpticsProps) {
     { hostname, interface: port },
     { ...range, stepSeconds },
   )
-  // Without charts, only the latest sample tells whether there is a module.
-  const isCharted = hasDatabase && !series.error
-  const hasModule = series.data && getResponseRows(series.data, 'dom-series').length > 0
+  // A module that is not recorded yet still has its latest sample, which may be an alarm.
+  const isRecorded = series.data && getResponseRows(series.data, 'dom-series').length > 0
   return (
     <>
       {series.error && <QueryProblems polls={[series]} />}
-      {(hasModule || !isCharted) && (
-        <div class="node-charts">
-          {MEASUREMENTS.map((measurement) => (
-            <OpticsCard
-              key={measurement.type}
-              {...{ scope, port, measurement }}
-              series={hasModule ? series : undefined}
-            />
-          ))}
-        </div>
-      )}
+      <div class="node-charts">
+        {MEASUREMENTS.map((measurement) => (
+          <OpticsCard
+            key={measurement.type}
+            {...{ scope, port, measurement }}
+            series={isRecorded ? series : undefined}
+          />
+        ))}
+      </div>
     </>
   )
 }

@@ -70,6 +70,8 @@ export function PortSection({
   const name = search.get('interface') || search.get('port') || busiest.current
   const port = ports.find((candidate) => candidate.name === name)
   const link = linkRows.find((row) => row.interface === name)
+  const isOff =
+    counterRows.length === 0 && counters.data?.notes?.some(({ code }) => code === 'statistics-off')
   const toUrl = (selected: string) =>
     buildUrl(path, { ...Object.fromEntries(search), port: '', interface: selected })
   return (
@@ -104,6 +106,12 @@ export function PortSection({
         {children}
       </div>
       <QueryProblems polls={pastRange && counters.error ? [links] : [links, counters]} />
+      {port && isOff && (
+        <p class="muted">
+          Interface statistics are off. To enable them, run <code>netq config add stats</code> on the node,
+          and restart its agent.
+        </p>
+      )}
       {port ? (
         <PortCharts
           key={port.name}

@@ -29,7 +29,9 @@ export function NodeStatistics({ hostname, isCurrent }: Pick<ChartScope, 'hostna
   const typed = search.get('range') ?? DEFAULT_RANGE.name
   const range = RANGES.find(({ name }) => name === typed) ?? DEFAULT_RANGE
   const series = useSeriesQuery('resource-series', { hostname }, range)
-  const hasDatabase = series.data !== undefined || series.error?.status !== UNAVAILABLE_STATUS
+  // An overloaded server responds with the same status.
+  const isUnavailable = series.error?.status === UNAVAILABLE_STATUS && series.error.code !== 'busy'
+  const hasDatabase = series.data !== undefined || !isUnavailable
   const scope = { hostname, range, isCurrent, hasDatabase }
   const names = RANGES.map(({ name }) => name).join(', ')
   return (

@@ -11,8 +11,8 @@ import { ParameterForm } from './parameter-form.tsx'
 import { QueryTable } from './query-table.tsx'
 
 const DEFAULT_QUERY = 'agents'
-/** URL parameters that belong to the page and are not passed to the query. */
-const PAGE_PARAMS = ['find', 'sort', 'columns', 'problems', 'around']
+/** These are not passed to the query: the page's own parameters, and `count`, which would omit the rows. */
+const PAGE_PARAMS = ['find', 'sort', 'columns', 'problems', 'around', 'count']
 
 const toPagePath = (name: string) => `/network/${name}`
 

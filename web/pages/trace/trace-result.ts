@@ -135,7 +135,7 @@ export function listFindings(result: TraceJson): TraceFinding[] {
     ['forward', result] as const,
     ...(result.back ? [['return', result.back] as const] : []),
   ]
-  const found = directions.flatMap(([name, { paths, linkErrors = [] }]) => {
+  const found = directions.flatMap(([name, { paths, linkErrors = [], probe }]) => {
     const occurrences = paths.flatMap((path) => {
       const reason = getStopReason(path)
       const warnings = path.warnings.filter((warning) => !isNote(warning))
@@ -148,7 +148,13 @@ export function listFindings(result: TraceJson): TraceFinding[] {
         })),
       ]
     })
+    // A little loss does not change the verdict of the paths.
+    const isLossy = probe?.state === 'lossy' && paths.every(({ verdict }) => verdict === 'delivered')
+    const losses = isLossy
+      ? [`${probe.lossPercent}% of the probes from ${probe.source} to ${probe.target} are lost`]
+      : []
     return [
+      ...losses.map((text) => ({ level: 'warning' as const, text, key: text, scope: `${name} path` })),
       ...[...Map.groupBy(occurrences, ({ key }) => key).values()].map((group) => ({
         ...group[0]!,
         scope: paths.length === 1 ? `${name} path` : `${group.length} of ${paths.length} ${name} paths`,

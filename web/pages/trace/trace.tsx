@@ -53,7 +53,7 @@ export function TracePage() {
       buildUrl(path, Object.fromEntries(FIELDS.map(({ name }) => [name, String(form.get(name)).trim()]))),
     )
   return (
-    <section class="trace-page" aria-busy={loading}>
+    <section class="trace-page" aria-busy={hasInput && loading}>
       <h1>Trace</h1>
       <form
         key={search.toString()}
