@@ -1,0 +1,146 @@
+import { join, resolve } from 'node:path'
+import type { Browser, Page } from 'playwright-core'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { findFabricBlocker } from '../../../lab/fabric/network.ts'
+import { logIn, openBrowser, openPage } from '../../../lab/util/browser.ts'
+import { runCleanups } from '../../../lab/util/cleanup.ts'
+import { skip } from '../../setup/skip.ts'
+import { freshAddresses } from '../../support/addresses.ts'
+import { findA11yViolations, hasBrowser } from '../../support/browser.ts'
+import { type RunningDemo, startDemo } from '../../support/demo.ts'
+
+const { NETQ_PICTURES } = process.env
+/** Directory for the documentation screenshots, such as docs/console. None are taken if it is unset. */
+const SCREENSHOT_DIR = NETQ_PICTURES && resolve(import.meta.dirname, '../../..', NETQ_PICTURES)
+
+const DEADLINE_MS = 120_000
+
+/** Each fault, with what the console must name as its cause. */
+const FAULTS = [
+  ['mtu leaf01 swp51', /leaf01.*swp51.*9216.*1400/s],
+  ['bgp-shutdown leaf03 swp52', /leaf03.*swp52.*shutdown/s],
+  ['blackhole spine01 10.0.0.5', /spine01.*10\.0\.0\.5.*blackhole/s],
+  ['vlan leaf01 swp1', /leaf01.*swp1.*br20/s],
+  ['link-down leaf03 swp3', /leaf03.*swp3.*down/s],
+] as const
+
+/** Each page, with a text that shows that it is complete. */
+const PAGES = {
+  overview: ['/', 'Worst links'],
+  alerts: ['/alerts', 'Alerts'],
+  topology: ['/topology', 'spine02'],
+  node: ['/node?hostname=leaf01&range=15m', 'CPU'],
+  search: ['/search?q=172.16.10.103', 'leaf03'],
+  network: ['/network/bgp', 'spine02'],
+  validation: ['/validation', 'reachability'],
+  check: ['/validation/mtu', 'checked'],
+  events: ['/events', 'leaf01'],
+  compare: ['/compare', 'Compare'],
+  trace: ['/trace?from=server01&to=172.16.10.103', 'VNI 10'],
+  cluster: ['/cluster', 'replica'],
+  terminal: ['/terminal', 'netq'],
+} as const
+const DESKTOP = { width: 1440, height: 900 }
+const PHONE = { width: 390, height: 844 }
+/** The phone screenshots that the documentation links to. */
+const PHONE_SCREENSHOTS = ['overview', 'topology', 'trace']
+
+const blocker = findFabricBlocker() ?? (hasBrowser ? undefined : 'needs chromium')
+if (blocker !== undefined) it('the console of the fabric demo', () => skip(blocker))
+else describe('the console of the fabric demo', { timeout: 600_000 }, defineTests)
+
+function defineTests() {
+  const cleanups: (() => Promise<void>)[] = []
+  let demo: RunningDemo
+  let browser: Browser
+  let page: Page
+  let errors: string[]
+  beforeAll(async () => {
+    demo = await startDemo('npm run demo -- --fabric', (clean) => cleanups.push(clean))
+    browser = await openBrowser(join(demo.cwd, 'browser'))
+    ;({ page, errors } = await openPage(browser, await demo.publishConsole(freshAddresses()[0])))
+    await page.setViewportSize(DESKTOP)
+    await logIn(page, demo.user, demo.password)
+  }, 600_000)
+  afterAll(() =>
+    runCleanups(
+      () => browser?.close(),
+      () => demo?.stop(),
+      ...cleanups,
+    ),
+  )
+
+  const getStatus = () => page.getByLabel('Network status')
+  const getAlerts = () => page.getByRole('list', { name: 'Alerts', exact: true }).getByRole('listitem')
+  const runFault = async (action: 'begin' | 'heal', fault: string) =>
+    expect(await demo.type(`.demo/fabric/fault ${action} ${fault}`)).toMatchObject({ status: 0 })
+
+  /** Leaves the landing page open, as a NOC does. */
+  async function waitUntilHealthy() {
+    await page.goto('/')
+    await getStatus().getByText('The network is healthy').waitFor()
+  }
+
+  /** Checks a page on a desktop and on a phone, one in the light scheme and one in the dark. */
+  async function inspect(name: string, path: string, text: string, isBroken: boolean) {
+    for (const viewport of [PHONE, DESKTOP]) {
+      const isPhone = viewport === PHONE
+      await page.setViewportSize(viewport)
+      await page.emulateMedia({ colorScheme: isPhone === isBroken ? 'dark' : 'light' })
+      await page.goto(path)
+      await page.getByRole('main').getByText(text).locator('visible=true').first().waitFor()
+      expect(await findA11yViolations(page), `${name} at ${viewport.width} px`).toEqual([])
+      const overflow = 'document.documentElement.scrollWidth - document.documentElement.clientWidth'
+      expect(await page.evaluate(overflow), `overflow of ${name} at ${viewport.width} px`).toBe(0)
+      if (SCREENSHOT_DIR && isBroken && (!isPhone || PHONE_SCREENSHOTS.includes(name)))
+        await page.screenshot({
+          path: join(SCREENSHOT_DIR, `${name}${isPhone ? '-phone' : ''}.png`),
+          fullPage: !isPhone,
+        })
+    }
+  }
+
+  it('shows every page of a healthy network', async () => {
+    await waitUntilHealthy()
+    for (const [name, [path, text]] of Object.entries(PAGES)) await inspect(name, path, text, false)
+    expect(errors).toEqual([])
+  })
+
+  it.for(FAULTS)(
+    'leads from the landing page to the cause in one click: %s',
+    async ([fault, cause], test) => {
+      await waitUntilHealthy()
+      await runFault('begin', fault)
+      test.onTestFinished(() => runFault('heal', fault))
+      await getStatus().getByText('The network has faults').waitFor()
+      await getAlerts().getByText('firing').first().waitFor()
+      expect(await page.title()).toMatch(/^\(\d+\) /)
+
+      await getAlerts().first().getByRole('link').click()
+      const section = page.getByRole('region', { name: 'Probable cause' })
+      await expect.poll(() => section.textContent(), { timeout: DEADLINE_MS }).toMatch(cause)
+      expect((await section.boundingBox())!.y, 'above the fold').toBeLessThan(DESKTOP.height / 2)
+      expect(errors).toEqual([])
+    },
+  )
+
+  it('shows every page of a broken network, and acknowledges an alert', async (test) => {
+    await waitUntilHealthy()
+    for (const [fault] of [FAULTS[2], FAULTS[0]]) {
+      const count = await getAlerts().count()
+      await runFault('begin', fault)
+      test.onTestFinished(() => runFault('heal', fault))
+      await getAlerts().getByText('firing').nth(count).waitFor()
+    }
+    const alertPath = await getAlerts().filter({ hasText: 'MTU' }).getByRole('link').getAttribute('href')
+    for (const [name, [path, text]] of Object.entries(PAGES)) await inspect(name, path, text, true)
+    await inspect('alert', alertPath!, 'Probable cause', true)
+
+    await page.goto('/')
+    await getAlerts().first().getByRole('button', { name: 'Acknowledge' }).click()
+    await getAlerts().getByText(`acknowledged by ${demo.user}`).waitFor()
+    expect((await demo.type('bin/netq show alerts')).out).toContain(' acknowledged ')
+    expect(await getStatus().textContent()).toContain('The network has faults')
+    expect(errors).toEqual([])
+  })
+}
