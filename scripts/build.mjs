@@ -28,8 +28,6 @@ export async function build(root) {
   const entries = listEntries(root)
   await step('Bundling the programs', async () => {
     const esbuild = await import('esbuild')
-    // The chunks of earlier builds would be served and packaged.
-    rmSync(join(root, 'dist/web'), { recursive: true, force: true })
     try {
       const outputs = await Promise.all([
         esbuild.build({
@@ -98,6 +96,7 @@ export async function build(root) {
         )
         renameSync(`${path}.new`, path)
       }
+      // The chunks of earlier builds would be served and packaged.
       for (const name of readdirSync(join(root, 'dist/web')))
         if (!outputs[0].outputFiles.some(({ path }) => basename(path) === name))
           rmSync(join(root, 'dist/web', name))
