@@ -221,6 +221,13 @@ export interface NewestChanges<T> {
   readonly since: number
 }
 
+export interface NewestChangesRequest extends ChangeSelection {
+  readonly hosts: readonly string[]
+  readonly tables: readonly string[]
+  /** Returns the time up to which a host's changes are unwanted, and so are not decoded. */
+  readonly getHostStart?: ((host: string) => number) | undefined
+}
+
 /** The first window searched. Each earlier window is four times as long. */
 const FIRST_WINDOW_MS = 15 * 60_000
 
@@ -231,7 +238,7 @@ const FIRST_WINDOW_MS = 15 * 60_000
  */
 export async function findNewestChanges<T>(
   db: HistoryDb,
-  request: ChangeSelection & { readonly hosts: readonly string[]; readonly tables: readonly string[] },
+  request: NewestChangesRequest,
   { limit, timeoutMs, countAll }: { limit: number; timeoutMs: number; countAll: boolean },
   select: (change: RowTransition) => T | undefined,
 ): Promise<NewestChanges<T>> {
@@ -241,20 +248,24 @@ export async function findNewestChanges<T>(
   // Each window decodes the chunks again, so a count scans the range in one piece.
   let windowMs = countAll ? Number.POSITIVE_INFINITY : FIRST_WINDOW_MS
   for (; since > request.from && (countAll || !buffer.isFull); windowMs *= 4) {
-    const range = {
-      from: Math.max(request.from, since - windowMs),
-      to: since,
-      isKeyWanted: request.isKeyWanted,
-    }
-    const isComplete = await forEachHost(request.hosts, deadline, (host) =>
-      forEachTransition(db, host, request.tables, range, (change) => {
-        if (!countAll && buffer.wouldEvict(change.at)) return
-        const value = select(change)
-        if (value !== undefined) buffer.add(change, value)
-      }),
-    )
+    const [windowStart, to] = [Math.max(request.from, since - windowMs), since]
+    const isComplete = await forEachHost(request.hosts, deadline, (host) => {
+      const from = Math.max(windowStart, request.getHostStart?.(host) ?? windowStart)
+      if (from >= to) return
+      forEachTransition(
+        db,
+        host,
+        request.tables,
+        { from, to, isKeyWanted: request.isKeyWanted },
+        (change) => {
+          if (!countAll && buffer.wouldEvict(change.at)) return
+          const value = select(change)
+          if (value !== undefined) buffer.add(change, value)
+        },
+      )
+    })
     if (!isComplete) return { found: buffer.listAfter(since).found, count, since }
-    since = range.from
+    since = windowStart
     count = buffer.count
   }
   const { found, oldest } = buffer.listAfter(since)

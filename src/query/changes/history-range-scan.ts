@@ -1,7 +1,7 @@
 import {
-  type ChangeSelection,
   findNewestChanges,
   type HistoryRange,
+  type NewestChangesRequest,
   type RowTransition,
 } from '../../history/read/change-scan.ts'
 import { readPrunedHistory } from '../../history/read/point-in-time-reader.ts'
@@ -66,13 +66,15 @@ export async function readChanges(
   sources: QueryDataSources,
   now: number,
   filter: (change: ParsedChange, file: HistoryDb) => ParsedChange | undefined = (change) => change,
+  options: ScanOptions = {},
 ): Promise<HistoryScanResult<ParsedChange>> {
   const missing = new MissingRowTracker()
-  const scan = await scanHistory(tables, params, sources, now, (transition, file) => {
+  const select = (transition: RowTransition, file: HistoryDb) => {
     const change = parseTransition(transition)
     if (!change) missing.record(transition.hostname, 'no-row')
     return change && filter(change, file)
-  })
+  }
+  const scan = await scanHistory(tables, params, sources, now, select, options)
   return { ...scan, warnings: [...scan.warnings, ...missing.warnings] }
 }
 
@@ -80,6 +82,8 @@ interface ScanOptions {
   /** Additional tables that servers write, rather than agents. */
   readonly serverTables?: readonly string[]
   readonly isKeyWanted?: RowKeyFilter
+  /** Skips each host's changes for this long after it was first seen. */
+  readonly skipFirstMs?: number
 }
 
 /**
@@ -91,7 +95,7 @@ export async function scanHistory<T>(
   { history }: QueryDataSources,
   now: number,
   select: (transition: RowTransition, file: HistoryDb) => T | undefined,
-  { serverTables = [], isKeyWanted }: ScanOptions = {},
+  { serverTables = [], isKeyWanted, skipFirstMs }: ScanOptions = {},
 ): Promise<HistoryScanResult<T>> {
   const { range, warnings: rangeWarnings } = resolveChangeRange(params, tables, history, now)
   const matchesHost = createHostFilter(params.hostname)
@@ -99,9 +103,10 @@ export async function scanHistory<T>(
   // Deduplicate, because a host can have the same name as a server.
   const hosts = [...new Set([...range.hosts, ...servers])].filter(matchesHost).sort(naturalCompare)
   const names = [...tables.map(({ name }) => name), ...serverTables]
-  const scan = await scanHistoryRange({ ...range, isKeyWanted }, hosts, names, params, (transition) =>
-    select(transition, range.file),
-  )
+  const getHostStart = (host: string) =>
+    skipFirstMs === undefined ? range.from : (range.file.agents.readFirstSeen(host) ?? 0) + skipFirstMs
+  const selection = { ...range, isKeyWanted, getHostStart }
+  const scan = await scanHistoryRange(selection, hosts, names, params, (change) => select(change, range.file))
   if (scan.since === range.to && range.from < range.to) throw new ApiError(apiErrors.create('many-changes'))
   const warnings = [
     ...rangeWarnings,
@@ -114,14 +119,20 @@ export async function scanHistory<T>(
 
 /** Collects the newest selected items within the scan limits, and warns if those cut the range short. */
 export async function scanHistoryRange<T>(
-  { file, from, to, isKeyWanted }: AvailableHistoryRange & ChangeSelection,
+  {
+    file,
+    from,
+    to,
+    isKeyWanted,
+    getHostStart,
+  }: AvailableHistoryRange & Omit<NewestChangesRequest, 'hosts' | 'tables'>,
   hosts: readonly string[],
   tables: readonly string[],
   { args }: QueryParams,
   select: (transition: RowTransition) => T | undefined,
 ) {
   const countAll = args.count === true
-  const request = { hosts, tables, from, to, isKeyWanted }
+  const request = { hosts, tables, from, to, isKeyWanted, getHostStart }
   const limits = { limit: MAX_CHANGES_PER_RESULT, timeoutMs: CHANGE_SCAN_TIMEOUT_MS, countAll }
   const { found, count, since } = await findNewestChanges(file, request, limits, select)
   const isTruncated = since > from

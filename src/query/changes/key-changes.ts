@@ -21,6 +21,8 @@ const MEMBERSHIP_TABLES = ['services', 'lldp', 'bgp', 'ospf', 'bfd', 'clag']
 const GROUP_WINDOW_MS = 10_000
 /** A new agent has reported all its tables by then. */
 const FIRST_REPORT_MS = 60_000
+/** Most of that report arrives at once. Decoding it would take seconds in a new network of 1,000 nodes. */
+const FIRST_SYNC_MS = 5000
 const MAX_GROUPS = 50
 
 const KEY_CHANGES_SCHEMA = {
@@ -45,9 +47,9 @@ export const keyChangesHandler = defineQuery(
   KEY_CHANGES_SCHEMA,
   async (params, sources, now) => {
     const isFirstReport = createFirstReportFilter()
-    const scan = await readChanges(KEY_TABLES, params, sources, now, (change, file) =>
-      isFirstReport(change, file) ? undefined : keepKeyFields(change),
-    )
+    const filter = (change: ParsedChange, file: HistoryDb) =>
+      isFirstReport(change, file) ? undefined : keepKeyFields(change)
+    const scan = await readChanges(KEY_TABLES, params, sources, now, filter, { skipFirstMs: FIRST_SYNC_MS })
     const all = groupChanges(scan.items)
     const groups = all.slice(0, MAX_GROUPS)
     const omitted = all[MAX_GROUPS]?.newest

@@ -74,6 +74,14 @@ it('does not take the fields that an upgraded agent adds for edits', async () =>
   expect((await query(history))['key-changes']).toEqual([])
 })
 
+it('skips the first report of a new agent, but not a change soon after it', async () => {
+  const history = createFixture(['swp1'])
+  history.add(NOW - MINUTE, 'new-leaf', { link: link('swp1', { state: 'down' }) })
+  history.add(NOW - MINUTE + SECOND, 'new-leaf', { link: link('swp1') })
+  history.add(NOW - MINUTE + 10 * SECOND, 'new-leaf', { link: link('swp1', { mtu: 1500 }) })
+  expect((await query(history))['key-changes']).toMatchObject([{ change: 'mtu: 9216 -> 1500' }])
+})
+
 it('keeps the newest 50, and says where the list ends', async () => {
   const history = createFixture(['swp1'])
   for (let n = 55; n > 0; n--)
