@@ -3,9 +3,13 @@ import { mkdirSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { dirname } from 'node:path'
 import { json } from 'node:stream/consumers'
+import { Ajv2020 } from 'ajv/dist/2020.js'
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest'
+import type { OpenApiDocument } from '../../../scripts/docs/rest-api.ts'
 import { peerRequestSchemas, peerResponseSchemas } from '../../../src/model/protocol/peer.ts'
 import type { ResourceSample } from '../../../src/model/protocol/samples.ts'
+import { buildOpenApiDocument } from '../../../src/query/rest/openapi.ts'
+import { getRestRoutes } from '../../../src/query/rest/routes.ts'
 import { StatsBackfill } from '../../../src/stats/backfill.ts'
 import { MAX_INTERFACES_PER_HOST } from '../../../src/stats/cardinality-limit.ts'
 import { GaugeRecorder } from '../../../src/stats/gauge-recorder.ts'
@@ -135,6 +139,16 @@ test('show dom-series has a series for each module, type and lane', async () => 
     rows: [],
     codes: ['no-recorded-samples'],
   })
+})
+
+test.for(['resource-series', 'dom-series'])('the OpenAPI document describes %s', async (question) => {
+  const { paths, components } = buildOpenApiDocument() as OpenApiDocument
+  const { schema } = paths[`/api/v1/${question}`]!.get!.responses[200].content['application/json']!
+  const isValid = new Ajv2020({ strict: false, validateFormats: false }).compile({ ...schema, components })
+  const result = JSON.parse((await run(question, { ...RANGE, json: true })).body)
+  expect(isValid(result), JSON.stringify(isValid.errors)).toBe(true)
+  const { name, fields } = getRestRoutes().get(question)!.records
+  expect(Object.keys(result[name][0]).sort()).toEqual(Object.keys(fields).sort())
 })
 
 test('warns if the database lacks the latest samples', async () => {

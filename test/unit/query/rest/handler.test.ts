@@ -137,7 +137,9 @@ const get = (path: string, token: string | undefined = `${VALID_TOKEN}${tokens++
   server.get(`/api/v1/${path}`, { token })
 
 /** All queries except those that need InfluxDB. */
-const storeQueries = [...getRestRoutes().keys()].filter((name) => !/^interface-(stats|rates)$/.test(name))
+const storeQueries = [...getRestRoutes().keys()].filter(
+  (name) => !/^(interface-(stats|rates)|(resource|dom)-series)$/.test(name),
+)
 
 describe('each REST endpoint returns the `json` output of its command', () => {
   it.each(storeQueries)('%s', async (question) => {

@@ -47,7 +47,9 @@ function reader(rogue: (fields: readonly string[]) => readonly Row[]): FakeReade
 /** The queries that need neither history nor statistics. */
 const queryNames = [...queryHandlers.keys()].filter(
   (name) =>
-    !/^(changes|events|.*-history|diff|past|retention|interface-(stats|rates)|notifications)$/.test(name),
+    !/^((key-)?changes|events|.*-(history|series)|diff|past|retention|interface-(stats|rates)|notifications)$/.test(
+      name,
+    ),
 )
 const args: Readonly<Record<string, QueryParams['args']>> = {
   trace: { ip: '10.0.0.1', source: 'leaf1', '1-4096': '10' },
@@ -99,6 +101,24 @@ it('changes and diff stay fast when a huge list is replaced', async () => {
         expect((await history.query({ question, args: times })).body).toMatch(/leaf01 /)
       }),
     ).toBeLessThan(MAX_CPU_MS)
+})
+
+it('key-changes stays fast when a huge row is replaced', async () => {
+  const history = new HistoryFixture(NOW - 5 * HOUR)
+  onTestFinished(() => history.close())
+  const { fields } = tables.find(({ name }) => name === 'link')!
+  const link = (value: string | readonly string[]) => ({
+    link: { ...buildRow(fields, value), interface: 'swp1' },
+  })
+  history.add(NOW - 4 * HOUR, 'rogue', link(list))
+  history.add(NOW - 4 * HOUR, 'leaf01', link('up'))
+  history.add(NOW - 30 * SECOND, 'rogue', link(other))
+  history.add(NOW - 20 * SECOND, 'rogue', link(long))
+  history.add(NOW - 10 * SECOND, 'leaf01', link('down'))
+  const cost = await measureCpuMs(async () => {
+    expect((await history.query({ question: 'key-changes', args: {} })).body).toMatch(/leaf01 /)
+  })
+  expect(cost).toBeLessThan(MAX_CPU_MS)
 })
 
 it.each(
