@@ -9,11 +9,11 @@ import type { AlertsResponse } from '../alerts/alert-data.ts'
 import { useLiveAlertsResponse } from '../alerts/use-alerts.tsx'
 import {
   BEST_TO_WORST,
-  type CheckRun,
   HOUR_MS,
   type HourlyCheckResults,
   keepWorstRuns,
   listContinuousRuns,
+  type RecordedVerdict,
   STRIP_HOURS,
   toStripStart,
   toStrips,
@@ -36,14 +36,14 @@ interface CheckHistory {
 }
 
 interface LoadedRuns {
-  readonly runs: readonly CheckRun[]
+  readonly runs: readonly RecordedVerdict[]
   readonly warnings: readonly string[]
   /** In epoch milliseconds. */
   readonly loadedAt: number
 }
 
 interface HistoryResponse extends ApiResponse {
-  readonly 'validation-history': readonly CheckRun[]
+  readonly 'validation-history': readonly RecordedVerdict[]
 }
 
 /**

@@ -8,7 +8,7 @@ export const BEST_TO_WORST = ['passed', 'unknown', 'failed']
 export type HourlyCheckResults = readonly (string | undefined)[]
 
 /** A check's result, such as a row of `validation-history`. The time is in epoch seconds. */
-export interface CheckRun {
+export interface RecordedVerdict {
   readonly name: string
   readonly verdict: string
   readonly time: number
@@ -26,9 +26,11 @@ export function listContinuousRuns(
   { alerts, evaluation }: AlertsResponse,
   start: number,
   until: number,
-): CheckRun[] {
+): RecordedVerdict[] {
   const checks = evaluation?.current ? evaluation.checks : []
-  const runs = checks.map(({ check, verdict }): CheckRun => ({ name: check, verdict, time: until / 1000 }))
+  const runs = checks.map(
+    ({ check, verdict }): RecordedVerdict => ({ name: check, verdict, time: until / 1000 }),
+  )
   for (const { conditions, resolvedAt } of alerts)
     for (const { source, name, since, clearedAt } of conditions) {
       if (source !== 'check') continue
@@ -41,8 +43,8 @@ export function listContinuousRuns(
 }
 
 /** Keeps the worst run of each check and hour since `start`, so that merging a run twice changes nothing. */
-export function keepWorstRuns(runs: readonly CheckRun[], start: number): CheckRun[] {
-  const worst = new Map<string, CheckRun>()
+export function keepWorstRuns(runs: readonly RecordedVerdict[], start: number): RecordedVerdict[] {
+  const worst = new Map<string, RecordedVerdict>()
   for (const { name, verdict, time } of runs) {
     const key = `${Math.floor((time * 1000) / HOUR_MS)} ${name}`
     const isWorse = BEST_TO_WORST.indexOf(verdict) > BEST_TO_WORST.indexOf(worst.get(key)?.verdict ?? '')
@@ -52,7 +54,7 @@ export function keepWorstRuns(runs: readonly CheckRun[], start: number): CheckRu
 }
 
 /** Returns the strip of each check that has run since `start`. */
-export function toStrips(runs: readonly CheckRun[], start: number): Map<string, HourlyCheckResults> {
+export function toStrips(runs: readonly RecordedVerdict[], start: number): Map<string, HourlyCheckResults> {
   const strips = new Map<string, (string | undefined)[]>()
   for (const { name, verdict, time } of keepWorstRuns(runs, start)) {
     const hour = Math.floor((time * 1000 - start) / HOUR_MS)
