@@ -14,6 +14,7 @@ export const SLOWEST = [
   'peers/rogue-peer',
   'redis/engine',
   'lab/fabric',
+  'lab/console',
   'lab/demo',
   'lab/outages',
   'lab/alerts',
