@@ -99,8 +99,14 @@ async function measureOverview(
     await devTools.send('Network.enable')
     await devTools.send('Network.setCacheDisabled', { cacheDisabled: true })
     await page.addInitScript(buildPaintTimer(COMPLETE_OVERVIEW))
+    await page.addInitScript(buildPaintTimer(VERDICT_AND_ALERTS, 'verdictSeen'))
     const view = async (name: string) => {
       await page.goto('/')
+      report.add(
+        `${name}: only the verdict and alerts`,
+        'ms',
+        (await page.evaluate('window.verdictSeen')) as number,
+      )
       report.add(name, 'ms', (await page.evaluate('window.seen')) as number)
       await page.waitForLoadState('networkidle')
       const { bytes, problems } = (await page.evaluate(OVERVIEW_OUTCOME)) as {
@@ -129,6 +135,7 @@ async function measureOverview(
   report.target(`${OVERVIEW_BYTES}, max`, report.quantile(OVERVIEW_BYTES, 1), 150, 'KB')
 }
 
+const VERDICT_AND_ALERTS = 'main:has(.overview-verdict.bad):has(.alert-list)'
 /** Browser selector: matches once every card has its data. */
 const COMPLETE_OVERVIEW =
   'main:has(.alert-list):has(.overview-counts):has(.topology-summary):not(:has(.loading))'
@@ -225,7 +232,10 @@ function* generateMacs(): Generator<readonly [hostname: string, tables: NodeTabl
 }
 
 /** Browser script: resolves to the time at which the first matching element was painted. */
-const buildPaintTimer = (selector: string) => `window.seen = new Promise((resolve, reject) => {
+const buildPaintTimer = (
+  selector: string,
+  name = 'seen',
+) => `window.${name} = new Promise((resolve, reject) => {
   setTimeout(() => reject(new Error('Not drawn after 30 s: ' + document.body.innerText.slice(0, 500))), 30000)
   const look = () => {
     if (!document.querySelector('${selector}')) return requestAnimationFrame(look)
