@@ -26,7 +26,7 @@ export async function diagnosePage(page: Page): Promise<string> {
 /** Lists the serious and critical accessibility violations that axe finds on the page. */
 export async function findA11yViolations(page: Page): Promise<string[]> {
   // The loading indicator has low contrast while it fades in.
-  await page.locator('.loading').waitFor({ state: 'detached' })
+  await page.locator('.loading').first().waitFor({ state: 'detached' })
   await page.evaluate(axe.source)
   const results = (await page.evaluate('axe.run({ resultTypes: ["violations"] })')) as AxeResults
   return results.violations

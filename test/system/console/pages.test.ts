@@ -1,4 +1,4 @@
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { openBrowser, openPage } from '../../../lab/util/browser.ts'
@@ -6,10 +6,6 @@ import { withBuiltinValidations } from '../../../src/model/settings/scheduled-va
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
 import { HOUR, NOW, SECOND } from '../../support/query/fake-reader.ts'
 import { buildEcmpNetwork, SyntheticConsole, SyntheticFabric } from './synthetic-console.ts'
-
-const { NETQ_PICTURES } = process.env
-/** Directory for the documentation screenshots, such as docs/console. None are taken if it is unset. */
-const SCREENSHOT_DIR = NETQ_PICTURES && resolve(import.meta.dirname, '../../..', NETQ_PICTURES)
 
 const PAGES = {
   overview: ['/overview', '1 agent rotten: server04'],
@@ -25,8 +21,8 @@ const PAGES = {
   terminal: ['/terminal', 'netq'],
 } as const
 const VIEWPORTS = [
-  { name: '', width: 1280, height: 900, colorScheme: 'light' },
-  { name: '-phone', width: 390, height: 844, colorScheme: 'dark' },
+  { width: 1280, height: 900, colorScheme: 'light' },
+  { width: 390, height: 844, colorScheme: 'dark' },
 ] as const
 
 let synthetic: SyntheticConsole
@@ -74,21 +70,19 @@ it.for(Object.entries(PAGES).map(([name, page], i) => [name, ...page, i % 2 === 
   async ([name, path, text, isOdd]) => {
     const { page, errors } = await openPage(browser, synthetic.address)
     await page.clock.setFixedTime(NOW)
-    for (const { name: suffix, width, height, colorScheme } of VIEWPORTS) {
+    for (const { width, height, colorScheme } of VIEWPORTS) {
       await page.setViewportSize({ width, height })
       // All pages share one palette, so alternate pages cover the other color scheme.
       const other = colorScheme === 'light' ? 'dark' : 'light'
-      await page.emulateMedia({ colorScheme: isOdd && !SCREENSHOT_DIR ? other : colorScheme })
+      await page.emulateMedia({ colorScheme: isOdd ? other : colorScheme })
       await page.goto(path)
       const shown = page.getByRole('main').getByText(text).locator('visible=true').first()
       await shown.waitFor()
-      expect(await findA11yViolations(page), suffix).toEqual([])
+      expect(await findA11yViolations(page), `${name} at ${width} px`).toEqual([])
       expect(await shown.isVisible(), 'the content stays visible').toBe(true)
       expect(await page.getByText(/^17\d{8}/).count(), 'raw epoch timestamps').toBe(0)
       const overflow = 'document.documentElement.scrollWidth - document.documentElement.clientWidth'
       expect(await page.evaluate(overflow), 'horizontal overflow').toBe(0)
-      if (SCREENSHOT_DIR)
-        await page.screenshot({ path: join(SCREENSHOT_DIR, `${name}${suffix}.png`), fullPage: true })
     }
     expect(errors).toEqual([])
     await page.context().close()

@@ -61,6 +61,7 @@ function defineTests() {
     ;({ page, errors } = await openPage(browser, await demo.publishConsole(freshAddresses()[0])))
     await page.setViewportSize(DESKTOP)
     await logIn(page, demo.user, demo.password)
+    await getStatus().waitFor()
   }, 600_000)
   afterAll(() =>
     runCleanups(
