@@ -1,5 +1,5 @@
 import { formatAge } from '../../src/text/format/duration.ts'
-import type { PollState } from '../lib/api.ts'
+import type { FetchError, PollState } from '../lib/api.ts'
 import { useLocation } from '../lib/router.ts'
 import { OfflineBanner, WarningBanner } from './common.tsx'
 
@@ -18,13 +18,19 @@ export function LiveIndicator({ poll, isOutdated }: PollProps & { readonly isOut
   )
 }
 
-/** Shows why a poll failed. Links to the other servers help unless the request itself was invalid. */
-export function PollFailure({ poll: { error } }: PollProps) {
+/** Shows why a request failed. Links to the other servers help unless the request itself was invalid. */
+export function RequestFailure({
+  error,
+  message = error?.message,
+}: {
+  readonly error: FetchError | undefined
+  readonly message?: string
+}) {
   if (!error) return null
-  if (error.status === 400) return <WarningBanner messages={[error.message]} level="bad" />
+  if (error.status === 400) return <WarningBanner messages={[message!]} level="bad" />
   return (
     <div class="poll-failure">
-      <OfflineBanner reason={error.message} />
+      <OfflineBanner reason={message!} />
     </div>
   )
 }

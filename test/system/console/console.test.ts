@@ -272,7 +272,8 @@ it('shows on every page that netqd is down, with links to the other servers', as
   await expect.poll(() => page.evaluate('localStorage.length')).toBe(1)
   await server.services.kill('netqd')
   onTestFinished(() => server.services.start('netqd'))
-  for (const path of ['/overview', '/alerts', '/network/bgp', '/validation', '/events']) {
+  const paths = ['/overview', '/alerts', '/network/bgp', '/validation', '/events', '/search?q=leaf01']
+  for (const path of [...paths, '/trace?from=leaf01&to=10.0.0.1']) {
     await page.goto(path)
     await page.getByRole('status').getByText(/netqd/).waitFor()
     const link = page.getByRole('link', { name: `Open this page on ${other.address}` })

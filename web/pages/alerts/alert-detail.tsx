@@ -3,7 +3,7 @@ import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'
 import { KeyChangeList, type KeyChangesResponse } from '../../components/key-changes.tsx'
-import { LiveIndicator, PollFailure } from '../../components/poll-status.tsx'
+import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { useFetch } from '../../lib/api.ts'
 import { listNoteTexts } from '../../lib/notes.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
@@ -63,7 +63,7 @@ export function AlertDetail({ id }: { readonly id: string }) {
         <LiveIndicator poll={poll} isOutdated={isOutdated(poll)} />
         <PageLink to="/alerts">All alerts</PageLink>
       </div>
-      <PollFailure poll={poll} />
+      <RequestFailure error={poll.error} />
       <WarningBanner messages={warnings} />
       {!alert && (archive.loading || (!poll.data && !poll.error)) && <LoadingIndicator />}
       {alert && <AlertBody alert={alert} around={isOpen(alert) && listed ? around : getLinkTime(alert)} />}
@@ -227,7 +227,7 @@ function OnsetChanges({ alert }: { readonly alert: ApiAlert }) {
         state={state}
         limit={MAX_CHANGES}
         hasEditsFirst
-        emptyText="No key changes in the minute before the fault."
+        emptyText="No key changes in the minute before the fault. Routes, neighbors and MAC addresses are not listed here."
       />
     </section>
   )

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
-import { LiveIndicator, PollFailure } from '../../components/poll-status.tsx'
+import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { getResponseWarnings } from '../../lib/api-rows.ts'
 import { useLocation } from '../../lib/router.ts'
 import { type ApiAlert, isFullyEvaluated, isOpen, isOutdated } from './alert-data.ts'
@@ -39,7 +39,7 @@ function AllAlerts() {
           onInput={(event) => setFilter(event.currentTarget.value)}
         />
       </div>
-      <PollFailure poll={poll} />
+      <RequestFailure error={poll.error} />
       {!data && !poll.error && <LoadingIndicator />}
       {data && (
         <>

@@ -2,6 +2,7 @@ import { useMemo, useState } from 'preact/hooks'
 import { formatDuration } from '../../../src/text/format/duration.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
+import { RequestFailure } from '../../components/poll-status.tsx'
 import { getResponseWarnings } from '../../lib/api-rows.ts'
 import { buildUrl, navigate, resolveSelectedTime, type UrlParams, useLocation } from '../../lib/router.ts'
 import { formatAbsoluteTime, useTimeZone } from '../../lib/time.ts'
@@ -43,7 +44,7 @@ export function CompareTimesPage() {
         {...{ from: adjusted ? formatIsoSeconds(adjusted.from) : from, to, hostname }}
         onSubmit={(params) => navigate(toUrl(params))}
       />
-      {error && !loading && <WarningBanner messages={[describeTimeError(error, zone)]} level="bad" />}
+      {error && !loading && <RequestFailure error={error} message={describeTimeError(error, zone)} />}
       {loading && !data && <LoadingIndicator />}
       {data && (
         <>

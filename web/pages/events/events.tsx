@@ -3,6 +3,7 @@ import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { compileTextSearch } from '../../../src/text/net/typed-address.ts'
 import { DURATION_EXAMPLES, formatIsoSeconds, parseDuration } from '../../../src/text/parse/time.ts'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
+import { RequestFailure } from '../../components/poll-status.tsx'
 import { useFetch } from '../../lib/api.ts'
 import { type ApiResponse, getResponseWarnings } from '../../lib/api-rows.ts'
 import { buildUrl, navigate, resolveSelectedTime, type UrlParams, useLocation } from '../../lib/router.ts'
@@ -94,7 +95,7 @@ export function EventsPage() {
       ) : (
         loading && !data && <LoadingIndicator />
       )}
-      {error && !loading && <WarningBanner messages={[describeTimeError(error, zone)]} level="bad" />}
+      {error && !loading && <RequestFailure error={error} message={describeTimeError(error, zone)} />}
       {data && <WarningBanner messages={getResponseWarnings(data)} />}
       {isWidened && events.length > 0 && (
         <p class="remarks">

@@ -1,7 +1,7 @@
 import { normalizeHostname } from '../../../src/text/net/hostname.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
-import { LiveIndicator, PollFailure } from '../../components/poll-status.tsx'
+import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { type ApiRow, getResponseRows } from '../../lib/api-rows.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
 import { isOutdated } from '../alerts/alert-data.ts'
@@ -57,7 +57,7 @@ function Node({ name }: { readonly name: string }) {
   return (
     <>
       {title}
-      <PollFailure poll={agents} />
+      <RequestFailure error={agents.error} />
       {!agent && !agents.error && <LoadingIndicator />}
       {agent && (
         <>

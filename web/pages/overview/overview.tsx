@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { LoadingIndicator, PageLink, StatusIcon } from '../../components/common.tsx'
-import { LiveIndicator, PollFailure } from '../../components/poll-status.tsx'
+import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import type { PollState } from '../../lib/api.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
 import { useQuery } from '../../lib/use-query.ts'
@@ -59,7 +59,7 @@ export function OverviewPage() {
     <>
       <h1 class="overview-heading">Overview</h1>
       <VerdictBanner verdict={evaluateNetwork(inputs)} poll={worstPoll} />
-      <PollFailure poll={worstPoll} />
+      <RequestFailure error={worstPoll.error} />
       <div class="overview">
         <div>
           <AlertsCard poll={alerts} isPast={isPast} />

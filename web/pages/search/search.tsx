@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
+import { RequestFailure } from '../../components/poll-status.tsx'
 import { fetchConsoleJson, useFetch } from '../../lib/api.ts'
 import { type ApiResponse, getResponseTime } from '../../lib/api-rows.ts'
 import { listNoteTexts } from '../../lib/notes.ts'
@@ -74,7 +75,7 @@ interface SearchProps {
 /** The agents name the hosts, tell whose data is stale, and resolve the selected time. */
 function AgentLoader(props: SearchProps) {
   const { data, error } = useFetch<AgentsResponse>(buildUrl('/api/v1/agents'))
-  if (error) return <WarningBanner messages={[`The search failed: ${error.message}`]} level="bad" />
+  if (error) return <RequestFailure error={error} message={`The search failed: ${error.message}`} />
   return data ? <SearchResults {...props} response={data} /> : <LoadingIndicator />
 }
 

@@ -1,5 +1,6 @@
 import { useMemo } from 'preact/hooks'
 import { LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
+import { RequestFailure } from '../../components/poll-status.tsx'
 import { useFetch } from '../../lib/api.ts'
 import { type ApiResponse, getResponseTime, getResponseWarnings } from '../../lib/api-rows.ts'
 import { type ApiQuery, getQueryCatalog, toTimeParams } from '../../lib/query-catalog.ts'
@@ -105,7 +106,7 @@ function QueryView({ query }: { readonly query: ApiQuery }) {
         </p>
       ))}
       <WarningBanner messages={timeWarning === undefined ? [] : [timeWarning]} />
-      {error && !loading && <WarningBanner messages={[error.message]} level="bad" />}
+      {!loading && <RequestFailure error={error} />}
       {isLoading && <LoadingIndicator />}
       {data && <WarningBanner messages={getResponseWarnings(data)} />}
       {data && !error && missing.length === 0 && (

@@ -1,7 +1,7 @@
 import { useMemo } from 'preact/hooks'
 import type { FullTopology } from '../../../src/model/protocol/topology.ts'
 import { HostLink, LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
-import { LiveIndicator, PollFailure } from '../../components/poll-status.tsx'
+import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
 import { Diagram, MAX_DRAWN_NODES } from './diagram.tsx'
 import { filterGraph, type Subgraph } from './graph.ts'
@@ -28,7 +28,7 @@ export function TopologyPage() {
     () => subgraph && data && <Body topology={data} subgraph={subgraph} find={find} />,
     [subgraph],
   )
-  if (!data || !subgraph) return error ? <PollFailure poll={poll} /> : <LoadingIndicator />
+  if (!data || !subgraph) return error ? <RequestFailure error={poll.error} /> : <LoadingIndicator />
   const hiddenCount = subgraph.nodes.size - MAX_DRAWN_NODES
   return (
     <>
@@ -36,7 +36,7 @@ export function TopologyPage() {
         <h1>Topology</h1>
         <LiveIndicator poll={poll} isOutdated={isStale} />
       </div>
-      <PollFailure poll={poll} />
+      <RequestFailure error={poll.error} />
       <WarningBanner
         messages={[
           ...(isStale ? ['The data shown is stale.'] : []),

@@ -1,5 +1,6 @@
 import { parseTypedMac } from '../../../src/text/net/typed-address.ts'
 import { LoadingIndicator, StatusBadge, type StatusLevel, WarningBanner } from '../../components/common.tsx'
+import { RequestFailure } from '../../components/poll-status.tsx'
 import { useFetch } from '../../lib/api.ts'
 import { type ApiResponse, getResponseWarnings } from '../../lib/api-rows.ts'
 import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
@@ -81,7 +82,7 @@ export function TracePage() {
         </button>
       </form>
       {lacksVlan && <WarningBanner messages={['Enter the VLAN of the MAC address.']} level="bad" />}
-      {error && !loading && <WarningBanner messages={[error.message]} level="bad" />}
+      {!loading && <RequestFailure error={error} />}
       {hasInput && loading && <LoadingIndicator />}
       {hasInput && data && !error && (
         <>

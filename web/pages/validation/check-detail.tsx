@@ -2,6 +2,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
+import { RequestFailure } from '../../components/poll-status.tsx'
 import { useFetch } from '../../lib/api.ts'
 import { getResponseWarnings } from '../../lib/api-rows.ts'
 import type { ApiQuery } from '../../lib/query-catalog.ts'
@@ -86,7 +87,7 @@ export function CheckDetail({ query }: { readonly query: ApiQuery }) {
         </div>
         <p class="muted check-summary">{query.summary}</p>
       </div>
-      {error && <WarningBanner messages={[error.message]} level="bad" />}
+      <RequestFailure error={error} />
       {loading && <LoadingIndicator />}
       {data && (
         <>
@@ -143,14 +144,22 @@ function ProbableCause({
   )
 }
 
-function TestSection({ response: { tests, applicable } }: { readonly response: CheckResponse }) {
+/** A test without items is unused if the check still has a verdict. Otherwise its data may be missing. */
+const isTestApplicable = ({ judged, failed, unknown }: TestResult, check: CheckResponse): boolean =>
+  check.applicable && (check.verdict === 'unknown' || judged + failed + unknown > 0)
+
+function TestSection({ response }: { readonly response: CheckResponse }) {
+  const { tests } = response
   const passed = tests.filter(({ verdict }) => verdict === 'passed')
   const failed = tests.filter(({ verdict }) => verdict === 'failed')
   const others = [...failed, ...tests.filter((test) => !passed.includes(test) && !failed.includes(test))]
   const toList = (items: readonly TestResult[]) => (
     <ul class="tests">
       {items.map((test) => {
-        const verdict = test.verdict === 'skipped' ? undefined : toDisplayVerdict(test.verdict, applicable)
+        const verdict =
+          test.verdict === 'skipped'
+            ? undefined
+            : toDisplayVerdict(test.verdict, isTestApplicable(test, response))
         return (
           <li key={test.number}>
             <StatusBadge level={verdict ? VERDICT_LEVELS[verdict] : 'unused'}>

@@ -5,6 +5,7 @@ import {
   StatusIcon,
   WarningBanner,
 } from '../../components/common.tsx'
+import { RequestFailure } from '../../components/poll-status.tsx'
 import { useFetch } from '../../lib/api.ts'
 import { type ApiResponse, getResponseWarnings } from '../../lib/api-rows.ts'
 import { type ApiQuery, getQueryCatalog, toDisplayName } from '../../lib/query-catalog.ts'
@@ -57,7 +58,7 @@ function CheckList({ queries }: { readonly queries: readonly ApiQuery[] }) {
     around === undefined && !data && !error ? '/api/v1/alerts?count=true' : undefined,
   )
   const { strips, warnings: historyWarnings } = useCheckHistory(around)
-  if (error) return <WarningBanner messages={[error.message]} level="bad" />
+  if (error) return <RequestFailure error={error} />
   const results = data?.checks ?? (alerts?.evaluation?.current ? alerts.evaluation.checks : [])
   const response = data ?? alerts
   if (!response || results.length === 0) return <LoadingIndicator />
