@@ -91,7 +91,7 @@ it('contains a rendering error to the page that threw it', async () => {
 it('shows the topology at an earlier time', async () => {
   const page = await visit('/topology?around=30m')
   await page.getByText('Showing the past: 2026-11-23 14:30:00 UTC').waitFor()
-  expect(await links(page)).toEqual(['20 up', '1 down'])
+  await expect.poll(() => links(page)).toEqual(['20 up', '1 down'])
   expect(await page.getByText('rotten').count()).toBe(0)
 })
 

@@ -10,7 +10,7 @@ import { buildEcmpNetwork, SyntheticConsole, SyntheticFabric } from './synthetic
 const PAGES = {
   overview: ['/overview', '1 agent rotten: server04'],
   cluster: ['/cluster', 'failover: the master was lost'],
-  topology: ['/topology', 'spine01 swp1 is down'],
+  topology: ['/topology', 'leaf01 swp51 is down'],
   node: ['/node?hostname=leaf01', 'Interface down'],
   network: ['/network/bgp?sort=state', 'leaf01'],
   validation: ['/validation', '72 checked, 2 failed'],

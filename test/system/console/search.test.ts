@@ -26,7 +26,7 @@ afterAll(async () => {
 })
 
 const getDialog = () => page.getByRole('dialog', { name: 'Search' })
-const waitForAnswer = (name: string) => page.getByRole('heading', { name }).waitFor()
+const waitForAnswer = (hasText: string) => page.getByRole('heading').filter({ hasText }).waitFor()
 
 it('is operated by keyboard, and leaves the keys of fields and the terminal alone', async () => {
   await page.goto('/search')
@@ -61,14 +61,17 @@ it('is operated by keyboard, and leaves the keys of fields and the terminal alon
 })
 
 it('scans more than a day of history only on request', async () => {
-  const ranges = new Set<string | null>()
-  page.on('request', (request) => ranges.add(new URL(request.url()).searchParams.get('between')))
+  const rangeDays = new Set<number>()
+  page.on('request', (request) => {
+    const { between, and } = Object.fromEntries(new URL(request.url()).searchParams)
+    if (between && and) rangeDays.add((Date.parse(and) - Date.parse(between)) / 86_400_000)
+  })
   await page.goto('/search?q=00:02:00:00:00:99')
   const link = page.getByRole('link', { name: 'Search 30 days of history' })
   await link.waitFor()
-  expect(ranges).not.toContain('30d')
+  expect([...rangeDays]).toEqual([1])
   await link.click()
-  await expect.poll(() => ranges.has('30d')).toBe(true)
+  await expect.poll(() => [...rangeDays]).toEqual([1, 30])
 })
 
 it('leads from an address to its port, and to its port before a move, on a phone', async () => {

@@ -127,11 +127,15 @@ function defineTests() {
 
   it('shows every page of a broken network, and acknowledges an alert', async (test) => {
     await waitUntilHealthy()
-    for (const [fault] of [FAULTS[2], FAULTS[0]]) {
-      const count = await getAlerts().count()
+    for (const [index, [fault]] of [FAULTS[2], FAULTS[0]].entries()) {
+      // Faults that begin within 30 s of each other can share an alert.
+      if (index > 0)
+        await getAlerts()
+          .getByText(/began 1m/)
+          .waitFor()
       await runFault('begin', fault)
       test.onTestFinished(() => runFault('heal', fault))
-      await getAlerts().getByText('firing').nth(count).waitFor()
+      await getAlerts().getByText('firing').nth(index).waitFor()
     }
     const alertPath = await getAlerts().filter({ hasText: 'MTU' }).getByRole('link').getAttribute('href')
     for (const [name, [path, text]] of Object.entries(PAGES)) await inspect(name, path, text, true)
