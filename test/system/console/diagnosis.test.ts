@@ -107,6 +107,13 @@ it('shows the cause and the failures of a check on the first screen, and keeps i
   await page.getByRole('img', { name: 'Last 24 hours: failed in 1, passed in 1' }).waitFor()
 })
 
+it('shows a test without items as not applicable if its check has a verdict', async () => {
+  const page = await createPage()
+  await page.goto('/validation/mtu')
+  const test = page.getByRole('region', { name: 'Tests' }).getByText('VLAN interface').locator('..')
+  expect(await test.innerText()).toBe('VLAN interface: not applicable\nnothing to check')
+})
+
 it('lists the continuous results, marked as such, until all checks have run', async () => {
   const page = await createPage()
   const checks = [{ check: 'bgp', verdict: 'failed', judged: 99, failed: 9, unknown: 0 }]

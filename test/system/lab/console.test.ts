@@ -34,7 +34,7 @@ const PAGES = {
   network: ['/network/bgp', 'spine02'],
   validation: ['/validation', 'reachability'],
   check: ['/validation/mtu', 'checked'],
-  events: ['/events', 'leaf01'],
+  events: ['/events', 'local time'],
   compare: ['/compare', 'Compare'],
   trace: ['/trace?from=server01&to=172.16.10.103', 'VNI 10'],
   cluster: ['/cluster', 'replica'],

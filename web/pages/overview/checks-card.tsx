@@ -42,7 +42,7 @@ export function ChecksCard({ results, isCurrent, children }: ChecksCardProps) {
                   <span class={isCurrent && result.verdict === 'failed' ? 'state bad' : 'muted'}>
                     {isCurrent ? formatResult(result) : `was ${result.verdict}`}
                   </span>
-                  {strips.has(result.check) && <CheckHistoryStrip strip={strips.get(result.check)!} />}
+                  {hasStrips && <CheckHistoryStrip strip={strips.get(result.check) ?? []} />}
                 </PageLink>
               </li>
             ))}
