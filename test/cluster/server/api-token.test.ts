@@ -184,6 +184,10 @@ it('a token is limited to its scope and lifetime, and every server shows its las
   })
 })
 
+/** The topology reports the age of its cache in milliseconds, which no two queries share. */
+const maskCacheAge = (key, value) =>
+  ['ageSeconds', 'trafficAgeSeconds'].includes(key) ? typeof value : value
+
 it('every query returns the same result over REST as from the CLI', async () => {
   const token = (await ts('ts01', 'add', 'api-token', 'same', 'scope', TOKEN_SCOPES.join())).out.trim()
   await until('every server accepts the token', async () => {
@@ -200,12 +204,13 @@ it('every query returns the same result over REST as from the CLI', async () => 
       const typed = await cluster.netq(name, ...`${fixed} ${words} json`.split(/ +/))
       const { status, body } = await get(name, question + query, token)
       // Neither InfluxDB nor netq-history runs here.
-      if (classifyQuery({ question, args: {} }) === 'past' || /^interface-(stats|rates)$/.test(question)) {
+      const needsInflux = /^(interface-(stats|rates)|(resource|dom)-series)$/.test(question)
+      if (classifyQuery({ question, args: {} }) === 'past' || needsInflux) {
         const [output, { code, detail }] = [JSON.parse(typed.out), JSON.parse(body)]
         return status === 503 && output.code === code && output.sentence === detail
       }
       if (status !== 200) throw new Error(body)
-      if (isDeepStrictEqual(JSON.parse(body), JSON.parse(typed.out))) return true
+      if (isDeepStrictEqual(JSON.parse(body, maskCacheAge), JSON.parse(typed.out, maskCacheAge))) return true
       throw new Error(`${body}\n${typed.out}${typed.err}`)
     })
   }
