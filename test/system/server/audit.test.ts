@@ -57,6 +57,9 @@ const waitForStatus = (pattern: RegExp) =>
 it('shows a change on every server, with its caller, masked arguments and result', async () => {
   const webhook = 'https://hooks.example.invalid/services/T0PSECRET'
   expect(await ts('ts02', 'add', 'notifier', 'slack', 'ops', 'webhook', webhook)).toMatchObject({ status: 0 })
+  // The next test takes the absence of `ops` from this file as proof that the deletion has been synchronized.
+  const { netqConfig } = cluster.getServer('ts03').paths
+  await until('the file has the integration', () => readFileSync(netqConfig, 'utf8').includes('ops'))
   expect(await ts('ts02', 'del', 'notifier', 'slack', 'ops')).toMatchObject({ status: 0 })
   expect(await ts('ts03', 'del', 'snapshot', 'missing')).toMatchObject({ status: 1 })
   expect(await ts('ts03', 'restore', 'missing', 'yes')).toMatchObject({ status: 1 })
