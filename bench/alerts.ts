@@ -37,13 +37,19 @@ interface Fault {
 
 const FAULTS: readonly Fault[] = [
   {
-    ...{ label: 'BGP session down', check: 'bgp', table: 'bgp' },
-    ...{ key: { vrf: 'default', peerName: 'swp51' }, change: { state: 'not established' } },
+    label: 'BGP session down',
+    check: 'bgp',
+    table: 'bgp',
+    key: { vrf: 'default', peerName: 'swp51' },
+    change: { state: 'not established' },
   },
   { label: 'MTU mismatch', check: 'mtu', table: 'link', key: { interface: 'swp52' }, change: { mtu: 1500 } },
   {
-    ...{ label: 'missing route', check: 'reachability', table: 'route' },
-    ...{ key: { vrf: 'default', prefix: '10.0.3.232/32' }, change: undefined },
+    label: 'missing route',
+    check: 'reachability',
+    table: 'route',
+    key: { vrf: 'default', prefix: '10.0.3.232/32' },
+    change: undefined,
   },
 ]
 

@@ -146,8 +146,14 @@ export class Clos {
         'bgp-details',
         peers.map(({ peer, peerHostname: _, ...row }) => ({
           ...row,
-          ...{ routerId: loopback(node), peerRouterId: loopback(peer), holdTime: 9, configuredHoldTime: 9 },
-          ...{ keepalive: 3, configuredKeepalive: 3, sentFamilies: families, receivedFamilies: families },
+          routerId: loopback(node),
+          peerRouterId: loopback(peer),
+          holdTime: 9,
+          configuredHoldTime: 9,
+          keepalive: 3,
+          configuredKeepalive: 3,
+          sentFamilies: families,
+          receivedFamilies: families,
         })),
       ],
       [
@@ -342,13 +348,25 @@ function computeNexthops(node: Node): ReadonlyMap<Node, string[]> {
 const portMac = ({ id }: Node, port: string) => buildMac(9, id, Number(port.slice(3)))
 
 const portRow = (name: string, changed: Row): Row => ({
-  ...{ interface: name, type: 'swp', state: 'up', adminState: 'up', vrf: 'default', mtu: 9216 },
-  ...{ members: [], vlans: [], active: [] },
+  interface: name,
+  type: 'swp',
+  state: 'up',
+  adminState: 'up',
+  vrf: 'default',
+  mtu: 9216,
+  members: [],
+  vlans: [],
+  active: [],
   ...changed,
 })
 
 const toForwardingRow = ({ interface: name, type, master }: Row): Row => ({
-  ...{ interface: name!, ipv4Forwarding: true, ipv6Forwarding: true, rpFilter: 0, arp: true, arpIgnore: 0 },
+  interface: name!,
+  ipv4Forwarding: true,
+  ipv6Forwarding: true,
+  rpFilter: 0,
+  arp: true,
+  arpIgnore: 0,
   ...(master
     ? { portState: 'forwarding', isolated: false, portLearning: type !== 'vxlan', flood: true }
     : {}),
@@ -356,15 +374,31 @@ const toForwardingRow = ({ interface: name, type, master }: Row): Row => ({
 })
 
 const neighborRow = (name: string, ipAddress: string, macAddress: string, remote = false): Row => ({
-  ...{ ipAddress, interface: name, macAddress, remote, vrf: name.startsWith('vlan') ? 'red' : 'default' },
+  ipAddress,
+  interface: name,
+  macAddress,
+  remote,
+  vrf: name.startsWith('vlan') ? 'red' : 'default',
 })
 
 const macRow = (macAddress: string, vlan: number, egressPort: string, vtep: string | null): Row => ({
-  ...{ macAddress, vlan, egressPort, vtep, bridge: 'bridge', origin: false, remote: vtep !== null },
+  macAddress,
+  vlan,
+  egressPort,
+  vtep,
+  bridge: 'bridge',
+  origin: false,
+  remote: vtep !== null,
 })
 
 const routeRow = (vrf: string, prefix: string, nexthops: string[], type = 'unicast'): Row => ({
-  ...{ vrf, prefix, type, nexthops, metric: 20, origin: type === 'local', protocol: 'bgp' },
+  vrf,
+  prefix,
+  type,
+  nexthops,
+  metric: 20,
+  origin: type === 'local',
+  protocol: 'bgp',
 })
 
 const fieldsByTable = new Map(tables.map(({ name, fields }) => [name, fields]))

@@ -222,8 +222,12 @@ function* generateMacs(): Generator<readonly [hostname: string, tables: NodeTabl
     const all = Array.from({ length: MACS }, (_, i): Row => {
       const macAddress = [2, 0, 0, host, i >> 8, i & 255].map((byte) => byte.toString(16).padStart(2, '0'))
       const row: Row = {
-        ...{ macAddress: macAddress.join(':'), vlan: 10 + (i % 20), bridge: 'bridge' },
-        ...{ egressPort: `swp${1 + (i % 48)}`, origin: false, remote: false },
+        macAddress: macAddress.join(':'),
+        vlan: 10 + (i % 20),
+        bridge: 'bridge',
+        egressPort: `swp${1 + (i % 48)}`,
+        origin: false,
+        remote: false,
       }
       return Object.fromEntries(macTable.fields.map((field) => [field, row[field] ?? null]))
     })

@@ -164,7 +164,10 @@ const countRoutes = ({ routesByVrf }: Fabric) => [...routesByVrf.values()].reduc
 function listSqlQueries(fabric: Fabric): Analysis[] {
   const { clos, routesByVrf } = fabric
   const createQuery = (label: string, sql: string, expected: unknown): Analysis => ({
-    ...{ label: `netq query: ${label}`, question: 'query', args: { sql }, expected },
+    label: `netq query: ${label}`,
+    question: 'query',
+    args: { sql },
+    expected,
     select: ({ query }) => query,
   })
   return [

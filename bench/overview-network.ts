@@ -54,7 +54,13 @@ function buildAlert(id: string, hostname: string, since: number): StoredAlert {
     message: `${hostname} swp${port}: MTU 1400 is too small for VXLAN: packets of 1500 bytes need 1550`,
   }))
   return {
-    ...{ id, state: 'firing', severity: 'ERROR', hostname, since, firedAt: since + 10_000, conditions },
+    id,
+    state: 'firing',
+    severity: 'ERROR',
+    hostname,
+    since,
+    firedAt: since + 10_000,
+    conditions,
     summary: `${conditions[0]!.message} (4 links)`,
     cause: { hostname, text: 'link swp51: mtu: 9216 -> 1400', time: since },
   }

@@ -33,7 +33,12 @@ export async function seedStore(
       const pipeline = redis.pipeline()
       pipeline.sadd(keys.hosts, host)
       pipeline.hset(keys.agent(host), {
-        ...{ mark: 1, seen: now, skew: 0, initialized: now, heartbeat: HEARTBEAT_MS, info },
+        mark: 1,
+        seen: now,
+        skew: 0,
+        initialized: now,
+        heartbeat: HEARTBEAT_MS,
+        info,
       })
       for (const [name, all] of nodeTables) {
         const table = findTable(name)!

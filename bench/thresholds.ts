@@ -121,7 +121,13 @@ export async function runThresholdSource(root: string): Promise<number> {
 
 export const LINK: Row = {
   ...Object.fromEntries(linkTable.fields.map((field) => [field, null])),
-  ...{ type: 'swp', state: 'up', adminState: 'up', vrf: 'default', mtu: 9216, members: [], vlans: [] },
+  type: 'swp',
+  state: 'up',
+  adminState: 'up',
+  vrf: 'default',
+  mtu: 9216,
+  members: [],
+  vlans: [],
 }
 const sessions = (fields: Row) => BGP_PORTS.map((peerName) => ({ vrf: 'default', peerName, ...fields }))
 const TABLES: NodeTables = [
@@ -135,19 +141,22 @@ const TABLES: NodeTables = [
 
 const createReading = (value: number, lanes: number) => ({
   values: Array<number>(lanes).fill(value),
-  ...{ highAlarm: 4 * value, highWarning: 2 * value, lowWarning: value / 2, lowAlarm: value / 4 },
+  highAlarm: 4 * value,
+  highWarning: 2 * value,
+  lowWarning: value / 2,
+  lowAlarm: value / 4,
 })
 const MODULE = {
-  ...{ rxPower: createReading(0.8123, 4), txPower: createReading(0.9123, 4) },
-  ...{
-    biasCurrent: createReading(6.75, 4),
-    temperature: createReading(35.5, 1),
-    voltage: createReading(3.3, 1),
-  },
+  rxPower: createReading(0.8123, 4),
+  txPower: createReading(0.9123, 4),
+  biasCurrent: createReading(6.75, 4),
+  temperature: createReading(35.5, 1),
+  voltage: createReading(3.3, 1),
 }
 const DOCUMENTS: Omit<Pick<SampleData, DocumentKind>, 'driver'> = {
   resources: {
-    ...{ cpuPercent: 12.5, memoryPercent: 40.1 },
+    cpuPercent: 12.5,
+    memoryPercent: 40.1,
     disks: [{ name: '/dev/sda1', mountPoint: '/', totalBytes: 1e10, usedBytes: 3e9, percent: 30 }],
     services: PORTS.slice(0, 20).map((_, i) => ({
       name: `service${i}`,
@@ -197,8 +206,14 @@ export class SampleSender {
 
   private formatCounters(time: number): string {
     const counters = {
-      ...{ rx_bytes: time * 1000, rx_packets: time, rx_multicast: Math.floor(time / 100) },
-      ...{ tx_bytes: time * 900, tx_packets: time, rx_drop: 17, carrier_changes: 3, speed_mbps: 100_000 },
+      rx_bytes: time * 1000,
+      rx_packets: time,
+      rx_multicast: Math.floor(time / 100),
+      tx_bytes: time * 900,
+      tx_packets: time,
+      rx_drop: 17,
+      carrier_changes: 3,
+      speed_mbps: 100_000,
     }
     const format = (port: number) =>
       JSON.stringify(this.isFaulty && port === 0 ? { ...counters, rx_errs: time } : counters)

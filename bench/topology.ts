@@ -47,7 +47,8 @@ export const topology: Bench = {
         const query = async (name: string, search: string) => {
           const startedAt = performance.now()
           const { status, body } = await requestUnixSocket(netqdSocket, {
-            ...{ path: `/api/v1/topology${search}`, headers: { authorization: 'Bearer root' } },
+            path: `/api/v1/topology${search}`,
+            headers: { authorization: 'Bearer root' },
             idleTimeoutMs: 60_000,
           })
           const text = (await readBodyText(body, 2 ** 26)) ?? ''
@@ -104,19 +105,32 @@ export const topology: Bench = {
 function* generateTables(): Generator<readonly [hostname: string, tables: NodeTables]> {
   const link = PORTS.map((name) => ({ ...LINK, interface: name }))
   const probe = Array.from({ length: PROBES_PER_NODE }, (_, i) => ({
-    ...{ vrf: 'default', source: '10.0.0.1', target: `10.0.1.${i}`, targetHostname: `leaf1-${i + 1}` },
-    ...{ kind: 'loopback', state: 'ok', lossPercent: 0, rttMs: 1 },
+    vrf: 'default',
+    source: '10.0.0.1',
+    target: `10.0.1.${i}`,
+    targetHostname: `leaf1-${i + 1}`,
+    kind: 'loopback',
+    state: 'ok',
+    lossPercent: 0,
+    rttMs: 1,
   }))
   // Iterating a Set also visits the nodes that are added during the loop.
   const nodes = new Set(new Clos().leaves)
   for (const { name, asn, cables } of nodes) {
     for (const { node } of cables.values()) nodes.add(node)
     const lldp = [...cables].map(([port, end]) => ({
-      ...{ interface: port, peerHostname: end.node.name, peerInterface: end.port },
+      interface: port,
+      peerHostname: end.node.name,
+      peerInterface: end.port,
     }))
     const bgp = [...cables].map(([peerName, { node }]) => ({
-      ...{ vrf: 'default', peerName, peerHostname: node.name, asn, peerAsn: node.asn },
-      ...{ state: 'established', reason: null },
+      vrf: 'default',
+      peerName,
+      peerHostname: node.name,
+      asn,
+      peerAsn: node.asn,
+      state: 'established',
+      reason: null,
     }))
     yield [name, Object.entries({ link, lldp, bgp, probe })]
   }

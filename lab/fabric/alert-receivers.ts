@@ -83,13 +83,20 @@ type ParsedNotification = Omit<ReceivedNotification, 'receivedAt'>
 
 const parseWebhookBody = ({ events }: WebhookBody): ParsedNotification[] =>
   events.map(({ id, subject, type, recovers, severity, message }) => ({
-    ...{ receiver: 'webhook', id, incident: subject, type },
-    ...{ isResolution: recovers, text: `${severity} ${message}` },
+    receiver: 'webhook',
+    id,
+    incident: subject,
+    type,
+    isResolution: recovers,
+    text: `${severity} ${message}`,
   }))
 
 const parseAlertmanagerBody = ({ status, alerts }: AlertmanagerNotification): ParsedNotification[] =>
   alerts.map(({ labels, annotations }) => ({
-    ...{ receiver: 'alertmanager', id: `${status} ${JSON.stringify(labels)}` },
-    ...{ incident: labels.alert_id ?? labels.subject!, type: labels.type ?? 'Alert' },
-    ...{ isResolution: status === 'resolved', text: `${labels.severity} ${annotations.summary}` },
+    receiver: 'alertmanager',
+    id: `${status} ${JSON.stringify(labels)}`,
+    incident: labels.alert_id ?? labels.subject!,
+    type: labels.type ?? 'Alert',
+    isResolution: status === 'resolved',
+    text: `${labels.severity} ${annotations.summary}`,
   }))

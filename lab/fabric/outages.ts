@@ -27,7 +27,12 @@ const define = (
   cause: RegExp,
   target = SAME_SUBNET,
 ): Outage => ({
-  ...{ name, nodes: nodes.split(' '), begin, heal, cause, target },
+  name,
+  nodes: nodes.split(' '),
+  begin,
+  heal,
+  cause,
+  target,
 })
 
 const setSysctl = (path: string, bad: number, good: number): Scripts => [

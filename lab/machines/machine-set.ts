@@ -31,7 +31,9 @@ export class MachineSet {
     this.machines = hosts.map(
       (host) =>
         new Machine({
-          ...{ base, hosts, ...host },
+          base,
+          hosts,
+          ...host,
           network: this.network.namespacePath(host.address),
           folder: join(folder, host.name),
         }),

@@ -152,7 +152,9 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   const self = address ?? '127.0.0.1'
   const findMaster = () => findAuditMaster(observer.last?.view, state.desired !== undefined)
   const audit: AuditRecorder = new AuditRecorder({
-    ...{ self, log, spoolPath: paths.auditSpool },
+    self,
+    log,
+    spoolPath: paths.auditSpool,
     write: async (entries) => writeAuditEntries(settingsDeps, findMaster(), entries),
   })
   shutdownHooks.add('audit log', () => audit.close())

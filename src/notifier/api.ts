@@ -76,8 +76,13 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
     const servers = master ? [] : (await deps.view()).servers
     const masterServer = servers.find(({ role }) => role === 'master')
     const overview = {
-      ...{ running: running !== undefined, master, masterSilentSeconds: masterServer?.notifierSilentSeconds },
-      ...{ status, settings, behind, mistakes: errors },
+      running: running !== undefined,
+      master,
+      masterSilentSeconds: masterServer?.notifierSilentSeconds,
+      status,
+      settings,
+      behind,
+      mistakes: errors,
       alertNotifications: await store.hasAlertNotifications(),
     }
     return request.body?.json

@@ -98,7 +98,9 @@ function toValidationResult(
       ? undefined
       : (last?.since ?? (outcome.verdict === 'failed' ? at : undefined))
   return {
-    ...{ check: validation.check, every: validation.every, at },
+    check: validation.check,
+    every: validation.every,
+    at,
     ...outcome,
     ...(since === undefined ? {} : { since }),
     ...(isQuietValidation(validation) ? { quiet: true } : {}),
@@ -106,5 +108,8 @@ function toValidationResult(
 }
 
 const toObservation = (name: string, row: ValidationResult | undefined): ObservedStatusRow => ({
-  ...{ table: 'cluster', host: CLUSTER_PSEUDO_HOST, key: `${VALIDATION_KEY_PREFIX}${name}`, row },
+  table: 'cluster',
+  host: CLUSTER_PSEUDO_HOST,
+  key: `${VALIDATION_KEY_PREFIX}${name}`,
+  row,
 })

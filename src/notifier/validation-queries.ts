@@ -35,7 +35,10 @@ function toCheckOutcome(response: z.infer<typeof checkResponseSchema>): Validati
   const { verdict, failedNodes, unknownNodes, judged } = response
   const [first] = [...failedNodes, ...unknownNodes]
   return {
-    ...{ verdict, judged, failed: failedNodes.length, unknown: unknownNodes.length },
+    verdict,
+    judged,
+    failed: failedNodes.length,
+    unknown: unknownNodes.length,
     ...(first ? { what: formatFinding(first) } : {}),
   }
 }

@@ -42,7 +42,10 @@ async function bootHost(
   const data = variables.NETQ_DATA!
   mkdirSync(data)
   const machine = new Machine({
-    ...{ name, address, base: ensureBaseImage(), hosts: [{ name, address }] },
+    name,
+    address,
+    base: ensureBaseImage(),
+    hosts: [{ name, address }],
     network: lab.network.namespacePath(address),
     folder: join(lab.directory, `${name}-machine`),
     binds: [

@@ -42,8 +42,13 @@ function defineTests(): void {
   /** Resolves to the HTTP status. The package's own Node is the client, because the machines have no curl. */
   const sendAnonymousQuery = async () => {
     const options = {
-      ...{ host: cluster.set.getMachine('ts01').address, port: QUERY_HTTPS_PORT, localAddress: STRANGER },
-      ...{ method: 'POST', path: '/v1/show', rejectUnauthorized: false, agent: false },
+      host: cluster.set.getMachine('ts01').address,
+      port: QUERY_HTTPS_PORT,
+      localAddress: STRANGER,
+      method: 'POST',
+      path: '/v1/show',
+      rejectUnauthorized: false,
+      agent: false,
     }
     const body = JSON.stringify({ question: 'agents', args: {} })
     const script = `https.request(${JSON.stringify(options)}, (r) => console.log(r.resume().statusCode)).end(${JSON.stringify(body)})`

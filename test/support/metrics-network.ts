@@ -22,8 +22,11 @@ const TABLES: Readonly<Record<string, readonly Row[]>> = {
   'bgp-prefixes': [{ ...session, prefixes: ['ipv4Unicast: 7', 'l2VpnEvpn: 24'] }],
   ospf: [
     {
-      ...{ interface: 'swp1', daemon: 'ospfd', passive: false },
-      ...{ neighbors: ['10.0.0.2', '10.0.0.3'], neighborStates: ['Full', 'ExStart'] },
+      interface: 'swp1',
+      daemon: 'ospfd',
+      passive: false,
+      neighbors: ['10.0.0.2', '10.0.0.3'],
+      neighborStates: ['Full', 'ExStart'],
     },
   ],
   bfd: [{ vrf: 'default', interface: 'swp1', peer: '10.1.0.1', multihop: false, state: 'up' }],
@@ -41,7 +44,9 @@ const reading = (...values: number[]) => ({ values, lowWarning: 0.1 })
 const DOCUMENTS = {
   hardware: { ports: { swp1: Object.fromEntries(HARDWARE_COUNTERS.map((counter) => [counter, 3])) } },
   resources: {
-    ...{ cpuPercent: 25, memoryTotalBytes: 4000, memoryUsedBytes: 1000 },
+    cpuPercent: 25,
+    memoryTotalBytes: 4000,
+    memoryUsedBytes: 1000,
     disks: [{ name: '/dev/sda1', mountPoint: '/', totalBytes: 100, usedBytes: 90, percent: 95 }],
     services: [{ name: 'frr', cpuPercent: 150, memoryBytes: 500 }],
   },
@@ -55,8 +60,11 @@ const DOCUMENTS = {
   optics: {
     ports: {
       swp1: {
-        ...{ rxPower: reading(0.5, 0.25), txPower: reading(1, 1), biasCurrent: reading(6, 6) },
-        ...{ temperature: reading(35), voltage: reading(3.3) },
+        rxPower: reading(0.5, 0.25),
+        txPower: reading(1, 1),
+        biasCurrent: reading(6, 6),
+        temperature: reading(35),
+        voltage: reading(3.3),
       },
     },
   },

@@ -150,7 +150,8 @@ function FieldInput({ field, value, disabled, onChange }: FieldInputProps) {
     <label>
       {label}
       <input
-        {...{ value, disabled }}
+        value={value}
+        disabled={disabled}
         required={!optional}
         list={names ? listId : undefined}
         placeholder={hint ?? (names?.length === 0 ? 'none available' : '')}

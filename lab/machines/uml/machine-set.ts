@@ -27,7 +27,10 @@ export class UmlMachineSet {
     this.machines = SERVERS.map(
       ({ name, address }) =>
         new UmlMachine({
-          ...{ name, address, image, hosts: SERVERS },
+          name,
+          address,
+          image,
+          hosts: SERVERS,
           folder: join(folder, name),
           tap: { inside, name },
         }),

@@ -9,8 +9,19 @@ import {
 
 /** Names that are compiled into `ip`. */
 const BUILTIN_PROTOCOLS = {
-  ...{ redirect: 1, kernel: 2, boot: 3, static: 4, ra: 9, zebra: 11, bird: 12, dhcp: 16 },
-  ...{ bgp: 186, isis: 187, ospf: 188, rip: 189, eigrp: 192 },
+  redirect: 1,
+  kernel: 2,
+  boot: 3,
+  static: 4,
+  ra: 9,
+  zebra: 11,
+  bird: 12,
+  dhcp: 16,
+  bgp: 186,
+  isis: 187,
+  ospf: 188,
+  rip: 189,
+  eigrp: 192,
 }
 
 /** Limits how often a flood of events makes the agent read the files. */

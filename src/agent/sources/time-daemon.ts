@@ -99,8 +99,16 @@ const CHRONY_TRACKING_REPLY = 5
 /** chronyd ignores a request that is shorter than its reply. */
 const CHRONY_TRACKING_BYTES = 104
 const CHRONY_REPLY_OFFSETS = {
-  ...{ type: 6, status: 8, sequence: 16, refid: 28, address: 32, family: 48 },
-  ...{ stratum: 52, leap: 54, setAtSeconds: 60, updateInterval: 100 },
+  type: 6,
+  status: 8,
+  sequence: 16,
+  refid: 28,
+  address: 32,
+  family: 48,
+  stratum: 52,
+  leap: 54,
+  setAtSeconds: 60,
+  updateInterval: 100,
 }
 const CHRONY_LEAP_UNSYNCHRONIZED = 3
 const CHRONY_LOCAL_REFID = 0x7f7f0101

@@ -42,15 +42,24 @@ export function toFiringEvent(
     `for details: netq show alerts ${id}`,
   ].join('; ')
   return {
-    ...{ time, hostname, type: 'Alert', severity: details.severity, message },
-    ...{ subject: `Alert ${hostname} ${id}`, recovers: false, alert: details },
+    time,
+    hostname,
+    type: 'Alert',
+    severity: details.severity,
+    message,
+    subject: `Alert ${hostname} ${id}`,
+    recovers: false,
+    alert: details,
   }
 }
 
 function toAlertDetails(alert: StoredAlert): AlertDetails {
   const { id, since, summary, cause, conditions, notification } = alert
   return {
-    ...{ id, severity: notification?.severity ?? alert.severity, since, summary },
+    id,
+    severity: notification?.severity ?? alert.severity,
+    since,
+    summary,
     ...(cause && { cause: `${cause.hostname} ${cause.text}` }),
     conditions: conditions.slice(0, MAX_NOTIFIED_CONDITIONS).map(({ message }) => message),
     conditionCount: conditions.length + (alert.omitted ?? 0),

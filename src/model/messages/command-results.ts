@@ -30,8 +30,10 @@ export const commandResults = defineCatalog({
   // Tokens. With `json` the token is a fact; otherwise it is the only text on standard output.
   'api-token-made': defineMessage(
     {
-      ...{ name: safeTextSchema, token: safeTextSchema },
-      ...{ scopes: optionalField(textListSchema), expires: optionalField(safeTextSchema) },
+      name: safeTextSchema,
+      token: safeTextSchema,
+      scopes: optionalField(textListSchema),
+      expires: optionalField(safeTextSchema),
     },
     (f) =>
       `Created API token ${f.name}${f.scopes ? ` with the scope ${f.scopes.join(',')}` : ''}. It is valid on every telemetry server${f.expires ? ` until ${f.expires},` : ''} and will not be shown again.`,

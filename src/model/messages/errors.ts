@@ -517,8 +517,13 @@ const unavailable = {
  * which the caller adds (see ensurePeriod).
  */
 export const apiErrors = defineCatalog({
-  ...{ ...badRequest, ...unauthorized, ...forbidden, ...notFound },
-  ...{ ...conflicts, ...retryRequired, ...unavailable },
+  ...badRequest,
+  ...unauthorized,
+  ...forbidden,
+  ...notFound,
+  ...conflicts,
+  ...retryRequired,
+  ...unavailable,
 })
 
 export type ErrorValue = CatalogValue<typeof apiErrors>

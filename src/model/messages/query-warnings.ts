@@ -329,8 +329,11 @@ export const queryWarnings = defineCatalog({
   ),
   'tca-partial-data': defineMessage(
     {
-      ...{ name: safeTextSchema, count: numberFactSchema, hosts: textListSchema },
-      ...{ data: safeTextSchema, hint: safeTextSchema },
+      name: safeTextSchema,
+      count: numberFactSchema,
+      hosts: textListSchema,
+      data: safeTextSchema,
+      hint: safeTextSchema,
     },
     (f) =>
       `NO DATA: ${f.name} does not cover ${pluralize(f.count, 'host')} without current ${f.data}: ${f.hosts.join(', ')}${f.count > f.hosts.length ? ' and others' : ''}. ${f.hint}`,

@@ -66,13 +66,17 @@ export const apiTokenSetting: NamedSettingDefinition<ApiToken> = {
   },
   describeAdded: ({ name, scopes, until }, token) =>
     commandResults.create('api-token-made', {
-      ...{ name, token },
+      name,
+      token,
       ...(scopes && { scopes }),
       ...(until === undefined ? {} : { expires: formatIsoSeconds(until) }),
     }),
   compare: (a, b) => naturalCompare(a.name, b.name),
   toJson: ({ name, created, by, scopes = DEFAULT_TOKEN_SCOPES, until, lastUse }) => ({
-    ...{ name, created: created / 1000, by, scopes },
+    name,
+    created: created / 1000,
+    by,
+    scopes,
     expires: until === undefined ? null : until / 1000,
     lastUsed: lastUse ? lastUse.at / 1000 : null,
     lastUsedFrom: lastUse?.address ?? null,

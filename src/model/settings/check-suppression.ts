@@ -110,7 +110,13 @@ export const suppressionSetting: NamedSettingDefinition<CheckSuppression> = {
   },
   compare: (a, b) => a.created - b.created,
   toJson: ({ name, check, tests = null, hostname = null, about = null, by, created, until }) => ({
-    ...{ name, check, tests, hostname, about, by, created: created / 1000 },
+    name,
+    check,
+    tests,
+    hostname,
+    about,
+    by,
+    created: created / 1000,
     until: until === undefined ? null : until / 1000,
   }),
   columns: [

@@ -8,8 +8,17 @@ function defineDefault(
   limits: Pick<ThresholdRule, 'threshold' | 'recovery'> = {},
 ): ThresholdRule {
   return {
-    ...{ name: `${eventId}_DEFAULT`, created: 0, by: 'default', eventId, hostname: '*', object: '*' },
-    ...{ severity: 'WARNING', isActive: true, durationMs: minutes * MINUTE_MS, channels: [], ...limits },
+    name: `${eventId}_DEFAULT`,
+    created: 0,
+    by: 'default',
+    eventId,
+    hostname: '*',
+    object: '*',
+    severity: 'WARNING',
+    isActive: true,
+    durationMs: minutes * MINUTE_MS,
+    channels: [],
+    ...limits,
     isDefault: true,
   }
 }

@@ -71,8 +71,15 @@ export function createRule(
     )
   const threshold = request.thresholdType === 'vendor_set' ? undefined : event.fixedThreshold
   const initial: ThresholdRule = {
-    ...{ ...base, eventId: event.id, hostname: '*', object: '*', severity: 'INFO', isActive: true },
-    ...{ durationMs: 0, channels: [], ...(threshold === undefined ? {} : { threshold }) },
+    ...base,
+    eventId: event.id,
+    hostname: '*',
+    object: '*',
+    severity: 'INFO',
+    isActive: true,
+    durationMs: 0,
+    channels: [],
+    ...(threshold === undefined ? {} : { threshold }),
   }
   return changeRule(initial, { thresholdType: 'user_set', ...request }, base.created)
 }
@@ -87,7 +94,10 @@ export function changeRule(rule: ThresholdRule, request: ThresholdRequest, now: 
   return {
     ...kept,
     ...(request.scope === undefined ? {} : parseScope(request.scope, event)),
-    ...{ severity, isActive, durationMs: forMs, channels: changeChannels(rule, request) },
+    severity,
+    isActive,
+    durationMs: forMs,
+    channels: changeChannels(rule, request),
     ...changeLimits(rule, request, event),
     ...(until !== undefined && until > now ? { suppressedUntil: until } : {}),
   }

@@ -51,7 +51,11 @@ type EventOptions = Pick<ThresholdEvent, 'unit'> & Partial<ThresholdEvent>
 const defineEvents =
   (feed: MeasurementFeed, object: ObjectKind) =>
   (name: string, metric: string, quantity: string, options: EventOptions): ThresholdEvent => ({
-    ...{ id: `TCA_${name}`, feed, object, metric, quantity },
+    id: `TCA_${name}`,
+    feed,
+    object,
+    metric,
+    quantity,
     bound: name.endsWith('_LOWER') ? 'lower' : 'upper',
     ...options,
   })

@@ -63,7 +63,10 @@ export class AlertRouter {
     const uninformed = Object.entries(routes).filter(([name]) => !Object.hasOwn(sent?.informed ?? {}, name))
     if (!isEscalation && uninformed.length === 0) return undefined
     return {
-      ...{ count: (last?.count ?? 0) + 1, time, severity, informed },
+      count: (last?.count ?? 0) + 1,
+      time,
+      severity,
+      informed,
       recipients: isEscalation ? informed : Object.fromEntries(uninformed),
       ...(isEscalation && { escalatedFrom: sent.severity }),
       ...(silenced && { silenced }),

@@ -130,7 +130,9 @@ export class AlertEngine {
     if (router.signature !== this.router?.signature) this.router = router
     causes.startNext(saved.state.alerts, now)
     tracker.step([events, ...this.deps.sources], {
-      ...{ now, areNotificationsOn, router: this.router },
+      now,
+      areNotificationsOn,
+      router: this.router,
       hasAgent: (hostname) => events.hasAgent(hostname),
       isAcknowledged: (id) => acknowledged.has(id),
       findCause: (id) => causes.getCause(id),

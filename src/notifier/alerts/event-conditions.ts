@@ -13,8 +13,13 @@ import { formatFieldForEvent } from '../../tables/core/event-builder.ts'
 const MAX_EVIDENCE_CHARS = 2000
 
 const SCOPE_BY_EVENT_TYPE: Readonly<Record<string, ConditionScope>> = {
-  ...{ Link: 'link', Port: 'link' },
-  ...{ BgpSession: 'session', OSPF: 'session', BFD: 'session', EVPN: 'session', ClagSession: 'session' },
+  Link: 'link',
+  Port: 'link',
+  BgpSession: 'session',
+  OSPF: 'session',
+  BFD: 'session',
+  EVPN: 'session',
+  ClagSession: 'session',
 }
 /** The services whose failure shows as failed links or sessions. */
 const NETWORK_SERVICES: ReadonlySet<string> = new Set([
@@ -42,7 +47,13 @@ export function toEventCondition(event: EventWithoutId, change: LoggedChange): A
   const row = (text?.length ?? 0) <= MAX_EVIDENCE_CHARS ? text : undefined
   const isRemoval = change.after === undefined || type === 'Port'
   return {
-    ...{ key: subject, source: 'event', name: type, severity, hostname, message, since: time },
+    key: subject,
+    source: 'event',
+    name: type,
+    severity,
+    hostname,
+    message,
+    since: time,
     scope: getScope(event, change, getField('service')),
     ...(name !== undefined && { interface: name }),
     ...(peer !== undefined && { peer }),

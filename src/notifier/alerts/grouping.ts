@@ -17,7 +17,10 @@ const BOOT_WINDOW_MS = 60_000
 
 /** The checks that report the same faults as these event types. */
 const CHECK_BY_EVENT_TYPE: Readonly<Record<string, string>> = {
-  ...{ NTP: 'ntp', Temp: 'sensors', Fan: 'sensors', PSU: 'sensors' },
+  NTP: 'ntp',
+  Temp: 'sensors',
+  Fan: 'sensors',
+  PSU: 'sensors',
 }
 
 /** Returns equal text for conditions that the filters and silences would treat alike. */

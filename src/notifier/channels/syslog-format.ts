@@ -82,7 +82,11 @@ export function encodeRfc5424Message(notification: Notification, server: string,
   const { event, filter } = notification
   return encodeSyslogMessage({
     priority: DAEMON_FACILITY * 8 + (SYSLOG_LEVELS[event.severity] ?? 6),
-    ...{ time: event.time, host: server, app: SYSLOG_APP_NAME, pid, type: event.type },
+    time: event.time,
+    host: server,
+    app: SYSLOG_APP_NAME,
+    pid,
+    type: event.type,
     data: { id: event.id, type: event.type, severity: event.severity, host: event.hostname, filter },
     text: formatSyslogText(notification),
   })

@@ -74,8 +74,14 @@ export function buildCondition(
   { message, since }: Pick<AlertCondition, 'message' | 'since'>,
 ): AlertCondition {
   return {
-    ...{ key: formatBreachKey(id, hostname, label), source: 'threshold', name: rule.name, scope: 'local' },
-    ...{ severity: rule.severity, hostname, message, since },
+    key: formatBreachKey(id, hostname, label),
+    source: 'threshold',
+    name: rule.name,
+    scope: 'local',
+    severity: rule.severity,
+    hostname,
+    message,
+    since,
     ...(event.object === 'interface' ? { interface: label } : {}),
     ...(rule.durationMs > 0 ? { forMs: rule.durationMs } : {}),
     ...(channels.length > 0 ? { channels } : {}),

@@ -31,7 +31,10 @@ export const acknowledgmentSchema = orNull(
 export const ALERTS_SCHEMA: ResultSchema = {
   name: 'alerts',
   columns: defineColumns({
-    ...{ id: 'ID', severity: 'Severity', state: 'State', since: 'Started' },
+    id: 'ID',
+    severity: 'Severity',
+    state: 'State',
+    since: 'Started',
     resolvedAt: { title: 'Lasted', span: ['since', 'resolvedAt'] },
     summary: { title: 'Summary', parts: ['summary', 'cause'] },
   }),
@@ -84,8 +87,12 @@ export const ALERTS_SCHEMA: ResultSchema = {
           },
           checks: createArraySchema(
             createObjectSchema({
-              ...{ check: stringSchema, verdict: createEnumSchema(...CHECK_VERDICTS), time: timestampSchema },
-              ...{ judged: numberSchema, failed: numberSchema, unknown: numberSchema },
+              check: stringSchema,
+              verdict: createEnumSchema(...CHECK_VERDICTS),
+              time: timestampSchema,
+              judged: numberSchema,
+              failed: numberSchema,
+              unknown: numberSchema,
             }),
           ),
         }),
@@ -103,16 +110,29 @@ const toSeconds = (ms: number | undefined) => (ms === undefined ? null : ms / 10
 export function toAlertJson(alert: Alert): Record<string, unknown> {
   const { id, state, severity, hostname, summary, cause, acknowledgment } = alert
   return {
-    ...{ id, state, severity, hostname, summary, since: toSeconds(alert.since) },
-    ...{ firedAt: toSeconds(alert.firedAt), resolvedAt: toSeconds(alert.resolvedAt) },
+    id,
+    state,
+    severity,
+    hostname,
+    summary,
+    since: toSeconds(alert.since),
+    firedAt: toSeconds(alert.firedAt),
+    resolvedAt: toSeconds(alert.resolvedAt),
     cause: cause ? { hostname: cause.hostname, text: cause.text, time: toSeconds(cause.time) } : null,
     acknowledgment: acknowledgment ? toAcknowledgmentJson(acknowledgment) : null,
     silenced: alert.notification?.silenced === true,
     conditions: alert.conditions.map(({ source, name, scope, message, ...condition }) => ({
-      ...{ source, name, scope, severity: condition.severity, hostname: condition.hostname },
-      ...{ interface: condition.interface ?? null, peer: condition.peer ?? null, message },
+      source,
+      name,
+      scope,
+      severity: condition.severity,
+      hostname: condition.hostname,
+      interface: condition.interface ?? null,
+      peer: condition.peer ?? null,
+      message,
       examplePath: condition.examplePath ?? null,
-      ...{ since: toSeconds(condition.since), clearedAt: toSeconds(condition.clearedAt) },
+      since: toSeconds(condition.since),
+      clearedAt: toSeconds(condition.clearedAt),
     })),
     omittedConditions: alert.omitted ?? 0,
   }
@@ -121,11 +141,17 @@ export function toAlertJson(alert: Alert): Record<string, unknown> {
 export function toEvaluationJson(status: AlertingStatus, now: number): object {
   const { time, problems, checks, pendingChecks = [] } = status
   return {
-    ...{ time: toSeconds(time), current: now - time <= MAX_ALERTING_STATUS_AGE_MS, problems },
+    time: toSeconds(time),
+    current: now - time <= MAX_ALERTING_STATUS_AGE_MS,
+    problems,
     pendingChecks,
     checks: checks.map(({ check, verdict, judged, failed, unknown, time: ranAt }) => ({
-      ...{ check, verdict, time: toSeconds(ranAt) },
-      ...{ judged, failed, unknown },
+      check,
+      verdict,
+      time: toSeconds(ranAt),
+      judged,
+      failed,
+      unknown,
     })),
   }
 }

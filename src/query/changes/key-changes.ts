@@ -29,7 +29,10 @@ const KEY_CHANGES_SCHEMA = {
   name: 'key-changes',
   columns: CHANGE_SUMMARY_COLUMNS,
   fields: {
-    ...{ hostname: stringSchema, table: stringSchema, what: stringSchema, change: stringSchema },
+    hostname: stringSchema,
+    table: stringSchema,
+    what: stringSchema,
+    change: stringSchema,
     layer: createEnumSchema(...LAYERS),
     similar: { ...numberSchema, description: 'the number of similar changes that this one stands for' },
     lastChanged: timestampSchema,
@@ -124,8 +127,12 @@ function groupChanges(changes: readonly ParsedChange[]): KeyChangeGroup[] {
 function toKeyChangeJson({ newest, similar }: KeyChangeGroup): Record<string, unknown> {
   const layers = listChangedFields(newest).map((field) => classifyLayer(newest, field))
   return {
-    ...{ hostname: newest.hostname, table: getTableTitle(newest.table.name), what: formatRowName(newest) },
-    ...{ change: summarizeChange(newest), layer: LAYERS.find((layer) => layers.includes(layer)) },
-    ...{ similar, lastChanged: newest.changed / 1000 },
+    hostname: newest.hostname,
+    table: getTableTitle(newest.table.name),
+    what: formatRowName(newest),
+    change: summarizeChange(newest),
+    layer: LAYERS.find((layer) => layers.includes(layer)),
+    similar,
+    lastChanged: newest.changed / 1000,
   }
 }

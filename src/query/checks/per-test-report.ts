@@ -88,11 +88,16 @@ export function toPerTestJson(report: PerTestReportInput): object {
     verdict: result.verdict,
     tests: Object.fromEntries(tests),
     summary: {
-      ...{ checked_cnt: checked, total_cnt: total, rotten_node_cnt: rotten.length },
-      ...{ failed_node_cnt: failed.length, warn_node_cnt: 0 },
+      checked_cnt: checked,
+      total_cnt: total,
+      rotten_node_cnt: rotten.length,
+      failed_node_cnt: failed.length,
+      warn_node_cnt: 0,
     },
     additional_summary: Object.fromEntries(itemCounts),
-    ...{ failed_node_set: failed, rotten_node_set: rotten, warn_node_set: [] },
+    failed_node_set: failed,
+    rotten_node_set: rotten,
+    warn_node_set: [],
   }
 }
 

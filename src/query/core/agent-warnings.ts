@@ -26,7 +26,8 @@ export function buildEnrollmentWarnings(
     .slice(0, MAX_LISTED_HOSTS)
     .map(({ hostname, since, digest, address }) =>
       queryWarnings.create('name-asked-for', {
-        ...{ hostname, seconds: (now - since) / 1000 },
+        hostname,
+        seconds: (now - since) / 1000,
         ...(address === undefined ? {} : { address }),
         ...(digest === undefined ? {} : { fingerprint: formatAgentFingerprint(digest) }),
       }),
@@ -94,7 +95,7 @@ export function toQuotaViolationJson(agent: AgentRecord, now: number): Record<st
   const limited = getActiveQuota(agent, now)
   if (!limited) return null
   const { limitation, since, last } = limited
-  return { ...quotaReasons.toMessage(limitation), ...{ since: since / 1000, last: last / 1000 } }
+  return { ...quotaReasons.toMessage(limitation), since: since / 1000, last: last / 1000 }
 }
 
 export const quotaViolationJsonSchema: JsonSchema = {

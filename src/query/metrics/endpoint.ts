@@ -81,7 +81,8 @@ function toReply(gzip: Uint8Array, isCompressed: boolean): HttpReply {
     body: isCompressed ? Readable.from([gzip]) : createGunzip().end(gzip),
     heldChars: gzip.length,
     headers: {
-      ...{ 'cache-control': 'no-store', vary: 'accept-encoding' },
+      'cache-control': 'no-store',
+      vary: 'accept-encoding',
       ...(isCompressed && { 'content-encoding': 'gzip' }),
     },
   }

@@ -24,7 +24,10 @@ export interface MetricSet<T> {
 const defineMetric =
   (type: MetricFamily['type']) =>
   <T>(name: string, help: string, getValue: (item: T) => unknown): MetricDefinition<T> => ({
-    ...{ name: `netq_${name}`, type, help, getValue },
+    name: `netq_${name}`,
+    type,
+    help,
+    getValue,
   })
 
 export const defineGauge = defineMetric('gauge')

@@ -174,7 +174,10 @@ class NetworkScrape {
       for (const [table, rows] of Object.entries(info.leftOut ?? {}))
         omitted.set(table, (omitted.get(table) ?? 0) + rows)
       const problems = [...new Set([...unreadable, ...omitted.keys()])].map((table) => ({
-        ...{ hostname, table, isUnreadable: unreadable.has(table), omittedRows: omitted.get(table) ?? 0 },
+        hostname,
+        table,
+        isUnreadable: unreadable.has(table),
+        omittedRows: omitted.get(table) ?? 0,
       }))
       exposition.add(tableProblemMetrics, problems)
     }
@@ -207,7 +210,8 @@ class NetworkScrape {
     if (!status) return
     const counts = ALERT_STATES.filter((state) => state !== 'resolved').flatMap((state) =>
       SEVERITIES.map((severity) => ({
-        ...{ state, severity },
+        state,
+        severity,
         count: open.filter((alert) => alert.state === state && alert.severity === severity).length,
       })),
     )

@@ -39,7 +39,10 @@ function defineSet(
 ): TableMetricSet {
   const labels = Object.entries(fields).map(([label, field]) => [label, ({ row }: HostRow) => row[field]])
   return {
-    ...{ collector, table, metrics, ...(expand && { expand }) },
+    collector,
+    table,
+    metrics,
+    ...(expand && { expand }),
     labels: { hostname: ({ hostname }) => hostname, ...Object.fromEntries(labels) },
   }
 }

@@ -23,7 +23,10 @@ export function viewLoadedNetwork(snapshot: CheckSnapshot): NetworkSnapshot {
   }
   const isLoaded = () => true
   return new NetworkSnapshot(snapshot, {
-    ...{ hasNode: isLoaded, hasRoutes: isLoaded, hasFdbEntries: isLoaded, hasTables: isLoaded },
+    hasNode: isLoaded,
+    hasRoutes: isLoaded,
+    hasFdbEntries: isLoaded,
+    hasTables: isLoaded,
     searchRows,
   })
 }

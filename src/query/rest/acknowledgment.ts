@@ -28,8 +28,11 @@ export async function forwardAcknowledgment(
   id: string,
 ): Promise<HttpReply> {
   const request: TokenAcknowledgmentRequest = {
-    ...{ token: readBearerToken(incoming)!, address: getRemoteAddress(incoming.socket) },
-    ...{ do: incoming.method === 'POST' ? 'ack' : 'unack', id, comment: await readComment(incoming) },
+    token: readBearerToken(incoming)!,
+    address: getRemoteAddress(incoming.socket),
+    do: incoming.method === 'POST' ? 'ack' : 'unack',
+    id,
+    comment: await readComment(incoming),
   }
   try {
     const response = await requestUnixSocket(ctsAuthSocket, {

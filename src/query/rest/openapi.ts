@@ -130,7 +130,9 @@ function buildAcknowledgmentOperations(): object {
   const body = createObjectSchema({ comment: { ...stringSchema, maxLength: MAX_COMMENT_CHARS } })
   return {
     post: {
-      ...{ operationId: 'ack-alert', summary: 'Acknowledge a firing alert', ...shared },
+      operationId: 'ack-alert',
+      summary: 'Acknowledge a firing alert',
+      ...shared,
       requestBody: { required: false, content: { 'application/json': { schema: body } } },
     },
     delete: { operationId: 'unack-alert', summary: 'Remove the acknowledgment of an alert', ...shared },

@@ -48,13 +48,13 @@ export const domHandler = defineSampleQuery({
   schema: {
     name: 'dom',
     fields: {
-      ...{ interface: stringSchema, type: createEnumSchema(...DOM_TYPES), channel: nullableNumberSchema },
+      interface: stringSchema,
+      type: createEnumSchema(...DOM_TYPES),
+      channel: nullableNumberSchema,
       ...Object.fromEntries(THRESHOLDS.map((name) => [name, nullableNumberSchema])),
-      ...{
-        value: withFormat(numberSchema, 'measurement'),
-        unit: stringSchema,
-        state: createEnumSchema(...STATES),
-      },
+      value: withFormat(numberSchema, 'measurement'),
+      unit: stringSchema,
+      state: createEnumSchema(...STATES),
     },
   },
   selector: { argument: 'interface', label: 'port with optical diagnostics' },

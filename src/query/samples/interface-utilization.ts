@@ -42,13 +42,15 @@ export const interfaceUtilizationHandler = defineSampleQuery({
     name: 'port_stats',
     fields: {
       interface: stringSchema,
-      ...{ rxBytes: nullableNumberSchema, rxDrop: nullableNumberSchema, rxErrors: nullableNumberSchema },
-      ...{ txBytes: nullableNumberSchema, txDrop: nullableNumberSchema, txErrors: nullableNumberSchema },
-      ...{
-        rxUtil: utilSchema,
-        txUtil: utilSchema,
-        speedMbps: withFormat(nullableNumberSchema, 'megabits-per-second'),
-      },
+      rxBytes: nullableNumberSchema,
+      rxDrop: nullableNumberSchema,
+      rxErrors: nullableNumberSchema,
+      txBytes: nullableNumberSchema,
+      txDrop: nullableNumberSchema,
+      txErrors: nullableNumberSchema,
+      rxUtil: utilSchema,
+      txUtil: utilSchema,
+      speedMbps: withFormat(nullableNumberSchema, 'megabits-per-second'),
       seconds: {
         ...withFormat(nullableNumberSchema, 'seconds'),
         description: 'The period that the amounts cover',

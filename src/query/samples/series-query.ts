@@ -38,7 +38,9 @@ export function defineSeriesQuery<Series extends GaugeSeries>(query: SeriesQuery
   const { spec, columns } = query
   const { name } = spec
   const fields = {
-    ...{ hostname: stringSchema, ...query.fields, time: withFormat(timestampSchema, 'time') },
+    hostname: stringSchema,
+    ...query.fields,
+    time: withFormat(timestampSchema, 'time'),
     ...Object.fromEntries(
       STATISTICS.map((statistic) => [statistic, withFormat(statisticSchema, query.format)]),
     ),
@@ -46,7 +48,10 @@ export function defineSeriesQuery<Series extends GaugeSeries>(query: SeriesQuery
   const allColumns = defineColumns({
     hostname: 'Hostname',
     ...Object.fromEntries(columns.map(([title, field]) => [field, title])),
-    ...{ time: 'Time', average: 'Average', minimum: 'Minimum', maximum: 'Maximum' },
+    time: 'Time',
+    average: 'Average',
+    minimum: 'Minimum',
+    maximum: 'Maximum',
   })
   return defineQuery(
     spec,
@@ -74,7 +79,9 @@ export function defineSeriesQuery<Series extends GaugeSeries>(query: SeriesQuery
         )
       if (args.json === true) {
         const records = points.map(({ series, step, time }) => ({
-          ...{ hostname: series.hostname, ...query.toFields(series), time: time / 1000 },
+          hostname: series.hostname,
+          ...query.toFields(series),
+          time: time / 1000,
           ...Object.fromEntries(STATISTICS.map((key) => [key, step ? roundValue(step[key]) : null])),
         }))
         return { json: buildResultJson({ [name]: records, ...toStepsJson(steps) }, {}, warnings), warnings }

@@ -96,7 +96,9 @@ const getRate = ({ rates }: RatePoint, counter: InterfaceCounter) =>
 
 function toRecord(point: RatePoint): object {
   return {
-    ...{ hostname: point.hostname, interface: point.interface, time: point.time / 1000 },
+    hostname: point.hostname,
+    interface: point.interface,
+    time: point.time / 1000,
     ...Object.fromEntries(RATES.map(([key, , counter]) => [key, getRate(point, counter)])),
     coveredSeconds: point.coveredMs / 1000,
   }

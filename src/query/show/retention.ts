@@ -57,7 +57,10 @@ export const retentionHandler = defineQuery(
       const since = Math.max(begin, ...tableSizes.map((size) => sinceByTable.get(size.table) ?? 0))
       const bytes = tableSizes.reduce((sum, size) => sum + size.bytes, 0)
       return {
-        ...{ table, days: resolveHistoryDays(limits, table), since: since / 1000, bytes },
+        table,
+        days: resolveHistoryDays(limits, table),
+        since: since / 1000,
+        bytes,
         gigabytes: (resolveHistoryBytes(limits, table) ?? 0) / BYTES_PER_GB || null,
         bytesPerDay: now - since < MIN_GROWTH_SAMPLE_MS ? null : Math.round((bytes * DAY_MS) / (now - since)),
       }

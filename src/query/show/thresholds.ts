@@ -24,9 +24,19 @@ import { defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
 
 /** NetQ's ten columns, then ours. */
 const COLUMNS = defineColumns({
-  ...{ name: 'TCA Name', eventId: 'Event Name', scope: 'Scope', severity: 'Severity', channels: 'Channel/s' },
-  ...{ active: 'Active', threshold: 'Threshold', unit: 'Unit', thresholdType: 'Threshold Type' },
-  ...{ suppressUntil: 'Suppress Until', recovery: 'Recovery', duration: 'Duration', matches: 'Matches' },
+  name: 'TCA Name',
+  eventId: 'Event Name',
+  scope: 'Scope',
+  severity: 'Severity',
+  channels: 'Channel/s',
+  active: 'Active',
+  threshold: 'Threshold',
+  unit: 'Unit',
+  thresholdType: 'Threshold Type',
+  suppressUntil: 'Suppress Until',
+  recovery: 'Recovery',
+  duration: 'Duration',
+  matches: 'Matches',
 })
 
 /** The key of a scope's second parameter. NetQ has `ifname` and `s_name`. */
@@ -100,14 +110,21 @@ function toRecord({ rule, event, matches }: RuleCoverage, now: number) {
   const { name, eventId, hostname, object, channels, by, suppressedUntil = 0 } = rule
   const objectKey = event && SCOPE_KEYS[event.object]
   return {
-    ...{ name, eventId, scope: { hostname, ...(objectKey && { [objectKey]: object }) } },
-    ...{ severity: rule.severity.toLowerCase(), channels, active: rule.isActive },
+    name,
+    eventId,
+    scope: { hostname, ...(objectKey && { [objectKey]: object }) },
+    severity: rule.severity.toLowerCase(),
+    channels,
+    active: rule.isActive,
     threshold: event?.fixedThreshold === undefined ? (rule.threshold ?? null) : null,
     unit: event?.unit ?? null,
     thresholdType: rule.threshold === undefined ? 'vendor_set' : 'user_set',
     suppressUntil: suppressedUntil > now ? suppressedUntil / 1000 : null,
-    ...{ recovery: rule.recovery ?? null, duration: rule.durationMs / 1000, matches },
-    ...{ default: rule.isDefault === true, by },
+    recovery: rule.recovery ?? null,
+    duration: rule.durationMs / 1000,
+    matches,
+    default: rule.isDefault === true,
+    by,
   }
 }
 

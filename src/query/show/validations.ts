@@ -32,8 +32,13 @@ import { parseTimeRange } from '../core/time-range.ts'
 const CLUSTER_TABLE = 'cluster'
 
 const columns = defineColumns({
-  ...{ name: 'Name', check: 'Type', verdict: 'Verdict', time: 'When' },
-  ...{ judged: 'Judged', failed: 'Failed', unknown: 'Unknown' },
+  name: 'Name',
+  check: 'Type',
+  verdict: 'Verdict',
+  time: 'When',
+  judged: 'Judged',
+  failed: 'Failed',
+  unknown: 'Unknown',
   failingSince: { title: 'Failing For', span: ['failingSince', 'time'] },
   first: 'First',
 })
@@ -135,9 +140,14 @@ function buildValidationRows(
       }),
     records: () =>
       validations.map(({ name, check, every, result }) => ({
-        ...{ name, check, every: every / 1000, verdict: result?.verdict ?? 'unknown' },
+        name,
+        check,
+        every: every / 1000,
+        verdict: result?.verdict ?? 'unknown',
         time: result ? result.at / 1000 : null,
-        ...{ judged: result?.judged ?? 0, failed: result?.failed ?? 0, unknown: result?.unknown ?? 0 },
+        judged: result?.judged ?? 0,
+        failed: result?.failed ?? 0,
+        unknown: result?.unknown ?? 0,
         failingSince: result?.since === undefined ? null : result.since / 1000,
         first: result?.what ?? null,
       })),

@@ -18,8 +18,11 @@ const POSITIONAL_NAMES = [
 ]
 
 const BGP_STATES: Readonly<Record<string, string>> = {
-  ...{ up: 'established', established: 'established' },
-  ...{ down: 'failed', failed: 'failed', shutdown: 'shutdown' },
+  up: 'established',
+  established: 'established',
+  down: 'failed',
+  failed: 'failed',
+  shutdown: 'shutdown',
 }
 
 /**

@@ -9,8 +9,14 @@ const TABLE_ALIASES = {
   node: 'agents',
 }
 const FIELD_ALIASES = {
-  ...{ ifname: 'interface', peerifname: 'peerInterface', operstate: 'state', parentif: 'parent' },
-  ...{ accessvlan: 'pvid', routetype: 'type', isremote: 'remote', timestamp: 'lastChanged' },
+  ifname: 'interface',
+  peerifname: 'peerInterface',
+  operstate: 'state',
+  parentif: 'parent',
+  accessvlan: 'pvid',
+  routetype: 'type',
+  isremote: 'remote',
+  timestamp: 'lastChanged',
 }
 
 const foldName = (name: string) => name.toLowerCase().replaceAll('_', '')

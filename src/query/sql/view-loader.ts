@@ -254,10 +254,16 @@ function toAgentRow(agent: AgentRecord, health: StoreHealth, at: number): Record
 function toAlertRow(alert: Alert): Record<string, unknown> {
   const { id, hostname, state, severity, summary, cause, since, firedAt = 0, resolvedAt = 0 } = alert
   return {
-    ...{ id: Number(id), hostname, state, severity, summary },
+    id: Number(id),
+    hostname,
+    state,
+    severity,
+    summary,
     cause: cause && `${cause.hostname}: ${cause.text}`,
     conditions: alert.conditions.length + (alert.omitted ?? 0),
-    ...{ since: toSqlTime(since), firedAt: toSqlTime(firedAt), resolvedAt: toSqlTime(resolvedAt) },
+    since: toSqlTime(since),
+    firedAt: toSqlTime(firedAt),
+    resolvedAt: toSqlTime(resolvedAt),
     acknowledgedBy: alert.acknowledgment?.user,
   }
 }

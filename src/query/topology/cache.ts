@@ -168,7 +168,10 @@ export class TopologyCache {
     })
     const snapshot = {
       ...assessTopology(graph, state, parts.traffic?.value ?? new Map()),
-      ...{ state, time, unavailable, trafficTime: parts.traffic?.value && parts.traffic.time },
+      state,
+      time,
+      unavailable,
+      trafficTime: parts.traffic?.value && parts.traffic.time,
       pending: SLOW_TOPOLOGY_PARTS.filter((part) => (part === 'ports' ? state.isPartial : !parts[part])),
       warnings: [...state.warnings, ...(parts.history?.value?.warnings ?? []), ...unavailable.map(explain)],
     }

@@ -75,7 +75,10 @@ export function assessTopology(
       const problems = selectProblems([...placer.list(hostname), ...listSessionFindings(node, placer)])
       const probes = lossByHost.get(hostname)
       return {
-        ...{ hostname, agentStatus, tier: tiers.get(hostname) ?? null, level: toLevel(node, problems) },
+        hostname,
+        agentStatus,
+        tier: tiers.get(hostname) ?? null,
+        level: toLevel(node, problems),
         utilization: findBusiest(current.get(hostname)?.values() ?? [])?.utilization ?? null,
         lossPercent: probes ? getLossPercent(findWorstProbe(probes)) : null,
         problems,
@@ -169,8 +172,13 @@ function listCounterProblems(hostname: string, port: string, rates: PortCounterR
   const problems: TopologyProblem[] = []
   const add = (name: string, text: string) =>
     problems.push({
-      ...{ source: 'counters', name, level: 'warning', hostname, interface: port },
-      ...{ message: `${hostname} ${port}: ${text}`, alertId: null },
+      source: 'counters',
+      name,
+      level: 'warning',
+      hostname,
+      interface: port,
+      message: `${hostname} ${port}: ${text}`,
+      alertId: null,
     })
   if (errorsPerSecond > 0) add('errors', `${Number(errorsPerSecond.toPrecision(2))} errors/s`)
   if (dropsPerSecond >= Math.max(MIN_DROPS_PER_SECOND, MIN_DROP_FRACTION * packetsPerSecond))

@@ -176,7 +176,9 @@ export async function readBlueprintFailures(sources: QueryDataSources, at: numbe
   if (check.missingInput) return []
   const { results } = await runChecks([check], { args: {} }, sources, at)
   return results[0]!.failed.map(({ hostname, about, reason, since }) => ({
-    ...{ ...about, hostname, reason: truncatePrintable(reason, MAX_FIELD_CHARS) },
+    ...about,
+    hostname,
+    reason: truncatePrintable(reason, MAX_FIELD_CHARS),
     ...(since !== undefined && { lastChanged: since / 1000 }),
   }))
 }

@@ -208,12 +208,10 @@ function describeRecords(): ResultSchema {
         items: {
           type: 'object',
           properties: {
-            ...{
-              vni: numberSchema,
-              fromVtep: nullableStringSchema,
-              toVtep: stringSchema,
-              fromHop: numberSchema,
-            },
+            vni: numberSchema,
+            fromVtep: nullableStringSchema,
+            toVtep: stringSchema,
+            fromHop: numberSchema,
             toHop: { ...nullableNumberSchema, description: 'null if the path ends inside the tunnel' },
           },
         },
@@ -236,8 +234,13 @@ function describeRecords(): ResultSchema {
         type: ['object', 'null'],
         description: 'The latest probe between the endpoints, or between the VTEPs of a tunnel on the way',
         properties: {
-          ...{ hostname: stringSchema, source: stringSchema, target: stringSchema, state: stringSchema },
-          ...{ lossPercent: nullableNumberSchema, rttMs: nullableNumberSchema, lastChanged: timestampSchema },
+          hostname: stringSchema,
+          source: stringSchema,
+          target: stringSchema,
+          state: stringSchema,
+          lossPercent: nullableNumberSchema,
+          rttMs: nullableNumberSchema,
+          lastChanged: timestampSchema,
         },
       },
     },

@@ -57,8 +57,19 @@ export interface TracePath extends PartialPath {
 export type PathStream<T = TracePath> = Generator<T | undefined>
 
 export const EMPTY_HOP: Omit<TraceHop, 'hostname'> = {
-  ...{ inPort: null, inVlan: null, inTunnel: null, outTunnel: null, inRouterIf: null, inVrf: null },
-  ...{ route: null, via: null, outRouterIf: null, outVrf: null, outPort: null, outVlan: null, mtu: null },
+  inPort: null,
+  inVlan: null,
+  inTunnel: null,
+  outTunnel: null,
+  inRouterIf: null,
+  inVrf: null,
+  route: null,
+  via: null,
+  outRouterIf: null,
+  outVrf: null,
+  outPort: null,
+  outVlan: null,
+  mtu: null,
 }
 
 export function startPath(hostname: string): PartialPath {

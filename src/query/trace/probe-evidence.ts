@@ -23,8 +23,13 @@ export function addProbeEvidence(network: NetworkSnapshot, result: TraceResult):
   ]
   const toNumber = (value: unknown) => (typeof value === 'number' ? value : null)
   const probe = {
-    ...{ hostname, source, target, state: String(row.state) },
-    ...{ lossPercent: toNumber(row.lossPercent), rttMs: toNumber(row.rttMs), lastChanged: agentTime / 1000 },
+    hostname,
+    source,
+    target,
+    state: String(row.state),
+    lossPercent: toNumber(row.lossPercent),
+    rttMs: toNumber(row.rttMs),
+    lastChanged: agentTime / 1000,
   }
   if (!isFailingProbe(row) || result.paths.some(({ end }) => end.verdict === 'dropped'))
     return { ...result, probe }

@@ -34,7 +34,8 @@ export function identifyLocalActor(
   const user = isLoginKnown ? toName(Number(loginUid)) : account
   const address = hasSession && findField('SERVICE') === 'sshd' ? findField('REMOTE_HOST') : undefined
   return {
-    ...{ user, ...(user === account ? {} : { runAs: account }) },
+    user,
+    ...(user === account ? {} : { runAs: account }),
     ...(address === undefined ? { source: 'local' } : { source: 'ssh', address }),
   }
 }

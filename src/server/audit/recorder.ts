@@ -84,13 +84,18 @@ export class AuditRecorder {
   private append(event: UnstampedEntry, id: string = randomUUID(), time = Date.now()): AuditEntry {
     const { user, runAs, source, address, action, result, code, count = 1 } = event
     const entry = {
-      ...{ id, time, server: this.self, user: clip(user), runAs: runAs && clip(runAs), source },
-      ...{
-        address: address && clip(address),
-        action: clip(action),
-        arguments: clipArguments(event.arguments),
-      },
-      ...{ result, code: code && clip(code), count },
+      id,
+      time,
+      server: this.self,
+      user: clip(user),
+      runAs: runAs && clip(runAs),
+      source,
+      address: address && clip(address),
+      action: clip(action),
+      arguments: clipArguments(event.arguments),
+      result,
+      code: code && clip(code),
+      count,
     }
     this.spool.add(entry)
     return entry

@@ -25,7 +25,11 @@ function encodeAuditMessage(entry: AuditEntry): Buffer {
   const level = ['denied', 'partial', 'failed', 'unknown'].includes(result) ? WARNING_LEVEL : NOTICE_LEVEL
   return encodeSyslogMessage({
     priority: AUDIT_FACILITY * 8 + level,
-    ...{ time, host: hostname(), app: 'netq-audit', pid: process.pid, type: 'audit' },
+    time,
+    host: hostname(),
+    app: 'netq-audit',
+    pid: process.pid,
+    type: 'audit',
     data: { id, server, user, runAs, source, address, action, result, code, count: String(count) },
     text: `${formatAuditUser(entry)} from ${formatAuditSource(entry)} on ${server}: ${formatAuditAction(entry)}: ${formatAuditResult(entry)}`,
   })
@@ -74,7 +78,10 @@ export async function sendAuditEntries(
 function openConnection({ protocol, host, port, ca, serverName }: AuditSyslog): Socket {
   if (protocol === 'tcp') return connect({ host, port })
   return connectTls({
-    ...{ host, port, ca, ...(serverName === undefined ? {} : { servername: serverName }) },
+    host,
+    port,
+    ca,
+    ...(serverName === undefined ? {} : { servername: serverName }),
     rejectUnauthorized: true,
     checkServerIdentity: (_, certificate) => checkServerIdentity(serverName ?? host, certificate),
   })

@@ -89,7 +89,10 @@ async function writeBackup(
   const plainName = pickUnusedName(role, listBackups(paths), startedAt)
   const tempPath = join(paths.backup, `${plainName}.unchecked.new`)
   const { uncompressedBytes, agents, method, isEncrypted } = await writeVerifiedCopy({
-    ...{ paths, store, prefix: secrets.prefix, target: tempPath },
+    paths,
+    store,
+    prefix: secrets.prefix,
+    target: tempPath,
     async reserveSpace(needs) {
       const removed = await freeBackupSpace(needs, listBackups(paths))
       if (removed.length > 0)

@@ -71,7 +71,8 @@ export class BackupMonitor {
     const [newest] = backups
     const historyMs = findNewestHistoryBackup(this.paths.historyBackups)?.manifest.createdMs
     this.status = {
-      ...{ every: backup.intervalMs, since: this.since },
+      every: backup.intervalMs,
+      since: this.since,
       unencrypted: [...backups, ...listPreRestoreCopies(this.paths)].filter((file) => !file.isEncrypted)
         .length,
       ...(newest ? { last: newest.time } : {}),

@@ -97,8 +97,11 @@ async function readNodes({ redis, keys }: StoreHandle, reader: LocalStoreReader)
     hostnames.map((hostname, i) => [
       hostname,
       {
-        ...{ hostname, addresses: [] as NodeAddress[], vteps: new Set<string>() },
-        ...{ agentAddress: agentAddresses[i] ?? undefined, runsRoutingProtocol: routingTableCounts[i]! > 0 },
+        hostname,
+        addresses: [] as NodeAddress[],
+        vteps: new Set<string>(),
+        agentAddress: agentAddresses[i] ?? undefined,
+        runsRoutingProtocol: routingTableCounts[i]! > 0,
       },
     ]),
   )

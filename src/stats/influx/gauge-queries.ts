@@ -128,16 +128,16 @@ export async function queryResourcesAt(
   return new Map(
     hosts.map(({ tags, row }) => {
       const data = {
-        ...{ cpuPercent: row.cpu_percent, memoryPercent: row.memory_percent },
-        ...{ memoryTotalBytes: row.memory_total_bytes, memoryUsedBytes: row.memory_used_bytes },
+        cpuPercent: row.cpu_percent,
+        memoryPercent: row.memory_percent,
+        memoryTotalBytes: row.memory_total_bytes,
+        memoryUsedBytes: row.memory_used_bytes,
         disks: (disks.get(`${tags.hostname} ${row.time}`) ?? []).map(
           (disk): DiskSample => ({
             ...toDiskName(disk.tags),
-            ...{
-              percent: disk.row.percent!,
-              totalBytes: disk.row.total_bytes!,
-              usedBytes: disk.row.used_bytes!,
-            },
+            percent: disk.row.percent!,
+            totalBytes: disk.row.total_bytes!,
+            usedBytes: disk.row.used_bytes!,
           }),
         ),
         services: [],

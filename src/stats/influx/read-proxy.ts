@@ -88,7 +88,10 @@ export class InfluxReadProxy {
     // InfluxDB ends a query when its connection closes.
     response.once('close', () => controller.abort())
     const upstream = await requestUnixSocket(this.endpoint.socket, {
-      ...{ path: '/query', headers, body, signal: controller.signal },
+      path: '/query',
+      headers,
+      body,
+      signal: controller.signal,
       idleTimeoutMs: REQUEST_TIMEOUT_MS,
     })
     const type = upstream.getHeader('content-type')

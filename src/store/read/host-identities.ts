@@ -39,7 +39,9 @@ export async function readHostIdentities(
     const [helloAddress, helloTime] = helloSource?.split(' ') ?? []
     const reported = helloTime === connected ? helloAddress : info?.source
     return {
-      ...{ hostname, hasSecret, protocol },
+      hostname,
+      hasSecret,
+      protocol,
       // Accepting another agent for the name ends the session, and with it the previous node's access.
       isKnownByAddress: Boolean(session) && (isOld || !hasSecret),
       source: typeof reported === 'string' ? reported : undefined,

@@ -43,7 +43,9 @@ export async function readValidationResults(store: StoreHandle): Promise<Validat
   const fields = validations.map(({ name }) => formatValidationResultField(name))
   const texts = await store.redis.hmget(store.keys.observed, ...fields)
   return validations.map(({ name, check, every }, i) => ({
-    ...{ name, check, every },
+    name,
+    check,
+    every,
     ...(texts[i] ? { result: JSON.parse(texts[i]) as ValidationResult } : {}),
   }))
 }

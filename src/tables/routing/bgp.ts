@@ -44,8 +44,11 @@ export const bgpDetailsTable: Table = {
     list: ['sentFamilies', 'receivedFamilies', 'stalePathTimes', 'activeFamilies', 'missingPolicies'],
   },
   formats: {
-    ...{ holdTime: 'seconds', keepalive: 'seconds', lastReset: 'age' },
-    ...{ configuredHoldTime: 'seconds', configuredKeepalive: 'seconds' },
+    holdTime: 'seconds',
+    keepalive: 'seconds',
+    lastReset: 'age',
+    configuredHoldTime: 'seconds',
+    configuredKeepalive: 'seconds',
   },
   keys,
   // FRR reports the age of the reset in whole seconds.

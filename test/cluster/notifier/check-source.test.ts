@@ -15,7 +15,10 @@ function startNode(cluster: TestCluster, host: string, peer: string): (mtu: numb
   let mtu = 9216
   let readAll = () => {}
   const agent = createLabAgent({
-    ...{ host, root: join(cluster.folder, 'agents', host), heartbeatMs: 1000, observer: {} },
+    host,
+    root: join(cluster.folder, 'agents', host),
+    heartbeatMs: 1000,
+    observer: {},
     servers: cluster.addresses.slice(0, 1),
     createSource: ({ onRows }) => {
       const report = (table: Table, row: Row) =>

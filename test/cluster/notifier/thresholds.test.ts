@@ -14,7 +14,10 @@ test('a threshold notifies only its channel, once when it fires and once when it
   const [chosen, other] = [new WebhookReceiver(), new WebhookReceiver()]
   let report = (_state: string) => {}
   const node = createLabAgent({
-    ...{ host: 'leaf01', root: join(cluster.folder, 'agents', 'leaf01'), heartbeatMs: 1000, observer: {} },
+    host: 'leaf01',
+    root: join(cluster.folder, 'agents', 'leaf01'),
+    heartbeatMs: 1000,
+    observer: {},
     servers: cluster.addresses.slice(0, 3),
     createSource: ({ onRows }) => {
       let state = 'bad'

@@ -39,13 +39,21 @@ afterEach(async () => {
 /** Shorter than the CLI allows, so the test writes the validation to Redis directly. */
 const EVERY = 3000
 const watch: ScheduledValidation = {
-  ...{ name: 'watch', check: 'ntp', args: {}, by: 'alice on 10.0.0.5', created: 1, every: EVERY },
+  name: 'watch',
+  check: 'ntp',
+  args: {},
+  by: 'alice on 10.0.0.5',
+  created: 1,
+  every: EVERY,
 }
 
 /** Starts an agent that reports only the NTP table. */
 function startNode(): void {
   node = createLabAgent({
-    ...{ host: 'leaf01', root: join(cluster.folder, 'agents', 'leaf01'), heartbeatMs: 1000, observer: {} },
+    host: 'leaf01',
+    root: join(cluster.folder, 'agents', 'leaf01'),
+    heartbeatMs: 1000,
+    observer: {},
     servers: cluster.addresses.slice(0, 3),
     createSource: ({ onRows }) => {
       let ntpSync = 'yes'

@@ -320,7 +320,8 @@ it('an alert is acknowledged on any server, from the CLI or with a token that ha
   expect(await send('POST', {}, 'x')).toMatchObject({ status: 400, code: 'bad-alert-id' })
   expect(await send('POST', {}, '8')).toMatchObject({ status: 409, code: 'alert-pending' })
   expect(await send('POST', { body: '{"comment":"ticket 4711"}' })).toMatchObject({
-    ...{ status: 200, state: 'acknowledged' },
+    status: 200,
+    state: 'acknowledged',
     acknowledgment: { user: 'token bot', comment: 'ticket 4711' },
   })
   await waitForOutput(/ by token bot$/m, 'show', 'alerts', '7')

@@ -28,7 +28,11 @@ const collectors: (() => void)[] = []
 
 function createAgent(host: string, { folder, addresses }: TestCluster): Agent {
   return createLabAgent({
-    ...{ host, root: join(folder, 'agents', host), servers: addresses, heartbeatMs: 1000, observer: {} },
+    host,
+    root: join(folder, 'agents', host),
+    servers: addresses,
+    heartbeatMs: 1000,
+    observer: {},
     createSource: ({ onRows }) => {
       const readAll = () => {
         for (const table of tables) {

@@ -240,7 +240,10 @@ describe('samples', () => {
     const [sysfs] = runSources('sensors', { grep }, { '/sys/class': root })
     const readings = parseSensorReadings(sysfs!.stdout.toString())
     expect(Object.fromEntries(readings.map(({ name, value }) => [name, value]))).toEqual({
-      ...{ 'ina-in0': 0.9, 'ina-in1': 12, 'ina-in12': 3.3, 'ina-power1': 85.5 },
+      'ina-in0': 0.9,
+      'ina-in1': 12,
+      'ina-in12': 3.3,
+      'ina-power1': 85.5,
     })
   })
 

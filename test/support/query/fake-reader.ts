@@ -61,12 +61,17 @@ export function stored(hostname: string, row: Row, agentTime = NOW - HOUR, serve
 }
 
 export const healthyServer = (server: string, role = 'replica'): ClusterView['servers'][number] => ({
-  ...{ server, role, status: serverStatuses.create('ok'), clock: NOW, certificateEnd: NOW + 365 * 24 * HOUR },
+  server,
+  role,
+  status: serverStatuses.create('ok'),
+  clock: NOW,
+  certificateEnd: NOW + 365 * 24 * HOUR,
   room: { memoryUsed: 10, memoryMax: 100, diskFree: 50, diskTotal: 100 },
   backups: { every: HOUR, since: NOW - 24 * HOUR, last: NOW - HOUR },
 })
 const healthyCluster: ClusterView = {
-  ...{ self: '10.0.0.5', formed: true },
+  self: '10.0.0.5',
+  formed: true,
   servers: [healthyServer('10.0.0.5', 'master'), healthyServer('10.0.0.6'), healthyServer('10.0.0.7')],
 }
 
@@ -181,14 +186,17 @@ export async function show(
       audit: async () => ({
         entries: [
           {
-            ...{ id: '1', time: at, server: '10.0.0.5', user: 'alice', runAs: 'root', count: 1 },
-            ...{
-              source: 'ssh',
-              address: '10.0.0.9',
-              action: 'netq config ts cancel',
-              result: 'failed',
-              code: 'failed',
-            },
+            id: '1',
+            time: at,
+            server: '10.0.0.5',
+            user: 'alice',
+            runAs: 'root',
+            count: 1,
+            source: 'ssh',
+            address: '10.0.0.9',
+            action: 'netq config ts cancel',
+            result: 'failed',
+            code: 'failed',
           } as const,
         ],
         expiredUntil: 0,
@@ -202,12 +210,13 @@ export async function show(
         rules: withDefaultRules([])
           .filter(({ name }) => isWanted(name))
           .map((rule) => ({
-            ...{
-              rule,
-              event: findThresholdEvent(rule.eventId),
-              hosts: agents.map(({ hostname }) => hostname),
-            },
-            ...{ reportingHosts: new Set<string>(), objects: 0, objectsInScope: 0, matches: 0 },
+            rule,
+            event: findThresholdEvent(rule.eventId),
+            hosts: agents.map(({ hostname }) => hostname),
+            reportingHosts: new Set<string>(),
+            objects: 0,
+            objectsInScope: 0,
+            matches: 0,
           })),
       }),
       blueprint: async () => undefined,

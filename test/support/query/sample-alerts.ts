@@ -1,15 +1,27 @@
 import type { AlertingStatus, StoredAlert, StoredCondition } from '../../../src/model/alerts/alert.ts'
 
 export const createCondition = (since: number, fields: Partial<StoredCondition> = {}): StoredCondition => ({
-  ...{ key: 'bgp leaf01 swp51', source: 'check', name: 'bgp', scope: 'session', severity: 'ERROR', since },
-  ...{ hostname: 'leaf01', interface: 'swp51', peer: 'spine01' },
+  key: 'bgp leaf01 swp51',
+  source: 'check',
+  name: 'bgp',
+  scope: 'session',
+  severity: 'ERROR',
+  since,
+  hostname: 'leaf01',
+  interface: 'swp51',
+  peer: 'spine01',
   message: 'leaf01 swp51: BGP session is not established',
   ...fields,
 })
 
 /** Returns a firing alert, as the notifier stores it. */
 export const createAlert = (id: string, since: number, fields: Partial<StoredAlert> = {}): StoredAlert => ({
-  ...{ id, state: 'firing', severity: 'ERROR', hostname: 'leaf01', since, firedAt: since + 5000 },
+  id,
+  state: 'firing',
+  severity: 'ERROR',
+  hostname: 'leaf01',
+  since,
+  firedAt: since + 5000,
   summary: 'leaf01 swp51 is down: 1 session',
   cause: { hostname: 'leaf01', text: 'link swp51 state up -> down', time: since - 1000 },
   conditions: [createCondition(since)],

@@ -21,8 +21,14 @@ export class SearchableNetwork {
   /** Adds a host with a fresh agent, or one that has been silent since the given time. */
   addHost(hostname: string, silentSince?: number): void {
     const info = {
-      ...{ version: '0.1.0', systemStart: this.begin, agentStart: this.begin, ntpSync: true },
-      ...{ spooledBatches: 0, spooledBytes: 0, heartbeatMs: 30 * SECOND, unreadable: {} },
+      version: '0.1.0',
+      systemStart: this.begin,
+      agentStart: this.begin,
+      ntpSync: true,
+      spooledBatches: 0,
+      spooledBytes: 0,
+      heartbeatMs: 30 * SECOND,
+      unreadable: {},
     }
     this.put(hostname, 'link', { interface: 'lo' })
     const status = { skew: 0, initialized: this.begin, info }
@@ -33,8 +39,17 @@ export class SearchableNetwork {
 
   put(hostname: string, table: string, values: Row, at = this.begin): void {
     const defaults: Row = {
-      ...{ vrf: 'default', state: 'up', adminState: 'up', members: [], vlans: [], active: [] },
-      ...{ vlan: 10, bridge: 'bridge', origin: false, remote: false, replicationList: [] },
+      vrf: 'default',
+      state: 'up',
+      adminState: 'up',
+      members: [],
+      vlans: [],
+      active: [],
+      vlan: 10,
+      bridge: 'bridge',
+      origin: false,
+      remote: false,
+      replicationList: [],
       ...(table === 'route' && { type: 'unicast', metric: 0 }),
       ...values,
     }

@@ -73,7 +73,11 @@ function readCommandName(pid: string): string {
 }
 
 const toPair = (source: string, target: string) => ({
-  ...{ vrf: 'default', source, target, targetHostname: 'peer', kind: 'host' },
+  vrf: 'default',
+  source,
+  target,
+  targetHostname: 'peer',
+  kind: 'host',
 })
 const ASSIGNMENT = `v1 ${JSON.stringify([
   toPair('192.0.2.2', '192.0.2.3'),
@@ -83,8 +87,11 @@ const ASSIGNMENT = `v1 ${JSON.stringify([
   toPair('192.0.2.9', '192.0.2.3'),
 ])}`
 const HEALTHY = {
-  ...{ '192.0.2.1': 'ok', 'fe80::1%eth1': 'ok' },
-  ...{ '192.0.2.3': 'ok', '192.0.2.4': 'unknown', '2001:db8::3': 'ok' },
+  '192.0.2.1': 'ok',
+  'fe80::1%eth1': 'ok',
+  '192.0.2.3': 'ok',
+  '192.0.2.4': 'unknown',
+  '2001:db8::3': 'ok',
 }
 
 it.concurrent('a pair that stops answering stays down without its route and across a restart', async (context) => {

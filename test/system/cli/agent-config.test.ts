@@ -285,7 +285,11 @@ describe('netq config show server', () => {
     await netq('config', 'add', 'server', ...cluster)
     const why = 'leaf01 belongs to another agent'
     installFakeAgent({
-      ...{ state: 'refused', asks: true, fingerprint: '3F0A-915C-D277-08EE', since: -125_000, sentence: why },
+      state: 'refused',
+      asks: true,
+      fingerprint: '3F0A-915C-D277-08EE',
+      since: -125_000,
+      sentence: why,
       tried: { '10.0.0.5': { why, at: -3000 } },
     })
     await netq('config', 'start', 'agent')

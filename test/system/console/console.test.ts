@@ -23,7 +23,11 @@ beforeAll(() => consoles.start())
 afterAll(() => consoles.end())
 
 const toInterfaceRow = (name: string): Row => ({
-  ...{ interface: name, type: 'swp', state: 'up', adminState: 'up', vrf: 'default' },
+  interface: name,
+  type: 'swp',
+  state: 'up',
+  adminState: 'up',
+  vrf: 'default',
 })
 
 it('logs in valid accounts, rejects others, and serves no data without a session', async () => {

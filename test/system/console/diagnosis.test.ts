@@ -21,7 +21,13 @@ beforeAll(async () => {
   synthetic = new SyntheticConsole()
   const fabric = new SyntheticFabric(synthetic.fixture, { spines: 2, leaves: 2, servers: 2, exits: 0 })
   synthetic.fixture.observe(NOW - HOUR, 'cluster', 'cluster', 'validation bgp', {
-    ...{ check: 'bgp', every: HOUR, at: NOW - HOUR, verdict: 'passed', judged: 8, failed: 0, unknown: 0 },
+    check: 'bgp',
+    every: HOUR,
+    at: NOW - HOUR,
+    verdict: 'passed',
+    judged: 8,
+    failed: 0,
+    unknown: 0,
   })
   fabric.cut(NOW - 1200 * SECOND, 'leaf01', 'swp51')
   synthetic.traceNetwork = overlay()
@@ -99,7 +105,13 @@ it('shows the cause and the failures of a check on the first screen, and keeps i
 
   await page.getByRole('img', { name: 'Last 24 hours: passed in 1' }).waitFor()
   synthetic.fixture.observe(NOW - SECOND, 'cluster', 'cluster', 'validation bgp', {
-    ...{ check: 'bgp', every: HOUR, at: NOW, verdict: 'failed', judged: 8, failed: 2, unknown: 0 },
+    check: 'bgp',
+    every: HOUR,
+    at: NOW,
+    verdict: 'failed',
+    judged: 8,
+    failed: 2,
+    unknown: 0,
   })
   const refresh = page.waitForRequest(/validation-history/)
   await page.clock.fastForward('03:00')

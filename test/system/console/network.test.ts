@@ -218,7 +218,9 @@ it('compares two times, with absolute times in the URL', async () => {
   await expect.poll(async () => (await differences()).length).toBe(4)
   expect((await differences())[0]).toBe('−leaf01swp51 spine01 swp1removed')
   expect(Object.fromEntries(new URL(page.url()).searchParams)).toEqual({
-    ...{ from: '2026-11-23T09:00:00Z', to: '2026-11-23T15:00:00Z', table: 'lldp' },
+    from: '2026-11-23T09:00:00Z',
+    to: '2026-11-23T15:00:00Z',
+    table: 'lldp',
   })
   expect(await findA11yViolations(page)).toEqual([])
 })

@@ -119,7 +119,9 @@ it('charts the busiest data port, its optics and the resources, with one query e
   await page.getByText('7.5%', { exact: true }).first().waitFor()
   await page.getByRole('slider', { name: 'Traffic' }).waitFor()
   expect(Object.fromEntries(listQueries('interface-rates').at(-1)!.searchParams)).toMatchObject({
-    ...{ interface: 'swp52', between: '2026-11-23T14:05:00Z', and: '2026-11-23T14:20:00Z' },
+    interface: 'swp52',
+    between: '2026-11-23T14:05:00Z',
+    and: '2026-11-23T14:20:00Z',
   })
 
   // A module that has no recorded samples still shows its state.

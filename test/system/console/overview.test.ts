@@ -19,12 +19,26 @@ let browser: Browser
 /** Records an alert without a probable cause. */
 function recordAlert(id: number, at: number, overrides: object = {}): void {
   const condition = {
-    ...{ key: 'k', source: 'event', name: 'Link', scope: 'link', severity: 'ERROR', since: at },
-    ...{ hostname: 'leaf01', interface: 'swp51', message: CONDITION },
+    key: 'k',
+    source: 'event',
+    name: 'Link',
+    scope: 'link',
+    severity: 'ERROR',
+    since: at,
+    hostname: 'leaf01',
+    interface: 'swp51',
+    message: CONDITION,
   }
   synthetic.fixture.observe(at + 10 * SECOND, 'cluster', 'cluster', `${ALERT_KEY_PREFIX}${id}`, {
-    ...{ id: String(id), state: 'firing', severity: 'ERROR', hostname: 'leaf01', summary: `Fault ${id}` },
-    ...{ since: at, firedAt: at + 10 * SECOND, conditions: [condition], ...overrides },
+    id: String(id),
+    state: 'firing',
+    severity: 'ERROR',
+    hostname: 'leaf01',
+    summary: `Fault ${id}`,
+    since: at,
+    firedAt: at + 10 * SECOND,
+    conditions: [condition],
+    ...overrides,
   } as never)
 }
 

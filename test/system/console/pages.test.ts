@@ -39,7 +39,12 @@ beforeAll(async () => {
   for (let hour = 24; hour > 0; hour--)
     for (const { name } of withBuiltinValidations([]).filter(({ name }) => name !== 'upkeep'))
       synthetic.fixture.observe(NOW - hour * HOUR, 'cluster', 'cluster', `validation ${name}`, {
-        ...{ check: name, every: HOUR, at: NOW - hour * HOUR, judged: 72, failed: 0, unknown: 0 },
+        check: name,
+        every: HOUR,
+        at: NOW - hour * HOUR,
+        judged: 72,
+        failed: 0,
+        unknown: 0,
         verdict: name === 'bgp' && [9, 8, 1].includes(hour) ? 'failed' : 'passed',
       })
   synthetic.traceNetwork = buildEcmpNetwork().reader()

@@ -123,21 +123,41 @@ export class SyntheticConsole {
 const IN_SECONDS = NOW / 1000
 
 const buildServer = (server: string, overrides: Partial<ConsoleServerStatus>): ConsoleServerStatus => ({
-  ...{ server, role: 'replica', status: 'ok', grade: 0, since: IN_SECONDS - 4 * 3600, version: '0.1.0' },
-  ...{ redis: true, sentinel: true, agents: 0, lagSeconds: 0, applied: 812_000 },
+  server,
+  role: 'replica',
+  status: 'ok',
+  grade: 0,
+  since: IN_SECONDS - 4 * 3600,
+  version: '0.1.0',
+  redis: true,
+  sentinel: true,
+  agents: 0,
+  lagSeconds: 0,
+  applied: 812_000,
   room: { memoryUsed: 210e6, memoryMax: 4e9, diskFree: 61e9, diskTotal: 80e9 },
   ...overrides,
 })
 
 const CLUSTER_NOW: ConsoleClusterStatus = {
-  ...{ self: '10.0.0.6', at: IN_SECONDS, formed: true, state: 'degraded', writesTaken: true },
+  self: '10.0.0.6',
+  at: IN_SECONDS,
+  formed: true,
+  state: 'degraded',
+  writesTaken: true,
   reasons: ['10.0.0.7: unreachable'],
   servers: [
     buildServer('10.0.0.5', { role: 'master', agents: 27, lagSeconds: null }),
     buildServer('10.0.0.6', {}),
     buildServer('10.0.0.7', {
-      ...{ status: 'unreachable', grade: 2, since: IN_SECONDS - 720, redis: null, sentinel: null },
-      ...{ lagSeconds: null, applied: null, version: null, room: null },
+      status: 'unreachable',
+      grade: 2,
+      since: IN_SECONDS - 720,
+      redis: null,
+      sentinel: null,
+      lagSeconds: null,
+      applied: null,
+      version: null,
+      room: null,
     }),
   ],
   agents: '27 fresh, 0 waiting, 1 rotten; 0 batches spooled',
@@ -147,11 +167,19 @@ const CLUSTER_NOW: ConsoleClusterStatus = {
 const FAILOVER_HISTORY: ConsoleMasterChanges = {
   changes: [
     {
-      ...{ time: IN_SECONDS - 4 * 3600, from: '10.0.0.7', to: '10.0.0.5', gapSeconds: 0.38, resent: 4 },
+      time: IN_SECONDS - 4 * 3600,
+      from: '10.0.0.7',
+      to: '10.0.0.5',
+      gapSeconds: 0.38,
+      resent: 4,
       why: 'failover: the master was lost',
     },
     {
-      ...{ time: IN_SECONDS - 30 * 3600, from: '10.0.0.5', to: '10.0.0.7', gapSeconds: 0.15, resent: 0 },
+      time: IN_SECONDS - 30 * 3600,
+      from: '10.0.0.5',
+      to: '10.0.0.7',
+      gapSeconds: 0.15,
+      resent: 0,
       why: 'asked for by an operator',
     },
   ],
@@ -241,14 +269,25 @@ function buildRow(table: string, values: Row): Row {
 
 const linkRow = (name: string, state: string) =>
   buildRow('link', {
-    ...{ interface: name, type: name.startsWith('eth') ? 'eth' : 'swp', state, adminState: 'up' },
-    ...{ vrf: 'default', mtu: 9216, members: [], vlans: [], active: [] },
+    interface: name,
+    type: name.startsWith('eth') ? 'eth' : 'swp',
+    state,
+    adminState: 'up',
+    vrf: 'default',
+    mtu: 9216,
+    members: [],
+    vlans: [],
+    active: [],
   })
 
 const sessionRow = (port: string, localNode: Node, peer: Node, state: string) =>
   buildRow('bgp', {
-    ...{ vrf: 'default', peerName: port, peerHostname: peer.name, state },
-    ...{ asn: 65000 + localNode.id, peerAsn: 65000 + peer.id },
+    vrf: 'default',
+    peerName: port,
+    peerHostname: peer.name,
+    state,
+    asn: 65000 + localNode.id,
+    peerAsn: 65000 + peer.id,
     reason: state === 'failed' ? 'Interface down' : null,
   })
 

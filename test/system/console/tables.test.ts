@@ -20,7 +20,11 @@ beforeAll(async () => {
   new SyntheticFabric(synthetic.fixture, { spines: 2, leaves: 2, servers: 0, exits: 0 })
   synthetic.fixture.add(BEGIN + MINUTE, 'leaf01', {
     bgp: Array.from({ length: SESSION_COUNT }, (_, i) => ({
-      ...{ vrf: 'red', peerName: `peer${i}`, peerHostname: null, asn: 65101, peerAsn: 65020 },
+      vrf: 'red',
+      peerName: `peer${i}`,
+      peerHostname: null,
+      asn: 65101,
+      peerAsn: 65020,
       ...(i % 2 === 1 ? { state: 'failed', reason: LONG_REASON } : { state: 'established', reason: null }),
     })),
   })

@@ -29,8 +29,13 @@ beforeAll(async () => {
   addLine(BEGIN, 'router bgp 65001', 'timers bgp 3 9', 2)
   addLine(NOW - 21 * MINUTE, 'router bgp 65001', 'neighbor swp51 shutdown', 3)
   const routes = Array.from({ length: 2100 }, (_, i) => ({
-    ...{ vrf: 'default', prefix: `10.9.${i >> 8}.${i & 255}/32`, type: 'unicast', metric: 20 },
-    ...{ origin: false, protocol: 'bgp', nexthops: ['swp51'] },
+    vrf: 'default',
+    prefix: `10.9.${i >> 8}.${i & 255}/32`,
+    type: 'unicast',
+    metric: 20,
+    origin: false,
+    protocol: 'bgp',
+    nexthops: ['swp51'],
   }))
   synthetic.fixture.add(NOW - 21 * MINUTE, 'leaf01', { route: routes })
   fabric.cut(NOW - 20 * MINUTE, 'leaf01', 'swp51')

@@ -184,7 +184,8 @@ function defineTests() {
     process.stdout.write(`${pairs.length} pairs, without faults and with them\n`)
     const trace = ({ from: source, ip }: ProbePair) =>
       callDaemon<BidirectionalTrace>(server.paths.netqdSocket, '/v1/show', {
-        ...{ question: 'trace', args: { ip, source, bidir: true, json: true } },
+        question: 'trace',
+        args: { ip, source, bidir: true, json: true },
       })
     const asTraced = async () => {
       let left: readonly ProbePair[] = pairs

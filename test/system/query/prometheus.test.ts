@@ -159,12 +159,13 @@ it('every query of the dashboard returns data, and counts each object once', asy
       values[title] = results.flat()
     }
     expect(values).toMatchObject({
-      ...{ 'Current servers': [3], 'Firing alerts': [1], 'Stale hosts': [1], 'Unreadable tables': [0] },
-      ...{
-        'BGP sessions down': [1],
-        'Interfaces and sessions that are up': [1, 1, 1, 1],
-        'CPU, top 10': [0.25],
-      },
+      'Current servers': [3],
+      'Firing alerts': [1],
+      'Stale hosts': [1],
+      'Unreadable tables': [0],
+      'BGP sessions down': [1],
+      'Interfaces and sessions that are up': [1, 1, 1, 1],
+      'CPU, top 10': [0.25],
     })
     return true
   })

@@ -74,12 +74,10 @@ it('shows a change on every server, with its caller, masked arguments and result
     { server: third, action: 'netq config ts del snapshot', result: 'failed', code: 'no-moment' },
     { server: second, action: 'netq config ts del notifier', result: 'succeeded' },
     {
-      ...{
-        server: second,
-        user: expect.any(String),
-        action: 'netq config ts add notifier',
-        result: 'succeeded',
-      },
+      server: second,
+      user: expect.any(String),
+      action: 'netq config ts add notifier',
+      result: 'succeeded',
       arguments: { type: 'slack', name: 'ops', 'keys.webhook': '(hidden)' },
     },
     ...cluster.addresses.map(() => ({

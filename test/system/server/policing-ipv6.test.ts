@@ -66,7 +66,11 @@ async function startPolicer(
   more = {},
 ): Promise<NftablesRateLimiter> {
   const policer = new NftablesRateLimiter({
-    ...{ paths: resolvePaths('/'), address, log, members: () => [SERVER], slowPrograms: () => [] },
+    paths: resolvePaths('/'),
+    address,
+    log,
+    members: () => [SERVER],
+    slowPrograms: () => [],
     countAgents: () => new Map(enrolled.map((ip) => [ip, 1])),
     ...more,
   })

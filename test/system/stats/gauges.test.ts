@@ -40,7 +40,11 @@ let redis: ThresholdStore
 let reader: GaugeReader
 
 const buildResources = (cpuPercent: number | undefined): ResourceSample => ({
-  ...{ cpuPercent, memoryPercent: 25, memoryTotalBytes: 2 ** 32, memoryUsedBytes: 2 ** 30, services: [] },
+  cpuPercent,
+  memoryPercent: 25,
+  memoryTotalBytes: 2 ** 32,
+  memoryUsedBytes: 2 ** 30,
+  services: [],
   disks: [
     { name: '/dev/sda1', mountPoint: ODD_MOUNT, totalBytes: 2 ** 33, usedBytes: 2 ** 31, percent: 26.3 },
   ],
@@ -115,8 +119,11 @@ test('show resource-series summarizes each step, and leaves those without a valu
   expect(result).toMatchObject({ stepSeconds: 120, from: START / 1000, to: END / 1000 })
   expect(result['resource-series'].slice(8)).toMatchObject(
     [26.3, null, 26.3, 26.3].map((average, i) => ({
-      ...{ resource: 'disk', diskName: '/dev/sda1', mountPoint: ODD_MOUNT },
-      ...{ time: (START + i * 2 * MINUTE) / 1000, average },
+      resource: 'disk',
+      diskName: '/dev/sda1',
+      mountPoint: ODD_MOUNT,
+      time: (START + i * 2 * MINUTE) / 1000,
+      average,
     })),
   )
 })

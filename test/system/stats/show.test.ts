@@ -40,15 +40,17 @@ async function runQuery(
   const { body, warnings } = await executeQuery(
     request,
     {
-      ...{
-        store: reader,
-        history: new LocalHistory('/nowhere', 'ts01'),
-        statistics: database,
-        suppressions: async () => [],
-        thresholds: unused,
-      },
+      store: reader,
+      history: new LocalHistory('/nowhere', 'ts01'),
+      statistics: database,
+      suppressions: async () => [],
+      thresholds: unused,
       samples: createFakeSamples(),
-      ...{ audit: unused, servers: unused, blueprint: unused, customChecks: unused, snapshots: unused },
+      audit: unused,
+      servers: unused,
+      blueprint: unused,
+      customChecks: unused,
+      snapshots: unused,
     },
     now,
   )
@@ -129,21 +131,17 @@ spine01     swp1         0 bit/s     20 bit/s   0           75          0       
     const { body } = await executeQuery(
       { question: 'query', args: { sql, csv: true } },
       {
-        ...{
-          store: new FakeReader(agents, { link: links }),
-          history: new LocalHistory('/nowhere', 'ts01'),
-          statistics: database,
-          samples: createFakeSamples(),
-        },
-        ...{
-          audit: unused,
-          servers: unused,
-          blueprint: unused,
-          customChecks: unused,
-          snapshots: unused,
-          suppressions: unused,
-          thresholds: unused,
-        },
+        store: new FakeReader(agents, { link: links }),
+        history: new LocalHistory('/nowhere', 'ts01'),
+        statistics: database,
+        samples: createFakeSamples(),
+        audit: unused,
+        servers: unused,
+        blueprint: unused,
+        customChecks: unused,
+        snapshots: unused,
+        suppressions: unused,
+        thresholds: unused,
       },
       now,
     )
@@ -213,7 +211,9 @@ describe('with a host that has too many interfaces to query', () => {
     await database.writeEntries([
       { id: '', host: 'big01', time: String(now), lines },
       ...ticks.map((i) => ({
-        ...{ id: '', host: 'leaf02', time: String(now - (32 - i) * 15_000) },
+        id: '',
+        host: 'leaf02',
+        time: String(now - (32 - i) * 15_000),
         lines: `swp1.10\t{"rx_bytes":${i * 1_875_000},"rx_drop":${i}}`,
       })),
     ])

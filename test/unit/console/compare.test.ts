@@ -9,7 +9,13 @@ import {
 
 const differ = (table: string, before: object | null, after: object | null, hostname = 'leaf01') =>
   ({
-    ...{ hostname, table, what: '', change: '', before, after, lastChanged: null },
+    hostname,
+    table,
+    what: '',
+    change: '',
+    before,
+    after,
+    lastChanged: null,
     dbState: before && after ? 'Update' : after ? 'Add' : 'Del',
   }) as Difference
 

@@ -7,15 +7,13 @@ import {
 } from '../../../web/pages/events/event-rows.ts'
 
 const buildEvent = (fields: Partial<NetworkEvent>): NetworkEvent => ({
-  ...{
-    time: 0,
-    hostname: 'leaf1',
-    type: 'Link',
-    severity: 'INFO',
-    message: '',
-    subject: '',
-    recovers: false,
-  },
+  time: 0,
+  hostname: 'leaf1',
+  type: 'Link',
+  severity: 'INFO',
+  message: '',
+  subject: '',
+  recovers: false,
   ...fields,
 })
 

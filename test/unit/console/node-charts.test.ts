@@ -12,7 +12,10 @@ import { formatTick, toDbm, UNITS } from '../../../web/pages/node/units.ts'
 
 describe('the default port', () => {
   const link = (name: string, fields = {}) => ({
-    ...{ interface: name, type: name.startsWith('swp') ? 'swp' : 'eth', vrf: 'default', master: null },
+    interface: name,
+    type: name.startsWith('swp') ? 'swp' : 'eth',
+    vrf: 'default',
+    master: null,
     ...fields,
   })
   /** Earlier links carry more traffic. */
@@ -59,8 +62,11 @@ describe('a line', () => {
 
   test('keeps gaps apart from zeros, and has no latest value if it ends early', () => {
     expect(build([{ average: 0 }, { average: null }, { average: 6, maximum: 9 }])).toEqual({
-      ...{ label: 'a', values: [0, null, 6, null, null] },
-      ...{ latest: undefined, average: 3, maximum: 9 },
+      label: 'a',
+      values: [0, null, 6, null, null],
+      latest: undefined,
+      average: 3,
+      maximum: 9,
     })
     expect(build([])).toMatchObject({ latest: undefined, average: undefined, maximum: undefined })
   })
@@ -81,7 +87,9 @@ describe('a line', () => {
 
 test('a range ends at the selected time, in whole steps of at least two samples', () => {
   expect(toRangeParams(RANGES[2]!, Date.parse('2026-11-23T15:00:00Z'))).toEqual({
-    ...{ between: '2026-11-23T09:00:00Z', and: '2026-11-23T15:00:00Z', step: '120s' },
+    between: '2026-11-23T09:00:00Z',
+    and: '2026-11-23T15:00:00Z',
+    step: '120s',
   })
   expect(SAMPLE_INTERVALS_MS).toMatchObject(POLL_INTERVALS_MS)
   for (const { seconds, stepSeconds } of RANGES) {

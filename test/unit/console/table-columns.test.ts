@@ -116,9 +116,19 @@ function render(query: string, records: readonly ApiRow[], params = {}) {
 }
 
 const session = {
-  ...{ hostname: 'leaf01', vrf: 'default', peerName: 'swp51', pfxRx: '5/-/16', holdTime: 180 },
-  ...{ lastReset: NOW_SECONDS - 90, peerHostname: 'spine01', asn: 65101, peerAsn: 65020 },
-  ...{ state: 'established', reason: null, neighbor: 'swp51(spine01)', lastChanged: NOW_SECONDS - 5 },
+  hostname: 'leaf01',
+  vrf: 'default',
+  peerName: 'swp51',
+  pfxRx: '5/-/16',
+  holdTime: 180,
+  lastReset: NOW_SECONDS - 90,
+  peerHostname: 'spine01',
+  asn: 65101,
+  peerAsn: 65020,
+  state: 'established',
+  reason: null,
+  neighbor: 'swp51(spine01)',
+  lastChanged: NOW_SECONDS - 5,
 }
 const failed = { ...session, hostname: 'leaf02', state: 'failed', reason: 'Interface down', pfxRx: '-' }
 
@@ -127,20 +137,19 @@ describe('cells', () => {
     const [good, bad] = render('bgp', [session, failed])
     expect(Object.entries(bad!.texts)).toEqual(
       Object.entries({
-        ...{
-          Hostname: 'leaf02',
-          Neighbor: 'swp51(spine01)',
-          VRF: 'default',
-          ASN: '65101',
-          'Peer ASN': '65020',
-        },
-        ...{ State: 'failed', Reason: 'Interface down', PfxRx: '-', 'Last Changed': '5s ago' },
-        ...{
-          'Peer Hostname': 'spine01',
-          'Peer Name': 'swp51',
-          'Hold Time': '3m',
-          'Last Reset': '1m:30s ago',
-        },
+        Hostname: 'leaf02',
+        Neighbor: 'swp51(spine01)',
+        VRF: 'default',
+        ASN: '65101',
+        'Peer ASN': '65020',
+        State: 'failed',
+        Reason: 'Interface down',
+        PfxRx: '-',
+        'Last Changed': '5s ago',
+        'Peer Hostname': 'spine01',
+        'Peer Name': 'swp51',
+        'Hold Time': '3m',
+        'Last Reset': '1m:30s ago',
       }),
     )
     expect([good!.level, good!.cells.State!.level, bad!.level]).toEqual([undefined, 'good', 'bad'])
@@ -243,8 +252,12 @@ describe('cells', () => {
     ]
     const [updated, removed] = render('interfaces', changes, { changes: 'true' })
     expect(updated!.texts).toEqual({
-      ...{ Hostname: 'a', Interface: 'swp1', State: 'down', 'Changed Fields': 'State: up -> down' },
-      ...{ 'DB State': 'Update', MTU: '1500' },
+      Hostname: 'a',
+      Interface: 'swp1',
+      State: 'down',
+      'Changed Fields': 'State: up -> down',
+      'DB State': 'Update',
+      MTU: '1500',
     })
     expect([removed!.texts.State, removed!.cells.State!.level]).toEqual(['up', undefined])
   })

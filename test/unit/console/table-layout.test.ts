@@ -2,7 +2,10 @@ import { expect, it } from 'vitest'
 import { type ColumnMeasure, layOutColumns, RowHeights } from '../../../web/lib/table/layout.ts'
 
 const column = (naturalPx: number, flags: Partial<ColumnMeasure> = {}): ColumnMeasure => ({
-  ...{ naturalPx, isProse: false, isSecondary: false, isState: false },
+  naturalPx,
+  isProse: false,
+  isSecondary: false,
+  isState: false,
   ...flags,
 })
 const prose = (naturalPx: number) => column(naturalPx, { isProse: true })

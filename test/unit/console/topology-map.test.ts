@@ -18,8 +18,16 @@ describe('port labels', () => {
     const { nodes, cables } = buildLeafSpine(sizes)
     const links = cables.map(
       ([a, b]): TopologyLink => ({
-        ...{ hostname: a.node, interface: a.port, peerHostname: b.node, peerInterface: b.port },
-        ...{ state: 'up', reason: '', since: null, bitsPerSecond: null, utilization: null, problems: [] },
+        hostname: a.node,
+        interface: a.port,
+        peerHostname: b.node,
+        peerInterface: b.port,
+        state: 'up',
+        reason: '',
+        since: null,
+        bitsPerSecond: null,
+        utilization: null,
+        problems: [],
       }),
     )
     const { bundles } = toGraph({ nodes: [], links })

@@ -8,7 +8,10 @@ import { layOutTopology, NODE_HEIGHT_PX } from '../../../web/pages/topology/layo
 const NO_ROWS: TopologyRows = { agents: [], lldp: [], lost: [], down: [], bgp: [], misplaced: [] }
 const agents = (...names: string[]) => names.map((hostname) => ({ hostname, status: 'Fresh' }))
 const lldpRow = (hostname: string, port: string, peerHostname: string, peerInterface: string) => ({
-  ...{ hostname, interface: port, peerHostname, peerInterface },
+  hostname,
+  interface: port,
+  peerHostname,
+  peerInterface,
 })
 
 /** Builds the rows that the agents of a leaf-spine fabric report. */

@@ -16,13 +16,11 @@ const pollAgents = (...statuses: AgentsResponse['agents'][number]['status'][]) =
   ageMs: 0,
 })
 const toResult = (check: string, verdict: 'passed' | 'failed' | 'unknown') => ({
-  ...{
-    check,
-    verdict,
-    judged: 8,
-    failed: Number(verdict === 'failed'),
-    unknown: Number(verdict === 'unknown'),
-  },
+  check,
+  verdict,
+  judged: 8,
+  failed: Number(verdict === 'failed'),
+  unknown: Number(verdict === 'unknown'),
 })
 const withEvaluation = (overrides: Parameters<typeof createEvaluation>[0]) => ({
   alerts: pollAlerts({ evaluation: createEvaluation(overrides) }),
@@ -42,7 +40,9 @@ test.each([
   ['alert notifications are off', withNote('alerts-not-sent')],
 ])('the network is healthy if %s', (_, inputs) => {
   expect(evaluate(inputs)).toEqual({
-    ...{ level: 'good', headline: 'The network is healthy', doubts: [] },
+    level: 'good',
+    headline: 'The network is healthy',
+    doubts: [],
     findings: ['No alerts', '1 check passed', '2 agents fresh'],
   })
 })
@@ -100,7 +100,8 @@ test('a failed check is a warning only if its alerts are', () => {
 
 test('a gap on one host makes the results incomplete, not unknown', () => {
   expect(evaluate(withNote('unreadable'))).toMatchObject({
-    ...{ level: 'unknown', headline: 'No faults found, but results are incomplete' },
+    level: 'unknown',
+    headline: 'No faults found, but results are incomplete',
     doubts: ['Note unreadable.'],
   })
 })

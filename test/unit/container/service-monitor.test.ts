@@ -8,7 +8,10 @@ function createMonitor(started: Partial<Record<ServiceName, number | undefined>>
   const actions: string[] = []
   const record = (verb: string) => async (name: ServiceName) => void actions.push(`${verb} ${name}`)
   const services: ServiceSupervisor = {
-    ...{ start: record('start'), stop: record('stop'), restart: record('restart'), kill: record('kill') },
+    start: record('start'),
+    stop: record('stop'),
+    restart: record('restart'),
+    kill: record('kill'),
     running: async (name) => (started[name] === undefined ? undefined : { pid: started[name] }),
   }
   const monitor = new ServiceMonitor({

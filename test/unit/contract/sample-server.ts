@@ -114,10 +114,25 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
 export function writeSampleFiles(paths: InstallPaths): void {
   const now = Date.now()
   const agent: Required<AgentStatusFile> = {
-    ...{ pid: process.pid, state: 'connected', master: A, secure: true, sentence: 'connected' },
-    ...{ updated: now, since: now, heard: now, servers: ORDER, configured: ORDER, inCluster: true },
-    ...{ tried: { [B]: { why: 'a replica', at: now } }, asks: true, fingerprint: 'ab', stats: true },
-    ...{ waitingBatches: 1, spooledBatches: 1, spooledBytes: 1, spoolProblem: 'disk full' },
+    pid: process.pid,
+    state: 'connected',
+    master: A,
+    secure: true,
+    sentence: 'connected',
+    updated: now,
+    since: now,
+    heard: now,
+    servers: ORDER,
+    configured: ORDER,
+    inCluster: true,
+    tried: { [B]: { why: 'a replica', at: now } },
+    asks: true,
+    fingerprint: 'ab',
+    stats: true,
+    waitingBatches: 1,
+    spooledBatches: 1,
+    spooledBytes: 1,
+    spoolProblem: 'disk full',
   }
   const lane = {
     lastSent: now,
@@ -137,7 +152,11 @@ export function writeSampleFiles(paths: InstallPaths): void {
       formatBackupChainName({ store: 'a'.repeat(16), databaseId: 'b'.repeat(16), startedMs: now }),
       '000000.json',
     )]: JSON.stringify({
-      ...{ formatVersion: 1, historyVersion: 2, createdMs: now, beginMs: now, untilMs: now },
+      formatVersion: 1,
+      historyVersion: 2,
+      createdMs: now,
+      beginMs: now,
+      untilMs: now,
       position: { seq: 1, nonce: 1 },
       files: [{ name: '000000.base', bytes: 1, sha256: 'c'.repeat(64) }],
     }),
@@ -150,8 +169,14 @@ export function writeSampleFiles(paths: InstallPaths): void {
 
 function createMasterReport(now: number): ServerReport {
   const redis = asMaster({
-    ...{ closed: false, letsFormerIn: false, tls: true, onlyTls: false, memoryFull: true, markerTime: now },
-    ...{ clearText: 'refused', certificates: 'AB' },
+    closed: false,
+    letsFormerIn: false,
+    tls: true,
+    onlyTls: false,
+    memoryFull: true,
+    markerTime: now,
+    clearText: 'refused',
+    certificates: 'AB',
     replicas: [
       { ip: B, lag: 0, offset: 1 },
       { ip: C, lag: DURATION_SECONDS, offset: 1 },
@@ -162,8 +187,15 @@ function createMasterReport(now: number): ServerReport {
     restored: { id: 'r', time: now, name: 'backup.gz' },
   })
   return member(A, {
-    ...{ redis, clock: now, doorFingerprint: 'AB', greets: [D], outdated: ['redis'], refuses: 'redis' },
-    ...{ redisProblem: 'slow', sentinelProblem: 'slow', notifierSilentSeconds: DURATION_SECONDS },
+    redis,
+    clock: now,
+    doorFingerprint: 'AB',
+    greets: [D],
+    outdated: ['redis'],
+    refuses: 'redis',
+    redisProblem: 'slow',
+    sentinelProblem: 'slow',
+    notifierSilentSeconds: DURATION_SECONDS,
     sentinel: sentinel(A, { noQuorumMs: SAMPLE_DURATION_MS, ownPriority: 1, slow: false, onlyTls: false }),
     proposal: { id: 'p', order: ORDER, base: 1, at: now, restore: 'backup.gz', cancelled: B },
     refusal: { id: 'q', reason: controllerReasons.create('idle') },
@@ -183,14 +215,15 @@ function createMasterReport(now: number): ServerReport {
     loggedOut: [{ id: 's', until: now, reason: 'locked' }],
     sessionMonitor: 'm',
     clusterKey: {
-      ...{ id: 'k1', serial: 1, at: now, next: { id: 'k2', serial: 2 } },
-      ...{
-        acceptsPrevious: false,
-        exposedTo: [D],
-        isRequested: true,
-        unapplied: ['redis'],
-        problem: 'disk full',
-      },
+      id: 'k1',
+      serial: 1,
+      at: now,
+      next: { id: 'k2', serial: 2 },
+      acceptsPrevious: false,
+      exposedTo: [D],
+      isRequested: true,
+      unapplied: ['redis'],
+      problem: 'disk full',
     },
   })
 }

@@ -72,7 +72,9 @@ it('gets the compared values in the message of an assertion', () => {
 it('lists the ten slowest files', () => {
   const testResults = Array.from({ length: 12 }, (_, i) => ({
     ...file('passed'),
-    ...{ name: `${i}.test.ts`, startTime: 5000, endTime: 5000 + i * 1000 },
+    name: `${i}.test.ts`,
+    startTime: 5000,
+    endTime: 5000 + i * 1000,
   }))
   const lines = listSlowestFiles({ testResults })
   expect([lines.length, lines[0], lines.at(-1)]).toEqual([10, 'Slow: 11 s 11.test.ts', 'Slow: 2 s 2.test.ts'])

@@ -156,13 +156,24 @@ describe('BGP sessions', () => {
 })
 
 const tree = {
-  ...{ bridge: 'bridge', bridgeId: '8000.02:00:00:00:00:0b', rootId: '1000.02:00:00:00:00:01' },
-  ...{ rootPort: 'swp1', forwarding: ['swp1'], blocked: ['swp2'], topologyChanges: 4 },
+  bridge: 'bridge',
+  bridgeId: '8000.02:00:00:00:00:0b',
+  rootId: '1000.02:00:00:00:00:01',
+  rootPort: 'swp1',
+  forwarding: ['swp1'],
+  blocked: ['swp2'],
+  topologyChanges: 4,
 }
 
 const pair = {
-  ...{ sysMac: '44:38:39:ff:00:01', role: 'primary', state: 'up', peer: 'leaf02', backup: 'up' },
-  ...{ dual: ['bond1', 'bond2'], single: [], down: [] },
+  sysMac: '44:38:39:ff:00:01',
+  role: 'primary',
+  state: 'up',
+  peer: 'leaf02',
+  backup: 'up',
+  dual: ['bond1', 'bond2'],
+  single: [],
+  down: [],
 }
 
 describe('MLAG pairs', () => {
@@ -246,8 +257,11 @@ describe('spanning trees', () => {
 
 describe('OSPF, BFD and EVPN', () => {
   const adjacent = {
-    ...{ interface: 'swp3', daemon: 'ospfd', state: 'Full' },
-    ...{ neighbors: ['10.0.0.12'], neighborStates: ['Full'] },
+    interface: 'swp3',
+    daemon: 'ospfd',
+    state: 'Full',
+    neighbors: ['10.0.0.12'],
+    neighborStates: ['Full'],
   }
   const isolated = { ...adjacent, neighbors: [], neighborStates: [], state: 'No neighbor' }
   const init = { ...adjacent, neighborStates: ['Init'], state: 'Init' }

@@ -7,8 +7,18 @@ const MAX_LINKS_PER_KIND = 3
 
 /** The check that examines what an event of each type reports. */
 const CHECK_BY_EVENT_TYPE: Readonly<Record<string, string>> = {
-  ...{ Link: 'interfaces', Port: 'interfaces', BgpSession: 'bgp', OSPF: 'ospf', BFD: 'bfd', EVPN: 'evpn' },
-  ...{ ClagSession: 'clag', NTP: 'ntp', Temp: 'sensors', Fan: 'sensors', PSU: 'sensors', Cluster: 'cluster' },
+  Link: 'interfaces',
+  Port: 'interfaces',
+  BgpSession: 'bgp',
+  OSPF: 'ospf',
+  BFD: 'bfd',
+  EVPN: 'evpn',
+  ClagSession: 'clag',
+  NTP: 'ntp',
+  Temp: 'sensors',
+  Fan: 'sensors',
+  PSU: 'sensors',
+  Cluster: 'cluster',
 }
 
 export interface AlertLink {

@@ -41,7 +41,9 @@ export function CompareTimesPage() {
       <h1>Compare two points in time</h1>
       <CompareForm
         key={search.toString()}
-        {...{ from: adjusted ? formatIsoSeconds(adjusted.from) : from, to, hostname }}
+        from={adjusted ? formatIsoSeconds(adjusted.from) : from}
+        to={to}
+        hostname={hostname}
         onSubmit={(params) => navigate(toUrl(params))}
       />
       {error && !loading && <RequestFailure error={error} message={describeTimeError(error, zone)} />}

@@ -30,10 +30,26 @@ export const CHANGE_SIGNS = { added: '+', removed: '−', changed: '~' } as cons
 export const BULK_TABLES = ['route', 'neighbor', 'mac', 'probe']
 
 const TABLE_TITLES: Readonly<Record<string, string>> = {
-  ...{ link: 'Interfaces', port: 'Ports', address: 'Addresses', route: 'Routes', rule: 'Routing rules' },
-  ...{ neighbor: 'ARP and NDP', mac: 'MAC addresses', stp: 'Spanning tree', clag: 'MLAG', vlan: 'VLANs' },
-  ...{ vxlan: 'VXLAN', lldp: 'LLDP neighbors', bgp: 'BGP sessions', ospf: 'OSPF', bfd: 'BFD', evpn: 'EVPN' },
-  ...{ ntp: 'NTP', filter: 'Packet filters', probe: 'Probes', config: 'Configuration' },
+  link: 'Interfaces',
+  port: 'Ports',
+  address: 'Addresses',
+  route: 'Routes',
+  rule: 'Routing rules',
+  neighbor: 'ARP and NDP',
+  mac: 'MAC addresses',
+  stp: 'Spanning tree',
+  clag: 'MLAG',
+  vlan: 'VLANs',
+  vxlan: 'VXLAN',
+  lldp: 'LLDP neighbors',
+  bgp: 'BGP sessions',
+  ospf: 'OSPF',
+  bfd: 'BFD',
+  evpn: 'EVPN',
+  ntp: 'NTP',
+  filter: 'Packet filters',
+  probe: 'Probes',
+  config: 'Configuration',
 }
 
 export const getSectionTitle = (table: string): string =>

@@ -24,8 +24,12 @@ const MEASUREMENTS: readonly Measurement[] = [
 
 /** The states of `dom`, worst first. */
 const STATE_LEVELS: Readonly<Record<string, StatusLevel>> = {
-  ...{ 'low alarm': 'bad', 'high alarm': 'bad', 'low warning': 'warning', 'high warning': 'warning' },
-  ...{ unknown: 'unknown', ok: 'good' },
+  'low alarm': 'bad',
+  'high alarm': 'bad',
+  'low warning': 'warning',
+  'high warning': 'warning',
+  unknown: 'unknown',
+  ok: 'good',
 }
 
 /** The shortest step of `dom-series`. */
@@ -54,7 +58,9 @@ export function OpticsCharts({ scope, port }: OpticsProps) {
         {MEASUREMENTS.map((measurement) => (
           <OpticsCard
             key={measurement.type}
-            {...{ scope, port, measurement }}
+            scope={scope}
+            port={port}
+            measurement={measurement}
             series={isRecorded ? series : undefined}
           />
         ))}
@@ -107,7 +113,7 @@ function OpticsCard({ scope, port, measurement: { type, title, unit, convert }, 
     </SampleValue>
   )
   return (
-    <ChartCard {...{ title, sample, unit, data, isCurrent }} poll={series}>
+    <ChartCard title={title} sample={sample} unit={unit} data={data} isCurrent={isCurrent} poll={series}>
       {typeof low === 'number' && typeof high === 'number' && (
         <p class="muted node-limits">
           Alarm below {format(low)} or above {format(high)}

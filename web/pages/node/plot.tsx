@@ -146,7 +146,10 @@ function buildOptions(
     const stroke = readColor(`node-line-${color}`)
     const filter = (chart: uPlot) => findIsolatedValues(chart.data[i + 1] ?? [])
     return {
-      ...{ stroke, width: 1.5, dash: dash.map((length) => length * devicePixelRatio), spanGaps: false },
+      stroke,
+      width: 1.5,
+      dash: dash.map((length) => length * devicePixelRatio),
+      spanGaps: false,
       points: { show: false, size: 4, fill: stroke, filter },
     }
   }

@@ -137,7 +137,11 @@ export function SystemInformation({ hostname, agent }: StatusProps & { readonly 
   // A silent node may be powered off.
   const isFresh = agent.status === 'Fresh'
   const details: Readonly<Record<string, unknown>> = {
-    ...{ Model: system.switch, OS: system.os, CPU: system.cpu, ASIC: system.asic, Ports: system.ports },
+    Model: system.switch,
+    OS: system.os,
+    CPU: system.cpu,
+    ASIC: system.asic,
+    Ports: system.ports,
     Agent: agent.version,
     Uptime:
       isFresh && typeof agent.sysUptime === 'number' ? formatAge(now - agent.sysUptime * 1000) : 'unknown',

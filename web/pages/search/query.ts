@@ -82,8 +82,14 @@ function parseNames(text: string): ParsedSearch {
 export function describeQuery(query: SearchQuery): string {
   if (query.kind === 'interface') return `Interface ${query.value} on ${query.host}`
   const labels = {
-    ...{ ip: 'IP address', prefix: 'Prefix', mac: 'MAC address', host: 'Host', name: 'Host or interface' },
-    ...{ vni: 'VNI', vlan: 'VLAN', number: 'VNI or VLAN' },
+    ip: 'IP address',
+    prefix: 'Prefix',
+    mac: 'MAC address',
+    host: 'Host',
+    name: 'Host or interface',
+    vni: 'VNI',
+    vlan: 'VLAN',
+    number: 'VNI or VLAN',
   }
   return `${labels[query.kind]} ${query.value}`
 }

@@ -74,7 +74,11 @@ function ParameterField({ parameter, value }: { readonly parameter: ApiParameter
   const [text, setText] = useState(value)
   const id = `parameter-${name}`
   const textProps = {
-    ...{ id, name, required, value: text, spellcheck: false },
+    id,
+    name,
+    required,
+    value: text,
+    spellcheck: false,
     autocapitalize: 'none' as const,
     onInput: ({ currentTarget }: { currentTarget: { value: string } }) => setText(currentTarget.value),
   }

@@ -26,8 +26,11 @@ export function routeLinks<Bundle extends HostPair>(
       .map((name) => ({ name, ...positions.get(name)! }))
       .sort((left, right) => left.y - right.y || left.x - right.x)
     const toEnd = ({ name, x, y }: NonNullable<typeof a>, isBottom: boolean, peerX: number) => ({
-      ...{ name, isBottom, peerX },
-      ...{ x: x + nodeWidth / 2, y: y + (isBottom ? NODE_HEIGHT_PX : 0) },
+      name,
+      isBottom,
+      peerX,
+      x: x + nodeWidth / 2,
+      y: y + (isBottom ? NODE_HEIGHT_PX : 0),
     })
     const isArc = a!.y === b!.y
     // An arc takes the outermost ports, so that it crosses no other line of its nodes.

@@ -94,8 +94,11 @@ export function LinkTable({ title, bundles, hostname, problemsOnly = false }: Li
 }
 
 const reverseLink = (link: TopologyLink): TopologyLink => ({
-  ...{ ...link, hostname: link.peerHostname!, interface: link.peerInterface! },
-  ...{ peerHostname: link.hostname, peerInterface: link.interface },
+  ...link,
+  hostname: link.peerHostname!,
+  interface: link.peerInterface!,
+  peerHostname: link.hostname,
+  peerInterface: link.interface,
 })
 
 function createComparator(sort: string): (a: TopologyLink, b: TopologyLink) => number {

@@ -170,7 +170,13 @@ function listVisits(path: TracedPath, { linkErrors = [] }: OneWayTrace): Visit[]
   const hostname = findUnreachedHost(path)
   const inPort = hostname === undefined ? null : (port ?? null)
   const beyond: Visit = {
-    ...{ path, stage: visits.length, hostname: hostname ?? '', inPort, outPort: null, details: [], stop },
+    path,
+    stage: visits.length,
+    hostname: hostname ?? '',
+    inPort,
+    outPort: null,
+    details: [],
+    stop,
     isMonitored: hostname !== undefined && reason.code !== 'no-agent',
     problems: [{ ...problem, port: inPort }],
     isUnreached: true,

@@ -160,14 +160,17 @@ export function listFindings(result: TraceJson): TraceFinding[] {
         scope: paths.length === 1 ? `${name} path` : `${group.length} of ${paths.length} ${name} paths`,
       })),
       ...linkErrors.map(formatPortErrors).map((text) => ({
-        ...{ level: 'warning' as const, text, key: text },
+        level: 'warning' as const,
+        text,
+        key: text,
         scope: 'all traffic of the port',
       })),
     ]
   })
   const findings = [...Map.groupBy(found, ({ key }) => key).values()].map(
     (group): TraceFinding => ({
-      ...{ level: group[0]!.level, text: group[0]!.text },
+      level: group[0]!.level,
+      text: group[0]!.text,
       scope: listDistinct(group.map(({ scope }) => scope)).join(', '),
     }),
   )

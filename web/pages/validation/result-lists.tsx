@@ -40,7 +40,7 @@ export function FindingSection({ query, list, rows }: FindingSectionProps) {
   const { title, level } = FINDING_LISTS[list]
   const listed = rows.slice(0, MAX_LISTED_FINDINGS)
   return (
-    <ResultSection {...{ query, list, title, rows }} unlisted={rows.length - listed.length}>
+    <ResultSection query={query} list={list} title={title} rows={rows} unlisted={rows.length - listed.length}>
       {listed.map((row, i) => (
         <li key={i}>
           <StatusIcon level={level} />
@@ -98,7 +98,10 @@ export function ChangeSection({
   const groups = [...Map.groupBy(changes, ({ rank }) => rank).values()].slice(0, MAX_LISTED_CHANGES)
   return (
     <ResultSection
-      {...{ query, list: 'changes', rows: changes, unlisted: changes.length - groups.flat().length }}
+      query={query}
+      list="changes"
+      rows={changes}
+      unlisted={changes.length - groups.flat().length}
       title="Related changes"
       note={changesComplete ? undefined : 'Incomplete: there were too many changes to read them all.'}
     >
@@ -155,7 +158,7 @@ function ResultSection({ query, list, title, note, rows, unlisted, children }: R
       </div>
       {note && <p class="muted">{note}</p>}
       {isTable ? (
-        <ResultTable {...{ query, list, title, rows }} />
+        <ResultTable query={query} list={list} title={title} rows={rows} />
       ) : (
         <ul class="check-results">
           {children}

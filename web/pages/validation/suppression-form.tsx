@@ -71,7 +71,8 @@ export function SuppressionForm({ check, response, onChange }: SuppressionFormPr
     return (
       <AdminActionForm
         key={action.title}
-        {...{ action, onDone: onChange }}
+        action={action}
+        onDone={onChange}
         onClose={() => setAction(undefined)}
       />
     )

@@ -13,8 +13,15 @@ export const POLL_DELAY_MS = 20_000
 
 /** A change's score is the weight of its layer plus its penalties. The lowest score ranks first. */
 const LAYER_WEIGHTS: Readonly<Record<Layer, number>> = {
-  ...{ configuration: 0, 'admin state': 1, service: 1.5, link: 2, session: 3, route: 4, neighbor: 5 },
-  ...{ host: 6, probe: 20 },
+  configuration: 0,
+  'admin state': 1,
+  service: 1.5,
+  link: 2,
+  session: 3,
+  route: 4,
+  neighbor: 5,
+  host: 6,
+  probe: 20,
 }
 /** In layers. */
 const PENALTIES = {

@@ -39,7 +39,11 @@ export function buildTestReport(
     findings.set(key, finding)
     const location = Object.entries(peers.locate(finding, snapshot))
     conditions.push({
-      ...{ key, source: 'check', name: check, hostname, ...classification },
+      key,
+      source: 'check',
+      name: check,
+      hostname,
+      ...classification,
       ...Object.fromEntries(location.map(([field, name]) => [field, truncatePrintable(name)])),
       ...(finding.examplePath && { examplePath: toPrintablePath(finding.examplePath) }),
       message: truncatePrintable(formatMessage(check, finding), MAX_MESSAGE_CHARS),
@@ -58,7 +62,9 @@ export function buildTestReport(
     unknownByTest.some(({ pathStop }) => pathStop?.code === 'not-read')
   const byHost = Map.groupBy(isPartial ? [] : undecided, ({ hostname }) => hostname)
   const report = {
-    ...{ id, conditions, isPartial },
+    id,
+    conditions,
+    isPartial,
     unknownHosts: [...unknownHosts].filter((name) => snapshot.hasAgent(name)),
     undecided: [...byHost].map(([hostname, items]) => [hostname, items.map(getSubject)] as const),
   }

@@ -31,15 +31,24 @@ interface HardeningChange {
  */
 const CHANGES: readonly HardeningChange[] = [
   {
-    ...{ key: 'enrollment', setting: 'enrollment', from: 'open', to: 'token' },
+    key: 'enrollment',
+    setting: 'enrollment',
+    from: 'open',
+    to: 'token',
     write: (deps) => writeSetting(deps, 'enrollment', { do: 'choose', choice: 'token' }),
   },
   {
-    ...{ key: 'readAccess', setting: 'read-access', from: 'open', to: 'enrolled' },
+    key: 'readAccess',
+    setting: 'read-access',
+    from: 'open',
+    to: 'enrolled',
     write: (deps) => writeSetting(deps, 'readAccess', { mode: 'enrolled' }),
   },
   {
-    ...{ key: 'clearText', setting: 'clear-text', from: 'allowed', to: 'refused' },
+    key: 'clearText',
+    setting: 'clear-text',
+    from: 'allowed',
+    to: 'refused',
     write: (deps) => writeSetting(deps, 'clearText', { refused: true }),
   },
 ]

@@ -64,8 +64,11 @@ export function registerAcknowledgmentRoutes(server: FastifyInstance, deps: Ackn
     if (!token?.scopes?.includes('acknowledge') || isExpiredToken(token, Date.now()))
       throw new ApiError(apiErrors.create('token-cannot-acknowledge'))
     const finishAudit = await deps.audit.begin({
-      ...{ user: token.name, source: 'api', address },
-      ...{ action: `netq ${verb} alert`, arguments: maskArguments(request) },
+      user: token.name,
+      source: 'api',
+      address,
+      action: `netq ${verb} alert`,
+      arguments: maskArguments(request),
     })
     try {
       const { id, acknowledgment } = await editAcknowledgment(deps, verb, request, `token ${token.name}`)

@@ -25,8 +25,13 @@ export class TokenUseTracker {
     this.unaudited = new TokenUseAggregator(AUDIT_INTERVAL_MS, (uses) => {
       for (const { token, address, refusal, count } of uses)
         audit.record({
-          ...{ user: token?.name ?? '(unknown token)', source: 'api', address, action: 'token use' },
-          ...{ result: refusal ? 'denied' : 'succeeded', code: refusal, count },
+          user: token?.name ?? '(unknown token)',
+          source: 'api',
+          address,
+          action: 'token use',
+          result: refusal ? 'denied' : 'succeeded',
+          code: refusal,
+          count,
         })
     })
   }

@@ -23,7 +23,9 @@ export async function fetchClusterView(
       const { redis, clock, certificate, backups, policed, notifierSilentSeconds } = report ?? {}
       const dates = certificate === undefined ? undefined : parseCertificateValidity(certificate)
       return {
-        ...{ server, role, status },
+        server,
+        role,
+        status,
         ...(redis?.load ? { room: redis.load } : {}),
         ...(clock === undefined ? {} : { clock }),
         ...(dates ? { certificateEnd: dates.until } : {}),

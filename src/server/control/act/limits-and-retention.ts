@@ -63,7 +63,12 @@ export class LimitsAndRetentionUpdater {
     const bytes = Math.min(limits.mebibytes * 2 ** 20, rowQuotaBytes ?? Number.POSITIVE_INFINITY)
     const { rows, tables, changes } = limits
     const effective = {
-      ...{ rows, tables, bytes, changes, hosts: limits.hosts, arrivals: limits['new-hosts'] },
+      rows,
+      tables,
+      bytes,
+      changes,
+      hosts: limits.hosts,
+      arrivals: limits['new-hosts'],
       ...(fair === undefined ? {} : { fair, ...(isThrottling ? { pace: fair } : {}) }),
     }
     const text = Object.entries(effective).map(([name, amount]) => `${name}=${Math.floor(amount)}`)

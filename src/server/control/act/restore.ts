@@ -45,7 +45,10 @@ export class RestoreExecutor {
     const target = `${plainPath}.unchecked.new`
     try {
       const { isEncrypted } = await writeVerifiedCopy({
-        ...{ paths, store, prefix: this.deps.secrets().prefix, target },
+        paths,
+        store,
+        prefix: this.deps.secrets().prefix,
+        target,
         reserveSpace: async (needs) => void (await freeBackupSpace(needs, [])),
       })
       const path = isEncrypted ? plainPath + ENCRYPTED_SUFFIX : plainPath

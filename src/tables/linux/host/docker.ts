@@ -32,8 +32,14 @@ const EVENT_FILTERS = {
 const eventsPath = `/events?filters=${encodeURIComponent(JSON.stringify(EVENT_FILTERS))}`
 
 const dockerSource = (path: string): UnixHttpSource => ({
-  ...{ kind: 'socket', name: 'docker', socket: '/run/docker.sock', pidFile: '/run/docker.pid' },
-  ...{ path, eventsPath, triggers: [], ...POLL_EVERY_OTHER_CYCLE },
+  kind: 'socket',
+  name: 'docker',
+  socket: '/run/docker.sock',
+  pidFile: '/run/docker.pid',
+  path,
+  eventsPath,
+  triggers: [],
+  ...POLL_EVERY_OTHER_CYCLE,
 })
 const containerSource = dockerSource('/containers/json?all=1')
 const networkSource = dockerSource('/networks')

@@ -49,9 +49,19 @@ function toRuleRow(item: JsonObject, version: 4 | 6): Row {
 
 /** Maps the JSON keys of rule selectors to their `ip rule` keywords. */
 const SELECTOR_KEYWORDS: Readonly<Record<string, string>> = {
-  ...{ tos: 'tos', dscp: 'dscp', fwmark: 'fwmark', iif: 'iif', oif: 'oif', ipproto: 'ipproto' },
-  ...{ uid_start: 'uidrange', sport: 'sport', sport_start: 'sport', dport: 'dport', dport_start: 'dport' },
-  ...{ tun_id: 'tun_id', flowlabel: 'flowlabel' },
+  tos: 'tos',
+  dscp: 'dscp',
+  fwmark: 'fwmark',
+  iif: 'iif',
+  oif: 'oif',
+  ipproto: 'ipproto',
+  uid_start: 'uidrange',
+  sport: 'sport',
+  sport_start: 'sport',
+  dport: 'dport',
+  dport_start: 'dport',
+  tun_id: 'tun_id',
+  flowlabel: 'flowlabel',
 }
 /** The separator and JSON key of each selector's range end or mask. */
 const SELECTOR_SUFFIXES: Readonly<Record<string, readonly [sign: string, field: string]>> = {

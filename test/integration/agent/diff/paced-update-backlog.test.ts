@@ -21,7 +21,10 @@ test('a link change overtakes most of 20,000 queued routes, which stay unreadabl
   const keys = buildStoreKeys(store.secrets.prefix)
   let firstAgentRecord: Promise<Record<string, string>> | undefined
   const agent = createLabAgent({
-    ...{ host: 'exit01', root: createTempDir(), servers: [store.address!], heartbeatMs: 600_000 },
+    host: 'exit01',
+    root: createTempDir(),
+    servers: [store.address!],
+    heartbeatMs: 600_000,
     observer: {
       acknowledged(seq) {
         if (seq > 0) firstAgentRecord ??= store.admin.hgetall(keys.agent('exit01'))

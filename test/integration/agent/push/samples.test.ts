@@ -24,14 +24,12 @@ function startAgent(host: string, hasStats: boolean, root = createTempDir()) {
   const log = recordingLog()
   const seen = { acknowledged: 0 }
   const agent = new Agent({
-    ...{
-      paths: resolvePaths(root),
-      host,
-      servers: [store.address!],
-      port: REDIS_PORT,
-      heartbeatMs: 100,
-      log,
-    },
+    paths: resolvePaths(root),
+    host,
+    servers: [store.address!],
+    port: REDIS_PORT,
+    heartbeatMs: 100,
+    log,
     createSource: () => ({ start() {}, readAll() {}, async stop() {} }),
     createSampler: (sink) => new HostSampler({ sink, log, hasStats: false }),
     ...(hasStats && { sample: { lines: () => ['A\tinterface-stats\tswp1\t{"carrier_changes":0}'] } }),

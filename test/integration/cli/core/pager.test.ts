@@ -22,7 +22,11 @@ beforeEach(() => {
 
 const openTerminal = (env: NodeJS.ProcessEnv, before = '') =>
   new PseudoTerminal(`${before}"${checkout.directory}/bin/netq" show interfaces; echo "status $?"`, {
-    ...{ ...process.env, NETQ_ROOT: checkout.root, NETQ_DEMO: '', TERM: 'xterm', PAGER: undefined },
+    ...process.env,
+    NETQ_ROOT: checkout.root,
+    NETQ_DEMO: '',
+    TERM: 'xterm',
+    PAGER: undefined,
     ...env,
   })
 

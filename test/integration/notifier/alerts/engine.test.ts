@@ -46,9 +46,14 @@ async function configure(text) {
 /** An engine with a fake clock, and by default events as its only source. */
 function createEngine(connect = async () => handle, sources: ConditionSource[] = []) {
   return new AlertEngine({
-    ...{ log, connect, sources, findCause: async () => undefined, listCheckResults: () => [] },
+    log,
+    connect,
+    sources,
+    findCause: async () => undefined,
+    listCheckResults: () => [],
     listPendingChecks: () => [],
-    ...{ getSettings: () => settings, getTime: () => now },
+    getSettings: () => settings,
+    getTime: () => now,
   })
 }
 
@@ -267,12 +272,10 @@ test('a new master tells a source which of its conditions have not fired', async
   ]
   const starts: [number, string[]][] = []
   const fakeSource: ConditionSource = {
-    ...{
-      name: 'threshold',
-      listActive: () => conditions,
-      isCleared: () => false,
-      getProblem: () => undefined,
-    },
+    name: 'threshold',
+    listActive: () => conditions,
+    isCleared: () => false,
+    getProblem: () => undefined,
     start: (stored, pendingKeys) => void starts.push([stored.length, [...pendingKeys]]),
     stop: async () => {},
   }

@@ -98,8 +98,15 @@ describe('a rule', () => {
     expect(await cpu(99, 75, undefined, 71)).toBe('cpu firing')
     expect([...open.values()]).toEqual([
       {
-        ...{ key: expect.any(String), source: 'threshold', name: 'cpu', scope: 'local', severity: 'ERROR' },
-        ...{ hostname: 'leaf01', since, channels: ['noc'], alwaysNotify: true },
+        key: expect.any(String),
+        source: 'threshold',
+        name: 'cpu',
+        scope: 'local',
+        severity: 'ERROR',
+        hostname: 'leaf01',
+        since,
+        channels: ['noc'],
+        alwaysNotify: true,
         message: 'leaf01: CPU utilization rose to 90.04%, above the threshold of 90%',
       },
     ])

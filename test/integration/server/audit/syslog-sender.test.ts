@@ -5,8 +5,15 @@ import type { AuditEntry } from '../../../../src/model/events/audit.ts'
 import { sendAuditEntries } from '../../../../src/server/audit/syslog-sender.ts'
 
 const entry: AuditEntry = {
-  ...{ id: 'a', time: 0, server: '10.0.0.5', user: 'x"] \\\n<13>1', source: 'local', count: 1 },
-  ...{ action: 'netq config ts add snapshot', arguments: { name: 'two words' }, result: 'succeeded' },
+  id: 'a',
+  time: 0,
+  server: '10.0.0.5',
+  user: 'x"] \\\n<13>1',
+  source: 'local',
+  count: 1,
+  action: 'netq config ts add snapshot',
+  arguments: { name: 'two words' },
+  result: 'succeeded',
 }
 
 /** Sends the entry to a fake syslog server. */

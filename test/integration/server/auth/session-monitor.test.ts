@@ -48,8 +48,12 @@ it('the server that verified the password revokes the session everywhere, for go
     expect(await server.lookUp(session)).toEqual(LOCKED)
   expect([...issuer.events, ...peer.events].filter(({ source }) => source === 'system')).toEqual([
     {
-      ...{ user: PAM_ONLY_USER, source: 'system', address: '192.0.2.7' },
-      ...{ action: 'console session end', result: 'succeeded', code: 'account-denied' },
+      user: PAM_ONLY_USER,
+      source: 'system',
+      address: '192.0.2.7',
+      action: 'console session end',
+      result: 'succeeded',
+      code: 'account-denied',
     },
   ])
 })

@@ -63,7 +63,11 @@ async function countScanCommands(): Promise<number> {
 const toKey = (table: string, row: Row) => formatRowKey(findTable(table)!, row)
 const toPut = (table: string, row: Row) => `P\t${table}\t${toKey(table, row)}\t${JSON.stringify(row)}`
 const buildRoute = (i: number, vrf = 'default'): Row => ({
-  ...{ vrf, prefix: `10.${i >> 8}.${i & 255}.0/24`, type: 'unicast', metric: 20, nexthops: [] },
+  vrf,
+  prefix: `10.${i >> 8}.${i & 255}.0/24`,
+  type: 'unicast',
+  metric: 20,
+  nexthops: [],
 })
 const putRoutes = (from: number, length: number) =>
   Array.from({ length }, (_, i) => toPut('route', buildRoute(from + i)))

@@ -4,8 +4,14 @@ import type { QueryLatencies } from '../../../../src/model/protocol/query-latenc
 import { healthSnapshot, master, NOW, replica } from './snapshots.ts'
 
 export const STORE_STATS = {
-  ...{ memoryUsedBytes: 1, memoryMaxBytes: 2, logEntries: 1, reporting: 1, pendingApproval: 1 },
-  ...{ spooledSum: 1, spooledMax: 1, hellosRefused: 1 },
+  memoryUsedBytes: 1,
+  memoryMaxBytes: 2,
+  logEntries: 1,
+  reporting: 1,
+  pendingApproval: 1,
+  spooledSum: 1,
+  spooledMax: 1,
+  hellosRefused: 1,
   agents: { fresh: 1, waiting: 1, rotten: 1 },
   unreadable: { bgp: 1 },
   limited: { rows: 1 },

@@ -50,7 +50,12 @@ it('finds the gateways of default and static routes, each with a source address 
   const network = new LocalNetwork()
   const sink = network.tap(createRowSink())
   const route = (vrf: string, prefix: string, protocol: string, ...nexthops: string[]) => ({
-    ...{ vrf, prefix, type: 'unicast', metric: 0, protocol, nexthops },
+    vrf,
+    prefix,
+    type: 'unicast',
+    metric: 0,
+    protocol,
+    nexthops,
   })
   sink.onRows(addressTable, [
     { address: '10.0.1.2/24', interface: 'eth1', vrf: 'default' },

@@ -25,7 +25,10 @@ test('measures CPU between two calls, and memory without the page cache', () => 
     [`${SLICE}/boot.mount/cpu.stat`]: 'usage_usec 1\n',
   })
   expect(meter.measure(1000)).toEqual({
-    ...{ memoryPercent: 25, memoryTotalBytes: 4_096_000, memoryUsedBytes: 1_024_000, disks: [] },
+    memoryPercent: 25,
+    memoryTotalBytes: 4_096_000,
+    memoryUsedBytes: 1_024_000,
+    disks: [],
     services: [{ name: 'frr', memoryBytes: 409_600, memoryPercent: 10 }, { name: 'ssh@mgmt' }],
   })
   writeFiles(root, {

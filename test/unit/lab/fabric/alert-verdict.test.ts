@@ -15,8 +15,10 @@ function judge(...items: readonly Fields[]) {
 
 it('accepts one notification and one resolution, and counts duplicates apart', () => {
   expect(judge(firing, { ...firing, receivedAt: 35_000 }, resolution)).toEqual({
-    ...{ firedMs: [9000, 9000], resolvedMs: [5000, 5000] },
-    ...{ duplicates: 2, problems: [] },
+    firedMs: [9000, 9000],
+    resolvedMs: [5000, 5000],
+    duplicates: 2,
+    problems: [],
   })
 })
 

@@ -8,8 +8,12 @@ import {
 
 const MINUTE = 60_000
 const custom = {
-  ...{ name: 'peering', check: 'bgp', args: {}, by: 'alice on 10.0.0.5' },
-  ...{ created: 7 * MINUTE, every: 5 * MINUTE },
+  name: 'peering',
+  check: 'bgp',
+  args: {},
+  by: 'alice on 10.0.0.5',
+  created: 7 * MINUTE,
+  every: 5 * MINUTE,
 }
 
 it('runs a validation once per interval, across polls and changes of master', () => {
@@ -40,7 +44,13 @@ it('overrides a built-in validation with a user-defined one of the same name', (
 })
 
 const result = (verdict: ValidationResult['verdict'], overrides: Partial<ValidationResult> = {}) => ({
-  ...{ check: 'bgp', every: MINUTE, verdict, at: 10 * MINUTE, judged: 4, failed: 0, unknown: 0 },
+  check: 'bgp',
+  every: MINUTE,
+  verdict,
+  at: 10 * MINUTE,
+  judged: 4,
+  failed: 0,
+  unknown: 0,
   ...overrides,
 })
 const failed = result('failed', { failed: 2, since: 9 * MINUTE, what: 'leaf01 swp51: not established' })

@@ -13,11 +13,20 @@ notifier-integrations:
 `
 const PAGERDUTY = '- {name: pd, type: pagerduty, api_integration_key: k}\n'
 const linkDown = {
-  ...{ id: '1', time: 0, hostname: 'leaf01', type: 'Link', severity: 'ERROR' },
-  ...{ message: 'LINK: leaf01 swp5: down', subject: 'Link leaf01 swp5', recovers: false },
+  id: '1',
+  time: 0,
+  hostname: 'leaf01',
+  type: 'Link',
+  severity: 'ERROR',
+  message: 'LINK: leaf01 swp5: down',
+  subject: 'Link leaf01 swp5',
+  recovers: false,
 }
 const alertEvent = (details = {}, fields = {}) => ({
-  ...{ ...linkDown, type: 'Alert', subject: 'Alert leaf01 7', ...fields },
+  ...linkDown,
+  type: 'Alert',
+  subject: 'Alert leaf01 7',
+  ...fields,
   alert: { id: '7', severity: 'ERROR', since: 0, summary: '', conditions: [], conditionCount: 0, ...details },
 })
 

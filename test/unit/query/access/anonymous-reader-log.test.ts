@@ -40,7 +40,8 @@ it('is bounded, and says since when its list is complete', async () => {
 
 it('the plan of harden sums up the servers, and names each one that cannot tell', () => {
   const anonymous = (observedMs: number, idleMs: number) => ({
-    ...{ observedMs, isTruncated: false },
+    observedMs,
+    isTruncated: false,
     readers: [{ address: '10.0.0.99', queries: 2, idleMs }],
   })
   const members = [
@@ -53,8 +54,11 @@ it('the plan of harden sums up the servers, and names each one that cannot tell'
     },
   ]
   const hosts = [1, 2, 6].map((protocol) => ({
-    ...{ hostname: `leaf0${protocol}`, protocol },
-    ...{ hasSecret: true, isKnownByAddress: false, source: undefined },
+    hostname: `leaf0${protocol}`,
+    protocol,
+    hasSecret: true,
+    isKnownByAddress: false,
+    source: undefined,
   }))
   const parts = [
     findReaderLockouts(members, Date.parse('2026-01-01T12:00:00Z')),

@@ -21,15 +21,21 @@ const ALERTS: readonly Alert[] = [
   createAlert('3', NOW - 8 * MINUTE),
   withAcknowledgment(
     createAlert('4', NOW - 7 * MINUTE, {
-      ...{ summary: 'leaf02 is down: 2 links, 2 sessions', hostname: 'leaf02', omitted: 3 },
+      summary: 'leaf02 is down: 2 links, 2 sessions',
+      hostname: 'leaf02',
+      omitted: 3,
       cause: { hostname: 'leaf02', text: 'link swp51 state up -> down', time: NOW - 7 * MINUTE - 1000 },
       conditions: [
         createCondition(NOW - 7 * MINUTE, {
-          ...{ ...onLeaf02, source: 'event', name: 'Agent', scope: 'node' },
+          ...onLeaf02,
+          source: 'event',
+          name: 'Agent',
+          scope: 'node',
           message: 'leaf02: the agent is rotten',
         }),
         createCondition(NOW - 6 * MINUTE, {
-          ...{ ...onLeaf02, clearedAt: NOW - MINUTE },
+          ...onLeaf02,
+          clearedAt: NOW - MINUTE,
           message: 'leaf02 swp51: BGP session is not established',
         }),
       ],

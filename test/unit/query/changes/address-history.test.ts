@@ -7,12 +7,22 @@ const MINUTE = 60 * SECOND
 const MAC = '00:02:00:00:00:11'
 const macRow = (egressPort: string, overrides: Partial<Row> = {}) =>
   ({
-    ...{ macAddress: MAC, vlan: 10, bridge: 'bridge', origin: false, egressPort, vtep: null, remote: false },
+    macAddress: MAC,
+    vlan: 10,
+    bridge: 'bridge',
+    origin: false,
+    egressPort,
+    vtep: null,
+    remote: false,
     ...overrides,
   }) as Row
 const remoteRow = macRow('vxlan10', { vtep: '10.0.0.12', remote: true })
 const neighborRow = (macAddress: string, remote = false): Row => ({
-  ...{ ipAddress: '10.1.10.11', interface: 'vlan10', macAddress, vrf: 'default', remote },
+  ipAddress: '10.1.10.11',
+  interface: 'vlan10',
+  macAddress,
+  vrf: 'default',
+  remote,
 })
 
 function createFixture(): HistoryFixture {
@@ -117,7 +127,12 @@ it('tracks an IP address that is configured on a node and resolves to two MAC ad
     args: { ip: '10.1.10.11', json: true },
   })
   expect(JSON.parse(body)['address-history'][0]).toEqual({
-    ...{ time: (NOW - 9 * HOUR) / 1000, hostname: 'server01', what: 'configured', vlan: null },
-    ...{ from: null, to: 'server01 eth1', sentence: 'configured on server01 eth1' },
+    time: (NOW - 9 * HOUR) / 1000,
+    hostname: 'server01',
+    what: 'configured',
+    vlan: null,
+    from: null,
+    to: 'server01 eth1',
+    sentence: 'configured on server01 eth1',
   })
 })

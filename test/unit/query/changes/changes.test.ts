@@ -13,16 +13,14 @@ const session = { vrf: 'default', peerName: 'swp51', peerHostname: 'spine01', as
 const established: Row = { ...session, state: 'established', reason: null }
 const failed: Row = { ...session, state: 'failed', reason: 'Interface down' }
 const port = (state: string, mtu = 9216): Row => ({
-  ...{
-    interface: 'swp51',
-    type: 'swp',
-    state,
-    adminState: 'up',
-    vrf: 'default',
-    mtu,
-    members: [],
-    vlans: [],
-  },
+  interface: 'swp51',
+  type: 'swp',
+  state,
+  adminState: 'up',
+  vrf: 'default',
+  mtu,
+  members: [],
+  vlans: [],
   macAddress: '44:38:39:00:00:5d',
 })
 
@@ -67,11 +65,19 @@ leaf01      swp51(spine01)  default  65011  65020       established -> failed (I
     const key = { vrf: 'default', peerName: 'swp51' }
     expect(bgp).toEqual([
       {
-        ...{ hostname: 'leaf02', ...key, dbState: 'Del', before: established, after: null },
+        hostname: 'leaf02',
+        ...key,
+        dbState: 'Del',
+        before: established,
+        after: null,
         lastChanged: (NOW - 5 * MINUTE) / 1000,
       },
       {
-        ...{ hostname: 'leaf01', ...key, dbState: 'Update', before: established, after: failed },
+        hostname: 'leaf01',
+        ...key,
+        dbState: 'Update',
+        before: established,
+        after: failed,
         lastChanged: (NOW - 10 * MINUTE + 200) / 1000,
       },
     ])
@@ -215,8 +221,13 @@ describe('warnings about incomplete history', () => {
 it('show changes lists all tables in time order and collapses similar changes', async () => {
   const history = createFixture()
   const route = (n: number, nexthop: string) => ({
-    ...{ vrf: 'default', prefix: `10.0.${n}.0/24`, type: 'unicast', metric: 20 },
-    ...{ origin: false, protocol: 'bgp', nexthops: [nexthop] },
+    vrf: 'default',
+    prefix: `10.0.${n}.0/24`,
+    type: 'unicast',
+    metric: 20,
+    origin: false,
+    protocol: 'bgp',
+    nexthops: [nexthop],
   })
   for (let n = 0; n < 4; n++) history.add(NOW - 4 * HOUR, 'leaf01', { route: route(n, '10.9.1.1: swp51') })
   for (let n = 0; n < 4; n++) history.add(NOW - 9 * MINUTE, 'leaf01', { route: route(n, '10.9.2.1: swp52') })
@@ -413,8 +424,12 @@ it('show retention reports the start, limit and growth of each table', async () 
     (await history.query({ question: 'retention', args: { json: true } })).body,
   )
   expect(retention.find(({ table }: { table: string }) => table === 'link')).toEqual({
-    ...{ table: 'link', days: 7, gigabytes: 2, since: (NOW - 2 * HOUR) / 1000 },
-    ...{ bytes: expect.any(Number), bytesPerDay: expect.any(Number) },
+    table: 'link',
+    days: 7,
+    gigabytes: 2,
+    since: (NOW - 2 * HOUR) / 1000,
+    bytes: expect.any(Number),
+    bytesPerDay: expect.any(Number),
   })
 })
 

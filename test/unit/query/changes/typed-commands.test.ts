@@ -11,11 +11,20 @@ import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 const commands = buildCommands(tables)
 const session = (peerName: string, state: string) => ({ vrf: 'default', peerName, asn: 1, peerAsn: 2, state })
 const neighbor = (n: number, mac = n) => ({
-  ...{ ipAddress: `10.1.0.${n}`, interface: 'br0', macAddress: `02:00:00:00:00:0${mac}` },
-  ...{ vrf: 'default', remote: false },
+  ipAddress: `10.1.0.${n}`,
+  interface: 'br0',
+  macAddress: `02:00:00:00:00:0${mac}`,
+  vrf: 'default',
+  remote: false,
 })
 const route = (prefix: string, type: string, protocol: string, nexthops: string[]) => ({
-  ...{ vrf: 'default', prefix, type, metric: 0, origin: false, protocol, nexthops },
+  vrf: 'default',
+  prefix,
+  type,
+  metric: 0,
+  origin: false,
+  protocol,
+  nexthops,
 })
 
 /** Runs a command line a minute after a session failed, routes were added and ARP entries changed. */

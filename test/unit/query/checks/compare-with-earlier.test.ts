@@ -7,7 +7,12 @@ import { HOUR, NOW, show } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
 const session = (peerName: string, state: string) => ({
-  ...{ vrf: 'default', peerName, peerHostname: 'spine01', asn: 65011, peerAsn: 65020, state },
+  vrf: 'default',
+  peerName,
+  peerHostname: 'spine01',
+  asn: 65011,
+  peerAsn: 65020,
+  state,
 })
 
 /** Half an hour ago one session failed and one recovered; a third has failed throughout. */
@@ -68,8 +73,12 @@ it('netq check all compares every check, and includes the comparison in JSON', a
   const { against, verdict } = JSON.parse(body)
   expect(verdict).toBe('failed')
   expect(against[0]).toEqual({
-    ...{ change: 'new', check: 'bgp', hostname: 'leaf01', what: 'default swp1 spine01' },
-    ...{ reason: 'not established', test: 'Session Establishment' },
+    change: 'new',
+    check: 'bgp',
+    hostname: 'leaf01',
+    what: 'default swp1 spine01',
+    reason: 'not established',
+    test: 'Session Establishment',
   })
 })
 

@@ -22,14 +22,27 @@ const check = (history: HistoryFixture, name: string, args = {}, at = NOW) =>
   show({ question: `check-${name}`, args }, history.history.openAt(at, NOW), at, history.history)
 
 const session = (state: string, reason: string | null = null) => ({
-  ...{ vrf: 'default', peerName: 'swp51', peerHostname: 'spine01', asn: 65011, peerAsn: 65020 },
-  ...{ state, reason },
+  vrf: 'default',
+  peerName: 'swp51',
+  peerHostname: 'spine01',
+  asn: 65011,
+  peerAsn: 65020,
+  state,
+  reason,
 })
 const port = (name: string, changed = {}) => ({
-  ...{ interface: name, type: 'swp', state: 'up', adminState: 'up', vrf: 'default', mtu: 9216, ...changed },
+  interface: name,
+  type: 'swp',
+  state: 'up',
+  adminState: 'up',
+  vrf: 'default',
+  mtu: 9216,
+  ...changed,
 })
 const cable = (localPort: string, peerHostname: string, peerInterface: string) => ({
-  ...{ interface: localPort, peerHostname, peerInterface },
+  interface: localPort,
+  peerHostname,
+  peerInterface,
 })
 
 describe('netq check bgp explain', () => {

@@ -50,13 +50,19 @@ it('uses the JSON keys of NetQ 2.4, and does not pass unknown results', async ()
   const { body } = await check({ json: true, exclude: true, tests: '3' })
   const { tests, ...result } = JSON.parse(body)
   expect(result).toEqual({
-    ...{ validation: 'bgp', verdict: 'failed' },
+    validation: 'bgp',
+    verdict: 'failed',
     summary: { checked_cnt: 3, total_cnt: 4, rotten_node_cnt: 1, failed_node_cnt: 1, warn_node_cnt: 0 },
     additional_summary: { total_sessions: 2, failed_sessions: 1 },
-    ...{ failed_node_set: ['leaf02'], rotten_node_set: ['leaf03'], warn_node_set: [] },
+    failed_node_set: ['leaf02'],
+    rotten_node_set: ['leaf03'],
+    warn_node_set: [],
   })
   expect(tests['Session Establishment Test']).toMatchObject({
-    ...{ passed: false, enabled: true, warnings: [], suppressed_errors: [] },
+    passed: false,
+    enabled: true,
+    warnings: [],
+    suppressed_errors: [],
     errors: [{ hostname: 'leaf02', peer_name: 'swp51', peer_hostname: 'spine01', reason: 'not established' }],
     unverified: [{ hostname: 'leaf03' }],
   })

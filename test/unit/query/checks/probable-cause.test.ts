@@ -4,15 +4,32 @@ import { NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
 const port = (name: string, changed = {}) => ({
-  ...{ interface: name, type: 'swp', state: 'up', adminState: 'up', vrf: 'default', mtu: 9216, ...changed },
+  interface: name,
+  type: 'swp',
+  state: 'up',
+  adminState: 'up',
+  vrf: 'default',
+  mtu: 9216,
+  ...changed,
 })
 const session = (state: string) => ({
-  ...{ vrf: 'default', peerName: 'swp51', peerHostname: 'spine01', asn: 65011, peerAsn: 65020, state },
+  vrf: 'default',
+  peerName: 'swp51',
+  peerHostname: 'spine01',
+  asn: 65011,
+  peerAsn: 65020,
+  state,
   reason: null,
 })
 const route = (prefix: string, changed = {}) => ({
-  ...{ vrf: 'default', prefix, type: 'unicast', metric: 20, origin: false, protocol: 'bgp' },
-  ...{ nexthops: ['10.1.0.1: swp51'], ...changed },
+  vrf: 'default',
+  prefix,
+  type: 'unicast',
+  metric: 20,
+  origin: false,
+  protocol: 'bgp',
+  nexthops: ['10.1.0.1: swp51'],
+  ...changed,
 })
 const RULE = {
   version: 4,

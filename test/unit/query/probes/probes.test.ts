@@ -57,7 +57,9 @@ describe('the Probes test', () => {
   it('reports one finding on the host that the failing pairs share', async () => {
     expect((await evaluate(buildMesh(3))).findings).toEqual([
       {
-        ...{ hostname: 'h3', verdict: 'failed', since: NOW - HOUR },
+        hostname: 'h3',
+        verdict: 'failed',
+        since: NOW - HOUR,
         examplePath: { from: 'h1', to: '10.0.0.3', vrf: 'default' },
         about: { pairs: '6', example: '10.0.0.1 to 10.0.0.3' },
         reason: 'probes get no reply between this node and h1, h2, h4',
@@ -114,7 +116,9 @@ describe('the Probes test', () => {
 
 describe('findPathProbe', () => {
   const path: ProbedPath = {
-    ...{ sourceHost: 'h1', destination: '10.0.0.2', vrf: 'default' },
+    sourceHost: 'h1',
+    destination: '10.0.0.2',
+    vrf: 'default',
     tunnels: [['10.0.0.3', '10.0.0.4']],
   }
   const [forward, reverse, tunnel] = [toProbe(1, 2, 'ok'), toProbe(2, 1, 'down'), toProbe(4, 3, 'down')]

@@ -96,8 +96,15 @@ history.add(NOW - HOUR / 3, 'leaf01', {
   link: readAllFixtureRows(linkTable).map((row) => ({ ...row, state: 'down' })),
 })
 history.observe(NOW - HOUR / 3, 'cluster', 'cluster', 'validation peering', {
-  ...{ check: 'bgp', every: HOUR, verdict: 'failed', at: NOW - HOUR / 3, since: NOW - HOUR / 3 },
-  ...{ judged: 8, failed: 1, unknown: 0, what: 'leaf01 swp51: not established' },
+  check: 'bgp',
+  every: HOUR,
+  verdict: 'failed',
+  at: NOW - HOUR / 3,
+  since: NOW - HOUR / 3,
+  judged: 8,
+  failed: 1,
+  unknown: 0,
+  what: 'leaf01 swp51: not established',
 })
 
 /** If set, replaces the real query execution. */

@@ -74,8 +74,12 @@ class StreamReader {
 
 async function openStream(query = 'question=interfaces', token = 'one'): Promise<StreamReader> {
   const outgoing = request({
-    ...{ host: server.address, port: QUERY_HTTPS_PORT, path: `/api/v1/stream?${query}`, agent: false },
-    ...{ rejectUnauthorized: false, headers: { authorization: `Bearer ${token}` } },
+    host: server.address,
+    port: QUERY_HTTPS_PORT,
+    path: `/api/v1/stream?${query}`,
+    agent: false,
+    rejectUnauthorized: false,
+    headers: { authorization: `Bearer ${token}` },
   })
   outgoing.end()
   const [response] = (await once(outgoing, 'response')) as [IncomingMessage]

@@ -121,15 +121,15 @@ describe('show interface-utilization', () => {
     const { body } = await run('interface-utilization', { interface: 'swp2', tx: true, json: true }, samples)
     expect(JSON.parse(body).port_stats).toEqual([
       {
-        ...{
-          hostname: 'leaf01',
-          interface: 'swp2',
-          txBytes: null,
-          txDrop: null,
-          txErrors: null,
-          txUtil: null,
-        },
-        ...{ speedMbps: 2500, seconds: null, lastUpdated: time / 1000 },
+        hostname: 'leaf01',
+        interface: 'swp2',
+        txBytes: null,
+        txDrop: null,
+        txErrors: null,
+        txUtil: null,
+        speedMbps: 2500,
+        seconds: null,
+        lastUpdated: time / 1000,
       },
     ])
   })

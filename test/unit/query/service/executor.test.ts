@@ -20,8 +20,12 @@ function setUp() {
   })
   const buildRoutes = (length: number, protocol: string) => ({
     route: Array.from({ length }, (_, i) => ({
-      ...{ vrf: 'default', prefix: `10.0.${i >> 8}.${i & 255}/32`, type: 'unicast', metric: 20 },
-      ...{ protocol, nexthops: [] },
+      vrf: 'default',
+      prefix: `10.0.${i >> 8}.${i & 255}/32`,
+      type: 'unicast',
+      metric: 20,
+      protocol,
+      nexthops: [],
     })),
   })
   history.add(NOW - 4 * HOUR, 'leaf1', buildRoutes(10, 'x'.repeat(2 ** 20)))

@@ -70,10 +70,23 @@ it.each(queryNames)('%s stays fast with 1 MB rows, and still shows the other hos
 
 it('checks stay fast and complete when one host has over 10,000 rows in every table', async () => {
   const row = (i: number): Row => ({
-    ...{ interface: `swp${i}`, type: 'bridge', master: 'swp1', parent: 'swp1', macAddress: 'a', mtu: i },
-    ...{ peerHostname: 'rogue', peerInterface: `swp${i}`, address: '10.0.0.1/24', vrf: 'default' },
-    ...{ vni: 10, vtepIp: `10.1.${i >> 8}.${i & 255}`, replicationList: [], vlans: ['10'], pvid: 10 },
-    ...{ routerId: 'a', state: 'up' },
+    interface: `swp${i}`,
+    type: 'bridge',
+    master: 'swp1',
+    parent: 'swp1',
+    macAddress: 'a',
+    mtu: i,
+    peerHostname: 'rogue',
+    peerInterface: `swp${i}`,
+    address: '10.0.0.1/24',
+    vrf: 'default',
+    vni: 10,
+    vtepIp: `10.1.${i >> 8}.${i & 255}`,
+    replicationList: [],
+    vlans: ['10'],
+    pvid: 10,
+    routerId: 'a',
+    state: 'up',
   })
   const rows = Array.from({ length: 15_000 }, (_, i) => row(i))
   const hostileReader = reader(() => rows)

@@ -13,13 +13,12 @@ const MACS = 100
 const buildRows = (count: number, toRow: (i: number) => Row) =>
   Array.from({ length: count }, (_, i) => toRow(i))
 const toMac = (host: string, i: number, owner = HOSTS[i % HOSTS.length]!): Row => ({
-  ...{
-    macAddress: `02:00:00:00:00:${i.toString(16).padStart(2, '0')}`,
-    vlan: 10,
-    bridge: 'bridge',
-    origin: false,
-  },
-  ...{ remote: owner !== host, vtep: owner === host ? null : owner },
+  macAddress: `02:00:00:00:00:${i.toString(16).padStart(2, '0')}`,
+  vlan: 10,
+  bridge: 'bridge',
+  origin: false,
+  remote: owner !== host,
+  vtep: owner === host ? null : owner,
 })
 const routes = buildRows(40_000, (i) => ({
   vrf: i % 4 === 0 ? 'red' : 'blue',
@@ -84,7 +83,8 @@ it('checks a host with more than 10,000 sessions', async () => {
     state: i ? 'established' : 'failed',
   }))
   expect(await run('check-bgp', {}, buildReader({ leaf01: { bgp } }))).toMatchObject({
-    ...{ judged: 12_002, unknownNodes: [] },
+    judged: 12_002,
+    unknownNodes: [],
     failedNodes: [{ hostname: 'leaf01', peerName: 'p0' }],
   })
 })

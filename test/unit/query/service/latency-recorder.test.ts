@@ -20,11 +20,9 @@ test('exports a histogram per known query, and one for all unknown names', async
   const latency = new QueryLatencyRecorder()
   const listener = createQueryRpcListener({
     show: async () => ({ status: 200, type: 'application/json', body: '{}' }),
-    ...{
-      log: createLog('netqd'),
-      scheduler: new QueryScheduler(),
-      responseBudget: new ResponseMemoryBudget(),
-    },
+    log: createLog('netqd'),
+    scheduler: new QueryScheduler(),
+    responseBudget: new ResponseMemoryBudget(),
     latency,
   })
   const folder = mkdtempSync(join(tmpdir(), 'lat-'))

@@ -7,15 +7,13 @@ import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
 const session = { vrf: 'default', peerName: 'swp1', peerHostname: 'leaf02', state: 'established' }
 const port = (overrides: Row = {}): Row => ({
-  ...{
-    interface: 'swp1',
-    type: 'swp',
-    state: 'up',
-    adminState: 'up',
-    vrf: 'default',
-    mtu: 9216,
-    ...overrides,
-  },
+  interface: 'swp1',
+  type: 'swp',
+  state: 'up',
+  adminState: 'up',
+  vrf: 'default',
+  mtu: 9216,
+  ...overrides,
 })
 const lldpRow = (peerHostname: string) => ({ interface: 'swp1', peerHostname, peerInterface: 'swp1' })
 const both = [agent('leaf01'), agent('leaf02')]
@@ -116,8 +114,12 @@ it('a diff is incomplete if a table was unreadable at the earlier time', async (
 it('compares and counts only the BGP sessions whose other end is known', async () => {
   const end = (own: number, peer: number, peerName: string) =>
     stored(`leaf0${own}`, {
-      ...{ vrf: 'default', peerName, routerId: `10.0.0.${own}`, peerRouterId: `10.0.0.${peer}` },
-      ...{ localAddress: `10.1.0.${own}`, peerAddress: `10.1.0.${peer}` },
+      vrf: 'default',
+      peerName,
+      routerId: `10.0.0.${own}`,
+      peerRouterId: `10.0.0.${peer}`,
+      localAddress: `10.1.0.${own}`,
+      peerAddress: `10.1.0.${peer}`,
     })
   const reader = new FakeReader(both, {
     'bgp-details': [end(1, 2, 'swp1'), end(2, 1, '10.1.0.1'), end(2, 9, '10.1.0.9')],

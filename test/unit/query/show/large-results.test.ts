@@ -7,8 +7,13 @@ import { agent, FakeReader, healthy, NOW, show, stored } from '../../../support/
 
 const route = (hostname: string, i: number, protocol = 'bgp') =>
   stored(hostname, {
-    ...{ vrf: 'default', prefix: `10.0.${i >> 8}.${i & 255}/32`, type: 'unicast', metric: 20 },
-    ...{ origin: false, protocol, nexthops: [`swp${i}`] },
+    vrf: 'default',
+    prefix: `10.0.${i >> 8}.${i & 255}/32`,
+    type: 'unicast',
+    metric: 20,
+    origin: false,
+    protocol,
+    nexthops: [`swp${i}`],
   })
 /** Stores the routes in reverse, so that the query has to sort them. */
 const createReader = (amounts: Record<string, number>, protocol?: string) =>

@@ -112,8 +112,14 @@ describe('the show command', () => {
 
   it('reads all hosts once to resolve neighbors, and warns if some rows are missing', async () => {
     const session = (id: string, neighbor: string) => ({
-      ...{ interface: 'swp1', daemon: 'ospfd', state: 'Full', area: '0.0.0.0', routerId: `10.0.0.${id}` },
-      ...{ address: `10.1.0.${id}`, neighbors: [`10.0.0.${neighbor}`], neighborStates: ['Full'] },
+      interface: 'swp1',
+      daemon: 'ospfd',
+      state: 'Full',
+      area: '0.0.0.0',
+      routerId: `10.0.0.${id}`,
+      address: `10.1.0.${id}`,
+      neighbors: [`10.0.0.${neighbor}`],
+      neighborStates: ['Full'],
       neighborAddresses: [`10.1.0.${neighbor}`],
     })
     const reader = new FakeReader([agent('leaf01'), agent('spine01')], {

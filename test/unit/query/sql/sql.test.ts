@@ -10,7 +10,12 @@ import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/que
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
 const session = (peerName: string, state: string) => ({
-  ...{ vrf: 'default', peerName, peerHostname: 'spine01', asn: 65011, peerAsn: 65020, state },
+  vrf: 'default',
+  peerName,
+  peerHostname: 'spine01',
+  asn: 65011,
+  peerAsn: 65020,
+  state,
   reason: state === 'failed' ? 'Interface down' : null,
 })
 const port = (name: string, state: string) => ({

@@ -76,7 +76,11 @@ export function overlay(): FakeNetwork {
     network.link(leaf, 'bridge', { type: 'bridge', vlans: ['1'], pvid: 1 })
     network.link(leaf, 'vni10', { type: 'vxlan', master: 'bridge', vlans: ['10'], pvid: 10, vni: 10 })
     network.put('vxlan', leaf, {
-      ...{ vni: 10, interface: 'vni10', protocol: 'EVPN', vtepIp: `10.0.0.1${i}`, vlan: 10 },
+      vni: 10,
+      interface: 'vni10',
+      protocol: 'EVPN',
+      vtepIp: `10.0.0.1${i}`,
+      vlan: 10,
       replicationList: [`10.0.0.1${other}`],
     })
     network.address(server, 'eth1', `172.16.10.10${i}/24`)
@@ -120,7 +124,11 @@ export function centralGateway(): FakeNetwork {
   for (const i of [1, 2]) {
     network.link(`leaf0${i}`, 'vni20', { type: 'vxlan', master: 'bridge', vlans: ['20'], pvid: 20, vni: 20 })
     network.put('vxlan', `leaf0${i}`, {
-      ...{ vni: 20, interface: 'vni20', protocol: 'EVPN', vtepIp: `10.0.0.1${i}`, vlan: 20 },
+      vni: 20,
+      interface: 'vni20',
+      protocol: 'EVPN',
+      vtepIp: `10.0.0.1${i}`,
+      vlan: 20,
       replicationList: [`10.0.0.1${3 - i}`],
     })
   }

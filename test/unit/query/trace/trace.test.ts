@@ -52,16 +52,36 @@ describe('netq trace', () => {
   it('returns the forward and return paths as JSON', async () => {
     const result = await traceJson(leafSpine(), FAR, 'server01', { bidir: true })
     expect(result).toMatchObject({
-      ...{ verdict: 'delivered', asOf: NOW / SECOND, from: 'server01', to: FAR, vrf: null, vlan: null },
-      ...{ pathCount: 2, errorCount: 0, unknownCount: 0, warningCount: 0, pathMtu: 9216 },
+      verdict: 'delivered',
+      asOf: NOW / SECOND,
+      from: 'server01',
+      to: FAR,
+      vrf: null,
+      vlan: null,
+      pathCount: 2,
+      errorCount: 0,
+      unknownCount: 0,
+      warningCount: 0,
+      pathMtu: 9216,
       back: { from: FAR, to: '10.1.1.101', pathCount: 2, errorCount: 0, unknownCount: 0 },
       truncatedResult: false,
     })
     expect(result.paths[0]).toMatchObject({ id: 1, verdict: 'delivered', interface: 'eth1', errors: [] })
     expect(result.paths[0].hops[1]).toEqual({
-      ...{ hostname: 'leaf01', inPort: 'swp1', inVlan: null, inTunnel: null, outTunnel: null },
-      ...{ inRouterIf: 'swp1', inVrf: 'default', route: '10.1.2.0/24', via: linkLocal('spine01', 'swp1') },
-      ...{ outRouterIf: 'swp51', outVrf: 'default', outPort: 'swp51', outVlan: null, mtu: 9216 },
+      hostname: 'leaf01',
+      inPort: 'swp1',
+      inVlan: null,
+      inTunnel: null,
+      outTunnel: null,
+      inRouterIf: 'swp1',
+      inVrf: 'default',
+      route: '10.1.2.0/24',
+      via: linkLocal('spine01', 'swp1'),
+      outRouterIf: 'swp51',
+      outVrf: 'default',
+      outPort: 'swp51',
+      outVlan: null,
+      mtu: 9216,
     })
   })
 
@@ -446,7 +466,8 @@ it('traces at a point in the history', async () => {
   }
   expect(await at(NOW - 40 * 60 * SECOND)).toMatchObject({ verdict: 'delivered', pathCount: 2 })
   expect(await at(NOW - 60 * SECOND)).toMatchObject({
-    ...{ verdict: 'dropped', asOf: NOW / 1000 - 60 },
+    verdict: 'dropped',
+    asOf: NOW / 1000 - 60,
     paths: [{ errors: [{ code: 'no-route' }] }],
   })
 })

@@ -20,16 +20,16 @@ function createMixedClusterApi(
   const fields: Record<string, string | null> = { id: 'c', 'read-access': readAccess }
   const store = {
     hget: async (_key: string, field: string) => fields[field] ?? null,
-    ...{
-      hvals: async () => [],
-      xrange: async () => [],
-      hgetall: async () => auditState,
-      smembers: async () => [],
-      call: async () => '',
-    },
+    hvals: async () => [],
+    xrange: async () => [],
+    hgetall: async () => auditState,
+    smembers: async () => [],
+    call: async () => '',
   }
   const deps = {
-    ...{ self: A, paths: resolvePaths('/nonexistent'), log: createLog('test', 'error') },
+    self: A,
+    paths: resolvePaths('/nonexistent'),
+    log: createLog('test', 'error'),
     controller: {
       secrets: { prefix: '' },
       report: async () =>

@@ -13,16 +13,17 @@ it('hides every value whose key is not known to be public', () => {
     json: true,
   }
   expect(maskArguments(body)).toEqual({
-    ...{
-      name: 'ops',
-      yes: true,
-      'keys.port': 25,
-      text: '(hidden)',
-      identity: '(hidden)',
-      addedLater: '(hidden)',
-    },
-    ...{ 'keys.webhook': '(hidden)', 'keys.url': '(hidden)', 'keys.secret': '(hidden)' },
-    ...{ 'keys.password': '(hidden)', 'keys.api_integration_key': '(hidden)' },
+    name: 'ops',
+    yes: true,
+    'keys.port': 25,
+    text: '(hidden)',
+    identity: '(hidden)',
+    addedLater: '(hidden)',
+    'keys.webhook': '(hidden)',
+    'keys.url': '(hidden)',
+    'keys.secret': '(hidden)',
+    'keys.password': '(hidden)',
+    'keys.api_integration_key': '(hidden)',
   })
 })
 

@@ -4,7 +4,12 @@ import { linuxMacTable } from '../../../../src/tables/linux/l2/mac.ts'
 import { linuxRouteTable } from '../../../../src/tables/linux/l3/route.ts'
 
 const via = (gateway: string, overrides: JsonObject = {}): JsonObject => ({
-  ...{ type: 'unicast', dst: '10.0.0.0/24', gateway, dev: 'swp1', table: 'main', protocol: 'bgp' },
+  type: 'unicast',
+  dst: '10.0.0.0/24',
+  gateway,
+  dev: 'swp1',
+  table: 'main',
+  protocol: 'bgp',
   ...overrides,
 })
 const kernelEvent = (

@@ -525,8 +525,13 @@ it('detects MAC learning on an EVPN interface, and a peerlink missing the VLANs 
 
 it('detects mismatched stale-path times', async () => {
   const end = (routerId: string, peerRouterId: string, ipv4: number) => ({
-    ...{ vrf: 'default', peerName: 'swp1', routerId, peerRouterId, localAddress: 'fe80::1' },
-    ...{ peerAddress: 'fe80::1', stalePathTimes: [`ipv4Unicast: ${ipv4}`, `${routerId}: 1`] },
+    vrf: 'default',
+    peerName: 'swp1',
+    routerId,
+    peerRouterId,
+    localAddress: 'fe80::1',
+    peerAddress: 'fe80::1',
+    stalePathTimes: [`ipv4Unicast: ${ipv4}`, `${routerId}: 1`],
   })
   const reader = new FakeReader([agent('leaf01'), agent('spine01')], {
     'bgp-details': [

@@ -90,7 +90,8 @@ it.each<[string, Partial<Server>, string]>([
   const { body, exit } = await check(changed, 'cluster', { json: true })
   expect(exit).toBe(2)
   expect(JSON.parse(body)).toMatchObject({
-    ...{ verdict: 'unknown', failedNodes: [] },
+    verdict: 'unknown',
+    failedNodes: [],
     unknownNodes: [{ hostname: '10.0.0.6', reason }],
   })
 })

@@ -7,7 +7,12 @@ import { HistoryFixture } from '../../../../support/query/history-fixture.ts'
 const MINUTE = 60 * SECOND
 
 const swp1 = (state: string, adminState = 'up') => ({
-  ...{ interface: 'swp1', type: 'swp', state, adminState, vrf: 'default', mtu: 9216 },
+  interface: 'swp1',
+  type: 'swp',
+  state,
+  adminState,
+  vrf: 'default',
+  mtu: 9216,
 })
 /** Runs only the flaps test. */
 async function checkFlaps(history: HistoryFixture, extraArgs = {}) {
@@ -45,7 +50,10 @@ it.each([
   const row = JSON.stringify(swp1('up'))
   const base = new Map([['swp1', { taken: NOW, changed: NOW - ago * MINUTE, row }]])
   history.file.addChunk({
-    ...{ host: 'leaf01', table: 'link', ms: NOW - 10 * MINUTE, bytes: encodeChunk({ base, changes: [] }) },
+    host: 'leaf01',
+    table: 'link',
+    ms: NOW - 10 * MINUTE,
+    bytes: encodeChunk({ base, changes: [] }),
   })
   history.add(NOW - MINUTE, 'leaf01', { link: { ...swp1('up'), interface: 'swp2' } })
   const { body, exit } = await checkFlaps(history)

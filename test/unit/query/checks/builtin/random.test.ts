@@ -56,7 +56,9 @@ function buildNetwork(random: Model): FakeNetwork {
     network.put('port', toName(a), { interface: `swp${b}`, state: 'up', speed: localEnd.speed })
     network.put('ospf', toName(a), { interface: `swp${b}`, daemon: 'ospfd', area: localEnd.area })
     network.put('lldp', toName(a), {
-      ...{ interface: `swp${b}`, peerHostname: toName(b), peerInterface: `swp${a}` },
+      interface: `swp${b}`,
+      peerHostname: toName(b),
+      peerInterface: `swp${a}`,
     })
   }
   for (const [node, { address, mac }] of random.gateways.entries()) {
@@ -66,7 +68,11 @@ function buildNetwork(random: Model): FakeNetwork {
   for (const [node, list] of random.floods.entries()) {
     if (!list) continue
     network.put('vxlan', toName(node), {
-      ...{ vni: 10, interface: 'vni10', protocol: 'EVPN', vtepIp: toVtep(node), vlan: 10 },
+      vni: 10,
+      interface: 'vni10',
+      protocol: 'EVPN',
+      vtepIp: toVtep(node),
+      vlan: 10,
       replicationList: list.map(toVtep),
     })
     network.put('evpn', toName(node), { vni: 10, type: 'L2', interface: 'vni10', svi: 'vlan10' })

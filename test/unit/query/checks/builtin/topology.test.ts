@@ -81,7 +81,8 @@ it('fails for a missing cable, and is unknown if the cable cannot be verified', 
   })
   // A server need not run LLDP.
   expect(await check(correct.slice(0, 4))).toMatchObject({
-    ...{ exit: 2, failedNodes: [] },
+    exit: 2,
+    failedNodes: [],
     unknownNodes: [{ hostname: 'leaf01', interface: 'swp1', peerHostname: 'server01' }],
   })
   const beyond: ExpectedCable = ['server02', 'eth0', 'server03', 'eth0']

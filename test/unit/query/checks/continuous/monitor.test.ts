@@ -26,7 +26,10 @@ import {
 import { HistoryFixture } from '../../../../support/query/history-fixture.ts'
 
 const session = (peerName: string, peerHostname: string | null, state = 'established'): Row => ({
-  ...{ vrf: 'default', peerName, peerHostname, state },
+  vrf: 'default',
+  peerName,
+  peerHostname,
+  state,
 })
 
 /** Two leaves under one spine, with BGP sessions and routes to each other's loopbacks. */
@@ -89,8 +92,11 @@ class Rig {
     this.now += elapsedMs
     const { history } = this
     const sources = {
-      ...{ store, history, suppressions: async () => this.suppressions },
-      ...{ blueprint: async () => this.blueprint, customChecks: async () => this.customChecks },
+      store,
+      history,
+      suppressions: async () => this.suppressions,
+      blueprint: async () => this.blueprint,
+      customChecks: async () => this.customChecks,
     } as unknown as QueryDataSources
     const ran: string[] = []
     for (;;) {
@@ -272,7 +278,11 @@ test('runs every test again if a poll is repeated, because its results were lost
 test('a failed session keeps its key and its peer when FRR forgets the name of the peer', async () => {
   const [rig, condition] = await failSession()
   expect(condition).toMatchObject({
-    ...{ source: 'check', scope: 'session', severity: 'ERROR', interface: 'swp51', peer: 'spine01' },
+    source: 'check',
+    scope: 'session',
+    severity: 'ERROR',
+    interface: 'swp51',
+    peer: 'spine01',
     message: 'leaf01 swp51: BGP session to spine01: not established',
   })
   rig.replace('bgp', 'leaf01', session('swp51', null, 'not established'))

@@ -13,7 +13,12 @@ import {
 } from '../../../../support/query/fake-reader.ts'
 
 const session = (peerName: string, state: string) => ({
-  ...{ vrf: 'default', peerName, peerHostname: 'spine01', asn: 65011, peerAsn: 65020, state },
+  vrf: 'default',
+  peerName,
+  peerHostname: 'spine01',
+  asn: 65011,
+  peerAsn: 65020,
+  state,
 })
 /** Two sessions that failed an hour ago. */
 const reader = new FakeReader(
@@ -26,7 +31,10 @@ const reader = new FakeReader(
   healthy,
 )
 const rule = (changed: Partial<CheckSuppression> = {}): CheckSuppression => ({
-  ...{ name: 'maintenance', check: 'bgp', created: NOW - HOUR / 2, by: 'alice on 10.0.0.5' },
+  name: 'maintenance',
+  check: 'bgp',
+  created: NOW - HOUR / 2,
+  by: 'alice on 10.0.0.5',
   ...changed,
 })
 async function check(rules: readonly CheckSuppression[], name = 'bgp', args = {}) {
@@ -40,7 +48,10 @@ it('lists suppressed failures with their suppression, and does not count them', 
   expect(await check([], 'bgp', onlySessions)).toMatchObject({ exit: 1, verdict: 'failed', codes: [] })
   const { exit, verdict, failedNodes, suppressedNodes, codes } = await check([rule()], 'bgp', onlySessions)
   expect({ exit, verdict, failedNodes, codes }).toEqual({
-    ...{ exit: 0, verdict: 'passed', failedNodes: [], codes: ['suppressed'] },
+    exit: 0,
+    verdict: 'passed',
+    failedNodes: [],
+    codes: ['suppressed'],
   })
   expect(suppressedNodes).toMatchObject([
     { hostname: 'leaf01', peerName: 'swp51', suppressedBy: 'maintenance' },

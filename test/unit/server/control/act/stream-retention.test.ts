@@ -24,7 +24,10 @@ function usage(
   hosts = 4,
 ): StreamRetentionInput {
   return {
-    ...{ taken: share * 1000, most: 1000, hosts, minLogRetentionMs: 30 * MINUTE },
+    taken: share * 1000,
+    most: 1000,
+    hosts,
+    minLogRetentionMs: 30 * MINUTE,
     log: { bytes: sizes.log * 1000, oldest: NOW - reach.log },
     stats: { bytes: sizes.stats * 1000, oldest: NOW - reach.stats },
   }

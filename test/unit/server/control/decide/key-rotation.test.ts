@@ -24,7 +24,12 @@ import type { ModelServer } from '../simulator/server.ts'
 import { World } from '../simulator/world.ts'
 
 const key = (changes: Partial<ClusterKeyReport> = {}): ClusterKeyReport => ({
-  ...{ id: 'old', serial: 0, acceptsPrevious: false, exposedTo: [], isRequested: false, unapplied: [] },
+  id: 'old',
+  serial: 0,
+  acceptsPrevious: false,
+  exposedTo: [],
+  isRequested: false,
+  unapplied: [],
   ...changes,
 })
 const exposed = key({ exposedTo: [D] })
