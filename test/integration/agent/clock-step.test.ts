@@ -22,7 +22,7 @@ beforeAll(async () => {
 })
 afterAll(() => store.stop())
 
-test('79: row timestamps stay correct when NTP steps the clock by decades', async () => {
+test('row timestamps stay correct when NTP steps the clock by decades', async () => {
   const { clockAtStart } = JSON.parse(caseFixture('79-clock-step')) as { clockAtStart: number }
   const now = Date.now.bind(Date)
   let skewMs = clockAtStart - now()

@@ -62,7 +62,7 @@ function cloneState(paths: InstallPaths): InstallPaths {
 const readPorts = async (host: string) =>
   Object.keys(await store.admin.hgetall(buildStoreKeys(store.secrets.prefix).state('port', host)))
 
-test('76: refuses a cloned machine with the same hostname and ignores its rows', async () => {
+test('refuses a cloned machine with the same hostname and ignores its rows', async () => {
   const first = startAgent('one', 'leaf01', 'swp1')
   await expect.poll(() => readPorts('leaf01'), FAST_POLL).toEqual(['swp1'])
   const second = startAgent('two', 'leaf01', 'swp2', cloneState(first.paths))
@@ -106,7 +106,7 @@ test('enrolls a node that has a default hostname with its token', async () => {
   await expect.poll(() => readPorts('cumulus'), FAST_POLL).toEqual(['swp1'])
 })
 
-test('76: two indistinguishable agents displace each other, and both log a warning', async () => {
+test('two indistinguishable agents displace each other, and both log a warning', async () => {
   const first = startAgent('', 'leaf02', 'swp1')
   await expect.poll(() => readPorts('leaf02'), FAST_POLL).toEqual(['swp1'])
   const second = startAgent('', 'leaf02', 'swp2', cloneState(first.paths))

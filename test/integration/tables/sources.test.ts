@@ -75,7 +75,7 @@ describe('LLDP neighbors', () => {
   const json = `echo '{"lldp":{"interface":{"swp1":{"chassis":{"spine01":{"id":{"type":"mac"}}},"port":{"id":{"type":"ifname","value":"swp1"}}}}}}'`
   const old = `case $2 in json) ${json} ;; *) ${text}\nesac`
 
-  it('22: fall back to the short JSON format with an old lldpcli', () => {
+  it('fall back to the short JSON format with an old lldpcli', () => {
     const ids = { peerPortId: 'swp1', peerChassisId: null, peerPortDescription: '' }
     const row = { interface: 'swp1', peerHostname: 'spine01', peerInterface: 'swp1', ...ids }
     expect(collectRows('lldp', { lldpcli: old })).toEqual([row])
@@ -109,7 +109,7 @@ describe('NTP', () => {
     expect(collectRows('ntp', { ...standard, ...programs })).toMatchObject([row])
   })
 
-  it('52: requests untruncated addresses if ntpq supports that', () => {
+  it('requests untruncated addresses if ntpq supports that', () => {
     const wide = `case $1 in -pnw) ;; *) exit 1 ;; esac\n${ntpq}`
     const old = `case $1 in -pn) ;; *) echo "unknown option" >&2; exit 1 ;; esac\n${ntpq}`
     expect(collectRows('ntp', { ...standard, ntpq: wide })).toMatchObject([{ ntpSync: 'yes' }])
@@ -119,7 +119,7 @@ describe('NTP', () => {
   it.each([
     [0, 'yes'],
     [3 * 86_400, 'no'],
-  ])('56: evaluates a timesyncd sync from %i s ago', (ago, ntpSync) => {
+  ])('evaluates a timesyncd sync from %i s ago', (ago, ntpSync) => {
     const state = createProgramDir({ synchronized: '' })
     const then = Date.now() / 1000 - ago
     utimesSync(join(state, 'synchronized'), then, then)
@@ -132,7 +132,7 @@ describe('NTP', () => {
 })
 
 describe('FRR daemons', () => {
-  it('46: multiple instances are found by their pid files', () => {
+  it('multiple instances are found by their pid files', () => {
     const child = spawn('sleep', ['60'])
     onTestFinished(() => void child.kill())
     const pid = child.pid!

@@ -60,11 +60,8 @@ const listCables = async (text: string) => (await readCables(text)).map((cable) 
 const TWO_CABLES = ['a p1 b p1', 'a p2 c p1']
 
 it.each([
-  [
-    '103: a setting before a cable',
-    'graph G { hostnametype="hostname" "a":"p1" -- "b":"p1"\n a:p2 -- c:p1 }',
-  ],
-  ['104: a subgraph and a # comment', 'graph {\n subgraph rack { a:p1 -- b:p1 }\n a:p2 -- c:p1 # panel 3\n}'],
+  ['a setting before a cable', 'graph G { hostnametype="hostname" "a":"p1" -- "b":"p1"\n a:p2 -- c:p1 }'],
+  ['a subgraph and a # comment', 'graph {\n subgraph rack { a:p1 -- b:p1 }\n a:p2 -- c:p1 # panel 3\n}'],
   ['anonymous subgraphs', 'graph { {rank=same a b, c} { { a:p1 -- b:p1 } }; a:p2 -- {c:p1} }'],
   ['comments inside an edge', '# {x}\ngraph { a /* 1 */ : p1 // 2\n -- b:p1 a:p2 -- c:p1 /* d:1 -- e:1 */ }'],
   ['a digraph', 'digraph "x y" { a:p1 -> b:p1; a:p2->c:p1 }'],
@@ -174,7 +171,7 @@ const AIR_EXPORT = JSON.stringify(
 )
 
 it.each([
-  ['101: an export', AIR_EXPORT],
+  ['an export', AIR_EXPORT],
   ['content as a string', JSON.stringify({ content: JSON.stringify(AIR_CONTENT) })],
   ['comments', `// lab\n${AIR_EXPORT.replace('"links": [', '"links": [ /* 1 */ // "2\n')}`],
   ['curly quotes', AIR_EXPORT.replace(/"(.*?)"/g, '“$1”')],

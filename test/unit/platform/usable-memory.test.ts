@@ -25,7 +25,7 @@ const v1 = (path: string) => ({ 'proc/self/cgroup': `12:cpu,cpuacct:/\n4:memory:
 const v2 = (path: string) => ({ 'proc/self/cgroup': `0::${path}` })
 const none = 9223372036854771712n
 
-describe('73: usable memory', () => {
+describe('usable memory', () => {
   it.each<[string, Record<string, string | number>, number]>([
     ['a cgroup v1 container', { ...v1('/'), 'sys/fs/cgroup/memory/memory.limit_in_bytes': limit! }, limit!],
     [

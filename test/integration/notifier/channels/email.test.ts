@@ -249,7 +249,7 @@ describe('email channel', () => {
     return { policy, listMails, channel: mailTo(port, { to: ['noc@example.net', 'OnCall@Example.org'] }) }
   }
 
-  it('65: a deferred recipient gets its mail later and in order, and the others get theirs once', async () => {
+  it('a deferred recipient gets its mail later and in order, and the others get theirs once', async () => {
     const { policy, listMails, channel } = await greylisting()
     const first = channel.createBacklog!('')
     for (const n of [1, 2]) expect(await first.send([notification(n)], neverAborted)).toEqual({ accepted: 1 })

@@ -86,7 +86,7 @@ const slackAt = (webhook: string, proxy?: string) =>
 describe('a receiver behind a proxy', () => {
   const environment = caseFixture('68-proxy-only-network.txt')
 
-  it('68: is reached through a tunnel via the proxy in the environment', async () => {
+  it('is reached through a tunnel via the proxy in the environment', async () => {
     const hooks = await secureReceiver()
     const proxy = await proxyTo(() => hooks.port)
     for (const [, name, value] of environment.matchAll(/^(HTTPS?_PROXY)=(.*)$/gm))
@@ -113,7 +113,7 @@ describe('a receiver behind a proxy', () => {
     expect(proxy.asked).toEqual(['CONNECT [2001:db8::9]:443'])
   })
 
-  it('68: is reached over plain HTTP via the authenticated proxy in netq.yml', async () => {
+  it('is reached over plain HTTP via the authenticated proxy in netq.yml', async () => {
     const hooks = await startHttpReceiver()
     onTestFinished(() => hooks.close())
     const proxy = await proxyTo(() => hooks.port)
@@ -130,7 +130,7 @@ describe('a receiver behind a proxy', () => {
   it.each([
     [407, 'returned HTTP 407 to CONNECT: authentication is required; use http://USER:PASSWORD@HOST:PORT'],
     [503, 'returned HTTP 503 to CONNECT'],
-  ])('68: reports a proxy that returns %i', async (status, expected) => {
+  ])('reports a proxy that returns %i', async (status, expected) => {
     const proxy = await proxyTo(() => 1, status)
     const sent = await slackAt('https://hooks.slack.example/', proxy.address).send(
       notifications(1),
@@ -141,7 +141,7 @@ describe('a receiver behind a proxy', () => {
   })
 
   it.each(['https://hooks.slack.example/', 'http://hooks.slack.example/'])(
-    '68: reports an unreachable proxy for %s',
+    'reports an unreachable proxy for %s',
     async (url) => {
       const sent = await slackAt(url, 'http://127.0.0.1:1').send(notifications(1), neverAborted)
       const problem = 'hooks.slack.example: cannot connect to proxy 127.0.0.1:1 (ECONNREFUSED)'
@@ -227,7 +227,7 @@ describe('selectProxy', () => {
     ['hooks.slack.com:8443', false],
     ['lack.com', false],
     ['', false],
-  ])('68: NO_PROXY=%s bypasses the proxy for hooks.slack.com: %s', (exceptions, excepted) => {
+  ])('NO_PROXY=%s bypasses the proxy for hooks.slack.com: %s', (exceptions, excepted) => {
     expect(reached('https://hooks.slack.com/x', { NO_PROXY: exceptions }) === undefined).toBe(excepted)
   })
 
@@ -238,7 +238,7 @@ describe('selectProxy', () => {
     ['2001:db8::/32', 'https://[2001:db8::7]/', true],
     ['2001:db8::7', 'https://[2001:db8::7]/', true],
     ['10.0.0.0/99', 'https://10.1.2.3/', false],
-  ])('68: no_proxy=%s bypasses the proxy for %s: %s', (exceptions, url, excepted) => {
+  ])('no_proxy=%s bypasses the proxy for %s: %s', (exceptions, url, excepted) => {
     expect(reached(url, { no_proxy: exceptions }) === undefined).toBe(excepted)
   })
 })
@@ -250,7 +250,7 @@ notifier-integrations:
   - {name: b, type: slack, webhook: "https://hooks.slack.com/x", proxy: none}
   - {name: c, type: email, server: mail.example.net, from: a@example.net, to: [b@example.net]}
 `
-  it('68: is the default for HTTP integrations, and its password is hidden', async () => {
+  it('is the default for HTTP integrations, and its password is hidden', async () => {
     const { settings } = await parseNotifierSections(yml, 'netq.yml')
     expect(settings.integrations.map((entry) => redactIntegration(entry).proxy)).toEqual([
       'http://(hidden)@10.0.0.1:3128',
@@ -267,7 +267,7 @@ notifier-integrations:
     expect(redactIntegration(settings.integrations[0]!).proxy).toBe('https://(hidden)@10.0.0.1:3128')
   })
 
-  it('68: rejects a value that is not an HTTP proxy URL', async () => {
+  it('rejects a value that is not an HTTP proxy URL', async () => {
     await expect(
       parseNotifierSections(yml.replace('proxy: none', 'proxy: socks://x'), 'netq.yml'),
     ).rejects.toThrow(

@@ -160,7 +160,7 @@ describe('netq_apply', () => {
     expect(await measureOffset(0, 'e4', 4)).toBe(0)
   })
 
-  test("79: corrects a row's time by the skew at ingest, not by a later one", async () => {
+  test("corrects a row's time by the skew at ingest, not by a later one", async () => {
     const { host, call } = await createAgent()
     const readTimes = async (key: string) => {
       const stored = await store.admin.hget(keys.state('link', host), key)

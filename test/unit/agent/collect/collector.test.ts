@@ -196,7 +196,7 @@ it('kills a hung program and its children without delaying other sources', async
   await expect.poll(() => isRunning(pid), FAST_POLL).toBe(false)
 })
 
-it('31: kills a program that exceeds the output limit and reports that as the reason', async () => {
+it('kills a program that exceeds the output limit and reports that as the reason', async () => {
   const result = await execCommand(
     { argv: ['sh', '-c', 'cat /dev/zero'] },
     200_000,

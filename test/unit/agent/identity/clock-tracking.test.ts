@@ -14,7 +14,7 @@ import { caseFixture } from '../../../support/tables/fixtures.ts'
 
 afterEach(() => void vi.useRealTimers())
 
-it('58: the NTP sync flag agrees with `show ntp` until the data expires', () => {
+it('the NTP sync flag agrees with `show ntp` until the data expires', () => {
   vi.useFakeTimers()
   const clock = new NtpSyncState()
   expect(clock.isSynchronized).toBeUndefined()
@@ -33,7 +33,7 @@ it('58: the NTP sync flag agrees with `show ntp` until the data expires', () => 
   expect(clock.isSynchronized).toBeUndefined()
 })
 
-it('79: the start time follows a clock step', () => {
+it('the start time follows a clock step', () => {
   const { clockAtStart } = JSON.parse(caseFixture('79-clock-step')) as { clockAtStart: number }
   vi.useFakeTimers({ now: clockAtStart })
   const startedAt = performance.now()
@@ -49,7 +49,7 @@ it('79: the start time follows a clock step', () => {
   expect(start.time).toBe(steppedTime - 40_000)
 })
 
-it('79: a throttled warning repeats after an hour, even if the clock is stepped back', () => {
+it('a throttled warning repeats after an hour, even if the clock is stepped back', () => {
   vi.useFakeTimers({ now: Date.UTC(2038, 0, 1) })
   const log = recordingLog()
   const throttled = new ThrottledLog(log)
@@ -63,7 +63,7 @@ it('79: a throttled warning repeats after an hour, even if the clock is stepped 
   expect(log.lines).toHaveLength(2)
 })
 
-it('79: adjusts the timestamps of spooled batches after a clock step, also when they are renumbered', () => {
+it('adjusts the timestamps of spooled batches after a clock step, also when they are renumbered', () => {
   const { clockAtStart } = JSON.parse(caseFixture('79-clock-step')) as { clockAtStart: number }
   vi.useFakeTimers({ now: clockAtStart })
   const startedAt = performance.now()

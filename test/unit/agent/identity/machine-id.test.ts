@@ -35,7 +35,7 @@ it.each([
     { ...uuid('03000200-0400-0500-0006-000700080009'), ...nic('eth0', 2, '02:00:00:00:00:01') },
     { ...uuid('03000200-0400-0500-0006-000700080009'), ...nic('eth0', 2, '02:00:00:00:00:02') },
   ],
-])('76: machines cloned from one image get different IDs from %s', (_, firstFiles, secondFiles) => {
+])('machines cloned from one image get different IDs from %s', (_, firstFiles, secondFiles) => {
   const [first, second] = [createMachine(firstFiles), createMachine(secondFiles)]
   expect(deriveId(first)).not.toBe(deriveId(second))
   expect(deriveId(first)).toBe(deriveId(first))
@@ -43,7 +43,7 @@ it.each([
   expect(deriveId(first, '/srv/a')).not.toBe(deriveId(first, '/srv/b'))
 })
 
-it('76: the machine ID ignores additional NICs, bridges and the loopback interface', () => {
+it('the machine ID ignores additional NICs, bridges and the loopback interface', () => {
   const base = { ...uuid('a'), ...nic('eth0', 2, '02:00:00:00:00:09') }
   const extra = { ...nic('swp1', 7, '02:00:00:00:00:01'), ...nic('br0', 1, '02:00:00:00:00:00', 3) }
   expect(readMachineId(createMachine({ ...base, ...extra }))).toBe(readMachineId(createMachine(base)))
@@ -73,7 +73,7 @@ function startWatcher(names: string[]) {
   return { agent, calls, log }
 }
 
-it('77: restarts the agent when the hostname changes', async () => {
+it('restarts the agent when the hostname changes', async () => {
   const { agent, calls, log } = startWatcher(['localhost', 'localhost', 'leaf07'])
   await expect.poll(() => calls).toEqual(['start localhost', 'stop localhost', 'start leaf07'])
   expect(log.lines).toEqual([
@@ -85,7 +85,7 @@ it('77: restarts the agent when the hostname changes', async () => {
 })
 
 it.each(['', '(none)'])(
-  '77: waits for a hostname and logs a warning while the hostname is "%s"',
+  'waits for a hostname and logs a warning while the hostname is "%s"',
   async (unsetName) => {
     const { calls, log } = startWatcher([unsetName, unsetName, 'leaf07'])
     await expect.poll(() => calls).toEqual(['start leaf07'])

@@ -33,7 +33,7 @@ describe.each([0, 1, 2])('HTTP integration %i', (index) => {
     return createChannel(integrations()[index]!, createChannelContext()).send(notifications(1), neverAborted)
   }
 
-  it('59: retries after a 200 response with an error body', async () => {
+  it('retries after a 200 response with an error body', async () => {
     const host = `127.0.0.1:${server.port}`
     const problem = `${host} returned HTTP 200 (OK): the key or URL in netq.yml was rejected`
     expect(await sent(200, slackFails)).toEqual({ accepted: 0, problem })
@@ -46,7 +46,7 @@ describe.each([0, 1, 2])('HTTP integration %i', (index) => {
     expect(await sent(200, '{"ok":false,"error":"invalid_payload"}')).toMatchObject({ refused: true })
   })
 
-  it('63: retries after a 400 response caused by a wrong key', async () => {
+  it('retries after a 400 response caused by a wrong key', async () => {
     const { accepted, problem, refused } = await sent(400, pagerdutyKey)
     expect({ accepted, refused }).toEqual({ accepted: 0, refused: undefined })
     expect(problem).toContain('returned HTTP 400 (Bad Request): the key or URL in netq.yml was rejected')
@@ -88,7 +88,7 @@ describe('classifyResponse', () => {
     [teams(429), 'retry'],
     [teams(502), 'retry'],
     [teams(413), 'bad-message'],
-  ])('59: classifies 200 with %s as %s', (body, meaning) => {
+  ])('classifies 200 with %s as %s', (body, meaning) => {
     expect(classifyResponse(200, body)).toBe(meaning)
     expect(classifyResponse(202, body)).toBe(meaning)
   })
@@ -116,7 +116,7 @@ describe('classifyResponse', () => {
     // An echo of the event is not treated as the reason.
     [400, '{"title":"Bad","received":{"message":"BGP: authentication failed"}}', 'bad-message'],
     ...[401, 403, 404, 407, 408, 410, 429, 500, 503].map((status) => [status, '', 'retry'] as const),
-  ] as [number, string, string][])('63: classifies %i with %s as %s', (status, body, meaning) => {
+  ] as [number, string, string][])('classifies %i with %s as %s', (status, body, meaning) => {
     expect(classifyResponse(status, body)).toBe(meaning)
   })
 })

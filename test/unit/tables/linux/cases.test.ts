@@ -18,7 +18,7 @@ describe('BGP sessions', () => {
   const sessions = (output: string) => parseFields('bgp', [output], 'vrf', 'peerName', 'asn', 'state')
   const prefixes = (output: string) => parseFields('bgp-prefixes', [output], 'vrf', 'peerName', 'pfxRx')
 
-  it('01: parses an instance with only VPN address families alongside a normal VRF', () => {
+  it('parses an instance with only VPN address families alongside a normal VRF', () => {
     expect(sessions(caseFixture('01-bgp-vpn-only'))).toEqual([
       'default | 192.0.2.101 | 65000 | established',
       'default | 2001:db8::101 | 65000 | established',
@@ -30,24 +30,24 @@ describe('BGP sessions', () => {
     ...['ipv4Unicast', 'ipv4Multicast', 'ipv4LabeledUnicast', 'ipv4Vpn', 'ipv4Encap', 'ipv4Flowspec'],
     ...['ipv6Unicast', 'ipv6Multicast', 'ipv6LabeledUnicast', 'ipv6Vpn', 'ipv6Encap', 'ipv6Flowspec'],
     ...['l2VpnEvpn', 'bgpLsUnicast', 'oneThatDoesNotExistYet'],
-  ])('01: parses address family %s', (family) => {
+  ])('parses address family %s', (family) => {
     const output = caseFixture('01-bgp-vpn-only').replace('ipv6Vpn', 'other').replace('ipv4Vpn', family)
     expect(sessions(output)).toContain('default | 192.0.2.101 | 65000 | established')
   })
 
-  it('01: throws only if no VRF has an address family', () => {
+  it('throws only if no VRF has an address family', () => {
     const nonsense = '"blue": {"warning": "no such thing"}'
     expect(sessions(caseFixture('01-bgp-vpn-only').replace('{', `{${nonsense},`))).toHaveLength(3)
     expect(() => sessions(`{${nonsense}}`)).toThrow('VRF "blue" has no address families')
   })
 
-  it('03: falls back to the instance AS number on FRR 7.5', () => {
+  it('falls back to the instance AS number on FRR 7.5', () => {
     expect(sessions(caseFixture('03-bgp-frr75-no-localas'))).toEqual([
       'default | 192.0.2.1 | 65002 | established',
     ])
   })
 
-  it('04: reads the FRR 6 prefix count field', () => {
+  it('reads the FRR 6 prefix count field', () => {
     expect(prefixes(caseFixture('04-bgp-frr6-prefixreceivedcount'))).toEqual(['default | swp51 | 7/-/-'])
   })
 
@@ -56,7 +56,7 @@ describe('BGP sessions', () => {
     expect(sessions(output)).toEqual(['default | 192.0.2.1 | 65546 | established'])
   })
 
-  it('12: keeps pathspace sessions separate from host sessions with the same name', () => {
+  it('keeps pathspace sessions separate from host sessions with the same name', () => {
     const own = caseFixture('03-bgp-frr75-no-localas').replace('"Established"', '"Active"')
     expect(sessions(`${own}\npathspace ns1\n${caseFixture('12-bgp-pathspace')}`)).toEqual([
       'default | 192.0.2.1 | 65002 | failed',
@@ -69,7 +69,7 @@ describe('LLDP neighbors', () => {
   const neighbors = (output: string) =>
     parseFields('lldp', [output], 'interface', 'peerHostname', 'peerInterface')
 
-  it('13: prefers a locally assigned port ID to the description', () => {
+  it('prefers a locally assigned port ID to the description', () => {
     expect(neighbors(caseFixture('13-lldp-sonic-local-portid'))).toEqual([
       'swp51 | spine01 | Ethernet30/1',
       'swp52 | core02 | 1/E8',
@@ -90,17 +90,17 @@ describe('LLDP neighbors', () => {
       { swp51: { chassis: { id: chassis.spine01.id }, port: { id: { type: 'mac', value: 'x' } } } },
       ['swp51 | 02:00:00:00:20:01 | x'],
     ],
-  ])('22: parses the plain json format of an old lldpcli: %s', (_, lldpInterfaces, rows) => {
+  ])('parses the plain json format of an old lldpcli: %s', (_, lldpInterfaces, rows) => {
     expect(neighbors(JSON.stringify({ lldp: { interface: lldpInterfaces } }))).toEqual(rows)
   })
 
-  it('22: returns no rows for empty plain json', () => {
+  it('returns no rows for empty plain json', () => {
     expect(neighbors('{\n  "lldp": {\n  }\n}')).toEqual([])
   })
 })
 
 describe('iproute2 output', () => {
-  it('23: parses a route type without a key (before iproute2 5.0)', () => {
+  it('parses a route type without a key (before iproute2 5.0)', () => {
     const output = caseFixture('23-route-type-without-key.txt')
     expect(parseFields('route', [output, '[]', interfaces], 'prefix', 'type', 'nexthops')).toEqual([
       '0.0.0.0/0 | unicast | 192.0.2.1: eth0',
@@ -108,7 +108,7 @@ describe('iproute2 output', () => {
     ])
   })
 
-  it('25: parses a control character in an interface name in every table', () => {
+  it('parses a control character in an interface name in every table', () => {
     const output = caseFixture('25-addr-control-character.txt')
     expect(output).toContain('\x01')
     expect(parseFields('link', [output, '[]'], 'interface', 'state')).toEqual([
@@ -126,7 +126,7 @@ describe('iproute2 output', () => {
     expect(renderRows(getLinuxTable('link').shows[0]!, parseRows('link', [output, '[]']))).toHaveLength(3)
   })
 
-  it('27: parses a duplicate dst key in encapsulated routes (before iproute2 6.3)', () => {
+  it('parses a duplicate dst key in encapsulated routes (before iproute2 6.3)', () => {
     const output = caseFixture('27-route-encap-dst')
     expect(parseFields('route', [output, '[]', interfaces], 'prefix', 'nexthops')).toEqual([
       '192.0.2.0/24 | eth0',
@@ -145,7 +145,7 @@ describe('iproute2 output', () => {
     ['listed by ip', nexthops, '192.0.2.6: swp2 (weight 2)'],
     ['known only from the routes', '', 'nexthop 31 (weight 2)'],
     ['when ip lacks the command', undefined, 'nexthop 31 (weight 2)'],
-  ])('28: resolves nexthop objects %s', (_, listed, second) => {
+  ])('resolves nexthop objects %s', (_, listed, second) => {
     const outputs = [caseFixture('28-route-nexthop-objects'), '[]', interfaces, listed]
     expect(renderRows(getLinuxTable('route').shows[0]!, parseRows('route', outputs))).toEqual([
       `no | default | 198.51.100.0/26 | 192.0.2.2: swp1, ${second}`,
@@ -154,7 +154,7 @@ describe('iproute2 output', () => {
     ])
   })
 
-  it('31: streams a full routing table in arbitrary chunks', () => {
+  it('streams a full routing table in arbitrary chunks', () => {
     const line = caseFixture('31-route-full-table-line').trim()
     const stream = new JsonArrayStream(getLinuxTable('route').sources[0] as NetlinkSource)
     const items = [...`[${line},\n${line}]`].flatMap((char) => stream.push(Buffer.from(char)))
@@ -165,7 +165,7 @@ describe('iproute2 output', () => {
     ])
   })
 
-  it('32: skips neighbors whose link-layer address is not a MAC address', () => {
+  it('skips neighbors whose link-layer address is not a MAC address', () => {
     expect(parseFields('neighbor', [caseFixture('32-neigh-nhrp'), interfaces], 'ipAddress')).toEqual([
       '192.0.2.2',
     ])
@@ -186,7 +186,7 @@ describe('iproute2 output', () => {
     ['as a range', tunnels({ vlan: 1, vlanEnd: 99, tunid: 1001, tunidEnd: 1099 }), each],
     ['crosswise', tunnels({ vlan: 20, tunid: 1010 }, { vlan: 10, tunid: 1020 }), crossed],
     ['only by the numbering convention', '[]', each],
-  ])('36: maps VTEPs to VLANs on a single VXLAN device, with a VLAN map given %s', (_, output, rows) => {
+  ])('maps VTEPs to VLANs on a single VXLAN device, with a VLAN map given %s', (_, output, rows) => {
     const outputs = [caseFixture('36-fdb-single-vxlan-device'), vxlan48, output]
     expect(parseFields('mac', outputs, 'vlan', 'vtep', 'remote')).toEqual(rows)
   })
@@ -196,7 +196,7 @@ describe('iproute2 output', () => {
     ['the kernel maps other VNIs', '1020', tunnels({ vlan: 7, tunid: 1007 })],
     ['two VNIs end in the same number', '2010', '[]'],
     ['a VNI does not end in a VLAN ID', '1033', '[]'],
-  ])('36: leaves the VLAN of a VTEP null if %s', (_, second, output) => {
+  ])('leaves the VLAN of a VTEP null if %s', (_, second, output) => {
     const fdb = caseFixture('36-fdb-single-vxlan-device').replaceAll('1020', second)
     expect(parseFields('mac', [fdb, vxlan48, output], 'vlan', 'vtep')).toEqual(unknown)
   })
@@ -255,7 +255,7 @@ describe('link events', () => {
   const toEvent = (before: Row, after?: Row) =>
     getLinuxTable('link').toEvent!({ hostname: 'hv1', before, ...(after && { after }) })!
 
-  it('39: reports a removed guest interface as INFO and removed hardware as WARNING', () => {
+  it('reports a removed guest interface as INFO and removed hardware as WARNING', () => {
     const severities = rows.map((row) => [row.interface, toEvent(row).severity])
     expect(severities).toEqual([
       ['eni5f8a0c1d2e3', 'INFO'],
@@ -266,7 +266,7 @@ describe('link events', () => {
     ])
   })
 
-  it('39: reports carrier loss on a guest interface as INFO', () => {
+  it('reports carrier loss on a guest interface as INFO', () => {
     const severities = rows.map((row) => [row.interface, toEvent(row, { ...row, state: 'down' }).severity])
     expect(severities.filter(([, severity]) => severity !== 'INFO')).toEqual([['eno1', 'ERROR']])
   })
@@ -287,7 +287,7 @@ describe('link events', () => {
     ['podman-x', 'veth'],
     ['ve-guest', 'veth'],
     ['h2eth3', 'veth'],
-  ])('39: recognizes guest interface %s (%s)', (name, kind) => {
+  ])('recognizes guest interface %s (%s)', (name, kind) => {
     expect(toEvent({ ...eno1, interface: name, kind }).severity).toBe('INFO')
   })
 
@@ -304,7 +304,7 @@ describe('link events', () => {
     ['lan1', 'dsa'],
     ['team0', 'team'],
     ['bond0', 'bond'],
-  ])('39: recognizes physical port %s (%s)', (name, kind) => {
+  ])('recognizes physical port %s (%s)', (name, kind) => {
     expect(toEvent({ ...eno1, interface: name, kind }).severity).toBe('WARNING')
   })
 })
@@ -314,7 +314,7 @@ describe('ports', () => {
   const modules = (links: string, output: string) =>
     parseFields('port', [links, output], 'interface', 'module')
 
-  it('40: never reports a port with carrier as empty', () => {
+  it('never reports a port with carrier as empty', () => {
     expect(modules(up, caseFixture('40-ethtool-dac-eio.txt'))).toEqual(['swp1 | null', 'swp2 | null'])
     const [before] = parseRows('port', [up, 'port swp1\n\tIdentifier : 0x11 (QSFP28)\n'])
     const [after] = parseRows('port', [up, caseFixture('40-ethtool-dac-eio.txt')])
@@ -322,20 +322,20 @@ describe('ports', () => {
     expect(getLinuxTable('port').toEvent!(change)).toBeUndefined()
   })
 
-  it('40: reports an unresponsive cage without carrier as empty', () => {
+  it('reports an unresponsive cage without carrier as empty', () => {
     const down = up.replaceAll(':1', ':0').replaceAll(':up', ':down')
     expect(modules(down, caseFixture('40-ethtool-dac-eio.txt'))).toEqual(['swp1 | empty', 'swp2 | empty'])
   })
 
   it.each(['Connection timed out', 'Device or resource busy', 'Resource temporarily unavailable'])(
-    '40: leaves the module unknown on error "%s"',
+    'leaves the module unknown on error "%s"',
     (errorText) => {
       const output = `port swp1\nCannot get Module EEPROM data: ${errorText}\n`
       expect(modules('swp1/operstate:down\nswp1/carrier:0\n', output)).toEqual(['swp1 | null'])
     },
   )
 
-  it('43: parses a module identifier with nested parentheses', () => {
+  it('parses a module identifier with nested parentheses', () => {
     expect(modules('swp11/carrier:1\n', caseFixture('43-ethtool-qsfp-dd.txt'))).toEqual([
       'swp11 | QSFP-DD Double Density 8X Pluggable Transceiver',
     ])
@@ -345,7 +345,7 @@ describe('ports', () => {
 describe('services', () => {
   const statuses = (...outputs: string[]) => parseFields('services', outputs, 'service', 'vrf', 'status')
 
-  it('46: lists each instance of an FRR daemon', () => {
+  it('lists each instance of an FRR daemon', () => {
     const read = caseFixture('46-frr-ospf-instances.txt')
     const pids = 'pid ospfd-1 680\npid ospfd-2 681\n'
     const ok = ['watchfrr', 'zebra'].map((name) => `${name} | default | ok`)
@@ -362,12 +362,12 @@ describe('services', () => {
     ])
   })
 
-  it('46: distinguishes FRR daemons by pathspace', () => {
+  it('distinguishes FRR daemons by pathspace', () => {
     const output = `pid ns1/bgpd 700\nsince /run/frr/ns1/bgpd.pid 1795459172\nns1/bgpd=yes\nns1/ospfd=yes\nbgpd=yes\n`
     expect(statuses('', output)).toEqual(['bgpd | default | error', 'bgpd | ns1 | ok', 'ospfd | ns1 | error'])
   })
 
-  it('47: reports a unit skipped by a condition as ok', () => {
+  it('reports a unit skipped by a condition as ok', () => {
     const read = caseFixture('47-timesyncd-condition.txt')
     expect(statuses(read)).toEqual(['chrony | default | ok', 'systemd-timesyncd | default | ok'])
     expect(statuses(read.replace('ConditionResult=no', 'ConditionResult=yes'))).toContain(
@@ -383,12 +383,12 @@ describe('services', () => {
     ['that is a failed oneshot', 'Type=oneshot\nResult=exit-code', 'error'],
     ['that is static', 'UnitFileState=static', 'ok'],
     ['that is enabled indirectly', 'UnitFileState=indirect', 'ok'],
-  ])('47: derives the status of an inactive unit %s', (_, overrides, status) => {
+  ])('derives the status of an inactive unit %s', (_, overrides, status) => {
     const base = 'Id=ptmd.service\nLoadState=loaded\nActiveState=inactive\nUnitFileState=enabled'
     expect(statuses(`${base}\n${overrides}\n`)).toEqual([`ptmd | default | ${status}`])
   })
 
-  it('79: corrects start times recorded before the clock was set', () => {
+  it('corrects start times recorded before the clock was set', () => {
     const boot = Date.UTC(2026, 10, 30) / 1000
     const unit =
       'Id=ssh.service\nLoadState=loaded\nActiveState=active\nActiveEnterTimestamp=Sat 2000-01-01 00:00:30 UTC\n' +
@@ -404,7 +404,7 @@ describe('services', () => {
 describe('sensors', () => {
   const states = (output: string) => parseFields('sensors', [output], 'name', 'state', 'message')
 
-  it('50: reports a generic alarm as bad', () => {
+  it('reports a generic alarm as bad', () => {
     expect(states(caseFixture('50-hwmon-temp-alarm.txt'))).toEqual([
       'nvme-temp1 | bad | the sensor reports an alarm (crit 84.85 C)',
     ])
@@ -427,7 +427,7 @@ describe('sensors', () => {
     ['in2_lcrit_alarm', 'bad'],
     ['curr1_max_alarm', 'bad'],
     ['power1_alarm', 'bad'],
-  ])('50: maps %s to state %s', (file, state) => {
+  ])('maps %s to state %s', (file, state) => {
     const values = ['temp1_input:20000', 'fan1_input:9000', 'in1_input:229000', 'in1_label:vin', `${file}:1`]
     const output = values.map((value) => `hwmon/hwmon0/${value}\n`).join('')
     const rows = parseRows('sensors', [output])
@@ -436,7 +436,7 @@ describe('sensors', () => {
     expect(off.map((row) => row.state)).toEqual(['ok', 'ok', 'ok'])
   })
 
-  it('50: skips disabled sensors', () => {
+  it('skips disabled sensors', () => {
     expect(states('hwmon/hwmon0/temp2_enable:0\nhwmon/hwmon0/temp2_label:CPU\n')).toEqual([])
   })
 })
@@ -447,14 +447,14 @@ describe('NTP', () => {
     'ntp\n     remote           refid      st t when poll reach   delay   offset  jitter\n' +
     '==============================================================================\n'
 
-  it('52: parses a long IPv6 server address', () => {
+  it('parses a long IPv6 server address', () => {
     const wide = `${head}*2001:db8:149:a1::17\n                 .SHM.            1 u  316 1024  377   13.933   -1.412   3.140\n`
     expect(clock(wide)).toBe('yes | 2001:db8:149:a1::17')
     const entry = wide.replace('::17\n                ', '::17')
     expect(clock(entry)).toBe('yes | 2001:db8:149:a1::17')
   })
 
-  it('52: marks an address truncated by an old ntpq', () => {
+  it('marks an address truncated by an old ntpq', () => {
     expect(clock(caseFixture('52-ntpq-ipv6.txt'))).toBe('yes | 2001:db8:149:a1...')
   })
 
@@ -465,7 +465,7 @@ describe('NTP', () => {
     ['the local clock', `*127.127.1.0 .LOCL. ${row}`, 'no | null'],
     ['the local clock (ntpsec)', `*LOCAL(0) .LOCL. ${row}`, 'no | null'],
     ['an unsynchronized server', `*192.0.2.9 .INIT. 16 u - 64 1 0.0 0.0 0.0`, 'no | null'],
-  ])('56: derives the sync state of ntpd using %s', (_, peer, expected) => {
+  ])('derives the sync state of ntpd using %s', (_, peer, expected) => {
     expect(clock(`${head}${peer}\n`)).toBe(expected)
   })
 
@@ -480,7 +480,7 @@ describe('NTP', () => {
     [3700, 1040.5, 'yes'],
     [3 * 86_400, 1040.5, 'no'],
     [-100, 64, 'yes'],
-  ])('56: chronyd updated %i s ago with interval %f s is in sync: %s', (age, interval, expected) => {
+  ])('chronyd updated %i s ago with interval %f s is in sync: %s', (age, interval, expected) => {
     expect(chrony(age, interval)?.split(' ')[0]).toBe(expected)
   })
 
@@ -489,7 +489,7 @@ describe('NTP', () => {
     [3 * 86_400, '', 'no'],
     [5 * 3600, 'PollIntervalMaxUSec=34min 8s', 'no'],
     [5 * 3600, 'PollIntervalMaxUSec=1h', 'yes'],
-  ])('56: timesyncd updated %i s ago (%s) is in sync: %s', (age, poll, expected) => {
+  ])('timesyncd updated %i s ago (%s) is in sync: %s', (age, poll, expected) => {
     const output = `timesyncd\nSynchronized ${caseFixture('56-timesyncd-stale.txt')}${poll}\nAge=${age}\n`
     expect(clock(output)?.split(' ')[0]).toBe(expected)
   })

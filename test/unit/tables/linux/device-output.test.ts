@@ -231,7 +231,7 @@ describe('routing tables', () => {
     ['1002', '', 'blue', '1002'],
     ['isp', '200 isp\n#1001 isp', 'table-isp', 'isp'],
     ['global', '254 global', 'default', 'main'],
-  ])('30: maps table %s with the names %j', (table, names, vrf, lookup) => {
+  ])('maps table %s with the names %j', (table, names, vrf, lookup) => {
     const routes = json([{ dst: 'default', dev: 'swp3', table }])
     expect(parseFields('route', [routes, '[]', vrfs, '', names], 'vrf')).toEqual([vrf])
     const rules = json([{ src: 'all', table }])
@@ -240,12 +240,9 @@ describe('routing tables', () => {
 })
 
 describe('a tool with nothing to show', () => {
-  it.each(["No association ID's returned", 'server=localhost No association IDs returned'])(
-    '53: %s',
-    (text) => {
-      expect(parseFields('ntp', [`ntp\n${text}\n`], 'ntpSync')).toEqual(['no'])
-    },
-  )
+  it.each(["No association ID's returned", 'server=localhost No association IDs returned'])('%s', (text) => {
+    expect(parseFields('ntp', [`ntp\n${text}\n`], 'ntpSync')).toEqual(['no'])
+  })
 
   it.each([
     ['bgp', '% BGP instance not found\n'],

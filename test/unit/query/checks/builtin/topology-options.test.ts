@@ -60,7 +60,7 @@ it.each<[Row, string[]]>([
   expect(await check(createLeaf({ peerHostname: 'isp', ...port }), cable)).toEqual(findings)
 })
 
-it('098: identifies a port by its MAC address, or by its description if the blueprint says so', async () => {
+it('identifies a port by its MAC address, or by its description if the blueprint says so', async () => {
   expect(await check(createPair(), 'leaf01:swp1 -- server01:eth1')).toEqual([])
   expect(await listFindings(createPair(), 'mtu')).toEqual([])
   expect(await check(createPair(), 'LLDP="match_type=portdescr" leaf01:swp1 -- server01:Uplink')).toEqual([])
