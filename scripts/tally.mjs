@@ -1,11 +1,14 @@
 /**
  * `node tally.mjs (<Vitest results.json> <exit status>)...` prints `N passed, N failed, N skipped`. The
- * slowest files and the failures are listed just before it, because often only the end of a long log is kept.
+ * omissions, the slowest files and the failures are listed just before it, because often only the end of a
+ * long log is kept. The exit status is 1 if a file that must run has no result.
  */
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { stripVTControlCharacters } from 'node:util'
+import { describeOmittedCases, findOmittedFiles } from './omissions.mjs'
+import { listTestFiles } from './tiers.mjs'
 
 /**
  * @typedef {{ status: string, title?: string, failureMessages?: readonly string[] }} TestResult
@@ -51,8 +54,19 @@ export function mergeTallies(tallies) {
   ]
 }
 
-/** The messages share `characters`, so that the whole summary fits into the last 10 KB of a log. */
-const MAX_SHOWN = { failures: 10, characters: 6000, slowFiles: 10 }
+/** The messages share `characters`, so that the failures fit into the last 10 KB of a log. */
+const MAX_SHOWN = { failures: 10, characters: 6000, slowFiles: 10, missingFiles: 10 }
+
+/**
+ * Counts each file that had to run and did not as skipped.
+ * @param {readonly string[]} files
+ * @returns {string[]} the lines to print, the tally last
+ */
+export function tallyMissingFiles(files) {
+  const shown = files.slice(0, MAX_SHOWN.missingFiles).map((file) => `Did not run: ${file}`)
+  const more = files.length > shown.length ? [`Did not run: ${files.length - shown.length} more files`] : []
+  return [...shown, ...more, `0 passed, 0 failed, ${files.length} skipped`]
+}
 
 /**
  * Lists the first failure of each file; later ones are usually its consequences.
@@ -110,6 +124,16 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const runs = words.flatMap((file, index) => (index % 2 === 0 ? [[file, words[index + 1] ?? '']] : []))
   const tallies = runs.map(([file = '', status = '']) => tally(readResults(file), Number(status)))
   const all = { testResults: runs.flatMap(([file = '']) => readResults(file)?.testResults ?? []) }
-  for (const line of [...listSlowestFiles(all), ...firstFailures(all), ...mergeTallies(tallies)])
-    console.log(line)
+  const ran = all.testResults.map(({ name }) => relative('.', name))
+  const { optional, required } = findOmittedFiles(listTestFiles('.'), ran)
+  const samples = process.env.NETQ_TEST_OMITTED ?? ''
+  const lines = [
+    ...describeOmittedCases(existsSync(samples) ? readFileSync(samples, 'utf8') : ''),
+    ...optional.map((file) => `Left to npm run test:all: ${file}`),
+    ...listSlowestFiles(all),
+    ...firstFailures(all),
+    ...mergeTallies([...tallies, tallyMissingFiles(required)]),
+  ]
+  for (const line of lines) console.log(line)
+  process.exitCode = required.length > 0 ? 1 : 0
 }

@@ -1,4 +1,6 @@
 /** The test tiers: one directory under test/ and one Vitest project each (docs/development/testing.md). */
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
 
 /**
  * @typedef {'redis' | 'system' | 'machines' | 'docker' | 'clocks' | 'fabric' | 'bundles' | 'packages'} Need
@@ -38,7 +40,18 @@ export function planTests(args, defaults) {
   }
 }
 
+/**
+ * @param {string} root
+ * @returns {string[]} the test files of all tiers, relative to `root`
+ */
+export function listTestFiles(root) {
+  return readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.test.ts'))
+    .map((file) => `test/${file}`)
+    .sort()
+}
+
 /** @param {string} path */
-function findTier(path) {
+export function findTier(path) {
   return Object.keys(TIERS).find((tier) => new RegExp(`(^|/)test/${tier}(/|$)`).test(path))
 }

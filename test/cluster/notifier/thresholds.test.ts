@@ -6,7 +6,7 @@ import { TestCluster } from '../../support/cluster.ts'
 import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
 import { until } from '../../support/until.ts'
 
-// One of CI's LONG_TESTS: an alert waits 10 s before it fires, and again before it resolves.
+// Slow, because an alert waits 10 s before it fires, and again before it resolves.
 test('a threshold notifies only its channel, once when it fires and once when it resolves, across a failover', {
   timeout: 180_000,
 }, async () => {

@@ -43,7 +43,7 @@ function defineTests() {
     ),
   )
 
-  it.each(sample('alerts', new Random(SEED).shuffle(outages), 2))(
+  it.each(sample('outages for alerts', new Random(SEED).shuffle(outages), 2, ({ name }) => name))(
     'notifies a webhook and Alertmanager once, and resolves once: $name',
     { timeout: 600_000 },
     async (outage) => {

@@ -32,7 +32,7 @@ function defineTests() {
   }, 600_000)
   afterAll(() => watched.remove())
 
-  it.each(sample('outages', new Random(SEED).shuffle(outages), 4))(
+  it.each(sample('outages for checks', new Random(SEED).shuffle(outages), 4, ({ name }) => name))(
     'fails check all, is not delivered by trace, and is explained: $name',
     { timeout: 600_000 },
     async (outage) => {

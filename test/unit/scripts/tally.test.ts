@@ -1,4 +1,8 @@
-import { describe, expect, it } from 'vitest'
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { firstFailures, listSlowestFiles, mergeTallies, tally } from '../../../scripts/tally.mjs'
 
 const file = (status: string, ...tests: string[]) => ({
@@ -78,4 +82,51 @@ it('lists the ten slowest files', () => {
   }))
   const lines = listSlowestFiles({ testResults })
   expect([lines.length, lines[0], lines.at(-1)]).toEqual([10, 'Slow: 11 s 11.test.ts', 'Slow: 2 s 2.test.ts'])
+})
+
+describe('the summary of a run', () => {
+  const FILES = ['test/cluster/restore.test.ts', 'test/machines/ansible.test.ts', 'test/unit/a.test.ts']
+
+  function summarize(ran: string[], samples: object[] = []) {
+    const cwd = mkdtempSync(join(tmpdir(), 'tally-'))
+    onTestFinished(() => rmSync(cwd, { recursive: true }))
+    for (const name of FILES) {
+      mkdirSync(dirname(join(cwd, name)), { recursive: true })
+      writeFileSync(join(cwd, name), '')
+    }
+    const testResults = ran.map((name) => ({ ...file('passed', 'passed'), name: join(cwd, name) }))
+    writeFileSync(join(cwd, 'results.json'), JSON.stringify({ testResults }))
+    writeFileSync(join(cwd, 'omitted'), samples.map((sample) => `${JSON.stringify(sample)}\n`).join(''))
+    const program = join(import.meta.dirname, '../../../scripts/tally.mjs')
+    const { stdout, status } = spawnSync(process.execPath, [program, 'results.json', '0'], {
+      cwd,
+      env: { NETQ_TEST_OMITTED: 'omitted' },
+      encoding: 'utf8',
+    })
+    return { status, lines: stdout.split('\n').filter((line) => line !== '' && !line.startsWith('Slow:')) }
+  }
+
+  it('names the machines files that did not run, and passes', () => {
+    expect(summarize([FILES[0]!, FILES[2]!])).toEqual({
+      status: 0,
+      lines: ['Left to npm run test:all: test/machines/ansible.test.ts', '2 passed, 0 failed, 0 skipped'],
+    })
+  })
+
+  it('fails, and does not say 0 skipped, if a file of another tier did not run', () => {
+    expect(summarize([FILES[1]!, FILES[2]!])).toEqual({
+      status: 1,
+      lines: ['Did not run: test/cluster/restore.test.ts', '2 passed, 0 failed, 1 skipped'],
+    })
+  })
+
+  it('names the cases that each sample omits, once', () => {
+    const outages = { what: 'outages', count: 1, total: 3, omitted: ['wrong VLAN', 'blackhole route'] }
+    const rounds = { what: 'master kills', count: 3, total: 10, omitted: [] }
+    expect(summarize(FILES, [outages, rounds, outages]).lines).toEqual([
+      'Sample of master kills: 3 of 10.',
+      'Sample of outages: 1 of 3. Left to NETQ_TEST_THOROUGH=1: wrong VLAN; blackhole route',
+      '3 passed, 0 failed, 0 skipped',
+    ])
+  })
 })

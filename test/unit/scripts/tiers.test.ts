@@ -1,8 +1,9 @@
-import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { DEFAULT_PATHS, planTests, TIERS } from '../../../scripts/tiers.mjs'
+import { DEFAULT_PATHS, listTestFiles, planTests, TIERS } from '../../../scripts/tiers.mjs'
 import { SLOWEST } from '../../setup/sequencer.ts'
+
+const files = listTestFiles(join(import.meta.dirname, '../../..'))
 
 test('npm test needs Redis and the bundles, and no browser, FRR or InfluxDB', () => {
   expect(planTests([], DEFAULT_PATHS).needs.sort()).toEqual(['bundles', 'redis'])
@@ -25,8 +26,7 @@ test('options alone apply to the default tests', () => {
 })
 
 test('every test file belongs to a tier, so that none is silently left out', () => {
-  const files = readdirSync(join(import.meta.dirname, '../..'), { recursive: true, encoding: 'utf8' })
-  const tiers = files.filter((file) => file.endsWith('.test.ts')).map((file) => file.split('/')[0])
+  const tiers = files.map((file) => file.split('/')[1])
   expect([...new Set(tiers)].sort()).toEqual(Object.keys(TIERS).sort())
 })
 
@@ -37,6 +37,5 @@ test('installs Docker only for the container tests', () => {
 })
 
 test('every file that is to start early exists', () => {
-  const files = readdirSync(join(import.meta.dirname, '../..'), { recursive: true, encoding: 'utf8' })
   expect(SLOWEST.filter((name) => !files.some((file) => file.endsWith(`/${name}.test.ts`)))).toEqual([])
 })

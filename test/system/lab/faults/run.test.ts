@@ -33,7 +33,8 @@ describe('fault injection run', () => {
     expect(status).toBe(0)
   })
 
-  for (const { seed, round, defect } of sample('regression rounds', regressionRounds, 1)) {
+  const rounds = sample('regression rounds', regressionRounds, 1, (r) => `seed ${r.seed}, round ${r.round}`)
+  for (const { seed, round, defect } of rounds) {
     it(`passes regression seed ${seed}, round ${round}: ${defect}`, async () => {
       network()
       const { out, status } = await faults('--seed', `${seed}`, '--round', `${round}`, '--rounds', '1')
