@@ -6,6 +6,7 @@ import { execFileSync } from 'node:child_process'
 import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, bundlesAreCurrent } from './build.mjs'
+import { listChangedFiles } from './changed-files.mjs'
 import { check } from './check.mjs'
 import { runWithNode24 } from './child.mjs'
 import { ENGINE_PACKAGES, ENGINE_PATHS, ensureEngine } from './engines.mjs'
@@ -13,8 +14,9 @@ import { ensureLdapPackages } from './ldap-packages.mjs'
 import { withLock } from './lock.mjs'
 import { installModules, modulesAreCurrent } from './modules.mjs'
 import { SetupError } from './setup-error.mjs'
+import { selectSlowTests } from './slow-tests.mjs'
 import { ensureSystem } from './system.mjs'
-import { DEFAULT_PATHS, planTests, TIERS } from './tiers.mjs'
+import { DEFAULT_PATHS, listTestFiles, planTests, TIERS } from './tiers.mjs'
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
 
@@ -53,6 +55,20 @@ const engineTarget = (name) => ({
   },
 })
 
+/**
+ * Runs the checks, the tests of `npm test`, and the slow tests of the changed directories.
+ * @param {string[]} args the revision to compare with, if not the upstream branch
+ */
+async function testChanged([base, ...rest]) {
+  if (rest.length > 0) throw new SetupError('Usage: npm run test:changed -- [<revision>]. No test was run.')
+  const changed = listChangedFiles(root, base)
+  const { files, needsMachines } = selectSlowTests(changed, listTestFiles(root))
+  console.log([`Changed files: ${changed.length}. Slow test files: ${files.length}.`, ...files].join('\n  '))
+  const status = (await check(root)) || (await testTarget([...DEFAULT_PATHS, ...files]).run([]))
+  if (needsMachines) console.log('This change also needs the machines tier. Run: npm run test:machines')
+  return status
+}
+
 /** @type {Record<string, Target>} */
 const targets = {
   demo: { needs: ['system', 'bundles'], run: runs('dist/demo.js') },
@@ -62,6 +78,7 @@ const targets = {
   },
   bench: { needs: ['system', 'bundles'], run: runs('dist/bench.js') },
   test: testTarget(DEFAULT_PATHS),
+  'test:changed': { needs: [], run: testChanged },
   'test:all': testTarget(Object.keys(TIERS).map((tier) => `test/${tier}/`)),
   ...Object.fromEntries(Object.keys(TIERS).map((tier) => [`test:${tier}`, testTarget([`test/${tier}/`])])),
   ...Object.fromEntries(Object.keys(ENGINE_PACKAGES).map((name) => [`test:${name}`, engineTarget(name)])),

@@ -1,0 +1,110 @@
+/**
+ * The cluster and system tests that `npm run test:changed` runs for a change in each directory. The import
+ * graph cannot select them, because they start bundles. Each row should take at most six minutes.
+ */
+import { findTier } from './tiers.mjs'
+
+const FORMATION = ['cluster/server/formation', 'cluster/server/operations']
+const QUERIES = ['cluster/server/api-token']
+const CHECKS = ['cluster/server/check-', 'system/lab/outages']
+const CONSOLE = ['system/console/']
+
+/**
+ * Path prefixes of sources, each with prefixes of test files below test/. Only the longest matching source
+ * prefix counts. An empty list means that `npm test` covers the directory.
+ * @type {Readonly<Record<string, readonly string[]>>}
+ */
+export const SLOW_TESTS_BY_SOURCE = {
+  'src/agent/': ['system/agent/', 'system/cli/agent-config', 'cluster/server/power-loss'],
+  'src/app/': [...FORMATION, 'cluster/server/demo', 'system/agent/relay/'],
+  'src/cli/': ['system/cli/', 'cluster/server/administration'],
+  'src/cmd/': [...FORMATION, 'cluster/server/demo'],
+  'src/config/': ['system/cli/agent-config', 'cluster/server/corrupt-files', 'cluster/notifier/cluster'],
+  'src/console/': ['system/console/console', 'system/console/actions', 'system/server/login'],
+  'src/container/': [],
+  'src/grammar/': ['system/cli/completion'],
+  'src/history/': ['cluster/history/', 'cluster/server/backup/disaster', 'system/console/time'],
+  'src/http/': ['cluster/server/anonymous-access', 'cluster/server/installed-certificate', ...QUERIES],
+  'src/model/': [...FORMATION, ...QUERIES],
+  'src/model/alerts/': ['system/lab/alerts'],
+  'src/model/settings/': ['cluster/server/administration', 'cluster/server/read-access'],
+  'src/model/thresholds/': ['cluster/notifier/thresholds'],
+  'src/notifier/': ['cluster/notifier/', 'system/notifier/', 'system/lab/alerts'],
+  'src/platform/': ['system/platform/', 'system/server/redis-user', 'system/server/ipv6'],
+  'src/query/': QUERIES,
+  'src/query/access/': ['cluster/server/read-access', 'cluster/server/anonymous-access'],
+  'src/query/changes/': ['cluster/history/', 'system/lab/outages'],
+  'src/query/checks/': [...CHECKS, 'cluster/notifier/check-source', 'system/lab/fabric'],
+  'src/query/metrics/': ['system/query/prometheus'],
+  'src/query/reachability/': CHECKS,
+  'src/query/relay/': ['system/agent/relay/'],
+  'src/query/samples/': ['system/stats/gauges', 'system/stats/show'],
+  'src/query/topology/': ['system/console/topology', 'system/console/network'],
+  'src/query/trace/': ['system/lab/outages', 'system/lab/fabric'],
+  'src/server/': FORMATION,
+  'src/server/api/': [...FORMATION, 'cluster/server/administration', 'cluster/server/reconfiguration'],
+  'src/server/audit/': ['system/server/audit'],
+  'src/server/auth/': ['system/server/access', 'system/server/login', 'cluster/server/anonymous-access'],
+  'src/server/backup/': ['cluster/server/backup/'],
+  'src/server/control/': [
+    ...FORMATION,
+    'cluster/server/interruptions',
+    'cluster/server/key-rotation',
+    'cluster/server/lost-master',
+    'cluster/server/step-down',
+    'system/lab/faults/run',
+  ],
+  'src/server/health/': ['cluster/server/health/'],
+  'src/server/peers/': [...FORMATION, 'cluster/server/certificate-trust', 'system/server/nat'],
+  'src/server/pki/': ['cluster/server/tls', 'cluster/server/installed-certificate'],
+  'src/server/probes/': ['system/agent/prober', 'system/lab/outages'],
+  'src/server/ratelimit/': ['system/server/policing', 'system/lab/attack/'],
+  'src/server/redis/': ['cluster/redis-pitfalls/', 'cluster/server/clear-text', 'cluster/server/secrets'],
+  'src/stats/': ['system/stats/'],
+  'src/store/': ['cluster/server/enrollment', 'cluster/server/full-store', 'system/lab/faults/run'],
+  'src/support/': ['cluster/server/backup/support'],
+  'src/tables/': ['system/lab/fabric', 'system/lab/ospf'],
+  'src/text/': [],
+  'web/': CONSOLE,
+  'bench/': ['system/lab/bench'],
+  'lab/attack/': ['system/lab/attack/'],
+  'lab/cluster/': FORMATION,
+  'lab/demo/': ['cluster/server/demo', 'system/lab/demo'],
+  'lab/fabric/': ['system/lab/fabric', 'system/lab/outages'],
+  'lab/faults/': ['system/lab/faults/'],
+  'lab/verify/': ['system/lab/faults/'],
+  'scripts/': ['system/scripts/'],
+  'test/setup/': ['system/scripts/'],
+}
+
+/** Only the machines tier covers these, and it takes too long for `test:changed`. */
+const SOURCES_OF_MACHINE_TESTS = [
+  'packaging/',
+  'src/container/',
+  'scripts/deb',
+  'scripts/image',
+  'test/machines/',
+]
+
+/**
+ * @param {readonly string[]} changed paths relative to the repository
+ * @param {readonly string[]} testFiles all test files
+ * @returns {{ files: string[], needsMachines: boolean }} the cluster and system files to run, and whether
+ * the change also calls for the machines tier
+ */
+export function selectSlowTests(changed, testFiles) {
+  const prefixes = changed.flatMap((path) => {
+    const [source] = Object.keys(SLOW_TESTS_BY_SOURCE)
+      .filter((prefix) => path.startsWith(prefix))
+      .sort((a, b) => b.length - a.length)
+    return source === undefined ? [] : (SLOW_TESTS_BY_SOURCE[source] ?? [])
+  })
+  return {
+    files: testFiles
+      .filter((file) => ['cluster', 'system'].includes(findTier(file) ?? ''))
+      .filter(
+        (file) => changed.includes(file) || prefixes.some((prefix) => file.startsWith(`test/${prefix}`)),
+      ),
+    needsMachines: changed.some((path) => SOURCES_OF_MACHINE_TESTS.some((prefix) => path.startsWith(prefix))),
+  }
+}
