@@ -27,7 +27,7 @@ export interface ClusterSecrets {
   readonly notifier: string
   readonly replica: string
   readonly sentinel: string
-  /** Cluster-wide admin password of build f0105f5, in which every server administered its peers' Redis. */
+  /** Cluster-wide admin password of protocol 1, in which every server administered its peers' Redis. */
   readonly legacyAdmin: string
 }
 
@@ -59,7 +59,8 @@ export function deriveSecrets(firstKey: string, keyring?: Keyring): ClusterSecre
 export function ensureSecrets(paths: InstallPaths, warn: Warn = () => {}): ClusterSecrets {
   const secrets = readSecrets(paths)
   if (!secrets) return generateSecrets(paths, warn)
-  // The services' file may be missing (build f0105f5) or outdated (a crash between the two writes).
+  // The services' file may be missing (the first build of 0.1.0) or outdated (a crash between the two
+  // writes).
   const stored = parseServiceSecrets(readVersionedFile('service-secrets', paths.serviceSecrets))
   if (!stored || formatServiceSecrets(stored) !== formatServiceSecrets(secrets))
     writeServiceSecrets(paths, secrets, warn)

@@ -25,7 +25,7 @@ export class PinnedServerCertificates {
 
   /**
    * Throws unless the certificate matches the server's pin. Pins the certificate on first contact.
-   * @param leafFingerprint fingerprint of the certificate that `fingerprint` signed; build f0105f5 pinned
+   * @param leafFingerprint fingerprint of the certificate that `fingerprint` signed; protocol 1 pinned
    *   that one
    */
   verifyOrPin(address: string, fingerprint: string | undefined, leafFingerprint = fingerprint): void {

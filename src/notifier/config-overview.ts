@@ -34,7 +34,7 @@ export interface NotifierOverview {
 export function toRedactedOverview({ settings, ...rest }: NotifierOverview): object {
   const overview = {
     ...rest,
-    // Build f0105f5 has `mistakes` inside `status`, so it appears in both places.
+    // The first build of 0.1.0 has `mistakes` inside `status`, so it appears in both places.
     status: rest.status && { ...rest.status, mistakes: rest.mistakes },
     settings: { ...settings, integrations: settings.integrations.map(redactIntegration) },
   }

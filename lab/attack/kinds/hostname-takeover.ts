@@ -6,7 +6,7 @@ const CONNECTIONS = 20
 const MAX_SEQUENCE = String(2 ** 53 - 1)
 
 /**
- * Impersonates every known host (in each spelling, with a wrong secret, and as an agent of release f0105f5),
+ * Impersonates every known host (in each spelling, with a wrong secret, and as an agent of protocol 1),
  * and tries to exhaust its sequence numbers in one batch.
  */
 export function runHostnameTakeover(

@@ -10,7 +10,7 @@ const HOST = 'rogue'
 const SESSION = '0abc'
 
 /**
- * Pipelines requests and never reads the replies: `netq_rows`, which release f0105f5 allowed without
+ * Pipelines requests and never reads the replies: `netq_rows`, which protocol 1 allowed without
  * authentication, and one-byte invalid commands, which have the largest reply per request byte.
  */
 export async function runSlowReader(sockets: AttackSockets, { servers }: AttackTarget): Promise<void> {

@@ -217,7 +217,8 @@ const HTTP_FORBIDDEN = 403
 
 /**
  * Posts to the first socket that this user can open. A user without access to the admin socket falls back to
- * the public one, where cts-auth rejects and logs the request. Build f0105f5 has only the public socket.
+ * the public one, where cts-auth rejects and logs the request. The first build of 0.1.0 has only the public
+ * socket.
  */
 async function postToFirstAccessible(
   [socket = '', ...fallbacks]: readonly string[],

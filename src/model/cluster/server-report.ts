@@ -97,7 +97,7 @@ const redisReport = z.object({
   loading: z.boolean(),
   /** True while the default Redis user is disabled, which is from startup until the data is loaded. */
   closed: optionalField(z.boolean()),
-  /** True if the legacy login is enabled, which a master of build f0105f5 needs to switch over. */
+  /** True if the legacy login is enabled, which a master of protocol 1 needs to switch over. */
   letsFormerIn: optionalField(z.boolean()),
   /** Progress of a full sync, in percent. */
   syncing: optionalField(z.number()),
@@ -205,11 +205,11 @@ export const reportFieldsSchema = z.object({
   fingerprint: safeNameSchema,
   /** The certificate with that fingerprint, as PEM. Absent if the server's Redis does not support TLS. */
   certificate: optionalField(z.string().max(4000)),
-  /** The certificate of the console. Absent in build f0105f5, which uses the peer certificate. */
+  /** The certificate of the console. Absent in protocol 1, which uses the peer certificate. */
   doorFingerprint: optionalField(safeNameSchema),
   /** The operator's HTTPS certificate. Absent if the server uses a generated one. */
   installedCertificate: optionalField(certificateValiditySchema),
-  /** The server's clock when it built the report, in epoch milliseconds. Absent in build f0105f5. */
+  /** The server's clock when it built the report, in epoch milliseconds. Absent in protocol 1. */
   clock: optionalField(z.number()),
   desired: optionalField(desiredConfig),
   proposal: optionalField(proposal),

@@ -87,7 +87,7 @@ export const commandResults = defineCatalog({
     (f) => `Table ${f.table} now uses the global limit ${toLimitCliName(f.limit)}.`,
   ),
   'clear-text-refused': fixedMessage(
-    'TLS is now required (clear text is refused). Servers and agents switch to TLS-only connections within seconds. Agents that use protocol 1 (build f0105f5) can no longer report.',
+    'TLS is now required (clear text is refused). Servers and agents switch to TLS-only connections within seconds. Agents that use protocol 1 (the first build of 0.1.0) can no longer report.',
   ),
   'clear-text-allowed': fixedMessage(
     'Clear text is now allowed. Agents that have pinned the server certificates keep using TLS.',

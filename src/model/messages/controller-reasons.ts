@@ -7,7 +7,7 @@ import { unreachableReasons } from './unreachable-reasons.ts'
 const server = { server: safeNameSchema }
 
 /**
- * The reasons for the control loop's decisions, and for rejecting a proposal. Peers of build f0105f5 match
+ * The reasons for the control loop's decisions, and for rejecting a proposal. Peers of protocol 1 match
  * some of this text; see protocol/legacy-reasons.ts.
  */
 export const controllerReasons = defineCatalog({
@@ -33,10 +33,10 @@ export const controllerReasons = defineCatalog({
   ),
   'former-let-in': serverMessage(
     (f) =>
-      `${f.server} runs build f0105f5 (protocol 1); enabling the legacy Redis login required for a switchover`,
+      `${f.server} runs protocol 1 (the first build of 0.1.0); enabling the legacy Redis login required for a switchover`,
   ),
   'former-shut-out': fixedMessage(
-    'build f0105f5 (protocol 1) is no longer running on any server; disabling the legacy Redis login',
+    'no server runs protocol 1 (the first build of 0.1.0) any more; disabling the legacy Redis login',
   ),
 
   // Standalone server.
@@ -224,7 +224,7 @@ export const controllerReasons = defineCatalog({
   'key-old-release': serverMessage((f) => `waiting for ${f.server} to be upgraded`),
   'key-legacy-redis': serverMessage(
     (f) =>
-      `waiting for the Redis on ${f.server} to drop the login of build f0105f5; if it is the master, run netq config ts step-down there`,
+      `waiting for the Redis on ${f.server} to drop the login of protocol 1; if it is the master, run netq config ts step-down there`,
   ),
   'key-removed-servers': defineMessage(
     { ...server, removedServers: nameListSchema },

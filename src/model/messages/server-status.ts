@@ -6,7 +6,7 @@ import { unreachableReasons } from './unreachable-reasons.ts'
 /**
  * The values of the Status column of `show server`. Volatile facts are optional (see stripVolatileFacts).
  * This text must not change. It is the JSON value `status`, it appears as the state in event messages, and it
- * is the only form of a status in build f0105f5 and in the rows that build stored.
+ * is the only form of a status in protocol 1 and in the rows that its servers stored.
  */
 export const serverStatuses = defineCatalog({
   ok: fixedMessage('ok'),
@@ -105,7 +105,7 @@ export function decodeServerStatus({ status, state }: EncodedStatus): ServerStat
   return serverStatuses.schema.safeParse(state).data ?? parseLegacyStatus(status)
 }
 
-/** Returns the status code of a stored row. Rows from build f0105f5 have only the text. */
+/** Returns the status code of a stored row. Rows from protocol 1 have only the text. */
 export function decodeStatusCode(row: { readonly status: string; readonly code?: unknown }): StatusCode {
   return serverStatuses.codes.find((code) => code === row.code) ?? parseLegacyStatus(row.status).code
 }

@@ -1,11 +1,11 @@
 import type { QueryRequest } from './local-api.ts'
 
 /*
- * Build f0105f5 identifies a query by its table and an index into that table's queries. Nodes may be upgraded
+ * Protocol 1 identifies a query by its table and an index into that table's queries. Nodes may be upgraded
  * before or after the servers, so requests are converted in both directions. No other file knows this format.
  */
 
-/** The queries of each table in build f0105f5, in index order. */
+/** The queries of each table in protocol 1, in index order. */
 const LEGACY_TABLE_QUERIES: Readonly<Record<string, readonly string[]>> = {
   agents: ['agents'],
   link: ['interfaces', 'interfaces-type'],
@@ -29,7 +29,7 @@ interface LegacyShowRequest {
   readonly show: number
 }
 
-/** Converts a request from build f0105f5. An unrecognized query is named after its table, and fails. */
+/** Converts a request from protocol 1. An unrecognized query is named after its table, and fails. */
 export function fromLegacyRequest<T extends Pick<QueryRequest, 'args'>>(
   { table, show }: LegacyShowRequest,
   request: T,

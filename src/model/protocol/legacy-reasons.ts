@@ -1,7 +1,7 @@
 import { type ControllerReason, controllerReasons } from '../messages/controller-reasons.ts'
 
 /*
- * Build f0105f5 (protocol 1) has no reason codes: it sends and matches the text of a controller reason. The
+ * Protocol 1 has no reason codes: it sends and matches the text of a controller reason. The
  * strings in this file are part of that wire format and must not be reworded.
  */
 

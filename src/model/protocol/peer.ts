@@ -151,7 +151,7 @@ export const peerRequestSchemas = {
   /** Servers before protocol 6 do not send their version. */
   join: z.object({ protocol: counterSchema.default(0) }),
   vote: z.object({ epoch: counterSchema }),
-  /** Build f0105f5 sends no epoch. */
+  /** Protocol 1 sends no epoch. */
   failover: z.object({ epoch: counterSchema.default(0) }),
   cancel: z.object({ id: idSchema }),
   trust: z.object({ server: ipSchema, fingerprint: z.string().regex(FINGERPRINT_PATTERN) }),

@@ -23,7 +23,7 @@ const addressList = z
 
 /**
  * The reply of the functions in store/lua/agent-sessions.lua and batch.lua: the status, the last applied
- * sequence number, the servers and the cluster ID. Further fields depend on the function; build f0105f5 sends
+ * sequence number, the servers and the cluster ID. Further fields depend on the function; protocol 1 sends
  * none.
  */
 export const luaFunctionReplySchema = z.tuple(

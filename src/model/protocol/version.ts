@@ -8,12 +8,12 @@
  */
 export const PROTOCOL_VERSIONS = {
   /**
-   * Release 0.1.0, build f0105f5. Servers administer each other's Redis with a shared login, and agents send
+   * Release 0.1.0, first build. Servers administer each other's Redis with a shared login, and agents send
    * one batch per call, in clear text and without a secret.
    */
   initial: 1,
   /**
-   * Release 0.1.0, build 4e69027. Only a server's own cts-auth administers its Redis (`/v1/take-over`,
+   * Release 0.1.0, second build. Only a server's own cts-auth administers its Redis (`/v1/take-over`,
    * `/v1/stage`), the store has `netq_push` and `netq_vouched`, and agents use TLS and a secret.
    */
   localAdministration: 2,

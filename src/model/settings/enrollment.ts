@@ -14,7 +14,7 @@ export interface PendingAgent {
   readonly since: number
   /** The time of its last attempt. It retries every 10 s. */
   readonly asked: number
-  /** The SHA-1 of its secret. Agents of build f0105f5 have none. */
+  /** The SHA-1 of its secret. Agents of protocol 1 have none. */
   readonly digest?: string
   /** Its self-reported address, if it sent one. */
   readonly address?: string

@@ -168,7 +168,8 @@ function findMismatches(rule: FilterRule, event: Event): string[] {
         return isMet ? [] : [`severity ${value} is below ${expected}`]
       }
     }
-    // Hostnames are stored in lowercase, but filters written for build f0105f5 may use the original case.
+    // Hostnames are stored in lowercase, but filters written for the first build of 0.1.0 may use the
+    // original case.
     const pattern = key === 'hostname' ? `(?i)${expected}` : expected
     return isFullRegexMatch(pattern, value)
       ? []

@@ -136,7 +136,7 @@ function toAgentJson(
     agentUptime: toSeconds(correctStartTime(agent.info.agentStart, agent)),
     reinitializeTime: toSeconds(agent.initialized),
     skewSeconds: agent.skew / 1000,
-    // Legacy key from build f0105f5.
+    // Legacy key from the first build of 0.1.0.
     skew: agent.skew / 1000,
     spooledBatches: agent.info.spooledBatches,
     spooledBytes: agent.info.spooledBytes,

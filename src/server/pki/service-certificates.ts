@@ -65,10 +65,10 @@ function isSignedBy(
 /**
  * Ensures that netqd and the console have a key and certificate issued by this identity, in one file that the
  * service group can read. Nodes get this certificate. It is not reissued when the server's names change,
- * because a node of build f0105f5 pins it instead of its issuer.
+ * because a node of protocol 1 pins it instead of its issuer.
  *
- * A server upgraded from build f0105f5 keeps presenting its identity until an operator removes that file,
- * because nodes of that build accept nothing else. Call this before `ensureRedisCertificate`.
+ * A server upgraded from the first build of 0.1.0 keeps presenting its identity until an operator removes
+ * that file, because nodes of that build accept nothing else. Call this before `ensureRedisCertificate`.
  * @param warn called after a repair or a failure, and while the services hold the identity key
  * @param names the DNS names and IP addresses of a new certificate
  * @returns the certificate's SHA-256 fingerprint, or undefined if the file could not be written
@@ -96,7 +96,7 @@ export function ensureHttpsCertificate(
   }
   if (pem === identityPem)
     warn(
-      "netqd and the console use this server's identity key, because nodes running build f0105f5 require it. " +
+      "netqd and the console use this server's identity key, because nodes running protocol 1 require it. " +
         `Once all nodes are upgraded, remove ${paths.httpsCertificate} and restart cts-auth, netqd and netq-gui`,
     )
   return new X509Certificate(pem).fingerprint256

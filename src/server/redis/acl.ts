@@ -78,7 +78,7 @@ export function buildDefaultUserAcl({ prefix }: ClusterSecrets): string[] {
   return [...rights.split(' '), `(+hget +hmget ${controlKeys})`]
 }
 
-/** The login that a master of build f0105f5 needs for a switchover; enabled only while one is a member. */
+/** The login that a master of protocol 1 needs for a switchover; enabled only while one is a member. */
 export function buildLegacyAdminAcl(secrets: ClusterSecrets): string[] {
   return formatUser(
     LEGACY_ADMIN_USER,

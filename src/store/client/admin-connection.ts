@@ -14,8 +14,8 @@ interface AdminConnectionContext {
 
 /**
  * Connects to the local Redis or Sentinel as the administrator, over the unix socket. The caller must
- * disconnect. A process still running from build f0105f5 has no socket, and is reached at this server's
- * address.
+ * disconnect. A process still running from the first build of 0.1.0 has no socket, and is reached at this
+ * server's address.
  */
 export async function connectAsAdmin(
   { paths, address, secrets }: AdminConnectionContext,
@@ -40,7 +40,7 @@ export async function connectAsAdmin(
 }
 
 /**
- * Checks whether the process was last started with a unix socket, as in every build after f0105f5. Only a
+ * Checks whether the process was last started with a unix socket, as it is from protocol 2 on. Only a
  * complete config file without `unixsocket` indicates that build: if the file is missing or corrupt, the
  * running process still has its socket.
  */

@@ -9,7 +9,7 @@ export const SENTINEL_MASTER_NAME = 'netq'
  * Clients on the network use Redis' `default` user, which has no password.
  */
 export const ADMIN_USER = 'netq-local'
-/** The administrator in build f0105f5: reachable over the network, with one password per cluster. */
+/** The administrator in protocol 1: reachable over the network, with one password per cluster. */
 export const LEGACY_ADMIN_USER = 'netq-admin'
 export const READER_USER = 'netq-reader'
 export const REPLICA_USER = 'netq-replica'

@@ -50,7 +50,7 @@ export function parseClusterInfoWithPins(reply: LuaFunctionReply, secure: boolea
   return secure && pins ? { ...info, certificates: parseCertificatePins(pins) } : info
 }
 
-/** Fetches cluster info from a master or a replica, without a hello. Build f0105f5 does not support this. */
+/** Fetches cluster info from a master or a replica, without a hello. Protocol 1 does not support this. */
 export async function fetchClusterInfo({ redis, secure }: DialedConnection): Promise<ClusterInfo> {
   const raw = await redis.call('FCALL', 'netq_vouched', '0')
   return parseClusterInfoWithPins(validateLuaFunctionReply(raw), secure)

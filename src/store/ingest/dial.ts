@@ -62,7 +62,7 @@ export const dialPlaintext: RedisDialer = async (endpoint) => ({
 /**
  * Creates the dialer for agents, which uses TLS wherever it is offered. A pinned server is only ever reached
  * over TLS, so an impostor cannot downgrade the agent to clear text. A server that has never offered TLS
- * (build f0105f5, or a firewall that allows only the standard ports) is reached in clear text. TLS support is
+ * (protocol 1, or a firewall that allows only the standard ports) is reached in clear text. TLS support is
  * detected on the Redis port only, because during an upgrade Sentinel gains TLS earlier. When clear text is
  * refused, TLS is served on the standard port and the TLS port is closed.
  * @param redisPort the clear-text port of the servers' Redis

@@ -108,7 +108,7 @@ local function check_ownership(host, identity, previous, owner, now)
 end
 
 -- Grants a hostname and returns nil, or records the agent as pending and returns the error reply. The first
--- secret presented by the name's current holder becomes the owner's. Agents of build f0105f5 have no secret
+-- secret presented by the name's current holder becomes the owner's. Agents of protocol 1 have no secret
 -- and understand only NAMEINUSE.
 -- previous: the agent that last wrote for this host, if any (id, seen, heartbeat).
 local function admit(host, identity, previous, now)

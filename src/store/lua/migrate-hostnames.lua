@@ -1,5 +1,5 @@
--- Migrates hosts that are stored under a non-canonical name (see canonical_host). Build f0105f5 stored names
--- verbatim, and so do its backups.
+-- Migrates hosts that are stored under a non-canonical name (see canonical_host). The first build of 0.1.0
+-- stored names verbatim, and so do its backups.
 
 -- Renames a host and all its keys. If two hosts map to the same name, the one seen last wins. The other is
 -- decommissioned, and its agent is rejected if it is still running.

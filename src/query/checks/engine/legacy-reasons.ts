@@ -1,5 +1,5 @@
 /**
- * A suppression can select failures by their reason, and stored ones may quote release 4e69027. These rules
+ * A suppression can select failures by their reason, and stored ones may quote release 0.1.0. These rules
  * translate a current reason back to that wording, so that such suppressions keep matching. Add a rule
  * whenever the reason for a failure is reworded.
  */

@@ -9,7 +9,7 @@ export interface PendingChange {
   readonly proposal: ClusterChangeProposal
   /** The server on which the change was requested, and which stores the proposal. */
   readonly origin: string
-  /** The origin's clock, in ms since the epoch. Build f0105f5 does not report it. */
+  /** The origin's clock, in ms since the epoch. Protocol 1 does not report it. */
   readonly clock: number | undefined
   readonly waitsFor: WaitReason
 }

@@ -174,7 +174,7 @@ export class KeyRotator {
   }
 }
 
-/** Lists the processes that respond. Those of build f0105f5 have other users, and are left as they are. */
+/** Lists the processes that respond. Those of protocol 1 have other users, and are left as they are. */
 function listServices(running: RunningServices): Service[] {
   if (running.redis?.letsFormerIn) return []
   return (['redis', 'sentinel'] as const).filter((service) => running[service] !== undefined)

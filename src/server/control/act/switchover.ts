@@ -30,7 +30,7 @@ export class SwitchoverExecutor {
     await peers.wakeUp(to)
   }
 
-  /** The cts-auth of build f0105f5 has no promotion route, so log in to its Redis and promote it directly. */
+  /** The cts-auth of protocol 1 has no promotion route, so log in to its Redis and promote it directly. */
   private async demoteToLegacyPeer(redis: Redis, self: string, to: string): Promise<void> {
     const login = { username: LEGACY_ADMIN_USER, password: this.deps.secrets().legacyAdmin }
     const candidate = await connectRedis({ host: to, port: REDIS_PORT, login })

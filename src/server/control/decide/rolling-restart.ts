@@ -26,7 +26,7 @@ export function decideRollingRestart(
 }
 
 /**
- * A master of build f0105f5 switches over by logging in to the candidate's Redis. Upgraded servers allow that
+ * A master of protocol 1 switches over by logging in to the candidate's Redis. Upgraded servers allow that
  * login until all members are reachable and none runs that build.
  */
 export function decideLegacyAdminAccess(
@@ -34,7 +34,7 @@ export function decideLegacyAdminAccess(
   members: ReportsByAddress,
   order: readonly string[],
 ): ControlDecision | undefined {
-  // A Redis started by f0105f5 already has this user as its administrator.
+  // A Redis started under protocol 1 already has this user as its administrator.
   if (mine.outdated?.includes('redis')) return undefined
   const legacy = [...members.values()].find(
     ({ protocol }) => protocol < PROTOCOL_VERSIONS.localAdministration,

@@ -31,7 +31,7 @@ export function toServerDetailJson(row: ServerStatusRow, observation: PeerPollRe
         'validFrom',
         'validUntil',
       ]) as object),
-      // `noQuorumMs`, like `lag` above, is a legacy key of build f0105f5.
+      // `noQuorumMs`, like `lag` above, is a legacy key of the first build of 0.1.0.
       ...(sentinel ? { sentinel: { ...sentinel, noQuorumSeconds: sentinel.noQuorumMs / 1000 } } : {}),
     },
   }
@@ -82,7 +82,8 @@ export function buildServerDetail(
       ['Last heartbeat age', heartbeatAge],
       ['Batches applied', String(redis.applied)],
     )
-    if (redis.onlyTls) rows.push(['Clear text', 'refused: protocol 1 agents (build f0105f5) cannot connect'])
+    if (redis.onlyTls)
+      rows.push(['Clear text', 'refused: protocol 1 agents (the first build of 0.1.0) cannot connect'])
     if (redis.load) {
       const { memoryUsed, memoryMax, aofBytes, diskFree, diskTotal, connections } = redis.load
       const disk = redis.diskOk ? 'ok' : 'the last write failed'
