@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { findAuditMaster, writeAuditEntries } from '../../../../src/app/audit-wiring.ts'
+import { findAuditMaster, writeAuditEntries } from '../../../../src/app/cts-auth/audit.ts'
 import { PROTOCOL_VERSIONS } from '../../../../src/model/protocol/version.ts'
 import { A, asMaster, member } from '../../../support/server/model/reports.ts'
 

@@ -1,0 +1,165 @@
+import { createServer } from 'node:http'
+import type { FastifyInstance } from 'fastify'
+import { limitConnectionsPerUser, logThrottledClients } from '../../http/connection-limiter.ts'
+import { readAdminGroupId } from '../../platform/accounts.ts'
+import { takeActivationSockets } from '../../platform/daemon/sd-notify.ts'
+import { loadPeerCredentialsReader } from '../../platform/native/ffi.ts'
+import { listenOnGroupSocket, listenOnPublicSocket } from '../../platform/net/unix-listen.ts'
+import { CustomCheckLoader } from '../../query/checks/custom/loader.ts'
+import { writeSetting } from '../../server/api/core/forward-to-master.ts'
+import { createAdminApi } from '../../server/api/routes.ts'
+import { registerAcknowledgmentRoutes } from '../../server/api/settings/alert-acknowledgment.ts'
+import { registerAlertNotificationRoute } from '../../server/api/settings/alert-notifications.ts'
+import { registerAuditSyslogRoutes } from '../../server/api/settings/audit-syslog.ts'
+import {
+  CustomCheckPublisher,
+  registerCheckInputRoutes,
+} from '../../server/api/settings/blueprint-and-custom-checks.ts'
+import { registerCertificateRoutes } from '../../server/api/settings/certificate.ts'
+import { registerClearTextSettingRoutes } from '../../server/api/settings/clear-text-setting.ts'
+import { registerEnrollmentRoutes } from '../../server/api/settings/enrollment.ts'
+import { registerLimitRoutes } from '../../server/api/settings/limits.ts'
+import { registerNamedSettingRoutes } from '../../server/api/settings/named-settings.ts'
+import { registerProbeSettingRoutes } from '../../server/api/settings/probes.ts'
+import { registerReadAccessRoutes } from '../../server/api/settings/read-access.ts'
+import { registerThresholdRoutes } from '../../server/api/settings/thresholds.ts'
+import { TokenUseTracker } from '../../server/api/settings/token-use.ts'
+import { fetchClusterView } from '../../server/api/status/cluster-view.ts'
+import type { AuditRecorder } from '../../server/audit/recorder.ts'
+import { requireAdminForWrites } from '../../server/auth/authorize.ts'
+import { CallerResolver } from '../../server/auth/caller-resolver.ts'
+import { registerLoginRoutes } from '../../server/auth/login.ts'
+import type { BackupMonitor } from '../../server/backup/trigger-and-monitor.ts'
+import { checkClusterHealth } from '../../server/health/cluster-check.ts'
+import { listLocalAddresses } from '../../server/peers/local-address.ts'
+import type { HttpsCertificateManager } from '../../server/pki/https-certificate-manager.ts'
+import type { ControlLoop } from './control-loop.ts'
+import { type HealthSources, readAgentSummary } from './health.ts'
+import type { ClusterDaemonDeps } from './local-server.ts'
+import type { NotifierSettings } from './notifier.ts'
+import type { RateLimits } from './rate-limits.ts'
+import type { ConsoleSessions } from './sessions.ts'
+
+/** Per local user. Low, because some requests poll every server. */
+const MAX_USER_REQUESTS_PER_SECOND = 50
+
+interface AdminApiSubsystems {
+  readonly control: ControlLoop
+  readonly audit: AuditRecorder
+  readonly httpsCertificates: HttpsCertificateManager
+  readonly limits: RateLimits
+  readonly backups: BackupMonitor
+  readonly consoleSessions: ConsoleSessions
+  readonly health: HealthSources
+  readonly notifier: NotifierSettings
+}
+
+/** The parts of the settings routes that also work in the background. The caller polls them. */
+interface SettingsWorkers {
+  readonly tokenUse: TokenUseTracker
+  readonly customChecks: CustomCheckPublisher
+}
+
+/** Registers the routes of the admin API and opens its sockets. */
+export async function serveAdminApi(
+  deps: ClusterDaemonDeps,
+  subsystems: AdminApiSubsystems,
+): Promise<SettingsWorkers> {
+  const { paths, log } = deps
+  const { audit, httpsCertificates, limits, notifier } = subsystems
+  const { sessions, monitor } = subsystems.consoleSessions
+  const api = createClusterApi(deps, subsystems)
+  notifier.registerRoutes(api)
+  const callers = new CallerResolver({ paths, sessions, log, peerOf: await loadPeerCredentialsReader() })
+  const resolveAddress = callers.resolveClientAddress.bind(callers)
+  registerLoginRoutes(api, { paths, sessions, monitor, resolveAddress, audit })
+  const workers = registerSettingsRoutes(api, deps, subsystems, callers)
+  registerCertificateRoutes(api, { paths, httpsCertificates })
+  limits.throttled.registerRoute(api)
+  await openSockets(api, callers, audit, deps)
+  return workers
+}
+
+function createClusterApi(
+  deps: ClusterDaemonDeps,
+  { control, backups, health }: AdminApiSubsystems,
+): FastifyInstance {
+  const { paths, log, configuredAddress } = deps
+  const { self, addresses, controller, executor, local, flusher, state, peers } = control
+  return createAdminApi({
+    // The monitor's own loop logs errors.
+    refreshBackupStatus: () => backups.poll().catch(() => {}),
+    self,
+    log,
+    address: addresses.address,
+    paths,
+    ownAddresses: () => (configuredAddress === undefined ? listLocalAddresses() : [configuredAddress]),
+    restart(reason) {
+      log.info(`restarting: ${reason}`)
+      deps.restart()
+    },
+    controller,
+    local,
+    flusher,
+    state,
+    peers,
+    renewSentinel: (master, epoch) => executor.restartSentinel(master, epoch),
+    agents: () => readAgentSummary(health.store),
+    check: () => checkClusterHealth(health.snapshot()),
+  })
+}
+
+function registerSettingsRoutes(
+  api: FastifyInstance,
+  { paths, log, shutdownHooks }: ClusterDaemonDeps,
+  { control, audit }: AdminApiSubsystems,
+  callers: CallerResolver,
+): SettingsWorkers {
+  const { self, controller, local, flusher, peers } = control
+  const view = () => fetchClusterView(control)
+  const resolveUser = callers.resolveUser.bind(callers)
+  const settingsDeps = { self, controller, local, flusher, peers, view, resolveUser }
+  registerNamedSettingRoutes(api, settingsDeps)
+  registerThresholdRoutes(api, settingsDeps)
+  const tokenUse = new TokenUseTracker(audit, (edit) => writeSetting(settingsDeps, 'tokenUse', edit))
+  tokenUse.registerRoute(api)
+  shutdownHooks.add('token use', () => tokenUse.flush())
+  const checkLoader = new CustomCheckLoader(paths.checks)
+  const customChecks = new CustomCheckPublisher(settingsDeps, () => checkLoader.load(), log)
+  registerCheckInputRoutes(api, settingsDeps, customChecks)
+  registerEnrollmentRoutes(api, settingsDeps)
+  registerLimitRoutes(api, settingsDeps)
+  registerClearTextSettingRoutes(api, settingsDeps)
+  registerProbeSettingRoutes(api, settingsDeps)
+  registerAlertNotificationRoute(api, settingsDeps)
+  const resolvePerson = callers.resolvePerson.bind(callers)
+  registerAcknowledgmentRoutes(api, { ...settingsDeps, audit, resolvePerson })
+  registerReadAccessRoutes(api, settingsDeps)
+  registerAuditSyslogRoutes(api, settingsDeps)
+  return { tokenUse, customChecks }
+}
+
+/** Opens the two admin API sockets: a read-only one for all users, and one for administrators. */
+async function openSockets(
+  api: FastifyInstance,
+  callers: CallerResolver,
+  audit: AuditRecorder,
+  { paths, log, shutdownHooks }: ClusterDaemonDeps,
+): Promise<void> {
+  const adminServer = createServer((request, reply) => api.routing(request, reply))
+  const { serviceUid } = callers
+  requireAdminForWrites(api, adminServer, callers, log, audit)
+  limitConnectionsPerUser(api.server, callers.peerOf, serviceUid, MAX_USER_REQUESTS_PER_SECOND)
+  logThrottledClients(api.server, 'Unix socket', log)
+  await api.ready()
+  // api.listen() cannot use socket activation, so this function also has to close the connections itself.
+  const passed = takeActivationSockets()
+  const group = readAdminGroupId(paths)
+  await listenOnGroupSocket(adminServer, paths.ctsAdminSocket, group, passed.get('cts-auth-admin'))
+  await listenOnPublicSocket(api.server, paths.ctsAuthSocket, passed.get('cts-auth'))
+  shutdownHooks.add('admin API sockets', () => {
+    adminServer.close()
+    for (const server of [adminServer, api.server]) server.closeAllConnections()
+    return api.close()
+  })
+}

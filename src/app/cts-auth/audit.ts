@@ -1,0 +1,79 @@
+import type { ServerReport } from '../../model/cluster/server-report.ts'
+import type { SpooledAuditEntry } from '../../model/protocol/audit.ts'
+import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
+import { untilAborted } from '../../platform/daemon/background-loop.ts'
+import { startLoop } from '../../platform/daemon/daemon.ts'
+import { type MasterForwardDeps, writeSettingOnMaster } from '../../server/api/core/forward-to-master.ts'
+import { AuditRecorder } from '../../server/audit/recorder.ts'
+import { AUDIT_RETENTION_INTERVAL_MS, expireAuditEntries } from '../../server/audit/retention.ts'
+import { AuditForwarder } from '../../server/audit/syslog-forwarder.ts'
+import { collectReports, findMasterReport } from '../../server/control/decide/cluster-facts.ts'
+import type { ControlDecisionInput } from '../../server/control/decide/types.ts'
+import { buildStoreKeys } from '../../store/client/keys.ts'
+import type { ControlLoop } from './control-loop.ts'
+import type { ClusterDaemonDeps, LocalServer } from './local-server.ts'
+
+/** @param getControl is first called once an entry has been recorded */
+export function createAuditRecorder(
+  { paths, log, shutdownHooks }: ClusterDaemonDeps,
+  { self }: LocalServer,
+  getControl: () => ControlLoop,
+): AuditRecorder {
+  const write = async (entries: readonly SpooledAuditEntry[]) =>
+    writeAuditEntries(getControl(), findMaster(getControl()), entries)
+  const audit = new AuditRecorder({ self, log, spoolPath: paths.auditSpool, write })
+  shutdownHooks.add('audit log', () => audit.close())
+  return audit
+}
+
+/** Stores entries on the master. Rejects if there is none, or if it is of a release without an audit log. */
+export async function writeAuditEntries(
+  deps: Omit<MasterForwardDeps, 'view'>,
+  master: ServerReport | undefined,
+  entries: readonly SpooledAuditEntry[],
+): Promise<void> {
+  if (!master) throw new Error('there is no master')
+  if (master.protocol < PROTOCOL_VERSIONS.accessControl)
+    throw new Error(`the master ${master.ip} runs an older release`)
+  await writeSettingOnMaster(deps, master.ip, 'audit', { do: 'append', entries })
+}
+
+/**
+ * Finds the master in the control loop's last reports; polling would wait for any peer that is down.
+ * @param hasServerList if true, this server's standalone store does not count: joining may replace it
+ */
+export function findAuditMaster(
+  observed: ControlDecisionInput | undefined,
+  hasServerList: boolean,
+): ServerReport | undefined {
+  if (!observed) return undefined
+  if (hasServerList) return findMasterReport([...collectReports(observed).values()])
+  return observed.mine.redis?.role === 'master' ? observed.mine : undefined
+}
+
+const findMaster = ({ observer, state }: ControlLoop): ServerReport | undefined =>
+  findAuditMaster(observer.last?.view, state.desired !== undefined)
+
+/** Starts the delivery of this server's entries and, while it is the master, retention and forwarding. */
+export function startAuditLoops(daemon: ClusterDaemonDeps, control: ControlLoop, audit: AuditRecorder): void {
+  const { self, local, controller } = control
+  const openMasterStore = async () => {
+    if (findMaster(control)?.ip !== self) return undefined
+    // The control loop reports an unreachable Redis.
+    const redis = await local.redisWithLongTimeout().catch(() => undefined)
+    return redis && { redis, keys: buildStoreKeys(controller.secrets.prefix) }
+  }
+  const forwarder = new AuditForwarder(openMasterStore, daemon.log)
+  startLoop(daemon, 'audit delivery', () => audit.poll())
+  // A frozen Redis must not delay a shutdown.
+  startLoop(
+    daemon,
+    'audit forwarding',
+    async (signal) => (await untilAborted(forwarder.poll(signal), signal)) ?? 0,
+  )
+  startLoop(daemon, 'audit retention', async (signal) => {
+    const expire = openMasterStore().then((store) => store && expireAuditEntries(store, Date.now()))
+    await untilAborted(expire, signal)
+    return AUDIT_RETENTION_INTERVAL_MS
+  })
+}

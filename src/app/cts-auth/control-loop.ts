@@ -1,0 +1,170 @@
+import {
+  type ClusterSecrets,
+  generateAdminPassword,
+  readAdminPassword,
+  readSecrets,
+  repairSecrets,
+} from '../../config/secrets.ts'
+import type { ServerReport } from '../../model/cluster/server-report.ts'
+import { controllerReasons } from '../../model/messages/controller-reasons.ts'
+import { startLoop } from '../../platform/daemon/daemon.ts'
+import { createSupervisor, type ServiceSupervisor } from '../../platform/daemon/supervisor.ts'
+import { DamagedFileError, quarantineFile } from '../../platform/files.ts'
+import { errorMessage, type Logger } from '../../platform/log.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
+import type { AuditRecorder } from '../../server/audit/recorder.ts'
+import { ClusterKeyStore } from '../../server/control/act/cluster-key-store.ts'
+import { ActionExecutor } from '../../server/control/act/executor.ts'
+import { KeyRotator } from '../../server/control/act/key-rotator.ts'
+import { ClusterController, withWatchdog } from '../../server/control/controller.ts'
+import { collectReports } from '../../server/control/decide/cluster-facts.ts'
+import type { ControlDecisionInput } from '../../server/control/decide/types.ts'
+import { ControlLoopObserver } from '../../server/health/loop-observer.ts'
+import { PeerClient } from '../../server/peers/client.ts'
+import { ensureRedisCertificate } from '../../server/pki/service-certificates.ts'
+import { HairpinRedirect } from '../../server/ratelimit/hairpin-redirect.ts'
+import { AdminConnections } from '../../server/redis/admin-connections.ts'
+import { findOutdatedServices } from '../../server/redis/config.ts'
+import { DiskFlusher } from '../../server/redis/disk-flusher.ts'
+import { hasAdminSocket } from '../../store/client/admin-connection.ts'
+import { shortenFingerprint } from '../../text/net/fingerprint.ts'
+import { VERSION } from '../../version.ts'
+import type { ClusterDaemonDeps, LocalServer } from './local-server.ts'
+
+/** Services that keep presenting their old certificate until they are restarted. */
+const TLS_SERVICES = ['redis', 'sentinel'] as const
+
+/** The control loop, and its connections to the local Redis and to the peers. */
+export interface ControlLoop extends LocalServer {
+  readonly controller: ClusterController
+  readonly executor: ActionExecutor
+  readonly observer: ControlLoopObserver<ControlDecisionInput>
+  readonly keys: ClusterKeyStore
+  readonly services: ServiceSupervisor
+  readonly local: AdminConnections
+  /** Undefined until this server has an address. */
+  readonly peers: PeerClient | undefined
+  readonly flusher: DiskFlusher
+  /** Adds a subsystem's fields to every report of this server. */
+  addReportFields(read: () => Partial<ServerReport>): void
+}
+
+/** Repairs this server's secrets and builds the control loop, without starting it. */
+export async function createControlLoop(
+  deps: ClusterDaemonDeps,
+  server: LocalServer,
+  audit: AuditRecorder,
+): Promise<ControlLoop> {
+  const { paths, log, systemd, shutdownHooks } = deps
+  const { identity, state, addresses, self } = server
+  const { address, bindAddress } = addresses
+  recoverLostCredentials(deps, server)
+  const keys = new ClusterKeyStore(paths, log.warning)
+  const services = createSupervisor(paths)
+  const admin = readAdminPassword(paths) ?? (await resetAdminPassword(paths, services, log))
+  const wakeController = () => controller.wakeUp()
+  const local = new AdminConnections(paths, address, () => keys.secrets, wakeController, bindAddress)
+  shutdownHooks.add('Redis admin connections', () => local.close())
+  const candidates = () => controller.candidates()
+  const peers = address
+    ? new PeerClient(identity, state, address, candidates, wakeController, bindAddress)
+    : undefined
+  if (peers) shutdownHooks.add('peer connections', () => peers.close())
+  const outdated = ensureRedisCertificate(paths, identity, log.warning)
+    ? TLS_SERVICES
+    : findOutdatedServices(paths)
+  const shared = { services, local, state, peers, log }
+  const executor = new ActionExecutor({ ...shared, paths, ...addresses, keys, admin, outdated })
+  const rotator = new KeyRotator({
+    ...shared,
+    keys,
+    evict: (removedServers) => executor.membership.evictRemovedServers(removedServers),
+    audit: (event) => audit.record(event),
+  })
+  // Each start of Redis or Sentinel tries again.
+  await executor.handover.update().catch((error: unknown) => log.warning(errorMessage(error)))
+  const { fingerprint, certificate } = identity
+  const observer = new ControlLoopObserver<ControlDecisionInput>()
+  const reportSources: (() => Partial<ServerReport>)[] = [() => ({ auditBacklog: audit.backlog })]
+  const controller = new ClusterController({
+    ...shared,
+    self,
+    version: VERSION,
+    certificates: { fingerprint, certificate },
+    executor,
+    rotator,
+    extraFields: () => Object.assign({}, ...reportSources.map((read) => read())),
+    listener: withWatchdog(observer, () =>
+      systemd.alive(controllerReasons.format(controller.decision.reason)),
+    ),
+  })
+
+  const flusher = new DiskFlusher({
+    local,
+    prefix: () => controller.secrets.prefix,
+    listPeers: () => (state.desired?.formed ? state.desired.order.filter((ip) => ip !== self) : []),
+    findReport: (ip) => observer.last && collectReports(observer.last.view).get(ip),
+    flushPeer: (ip, position) => peers!.flush(ip, position),
+  })
+  const addReportFields = (read: () => Partial<ServerReport>) => void reportSources.push(read)
+  return { ...server, controller, executor, observer, keys, services, local, peers, flusher, addReportFields }
+}
+
+/** Starts the loop, which starts Redis and Sentinel. */
+export async function startControlLoop(
+  deps: ClusterDaemonDeps,
+  { addresses, controller }: ControlLoop,
+): Promise<void> {
+  const { log, shutdownHooks } = deps
+  const hairpin = new HairpinRedirect(addresses, log)
+  shutdownHooks.add('hairpin redirect', () => hairpin.stop())
+  // Before the control loop, so that the first connections of a new Sentinel are redirected.
+  await hairpin.poll()
+  startLoop(deps, 'hairpin redirect check', () => hairpin.poll())
+  controller.start()
+  shutdownHooks.add('control loop', () => controller.stop())
+}
+
+/** Reports a lost certificate, and makes a member that lost the cluster secrets join again. */
+function recoverLostCredentials(
+  { paths, log }: ClusterDaemonDeps,
+  { identity, state, self }: LocalServer,
+): void {
+  if (identity.isNew && state.desired)
+    log.warning(
+      `this server's certificate was lost, and its peers do not trust the new one. On one of the peers, run: netq config ts trust server ${self} fingerprint ${shortenFingerprint(identity.fingerprint)}`,
+    )
+  repairSecrets(paths, log.warning)
+  if (state.desired?.formed && !readMemberSecrets(paths, log)) {
+    log.warning(
+      'the cluster secrets are missing on this server; it will rejoin the cluster and resync its data',
+    )
+    state.setDesired({ ...state.desired, formed: false })
+  }
+}
+
+/** Returns undefined if the secrets are missing or corrupt: a member can fetch them from its peers again. */
+function readMemberSecrets(paths: InstallPaths, log: Logger): ClusterSecrets | undefined {
+  try {
+    return readSecrets(paths)
+  } catch (error) {
+    if (!(error instanceof DamagedFileError)) throw error
+    log.warning(`${paths.secrets} is corrupt and was moved to ${quarantineFile(paths.secrets)}`)
+    return undefined
+  }
+}
+
+/** Generates a new admin password and stops the services that use the lost one; the loop restarts them. */
+async function resetAdminPassword(
+  paths: InstallPaths,
+  services: ServiceSupervisor,
+  log: Logger,
+): Promise<string> {
+  const password = generateAdminPassword(paths, log.warning)
+  for (const service of ['sentinel', 'redis'] as const) {
+    if (!hasAdminSocket(paths, service) || !(await services.running(service))) continue
+    log.warning(`the admin password (${paths.adminPassword}) is lost; restarting ${service} with a new one`)
+    await services.stop(service)
+  }
+  return password
+}

@@ -1,0 +1,82 @@
+import { logThrottledClients } from '../../http/connection-limiter.ts'
+import { HISTORY_STATS_PATH, historyStatsSchema } from '../../model/protocol/history-stats.ts'
+import { HEALTH_PORT } from '../../model/protocol/local-api.ts'
+import { QUERY_LATENCY_PATH, queryLatenciesSchema } from '../../model/protocol/query-latency.ts'
+import { errorMessage } from '../../platform/log.ts'
+import { callDaemon } from '../../platform/net/rpc-client.ts'
+import { listenOnServerAddress } from '../../platform/net/server-addresses.ts'
+import { evaluateLiveness } from '../../query/core/agent-liveness.ts'
+import type { AgentHealthSummary } from '../../server/api/status/show-servers.ts'
+import { createHealthServer } from '../../server/health/http.ts'
+import { StoreStatsReader } from '../../server/health/store-stats.ts'
+import type { HealthSnapshot } from '../../server/health/types.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { VERSION } from '../../version.ts'
+import type { ControlLoop } from './control-loop.ts'
+import { buildHealthSnapshot } from './health-snapshot.ts'
+import type { ClusterDaemonDeps, LocalServer } from './local-server.ts'
+import type { RateLimits } from './rate-limits.ts'
+
+/** Longest time that a metrics request waits for netq-history. */
+const HISTORY_STATS_TIMEOUT_MS = 900
+const QUERY_LATENCY_TIMEOUT_MS = 1000
+
+/** The inputs of the health endpoints, `show server` and `netq config ts check`. */
+export interface HealthSources {
+  readonly store: StoreStatsReader
+  snapshot(): HealthSnapshot
+}
+
+export function createHealthSources(
+  { paths, shutdownHooks }: ClusterDaemonDeps,
+  { controller, observer }: ControlLoop,
+  { connectionLimiter }: RateLimits,
+): HealthSources {
+  const store = new StoreStatsReader({ paths, secrets: () => controller.secrets }, evaluateLiveness)
+  shutdownHooks.add('Redis health connection', () => store.close())
+  return { store, snapshot: () => buildHealthSnapshot(observer, controller, connectionLimiter.stats) }
+}
+
+export async function readAgentSummary(store: StoreStatsReader): Promise<AgentHealthSummary | undefined> {
+  const stats = await store.readStats().catch(() => undefined)
+  if (!stats) return undefined
+  const { fresh, waiting, rotten } = stats.agents
+  return {
+    description: `${fresh} fresh, ${waiting} waiting, ${rotten} rotten; ${pluralize(stats.spooledSum, 'batch', 'batches')} spooled`,
+    reporting: stats.reporting,
+  }
+}
+
+/** Starts the health and metrics server. It is optional, so a port in use only causes a warning. */
+export async function serveHealth(
+  { paths, log, shutdownHooks }: ClusterDaemonDeps,
+  { addresses }: LocalServer,
+  { store, snapshot }: HealthSources,
+  { throttled }: RateLimits,
+): Promise<void> {
+  const readHistoryStats = () =>
+    callDaemon(paths.historySocket, HISTORY_STATS_PATH, {}, HISTORY_STATS_TIMEOUT_MS, {
+      schema: historyStatsSchema,
+    })
+  const readQueryLatencies = () =>
+    callDaemon(paths.netqdSocket, QUERY_LATENCY_PATH, {}, QUERY_LATENCY_TIMEOUT_MS, {
+      schema: queryLatenciesSchema,
+    })
+  const server = createHealthServer({
+    version: VERSION,
+    log,
+    store,
+    snapshot,
+    readHistoryStats,
+    readQueryLatencies,
+  })
+  logThrottledClients(server.server, `port ${HEALTH_PORT}`, log, throttled.add)
+  shutdownHooks.add('health server', () => server.close())
+  try {
+    await listenOnServerAddress(addresses, (host) => server.listen({ host, port: HEALTH_PORT }))
+  } catch (error) {
+    log.warning(
+      `cannot open the health and metrics port (other functions are not affected): ${errorMessage(error)}`,
+    )
+  }
+}

@@ -1,0 +1,45 @@
+import { hostname } from 'node:os'
+import type { DaemonDeps } from '../../platform/daemon/daemon.ts'
+import type { ServerAddresses } from '../../platform/net/server-addresses.ts'
+import { requireSupportedFileFormats } from '../../platform/versioned-files.ts'
+import { ClusterState } from '../../server/peers/cluster-state.ts'
+import { listLocalAddresses, waitForLocalAddress } from '../../server/peers/local-address.ts'
+import { loadOrCreateTlsIdentity, type ServerTlsIdentity } from '../../server/pki/identity.ts'
+import { listServerNames } from '../../server/pki/server-names.ts'
+import { ensureHttpsCertificate } from '../../server/pki/service-certificates.ts'
+
+export interface ClusterDaemonDeps extends Omit<DaemonDeps, 'address'> {
+  /** Address to use. If undefined, the local address that appears in the server list is used. */
+  readonly configuredAddress: string | undefined
+  /** Shuts down cleanly, so that the next process starts with the new configuration. */
+  readonly restart: () => void
+}
+
+/** This server's identity, address and cluster configuration. */
+export interface LocalServer {
+  readonly identity: ServerTlsIdentity
+  readonly state: ClusterState
+  readonly addresses: ServerAddresses
+  /** The address by which this server appears in reports: the loopback address until it has its own. */
+  readonly self: string
+}
+
+/** Lists the names that this server's HTTPS certificate must cover. */
+export const listCertificateNames = (announced: string | undefined): readonly string[] =>
+  listServerNames(hostname(), [...(announced === undefined ? [] : [announced]), ...listLocalAddresses()])
+
+/** Loads or creates this server's files, and waits until its address in the server list is up. */
+export async function loadLocalServer({
+  paths,
+  configuredAddress,
+  bindAddress,
+  log,
+}: ClusterDaemonDeps): Promise<LocalServer> {
+  requireSupportedFileFormats(paths, 'cts-auth')
+  const identity = loadOrCreateTlsIdentity(paths, log.warning)
+  ensureHttpsCertificate(paths, identity, log.warning, listCertificateNames(configuredAddress))
+  const state = new ClusterState(paths)
+  state.load(log.warning)
+  const address = configuredAddress ?? (await waitForLocalAddress(state, log))
+  return { identity, state, addresses: { address, bindAddress }, self: address ?? '127.0.0.1' }
+}

@@ -1,0 +1,66 @@
+import type { FastifyInstance } from 'fastify'
+import type { ClusterView } from '../../model/protocol/local-api.ts'
+import { registerNotifierRoutes } from '../../notifier/api.ts'
+import { requireMasterAddress } from '../../notifier/notifier.ts'
+import { readNotifierSilenceSeconds } from '../../notifier/status-file.ts'
+import { createLocalMasterStore, createRemoteMasterStore } from '../../notifier/store/master-proxy.ts'
+import { type MasterStoreOperations, NotifierRedisConnections } from '../../notifier/store/notifier-store.ts'
+import { guardSettingsProtocol } from '../../notifier/store/protocol-guard.ts'
+import { NotifierSettingsSync } from '../../notifier/store/settings-sync.ts'
+import { requireProtocol } from '../../server/api/core/require-protocol.ts'
+import { fetchClusterView } from '../../server/api/status/cluster-view.ts'
+import type { AuditRecorder } from '../../server/audit/recorder.ts'
+import type { ControlLoop } from './control-loop.ts'
+import type { ClusterDaemonDeps } from './local-server.ts'
+
+/** Interval at which netq.yml is compared with the cluster-wide notifier settings. */
+const SETTINGS_SYNC_INTERVAL_MS = 1000
+
+/** Access to the cluster-wide notifier settings, which cts-auth keeps in sync with netq.yml. */
+export interface NotifierSettings {
+  /** Opens the settings of this server, which must be the master. */
+  openLocalStore(): Promise<MasterStoreOperations>
+  registerRoutes(api: FastifyInstance): void
+  /** @returns the delay until the next sync, in milliseconds */
+  sync(): Promise<number>
+}
+
+export function createNotifierSettings(
+  { paths, log, shutdownHooks }: ClusterDaemonDeps,
+  control: ControlLoop,
+  audit: AuditRecorder,
+): NotifierSettings {
+  const { self, controller, local, peers, flusher, services } = control
+  control.addReportFields(() => {
+    const silentSeconds = readNotifierSilenceSeconds(paths)
+    return silentSeconds === undefined ? {} : { notifierSilentSeconds: silentSeconds }
+  })
+  const notifierStore = new NotifierRedisConnections(paths)
+  shutdownHooks.add('Redis notifier connections', () => notifierStore.close())
+  const view = () => fetchClusterView({ self, controller, local })
+  const settingsSync = new NotifierSettingsSync(paths, log, (version) => {
+    const change = { action: 'notifier settings edit', arguments: { file: paths.netqConfig, version } }
+    audit.record({ user: '(unknown)', source: 'file', ...change, result: 'succeeded' })
+  })
+  const openLocalStore = async () =>
+    createLocalMasterStore(await notifierStore.store(), () => flusher.commit())
+  const master = async (clusterView: ClusterView) => {
+    const ip = requireMasterAddress(clusterView)
+    const masterStore =
+      ip === self || !peers
+        ? await openLocalStore()
+        : createRemoteMasterStore((request) => peers.notifier(ip, request))
+    return guardSettingsProtocol(masterStore, (version) => requireProtocol({ controller }, version))
+  }
+  return {
+    openLocalStore,
+    registerRoutes: (api) =>
+      registerNotifierRoutes(api, { paths, local: notifierStore, services, log, settingsSync, view, master }),
+    async sync() {
+      // While Redis is down there is nothing to compare, and the control loop reports the outage.
+      const store = await notifierStore.store().catch(() => undefined)
+      if (store) await settingsSync.sync(store, async () => master(await view()))
+      return SETTINGS_SYNC_INTERVAL_MS
+    },
+  }
+}

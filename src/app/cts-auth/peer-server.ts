@@ -1,0 +1,79 @@
+import { logThrottledClients } from '../../http/connection-limiter.ts'
+import { MAX_HISTORY_BODY_BYTES, PEER_PORT } from '../../model/protocol/peer.ts'
+import { handleNotifierRequest } from '../../notifier/store/master-proxy.ts'
+import { callDaemon } from '../../platform/net/rpc-client.ts'
+import { listenOnServerAddress } from '../../platform/net/server-addresses.ts'
+import { handleRestoreStagingRequest } from '../../server/api/cluster/remote-restore-staging.ts'
+import { writeSettingLocally } from '../../server/api/core/forward-to-master.ts'
+import { listLocalClients } from '../../server/api/security/server-clients.ts'
+import { removeHostsLocally } from '../../server/api/settings/decommission.ts'
+import { createPeerServer } from '../../server/peers/server.ts'
+import { openStatsStore } from '../../stats/backend.ts'
+import { handleStatsPeerRequest } from '../../stats/peer-client.ts'
+import type { ControlLoop } from './control-loop.ts'
+import type { ClusterDaemonDeps } from './local-server.ts'
+import type { NotifierSettings } from './notifier.ts'
+import type { RateLimits } from './rate-limits.ts'
+
+/** Opens the port on which the other servers reach this one. */
+export async function servePeers(
+  { paths, log, shutdownHooks }: ClusterDaemonDeps,
+  control: ControlLoop,
+  { peerSources, throttled }: RateLimits,
+  notifier: NotifierSettings,
+): Promise<void> {
+  const { self, identity, addresses, state, controller, executor, keys, local, flusher } = control
+  const statsStore = openStatsStore(paths)
+  const server = createPeerServer(identity, state, {
+    log,
+    report: () => controller.report(),
+    clusterKey: (ip, protocol) => {
+      state.requireMember()
+      const sharedKeys = keys.share(ip, protocol)
+      log.info(`sent the cluster secrets to ${ip}`)
+      return sharedKeys
+    },
+    vote: (ip, epoch) => state.voteFor(epoch, ip),
+    failover: (ip, epoch) => executor.failover(ip, epoch),
+    cancel: (id, ip) => controller.cancel(id, ip),
+    promote: (ip, offset, isAwaited) => executor.switchover.promote(ip, offset, isAwaited),
+    wakeUp: () => controller.wakeUp(),
+    restartSentinel: (master, epoch) => executor.restartSentinel(master, epoch),
+    trust: (server, fingerprint, ip) => {
+      if (server === self || state.pin(server) === fingerprint) return
+      state.setPin(server, fingerprint)
+      log.info(`trusting certificate ${fingerprint} of ${server}, as requested by an operator on ${ip}`)
+      controller.wakeUp()
+    },
+    candidates: () => controller.candidates(),
+    sources: peerSources,
+    flush: (position) => flusher.flushLocal(position),
+    stage: async (request) => {
+      state.requireMember()
+      await handleRestoreStagingRequest(request, local, controller.secrets.prefix)
+    },
+    notifier: async (request) => {
+      state.requireMember()
+      return handleNotifierRequest(request, await notifier.openLocalStore())
+    },
+    decommission: async (removal) => {
+      state.requireMember()
+      return removeHostsLocally({ local, controller, flusher }, removal)
+    },
+    writeSetting: async (kind, edit) => {
+      state.requireMember()
+      return writeSettingLocally({ local, controller, flusher }, kind, edit)
+    },
+    listClients: () => {
+      state.requireMember()
+      return listLocalClients({ self, paths, local, controller })
+    },
+    stats: (request) => handleStatsPeerRequest(statsStore, request),
+    readHistory: (request) =>
+      callDaemon(paths.historySocket, '/v1/past', request, undefined, { maxBytes: MAX_HISTORY_BODY_BYTES }),
+  })
+  logThrottledClients(server.server, `port ${PEER_PORT}`, log, throttled.add)
+  // Listen even without an address, so that a peer learns that this server has no server list yet.
+  await listenOnServerAddress(addresses, (host) => server.listen({ host, port: PEER_PORT }))
+  shutdownHooks.add('peer server', () => server.close())
+}
