@@ -38,7 +38,8 @@ export async function renderConfigurationPage(): Promise<string> {
     prose(`netq reads \`/etc/netq/netq.yml\`, and then \`/etc/netq/config.d/*.yml\` in name order. A later file
       overrides an earlier one key by key. Every file and every section is optional. An unknown key or an
       invalid value is an error, which is reported with its file and line. [YAML files](yaml.md) describes the
-      accepted spellings, and how a \`netq.yml\` of NVIDIA NetQ is read.
+      accepted file names and spellings, the names that a node upgraded from 0.1.0 ignores, and how a
+      \`netq.yml\` of NVIDIA NetQ is read.
 
       The \`netq config\` [commands](cli.md) edit the agent and notifier sections for you. Cluster membership,
       limits, history retention and tokens are not in these files: set them with \`netq config ts\`.

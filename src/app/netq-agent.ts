@@ -10,6 +10,7 @@ import { InterfaceCounterSampler } from '../agent/sample/interface-counters.ts'
 import { createTableSampler } from '../agent/sample/table-sampler.ts'
 import { UserCommandRunner } from '../agent/user-commands.ts'
 import { readNetqConfig } from '../config/netq-yml.ts'
+import { recordFileNamePolicy } from '../config/yaml-files.ts'
 import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'
 import { errorMessage, type LogLevel } from '../platform/log.ts'
 import { toVrfDevice } from '../platform/native/vrf.ts'
@@ -29,8 +30,14 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
   async start(): Promise<void> {
     const { paths, log, systemd, shutdownHooks, logLevel } = this.deps
     requireSupportedFileFormats(paths, 'netq-agent')
-    const { agent: config, userCommands } = await readNetqConfig(paths)
+    const { agent: config, userCommands, warnings } = await readNetqConfig(paths)
+    for (const warning of warnings) log.warning(warning)
     logLevel(config.logLevel)
+    try {
+      recordFileNamePolicy(paths)
+    } catch (error) {
+      log.warning(`cannot write ${paths.fileNamePolicy}: ${errorMessage(error)}`)
+    }
     const vrf = toVrfDevice(config.vrf)
     const createSource = (rows: RowSink, samples: SampleSink) => {
       const onSourceRead = createTableSampler(samples)

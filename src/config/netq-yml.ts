@@ -1,6 +1,4 @@
-import { dirname, join } from 'node:path'
 import type { z } from 'zod'
-import { listDirectory } from '../platform/files.ts'
 import type { LogLevel } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { normalizeServerAddress } from '../text/net/ip.ts'
@@ -9,12 +7,13 @@ import { omitLegacyServer, readLegacyServers } from './legacy-netq-yml.ts'
 import { findServerListProblem } from './server-list-validation.ts'
 import { normalizeSpaces, readUserTextIfExists } from './text-decoding.ts'
 import { toUserCommands, type UserCommand, userCommandsSchema } from './user-commands.ts'
-import { listYamlFiles } from './yaml-files.ts'
+import { selectConfigFiles } from './yaml-files.ts'
 import {
   ConfigError,
   type ConfigIssue,
   configFileSchema,
   createConfigIssue,
+  formatIssue,
   isNotifierSection,
   type ParsedYamlFile,
   parseYamlFile,
@@ -43,6 +42,8 @@ export interface NetqConfig {
   readonly backup: BackupSettings
   /** Operator-defined commands that the agent runs and reports as services. */
   readonly userCommands: readonly UserCommand[]
+  /** Files and YAML tags that were ignored, one line each. */
+  readonly warnings: readonly string[]
 }
 
 /** Schedule and retention of cts-backup on a telemetry server. */
@@ -72,7 +73,9 @@ export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
   const stats: Section<'netq-stats'> = {}
   const backup: Section<'netq-backup'> = {}
   let userCommands: readonly UserCommand[] = []
-  for (const path of listConfigFiles(paths)) {
+  const { files, ignored } = selectConfigFiles(paths)
+  const warnings = [...ignored]
+  for (const path of files) {
     const text = readUserTextIfExists(path)
     if (text === undefined) continue
     const read = await readConfigFile(path, text, schema, z).catch((error: unknown) => {
@@ -82,6 +85,7 @@ export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
     if (!read) continue
     const { parsed, legacy } = read
     issues.push(...legacy.issues)
+    warnings.push(...parsed.warnings)
     const result = schema.safeParse(omitLegacyServer(parsed))
     if (result.success) {
       Object.assign(agent, legacy.keys, result.data['netq-agent'])
@@ -89,7 +93,14 @@ export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
       Object.assign(backup, result.data['netq-backup'])
       const commands = result.data['user-commands']
       if (commands) userCommands = toUserCommands(commands)
-    } else issues.push(...result.error.issues.flatMap((issue) => toConfigIssues(issue, parsed)))
+    } else {
+      const errors = result.error.issues.flatMap((issue) => toConfigIssues(issue, parsed))
+      // An ignored tag, as in `user-commands: !include x.yml`, explains the error in its line.
+      issues.push(
+        ...errors,
+        ...parsed.warnings.filter(({ line }) => errors.some((error) => error.line === line)),
+      )
+    }
     if (path !== paths.netqConfig) issues.push(...findMisplacedSections(parsed, paths.netqConfig))
   }
   if (issues.length > 0) throw new ConfigError(issues)
@@ -108,25 +119,13 @@ export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
     stats: { retentionDays: parseDays(stats.retention ?? '30d') },
     backup: { intervalMs: parseDuration(interval)!, on, keep, maxAgeMs: parseDuration(max_age)! },
     userCommands,
+    warnings: warnings.map(formatIssue),
   }
 }
 
 async function readConfigFile(path: string, text: string, schema: z.ZodType, zod: typeof z) {
   const parsed = await parseYamlFile(path, text, schema)
   return { parsed, legacy: readLegacyServers(parsed, zod, serverSchemas(zod)) }
-}
-
-/** Lists the config files in order of increasing precedence. netq.yml overrides a netq.yaml next to it. */
-export function listConfigFiles({ netqConfig, netqConfigDir }: InstallPaths): string[] {
-  const directory = dirname(netqConfig)
-  const variants = listDirectory(directory).filter(
-    (name) => /^netq\.ya?ml$/i.test(name) && name !== 'netq.yml',
-  )
-  return [
-    ...variants.sort().map((name) => join(directory, name)),
-    netqConfig,
-    ...listYamlFiles(netqConfigDir),
-  ]
 }
 
 function findMisplacedSections(file: ParsedYamlFile, netqConfig: string): ConfigIssue[] {

@@ -1,8 +1,9 @@
 import type { Document } from 'yaml'
 import type { z } from 'zod'
 import { normalizeSpaces } from './text-decoding.ts'
-import { loadYaml } from './yaml/library.ts'
-import { parseYamlSyntax, type YamlProblem, type YamlSyntax } from './yaml/parser.ts'
+import { loadYaml, type YamlProblem } from './yaml/library.ts'
+import { parseYamlSyntax, type YamlSyntax } from './yaml/parser.ts'
+import { findIgnoredTags } from './yaml/tags.ts'
 import { YamlValueReader } from './yaml/values.ts'
 
 const NOTIFIER_SECTIONS = [
@@ -58,7 +59,7 @@ export class ConfigError extends Error {
   }
 }
 
-function formatIssue({ path, line, message }: ConfigIssue): string {
+export function formatIssue({ path, line, message }: ConfigIssue): string {
   return `${path}${line === undefined ? '' : `, line ${line}`}: ${message}`
 }
 
@@ -67,6 +68,8 @@ export interface ParsedYamlFile extends YamlSyntax {
   readonly path: string
   /** The document as plain values; {} for an empty file. */
   readonly value: Record<string, unknown>
+  /** The YAML tags that were ignored. */
+  readonly warnings: readonly ConfigIssue[]
   /** Returns the values with the types that another schema wants. Throws like parseYamlFile. */
   readAs(schema: z.ZodType): Record<string, unknown>
 }
@@ -80,14 +83,12 @@ export async function parseYamlFile(path: string, text: string, schema?: z.ZodTy
   await loadYaml()
   const { problems, ...syntax } = parseYamlSyntax(text)
   const { document } = syntax
+  const toIssue = ({ offset, message }: YamlProblem) =>
+    createIssueAtOffset({ path, ...syntax }, offset, message)
   const throwIfAny = (found: readonly YamlProblem[]) => {
-    const issues = found.map(({ offset, message }) =>
-      createIssueAtOffset({ path, ...syntax }, offset, message),
-    )
-    if (issues.length > 0) throw new ConfigError(issues)
+    if (found.length > 0) throw new ConfigError(found.map(toIssue))
   }
-  const readAs = (wanted?: z.ZodType) => {
-    const reader = new YamlValueReader(document)
+  const readWith = (reader: YamlValueReader, wanted?: z.ZodType) => {
     const value = reader.read(document.contents, wanted) ?? {}
     throwIfAny(reader.problems)
     if (typeof value !== 'object' || Array.isArray(value))
@@ -95,7 +96,11 @@ export async function parseYamlFile(path: string, text: string, schema?: z.ZodTy
     return value as Record<string, unknown>
   }
   throwIfAny(problems)
-  return { path, ...syntax, value: readAs(schema), readAs }
+  const reader = new YamlValueReader(document, { dropsTagsFromInvalidText: true })
+  const value = readWith(reader, schema)
+  const warnings = [...findIgnoredTags(document), ...reader.warnings].sort((a, b) => a.offset - b.offset)
+  const readAs = (wanted: z.ZodType) => readWith(new YamlValueReader(document), wanted)
+  return { path, ...syntax, value, warnings: warnings.map(toIssue), readAs }
 }
 
 const NOT_A_MAPPING = 'expected a section such as `netq-agent:`, or other keys with values, at the top level'

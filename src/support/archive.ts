@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process'
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { listConfigFiles } from '../config/netq-yml.ts'
 import { readUserTextIfExists } from '../config/text-decoding.ts'
+import { selectConfigFiles } from '../config/yaml-files.ts'
 import { parseYamlFile } from '../config/yaml-validation.ts'
 import { commitTempFile } from '../platform/files.ts'
 import { collectSupportFiles, type SupportContext } from './collect.ts'
@@ -17,7 +17,9 @@ import { SecretRedactor } from './redact.ts'
 export async function createSupportArchive(context: SupportContext, name: string): Promise<string> {
   const { paths } = context
   const redactor = new SecretRedactor(context.secrets)
-  for (const path of listConfigFiles(paths)) {
+  // The archive includes the ignored files too.
+  const { files, ignored } = selectConfigFiles(paths)
+  for (const path of [...files, ...ignored.map((issue) => issue.path)]) {
     const text = readUserTextIfExists(path) ?? ''
     const parsed = await parseYamlFile(path, text).catch(() => undefined)
     if (parsed) redactor.learnFrom(parsed.value)

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { recordFileNamePolicy } from '../../config/yaml-files.ts'
 import { deriveReadCredential, formatNodeIdentity } from '../../model/protocol/read-access.ts'
 import { replaceFileForServiceGroup } from '../../platform/accounts.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
@@ -32,6 +33,8 @@ export class NodeIdentityPublisher {
     })
     if (text === this.published) return
     try {
+      // The identity file would otherwise make a node from release 0.1.0 look as if it had run 0.2.0.
+      recordFileNamePolicy(paths)
       replaceFileForServiceGroup(paths, paths.nodeIdentity, `${text}\n`)
       this.published = text
     } catch (error) {

@@ -2,7 +2,7 @@
 
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { listConfigFiles, type NetqConfig, readNetqConfig, VRF_NAME_PATTERN } from '../../config/netq-yml.ts'
+import { type NetqConfig, readNetqConfig, VRF_NAME_PATTERN } from '../../config/netq-yml.ts'
 import {
   type AgentServers,
   writeAgentLogLevel,
@@ -11,6 +11,7 @@ import {
 } from '../../config/netq-yml-edit.ts'
 import { API_TOKEN_PATTERN, writeNodeApiToken } from '../../config/node-api-token.ts'
 import { validateServerList } from '../../config/server-list-validation.ts'
+import { selectConfigFiles } from '../../config/yaml-files.ts'
 import { ConfigError } from '../../config/yaml-validation.ts'
 import { EXIT_STATUS, UserError } from '../../model/messages/exit-status.ts'
 import { createSupervisor, type ServiceName } from '../../platform/daemon/supervisor.ts'
@@ -19,7 +20,7 @@ import { errorMessage } from '../../platform/log.ts'
 import { type InstallPaths, resolvePaths } from '../../platform/paths.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { toSafeJson } from '../../text/format/json.ts'
-import { formatTable } from '../../text/format/table.ts'
+import { formatTable, toPrintable } from '../../text/format/table.ts'
 import type { CommandContext, CommandHandler } from '../core/command.ts'
 import { type CommandIo, printCommandError, printResult } from '../core/io.ts'
 import { readSecretLine } from '../core/secret-input.ts'
@@ -53,13 +54,20 @@ function requireRoot(paths: InstallPaths, command: string): void {
  * not world-readable.
  * @param command the command line without `netq`, for the sudo hint
  */
-async function readAgentConfig(paths: InstallPaths, command: string): Promise<AgentConfig> {
+async function readAgentConfig(paths: InstallPaths, command: string, io: CommandIo): Promise<AgentConfig> {
   try {
-    return (await readNetqConfig(paths)).agent
+    return await readAndWarn(paths, io)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error
     throw new RootRequiredError(`${paths.netqConfig} is not readable by this user. Run: sudo netq ${command}`)
   }
+}
+
+/** Reads the agent configuration, and prints its warnings on standard error. */
+async function readAndWarn(paths: InstallPaths, io: CommandIo): Promise<AgentConfig> {
+  const { agent, warnings } = await readNetqConfig(paths)
+  for (const warning of warnings) await io.err(`Warning: ${toPrintable(warning)}\n`)
+  return agent
 }
 
 /** These print one line, on standard output or standard error, and return the exit status. */
@@ -90,7 +98,7 @@ function defineShowCommand(
     const paths = getNodePaths(context)
     let agent: AgentConfig
     try {
-      agent = await readAgentConfig(paths, command)
+      agent = await readAgentConfig(paths, command, context.io)
     } catch (error) {
       if (error instanceof RootRequiredError) throw error
       const sentence = `The netq-agent configuration is invalid:\n${formatConfigError(error)}`
@@ -146,7 +154,7 @@ export const showAgentServers = defineShowCommand('config show server', async (a
 })
 
 export const showAgentLogLevel: CommandHandler = async ({ json }, context) => {
-  const { logLevel } = await readAgentConfig(getNodePaths(context), 'config show agent loglevel')
+  const { logLevel } = await readAgentConfig(getNodePaths(context), 'config show agent loglevel', context.io)
   return succeed(context.io, json ? toSafeJson({ loglevel: logLevel }, 4) : `Log level: ${logLevel}`)
 }
 
@@ -281,8 +289,8 @@ async function reportEffectiveServers(
       `VRF ${agent.vrf} does not exist on this node. netq-agent and netqd cannot reach any server until it is created.\n`,
     )
   if (isEffective) return EXIT_STATUS.success
-  const overrides = listConfigFiles(paths)
-    .filter((path) => path !== paths.netqConfig)
+  const overrides = selectConfigFiles(paths)
+    .files.filter((path) => path !== paths.netqConfig)
     .join(', ')
   return fail(io, `The setting in ${paths.netqConfig} is overridden by ${overrides}. Change it there.`)
 }
@@ -325,6 +333,8 @@ export const controlAgentService: CommandHandler = async (args, context) => {
     await io.out('netq-agent is not running. To start it, run: netq config start agent\n')
     return EXIT_STATUS.negative
   }
+  // The status of a running agent does not depend on whether this user can load the files.
+  await readAndWarn(paths, io).catch(() => {})
   const { status } = readLocalAgentState(paths, running.pid)
   const since = status ? `: ${status.sentence} (for ${formatAge(Date.now() - status.since)})` : ''
   const warnings = status ? listAgentWarnings({ status }, status.servers, Date.now()) : []
@@ -337,7 +347,7 @@ export const controlAgentService: CommandHandler = async (args, context) => {
  */
 async function launchAgent(paths: InstallPaths, io: CommandIo, label: string, action: () => Promise<void>) {
   try {
-    await readNetqConfig(paths)
+    await readAndWarn(paths, io)
   } catch (error) {
     const advice = 'Nothing was started or stopped. Fix the configuration and try again.'
     return fail(io, `${formatConfigError(error)}\n${advice}`)

@@ -1,13 +1,7 @@
 import type { Document, LineCounter, YAMLError } from 'yaml'
 import { normalizeLineEnds, normalizeSpaces } from '../text-decoding.ts'
-import { yaml } from './library.ts'
+import { type YamlProblem, yaml } from './library.ts'
 import { quoteAmbiguousText } from './quoting.ts'
-
-/** An error at an offset in the parsed source. */
-export interface YamlProblem {
-  readonly offset: number
-  readonly message: string
-}
 
 export interface YamlSyntax {
   /** The text that was parsed. It has the lines of the file, with plain spaces and added quotes. */
@@ -34,7 +28,7 @@ export function parseYamlSyntax(text: string): YamlSyntax & { problems: YamlProb
   if (document.errors.length > 0) return { ...syntax, problems: explainErrors(document.errors, source) }
   if (second)
     return fail(second.range[0], 'a second YAML document starts here: remove the `---`, or use two files')
-  return { ...syntax, problems: findForeignTags(document) }
+  return { ...syntax, problems: [] }
 }
 
 function prepareSource(text: string): ReturnType<typeof quoteAmbiguousText> {
@@ -55,18 +49,6 @@ function isJson(text: string): boolean {
 
 export function hasContent({ contents }: Document.Parsed): boolean {
   return contents !== null && !(yaml.isScalar(contents) && contents.value === null)
-}
-
-function findForeignTags(document: Document.Parsed): YamlProblem[] {
-  const problems: YamlProblem[] = []
-  yaml.visit(document, {
-    Value(_, { tag, range }) {
-      if (!tag?.startsWith('!')) return
-      const message = `the tag ${tag} is not supported: write the value itself, in quotes if it starts with !`
-      problems.push({ offset: range![0], message })
-    },
-  })
-  return problems
 }
 
 /** Reports one error per line. A tab is reported alone, because it causes errors in other lines. */

@@ -1,4 +1,5 @@
 import { yaml } from './library.ts'
+import { startsWithTag } from './tags.ts'
 
 /** A place in the source at which a key, a value or a list item begins. */
 interface NodeStart {
@@ -115,10 +116,6 @@ function readShellTest({ rest, key, flow }: NodeStart): TextSpan | undefined {
   return TEST_ARGUMENTS.test(inner) ? [value.length, `[ ${inner} ]`] : undefined
 }
 
-/** YAML's own tags, those that Python writes, and those of other tools, which the parser rejects. */
-const INTENDED_TAG = /^(!!(str|int|float|bool|null|map|seq|python\/\S+)|!<.*>)(\s|$)/
-const FOREIGN_TAG = /^!(vault|secret|include|env|env_var)(?=\s)/i
-
 function readUnquoted(start: NodeStart, source: string, anchors: ReadonlySet<string>): TextSpan | undefined {
   const { rest, flow, key, isListItem, isPlain } = start
   if (/^["'&{]/.test(rest)) return undefined
@@ -131,7 +128,7 @@ function readUnquoted(start: NodeStart, source: string, anchors: ReadonlySet<str
   }
   const value = readToEndOfValue(rest, flow)
   const isText = (): boolean => {
-    if (value.startsWith('!')) return !INTENDED_TAG.test(value) && !FOREIGN_TAG.test(value)
+    if (value.startsWith('!')) return !startsWithTag(value) && !isTagOfBlock(value, source, start)
     // In a file with anchors, an unknown name is more likely a typo than a glob.
     if (value.startsWith('*'))
       return !anchors.has(value.slice(1)) && !(anchors.size > 0 && /^\*\w[\w-]*$/.test(value))
@@ -155,6 +152,19 @@ function readToEndOfValue(rest: string, flow: string | undefined): string {
     else if (char !== ',') depth--
   }
   return line.trimEnd()
+}
+
+/** `!up` is a condition, unless it introduces a block scalar, or a mapping or list in the lines below. */
+function isTagOfBlock(value: string, source: string, { offset, key, isListItem, flow }: NodeStart): boolean {
+  if (flow !== undefined) return false
+  if (/^!\S*\s+[|>][+-]?$/.test(value)) return true
+  if (!/^!!?[a-z][\w./:-]*( +&\S+)?$/i.test(value)) return false
+  const line = source.slice(source.lastIndexOf('\n', offset) + 1, offset)
+  if (/^(--- +)?$/.test(line)) return true
+  const [, indent = '', first] = /\n( *)([^\s#])/.exec(source.slice(offset)) ?? []
+  if (key === undefined) return isListItem && indent.length > line.lastIndexOf('-')
+  const keyColumn = line.search(/[^ -]/)
+  return indent.length > keyColumn || (indent.length === keyColumn && first === '-')
 }
 
 /** `>5` is a valid header, but it is a comparison unless an indented block follows. */

@@ -40,6 +40,7 @@ async function readIssues(): Promise<readonly string[]> {
 
 /** Defaults of the sections other than the agent's. */
 const others = {
+  warnings: [],
   stats: { retentionDays: 30 },
   backup: { intervalMs: 300_000, on: 'all', keep: 48, maxAgeMs: 7 * 24 * 3_600_000 },
   userCommands: [],

@@ -55,6 +55,29 @@ describe('netq.yml', () => {
     expect(await readAgent()).toMatchObject({ ...expected, stats: true })
   })
 
+  it.each<[string, string, object]>([
+    ['netq-agent:\n  hostname: !unsafe leaf01', '2: the tag !unsafe', { hostname: 'leaf01' }],
+    ['netq-agent:\n  vrf: !secret mgmt', '2: the tag !secret', { vrf: 'mgmt' }],
+    ['netq-agent:\n  vrf: !mine "mgmt" # ours', '2: the tag !mine', { vrf: 'mgmt' }],
+    ["netq-agent:\n  vrf: ! 'mgmt'", '2: the tag ! ', { vrf: 'mgmt' }],
+    ['netq-agent:\n  vrf: !!mine mgmt', '2: the tag !!mine', { vrf: 'mgmt' }],
+    ['netq-agent:\n  vrf: !mine |-\n    mgmt', '2: the tag !mine', { vrf: 'mgmt' }],
+    ['netq-agent:\n  vrf: !mine\n    mgmt', '3: the tag !mine', { vrf: 'mgmt' }],
+    ['netq-agent: {vrf: !mine mgmt, port: 2000}', '1: the tag !mine', { vrf: 'mgmt', port: 2000 }],
+    ['netq-agent: !mine {vrf: mgmt}', '1: the tag !mine', { vrf: 'mgmt' }],
+    ['netq-agent: !mine\n  vrf: mgmt', '2: the tag !mine', { vrf: 'mgmt' }],
+    ['--- !mine\nnetq-agent:\n  vrf: mgmt', '2: the tag !mine', { vrf: 'mgmt' }],
+    ['netq-agent:\n  servers: !mine [10.0.0.5]', '2: the tag !mine', { servers: ['10.0.0.5'] }],
+    ['netq-agent:\n  servers: [10.0.0.5, !mine 10.0.0.6, 10.0.0.7]', '2: the tag !mine', { servers: THREE }],
+    ['netq-agent:\n  servers: !mine\n  - 10.0.0.5', '3: the tag !mine', { servers: ['10.0.0.5'] }],
+  ])('ignores the tag in %j with a warning, also after an edit', async (content, warning, expected) => {
+    const { agent, warnings } = await load(`${content}\n`)
+    expect(agent).toMatchObject(expected)
+    expect(warnings).toEqual([expect.stringContaining(`${paths.netqConfig}, line ${warning}`)])
+    await writeAgentStatsEnabled(paths, true)
+    expect(await readAgent()).toMatchObject({ ...expected, stats: true })
+  })
+
   const text = '# Zürich\nnetq-agent:\n  vrf: mgmt\n  port: 2000\n'
   it.each([
     ['UTF-16', Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le')],
@@ -71,7 +94,11 @@ describe('netq.yml', () => {
     ['netq-agent:\n  vrf: #mgmt\n', /line 2: .*# starts a comment/],
     ['netq-agent:\n  vrf: null\n', /line 2: null means no value/],
     ['netq-agent:\n  port:2000\n', /line 2: put a space after the colon/],
-    ['netq-agent:\n  vrf: !secret vrf\n', /line 2: the tag !secret is not supported/],
+    [
+      'user-commands: !include more.yml\n',
+      /line 1: .*must be a list.*\n.*line 1: the tag !include is ignored/,
+    ],
+    ['netq-agent:\n  port: !mine many\n', /line 2: `port` must be an integer/],
     ['netq-agent:\n  vrf: "mgmt\u200b"\n', /line 2: .*invisible space \(U\+200B\)/],
     ['netq-agent:\n  vrf: &ours a\n  hostname: *our\n', /line 3: no anchor &our/],
     ['netq-agent: {}\nnetq-agent: {}\n', /line 2: .*already set above/],
@@ -110,6 +137,8 @@ it.each<[string, string?]>([
   ['! grep -q down /run/x'],
   ['grep -q state: /run/x'],
   ['true'],
+  ['!unsafe echo {{x}}', 'echo {{x}}'],
+  ['!grep -q down /run/x'],
   ['grep -q “a b” /run/x', 'grep -q "a b" /run/x'],
   ["grep -q '“' /run/x"],
   ['[ ls -lt /tmp ]', 'ls -lt /tmp'],

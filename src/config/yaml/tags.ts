@@ -1,0 +1,43 @@
+/**
+ * netq resolves no tags of other tools: it reads the value after the tag and warns. Text such as `!= 1500` or
+ * `!up` also starts with `!`, and is no tag.
+ */
+
+import type { Document } from 'yaml'
+import { type YamlProblem, yaml } from './library.ts'
+
+/** YAML's own tags, and those that Python writes. */
+const STANDARD_TAG = /^(!!(str|int|float|bool|null|map|seq|python\/\S+)|!<.*>)(\s|$)/
+/** Tags of Ansible, Home Assistant and configuration loaders. */
+const WELL_KNOWN_TAG = /^!(unsafe|vault|vault-encrypted|secret|include|env|env_var)(?=\s)/i
+const TAGGED_MAPPING = /^![a-z][\w./:-]* +\{ *[\w-]+: /i
+const POSSIBLE_TAG = /^(!(?:!?[a-z][\w./:-]*)?) +(\S.*)$/i
+
+/** Returns true if an unquoted value certainly starts with a tag. */
+export function startsWithTag(value: string): boolean {
+  return STANDARD_TAG.test(value) || WELL_KNOWN_TAG.test(value) || TAGGED_MAPPING.test(value)
+}
+
+/** Splits a scalar whose text could also be a tag and a value, such as `!mine leaf01`. */
+export function splitLeadingTag(node: unknown): { tag: string; offset: number; value: unknown } | undefined {
+  if (!yaml.isScalar(node) || typeof node.value !== 'string') return undefined
+  const [, tag, rest] = POSSIBLE_TAG.exec(node.value) ?? []
+  if (tag === undefined || rest === undefined) return undefined
+  const { contents, errors } = yaml.parseDocument(rest)
+  return errors.length > 0 ? undefined : { tag, offset: node.range?.[0] ?? 0, value: contents }
+}
+
+export function findIgnoredTags(document: Document.Parsed): YamlProblem[] {
+  const warnings: YamlProblem[] = []
+  yaml.visit(document, {
+    Value(_, { tag, range }) {
+      if (tag?.startsWith('!')) warnings.push(describeIgnoredTag(tag, range![0]))
+    },
+  })
+  return warnings
+}
+
+export function describeIgnoredTag(tag: string, offset: number): YamlProblem {
+  const message = `the tag ${tag} is ignored, and the value after it is used as written. Remove the tag, or replace both with the real value`
+  return { offset, message }
+}
