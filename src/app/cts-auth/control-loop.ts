@@ -15,10 +15,12 @@ import type { InstallPaths } from '../../platform/paths.ts'
 import type { AuditRecorder } from '../../server/audit/recorder.ts'
 import { ClusterKeyStore } from '../../server/control/act/cluster-key-store.ts'
 import { ActionExecutor } from '../../server/control/act/executor.ts'
+import { openKeyFiles } from '../../server/control/act/key-files.ts'
 import { KeyRotator } from '../../server/control/act/key-rotator.ts'
 import { ClusterController, withWatchdog } from '../../server/control/controller.ts'
 import { collectReports } from '../../server/control/decide/cluster-facts.ts'
 import type { ControlDecisionInput } from '../../server/control/decide/types.ts'
+import { createHostEnvironment } from '../../server/control/host-environment.ts'
 import { ControlLoopObserver } from '../../server/health/loop-observer.ts'
 import { PeerClient } from '../../server/peers/client.ts'
 import { ensureRedisCertificate } from '../../server/pki/service-certificates.ts'
@@ -26,6 +28,7 @@ import { HairpinRedirect } from '../../server/ratelimit/hairpin-redirect.ts'
 import { AdminConnections } from '../../server/redis/admin-connections.ts'
 import { findOutdatedServices } from '../../server/redis/config.ts'
 import { DiskFlusher } from '../../server/redis/disk-flusher.ts'
+import { RedisFileHandover } from '../../server/redis/file-handover.ts'
 import { hasAdminSocket } from '../../store/client/admin-connection.ts'
 import { shortenFingerprint } from '../../text/net/fingerprint.ts'
 import { VERSION } from '../../version.ts'
@@ -39,6 +42,7 @@ export interface ControlLoop extends LocalServer {
   readonly controller: ClusterController
   readonly executor: ActionExecutor
   readonly observer: ControlLoopObserver<ControlDecisionInput>
+  readonly handover: RedisFileHandover
   readonly keys: ClusterKeyStore
   readonly services: ServiceSupervisor
   readonly local: AdminConnections
@@ -59,7 +63,7 @@ export async function createControlLoop(
   const { identity, state, addresses, self } = server
   const { address, bindAddress } = addresses
   recoverLostCredentials(deps, server)
-  const keys = new ClusterKeyStore(paths, log.warning)
+  const keys = new ClusterKeyStore(openKeyFiles(paths, log.warning))
   const services = createSupervisor(paths)
   const admin = readAdminPassword(paths) ?? (await resetAdminPassword(paths, services, log))
   const wakeController = () => controller.wakeUp()
@@ -73,8 +77,10 @@ export async function createControlLoop(
   const outdated = ensureRedisCertificate(paths, identity, log.warning)
     ? TLS_SERVICES
     : findOutdatedServices(paths)
-  const shared = { services, local, state, peers, log }
-  const executor = new ActionExecutor({ ...shared, paths, ...addresses, keys, admin, outdated })
+  const handover = new RedisFileHandover(paths, services)
+  const environment = createHostEnvironment({ paths, services, local, state, peers, handover, admin, log })
+  const shared = { ...environment, state, log }
+  const executor = new ActionExecutor({ ...shared, paths, ...addresses, keys, outdated })
   const rotator = new KeyRotator({
     ...shared,
     keys,
@@ -82,7 +88,7 @@ export async function createControlLoop(
     audit: (event) => audit.record(event),
   })
   // Each start of Redis or Sentinel tries again.
-  await executor.handover.update().catch((error: unknown) => log.warning(errorMessage(error)))
+  await handover.update().catch((error: unknown) => log.warning(errorMessage(error)))
   const { fingerprint, certificate } = identity
   const observer = new ControlLoopObserver<ControlDecisionInput>()
   const reportSources: (() => Partial<ServerReport>)[] = [() => ({ auditBacklog: audit.backlog })]
@@ -107,7 +113,19 @@ export async function createControlLoop(
     flushPeer: (ip, position) => peers!.flush(ip, position),
   })
   const addReportFields = (read: () => Partial<ServerReport>) => void reportSources.push(read)
-  return { ...server, controller, executor, observer, keys, services, local, peers, flusher, addReportFields }
+  return {
+    ...server,
+    controller,
+    executor,
+    observer,
+    handover,
+    keys,
+    services,
+    local,
+    peers,
+    flusher,
+    addReportFields,
+  }
 }
 
 /** Starts the loop, which starts Redis and Sentinel. */

@@ -21,7 +21,7 @@ export interface RateLimits {
 
 export function createRateLimits(
   { paths, log, configuredAddress, bindAddress }: ClusterDaemonDeps,
-  { self, state, addresses, local, executor, addReportFields }: ControlLoop,
+  { self, state, addresses, local, keys, handover, addReportFields }: ControlLoop,
 ): RateLimits {
   const peerSources = new PeerSources()
   const members = () => [
@@ -30,7 +30,7 @@ export function createRateLimits(
     ...(bindAddress === undefined ? [] : listLocalAddresses()),
   ]
   const agentCounter: EnrolledAgentCounter = new EnrolledAgentCounter({
-    openStore: async () => ({ redis: await local.redisWithLongTimeout(), prefix: executor.secrets.prefix }),
+    openStore: async () => ({ redis: await local.redisWithLongTimeout(), prefix: keys.secrets.prefix }),
     isThrottling: () => policer.policed.held.length > 0,
   })
   const connectionLimiter = new ConnectionLimiter(
@@ -47,7 +47,7 @@ export function createRateLimits(
     members,
     slowPrograms: () => connectionLimiter.slowPrograms,
     countAgents: () => agentCounter.counts,
-    hasSeparateRedisUser: () => executor.handover.isComplete,
+    hasSeparateRedisUser: () => handover.isComplete,
   })
   const throttled = new ThrottledClients()
   addReportFields(() => ({

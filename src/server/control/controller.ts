@@ -4,11 +4,8 @@ import type { PeerPollResult, ServerReport } from '../../model/cluster/server-re
 import { type ControllerReason, controllerReasons } from '../../model/messages/controller-reasons.ts'
 import { MASTER_CHANGE_CAUSES } from '../../model/messages/failover-causes.ts'
 import { PROTOCOL_VERSION } from '../../model/protocol/version.ts'
-import type { ServiceSupervisor } from '../../platform/daemon/supervisor.ts'
 import { describeUnexpectedError, errorMessage, type Logger } from '../../platform/log.ts'
-import type { PeerClient } from '../peers/client.ts'
 import type { ClusterState } from '../peers/cluster-state.ts'
-import type { AdminConnections } from '../redis/admin-connections.ts'
 import type { ActionExecutor } from './act/executor.ts'
 import type { KeyRotator } from './act/key-rotator.ts'
 import { collectReports } from './decide/cluster-facts.ts'
@@ -21,9 +18,8 @@ import {
   type ProposalOutcome,
 } from './decide/proposal-outcome.ts'
 import type { ControlDecision, ControlDecisionInput } from './decide/types.ts'
+import type { ControlEnvironment } from './environment.ts'
 import { ConditionTimers } from './observe/condition-timers.ts'
-import { probeLocalServices } from './observe/local-probe.ts'
-import { MasterLossDetector } from './observe/master-loss-detector.ts'
 import { buildServerStatusRows } from './observe/server-status-table.ts'
 import { StatusAgeTracker } from './observe/status-age-tracker.ts'
 
@@ -49,24 +45,23 @@ type ExtraReportFields = Pick<
 
 /** Receives notifications about the control loop's progress. */
 export interface ControlLoopListener {
-  /** @param at the start of the observation, from performance.now() */
+  /** @param at the start of the observation, by the monotonic clock */
   onObserved(view: ControlDecisionInput, at: number): void
   onRoundEnd(): void
 }
 
-interface ControllerDeps {
+interface ControllerDeps extends ControlEnvironment {
   readonly self: string
   readonly version: string
   readonly certificates: Pick<ServerReport, 'fingerprint' | 'certificate'>
-  readonly services: ServiceSupervisor
-  readonly local: AdminConnections
   readonly state: ClusterState
-  readonly peers: PeerClient | undefined
   readonly executor: ActionExecutor
   readonly rotator: KeyRotator
   readonly log: Logger
   readonly listener: ControlLoopListener
   readonly extraFields: () => ExtraReportFields
+  /** Replaces `decideNextAction`, so that the simulator can prove that it detects a wrong rule. */
+  readonly decide?: (view: ControlDecisionInput) => ControlDecision
 }
 
 /**
@@ -75,20 +70,20 @@ interface ControllerDeps {
  */
 export class ClusterController {
   private readonly deps: ControllerDeps
-  private timer: NodeJS.Timeout | undefined
+  /** Set while the next round is scheduled. */
+  private cancelTimer: (() => void) | undefined
   private stopped = false
   private wakeRequested = false
   private round: Promise<void> = Promise.resolve()
-  // A monotonic clock: setting the wall clock back must not suspend the master's heartbeats.
-  private readonly timers = new ConditionTimers(() => performance.now())
+  private readonly timers: ConditionTimers
   private lastHeartbeatAt = Number.NEGATIVE_INFINITY
   private proposedServers: readonly string[] = []
   private joiningServers: readonly string[] = []
-  private readonly masterProbe: MasterLossDetector
+  private readonly masterProbe: ReturnType<ControlEnvironment['createMasterLossDetector']>
   readonly statusAges = new StatusAgeTracker()
   private readonly outcomes = new Map<string, ProposalOutcome>()
   private lastLoggedReason = ''
-  /** Set by the step-down command. `until` is a performance.now() time. */
+  /** Set by the step-down command. `until` is a time of the monotonic clock. */
   stepsDown: { readonly to?: string; readonly until: number } | undefined
   /** The last decision, shown to operators. */
   decision: ControlDecision = { action: { do: 'nothing' }, reason: controllerReasons.create('starting') }
@@ -97,8 +92,9 @@ export class ClusterController {
 
   constructor(deps: ControllerDeps) {
     this.deps = deps
-    this.masterProbe = new MasterLossDetector({
-      localAddress: deps.local.boundAddress,
+    // A monotonic clock: setting the wall clock back must not suspend the master's heartbeats.
+    this.timers = new ConditionTimers(() => deps.clock.monotonicNow())
+    this.masterProbe = deps.createMasterLossDetector({
       connect: (ip) => deps.executor.connectToPeerRedis(ip),
       onLost: (master, silentMs) => this.onMasterLost(master, silentMs),
     })
@@ -111,14 +107,14 @@ export class ClusterController {
   async stop(): Promise<void> {
     this.stopped = true
     this.masterProbe.stop()
-    clearTimeout(this.timer)
+    this.cancelTimer?.()
     await this.round
   }
 
   /** Starts the next round immediately, for example after a configuration change. */
   wakeUp(): void {
     this.wakeRequested = true
-    if (this.timer) this.schedule(0)
+    if (this.cancelTimer) this.schedule(0)
   }
 
   get secrets(): ClusterSecrets {
@@ -127,25 +123,25 @@ export class ClusterController {
 
   /** Builds this server's current report. */
   async report(): Promise<ServerReport> {
-    const { services, local, state, executor } = this.deps
-    const { sentinel, redis, ...observed } = await probeLocalServices(services, local, this.secrets.prefix)
+    const { clock, state, executor, housekeeping } = this.deps
+    const { sentinel, redis, ...observed } = await this.deps.probeLocal(this.secrets.prefix)
     const clusterKey = await this.deps.rotator.report({ redis, sentinel })
     const lost = this.masterProbe.check(redis)
     const noQuorumMs = this.timers.trackQuorumLoss(sentinel)
-    const filled = redis?.role === 'master' ? executor.housekeeping.memoryUsage : undefined
+    const filled = redis?.role === 'master' ? housekeeping.memoryUsage : undefined
     return {
       ip: this.deps.self,
       version: this.deps.version,
       protocol: PROTOCOL_VERSION,
       ...this.deps.certificates,
-      clock: Date.now(),
+      clock: clock.now(),
       ...(state.desired ? { desired: state.desired } : {}),
       ...(state.proposal ? { proposal: state.proposal } : {}),
       ...(executor.refusal ? { refusal: executor.refusal } : {}),
       ...(state.left ? { left: state.left } : {}),
       ...(executor.outdated.size > 0 ? { outdated: [...executor.outdated] } : {}),
       ...(executor.restore.aside ? { aside: executor.restore.aside } : {}),
-      ...(this.stepsDown && this.stepsDown.until > performance.now() ? { stepsDown: this.stepsDown } : {}),
+      ...(this.stepsDown && this.stepsDown.until > clock.monotonicNow() ? { stepsDown: this.stepsDown } : {}),
       greets: this.joiningServers,
       voted: state.vote.epoch,
       clusterKey,
@@ -207,19 +203,19 @@ export class ClusterController {
 
   private schedule(ms: number): void {
     if (this.stopped) return
-    clearTimeout(this.timer)
-    this.timer = setTimeout(() => {
-      this.timer = undefined
+    this.cancelTimer?.()
+    this.cancelTimer = this.deps.clock.setTimer(ms, () => {
+      this.cancelTimer = undefined
       this.wakeRequested = false
       this.round = this.runRound().then((next) => this.schedule(this.wakeRequested ? 0 : next))
-    }, ms)
+    })
   }
 
   /** @returns the delay until the next round, in milliseconds */
   private async runRound(): Promise<number> {
-    const { self, executor, rotator, listener, log } = this.deps
+    const { self, clock, executor, rotator, listener, log, decide = decideNextAction } = this.deps
     let acted = false
-    const startedAt = performance.now()
+    const startedAt = clock.monotonicNow()
     try {
       const [mine, peers] = await Promise.all([this.report(), this.pollPeers()])
       this.finalizeProposal(mine, peers)
@@ -228,10 +224,10 @@ export class ClusterController {
       if (mine.redis?.role === 'replica') executor.promotionCause = MASTER_CHANGE_CAUSES.failover
       listener.onObserved(view, startedAt)
       this.statusAges.update(
-        buildServerStatusRows({ mine, peers, roles: new Map(), now: Date.now() }),
-        Date.now(),
+        buildServerStatusRows({ mine, peers, roles: new Map(), now: clock.now() }),
+        clock.now(),
       )
-      this.decision = decideNextAction(view)
+      this.decision = decide(view)
       const { action, reason } = this.decision
       const message = controllerReasons.format(reason)
       if (message !== this.lastLoggedReason) log.info(`${action.do}: ${message}`)
@@ -239,10 +235,10 @@ export class ClusterController {
       rotator.recordHolders(view)
       acted = await rotator.execute(decideKeyStep(view, action), view)
       if (action.do === 'heartbeat') {
-        if (performance.now() - this.lastHeartbeatAt < HEARTBEAT_INTERVAL_MS - 100)
+        if (clock.monotonicNow() - this.lastHeartbeatAt < HEARTBEAT_INTERVAL_MS - 100)
           return acted ? AFTER_ACTION_INTERVAL_MS : this.nextInterval()
         await executor.execute(action, view)
-        this.lastHeartbeatAt = performance.now()
+        this.lastHeartbeatAt = clock.monotonicNow()
       } else {
         await executor.execute(action, view)
         acted ||= action.do !== 'nothing'
@@ -279,7 +275,7 @@ export class ClusterController {
     const { proposal, desired } = this.deps.state
     this.proposedServers = listProposedServers(reports)
     this.joiningServers = listJoiningServers(reports, desired?.order)
-    const outcome = proposal && findProposalOutcome(proposal, desired, reports, Date.now())
+    const outcome = proposal && findProposalOutcome(proposal, desired, reports, this.deps.clock.now())
     if (!proposal || outcome === undefined) return
     this.outcomes.set(proposal.id, outcome)
     const successMessage = proposal.restore

@@ -19,13 +19,24 @@ import {
 
 const INITIAL_STATE: PersistedClusterState = { pins: {}, vote: { epoch: 0, to: '' } }
 
+/** The file operations on cluster.json and its copy. */
+const DISK = {
+  exists: (path: string) => lstatSync(path, { throwIfNoEntry: false }) !== undefined,
+  read: (path: string) => readVersionedFile('cluster-state', path),
+  write: (path: string, text: string) => replaceFile(path, text, 0o600),
+  writeCopy: writeRecoveryCopy,
+  quarantine: quarantineFile,
+}
+
 /** Cluster state that must survive a power loss. Every change is on disk before it takes effect. */
 export class ClusterState {
   private readonly path: string
   private readonly copyPath: string
+  private readonly disk: typeof DISK
   private file: ClusterStateFile = { state: INITIAL_STATE, json: INITIAL_STATE }
 
-  constructor(paths: InstallPaths) {
+  constructor(paths: InstallPaths, disk = DISK) {
+    this.disk = disk
     this.path = paths.clusterState
     this.copyPath = paths.clusterStateCopy
   }
@@ -37,20 +48,20 @@ export class ClusterState {
    * @param warn called if the file was repaired
    */
   load(warn: (message: string) => void = () => {}): void {
-    const text = readVersionedFile('cluster-state', this.path)
-    const copyText = readVersionedFile('cluster-state', this.copyPath)
-    if (!lstatSync(this.path, { throwIfNoEntry: false })) return
+    const text = this.disk.read(this.path)
+    const copyText = this.disk.read(this.copyPath)
+    if (!this.disk.exists(this.path)) return
     const [primary, copied] = [parseStateFile(text), parseStateFile(copyText)]
     if (primary && !(copied && hasCorruptKey(primary, copied))) {
       this.file = primary
-      if (text !== copyText) writeRecoveryCopy(this.copyPath, formatStateFile(primary))
+      if (text !== copyText) this.disk.writeCopy(this.copyPath, formatStateFile(primary))
       return
     }
     if (!copied)
       throw new Error(
         `${this.path} is corrupt. Nothing was changed. Restore the file, or remove it and run netq config ts add server on this server with the cluster's server list`,
       )
-    const movedTo = quarantineFile(this.path)
+    const movedTo = this.disk.quarantine(this.path)
     this.write(copied)
     warn(
       `${this.path} was corrupt and has been restored from ${this.copyPath}; the corrupt file was moved to ${movedTo}`,
@@ -146,8 +157,8 @@ export class ClusterState {
   private write(file: ClusterStateFile): void {
     const text = formatStateFile(file)
     // Write the copy first: if it missed a vote, the server could vote twice after a repair.
-    writeRecoveryCopy(this.copyPath, text)
-    replaceFile(this.path, text, 0o600)
+    this.disk.writeCopy(this.copyPath, text)
+    this.disk.write(this.path, text)
     this.file = file
   }
 }

@@ -29,6 +29,12 @@ const TIMEOUTS = { connectMs: 300, commandMs: 500 }
 /** For restores: swapping 50,000 keys takes half a second. */
 const LONG_TIMEOUTS = { commandMs: 30_000 }
 
+/** What the control loop needs of the admin connections. */
+export type LocalAdminConnections = Pick<
+  AdminConnections,
+  'address' | 'redis' | 'sentinel' | 'redisWithLongTimeout'
+>
+
 /** cts-auth's admin connections to the local Redis and Sentinel. */
 export class AdminConnections {
   /** The announced address. */

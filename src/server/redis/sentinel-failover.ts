@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { REDIS_PORT, SENTINEL_MASTER_NAME, SENTINEL_PORT } from '../../store/client/constants.ts'
-import { type AdminConnections, parseFieldPairs } from './admin-connections.ts'
+import { type LocalAdminConnections, parseFieldPairs } from './admin-connections.ts'
 
 /**
  * Makes the local Sentinel fail over in an epoch above `epoch`, the highest that any server has seen.
@@ -29,7 +29,7 @@ const HELLO_CHANNEL = '__sentinel__:hello'
  * sends after a failover. SENTINEL FAILOVER would take three timer ticks of up to 100 ms each, and would
  * disconnect every agent from the new master.
  */
-export async function announceMaster(local: AdminConnections, epoch: number): Promise<void> {
+export async function announceMaster(local: LocalAdminConnections, epoch: number): Promise<void> {
   const [redis, sentinel] = await Promise.all([local.redis(), local.sentinel()])
   const formatHello = (ip: unknown, id: unknown) =>
     [ip, SENTINEL_PORT, id, epoch, SENTINEL_MASTER_NAME, local.address, REDIS_PORT, epoch].join(',')
@@ -48,6 +48,6 @@ export async function announceMaster(local: AdminConnections, epoch: number): Pr
 export const SENTINEL_INFO_PERIOD_MS = 500
 
 /** By default Sentinel refreshes roles and priorities every 10 s, which would delay a switchover. */
-export async function setSentinelInfoPeriod(local: AdminConnections): Promise<void> {
+export async function setSentinelInfoPeriod(local: LocalAdminConnections): Promise<void> {
   await (await local.sentinel()).call('SENTINEL', 'DEBUG', 'INFO-PERIOD', SENTINEL_INFO_PERIOD_MS)
 }

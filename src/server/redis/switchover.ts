@@ -1,5 +1,6 @@
 import type { Redis } from 'ioredis'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { type Clock, SYSTEM_CLOCK } from '../../platform/clock.ts'
 import { connectRedis, type RedisConnectOptions } from '../../store/client/connection.ts'
 import { REDIS_PORT } from '../../store/client/constants.ts'
 import { RedisInfo } from '../../store/client/redis-info.ts'
@@ -14,6 +15,7 @@ const ROLE_PROBE_TIMEOUTS = { connectMs: 200, commandMs: 200 }
 
 /** Empty unless the cluster is in TLS-only mode. */
 export type PeerTlsOptions = Pick<RedisConnectOptions, 'verifyCertificate'>
+export type RedisConnector = (options: RedisConnectOptions) => Promise<Redis>
 
 /**
  * Performs the master's side of a switchover without losing a write: pauses writes, has the candidate promote
@@ -25,12 +27,13 @@ export type PeerTlsOptions = Pick<RedisConnectOptions, 'verifyCertificate'>
  *
  * Rejects if the candidate was not promoted.
  * @param promote asks the candidate to promote itself at this replication offset
+ * @param connect opens a connection to the candidate's Redis
  */
 export async function demoteMaster(
   master: Redis,
   to: string,
   promote: (offset: number) => Promise<void>,
-  tls: PeerTlsOptions = {},
+  connect: RedisConnector = connectRedis,
 ): Promise<void> {
   // A replication ping would move the master's offset past the candidate's and force a full sync.
   const period = ((await master.config('GET', 'repl-ping-replica-period')) as string[])[1] ?? '10'
@@ -41,7 +44,7 @@ export async function demoteMaster(
       await promote(new RedisInfo(await master.info('replication')).requireNumber('master_repl_offset'))
     } catch (error) {
       // A lost or late response does not prove that the promotion failed.
-      if (!(await isMaster(to, tls))) throw error
+      if (!(await isMaster(to, connect))) throw error
     }
     await master.call('REPLICAOF', to, REDIS_PORT)
   } finally {
@@ -62,15 +65,16 @@ export async function promoteWhenCaughtUp(
   master: string,
   offset: number,
   isAwaited: () => boolean = () => true,
+  clock: Clock = SYSTEM_CLOCK,
 ): Promise<void> {
-  for (const deadline = performance.now() + CATCH_UP_TIMEOUT_MS; ; ) {
+  for (const deadline = clock.monotonicNow() + CATCH_UP_TIMEOUT_MS; ; ) {
     const info = new RedisInfo(await candidate.info('replication'))
     if (info.text('master_host') !== master) throw toPromotionError(`${ip} is not a replica of ${master}`)
     const localOffset = info.requireNumber('slave_repl_offset')
     if (!isAwaited() || localOffset > offset)
       throw toPromotionError(`${master} has already resumed writes; nothing was changed`)
     if (localOffset === offset) break
-    if (performance.now() > deadline)
+    if (clock.monotonicNow() > deadline)
       throw toPromotionError(`${ip} did not catch up within ${CATCH_UP_TIMEOUT_MS} ms; nothing was changed`)
   }
   await candidate.call('REPLICAOF', 'NO', 'ONE')
@@ -79,9 +83,9 @@ export async function promoteWhenCaughtUp(
 const toPromotionError = (problem: string) => new ApiError(apiErrors.create('not-taken-over', { problem }))
 
 /** Asks a server's Redis for its role, which needs no credentials. */
-async function isMaster(host: string, tls: PeerTlsOptions): Promise<boolean> {
+async function isMaster(host: string, connect: RedisConnector): Promise<boolean> {
   try {
-    const redis = await connectRedis({ host, port: REDIS_PORT, ...ROLE_PROBE_TIMEOUTS, ...tls })
+    const redis = await connect({ host, port: REDIS_PORT, ...ROLE_PROBE_TIMEOUTS })
     try {
       return ((await redis.call('ROLE')) as string[])[0] === 'master'
     } finally {

@@ -4,13 +4,10 @@ import type { ProposalRejection } from '../../../model/cluster/server-report.ts'
 import { MASTER_CHANGE_CAUSES } from '../../../model/messages/failover-causes.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { getBoundAddress } from '../../../platform/net/server-addresses.ts'
-import { connectRedis } from '../../../store/client/connection.ts'
 import { LEGACY_ADMIN_USER, REDIS_PORT } from '../../../store/client/constants.ts'
 import { loadLuaLibrary } from '../../../store/client/lua-library.ts'
 import { buildDefaultUserAcl, buildLegacyAdminAcl } from '../../redis/acl.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
-import { hardLinkDataToArchive } from '../../redis/data-directory.ts'
-import { RedisFileHandover } from '../../redis/file-handover.ts'
 import { followBoundAddress } from '../../redis/ports-and-sockets.ts'
 import {
   announceMaster,
@@ -21,10 +18,10 @@ import { collectReports, findHighestEpoch, quorumSize } from '../decide/cluster-
 import type { ControlAction, ControlDecisionInput } from '../decide/types.ts'
 import type { ClusterKeyStore } from './cluster-key-store.ts'
 import { type ActionDeps, requireAddressDependency } from './deps.ts'
-import { formatCertificatePins, LimitsAndRetentionUpdater } from './limits-and-retention.ts'
+import { formatCertificatePins } from './limits-and-retention.ts'
 import { MembershipExecutor } from './membership.ts'
 import { RedisLauncher } from './redis-launcher.ts'
-import { getPeerTlsOptions, PeerCaBundle, setRedisTlsOnly, shouldStartTlsOnly } from './redis-tls.ts'
+import { getPeerTlsOptions, setRedisTlsOnly, shouldStartTlsOnly } from './redis-tls.ts'
 import { RestoreExecutor } from './restore.ts'
 import { SentinelLauncher } from './sentinel-launcher.ts'
 import { SwitchoverExecutor } from './switchover.ts'
@@ -41,9 +38,6 @@ const PEER_REDIS_TIMEOUTS = { connectMs: 1000, commandMs: 3000 }
 /** Executes control actions on this server. Any action may be repeated or fail; the loop decides again. */
 export class ActionExecutor {
   private readonly deps: ExecutorOptions
-  private readonly caBundle: PeerCaBundle
-  readonly housekeeping = new LimitsAndRetentionUpdater()
-  readonly handover: RedisFileHandover
   readonly restore: RestoreExecutor
   private readonly redisLauncher: RedisLauncher
   private readonly sentinelLauncher: SentinelLauncher
@@ -64,10 +58,8 @@ export class ActionExecutor {
     // A standalone server can appear as a new master only because its address changed.
     this.promotionCause = MASTER_CHANGE_CAUSES[deps.state.desired?.formed ? 'failover' : 'address']
     this.outdated = new Set(deps.outdated)
-    this.caBundle = new PeerCaBundle(deps)
     this.membership = new MembershipExecutor(deps, deps.keys)
-    this.handover = new RedisFileHandover(deps.paths, deps.services)
-    const context = { ...deps, secrets: () => this.secrets, outdated: this.outdated, handover: this.handover }
+    const context = { ...deps, secrets: () => this.secrets, outdated: this.outdated }
     this.restore = new RestoreExecutor(context)
     this.redisLauncher = new RedisLauncher(context)
     this.sentinelLauncher = new SentinelLauncher(context)
@@ -85,8 +77,8 @@ export class ActionExecutor {
 
   /** Rejects if the action fails. */
   async execute(action: ControlAction, view: ControlDecisionInput): Promise<void> {
-    const { paths, local, services, state } = this.deps
-    if (this.caBundle.update(view) && view.mine.redis?.onlyTls) {
+    const { paths, files, local, services, state } = this.deps
+    if (files.updatePeerCaBundle(view) && view.mine.redis?.onlyTls) {
       // Redis reloads the CA file when the setting is set again; Sentinel needs a restart.
       await (await local.redis()).config('SET', 'tls-ca-cert-file', paths.peerCaBundle)
       if (view.mine.sentinel?.onlyTls) this.outdated.add('sentinel')
@@ -95,7 +87,7 @@ export class ActionExecutor {
       case 'nothing':
         return
       case 'start-redis':
-        return this.redisLauncher.start(action.as, shouldStartTlsOnly(view, paths))
+        return this.redisLauncher.start(action.as, shouldStartTlsOnly(view, files))
       case 'refuse-clear-text':
         return setRedisTlsOnly(await local.redis(), paths, action.enabled)
       case 'follow':
@@ -130,7 +122,7 @@ export class ActionExecutor {
         await this.membership.evictRemovedServers(action.removedServers ?? [])
         await services.stop('sentinel')
         // It may not be started again.
-        return this.handover.update()
+        return files.handOver()
       case 'stop-redis':
         this.redisLauncher.resetLoadState()
         return services.stop('redis')
@@ -205,7 +197,7 @@ export class ActionExecutor {
     const localAddress = getBoundAddress(this.deps)
     const source = localAddress === undefined ? {} : { localAddress }
     const options = { ...PEER_REDIS_TIMEOUTS, ...source, ...getPeerTlsOptions(this.deps, ip) }
-    return connectRedis({ host: ip, port: REDIS_PORT, name: 'master-probe', ...options })
+    return this.deps.connectRemote({ host: ip, port: REDIS_PORT, name: 'master-probe', ...options })
   }
 
   /** Sends a command to the local Redis. */
@@ -226,10 +218,10 @@ export class ActionExecutor {
   }
 
   private archiveBeforeDemotion(master: string): void {
-    const { paths, log } = this.deps
+    const { files, log } = this.deps
     const subject = `demoting this server to a replica of ${master}`
     try {
-      log.warning(`${subject}; its data is archived in ${hardLinkDataToArchive(paths)}`)
+      log.warning(`${subject}; its data is archived in ${files.hardLinkDataToArchive()}`)
     } catch (error) {
       // Demote anyway: split brain is worse than a missing archive.
       log.error(`${subject}; cannot archive its data: ${errorMessage(error)}`)
@@ -286,7 +278,7 @@ export class ActionExecutor {
     const redis = await this.deps.local.redis()
     const epoch = Math.max(view.mine.sentinel?.epoch ?? 0, this.deps.state.vote.epoch)
     const staged = view.mine.redis?.staged !== undefined
-    const cutoffs = await this.housekeeping.run(redis, this.secrets.prefix, staged)
+    const cutoffs = await this.deps.housekeeping.run(redis, this.secrets.prefix, staged)
     const args = [epoch, cutoffs.log, cutoffs.stats, this.promotionCause].map(String)
     await callStoreFunction(redis, 'netq_marker', ...args, ...Object.entries(roles).flat())
     this.promotionCause = MASTER_CHANGE_CAUSES.failover

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto'
 import type { Redis } from 'ioredis'
 import type { KeyHolder } from '../../../config/keyring.ts'
 import { type ClusterSecrets, deriveSecrets } from '../../../config/secrets.ts'
@@ -23,7 +22,8 @@ import {
   toLocalKeyring,
 } from './keyring-changes.ts'
 
-interface KeyRotatorDeps extends Pick<ActionDeps, 'local' | 'state' | 'peers' | 'log'> {
+interface KeyRotatorDeps
+  extends Pick<ActionDeps, 'clock' | 'randomHex' | 'local' | 'state' | 'peers' | 'log'> {
   readonly keys: ClusterKeyStore
   evict(removedServers: readonly string[]): Promise<void>
   audit(event: AuditEvent): void
@@ -109,9 +109,9 @@ export class KeyRotator {
   }
 
   private async createKey(exposedTo: readonly string[]): Promise<void> {
-    const { keys, evict, audit } = this.deps
+    const { keys, clock, randomHex, evict, audit } = this.deps
     await evict(exposedTo.filter((ip) => !this.listMembers().some(({ server }) => server === ip)))
-    keys.update(addNextKey(keys.keyring, randomBytes(32).toString('hex'), Date.now()))
+    keys.update(addNextKey(keys.keyring, randomHex(32), clock.now()))
     const cause = exposedTo.length > 0 ? { formerMembers: exposedTo.join(' ') } : { requested: true }
     audit({ ...SYSTEM_EVENT, action: 'key rotation start', arguments: cause })
   }

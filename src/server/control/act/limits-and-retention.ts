@@ -2,6 +2,7 @@ import type { Redis } from 'ioredis'
 import type { MemoryBreakdown, ServerReport } from '../../../model/cluster/server-report.ts'
 import { parseEntryTime } from '../../../model/protocol/entry-id.ts'
 import { resolveLimits } from '../../../model/settings/limits.ts'
+import type { Clock } from '../../../platform/clock.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import { FINGERPRINT_PATTERN } from '../../../text/net/fingerprint.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
@@ -43,13 +44,18 @@ const STREAMS = ['log', 'stats'] as const
 
 /** The master's once-a-second maintenance: publishes the effective limits and adapts stream retention. */
 export class LimitsAndRetentionUpdater {
+  private readonly clock: Clock
   private readonly retention = new StreamRetention()
   private readonly sizes = { log: new StreamSizeEstimator(), stats: new StreamSizeEstimator() }
   private lastRunAt = Number.NEGATIVE_INFINITY
   private lastUsage: MemoryBreakdown | undefined
 
+  constructor(clock: Clock) {
+    this.clock = clock
+  }
+
   get memoryUsage(): MemoryBreakdown | undefined {
-    return performance.now() - this.lastRunAt < STALE_AFTER_MS ? this.lastUsage : undefined
+    return this.clock.monotonicNow() - this.lastRunAt < STALE_AFTER_MS ? this.lastUsage : undefined
   }
 
   /**
@@ -78,10 +84,10 @@ export class LimitsAndRetentionUpdater {
       Promise.all(STREAMS.map((name) => redis.xrange(keys[name], '-', '+', 'COUNT', 1))),
       callStoreFunction(redis, 'netq_tend', text.join(' ')) as Promise<string[]>,
     ])
-    const now = Date.now()
+    const now = this.clock.now()
     const dataMemory = parseRedisMemoryUsage(memory, settings)
     const oldest = firstEntries.map(([entry]) => (entry ? parseEntryTime(entry[0]) : now))
-    const isContinuous = performance.now() - this.lastRunAt < STALE_AFTER_MS
+    const isContinuous = this.clock.monotonicNow() - this.lastRunAt < STALE_AFTER_MS
     for (const [i, name] of STREAMS.entries()) {
       if (isContinuous) this.sizes[name].add(Number(reply[i]), now)
       else {
@@ -97,7 +103,7 @@ export class LimitsAndRetentionUpdater {
     const taken = staged ? 0 : dataMemory.taken
     const minLogRetentionMs = limits['log-minutes'] * 60_000
     const cutoffs = this.retention.adapt({ ...dataMemory, ...usage, taken, minLogRetentionMs }, now)
-    this.lastRunAt = performance.now()
+    this.lastRunAt = this.clock.monotonicNow()
     this.lastUsage = { ...dataMemory, log: Math.round(log!.bytes), stats: Math.round(stats!.bytes) }
     return cutoffs
   }

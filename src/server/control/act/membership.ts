@@ -1,6 +1,4 @@
-import { randomBytes } from 'node:crypto'
 import type { ClusterMembership } from '../../../model/cluster/server-report.ts'
-import { connectRedis } from '../../../store/client/connection.ts'
 import {
   REDIS_PORT,
   SENTINEL_MASTER_NAME,
@@ -10,7 +8,6 @@ import {
 import { formatEndpoint } from '../../../text/net/endpoint.ts'
 import { callStoreFunction } from '../../redis/admin-connections.ts'
 import { FENCED_MASTER_ADDRESS } from '../../redis/config.ts'
-import { moveDataToArchive } from '../../redis/data-directory.ts'
 import type { ControlDecisionInput } from '../decide/types.ts'
 import type { ClusterKeyStore } from './cluster-key-store.ts'
 import { type ActionDeps, requireAddressDependency } from './deps.ts'
@@ -32,7 +29,7 @@ export class MembershipExecutor {
 
   async form(): Promise<void> {
     const { order } = this.deps.state.desired!
-    const clusterId = randomBytes(6).toString('hex')
+    const clusterId = this.deps.randomHex(6)
     this.deps.state.setDesired({ order, clusterId, generation: 1, formed: true })
   }
 
@@ -43,7 +40,7 @@ export class MembershipExecutor {
     if (!clusterConfig) throw new Error(`${member} is no longer reachable`)
     const sharedKeys = await requireAddressDependency(this.deps.peers).clusterKey(member)
     await this.deps.services.stop('redis')
-    const archivePath = moveDataToArchive(this.deps.paths)
+    const archivePath = this.deps.files.moveDataToArchive()
     if ((view.mine.redis?.applied ?? 0) > 0)
       this.deps.log.warning(`archived this server's standalone data in ${archivePath}`)
     this.keys.join(sharedKeys)
@@ -74,11 +71,11 @@ export class MembershipExecutor {
    * a crash the server is still a member that has to leave.
    */
   async retire(ended?: ClusterMembership): Promise<void> {
-    const { paths, services, state, log } = this.deps
+    const { files, services, state, log } = this.deps
     await services.stop('sentinel')
     await services.stop('redis')
-    log.warning(`this server left the cluster; its data is archived in ${moveDataToArchive(paths)}`)
-    this.keys.regenerate()
+    log.warning(`this server left the cluster; its data is archived in ${files.moveDataToArchive()}`)
+    this.keys.replace(this.deps.randomHex(32))
     state.leave(ended)
   }
 
@@ -105,7 +102,7 @@ export class MembershipExecutor {
     try {
       const login = { username: SENTINEL_USER, password: this.keys.secrets.sentinel }
       const tls = getPeerTlsOptions(this.deps, host)
-      const redis = await connectRedis({ host, port, login, ...DETACH_TIMEOUTS, ...tls })
+      const redis = await this.deps.connectRemote({ host, port, login, ...DETACH_TIMEOUTS, ...tls })
       await redis.call(...command).finally(() => redis.disconnect())
       this.deps.log.info(
         `detached ${formatEndpoint(host, port)}: it was removed from the cluster but is still running`,

@@ -1,8 +1,5 @@
-import { readRedisAccount } from '../../../platform/accounts.ts'
-import { quarantineIfDirectory, replaceFile } from '../../../platform/files.ts'
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'
-import { formatRedisConfig, type RedisConfigParams } from '../../redis/config.ts'
-import { isAofCorrupt, moveDataToArchive, prepareDataDirectory } from '../../redis/data-directory.ts'
+import type { RedisConfigParams } from '../../redis/config.ts'
 import type { ActionContext } from './deps.ts'
 
 /** After this many starts that ended while loading, Redis is started only every RESTART_BACKOFF_MS. */
@@ -23,8 +20,8 @@ export class RedisLauncher {
   }
 
   async start(as: 'fenced' | { replicaOf: string }, onlyTls: boolean): Promise<void> {
-    const { paths, address, bindAddress, state, log } = this.deps
-    const now = performance.now()
+    const { paths, files, clock, address, bindAddress, state } = this.deps
+    const now = clock.monotonicNow()
     if (this.failedLoads >= MAX_IMMEDIATE_STARTS && now - this.startedAt < RESTART_BACKOFF_MS) {
       this.checkAofInBackground()
       throw new Error(
@@ -35,12 +32,7 @@ export class RedisLauncher {
     this.startedAt = now
     const follow: RedisConfigParams['follow'] = as === 'fenced' ? 'none' : { ip: as.replicaOf }
     const options = { address, bindAddress, follow, member: state.desired?.formed === true, onlyTls }
-    await this.deps.handover.update()
-    const limit = await this.deps.services.memoryLimit?.('redis')
-    const config = formatRedisConfig(paths, this.deps.secrets(), this.deps.admin, options, limit)
-    quarantineIfDirectory(paths.redisConfig, log.warning)
-    replaceFile(paths.redisConfig, config, 0o600, readRedisAccount(paths))
-    await prepareDataDirectory(paths, log)
+    await files.prepareRedis(this.deps.secrets(), options)
     await this.deps.services.start('redis')
     this.deps.outdated.delete('redis')
   }
@@ -49,7 +41,7 @@ export class RedisLauncher {
   private checkAofInBackground(): void {
     if (this.checkedAtFailure === this.failedLoads) return
     this.checkedAtFailure = this.failedLoads
-    void isAofCorrupt(this.deps.paths).then((isCorrupt) => {
+    void this.deps.files.isAofCorrupt().then((isCorrupt) => {
       // Ignore the result if the data was loaded or archived in the meantime.
       if (this.checkedAtFailure > 0) this.isAofCorrupt = isCorrupt
     })
@@ -64,7 +56,7 @@ export class RedisLauncher {
   /** The archive is only for diagnosis: the master has all of this data. */
   async archiveCorruptData(): Promise<void> {
     await this.deps.services.stop('redis')
-    const path = moveDataToArchive(this.deps.paths, 'damaged')
+    const path = this.deps.files.moveDataToArchive('damaged')
     this.resetLoadState()
     this.deps.log.warning(
       `the Redis data on disk is corrupt and was moved to ${path}; resyncing from the master`,

@@ -4,12 +4,12 @@ import type { Redis } from 'ioredis'
 import { readRedisAccount } from '../../../platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../../platform/files.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
-import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
 import { REDIS_PORT, toTlsPort } from '../../../store/client/constants.ts'
 import { getSignerFingerprint } from '../../../store/ingest/dial.ts'
 import type { PeerTlsOptions } from '../../redis/switchover.ts'
 import { collectMemberReports, collectReports, listMasters } from '../decide/cluster-facts.ts'
 import type { ControlDecisionInput } from '../decide/types.ts'
+import type { RedisFiles } from '../environment.ts'
 import type { ActionDeps } from './deps.ts'
 
 /** Switches a running Redis to TLS-only, or back to also accepting clear text. */
@@ -27,25 +27,27 @@ export async function setRedisTlsOnly(redis: Redis, paths: InstallPaths, tlsOnly
 }
 
 /** Returns the TLS mode for a starting Redis: the master's setting if known, or else the previous mode. */
-export function shouldStartTlsOnly(view: ControlDecisionInput, paths: InstallPaths): boolean {
-  if (!view.mine.desired?.formed) return isRedisTlsOnly(paths)
+export function shouldStartTlsOnly(view: ControlDecisionInput, files: RedisFiles): boolean {
+  if (!view.mine.desired?.formed) return files.isRedisTlsOnly()
   const members = collectMemberReports(view)
   const [master] = listMasters(members)
   const redis = master === undefined ? undefined : members.get(master)?.redis
-  return redis ? redis.clearText === 'refused' : isRedisTlsOnly(paths)
+  return redis ? redis.clearText === 'refused' : files.isRedisTlsOnly()
 }
 
 /**
  * Returns the connection options for a peer's Redis or Sentinel: in TLS-only mode, a check that its
  * certificate was issued by the identity pinned for `ip`.
  */
-export function getPeerTlsOptions({ paths, state }: ActionDeps, ip: string): PeerTlsOptions {
+export function getPeerTlsOptions({ files, state }: ActionDeps, ip: string): PeerTlsOptions {
   const verifyCertificate = (socket: TLSSocket) => {
     if (getSignerFingerprint(socket) !== state.pin(ip))
       throw new Error('the certificate does not match the pinned fingerprint')
   }
-  return isRedisTlsOnly(paths) ? { verifyCertificate } : {}
+  return files.isRedisTlsOnly() ? { verifyCertificate } : {}
 }
+
+type CaBundleDeps = Pick<ActionDeps, 'paths' | 'state' | 'log'>
 
 /** Bounds the cache, because a rogue peer could present a new certificate every time. */
 const MAX_CACHED_FINGERPRINTS = 16
@@ -55,11 +57,11 @@ const MAX_CACHED_FINGERPRINTS = 16
  * certificates of members and proposed servers, and retains those of unreachable members.
  */
 export class PeerCaBundle {
-  private readonly deps: ActionDeps
+  private readonly deps: CaBundleDeps
   private written: string | undefined
   private readonly fingerprints = new Map<string, string | undefined>()
 
-  constructor(deps: ActionDeps) {
+  constructor(deps: CaBundleDeps) {
     this.deps = deps
   }
 

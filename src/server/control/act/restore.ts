@@ -1,12 +1,5 @@
-import { mkdirSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
 import type { PreRestoreArchiveStatus } from '../../../model/cluster/server-report.ts'
-import { commitTempFile } from '../../../platform/files.ts'
 import { errorMessage } from '../../../platform/log.ts'
-import { ENCRYPTED_SUFFIX, formatBackupName } from '../../backup/files.ts'
-import { freeBackupSpace } from '../../backup/retention.ts'
-import { writeVerifiedCopy } from '../../backup/verified-copy.ts'
-import { allocateArchivePath } from '../../redis/data-directory.ts'
 import type { ActionContext } from './deps.ts'
 
 /** Executes the restore steps that server/control/decide/restore.ts decides. */
@@ -19,10 +12,10 @@ export class RestoreExecutor {
     this.deps = deps
   }
 
-  /** Runs in the background, because a gigabyte takes ten seconds. */
+  /** Runs in the background, because a gigabyte takes ten seconds. A failure rejects the restore. */
   startSafetyCopy(id: string): void {
     this.aside = { id, done: false }
-    this.writeSafetyCopy().then(
+    this.deps.files.writeSafetyCopy(this.deps.secrets().prefix).then(
       (path) => {
         this.deps.log.info(`saved a pre-restore safety copy to ${path}`)
         this.aside = { id, done: true }
@@ -32,33 +25,6 @@ export class RestoreExecutor {
         this.aside = { id, done: true, problem: errorMessage(error) }
       },
     )
-  }
-
-  /** Writes a verified backup and returns its path. The swap waits for it; a failure rejects the restore. */
-  private async writeSafetyCopy(): Promise<string> {
-    const { paths } = this.deps
-    const store = await this.deps.local.redisWithLongTimeout()
-    const role = ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
-    const directory = allocateArchivePath(paths)
-    mkdirSync(directory, { mode: 0o750 })
-    const plainPath = join(directory, formatBackupName(role, Date.now()))
-    const target = `${plainPath}.unchecked.new`
-    try {
-      const { isEncrypted } = await writeVerifiedCopy({
-        paths,
-        store,
-        prefix: this.deps.secrets().prefix,
-        target,
-        reserveSpace: async (needs) => void (await freeBackupSpace(needs, [])),
-      })
-      const path = isEncrypted ? plainPath + ENCRYPTED_SUFFIX : plainPath
-      commitTempFile(target, path)
-      return path
-    } catch (error) {
-      // An empty directory would count against the number of safety copies that are retained.
-      rmSync(directory, { recursive: true, force: true })
-      throw error
-    }
   }
 
   /**

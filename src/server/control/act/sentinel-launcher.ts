@@ -1,12 +1,8 @@
-import { setTimeout as delay } from 'node:timers/promises'
-import { readRedisAccount } from '../../../platform/accounts.ts'
-import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../../platform/files.ts'
-import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
-import { formatSentinelConfig, parseSentinelEpoch } from '../../redis/config.ts'
 import { setSentinelInfoPeriod } from '../../redis/sentinel-failover.ts'
 import { type ActionContext, requireAddressDependency } from './deps.ts'
 
 const START_TIMEOUT_MS = 2000
+const START_POLL_INTERVAL_MS = 20
 
 /** Starts the local Sentinel, for the control loop and for a cluster reset. */
 export class SentinelLauncher {
@@ -34,29 +30,27 @@ export class SentinelLauncher {
 
   /** Restarts the Sentinel with a fresh configuration. Rejects if it does not respond. */
   private async restart(master: string, epoch: number): Promise<void> {
-    const { paths, bindAddress, admin, services, local, state, log } = this.deps
+    const { files, clock, bindAddress, services, local, state } = this.deps
     const { order, clusterId } = state.desired!
     const address = requireAddressDependency(this.deps.address)
-    const options = { address, bindAddress, order, clusterId, master, onlyTls: isRedisTlsOnly(paths) }
+    const options = { address, bindAddress, order, clusterId, master, onlyTls: files.isRedisTlsOnly() }
     const secrets = this.deps.secrets()
     await services.stop('sentinel')
-    const previous = readIfRegularFile(paths.sentinelConfig)
-    const config = formatSentinelConfig(paths, secrets, admin, {
+    const previous = files.readSentinelEpochs()
+    await files.prepareSentinel(secrets, {
       ...options,
       // The reports may lack the epoch of a failover that only this Sentinel saw complete.
-      epoch: Math.max(epoch, parseSentinelEpoch(previous, 'config-epoch')),
-      votedEpoch: parseSentinelEpoch(previous, 'leader-epoch'),
+      epoch: Math.max(epoch, previous.epoch),
+      votedEpoch: previous.votedEpoch,
     })
-    await this.deps.handover.update()
-    quarantineIfDirectory(paths.sentinelConfig, log.warning)
-    replaceFile(paths.sentinelConfig, config, 0o600, readRedisAccount(paths))
     await services.start('sentinel')
-    for (const deadline = performance.now() + START_TIMEOUT_MS; ; await delay(20)) {
+    const pause = () => new Promise<void>((resolve) => clock.setTimer(START_POLL_INTERVAL_MS, resolve))
+    for (const deadline = clock.monotonicNow() + START_TIMEOUT_MS; ; await pause()) {
       try {
         await setSentinelInfoPeriod(local)
         break
       } catch (error) {
-        if (performance.now() > deadline) throw error
+        if (clock.monotonicNow() > deadline) throw error
       }
     }
     this.deps.outdated.delete('sentinel')

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { ServerReport } from '../../../../src/model/cluster/server-report.ts'
 import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
+import { SYSTEM_CLOCK } from '../../../../src/platform/clock.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { ClusterController } from '../../../../src/server/control/controller.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
@@ -25,6 +26,11 @@ let controller: ClusterController
 const standalone = (redis?: ServerReport['redis']) => [member(A, { desired: undefined, redis })]
 const standaloneMaster = asMaster({ replicas: [], minReplicas: 0, clusterId: '', generation: 0, servers: [] })
 
+const environment = {
+  clock: SYSTEM_CLOCK,
+  createMasterLossDetector: () => ({ isSuspect: false, stop: () => {} }),
+}
+
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
   root = mkdtempSync(join(tmpdir(), 'loop-'))
@@ -37,7 +43,7 @@ beforeEach(() => {
   const record = (line: string) => void logged.push(line)
   controller = new ClusterController({
     self: A,
-    local: { address: A },
+    ...environment,
     state,
     peers: { report: async (ip: string) => ({ report: reports.find((report) => report.ip === ip) }) },
     executor: {
@@ -161,7 +167,7 @@ test('records the outcome of a local proposal and drops the proposal', async () 
 })
 
 test('polls no peers while the server has candidates but no address yet', async () => {
-  const unaddressed = new ClusterController({ local: {}, state } as unknown as ConstructorParameters<
+  const unaddressed = new ClusterController({ ...environment, state } as unknown as ConstructorParameters<
     typeof ClusterController
   >[0])
   vi.spyOn(unaddressed, 'candidates').mockReturnValue(ORDER)

@@ -6,6 +6,7 @@ import { readSecrets, readServiceSecrets } from '../../../../../src/config/secre
 import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../../src/model/protocol/version.ts'
 import { type InstallPaths, resolvePaths } from '../../../../../src/platform/paths.ts'
 import { ClusterKeyStore } from '../../../../../src/server/control/act/cluster-key-store.ts'
+import { openKeyFiles } from '../../../../../src/server/control/act/key-files.ts'
 import {
   activateNextKey,
   addNextKey,
@@ -26,7 +27,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(root, { recursive: true, force: true }))
 
-const open = (at = paths) => new ClusterKeyStore(at, (message) => warnings.push(message))
+const open = (at = paths) => new ClusterKeyStore(openKeyFiles(at, (message) => warnings.push(message)))
 
 function openRotated(): ClusterKeyStore {
   const keys = open()
@@ -61,7 +62,7 @@ test('a joining server gets the current key and the prefix, and forgets both whe
   const other = open(otherPaths)
   other.join(member.share('10.0.0.8', PROTOCOL_VERSION))
   expect(readSecrets(otherPaths)).toEqual(member.secrets)
-  other.regenerate()
+  other.replace('ef'.repeat(32))
   expect(open(otherPaths).keyring.active.serial).toBe(0)
   expect(readSecrets(otherPaths)?.prefix).not.toBe(member.secrets.prefix)
 })

@@ -39,6 +39,7 @@ function createExecutor(): ActionExecutor {
     state,
     local: { redis: async () => redis, sentinel: async () => redis },
     peers: { vote: async (ip: string) => voters.includes(ip) },
+    files: { updatePeerCaBundle: () => false, isRedisTlsOnly: () => false },
     outdated: ['redis'],
     log: { info: () => {}, warning: () => {}, error: () => {} },
   } as unknown as ConstructorParameters<typeof ActionExecutor>[0])

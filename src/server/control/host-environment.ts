@@ -1,0 +1,91 @@
+import { randomBytes } from 'node:crypto'
+import { readRedisAccount } from '../../platform/accounts.ts'
+import { SYSTEM_CLOCK } from '../../platform/clock.ts'
+import type { ServiceSupervisor } from '../../platform/daemon/supervisor.ts'
+import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../platform/files.ts'
+import type { Logger } from '../../platform/log.ts'
+import type { InstallPaths } from '../../platform/paths.ts'
+import { isRedisTlsOnly } from '../../store/client/admin-connection.ts'
+import { connectRedis } from '../../store/client/connection.ts'
+import type { PeerClient } from '../peers/client.ts'
+import type { ClusterState } from '../peers/cluster-state.ts'
+import type { AdminConnections } from '../redis/admin-connections.ts'
+import { formatRedisConfig, formatSentinelConfig, parseSentinelEpoch } from '../redis/config.ts'
+import {
+  hardLinkDataToArchive,
+  isAofCorrupt,
+  moveDataToArchive,
+  prepareDataDirectory,
+} from '../redis/data-directory.ts'
+import type { RedisFileHandover } from '../redis/file-handover.ts'
+import { LimitsAndRetentionUpdater } from './act/limits-and-retention.ts'
+import { PeerCaBundle } from './act/redis-tls.ts'
+import { writeSafetyCopy } from './act/safety-copy.ts'
+import type { ControlEnvironment, RedisFiles } from './environment.ts'
+import { probeLocalServices } from './observe/local-probe.ts'
+import { MasterLossDetector } from './observe/master-loss-detector.ts'
+
+interface HostDeps {
+  readonly paths: InstallPaths
+  readonly services: ServiceSupervisor
+  readonly local: AdminConnections
+  readonly state: ClusterState
+  readonly peers: PeerClient | undefined
+  readonly handover: RedisFileHandover
+  /** Admin password of the local Redis and Sentinel. */
+  readonly admin: string
+  readonly log: Logger
+}
+
+/** Connects the control loop to this machine's clock, processes, files and network. */
+export function createHostEnvironment(deps: HostDeps): ControlEnvironment {
+  const { services, local, peers } = deps
+  return {
+    clock: SYSTEM_CLOCK,
+    randomHex: (bytes) => randomBytes(bytes).toString('hex'),
+    services,
+    local,
+    peers,
+    files: createRedisFiles(deps),
+    housekeeping: new LimitsAndRetentionUpdater(SYSTEM_CLOCK),
+    connectRemote: connectRedis,
+    probeLocal: (prefix) => probeLocalServices(services, local, prefix),
+    createMasterLossDetector: (hooks) =>
+      new MasterLossDetector({ ...hooks, localAddress: local.boundAddress }),
+  }
+}
+
+function createRedisFiles(deps: HostDeps): RedisFiles {
+  const { paths, services, local, handover, admin, log } = deps
+  const caBundle = new PeerCaBundle(deps)
+  const writeConfig = (path: string, text: string) => {
+    quarantineIfDirectory(path, log.warning)
+    replaceFile(path, text, 0o600, readRedisAccount(paths))
+  }
+  return {
+    async prepareRedis(secrets, params) {
+      await handover.update()
+      const limit = await services.memoryLimit?.('redis')
+      writeConfig(paths.redisConfig, formatRedisConfig(paths, secrets, admin, params, limit))
+      await prepareDataDirectory(paths, log)
+    },
+    async prepareSentinel(secrets, params) {
+      await handover.update()
+      writeConfig(paths.sentinelConfig, formatSentinelConfig(paths, secrets, admin, params))
+    },
+    readSentinelEpochs() {
+      const config = readIfRegularFile(paths.sentinelConfig)
+      return {
+        epoch: parseSentinelEpoch(config, 'config-epoch'),
+        votedEpoch: parseSentinelEpoch(config, 'leader-epoch'),
+      }
+    },
+    handOver: () => handover.update(),
+    isRedisTlsOnly: () => isRedisTlsOnly(paths),
+    updatePeerCaBundle: (view) => caBundle.update(view),
+    isAofCorrupt: () => isAofCorrupt(paths),
+    moveDataToArchive: (kind) => moveDataToArchive(paths, kind),
+    hardLinkDataToArchive: () => hardLinkDataToArchive(paths),
+    writeSafetyCopy: async (prefix) => writeSafetyCopy(paths, await local.redisWithLongTimeout(), prefix),
+  }
+}
