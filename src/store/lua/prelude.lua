@@ -8,72 +8,84 @@
 -- only, and can neither list keys nor read this source, so it can use them only through these functions.
 -- It has read-only access to CONTROL*, which is how register_for_servers tells it from a server.
 --
--- Functions take no KEYS (this is not a Redis Cluster). Times are in milliseconds.
---
--- Keys:  DATA hosts             SET     all admitted hostnames
---        DATA agent:<host>      HASH    id session seen skew shift connected initialized info heartbeat
---                                       mark: the last applied sequence number
---                                       heard: the master's heartbeat count when the agent was last seen
---                                       address: the source address of an agent that can probe
---                                       source: "<address> <connected>", as reported in a hello
---                                       rows size tables limited ("<code> <limit> <since> <last>"): see
--- limits.lua
---        DATA owners            HASH    host -> SHA-1 of its agent's secret, or a prefix given by an operator
---        DATA asking            HASH    host -> "<since> <last attempt> <id> <SHA-1 or -> <address or ->" of
--- a pending agent
---        DATA asking-n          HASH    n: the number of pending agents; swept: the time of the last sweep
---        DATA s:<table>:<host>  HASH    key -> "<received> <changed> <row>": both times by the master's
--- clock, and
---                                       the row as the agent sent it, unparsed
---        DATA reading:<host>    SET     tables with a full sync in progress
---        DATA sync:<table>:<host>  SET  keys seen so far in that full sync
---        DATA log               STREAM  h host, p prev, q seq, t agent time, c corrected time, d lines, r 1
--- if resent,
---                                       o the previous row for each line of d (EVENT_TABLES only)
---        DATA stats             STREAM  one entry per batch with samples: h host, t time by the master's
--- clock,
---                                       d one line per interface with its counters
---        DATA samples:<host>    HASH    the host's latest samples: see samples.lua
---        DATA totals            HASH    hosts; refused: new hosts rejected by a limit; late: the latest code
--- and time
---        DATA applied           STRING  the total number of batches applied
---        CONTROL cluster        HASH    id servers alone generation format writable-since log-lost limits
---                                       marker-epoch marker-n marker-time: the master's heartbeat
---                                       flushed: the markers that are on disk (netq_flushed)
---                                       changed: when the master or the server list last changed
---                                       former (previous IDs) certificates (netq_vouch) clear-text
--- (netq_clear_text)
---                                       read-access: open, enrolled or token (netq_read_access)
---                                       probes: on or off (netq_probes)
---                                       alert-notifications(-chosen): see netq_alert_notifications
---                                       staged staged-at ready fence restored: see netq_restore
---        CONTROL events         STREAM  one entry per change of master: from, to, epoch, why, last (previous
--- heartbeat)
---        CONTROL roles          HASH    <ip> -> "<role> <since>"
---        CONTROL observed       HASH    "<table> <host> <key>" -> the servers' latest observation, as a JSON
--- row
---        CONTROL alerting       HASH    revision next-id cursor status: the alert engine (netq_alerts)
---        CONTROL alert-conditions  HASH  "<source> <key>" -> a member of an open alert, as JSON
---        CONTROL cursors        HASH    <integration> -> the last log line delivered, "<entry>.<line>"
---                                       "<integration> backlog" -> JSON: what it still has to send before that
---        CONTROL notifications  STREAM  n a delivery record, as JSON (model/events/notifications.ts)
---        CONTROL audit:<category>  STREAM  e an audit entry, as JSON (model/events/audit.ts)
---        CONTROL audit-senders  HASH    <run of a cts-auth> -> "<last sequence number> <time>"
---        CONTROL audit-state    HASH    syslog problem cursor:<category> expired full:<category>: see
---                                       store/read/audit-log.ts
---        CONTROL settings       HASH    version, text: the notifier's sections of netq.yml
---        CONTROL limits         HASH    <name> -> an operator's override (model/settings/limits.ts)
---        CONTROL tokens         HASH    <SHA-256 of an API token> -> its metadata, as JSON
---        CONTROL moments        HASH    <name> -> a named snapshot, as JSON
---        CONTROL suppressions   HASH    <name> -> a suppression of check failures, as JSON
---        CONTROL validations    HASH    <name> -> a scheduled check, as JSON
---        CONTROL thresholds     HASH    <name> -> a threshold rule, as JSON
---        CONTROL checks         HASH    blueprint, own <ip>: the expected cabling and each server's custom
--- checks
---        CONTROL probes         HASH    host -> its probe assignment (model/protocol/probe-assignment.ts)
---        CONTROL enrolment      HASH    choice: how new hosts are admitted (open, token, approve; default
--- open)
---        CONTROL enrolment-tokens  HASH  <SHA-1 of an enrollment token> -> its metadata, as JSON
+-- Functions take no KEYS (this is not a Redis Cluster). Times are in milliseconds, by the master's clock.
+
+--[[ The keys. A row without a key continues the one above. Keep each row on one line.
+| Key                      | Type   | Fields                | Contents
+| DATA hosts               | SET    |                       | all admitted hostnames
+| DATA agent:<host>        | HASH   | id session            | the agent that writes as this host, and its session
+|                          |        | mark                  | the last applied sequence number
+|                          |        | seen connected        | when it was last heard, and when it last said hello
+|                          |        | initialized           | when it last began a full sync
+|                          |        | heard                 | marker-n when it was last heard
+|                          |        | skew shift            | its clock's offset, and the correction to its times
+|                          |        | info heartbeat        | the JSON of its last heartbeat, and their interval
+|                          |        | address               | its source address, if it can probe
+|                          |        | source                | "<address> <connected>", as reported in a hello
+|                          |        | rows size tables      | its usage (limits.lua)
+|                          |        | limited               | "<code> <limit> <since> <last>" of its rejections
+| DATA owners              | HASH   | <host>                | SHA-1 of its agent's secret, or an approved prefix
+| DATA asking              | HASH   | <host>                | pending: "<since> <last try> <id> <SHA-1> <address>"
+|                          |        |                       | - stands for a missing SHA-1 or address
+| DATA asking-n            | HASH   | n swept               | the number of pending agents, and the last sweep
+| DATA s:<table>:<host>    | HASH   | <row key>             | "<received> <changed> <row as the agent sent it>"
+| DATA reading:<host>      | SET    |                       | the tables with a full sync in progress
+| DATA sync:<table>:<host> | SET    |                       | the row keys seen so far in that full sync
+| DATA log                 | STREAM | h p q                 | host, previous and own sequence number
+|                          |        | t c                   | the agent's time, and the corrected one if it differs
+|                          |        | d o                   | the lines, and their previous rows (EVENT_TABLES)
+|                          |        | r                     | 1 if the batch was resent
+| DATA stats               | STREAM | h t d                 | host, time, and one line of counters per interface
+| DATA samples:<host>      | HASH   | <kind>...             | the host's latest samples (samples.lua)
+| DATA totals              | HASH   | hosts                 | the number of hosts
+|                          |        | refused late          | rejections of new hosts, and the last code and time
+| DATA applied             | STRING |                       | the total number of batches applied
+| CONTROL cluster          | HASH   | id former             | the cluster's ID, and its previous IDs
+|                          |        | generation servers    | the version of the server list, and the list
+|                          |        | alone                 | the server that continues when HA is disabled
+|                          |        | changed               | when a role or the server list last changed
+|                          |        | format                | the version of this layout
+|                          |        | certificates          | the servers' fingerprints (netq_vouch)
+|                          |        | marker-epoch marker-n | the epoch and the count of the master's heartbeat
+|                          |        | marker-time           | the time of the last heartbeat
+|                          |        | writable-since        | the end of the last write outage
+|                          |        | flushed               | the markers that are on disk (netq_flushed)
+|                          |        | log-lost              | the newest log entry that may have been trimmed
+|                          |        | limits                | the limits in effect (netq_tend)
+|                          |        | staged staged-at      | the restore that is being staged, and its last step
+|                          |        | ready fence restored  | its later steps, and the last restore (netq_restore)
+|                          |        | <setting>             | a scalar setting (model/settings/scalar-settings.ts)
+|                          |        | <setting>-chosen      | 1 once an operator has set alert-notifications
+| CONTROL events           | STREAM | from to epoch why     | a change of master
+|                          |        | last                  | the heartbeat before it
+| CONTROL roles            | HASH   | <ip>                  | "<role> <since>"
+| CONTROL observed         | HASH   | <table> <host> <key>  | the servers' latest observation; tabs in the field
+| CONTROL alerting         | HASH   | revision next-id      | the alert engine's checkpoint (netq_alerts)
+|                          |        | cursor status         | its position in the log, and its status as JSON
+| CONTROL alert-conditions | HASH   | <source> <key>        | a member of an open alert, as JSON
+| CONTROL cursors          | HASH   | <integration>         | the last log line delivered: "<entry>.<line>"
+|                          |        | <integration> backlog | what it still has to send before that, as JSON
+| CONTROL notifications    | STREAM | n                     | a delivery record (model/events/notifications.ts)
+| CONTROL audit:<category> | STREAM | e                     | an audit entry (model/events/audit.ts)
+| CONTROL audit-senders    | HASH   | <run of a cts-auth>   | "<last sequence number> <time>"
+| CONTROL audit-state      | HASH   | syslog problem        | forwarding (store/read/audit-log.ts)
+|                          |        | cursor:<category>     | the last entry that was forwarded
+|                          |        | expired               | entries before this time were deleted as too old
+|                          |        | full:<category>       | entries before this time were deleted to make room
+| CONTROL settings         | HASH   | version text          | the notifier's sections of netq.yml
+| CONTROL limits           | HASH   | <limit>               | an operator's override (model/settings/limits.ts)
+| CONTROL tokens           | HASH   | <SHA-256 of a token>  | an API token's metadata, as JSON
+| CONTROL recipients       | HASH   | <name>                | a recipient of encrypted backups, as JSON
+| CONTROL moments          | HASH   | <name>                | a named snapshot, as JSON
+| CONTROL suppressions     | HASH   | <name>                | a suppression of check failures, as JSON
+| CONTROL validations      | HASH   | <name>                | a scheduled check, as JSON
+| CONTROL thresholds       | HASH   | <name>                | a threshold rule, as JSON
+| CONTROL checks           | HASH   | blueprint             | the expected cabling
+|                          |        | own <ip>              | that server's custom checks
+| CONTROL probes           | HASH   | <host>                | its assignment (model/protocol/probe-assignment.ts)
+| CONTROL enrolment        | HASH   | choice                | the enrollment mode: open (default), token or approve
+| CONTROL enrolment-tokens | HASH   | <SHA-1 of a token>    | an enrollment token's metadata, as JSON
+]]
 local DATA = '@PREFIX@d:'
 local CONTROL = '@PREFIX@c:'
 -- During a restore, the backup's keys are staged under this prefix until the swap.
