@@ -8,6 +8,8 @@ import {
 } from '../../src/cli/core/command.ts'
 import { parseRangePlaceholder } from '../../src/grammar/placeholder-types.ts'
 import { EXIT_STATUS } from '../../src/model/messages/exit-status.ts'
+import { nameSetCommand } from '../../src/model/settings/scalar-setting.ts'
+import { SCALAR_SETTINGS } from '../../src/model/settings/scalar-settings.ts'
 import { COMMON_QUERY_USAGE } from '../../src/tables/core/filters.ts'
 import { tables } from '../../src/tables/index.ts'
 import {
@@ -30,6 +32,8 @@ interface Section {
   /** Matches the usage lines of the section, without the hostname. */
   readonly pattern: RegExp
   readonly intro: string
+  /** Markdown that follows the introduction. */
+  readonly summaryTable?: string
   /** The end of most usage lines. The commands that have it are listed in one table, without it. */
   readonly sharedOptions?: string
 }
@@ -116,11 +120,6 @@ const SECTIONS: readonly Section[] = [
     intro: 'These commands send the [audit log](../operations/audit.md) to a syslog server.',
   },
   {
-    title: 'Probes',
-    pattern: /^config ts \w+ probes /,
-    intro: 'These commands control the pings between agents. See [probes](../guides/probes.md).',
-  },
-  {
     title: 'Access and enrollment',
     pattern:
       /^(config ts \w+ (certificate|clear-text|enrollment|enrollment-token|api-token|agent|read-access|security)|config ts harden|decommission) /,
@@ -131,6 +130,22 @@ const SECTIONS: readonly Section[] = [
     title: 'Snapshots and check settings',
     pattern: /^config ts \w+ (snapshot|suppression|validation|blueprint|checks) /,
     intro: 'Run these commands on any telemetry server. The settings apply to all servers.',
+  },
+  {
+    title: 'Cluster-wide settings',
+    pattern: new RegExp(`^config ts (set|show) (${SCALAR_SETTINGS.map(({ name }) => name).join('|')}) `),
+    intro: `Each of these settings has one value for the whole cluster, and can be changed on any telemetry
+      server. The default also applies after an upgrade from a release without the setting.`,
+    summaryTable: table(
+      ['Setting', 'Command', 'Values', 'Default', 'On a new cluster'],
+      SCALAR_SETTINGS.map((setting) => [
+        `[${setting.name}](../${setting.guide})`,
+        code(nameSetCommand(setting)),
+        codeList(setting.values),
+        code(setting.default),
+        code(setting.initial ?? setting.default),
+      ]),
+    ),
   },
   {
     title: 'Help and tools',
@@ -219,7 +234,13 @@ export function renderCliPage(): string {
   )
 }
 
-function renderSection({ title, intro, sharedOptions, items }: Section & { items: readonly CliCommand[] }) {
+function renderSection({
+  title,
+  intro,
+  summaryTable,
+  sharedOptions,
+  items,
+}: Section & { items: readonly CliCommand[] }) {
   const suffix = ` ${sharedOptions}`
   const tabulated = sharedOptions ? items.filter(({ usage }) => usage.endsWith(suffix)) : []
   const others = items.filter((command) => !tabulated.includes(command))
@@ -235,6 +256,7 @@ function renderSection({ title, intro, sharedOptions, items }: Section & { items
   return [
     `## ${title}`,
     prose(intro),
+    ...(summaryTable ? [summaryTable] : []),
     ...(rows.length > 0 ? overview : []),
     ...[...Map.groupBy(others, getCommandName)].flatMap(([name, variants]) => [
       `### netq ${name}`,

@@ -9,19 +9,16 @@ import { CustomCheckLoader } from '../../query/checks/custom/loader.ts'
 import { writeSetting } from '../../server/api/core/forward-to-master.ts'
 import { createAdminApi } from '../../server/api/routes.ts'
 import { registerAcknowledgmentRoutes } from '../../server/api/settings/alert-acknowledgment.ts'
-import { registerAlertNotificationRoute } from '../../server/api/settings/alert-notifications.ts'
 import { registerAuditSyslogRoutes } from '../../server/api/settings/audit-syslog.ts'
 import {
   CustomCheckPublisher,
   registerCheckInputRoutes,
 } from '../../server/api/settings/blueprint-and-custom-checks.ts'
 import { registerCertificateRoutes } from '../../server/api/settings/certificate.ts'
-import { registerClearTextSettingRoutes } from '../../server/api/settings/clear-text-setting.ts'
 import { registerEnrollmentRoutes } from '../../server/api/settings/enrollment.ts'
 import { registerLimitRoutes } from '../../server/api/settings/limits.ts'
 import { registerNamedSettingRoutes } from '../../server/api/settings/named-settings.ts'
-import { registerProbeSettingRoutes } from '../../server/api/settings/probes.ts'
-import { registerReadAccessRoutes } from '../../server/api/settings/read-access.ts'
+import { registerScalarSettingRoutes } from '../../server/api/settings/scalar-settings.ts'
 import { registerThresholdRoutes } from '../../server/api/settings/thresholds.ts'
 import { TokenUseTracker } from '../../server/api/settings/token-use.ts'
 import { fetchClusterView } from '../../server/api/status/cluster-view.ts'
@@ -129,12 +126,9 @@ function registerSettingsRoutes(
   registerCheckInputRoutes(api, settingsDeps, customChecks)
   registerEnrollmentRoutes(api, settingsDeps)
   registerLimitRoutes(api, settingsDeps)
-  registerClearTextSettingRoutes(api, settingsDeps)
-  registerProbeSettingRoutes(api, settingsDeps)
-  registerAlertNotificationRoute(api, settingsDeps)
+  registerScalarSettingRoutes(api, settingsDeps)
   const resolvePerson = callers.resolvePerson.bind(callers)
   registerAcknowledgmentRoutes(api, { ...settingsDeps, audit, resolvePerson })
-  registerReadAccessRoutes(api, settingsDeps)
   registerAuditSyslogRoutes(api, settingsDeps)
   return { tokenUse, customChecks }
 }

@@ -4,9 +4,7 @@ import type {
   DecommissionRequest,
   TrustServerRequest,
 } from '../../model/protocol/local-api.ts'
-import { ENROLLMENT_MODES } from '../../model/settings/enrollment.ts'
 import * as limits from '../../model/settings/limits.ts'
-import { READ_ACCESS_MODES } from '../../model/settings/read-access.ts'
 import { isGlobPattern } from '../../text/parse/glob.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 
@@ -71,26 +69,6 @@ export const clusterCommands: AdminCommandSpecs = {
     summary: 'List the backups on this server, and show the last restore',
     path: '/v1/backups/show',
   },
-  'config ts set clear-text (allowed|refused)': {
-    summary: 'Allow or refuse non-TLS connections from servers and agents',
-    examples: ['netq config ts set clear-text refused'],
-    path: '/v1/clear-text/set',
-    body: ({ refused }) => ({ refused: refused === true }),
-  },
-  'config ts show clear-text': {
-    summary: 'Show the clear-text policy, where it is enforced, and the non-TLS clients of this server',
-    path: '/v1/clear-text/show',
-  },
-  'config ts set read-access (open|enrolled|token)': {
-    summary: 'Set who may query over the network: anyone, enrolled nodes and API tokens, or only API tokens',
-    examples: ['netq config ts set read-access enrolled'],
-    path: '/v1/read-access/set',
-    body: (args) => ({ mode: READ_ACCESS_MODES.find((mode) => args[mode]) }),
-  },
-  'config ts show read-access': {
-    summary: 'Show who may query over the network',
-    path: '/v1/read-access/show',
-  },
   'config ts show security': {
     summary: 'List the weak security settings, each with its consequence and the command that fixes it',
     path: '/v1/security/show',
@@ -100,28 +78,6 @@ export const clusterCommands: AdminCommandSpecs = {
     examples: ['netq config ts harden dry-run'],
     path: '/v1/harden',
     body: (args) => ({ dryRun: args['dry-run'] }),
-  },
-  'config ts set probes (on|off)': {
-    summary: 'Let agents ping their gateways and each other, or stop them. Probes are off by default',
-    examples: ['netq config ts set probes on'],
-    path: '/v1/probes/set',
-    body: ({ on }) => ({ on: on === true }),
-  },
-  'config ts show probes': {
-    summary: 'Show whether probes are on',
-    path: '/v1/probes/show',
-  },
-  'config ts set enrollment (open|token|approve)': {
-    aliases: { enrolment: 'enrollment' },
-    summary: 'Set how new hosts enroll: automatically, by token or by approval. Known hosts are unaffected',
-    examples: ['netq config ts set enrollment approve'],
-    path: '/v1/enrolment/set',
-    body: (args) => ({ choice: ENROLLMENT_MODES.find((mode) => args[mode]) }),
-  },
-  'config ts show enrollment': {
-    aliases: { enrolment: 'enrollment' },
-    summary: 'Show the enrollment mode and the agents pending approval',
-    path: '/v1/enrolment/show',
   },
   'config ts add enrollment-token <name>': {
     aliases: { 'enrolment-token': 'enrollment-token' },

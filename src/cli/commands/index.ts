@@ -2,6 +2,7 @@ import type { QueryRequest } from '../../model/protocol/local-api.ts'
 import { checkSpecs, toCheckName } from '../../model/queries/check-specs.ts'
 import { builtinQueries, listQuerySpecs } from '../../model/queries/specs.ts'
 import { TRACE_CHECK } from '../../model/settings/saved-trace.ts'
+import { SCALAR_SETTINGS } from '../../model/settings/scalar-settings.ts'
 import type { QuerySpec, Table } from '../../tables/core/table.ts'
 import { type CliCommand, type CommandHandler, toAdminCommands } from '../core/command.ts'
 import { printResult } from '../core/io.ts'
@@ -17,6 +18,7 @@ import { certificateCommands } from './certificate.ts'
 import { clusterCommands } from './cluster.ts'
 import { settingCommands } from './cluster-settings.ts'
 import { notifierCommands } from './notifier.ts'
+import { toScalarSettingCommands } from './scalar-settings.ts'
 import { thresholdCommands } from './thresholds.ts'
 
 /** Builds the list of all commands, in help order. */
@@ -56,6 +58,7 @@ const buildDaemonCommands = (tables: readonly Table[]) => [
     certificateCommands,
     backupEncryptionCommands,
     notifierCommands,
+    ...SCALAR_SETTINGS.map(toScalarSettingCommands),
     alertCommands,
     auditCommands,
   ].flatMap(toAdminCommands),

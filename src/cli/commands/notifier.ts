@@ -174,17 +174,6 @@ export const notifierCommands: AdminCommandSpecs = {
     summary: 'Set the log level of the notifier',
     ...edit((args) => ({ do: 'set-loglevel', level: findChoice(args, LOG_LEVELS)! })),
   },
-  [`${ADD} alerts`]: {
-    summary:
-      'Notify once per alert, in place of the network events that alerts cover (default on a new cluster)',
-    path: '/v1/notifier/alerts',
-    body: () => ({ do: 'add' }),
-  },
-  'config ts del notifier alerts': {
-    summary: 'Notify of each network event, and only list the alerts',
-    path: '/v1/notifier/alerts',
-    body: () => ({ do: 'del' }),
-  },
   'config ts del notifier loglevel': {
     summary: 'Reset the log level of the notifier to info',
     ...edit(() => ({ do: 'del-loglevel' })),

@@ -111,6 +111,10 @@ export const commandResults = defineCatalog({
   ),
   'probes-off': fixedMessage('Probes are off. Agents stop within 10 s, and their results are removed.'),
   'look-at-clear-text': fixedMessage('To verify: netq config ts show clear-text'),
+  'setting-changed': defineMessage(
+    { setting: safeTextSchema, value: safeTextSchema },
+    (f) => `The ${f.setting} setting is now ${f.value}.`,
+  ),
   'moment-named': defineMessage(
     { name: safeTextSchema, time: numberFactSchema },
     (f) =>

@@ -101,6 +101,10 @@ const badRequest = {
     (f) => `A comment must be text of at most ${f.maxChars} characters. Nothing was changed.`,
   ),
   'bad-probes': fixedMessage('The probes setting must be on or off. Nothing was changed.'),
+  'bad-setting': defineMessage(
+    { setting: safeTextSchema, known: textListSchema },
+    (f) => `The ${f.setting} setting must be one of: ${f.known.join(', ')}. Nothing was changed.`,
+  ),
   'file-missing': fixedMessage('No file was given. Nothing was changed.'),
   'not-listed': fixedMessage(
     'The console can only restore backups listed by `netq config ts show backups`. Nothing was changed.',

@@ -4,8 +4,9 @@ import { apiTokenSetting } from '../settings/api-token.ts'
 import { ENROLLMENT_MODES } from '../settings/enrollment.ts'
 import { type LimitEdit, type LimitName, limitNames, MAX_LIMIT_VALUE } from '../settings/limits.ts'
 import { namedRecordSchema } from '../settings/named-setting.ts'
-import { READ_ACCESS_MODES } from '../settings/read-access.ts'
 import { namedSettingEditSchema } from '../settings/registry.ts'
+import type { ScalarSetting } from '../settings/scalar-setting.ts'
+import { SCALAR_SETTINGS, type ScalarSettingName } from '../settings/scalar-settings.ts'
 import { acknowledgmentEditSchema, acknowledgmentOutcomeSchema } from './alert-acknowledgment.ts'
 import { auditEditSchema, MAX_AUDIT_BODY_BYTES } from './audit.ts'
 import { MAX_HOSTS_PER_REQUEST } from './peer.ts'
@@ -82,31 +83,34 @@ const writes = {
     response: z.object({}),
     bodyLimit: MAX_AUDIT_BODY_BYTES,
   },
-  probes: { path: '/v1/probes', request: z.object({ on: z.boolean() }), response: z.object({}) },
   alertAcknowledgment: {
     path: '/v1/alert-acknowledgment',
     request: acknowledgmentEditSchema,
     response: z.object({ outcome: acknowledgmentOutcomeSchema }),
   },
-  alertNotifications: {
-    path: '/v1/alert-notifications',
-    request: z.object({ on: z.boolean() }),
-    response: z.object({}),
-  },
-  readAccess: {
-    path: '/v1/read-access',
-    request: z.object({ mode: z.enum(READ_ACCESS_MODES) }),
-    response: z.object({}),
-  },
-  clearText: { path: '/v1/clear-text', request: z.object({ refused: z.boolean() }), response: z.object({}) },
 }
 
-export type SettingKind = keyof typeof writes
-export type SettingEdit<K extends SettingKind> = z.infer<(typeof writes)[K]['request']>
-export type SettingWriteResult<K extends SettingKind> = z.infer<(typeof writes)[K]['response']>
+function toScalarWrite({ values, wire }: ScalarSetting) {
+  const toLiterals = (value: string) =>
+    Object.entries(wire.toPeerRequest(value)).map(([key, item]) => [key, z.literal(item)] as const)
+  const request = z.union(values.map((value) => z.object(Object.fromEntries(toLiterals(value)))))
+  return { path: wire.peerPath, request, response: z.object({}) }
+}
+
+/** The enrollment mode shares its call with approvals and tokens, so `writes` takes precedence. */
+type Writes = typeof writes &
+  Record<Exclude<ScalarSettingName, keyof typeof writes>, ReturnType<typeof toScalarWrite>>
+
+export type SettingKind = keyof Writes
+export type SettingEdit<K extends SettingKind> = z.infer<Writes[K]['request']>
+export type SettingWriteResult<K extends SettingKind> = z.infer<Writes[K]['response']>
+
+const scalarWrites = Object.fromEntries(
+  SCALAR_SETTINGS.map((setting) => [setting.name, toScalarWrite(setting)]),
+)
 
 /** The peer calls with which a server forwards a change of settings to the master. */
-export const SETTING_WRITE_RPCS = writes as {
+export const SETTING_WRITE_RPCS = { ...scalarWrites, ...writes } as Writes as {
   readonly [K in SettingKind]: {
     readonly path: string
     readonly request: z.ZodType<SettingEdit<K>>

@@ -10,8 +10,3 @@ export const READ_ACCESS_DESCRIPTIONS: Readonly<Record<ReadAccessMode, string>> 
   enrolled: 'queries need an enrolled node or an API token',
   token: 'queries need an API token, also on nodes',
 }
-
-/** A store of release 0.1.0 has no setting, and is open. A later release's unknown mode is the strictest. */
-export function parseReadAccess(stored: string | null | undefined): ReadAccessMode {
-  return READ_ACCESS_MODES.find((mode) => mode === (stored ?? 'open')) ?? 'token'
-}

@@ -4,6 +4,8 @@ import type { AuditActor } from '../../model/events/audit.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { TOKEN_ACKNOWLEDGMENT_PATH } from '../../model/protocol/alert-acknowledgment.ts'
 import { NAMED_SETTINGS } from '../../model/settings/registry.ts'
+import { decodeScalarValue, nameSetCommand } from '../../model/settings/scalar-setting.ts'
+import { SCALAR_SETTINGS } from '../../model/settings/scalar-settings.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
 import { maskArguments } from '../audit/mask-arguments.ts'
@@ -20,8 +22,6 @@ const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
   '/v1/check': () => true,
   '/v1/checks/show': () => true,
   '/v1/console': () => true,
-  '/v1/enrolment/show': () => true,
-  '/v1/clear-text/show': () => true,
   '/v1/history': () => true,
   '/v1/limits/show': () => true,
   '/v1/names': () => true,
@@ -30,12 +30,11 @@ const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
   '/v1/notifier/names': () => true,
   '/v1/notifier/show': () => true,
   '/v1/others': () => true,
-  '/v1/probes/show': () => true,
-  '/v1/read-access/show': () => true,
   '/v1/security/show': () => true,
   '/v1/servers/config': () => true,
   '/v1/servers/show': () => true,
   '/v1/view': () => true,
+  ...Object.fromEntries(SCALAR_SETTINGS.map(({ wire }) => [wire.showPath, () => true])),
   ...Object.fromEntries(
     NAMED_SETTINGS.map(({ key, readAccess }) => [`/v1/${key}/show`, () => readAccess === 'everyone']),
   ),
@@ -61,11 +60,7 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   '/v1/audit-syslog/delete': 'netq config ts del audit-syslog',
   '/v1/decommission': 'netq decommission',
   '/v1/enrolment/accept': 'netq config ts accept agent',
-  '/v1/enrolment/set': 'netq config ts set enrollment',
   '/v1/harden': 'netq config ts harden',
-  '/v1/read-access/set': 'netq config ts set read-access',
-  '/v1/probes/set': 'netq config ts set probes',
-  '/v1/clear-text/set': 'netq config ts set clear-text',
   '/v1/enrolment/tokens/add': 'netq config ts add enrollment-token',
   '/v1/enrolment/tokens/delete': 'netq config ts del enrollment-token',
   '/v1/backup': 'netq config ts backup',
@@ -80,7 +75,6 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   '/v1/log-in': 'console login',
   '/v1/log-in/end': 'console logout',
   '/v1/log-in/session': 'console session lookup',
-  '/v1/notifier/alerts': 'netq config ts add|del notifier alerts',
   '/v1/notifier/edit': 'netq config ts add|del notifier',
   '/v1/notifier/flush': 'notifier flush request',
   '/v1/notifier/service': 'netq config ts start|stop|restart notifier',
@@ -94,6 +88,7 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   '/v1/thresholds/add': 'netq add tca',
   '/v1/thresholds/delete': 'netq del tca',
   '/v1/step-down': 'netq config ts step-down',
+  ...Object.fromEntries(SCALAR_SETTINGS.map((setting) => [setting.wire.setPath, nameSetCommand(setting)])),
   ...Object.fromEntries(
     NAMED_SETTINGS.flatMap(({ key, noun }) => [
       [`/v1/${key}/add`, `netq config ts add ${noun}`],
@@ -107,7 +102,6 @@ const DRY_RUN_ROUTES: readonly string[] = ['/v1/servers', '/v1/harden']
 
 /** Routes that serve several commands, and the names that the request's `do` selects. */
 const COMMAND_BY_ROUTE_AND_VERB: Readonly<Record<string, (verb: string) => string | undefined>> = {
-  '/v1/notifier/alerts': (verb) => `netq config ts ${verb === 'del' ? 'del' : 'add'} notifier alerts`,
   '/v1/notifier/edit': (verb) => `netq config ts ${verb.startsWith('del') ? 'del' : 'add'} notifier`,
   '/v1/notifier/service': (verb) =>
     ['start', 'stop', 'restart'].includes(verb) ? `netq config ts ${verb} notifier` : undefined,
@@ -174,7 +168,10 @@ function describeRequest(
   command: string,
 ) {
   if (url === undefined) return { ...actor, action: 'unknown command' }
-  const action = COMMAND_BY_ROUTE_AND_VERB[url]?.(String((body as { do?: unknown } | null)?.do)) ?? command
+  const setting = SCALAR_SETTINGS.find(({ wire }) => wire.setPath === url)
+  const action = setting
+    ? nameSetCommand(setting, decodeScalarValue(setting.values, setting.wire.toRequest, body))
+    : (COMMAND_BY_ROUTE_AND_VERB[url]?.(String((body as { do?: unknown } | null)?.do)) ?? command)
   return { ...actor, action, arguments: maskArguments(body) }
 }
 

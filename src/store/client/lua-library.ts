@@ -1,6 +1,7 @@
 import type { Redis } from 'ioredis'
 import { MAX_DOCUMENT_BYTES } from '../../model/protocol/samples.ts'
 import { PROTOCOL_VERSION } from '../../model/protocol/version.ts'
+import { SCALAR_SETTINGS } from '../../model/settings/scalar-settings.ts'
 import { tables } from '../../tables/index.ts'
 import admission from '../lua/admission.lua'
 import agents from '../lua/agent-sessions.lua'
@@ -37,12 +38,17 @@ export function buildLuaLibrary(prefix: string): string {
   const eventTables = tables.filter(({ toEvent }) => toEvent).map(({ name }) => `['${name}'] = true`)
   const tableNames = tables.map(({ name }) => `'${name}'`)
   const documentLimits = Object.entries(MAX_DOCUMENT_BYTES).map(([kind, bytes]) => `${kind} = ${bytes}`)
+  const scalarSettings = SCALAR_SETTINGS.map(
+    ({ wire, initial = '' }) =>
+      `{ name = '${wire.redisFunction}', hash = '${wire.hash}', field = '${wire.field}', initial = '${initial}' }`,
+  )
   return LUA_MODULES.join('\n')
     .replaceAll('@PREFIX@', prefix)
     .replace('@PROTOCOL@', String(PROTOCOL_VERSION))
     .replace('@FORMAT@', STORE_FORMAT_VERSION)
     .replace('@EVENTS@', eventTables.join(', '))
     .replace('@DOCUMENT_BYTES@', documentLimits.join(', '))
+    .replace('@SCALAR_SETTINGS@', scalarSettings.join(', '))
     .replace('@TABLES@', tableNames.join(', '))
 }
 

@@ -1,10 +1,12 @@
--- The master's heartbeat and the cluster membership. Called by cts-auth.
+-- The master's heartbeat, the cluster membership and the scalar settings. Called by cts-auth.
 
 -- The version of the key layout. server/backup/store-summary.ts checks it before a restore.
 local FORMAT_VERSION = '@FORMAT@'
 -- Entries trimmed from a stream per call. Redis' default of 10,000 is less than a few hosts can write in a
 -- second, while freeing a million blocks Redis long enough to trigger a failover.
 local MAX_TRIM_ENTRIES = 200000
+-- The function name, hash, field and initial value of each setting in model/settings/scalar-settings.ts.
+local SCALAR_SETTINGS = { @SCALAR_SETTINGS@ }
 
 -- netq_marker epoch keep-from keep-stats-from reason [ip role]...
 -- The master's heartbeat, sent by its cts-auth every second. It proves that the master is writable, and lets
@@ -100,11 +102,9 @@ local function set_cluster(_, args)
   if fields[1] == args[1] and fields[2] and tonumber(args[2]) < tonumber(fields[2]) then
     return redis.error_reply('STALE the cluster configuration was changed concurrently and is now at generation ' .. fields[2])
   end
-  -- Every release sets the ID, if only to '', so a store without one is new. Others stay open to readers,
-  -- and keep sending events in place of alerts.
-  if not fields[1] then
-    call('HSETNX', CONTROL .. 'cluster', 'read-access', 'enrolled')
-    call('HSETNX', CONTROL .. 'cluster', 'alert-notifications', 'on')
+  -- Every release sets the ID, if only to '', so a store without one is new. Others keep the defaults.
+  for _, setting in ipairs(fields[1] and {} or SCALAR_SETTINGS) do
+    if setting.initial ~= '' then call('HSETNX', CONTROL .. setting.hash, setting.field, setting.initial) end
   end
   call('HSET', CONTROL .. 'cluster', 'id', args[1], 'generation', args[2], 'servers', args[3], 'alone', args[4] or '',
     'format', FORMAT_VERSION, 'former', previous_ids(fields, args[1]))
@@ -119,30 +119,24 @@ local function publish_pins(_, args)
   return 'OK'
 end
 
--- netq_clear_text refused|allowed
--- Sets whether servers and agents must use TLS.
-local function set_clear_text(_, args)
-  call('HSET', CONTROL .. 'cluster', 'clear-text', args[1])
-  return 'OK'
+-- What else changes with a setting.
+local SIDE_EFFECTS = {
+  -- A restore keeps an operator's choice.
+  netq_alert_notifications = function() call('HSET', CONTROL .. 'cluster', 'alert-notifications-chosen', '1') end,
+  netq_probes = function(value) if value ~= 'on' then call('UNLINK', CONTROL .. 'probes') end end,
+}
+
+-- netq_<setting> value
+-- Stores the value of a scalar setting, which cts-auth has validated.
+for i = 1, #SCALAR_SETTINGS do
+  local setting = SCALAR_SETTINGS[i]
+  register_for_servers(setting.name, function(_, args)
+    call('HSET', CONTROL .. setting.hash, setting.field, args[1])
+    if SIDE_EFFECTS[setting.name] then SIDE_EFFECTS[setting.name](args[1]) end
+    return 'OK'
+  end, 'allow-oom')
 end
 
--- netq_read_access open|enrolled|token
--- Sets who may send queries to port 9002. A restore keeps this hash, so it cannot change the setting.
-local function set_read_access(_, args)
-  call('HSET', CONTROL .. 'cluster', 'read-access', args[1])
-  return 'OK'
-end
-
--- netq_alert_notifications on|off
--- Sets whether the integrations get alerts in place of network events. A restore keeps an operator's choice.
-local function set_alert_notifications(_, args)
-  call('HSET', CONTROL .. 'cluster', 'alert-notifications', args[1], 'alert-notifications-chosen', '1')
-  return 'OK'
-end
-
-register_for_servers('netq_alert_notifications', set_alert_notifications, 'allow-oom')
-register_for_servers('netq_read_access', set_read_access, 'allow-oom')
-register_for_servers('netq_clear_text', set_clear_text, 'allow-oom')
 register_for_servers('netq_vouch', publish_pins, 'allow-oom')
 register_for_servers('netq_marker', master_heartbeat, 'allow-oom')
 register_for_servers('netq_advance', advance_marker, 'allow-oom')

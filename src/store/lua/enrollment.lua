@@ -1,4 +1,4 @@
--- Agent approval and the enrollment mode. Called by cts-auth on the master.
+-- Agent approval. Called by cts-auth on the master.
 
 -- netq_accept host digest
 -- Assigns a hostname to the agent whose secret has this SHA-1 (at least its first 16 digits), whether it is
@@ -22,12 +22,4 @@ local function accept(_, args)
   return 'OK'
 end
 
--- netq_enrolment open|token|approve
--- Sets how new hosts are admitted. Existing hosts are not affected.
-local function set_enrollment(_, args)
-  call('HSET', CONTROL .. 'enrolment', 'choice', args[1])
-  return 'OK'
-end
-
 register_for_servers('netq_accept', accept, 'allow-oom')
-register_for_servers('netq_enrolment', set_enrollment, 'allow-oom')

@@ -1,12 +1,4 @@
--- The probe setting and the agents' assignments. Called by cts-auth on the master.
-
--- netq_probes on|off
--- Turning probes off also deletes the assignments.
-local function set_probes(_, args)
-  call('HSET', CONTROL .. 'cluster', 'probes', args[1])
-  if args[1] ~= 'on' then call('UNLINK', CONTROL .. 'probes') end
-  return 'OK'
-end
+-- The agents' probe assignments. Called by cts-auth on the master.
 
 -- netq_assign_probes [host assignment]...
 -- Replaces assignments (model/protocol/probe-assignment.ts). Empty text deletes one. Does nothing if probes
@@ -20,5 +12,4 @@ local function assign_probes(_, args)
   return 'OK'
 end
 
-register_for_servers('netq_probes', set_probes, 'allow-oom')
 register_for_servers('netq_assign_probes', assign_probes)

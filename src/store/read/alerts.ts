@@ -6,7 +6,9 @@ import {
   type StoredAlert,
   withAcknowledgment,
 } from '../../model/alerts/alert.ts'
+import { alertNotificationsSetting } from '../../model/settings/scalar-settings.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
+import { readScalarSetting } from '../settings/scalar.ts'
 
 /** Large enough that one call, and so one state of the store, covers a few thousand nodes. */
 const SCAN_COUNT = 10_000
@@ -55,6 +57,6 @@ export async function readAlertingStatus({ redis, keys }: StoreHandle): Promise<
 }
 
 /** Returns true if the integrations get alerts in place of the events that alerts cover. */
-export async function readAlertNotifications({ redis, keys }: StoreHandle): Promise<boolean> {
-  return (await redis.hget(keys.cluster, 'alert-notifications')) === 'on'
+export async function readAlertNotifications(store: StoreHandle): Promise<boolean> {
+  return (await readScalarSetting(store, alertNotificationsSetting)) === 'on'
 }

@@ -1,7 +1,7 @@
 import { VALIDATION_KEY_PREFIX } from '../../model/events/system-events.ts'
 import type { CustomCheck } from '../../model/settings/custom-check.ts'
-import { ENROLLMENT_MODES, type EnrollmentMode } from '../../model/settings/enrollment.ts'
 import type { NamedSettingRecord, SettingStorage } from '../../model/settings/named-setting.ts'
+import { enrollmentSetting } from '../../model/settings/scalar-settings.ts'
 import {
   type ValidationResult,
   type ValidationStatus,
@@ -13,6 +13,7 @@ import { type ThresholdRule, thresholdSetting } from '../../model/thresholds/rul
 import type { ExpectedCable } from '../../text/net/expected-cable.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { formatClusterField } from '../read/alerts.ts'
+import { readScalarSetting } from './scalar.ts'
 
 /** Reads all stored records of a named setting, in the setting's order. */
 export async function readNamedRecords<T extends NamedSettingRecord>(
@@ -63,12 +64,11 @@ export async function readIntegrationNames({ redis, keys }: StoreHandle): Promis
 }
 
 /** Reads the enrollment mode and the metadata of the enrollment tokens. */
-export async function readEnrollmentSettings({ redis, keys }: StoreHandle) {
-  const [storedMode, tokens] = await Promise.all([
-    redis.hget(keys.enrolment, 'choice'),
-    redis.hvals(keys.enrolmentTokens),
+export async function readEnrollmentSettings(store: StoreHandle) {
+  const [choice, tokens] = await Promise.all([
+    readScalarSetting(store, enrollmentSetting),
+    store.redis.hvals(store.keys.enrolmentTokens),
   ])
-  const choice: EnrollmentMode = ENROLLMENT_MODES.find((mode) => mode === storedMode) ?? 'open'
   return { choice, tokens: tokens.map((text) => JSON.parse(text) as NamedSettingRecord) }
 }
 

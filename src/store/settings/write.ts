@@ -11,6 +11,12 @@ import type {
 import { toLimitHashField } from '../../model/settings/limits.ts'
 import type { NamedSettingRecord } from '../../model/settings/named-setting.ts'
 import { type NamedSettingEdit, STORED_SETTINGS } from '../../model/settings/registry.ts'
+import { decodeScalarValue, type ScalarSetting } from '../../model/settings/scalar-setting.ts'
+import {
+  enrollmentSetting,
+  SCALAR_SETTINGS,
+  type ScalarSettingName,
+} from '../../model/settings/scalar-settings.ts'
 import { waitForReplicaAck } from '../client/replication.ts'
 
 type FunctionCaller = (name: string, ...args: (string | number)[]) => Promise<SettingEditOutcome>
@@ -45,7 +51,9 @@ const toAuditArguments = ({ sender, sequence, category, text }: SpooledAuditEntr
   text,
 ]
 
-const WRITERS: { readonly [K in SettingKind]: SettingWriter<K> } = {
+type Writers<Kinds extends SettingKind> = { readonly [K in Kinds]: SettingWriter<K> }
+
+const writers: Writers<Exclude<SettingKind, ScalarSettingName> | 'enrollment'> = {
   named: {
     noun: (edit) => findSetting(edit)?.noun ?? 'checks',
     write: async (call, edit) => ({ outcome: await call('netq_token', ...toNamedEditArguments(edit)) }),
@@ -54,7 +62,8 @@ const WRITERS: { readonly [K in SettingKind]: SettingWriter<K> } = {
     noun: () => 'enrollment',
     async write(call, edit) {
       const changed: string[] = []
-      if (edit.do === 'choose') return { outcome: await call('netq_enrolment', edit.choice), changed }
+      if (edit.do === 'choose')
+        return { outcome: await call(enrollmentSetting.wire.redisFunction, edit.choice), changed }
       if (edit.do === 'accept') {
         for (const { host, digest } of edit.agents)
           if ((await call('netq_accept', host, digest)) !== 'OK') changed.push(host)
@@ -88,10 +97,6 @@ const WRITERS: { readonly [K in SettingKind]: SettingWriter<K> } = {
       return {}
     },
   },
-  probes: {
-    noun: () => 'probes',
-    write: (call, { on }) => call('netq_probes', on ? 'on' : 'off').then(() => ({})),
-  },
   alertAcknowledgment: {
     noun: () => 'alerts',
     showPrefix: 'netq show',
@@ -100,18 +105,27 @@ const WRITERS: { readonly [K in SettingKind]: SettingWriter<K> } = {
       return { outcome: acknowledgmentOutcomeSchema.parse(outcome) }
     },
   },
-  alertNotifications: {
-    noun: () => 'notifier',
-    write: (call, { on }) => call('netq_alert_notifications', on ? 'on' : 'off').then(() => ({})),
-  },
-  readAccess: {
-    noun: () => 'read-access',
-    write: (call, { mode }) => call('netq_read_access', mode).then(() => ({})),
-  },
-  clearText: {
-    noun: () => 'clear-text',
-    write: (call, { refused }) => call('netq_clear_text', refused ? 'refused' : 'allowed').then(() => ({})),
-  },
+}
+
+function toScalarWriter({ name, commands, values, wire }: ScalarSetting): SettingWriter<SettingKind> {
+  return {
+    noun: () => ('set' in commands ? name : commands.noun.split(' ')[0]!),
+    write: (call, edit) =>
+      call(wire.redisFunction, decodeScalarValue(values, wire.toPeerRequest, edit)!).then(() => ({})),
+  }
+}
+
+const WRITERS = {
+  ...Object.fromEntries(SCALAR_SETTINGS.map((setting) => [setting.name, toScalarWriter(setting)])),
+  ...writers,
+} as Writers<SettingKind>
+
+/** A new master has the library of its predecessor until its control loop replaces it. */
+function explainMissingFunction(error: Error): never {
+  if (!error.message.includes('Function not found')) throw error
+  throw new Error(
+    'the master has not loaded its Redis functions yet. Nothing was changed. Try again in a few seconds',
+  )
 }
 
 /** Applies an edit on the master and, with HA on, waits for a replica. Rejects if none acknowledges it. */
@@ -123,7 +137,7 @@ export async function applySettingEdit<K extends SettingKind>(
 ): Promise<SettingWriteResult<K>> {
   const { noun, write, showPrefix = 'netq config ts show' } = WRITERS[kind]
   const call: FunctionCaller = (name, ...args) =>
-    redis.call('FCALL', name, 0, ...args) as Promise<SettingEditOutcome>
+    redis.call('FCALL', name, 0, ...args).catch(explainMissingFunction) as Promise<SettingEditOutcome>
   const result = await write(call, edit)
   if (await waitForReplicaAck(redis, clusterSize)) return result
   const setting = kind === 'named' ? findSetting(edit as NamedSettingEdit) : undefined

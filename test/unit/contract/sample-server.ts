@@ -12,16 +12,13 @@ import { createLog } from '../../../src/platform/log.ts'
 import type { InstallPaths } from '../../../src/platform/paths.ts'
 import { createAdminApi } from '../../../src/server/api/routes.ts'
 import { registerAcknowledgmentRoutes } from '../../../src/server/api/settings/alert-acknowledgment.ts'
-import { registerAlertNotificationRoute } from '../../../src/server/api/settings/alert-notifications.ts'
 import { registerAuditSyslogRoutes } from '../../../src/server/api/settings/audit-syslog.ts'
 import { registerCheckInputRoutes } from '../../../src/server/api/settings/blueprint-and-custom-checks.ts'
 import { registerCertificateRoutes } from '../../../src/server/api/settings/certificate.ts'
-import { registerClearTextSettingRoutes } from '../../../src/server/api/settings/clear-text-setting.ts'
 import { registerEnrollmentRoutes } from '../../../src/server/api/settings/enrollment.ts'
 import { registerLimitRoutes } from '../../../src/server/api/settings/limits.ts'
 import { registerNamedSettingRoutes } from '../../../src/server/api/settings/named-settings.ts'
-import { registerProbeSettingRoutes } from '../../../src/server/api/settings/probes.ts'
-import { registerReadAccessRoutes } from '../../../src/server/api/settings/read-access.ts'
+import { registerScalarSettingRoutes } from '../../../src/server/api/settings/scalar-settings.ts'
 import { registerLoginRoutes } from '../../../src/server/auth/login.ts'
 import { formatBackupName } from '../../../src/server/backup/files.ts'
 import { checkClusterHealth } from '../../../src/server/health/cluster-check.ts'
@@ -93,11 +90,8 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
   for (const addRoutes of [
     ...modules,
     registerLimitRoutes,
-    registerClearTextSettingRoutes,
-    registerProbeSettingRoutes,
-    registerAlertNotificationRoute,
+    registerScalarSettingRoutes,
     registerAcknowledgmentRoutes,
-    registerReadAccessRoutes,
     registerAuditSyslogRoutes,
   ])
     addRoutes(api, parts)

@@ -94,6 +94,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     why: 'Redis',
     literals: ['/Function not found/', '/^(LOADING|MASTERDOWN|UNBLOCKED|BUSY) |^ERR WAIT /'],
   },
+  'src/store/settings/write.ts': { why: 'Redis', literals: ['Function not found'] },
   'src/config/yaml/quoting.ts': { why: 'YAML syntax', literals: ['*'] },
   'src/config/yaml/tags.ts': { why: 'YAML syntax', literals: ['*'] },
   'src/notifier/config/parse.ts': { why: "a value in NetQ's netq.yml", literals: ['/^debug$/i'] },

@@ -4,6 +4,8 @@ import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { formatWarnings, queryWarnings } from '../../../model/messages/query-warnings.ts'
 import { type ClusterView, type JsonFlagRequest, WARNING_HEADER } from '../../../model/protocol/local-api.ts'
 import type { SettingEdit, SettingKind, SettingWriteResult } from '../../../model/protocol/setting-writes.ts'
+import type { ScalarSetting } from '../../../model/settings/scalar-setting.ts'
+import { SCALAR_SETTINGS, type ScalarSettingName } from '../../../model/settings/scalar-settings.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { buildReplicaWarnings } from '../../../store/read/replica-staleness.ts'
@@ -34,6 +36,16 @@ export async function writeSetting<K extends SettingKind>(
   return writeSettingOnMaster(deps, master, kind, edit)
 }
 
+/** Stores the value of a scalar setting on the current master. Throws ApiError if there is none. */
+export async function writeScalarSetting<V extends string>(
+  deps: MasterForwardDeps,
+  setting: ScalarSetting<V, ScalarSettingName>,
+  value: NoInfer<V>,
+): Promise<void> {
+  await writeSetting(deps, setting.name, setting.wire.toPeerRequest(value))
+  if (setting.wakesControlLoop) deps.controller.wakeUp()
+}
+
 /** Changes a setting on `master`: directly if it is this server, otherwise through its cts-auth. */
 export function writeSettingOnMaster<K extends SettingKind>(
   deps: Omit<MasterForwardDeps, 'view'>,
@@ -54,8 +66,8 @@ export async function writeSettingLocally<K extends SettingKind>(
   const redis = await deps.local.redisWithLongTimeout()
   const result = await applySettingEdit(redis, await fetchClusterSize(deps), kind, edit)
   await deps.flusher.commit()
-  // The control loop applies this mode to Redis and Sentinel.
-  if (kind === 'clearText') deps.controller.wakeUp()
+  if (SCALAR_SETTINGS.some(({ name, wakesControlLoop }) => name === kind && wakesControlLoop))
+    deps.controller.wakeUp()
   return result
 }
 
@@ -77,12 +89,17 @@ export const replyWithCommandResults = (
   ...results: CommandResult[]
 ): FastifyReply => reply.type('text/plain').send(formatCommandResults(body, results))
 
+export interface SettingView {
+  json(): object
+  text(): string
+}
+
 /** Sends a result read from the local replica as JSON or text, with a warning if the replica is stale. */
 export async function replyFromLocalStore(
   { controller }: Pick<LocalStoreDeps, 'controller'>,
   reply: FastifyReply,
   request: JsonFlagRequest | undefined,
-  view: { readonly json: () => object; readonly text: () => string },
+  view: SettingView,
 ): Promise<object> {
   const { redis } = await controller.report()
   const warnings = redis

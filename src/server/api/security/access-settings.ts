@@ -1,8 +1,8 @@
 import type { EnrollmentMode } from '../../../model/settings/enrollment.ts'
 import type { ReadAccessMode } from '../../../model/settings/read-access.ts'
+import { clearTextSetting, enrollmentSetting } from '../../../model/settings/scalar-settings.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
-import { readEnrollmentSettings } from '../../../store/settings/read.ts'
-import { readReadAccess } from '../../../store/settings/read-access.ts'
+import { readReadAccess, readScalarSetting } from '../../../store/settings/scalar.ts'
 
 /** The settings that `harden` restricts. */
 export interface AccessSettings {
@@ -13,11 +13,11 @@ export interface AccessSettings {
 
 /** Reads from the local replica. Rejects if it is down or has no data. */
 export async function readAccessSettings(store: StoreHandle): Promise<AccessSettings> {
-  const [{ choice }, readAccess, clearText] = await Promise.all([
-    readEnrollmentSettings(store),
+  const [enrollment, readAccess, clearText] = await Promise.all([
+    readScalarSetting(store, enrollmentSetting),
     readReadAccess(store),
-    store.redis.hget(store.keys.cluster, 'clear-text'),
+    readScalarSetting(store, clearTextSetting),
   ])
   if (readAccess === undefined) throw new Error("this server's Redis has no data yet")
-  return { enrollment: choice, readAccess, clearText: clearText === 'refused' ? 'refused' : 'allowed' }
+  return { enrollment, readAccess, clearText }
 }

@@ -2,12 +2,19 @@ import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { EXIT_NEEDS_CONFIRMATION, type HardenRequest } from '../../../model/protocol/local-api.ts'
+import type { ScalarSetting } from '../../../model/settings/scalar-setting.ts'
+import {
+  clearTextSetting,
+  enrollmentSetting,
+  readAccessSetting,
+  type ScalarSettingName,
+} from '../../../model/settings/scalar-settings.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { readHostIdentities } from '../../../store/read/host-identities.ts'
 import { findWritableServer, pollCluster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
-import { type MasterForwardDeps, openLocalStore, writeSetting } from '../core/forward-to-master.ts'
+import { type MasterForwardDeps, openLocalStore, writeScalarSetting } from '../core/forward-to-master.ts'
 import { emitFinalSteps } from '../core/progress.ts'
 import { requireTlsReady } from '../settings/clear-text-setting.ts'
 import { requireReadAccessSupport } from '../settings/read-access.ts'
@@ -18,11 +25,9 @@ import { fetchClusterClients } from './server-clients.ts'
 
 interface HardeningChange {
   readonly key: keyof AccessSettings
-  /** The setting and its values, as in `netq config ts set`. */
-  readonly setting: string
+  readonly setting: ScalarSetting<string, ScalarSettingName>
   readonly from: string
   readonly to: string
-  write(deps: MasterForwardDeps): Promise<unknown>
 }
 
 /**
@@ -30,27 +35,9 @@ interface HardeningChange {
  * the switch briefly interrupts replication, and no further write would be acknowledged.
  */
 const CHANGES: readonly HardeningChange[] = [
-  {
-    key: 'enrollment',
-    setting: 'enrollment',
-    from: 'open',
-    to: 'token',
-    write: (deps) => writeSetting(deps, 'enrollment', { do: 'choose', choice: 'token' }),
-  },
-  {
-    key: 'readAccess',
-    setting: 'read-access',
-    from: 'open',
-    to: 'enrolled',
-    write: (deps) => writeSetting(deps, 'readAccess', { mode: 'enrolled' }),
-  },
-  {
-    key: 'clearText',
-    setting: 'clear-text',
-    from: 'allowed',
-    to: 'refused',
-    write: (deps) => writeSetting(deps, 'clearText', { refused: true }),
-  },
+  { key: 'enrollment', setting: enrollmentSetting, from: 'open', to: 'token' },
+  { key: 'readAccess', setting: readAccessSetting, from: 'open', to: 'enrolled' },
+  { key: 'clearText', setting: clearTextSetting, from: 'allowed', to: 'refused' },
 ]
 
 /** Runs `netq config ts harden`. It changes only the settings that are still weak, so it can be repeated. */
@@ -69,7 +56,7 @@ export async function hardenCluster(
   const settings = await readAccessSettings(store)
   const changes = CHANGES.filter(({ key, from }) => settings[key] === from)
   for (const { setting, from, to } of changes)
-    emit(progressSteps.create('harden-plan', { setting, from, to }))
+    emit(progressSteps.create('harden-plan', { setting: setting.name, from, to }))
   if (settings.enrollment === 'open') emit(progressSteps.create('enrollment-lockout'))
   const members = await fetchClusterClients(deps, poll)
   const lockouts = [
@@ -96,17 +83,16 @@ async function applyChanges(
   changes: readonly HardeningChange[],
   emit: EmitProgress,
 ): Promise<number> {
-  for (const { setting, to, write } of changes) {
+  for (const { setting, to } of changes) {
     try {
-      await write(deps)
+      await writeScalarSetting(deps, setting, to)
     } catch (error) {
       // An ApiError says that nothing was changed, which is not true of the earlier steps.
       const problem = error instanceof ApiError ? 'the cluster has no master' : errorMessage(error)
-      emit(progressSteps.create('failed', { problem: `Cannot set ${setting} ${to}: ${problem}` }))
+      emit(progressSteps.create('failed', { problem: `Cannot set ${setting.name} ${to}: ${problem}` }))
       return emitFinalSteps(emit, EXIT_STATUS.indeterminate, progressSteps.create('harden-incomplete'))
     }
-    emit(progressSteps.create('harden-applied', { setting, to }))
+    emit(progressSteps.create('harden-applied', { setting: setting.name, to }))
   }
-  deps.controller.wakeUp()
   return emitFinalSteps(emit, EXIT_STATUS.success, progressSteps.create('hardened'))
 }

@@ -1,42 +1,19 @@
-import type { FastifyInstance } from 'fastify'
 import type { ServerReport } from '../../../model/cluster/server-report.ts'
-import { commandResults } from '../../../model/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
 import { REDIS_PORT } from '../../../store/client/constants.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { parseAnonymousClients } from '../../redis/excess-clients.ts'
 import { pollCluster } from '../core/cluster-poll.ts'
-import {
-  type MasterForwardDeps,
-  replyFromLocalStore,
-  replyWithCommandResults,
-  writeSetting,
-} from '../core/forward-to-master.ts'
+import type { MasterForwardDeps, SettingView } from '../core/forward-to-master.ts'
 
 const MAX_LISTED_CLIENTS = 10
 /** Matches a line of CLIENT LIST that is a connection to the clear-text port. */
 const CLEAR_TEXT_CLIENT = new RegExp(` laddr=\\S+:${REDIS_PORT} `)
 
-/** Registers the routes of `netq config ts set|show clear-text`. */
-export function registerClearTextSettingRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
-  server.post<{ Body: JsonFlagRequest & { refused?: unknown } }>(
-    '/v1/clear-text/set',
-    async (request, reply) => {
-      const refused = request.body?.refused
-      if (typeof refused !== 'boolean') throw new ApiError(apiErrors.create('bad-clear-text'))
-      if (refused) await requireTlsReady(deps)
-      await writeSetting(deps, 'clearText', { refused })
-      deps.controller.wakeUp()
-      const result = commandResults.create(refused ? 'clear-text-refused' : 'clear-text-allowed')
-      return replyWithCommandResults(reply, request.body, result, commandResults.create('look-at-clear-text'))
-    },
-  )
-  server.post<{ Body: JsonFlagRequest }>('/v1/clear-text/show', async (request, reply) => {
-    const status = await fetchClearTextStatus(deps)
-    const view = { json: () => status, text: () => formatClearTextStatus(status) }
-    return replyFromLocalStore(deps, reply, request.body, view)
-  })
+/** Builds the output of `netq config ts show clear-text`. */
+export async function fetchClearTextView(deps: MasterForwardDeps): Promise<SettingView> {
+  const status = await fetchClearTextStatus(deps)
+  return { json: () => status, text: () => formatClearTextStatus(status) }
 }
 
 /** Throws ApiError if any server is unhealthy or lacks TLS support, because it would be locked out. */

@@ -3,15 +3,10 @@ import { commandResults } from '../../../model/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
-import {
-  type AcceptAgentRequest,
-  EXIT_NEEDS_CONFIRMATION,
-  type JsonFlagRequest,
-} from '../../../model/protocol/local-api.ts'
+import { type AcceptAgentRequest, EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
 import { MAX_HOSTS_PER_REQUEST } from '../../../model/protocol/peer.ts'
 import {
   ENROLLMENT_MODE_DESCRIPTIONS,
-  ENROLLMENT_MODES,
   MAX_PENDING_AGENTS,
   PENDING_AGENT_TTL_MS,
   type PendingAgent,
@@ -31,8 +26,8 @@ import type { AdminCommandDeps } from '../core/deps.ts'
 import {
   type LocalStoreDeps,
   openLocalStore,
-  replyFromLocalStore,
   replyWithCommandResults,
+  type SettingView,
   writeSetting,
   writeSettingOnMaster,
 } from '../core/forward-to-master.ts'
@@ -128,18 +123,8 @@ interface EnrollmentStatus extends Awaited<ReturnType<typeof readEnrollmentSetti
   readonly expected: readonly { readonly hostname: string; readonly digest: string }[]
 }
 
-/** Registers the routes of `netq config ts set|show enrollment` and `add|del enrollment-token`. */
+/** Registers the routes of `netq config ts add|del enrollment-token`. */
 export function registerEnrollmentRoutes(server: FastifyInstance, deps: SettingsDeps): void {
-  server.post<{ Body: JsonFlagRequest & { choice?: unknown } }>(
-    '/v1/enrolment/set',
-    async (request, reply) => {
-      const choice = ENROLLMENT_MODES.find((item) => item === request.body?.choice)
-      if (choice === undefined) throw new ApiError(apiErrors.create('bad-choice'))
-      await writeSetting(deps, 'enrollment', { do: 'choose', choice })
-      const result = commandResults.create('enrolment-set', { enrolment: choice })
-      return replyWithCommandResults(reply, request.body, result)
-    },
-  )
   server.post<NamedSettingRoute>('/v1/enrolment/tokens/add', async (request, reply) => {
     const token = buildNamedRecord(deps, request)
     const { name } = token
@@ -159,12 +144,13 @@ export function registerEnrollmentRoutes(server: FastifyInstance, deps: Settings
     const result = commandResults.create('enrolment-token-deleted', { name })
     return replyWithCommandResults(reply, request.body, result)
   })
-  server.post<{ Body: JsonFlagRequest }>('/v1/enrolment/show', async (request, reply) => {
-    const now = Date.now()
-    const enrollment = await readEnrollmentStatus(deps, now)
-    const view = { json: () => toEnrollmentJson(enrollment), text: () => formatEnrollment(enrollment, now) }
-    return replyFromLocalStore(deps, reply, request.body, view)
-  })
+}
+
+/** Builds the output of `netq config ts show enrollment`. */
+export async function fetchEnrollmentView(deps: LocalStoreDeps): Promise<SettingView> {
+  const now = Date.now()
+  const enrollment = await readEnrollmentStatus(deps, now)
+  return { json: () => toEnrollmentJson(enrollment), text: () => formatEnrollment(enrollment, now) }
 }
 
 /** Reads from the local replica, omitting pending agents that have not retried for ten minutes. */

@@ -1,25 +1,11 @@
-import type { FastifyInstance } from 'fastify'
 import type { ServerReport } from '../../../model/cluster/server-report.ts'
-import { commandResults } from '../../../model/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
 import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
-import {
-  READ_ACCESS_DESCRIPTIONS,
-  READ_ACCESS_MODES,
-  type ReadAccessMode,
-} from '../../../model/settings/read-access.ts'
-import { readReadAccess } from '../../../store/settings/read-access.ts'
+import { READ_ACCESS_DESCRIPTIONS, type ReadAccessMode } from '../../../model/settings/read-access.ts'
+import { readReadAccess } from '../../../store/settings/scalar.ts'
 import { type ClusterPollResult, pollCluster } from '../core/cluster-poll.ts'
-import {
-  type LocalStoreDeps,
-  type MasterForwardDeps,
-  openLocalStore,
-  replyFromLocalStore,
-  replyWithCommandResults,
-  writeSetting,
-} from '../core/forward-to-master.ts'
-import { listOlderServers, requireProtocol } from '../core/require-protocol.ts'
+import { type LocalStoreDeps, openLocalStore, type SettingView } from '../core/forward-to-master.ts'
+import { listOlderServers } from '../core/require-protocol.ts'
 
 interface ReadAccessStatus {
   /** The setting according to the local replica; null if that is down or has no data. */
@@ -28,31 +14,10 @@ interface ReadAccessStatus {
   readonly readAccessIgnoredBy: readonly string[]
 }
 
-/** Registers the routes of `netq config ts set|show read-access`. */
-export function registerReadAccessRoutes(server: FastifyInstance, deps: MasterForwardDeps): void {
-  server.post<{ Body: JsonFlagRequest & { mode?: unknown } }>(
-    '/v1/read-access/set',
-    async (request, reply) => {
-      const mode = READ_ACCESS_MODES.find((item) => item === request.body?.mode)
-      if (mode === undefined) throw new ApiError(apiErrors.create('bad-read-access'))
-      // Opening must work during an outage, when operators need to read most.
-      if (mode === 'open') await requireProtocol(deps, PROTOCOL_VERSIONS.accessControl)
-      else requireReadAccessSupport(await pollCluster(deps))
-      await writeSetting(deps, 'readAccess', { mode })
-      const hints = mode === 'token' ? [commandResults.create('nodes-need-token')] : []
-      return replyWithCommandResults(
-        reply,
-        request.body,
-        commandResults.create('read-access-set', { mode }),
-        ...hints,
-      )
-    },
-  )
-  server.post<{ Body: JsonFlagRequest }>('/v1/read-access/show', async (request, reply) => {
-    const status = await fetchReadAccessStatus(deps, (await pollCluster(deps)).reports)
-    const view = { json: () => status, text: () => formatReadAccessStatus(status) }
-    return replyFromLocalStore(deps, reply, request.body, view)
-  })
+/** Builds the output of `netq config ts show read-access`. */
+export async function fetchReadAccessView(deps: LocalStoreDeps): Promise<SettingView> {
+  const status = await fetchReadAccessStatus(deps, (await pollCluster(deps)).reports)
+  return { json: () => status, text: () => formatReadAccessStatus(status) }
 }
 
 /** Lists the servers whose release has no read access setting. */

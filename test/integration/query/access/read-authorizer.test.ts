@@ -12,7 +12,7 @@ import {
   createReaderConnection,
   type LocalRedisConnection,
 } from '../../../../src/store/client/local-connection.ts'
-import { readReadAccess } from '../../../../src/store/settings/read-access.ts'
+import { readReadAccess } from '../../../../src/store/settings/scalar.ts'
 import { startStore } from '../../../support/redis.ts'
 
 const SECRET = 's'.repeat(43)

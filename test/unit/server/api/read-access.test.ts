@@ -4,7 +4,7 @@ import { PROTOCOL_VERSIONS } from '../../../../src/model/protocol/version.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { createAdminApi } from '../../../../src/server/api/routes.ts'
-import { registerReadAccessRoutes } from '../../../../src/server/api/settings/read-access.ts'
+import { registerScalarSettingRoutes } from '../../../../src/server/api/settings/scalar-settings.ts'
 import { A, asMaster, B, C, D, following, member } from '../../../support/server/model/reports.ts'
 
 /** The admin API of a master whose peer C runs release 0.1.0, over a fake store that cannot be written. */
@@ -40,7 +40,7 @@ function createMixedClusterApi(
     peers: { listClients: async () => ({}) },
   } as never
   const api = createAdminApi(deps)
-  registerReadAccessRoutes(api, deps)
+  registerScalarSettingRoutes(api, deps)
   return async (url: string, payload: object = {}) => {
     const origin = await api.listen({ host: '127.0.0.1', port: 0 })
     const request = {

@@ -1,0 +1,121 @@
+import { PROTOCOL_VERSIONS } from '../protocol/version.ts'
+import { ENROLLMENT_MODES } from './enrollment.ts'
+import { READ_ACCESS_MODES } from './read-access.ts'
+import { defineScalarSetting, type ScalarSetting } from './scalar-setting.ts'
+
+export const clearTextSetting = defineScalarSetting({
+  name: 'clear-text',
+  values: ['allowed', 'refused'],
+  default: 'allowed',
+  commands: {
+    set: 'Allow or refuse non-TLS connections from servers and agents',
+    show: 'Show the clear-text policy, where it is enforced, and the non-TLS clients of this server',
+    example: 'refused',
+  },
+  guide: 'operations/tls.md',
+  wakesControlLoop: true,
+  invalidCode: 'bad-clear-text',
+  describeChange: (value) => [
+    { code: `clear-text-${value}`, facts: {} },
+    { code: 'look-at-clear-text', facts: {} },
+  ],
+  wire: { toRequest: (value) => ({ refused: value === 'refused' }) },
+})
+
+export const readAccessSetting = defineScalarSetting({
+  name: 'read-access',
+  values: READ_ACCESS_MODES,
+  default: 'open',
+  initial: 'enrolled',
+  fallback: 'token',
+  commands: {
+    set: 'Set who may query over the network: anyone, enrolled nodes and API tokens, or only API tokens',
+    show: 'Show who may query over the network',
+    example: 'enrolled',
+  },
+  guide: 'operations/access.md',
+  requiredProtocol: PROTOCOL_VERSIONS.accessControl,
+  invalidCode: 'bad-read-access',
+  describeChange: (mode) => [
+    { code: 'read-access-set', facts: { mode } },
+    ...(mode === 'token' ? [{ code: 'nodes-need-token', facts: {} } as const] : []),
+  ],
+})
+
+const probesSetting = defineScalarSetting({
+  name: 'probes',
+  values: ['on', 'off'],
+  default: 'off',
+  commands: {
+    set: 'Let agents ping their gateways and each other, or stop them. Probes are off by default',
+    show: 'Show whether probes are on',
+    example: 'on',
+  },
+  guide: 'guides/probes.md',
+  invalidCode: 'bad-probes',
+  describeChange: (value) => [{ code: `probes-${value}`, facts: {} }],
+  formatValue: (value) => `Probes are ${value}.`,
+  wire: { toRequest: (value) => ({ on: value === 'on' }) },
+})
+
+export const enrollmentSetting = defineScalarSetting({
+  name: 'enrollment',
+  formerName: 'enrolment',
+  values: ENROLLMENT_MODES,
+  default: 'open',
+  commands: {
+    set: 'Set how new hosts enroll: automatically, by token or by approval. Known hosts are unaffected',
+    show: 'Show the enrollment mode and the agents pending approval',
+    example: 'approve',
+  },
+  guide: 'operations/agents.md',
+  invalidCode: 'bad-choice',
+  describeChange: (enrolment) => [{ code: 'enrolment-set', facts: { enrolment } }],
+  wire: {
+    toRequest: (choice) => ({ choice }),
+    toPeerRequest: (choice) => ({ do: 'choose', choice }),
+    hash: 'enrolment',
+    field: 'choice',
+  },
+})
+
+export const alertNotificationsSetting = defineScalarSetting({
+  name: 'alert-notifications',
+  values: ['on', 'off'],
+  default: 'off',
+  initial: 'on',
+  commands: {
+    noun: 'notifier alerts',
+    byValue: {
+      on: {
+        verb: 'add',
+        summary:
+          'Notify once per alert, in place of the network events that alerts cover (default on a new cluster)',
+      },
+      off: { verb: 'del', summary: 'Notify of each network event, and only list the alerts' },
+    },
+  },
+  guide: 'guides/alerts.md',
+  // The notifier of an older release would ignore the setting once its server became the master.
+  requiredProtocol: PROTOCOL_VERSIONS.alerts,
+  invalidCode: 'bad-alert-notifications',
+  describeChange: (value) => [{ code: `alert-notifications-${value}`, facts: {} }],
+  wire: {
+    setPath: '/v1/notifier/alerts',
+    toRequest: (value) => ({ do: value === 'on' ? 'add' : 'del' }),
+    toPeerRequest: (value) => ({ on: value === 'on' }),
+  },
+})
+
+const settings = [
+  clearTextSetting,
+  readAccessSetting,
+  probesSetting,
+  enrollmentSetting,
+  alertNotificationsSetting,
+]
+
+export type ScalarSettingName = (typeof settings)[number]['name']
+
+/** All scalar settings, in help order. */
+export const SCALAR_SETTINGS: readonly ScalarSetting<string, ScalarSettingName>[] = settings

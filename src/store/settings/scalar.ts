@@ -1,0 +1,25 @@
+import type { ReadAccessMode } from '../../model/settings/read-access.ts'
+import type { ScalarSetting } from '../../model/settings/scalar-setting.ts'
+import { readAccessSetting } from '../../model/settings/scalar-settings.ts'
+import type { StoreHandle } from '../client/local-connection.ts'
+
+/** Reads a scalar setting from the local replica. */
+export async function readScalarSetting<V extends string>(
+  { redis, keys }: StoreHandle,
+  setting: ScalarSetting<V>,
+): Promise<V> {
+  const stored = (await redis.hget(keys[setting.wire.hash], setting.wire.field)) ?? setting.default
+  return setting.values.find((value) => value === stored) ?? setting.fallback ?? setting.default
+}
+
+/**
+ * Resolves to undefined if no master has initialized the store, as on a replica before its first sync: the
+ * absence of the setting does not mean `open` there.
+ */
+export async function readReadAccess(store: StoreHandle): Promise<ReadAccessMode | undefined> {
+  const [clusterId, mode] = await Promise.all([
+    store.redis.hget(store.keys.cluster, 'id'),
+    readScalarSetting(store, readAccessSetting),
+  ])
+  return clusterId === null ? undefined : mode
+}

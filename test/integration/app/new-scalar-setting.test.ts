@@ -1,0 +1,150 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
+import { readSecrets } from '../../../src/config/secrets.ts'
+import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
+import { createSystemdNotifier } from '../../../src/platform/daemon/sd-notify.ts'
+import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
+import { createChildProcessSupervisor } from '../../../src/platform/daemon/supervisor.ts'
+import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
+import { ClusterState } from '../../../src/server/peers/cluster-state.ts'
+import { createPeerServer as createOlderPeerServer } from '../../../src/server/peers/server.ts'
+import { loadOrCreateTlsIdentity } from '../../../src/server/pki/identity.ts'
+import { connectAsAdmin } from '../../../src/store/client/admin-connection.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
+import { readAuditLog } from '../../../src/store/read/audit-log.ts'
+import { freshAddresses } from '../../support/addresses.ts'
+import { until } from '../../support/until.ts'
+
+/** Loads a second copy of the product, whose registry has one more setting. The static imports lack it. */
+async function loadWithNewSetting() {
+  vi.resetModules()
+  const { defineScalarSetting } = await import('../../../src/model/settings/scalar-setting.ts')
+  const { SCALAR_SETTINGS } = await import('../../../src/model/settings/scalar-settings.ts')
+  SCALAR_SETTINGS.push(
+    defineScalarSetting({
+      name: 'night-mode',
+      values: ['dim', 'dark', 'off'],
+      default: 'off',
+      initial: 'dim',
+      commands: { set: 'Set the night mode', show: 'Show the night mode', example: 'dark' },
+      guide: 'guides/console.md',
+    }),
+  )
+  return {
+    ...(await import('../../../src/app/cts-auth.ts')),
+    ...(await import('../../../src/cli/main.ts')),
+    ...(await import('../../../src/server/peers/client.ts')),
+    ...(await import('../../../src/server/peers/server.ts')),
+  }
+}
+
+const [address] = freshAddresses()
+const paths = resolvePaths(mkdtempSync(join(tmpdir(), 'setting-')))
+const log = { debug() {}, info() {}, warning() {}, error() {} }
+let product: Awaited<ReturnType<typeof loadWithNewSetting>>
+let daemon: InstanceType<typeof product.ClusterDaemon>
+
+beforeAll(async () => {
+  product = await loadWithNewSetting()
+  daemon = new product.ClusterDaemon({
+    paths,
+    configuredAddress: address,
+    log,
+    systemd: createSystemdNotifier({}),
+    shutdownHooks: new ShutdownHooks(),
+    restart() {},
+  })
+  await daemon.start()
+})
+afterAll(async () => {
+  await daemon?.stop()
+  // Test files share their modules, and later ones must not see the setting.
+  vi.resetModules()
+  for (const name of ['sentinel', 'redis'] as const) await createChildProcessSupervisor(paths).stop(name)
+  rmSync(paths.root, { recursive: true, force: true })
+})
+
+async function netq(line: string) {
+  const chunks: string[] = []
+  const write = async (text: string) => void chunks.push(text)
+  const status = await product.runCommandLine(
+    line.split(' '),
+    { NETQ_ROOT: paths.root },
+    { out: write, err: write },
+  )
+  return { status, output: chunks.join('') }
+}
+
+it('one declaration gives a setting its commands, routes, access rule, audit entries and storage', async () => {
+  const show = async () => (await netq('config ts show night-mode')).output
+  await until(
+    'a new store has the initial value',
+    async () => (await show()) === 'The night-mode setting is dim.\n',
+  )
+  expect((await netq('help night-mode')).output).toContain(
+    'netq config ts set night-mode (dim|dark|off) [json]',
+  )
+  expect(await netq('config ts set night-mode dark')).toEqual({
+    status: 0,
+    output: 'The night-mode setting is now dark.\n',
+  })
+
+  expect((await netq('config ts set night-mode bright')).status).toBe(3)
+  const set = (socket: string, mode: string) => callDaemon(socket, '/v1/night-mode/set', { mode })
+  await expect(set(paths.ctsAdminSocket, 'bright')).rejects.toThrow(
+    'must be one of: dim, dark, off. Nothing was changed.',
+  )
+  await expect(set(paths.ctsAuthSocket, 'off')).rejects.toThrow('netq group')
+  expect(await callDaemon(paths.ctsAuthSocket, '/v1/night-mode/show', { json: true })).toEqual({
+    nightMode: 'dark',
+    notes: [],
+  })
+
+  const secrets = readSecrets(paths)!
+  const redis = await connectAsAdmin({ paths, address, secrets }, 'redis', { commandMs: 10_000 })
+  onTestFinished(() => redis.disconnect())
+  const keys = buildStoreKeys(secrets.prefix)
+  expect(await redis.hget(keys.cluster, 'night-mode')).toBe('dark')
+  const action = 'netq config ts set night-mode'
+  await expect
+    .poll(async () => (await readAuditLog({ redis, keys }, 0, () => true)).entries)
+    .toEqual(
+      expect.arrayContaining([
+        expect.objectContaining({ action, arguments: { mode: 'dark' }, result: 'succeeded' }),
+        expect.objectContaining({ action, result: 'failed', code: 'bad-setting' }),
+        expect.objectContaining({ action, result: 'denied' }),
+      ]),
+    )
+})
+
+it('a master that knows the setting accepts it from a peer, and an older one is named', async () => {
+  const order = freshAddresses()
+  const [self, master, olderMaster] = order
+  const loadServer = (ip: string) => {
+    const own = resolvePaths(join(paths.root, ip))
+    const state = new ClusterState(own)
+    state.setDesired({ order, clusterId: 'x', generation: 1, formed: true })
+    return [loadOrCreateTlsIdentity(own), state] as const
+  }
+  const writeSetting = vi.fn(async () => ({}))
+  for (const [host, create] of [
+    [master, product.createPeerServer],
+    [olderMaster, createOlderPeerServer],
+  ] as const) {
+    const server = create(...loadServer(host), { log, candidates: () => [], writeSetting } as never)
+    onTestFinished(() => server.close())
+    await server.listen({ host, port: PEER_PORT })
+  }
+  const client = new product.PeerClient(...loadServer(self), self, () => [])
+  onTestFinished(() => client.close())
+
+  await client.writeSetting(master, 'night-mode', { mode: 'dark' })
+  await expect(client.writeSetting(master, 'night-mode', { mode: 'bright' })).rejects.toThrow()
+  await expect(client.writeSetting(olderMaster, 'night-mode', { mode: 'off' })).rejects.toThrow(
+    `${olderMaster} runs an older version of netq: upgrade it first`,
+  )
+  expect(writeSetting.mock.calls).toEqual([['night-mode', { mode: 'dark' }]])
+})
