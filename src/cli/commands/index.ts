@@ -205,7 +205,7 @@ const nodeCommands: readonly CliCommand[] = [
 
 const shellCommands: readonly CliCommand[] = [
   {
-    usage: `[<hostname>] ${builtinQueries.query.usage.replace('[json|csv]', 'parquet <file>')}`,
+    usage: `[<hostname>] ${builtinQueries.query.usage.replace('[json|csv [raw]]', 'parquet <file>')}`,
     summary: 'Export the result of a SQL query as a Parquet file, for tools such as pandas and DuckDB',
     values: { file: 'output path; an existing Parquet file is overwritten' },
     handledBy: 'here',

@@ -150,7 +150,7 @@ export const builtinQueries = withNames({
     summary: 'Resolve addresses to hosts and interfaces',
   },
   query: {
-    usage: 'query <sql> [around <text-time>|between <text-time> and <text-endtime>] [json|csv]',
+    usage: 'query <sql> [around <text-time>|between <text-time> and <text-endtime>] [json|csv [raw]]',
     summary: 'Run SQL on current or historical tables, or on changes (default: last hour)',
     queryClass: 'queried',
   },

@@ -135,7 +135,8 @@ class RestHandler {
     const execute = async () => {
       // Skip the query if the client disconnected while it was queued.
       if (incoming.socket.destroyed) return toJsonReply({})
-      return withNoStore(await this.deps.show(request, queryClass))
+      const reply = withNoStore(await this.deps.show(request, queryClass))
+      return request.args.csv && reply.status === 200 ? { ...reply, type: 'text/csv; charset=utf-8' } : reply
     }
     const deliver = async (reply: HttpReply) => {
       recordLatency?.()

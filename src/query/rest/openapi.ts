@@ -152,21 +152,39 @@ const PAGE_PARAMETERS = [
   },
 ].map((parameter) => ({ ...parameter, in: 'query', required: false }))
 
+const CSV_PARAMETERS = Object.entries({
+  csv: 'return CSV instead of JSON; warnings are then in the header `X-Netq-Note`',
+  raw: 'with `csv`: do not escape text that a spreadsheet would evaluate as a formula',
+}).map(([name, description]) => ({
+  name,
+  in: 'query',
+  required: false,
+  description,
+  schema: { ...booleanSchema, default: false },
+}))
+
 const nextCursorSchema = {
   ...stringSchema,
   description: 'the `cursor` of the next page; omitted on the last',
 }
 
-function buildOperation({ line, records, parameters, isPaged }: RestRoute): object {
+function buildOperation({ line, records, parameters, isPaged, hasCsv }: RestRoute): object {
   return {
     operationId: line.name,
     summary: line.summary,
     description: `\`netq [<hostname>] ${line.usage}\``,
-    parameters: [...parameters.list.map(buildParameter), ...(isPaged ? PAGE_PARAMETERS : [])],
+    parameters: [
+      ...parameters.list.map(buildParameter),
+      ...(isPaged ? PAGE_PARAMETERS : []),
+      ...(hasCsv ? CSV_PARAMETERS : []),
+    ],
     responses: {
       200: {
         description: 'The query result.',
-        content: { 'application/json': { schema: buildResponseSchema(records, isPaged) } },
+        content: {
+          'application/json': { schema: buildResponseSchema(records, isPaged) },
+          ...(hasCsv && { 'text/csv': { schema: stringSchema } }),
+        },
       },
       ...problemResponseRefs,
     },

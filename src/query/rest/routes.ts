@@ -20,6 +20,8 @@ export interface RestRoute {
   /** True if it accepts `limit` and `cursor`. */
   readonly isPaged?: true
   readonly parameters: RestParameterMapping
+  /** True if it accepts `csv` and `raw`. */
+  readonly hasCsv: boolean
 }
 
 let cachedRoutes: ReadonlyMap<string, RestRoute> | undefined
@@ -30,13 +32,20 @@ export function getRestRoutes(): ReadonlyMap<string, RestRoute> {
   const commands = [...queryHandlers.values()].flatMap(({ command }) => command ?? [])
   const toParameters = ({ usage, restUsage = usage }: QuerySpec) =>
     deriveRestParameters(`[<hostname>] ${restUsage}`, ['json'])
-  const routes = commands.map((command) => ({ ...command, parameters: toParameters(command.line) }))
+  const routes = commands.map((command) => ({
+    ...command,
+    parameters: toParameters(command.line),
+    hasCsv: command.line.usage.includes('csv [raw]'),
+  }))
   cachedRoutes = new Map(routes.map((route) => [route.line.name, route]))
   return cachedRoutes
 }
 
 /** Converts URL parameters to query parameters. Throws if one is invalid or repeated. */
-export function parseRestParams({ parameters, isPaged }: RestRoute, query: URLSearchParams): QueryParams {
+export function parseRestParams(
+  { parameters, isPaged, hasCsv }: RestRoute,
+  query: URLSearchParams,
+): QueryParams {
   const values = new Map<string, string>()
   for (const [name, text] of query) {
     if (values.has(name))
@@ -44,13 +53,27 @@ export function parseRestParams({ parameters, isPaged }: RestRoute, query: URLSe
     values.set(name, text)
   }
   const page = isPaged && takePage(values)
-  const { hostname, ...args } = parameters.toArguments(values)
+  const csvArgs = hasCsv ? takeCsvArguments(values) : undefined
+  const { hostname, json, ...args } = parameters.toArguments(values)
   return {
-    args,
+    args: { ...args, ...(csvArgs ?? { json: json! }) },
     inOneLine: true,
     ...(page && { page }),
     ...(typeof hostname === 'string' ? { hostname } : {}),
   }
+}
+
+/** Removes `csv` and `raw`, which the grammar of the parameters lacks because it always ends in `json`. */
+function takeCsvArguments(values: Map<string, string>): QueryParams['args'] | undefined {
+  const [isCsv, isRaw] = ['csv', 'raw'].map((name) => {
+    const text = values.get(name) ?? 'false'
+    if (text !== 'true' && text !== 'false')
+      throw new InvalidParametersError(`Parameter ${name} must be true or false.`)
+    values.delete(name)
+    return text === 'true'
+  })
+  if (isRaw && !isCsv) throw new InvalidParametersError('Parameter raw applies only with csv=true.')
+  return isCsv ? { csv: true, ...(isRaw && { raw: true }) } : undefined
 }
 
 /** Removes the paging parameters, which are not part of the command line. */

@@ -42,7 +42,7 @@ export const sqlHandler = defineQuery(builtinQueries.query, SQL_SCHEMA, async (p
   const { health, unreadable } = loadSummary!
   warnings.push(...loadSummary!.warnings)
   if (result.isTruncated) warnings.push(queryWarnings.create('query-cut', { rows: result.rows.length }))
-  if (params.args.csv === true) return { text: formatResultCsv(result), warnings }
+  if (params.args.csv === true) return { text: formatResultCsv(result, params.args.raw === true), warnings }
   const columns = describeColumns(result)
   const resultTable = buildSqlTable(result, columns)
   const rendered = renderResultTable(resultTable, params, warnings, { health, at, unreadable })
@@ -89,9 +89,9 @@ function dedupeColumnNames(columns: readonly string[]): string[] {
   })
 }
 
-function formatResultCsv({ columns, rows }: SqlResult): string {
+function formatResultCsv({ columns, rows }: SqlResult, isRaw: boolean): string {
   const cells = rows.map((row) => row.map((cell) => (typeof cell === 'string' ? toTerminalText(cell) : cell)))
-  return formatCsv(columns.map(toTerminalText), cells, { lineEnd: '\n', quotesEveryCell: false })
+  return formatCsv(columns.map(toTerminalText), cells, { lineEnd: '\n', quotesEveryCell: false, isRaw })
 }
 
 /** Keeps tabs and line breaks. Other control characters, and a lone CR, could drive the terminal. */

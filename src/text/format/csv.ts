@@ -4,6 +4,8 @@ export type CsvCell = string | number | null
 export interface CsvDialect {
   readonly lineEnd: '\n' | '\r\n'
   readonly quotesEveryCell: boolean
+  /** Leaves formulas unescaped, for programs that need the exact text. */
+  readonly isRaw?: boolean
 }
 
 /** Spreadsheets skip leading blanks, and some accept the full-width forms of `=`, `+`, `-` and `@`. */
@@ -20,10 +22,10 @@ const NEEDS_QUOTES = /[",;\t\r\n]/
 export function formatCsv(
   headers: readonly string[],
   rows: readonly (readonly CsvCell[])[],
-  { lineEnd, quotesEveryCell }: CsvDialect,
+  { lineEnd, quotesEveryCell, isRaw = false }: CsvDialect,
 ): string {
   const formatField = (cell: CsvCell): string => {
-    const text = typeof cell === 'string' ? escapeFormula(cell) : String(cell ?? '')
+    const text = typeof cell === 'string' && !isRaw ? escapeFormula(cell) : String(cell ?? '')
     return quotesEveryCell || NEEDS_QUOTES.test(text) ? `"${text.replaceAll('"', '""')}"` : text
   }
   // Readers skip a blank line, which would lose a row whose only cell is empty.

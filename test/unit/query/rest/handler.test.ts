@@ -162,6 +162,18 @@ describe('each REST endpoint returns the `json` output of its command', () => {
     expect(body).toMatch(/^\{".*\}\n$/)
   })
 
+  it('except SQL with csv=true, which can be raw', async () => {
+    const path = `query?sql=${encodeURIComponent("select '-A INPUT' as line")}`
+    const escaped = await get(`${path}&csv=true`)
+    expect([escaped.headers['content-type'], escaped.body]).toEqual([
+      'text/csv; charset=utf-8',
+      "line\n'-A INPUT\n",
+    ])
+    expect((await get(`${path}&csv=true&raw=true`)).body).toBe('line\n-A INPUT\n')
+    for (const invalid of [`${path}&raw=true`, `${path}&csv=1`, 'bgp?csv=true'])
+      expect((await get(invalid)).status).toBe(400)
+  })
+
   it('passes on the URL parameters', async () => {
     await get('ip-routes?hostname=leaf*&ip=10.0.0.0%2F24&vrf=red&origin=true&count=true')
     expect(received).toEqual([

@@ -180,6 +180,11 @@ it('writes CSV in which text stays text and numbers stay numbers', async () => {
   )
 })
 
+it('writes raw CSV with the exact text', async () => {
+  const sql = `select '-A INPUT' as "=a", '@x,y' as b, null as z`
+  expect((await runQuery(sql, { csv: true, raw: true })).body).toBe(`=a,b,z\n-A INPUT,"@x,y",\n`)
+})
+
 it('warns about truncation in CSV output too', async () => {
   const { warnings } = await runQuery("select 1 union all select printf('%.*c', 34000000, 'x')", {
     csv: true,
