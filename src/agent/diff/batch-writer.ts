@@ -35,6 +35,7 @@ export class BatchWriter implements RowSink, DeliveryListener {
   /** The tables with rows that the differ rejects. */
   private readonly incompleteTables = new Set<string>()
   private isFullSyncDeferred = false
+  private acknowledgedSeq = 0
   private source: RowSource | undefined
 
   constructor(outbox: BatchOutbox, log: Logger, observer: PipelineObserver = {}) {
@@ -105,6 +106,7 @@ export class BatchWriter implements RowSink, DeliveryListener {
   }
 
   onAcknowledged(seq: number, ip: string): void {
+    this.acknowledgedSeq = seq
     this.observer.acknowledged?.(seq, ip)
     if (this.backlog.count > 0) this.backlog.onAcknowledged(this.outbox.spool.countAfter(seq))
     this.completeRecoveries(seq)
@@ -137,7 +139,7 @@ export class BatchWriter implements RowSink, DeliveryListener {
   /** The heartbeat fields that describe the collected and queued data. */
   getHealth(): Pick<
     AgentReportedInfo,
-    'spooledBatches' | 'spooledBytes' | 'unreadable' | 'leftOut' | 'ntpSync'
+    'spooledBatches' | 'spooledBytes' | 'unacknowledgedBatches' | 'unreadable' | 'leftOut' | 'ntpSync'
   > {
     const { spool } = this.outbox
     const { isSynchronized } = this.ntp
@@ -152,6 +154,7 @@ export class BatchWriter implements RowSink, DeliveryListener {
     return {
       spooledBatches: spool.count + this.backlog.count,
       spooledBytes: spool.bytes + this.backlog.size,
+      unacknowledgedBatches: spool.countAfter(this.acknowledgedSeq) + this.backlog.count,
       ...(unreadable && { unreadable: truncateToFitHeartbeat({ ...recovering, ...unreadable }) }),
       ...(Object.keys(leftOut).length === 0 ? {} : { leftOut }),
       ...(isSynchronized === undefined ? {} : { ntpSync: isSynchronized }),

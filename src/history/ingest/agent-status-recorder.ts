@@ -69,11 +69,12 @@ export async function recordAgentStatuses(store: StoreReader, db: HistoryDb, now
 function toStoredAgent({ seen, skew, initialized, info }: AgentRecord, now: number): RecordedAgentStatus {
   // Record silence at half the Rotten threshold, so that queries for later times report Rotten on time.
   const isSilent = now - seen > computeHeartbeatTimeoutMs(info.heartbeatMs) / 2
+  // Spool sizes change constantly and are of no historical interest.
+  const { unacknowledgedBatches: _, ...lasting } = info
   return {
     skew: Math.round(skew / SKEW_STEP_MS) * SKEW_STEP_MS,
     initialized,
-    // Spool sizes change constantly and are of no historical interest.
-    info: { ...info, spooledBatches: 0, spooledBytes: 0 },
+    info: { ...lasting, spooledBatches: 0, spooledBytes: 0 },
     ...(isSilent ? { seen } : {}),
   }
 }

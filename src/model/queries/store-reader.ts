@@ -35,9 +35,11 @@ export interface AgentReportedInfo {
   readonly agentStart: number
   /** True if the kernel reports the clock as synchronized; undefined if it cannot tell. */
   readonly ntpSync?: boolean
-  /** Spooled data that has not reached two servers yet. */
+  /** Spooled data, including what is acknowledged but not yet confirmed on the servers' disks. */
   readonly spooledBatches: number
   readonly spooledBytes: number
+  /** The batches that the store has not acknowledged. Undefined before 0.3.0, and in history. */
+  readonly unacknowledgedBatches?: number
   /** True if the agent collects interface statistics. Older agents do not report this. */
   readonly stats?: boolean
   /** The heartbeat interval, clamped by the store. It defaults to 30 s for older agents. */

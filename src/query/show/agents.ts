@@ -58,8 +58,16 @@ const AGENTS_SCHEMA = {
     reinitializeTime: uptimeSchema,
     skewSeconds: withFormat(numberSchema, 'seconds'),
     skew: { ...numberSchema, description: 'alias of skewSeconds' },
-    spooledBatches: numberSchema,
+    spooledBatches: {
+      ...numberSchema,
+      description: "includes acknowledged batches until they are on the servers' disks",
+    },
     spooledBytes: numberSchema,
+    unacknowledgedBatches: {
+      ...nullableNumberSchema,
+      description:
+        'the backlog at the last heartbeat; null for an agent before 0.3.0, and for an earlier time',
+    },
     unreadable: { type: ['array', 'null'], items: unreadableTableSchema },
     asking: pendingAgentJsonSchema,
     limit: quotaViolationJsonSchema,
@@ -140,6 +148,7 @@ function toAgentJson(
     skew: agent.skew / 1000,
     spooledBatches: agent.info.spooledBatches,
     spooledBytes: agent.info.spooledBytes,
+    unacknowledgedBatches: agent.info.unacknowledgedBatches ?? null,
     // Null for agent versions that do not report collection health.
     unreadable: agent.info.unreadable ? listUnreadableTables([agent]).map(toUnreadableTableJson) : null,
     // Another agent that claims this hostname. The claim expires after ten minutes without a retry.

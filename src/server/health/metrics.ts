@@ -48,8 +48,14 @@ const HELP = {
   agents_unreadable:
     'Number of agents that failed to collect the table, as of their last heartbeat; that data is stale.',
   agents_asking: 'Number of agents pending operator approval, as shown by netq config ts show enrollment.',
-  agents_spooled_batches: 'Number of batches spooled on all agents, as of their last heartbeats.',
+  agents_spooled_batches:
+    'Number of batches spooled on all agents, as of their last heartbeats. Includes acknowledged batches that are not confirmed on disk yet, so it is above 0 on a healthy cluster.',
   agents_spooled_batches_max: 'Largest number of batches spooled on a single agent.',
+  agents_unacknowledged_batches:
+    'Number of batches that the store has not acknowledged, on all agents that report it, as of their last heartbeats.',
+  agents_unacknowledged_batches_max: 'Largest number of unacknowledged batches on a single agent.',
+  agents_backlog_unknown:
+    'Number of agents that do not report their unacknowledged batches, such as those before 0.3.0.',
   agents_limited: 'Number of agents whose updates are being rejected, by the limit reached.',
   hellos_refused_total: 'Total number of handshakes from new hosts that were deferred by a limit.',
   store_bytes: 'Memory used by stored data, by kind (master only).',
@@ -140,6 +146,9 @@ export function collectMetrics(
     agents_asking: storeStats?.pendingApproval,
     agents_spooled_batches: storeStats?.spooledSum,
     agents_spooled_batches_max: storeStats?.spooledMax,
+    agents_unacknowledged_batches: storeStats?.unacknowledged?.sum,
+    agents_unacknowledged_batches_max: storeStats?.unacknowledged?.max,
+    agents_backlog_unknown: storeStats?.backlogUnknown,
     agents_limited: toSamples('limit', storeStats?.limited),
     hellos_refused_total: storeStats?.hellosRefused,
     store_bytes: toSamples('what', master?.filled && splitMemory(master.filled)),

@@ -126,6 +126,8 @@ async function readStoreStats(opened: StoreHandle, resolveStatus: AgentStatusRes
   }
   // Any client can report this value, so an invalid number must not corrupt the sum.
   const spooled = records.map(({ info }) => info.spooledBatches).map((n) => (n >= 0 && n < 1e12 ? n : 0))
+  const backlogs = records.flatMap(({ info }) => info.unacknowledgedBatches ?? [])
+  const isBacklogKnown = backlogs.length > 0 || records.length === 0
   return {
     memoryUsedBytes: info.number('used_memory'),
     memoryMaxBytes: info.number('maxmemory'),
@@ -136,10 +138,15 @@ async function readStoreStats(opened: StoreHandle, resolveStatus: AgentStatusRes
     pendingApproval: asking.filter(({ asked }) => now - asked < PENDING_AGENT_ACTIVE_MS).length,
     limited: countLimited(records, now),
     hellosRefused: health.late?.refused ?? 0,
-    spooledSum: spooled.reduce((sum, n) => sum + n, 0),
-    spooledMax: spooled.reduce((max, n) => Math.max(max, n), 0),
+    spooledSum: sumCounts(spooled),
+    spooledMax: findMaxCount(spooled),
+    unacknowledged: isBacklogKnown ? { sum: sumCounts(backlogs), max: findMaxCount(backlogs) } : undefined,
+    backlogUnknown: records.length - backlogs.length,
   }
 }
+
+const sumCounts = (counts: readonly number[]): number => counts.reduce((sum, n) => sum + n, 0)
+const findMaxCount = (counts: readonly number[]): number => counts.reduce((max, n) => Math.max(max, n), 0)
 
 /** Includes every host limit, even at zero, so that alerts can be defined in advance. */
 function countLimited(agents: readonly AgentRecord[], now: number): Record<string, number> {

@@ -90,6 +90,10 @@ export interface StoreStats {
   /** Batches spooled on all agents, as of their last heartbeats. */
   readonly spooledSum: number
   readonly spooledMax: number
+  /** Unacknowledged batches on the agents that report them. Undefined if there are agents and none does. */
+  readonly unacknowledged: { readonly sum: number; readonly max: number } | undefined
+  /** Number of agents that do not report their unacknowledged batches. */
+  readonly backlogUnknown: number
   /** Number of agents whose updates are rejected, by the limit reached. */
   readonly limited: Readonly<Record<string, number>>
   /** Handshakes from new hosts that were deferred. */

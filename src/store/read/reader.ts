@@ -174,11 +174,14 @@ export function parsePendingAgents(hash: Readonly<Record<string, string>>): Pend
   return agents.sort((a, b) => naturalCompare(a.hostname, b.hostname))
 }
 
+const isBatchCount = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0
+
 function parseAgentRecord(hostname: string, hash: Record<string, string>): AgentRecord {
   const reported = parseUntrustedObject(hash.info ?? '{}') ?? {}
   const number = (name: keyof AgentReportedInfo) => (typeof reported[name] === 'number' ? reported[name] : 0)
   const unreadable = parseUnreadableTables(reported.unreadable)
   const leftOut = Object.entries(reported.leftOut ?? {}).filter(([, rows]) => Number.isSafeInteger(rows))
+  const { unacknowledgedBatches } = reported
   const info: AgentReportedInfo = {
     version: typeof reported.version === 'string' ? reported.version : '',
     ...(hash.info === undefined
@@ -188,6 +191,7 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
     agentStart: number('agentStart'),
     spooledBatches: number('spooledBatches'),
     spooledBytes: number('spooledBytes'),
+    ...(isBatchCount(unacknowledgedBatches) && { unacknowledgedBatches }),
     // Use the interval as clamped by the store, not the one that the agent reported.
     heartbeatMs: Number(hash.heartbeat ?? DEFAULT_HEARTBEAT_MS),
     ...(unreadable === undefined ? {} : { unreadable }),

@@ -120,10 +120,19 @@ async function describeSampleQueries(): Promise<string[]> {
   const event = { id: '1', time: NOW, hostname: 'leaf01', type: 'Link', severity: 'INFO', recovers: true }
   const notification = { time: NOW, integration: 'chat', filter: 'default', outcome: 'sent', tries: 1 }
   const store = Object.assign(
-    new FakeReader([agent('leaf01', { skew: SAMPLE_DURATION_MS }, { protocol: 3, unreadable: {} })], {
-      link: [stored('leaf01', link)],
-      address: [stored('leaf01', address)],
-    }),
+    new FakeReader(
+      [
+        agent(
+          'leaf01',
+          { skew: SAMPLE_DURATION_MS },
+          { protocol: 3, unreadable: {}, unacknowledgedBatches: 0 },
+        ),
+      ],
+      {
+        link: [stored('leaf01', link)],
+        address: [stored('leaf01', address)],
+      },
+    ),
     {
       alertOverview: {
         alerts: [createAlert('1', NOW)],

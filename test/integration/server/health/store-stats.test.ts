@@ -45,11 +45,12 @@ describe('the statistics', () => {
     await agent('leaf01', {
       version: 'Fresh',
       spooledBatches: 5,
+      unacknowledgedBatches: 2,
       unreadable: { bgp: hung, 'of-tomorrow': hung },
     })
-    await agent('leaf02', { version: 'Rotten', spooledBatches: 7 })
-    await agent('leaf03', { version: 'Rotten', spooledBatches: -3 })
-    await agent('leaf04', { version: 'Waiting', spooledBatches: 'many' })
+    await agent('leaf02', { version: 'Rotten', spooledBatches: 7, unacknowledgedBatches: 1 })
+    await agent('leaf03', { version: 'Rotten', spooledBatches: -3, unacknowledgedBatches: -3 })
+    await agent('leaf04', { version: 'Waiting', spooledBatches: 'many', unacknowledgedBatches: 'many' })
     await redis.admin.call('FCALL', 'netq_apply', 0, 'leaf01', 'cd', 0, 1, 1, 'P\tlink\tswp1\t{"a":1}')
     const memory = await redis.admin.info('memory')
     expect(await store.readStats()).toEqual({
@@ -64,8 +65,15 @@ describe('the statistics', () => {
       pendingApproval: 0,
       spooledSum: 12,
       spooledMax: 7,
+      unacknowledged: { sum: 3, max: 2 },
+      backlogUnknown: 2,
     })
     expect((await store.readStats()).memoryUsedBytes).toBeGreaterThan(100_000)
+  })
+
+  test('have no backlog, instead of 0, if no agent reports one', async () => {
+    await agent('leaf01', { version: 'Fresh', spooledBatches: 5 })
+    expect(await store.readStats()).toMatchObject({ unacknowledged: undefined, backlogUnknown: 1 })
   })
 
   test('are read only on demand, and once for concurrent requests', async () => {

@@ -10,6 +10,8 @@ export const STORE_STATS = {
   reporting: 1,
   pendingApproval: 1,
   spooledSum: 1,
+  unacknowledged: { sum: 1, max: 1 },
+  backlogUnknown: 1,
   spooledMax: 1,
   hellosRefused: 1,
   agents: { fresh: 1, waiting: 1, rotten: 1 },

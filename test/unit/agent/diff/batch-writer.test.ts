@@ -32,6 +32,21 @@ it('reports an oversized row as left out until it fits again', () => {
   expect(writer.getHealth().leftOut).toBeUndefined()
 })
 
+it('counts the unacknowledged batches apart from those that stay in the spool', () => {
+  const { outbox, writer } = createWriter()
+  for (const size of [1, 2, 3]) writer.onRows(table, rows(size))
+  const countAt = (acknowledgedSeq: number) => {
+    writer.onAcknowledged(acknowledgedSeq, '192.0.2.1')
+    const { spooledBatches, unacknowledgedBatches } = writer.getHealth()
+    return [spooledBatches, unacknowledgedBatches]
+  }
+  const { last } = outbox.spool
+  expect(countAt(last - 2)).toEqual([3, 2])
+  expect(countAt(last)).toEqual([3, 0])
+  // A failover can move the store back.
+  expect(countAt(last - 1)).toEqual([3, 1])
+})
+
 it('keeps the row of a malformed entry, and still deletes other rows', () => {
   const { writer, payloads } = createWriter()
   const poll = (names: string[], ...skipped: string[]) => {

@@ -382,6 +382,7 @@ describe('the show agents command', () => {
         skew: 0.04,
         spooledBatches: 0,
         spooledBytes: 0,
+        unacknowledgedBatches: null,
         unreadable: null,
         asking: null,
         limit: null,

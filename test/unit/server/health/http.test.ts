@@ -16,6 +16,8 @@ const storeStats: StoreStats = {
   limited: { rows: 1 },
   hellosRefused: 7,
   spooledMax: 12,
+  unacknowledged: { sum: 5, max: 4 },
+  backlogUnknown: 1,
 }
 const historyStats = { begin: NOW - 86_400_000, until: NOW - 500, unknownMs: 60_000, bytes: 1e6, most: 1e9 }
 const open: ReturnType<typeof createHealthServer>[] = []
@@ -189,6 +191,8 @@ describe('/metrics', () => {
     expect([of('memory_used_bytes'), of('memory_max_bytes')]).toEqual([1000, 5000])
     expect([of('agents', 'status="fresh"'), of('agents', 'status="waiting"')]).toEqual([3, 1])
     expect([of('agents_spooled_batches'), of('agents_spooled_batches_max')]).toEqual([17, 12])
+    const backlog = ['unacknowledged_batches', 'unacknowledged_batches_max', 'backlog_unknown']
+    expect(backlog.map((name) => of(`agents_${name}`))).toEqual([5, 4, 1])
     expect([of('control_rounds_total'), of('control_round_age_seconds')]).toEqual([12, 0.3])
   })
 
