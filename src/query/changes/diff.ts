@@ -67,7 +67,14 @@ const COUNT_COLUMNS = defineColumns({
 const DIFF_SCHEMA = {
   name: 'differences',
   columns: defineColumns({ table: 'Table', hostname: 'Hostname', what: 'What', change: 'Change' }),
-  fields: { ...changeSummaryFields, lastChanged: nullableTimestampSchema },
+  fields: {
+    ...changeSummaryFields,
+    lastChanged: nullableTimestampSchema,
+    measurement: {
+      ...booleanSchema,
+      description: 'true if only a counter or a measurement moved, which does not affect the exit status',
+    },
+  },
   extraFields: {
     from: timestampSchema,
     to: timestampSchema,
@@ -96,6 +103,7 @@ async function executeDiff(typed: QueryParams, { history }: QueryDataSources, no
   const foldsAging =
     params.args.json !== true && params.args.aging !== true && !params.args.neighbor && !params.args.mac
   let foldedCount = 0
+  let measurementCount = 0
   const names = tables.map(({ name }) => name)
   const isComplete = await forEachHost(hosts, performance.now() + CHANGE_SCAN_TIMEOUT_MS, (host) =>
     forEachDifference(available.file, host, names, range, (transition) => {
@@ -103,6 +111,7 @@ async function executeDiff(typed: QueryParams, { history }: QueryDataSources, no
       if (!change) missing.record(host, 'no-row')
       if (!change) return
       countChange(counts, change)
+      if (isMeasurement(change)) measurementCount++
       if (foldsAging && isAging(change)) foldedCount++
       // The buffer retains the newest entries, so descending fake times make it keep the first ones.
       else buffer.add({ before: transition.before, after: transition.after, at: -buffer.count }, change)
@@ -149,12 +158,17 @@ async function executeDiff(typed: QueryParams, { history }: QueryDataSources, no
     differences: changes.map(toDifferenceJson),
     truncatedResult: isTruncated,
   }
-  const isDifferent = tableCounts.length > 0
+  const total = tableCounts.reduce((sum, { added, removed, changed }) => sum + added + removed + changed, 0)
+  const isDifferent = total > measurementCount
   const exitIfEqual = isCertain ? EXIT_STATUS.success : EXIT_STATUS.indeterminate
   const exit = !hasHosts ? EXIT_STATUS.failed : isDifferent ? EXIT_STATUS.negative : exitIfEqual
   if (params.args.json === true) return { json, warnings, exit }
-  if (isDifferent)
-    return { text: renderDiffText(tableCounts, changes, isTruncated, foldedCount), warnings, exit }
+  if (total > 0)
+    return {
+      text: renderDiffText(tableCounts, changes, isTruncated, foldedCount, measurementCount),
+      warnings,
+      exit,
+    }
   if (hosts.length === 0) return { text: 'Nothing was compared.\n', warnings, exit }
   return { text: `No differences${isCertain ? '' : ' in the available data'}.\n`, warnings, exit }
 }
@@ -191,6 +205,13 @@ function compareConfigLines(a: ParsedChange, b: ParsedChange): number {
 /** Warnings that do not imply missing data, and so leave a comparison complete. */
 const BENIGN_WARNING_CODES: readonly QueryWarning['code'][] = ['differences', 'clocks-wrong', 'clock-behind']
 
+const isMeasurement = ({ table, hostname, before, after }: ParsedChange): boolean =>
+  table.isMeasurementChange?.({
+    hostname,
+    ...(before && { before: before.row }),
+    ...(after && { after: after.row }),
+  }) === true
+
 function countChange(counts: Map<string, TableDiffCounts>, change: ParsedChange): void {
   const table = getTableTitle(change.table.name)
   const tableCounts = counts.get(table) ?? { table, added: 0, removed: 0, changed: 0 }
@@ -200,7 +221,7 @@ function countChange(counts: Map<string, TableDiffCounts>, change: ParsedChange)
 
 /** A comparison of two points in time does not reveal when a row was removed. */
 function toDifferenceJson(change: ParsedChange): Record<string, unknown> {
-  const record = toChangeSummaryJson(change)
+  const record = { ...toChangeSummaryJson(change), measurement: isMeasurement(change) }
   return change.after ? record : { ...record, lastChanged: null }
 }
 
@@ -209,6 +230,7 @@ function renderDiffText(
   changes: readonly ParsedChange[],
   isTruncated: boolean,
   foldedCount: number,
+  measurementCount: number,
 ): string {
   const countRows = counts.map(({ table, added, removed, changed }) => [
     table,
@@ -226,5 +248,10 @@ function renderDiffText(
     formatTable(toHeaders(COUNT_COLUMNS), countRows),
     ...(rows.length > 0 ? [heading + formatTable(toHeaders(DIFF_SCHEMA.columns), rows)] : []),
     ...(foldedCount > 0 ? [`Not shown: ${folded} learned or aged out. To list them, add: aging\n`] : []),
+    ...(measurementCount > 0
+      ? [
+          `Not counted in the exit status: ${pluralize(measurementCount, 'change')} of counters or measurements.\n`,
+        ]
+      : []),
   ].join('\n')
 }

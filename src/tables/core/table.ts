@@ -115,6 +115,14 @@ export interface TableChange {
   readonly after?: Row
 }
 
+/** Returns true for an update that changes no fields but these. */
+export function changesOnly({ before, after }: TableChange, fields: readonly string[]): boolean {
+  if (!before || !after) return false
+  return Object.keys({ ...before, ...after }).every(
+    (field) => fields.includes(field) || JSON.stringify(before[field]) === JSON.stringify(after[field]),
+  )
+}
+
 /** The values that a notifier filter can match in `type`. */
 export const EVENT_TYPES = [
   'Link',
@@ -176,6 +184,8 @@ export interface Table {
   readonly shows: readonly TableQuerySpec[]
   /** Names a row for operators, if its key is unsuitable. */
   displayName?(row: Row): string
+  /** Returns true if only a counter or a measurement moved, for which `netq diff` does not exit with 1. */
+  isMeasurementChange?(change: TableChange): boolean
   /** Derives the event for a row change, if any. Must be pure and tolerate missing or mistyped fields. */
   toEvent?(change: TableChange): EventDraft | undefined
 }

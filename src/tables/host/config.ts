@@ -50,4 +50,6 @@ export const configTable: Table = {
       sortKey: (row) => `${row.source} ${row.position}`,
     },
   ],
+  // A restart of the agent resets the counter.
+  isMeasurementChange: ({ before, after }) => before !== undefined && after?.moves === 0,
 }

@@ -2,7 +2,7 @@ import { truncatePrintable } from '../../text/format/table.ts'
 import { toColumns } from '../core/columns.ts'
 import { createEventBuilder, formatFieldForEvent, getFieldChange } from '../core/event-builder.ts'
 import { COMMON_QUERY_USAGE } from '../core/filters.ts'
-import type { Column, EventDraft, Table, TableChange } from '../core/table.ts'
+import { type Column, changesOnly, type EventDraft, type Table, type TableChange } from '../core/table.ts'
 
 const rootColumn: Column = {
   header: 'Root',
@@ -39,6 +39,7 @@ export const stpTable: Table = {
       ),
     },
   ],
+  isMeasurementChange: (change) => changesOnly(change, ['topologyChanges']),
   toEvent,
 }
 

@@ -1,6 +1,6 @@
 import { fieldColumn, toColumns } from '../core/columns.ts'
 import { COMMON_QUERY_USAGE } from '../core/filters.ts'
-import type { Column, Table } from '../core/table.ts'
+import { type Column, changesOnly, type Table, type TableChange } from '../core/table.ts'
 
 /**
  * The values of `drops`, which is null without a counter. `all`: the filter dropped packets in a sampling
@@ -35,4 +35,25 @@ export const packetFilterTable: Table = {
       ),
     },
   ],
+  isMeasurementChange: (change) => changesOnly(change, ['drops', 'dropped']) || isDefaultQdiscListing(change),
+}
+
+/** The kinds that the kernel attaches by itself. A configured one is also a line of the `config` table. */
+const DEFAULT_QDISCS: readonly unknown[] = [
+  'mq',
+  'pfifo_fast',
+  'pfifo',
+  'fq',
+  'fq_codel',
+  'fq_pie',
+  'codel',
+  'sfq',
+  'cake',
+]
+
+/** A default qdisc has a row only while it drops. */
+function isDefaultQdiscListing({ before, after }: TableChange): boolean {
+  if (before && after) return false
+  const { kind, name, drops } = (before ?? after)!
+  return kind === 'qdisc' && DEFAULT_QDISCS.includes(name) && (drops === 'some' || drops === 'all')
 }

@@ -41,6 +41,8 @@ export const probeTable: Table = {
     },
   ],
   displayName: (row) => `${row.source} to ${row.target}${formatVrfSuffix(String(row.vrf))}`,
+  // All of a probe is a measurement, except that a pair stops or starts being down.
+  isMeasurementChange: ({ before, after }) => (before?.state === 'down') === (after?.state === 'down'),
 }
 
 function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
