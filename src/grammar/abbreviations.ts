@@ -5,7 +5,7 @@ interface AbbreviationLimit {
 }
 
 /** Keywords whose shorter abbreviations stand for an older keyword: `show p` is `show past`. */
-const LIMITS: ReadonlyMap<string, AbbreviationLimit> = new Map<string, AbbreviationLimit>([
+const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] = [
   ['aging', { minChars: 2 }],
   ['alert', { minChars: 2 }],
   ['alerts', { minChars: 2 }],
@@ -17,17 +17,20 @@ const LIMITS: ReadonlyMap<string, AbbreviationLimit> = new Map<string, Abbreviat
   ['dom', { minChars: 3 }],
   ['dom-series', { minChars: 4 }],
   ['exclude', { minChars: 2, after: /^diff\b/ }],
+  ['exclude', { minChars: 3, after: /\bcheck all\b/ }],
   ['interface-utilization', { minChars: 11 }],
   ['interface-rates', { minChars: 11 }],
   ['probe', { minChars: 2 }],
   ['probes', { minChars: 2 }],
   ['resource-series', { minChars: 10 }],
   ['security', { minChars: 3 }],
-])
+]
 
 /** @param before the preceding words of the command, with their abbreviations expanded */
 export function isAbbreviation(typed: string, keyword: string, before: readonly string[]): boolean {
   if (typed === '' || !keyword.startsWith(typed)) return false
-  const limit = LIMITS.get(keyword)
-  return !limit || typed.length >= limit.minChars || limit.after?.test(before.join(' ')) === false
+  return LIMITS.every(
+    ([word, { minChars, after }]) =>
+      word !== keyword || typed.length >= minChars || after?.test(before.join(' ')) === false,
+  )
 }

@@ -158,6 +158,11 @@ const VALUE_TYPES: Readonly<Record<string, PlaceholderType>> = {
     expected: 'a comma-separated list of tables',
     acceptsKeywords: true,
   },
+  checks: {
+    accepts: (word) => /^[a-z][\w-]*(,[a-z][\w-]*)*$/.test(word),
+    expected: 'a comma-separated list of checks',
+    acceptsKeywords: true,
+  },
   sql: {
     accepts: (word) => /\S\s+\S/.test(word),
     expected: 'a quoted SQL statement such as "select * from bgp"',
@@ -198,6 +203,7 @@ const VALUE_HELP: Readonly<Record<string, PlaceholderHelp>> = {
     completeFrom: 'hosts',
     isList: true,
   },
+  checks: { description: 'comma-separated checks: reachability,ntp' },
   tables: {
     description: 'comma-separated tables: neighbor,mac',
     choices: queryableTableTitles,

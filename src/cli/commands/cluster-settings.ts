@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { decodeUserText } from '../../config/text-decoding.ts'
 import { UserError } from '../../model/messages/exit-status.ts'
-import { checkNames } from '../../model/queries/check-specs.ts'
+import { checkNames, toWireCheckName } from '../../model/queries/check-specs.ts'
 import { SAVED_TRACE_USAGE, TRACE_ARGUMENT_NAMES, TRACE_CHECK } from '../../model/settings/saved-trace.ts'
 import { TOKEN_SCOPES } from '../../model/settings/token-scopes.ts'
 import { errorMessage } from '../../platform/log.ts'
@@ -9,8 +9,6 @@ import { MAX_BLUEPRINT_UPLOAD_BYTES } from '../../text/net/expected-cable.ts'
 import { parseDuration, parseTime } from '../../text/parse/time.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 
-/** The servers know `mlag` as `clag`, and `custom` as `own`. */
-const toWireCheckName = (word: unknown) => (word === 'mlag' ? 'clag' : word === 'custom' ? 'own' : word)
 const CHECK_CHOICES = checkNames.map((name) => (name === 'own' ? 'custom' : name))
 const CHECK_HELP = { description: 'check name', choices: CHECK_CHOICES }
 const NAME_HELP = 'a descriptive name: 1 to 64 letters, digits, dots, dashes or underscores'

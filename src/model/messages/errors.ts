@@ -224,6 +224,10 @@ const badRequest = {
     { tests: textListSchema },
     (f) => `The selection excludes every test. Available tests: ${f.tests.join(', ')}`,
   ),
+  'no-check-to-exclude': defineMessage(
+    { check: safeTextSchema, known: textListSchema },
+    (f) => `Unknown check ${f.check}. Nothing was checked. Available checks: ${f.known.join(', ')}`,
+  ),
   'numbered-alone': fixedMessage('The numbered option cannot be combined with explain or against'),
   'takes-long': defineMessage(
     { limit: safeTextSchema },

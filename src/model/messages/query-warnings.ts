@@ -165,6 +165,17 @@ export const queryWarnings = defineCatalog({
     (f) => `UNREADABLE: cannot get the status of the telemetry servers: ${f.why}`,
   ),
 
+  // Checks.
+  unverified: defineMessage(
+    { check: safeTextSchema, items: numberFactSchema },
+    (f) =>
+      `UNVERIFIED: check ${f.check} could not verify ${pluralize(f.items, 'port')}, which its verdict does not cover. For the reasons, see "Not checked" in: netq check ${f.check}`,
+  ),
+  'checks-excluded': defineMessage(
+    { checks: textListSchema },
+    (f) => `LEFT OUT: these checks were excluded and did not run: ${f.checks.join(', ')}.`,
+  ),
+
   // Suppressions.
   suppressed: defineMessage(
     { name: safeTextSchema, failures: numberFactSchema },

@@ -46,11 +46,15 @@ export const toCheckName = ({ name }: QuerySpec) => name.replace('check-', '')
 /** The individual checks, which can be suppressed and scheduled. Excludes `all`. */
 export const checkNames = Object.keys(checkSpecs).filter((name) => name !== 'all')
 
+/** The servers know `mlag` as `clag`, and `custom` as `own`. */
+export const toWireCheckName = (word: unknown) =>
+  word === 'mlag' ? 'clag' : word === 'custom' ? 'own' : word
+
 function check(name: string, summary: string, options = ''): QuerySpec {
   const tests = 'include <tests>|exclude <tests>'
   // `numbered` selects the output format of NetQ 2.4 and later, as text or JSON.
   const form = name === 'all' ? '[json]' : '[json|numbered [json]]'
-  const scope = `[explain|against <text-endtime>] ${name === 'all' ? '' : `[${tests}] `}[hostnames <hostnames>]`
+  const scope = `[explain|against <text-endtime>] [${name === 'all' ? 'exclude <checks>' : tests}] [hostnames <hostnames>]`
   return {
     name: `check-${name}`,
     usage: `check ${name} ${options}${scope} [around <text-time>] ${form}`,

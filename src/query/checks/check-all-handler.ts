@@ -1,6 +1,8 @@
-import { warningsToJson } from '../../model/messages/query-warnings.ts'
-import { checkSpecs, toCheckName } from '../../model/queries/check-specs.ts'
-import { formatTable } from '../../text/format/table.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { queryWarnings, warningsToJson } from '../../model/messages/query-warnings.ts'
+import { checkNames, checkSpecs, toCheckName, toWireCheckName } from '../../model/queries/check-specs.ts'
+import { getStringArgument } from '../../tables/core/filters.ts'
+import { formatTable, truncatePrintable } from '../../text/format/table.ts'
 import type { QueryHandler, QueryParams } from '../core/handler.ts'
 import { stringSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
@@ -39,7 +41,11 @@ export const checkAllHandler: QueryHandler = {
   },
   hasVerdict: true,
   async execute(params, sources, at) {
-    const declared = ALL_CHECKS.filter(({ target }) => target === undefined || isUnscopedLiveQuery(params))
+    const excluded = listExcludedChecks(params)
+    const declared = ALL_CHECKS.filter(
+      ({ line, target }) =>
+        !excluded.includes(toCheckName(line)) && (target === undefined || isUnscopedLiveQuery(params)),
+    )
     // A check whose inputs cannot be loaded has no tests, and so reports unknown.
     const prepared = await Promise.all(
       declared.map(async (check) => (await check.prepare?.(sources).catch(() => check)) ?? check),
@@ -59,7 +65,8 @@ export const checkAllHandler: QueryHandler = {
         ? await explainFailures(failing, run.snapshot, sources.history.openRange({ from: 0, to: at }, at))
         : undefined
     const warnings = [...run.warnings, ...(comparison?.warnings ?? []), ...(explanation?.warnings ?? [])]
-    const hasPorts = results[runnable.indexOf(interfacesCheck)]!.counts.checkedItems > 0
+    if (excluded.length > 0) warnings.push(queryWarnings.create('checks-excluded', { checks: excluded }))
+    const hasPorts = results[runnable.indexOf(interfacesCheck)]?.counts.checkedItems !== 0
     const rows = results.map((result, i) => ({
       check: toCheckName(runnable[i]!.line),
       verdict: result.verdict,
@@ -70,7 +77,8 @@ export const checkAllHandler: QueryHandler = {
     }))
     const counted = rows.filter(({ applicable }) => applicable)
     const hasVerdict = (candidate: string) => counted.some((row) => row.verdict === candidate)
-    const verdict = (['failed', 'unknown'] as const).find(hasVerdict) ?? 'passed'
+    const verdict =
+      (['failed', 'unknown'] as const).find(hasVerdict) ?? (counted.length > 0 ? 'passed' : 'unknown')
     const outcome = { warnings, exit: comparison?.exit ?? EXIT_STATUS_BY_VERDICT[verdict] }
     if (params.args.json === true) {
       const against = comparison && { against: comparison.records }
@@ -100,6 +108,20 @@ export const checkAllHandler: QueryHandler = {
       ...outcome,
     }
   },
+}
+
+/** Throws if `exclude` names an unknown check. */
+function listExcludedChecks({ args }: QueryParams): string[] {
+  const names =
+    getStringArgument(args, 'checks')
+      ?.split(',')
+      .map((word) => String(toWireCheckName(word))) ?? []
+  const unknown = names.find((name) => !checkNames.includes(name))
+  if (unknown !== undefined)
+    throw new ApiError(
+      apiErrors.create('no-check-to-exclude', { check: truncatePrintable(unknown), known: checkNames }),
+    )
+  return [...new Set(names)]
 }
 
 /** Server checks run only in such queries: servers have no history and are not hosts. */

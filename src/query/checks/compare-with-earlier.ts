@@ -10,7 +10,13 @@ import type { QueryDataSources, QueryParams } from '../core/handler.ts'
 import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
 import { parseAgainstTime } from '../core/time-range.ts'
-import { type CheckFinding, type CheckResult, dedupeFindings, toFindingKey } from './engine/evaluate.ts'
+import {
+  type CheckFinding,
+  type CheckResult,
+  dedupeFindings,
+  isAdvisory,
+  toFindingKey,
+} from './engine/evaluate.ts'
 import { type CheckRun, runChecks } from './engine/run.ts'
 import type { CheckSnapshot } from './engine/snapshot.ts'
 import type { CheckDefinition } from './engine/types.ts'
@@ -72,7 +78,8 @@ export async function compareWithEarlier(
     return mergeVanished(classified, vanished).map((entry) => ({ check, ...entry }))
   })
   changes.sort((a, b) => CHANGE_KINDS.indexOf(a.change) - CHANGE_KINDS.indexOf(b.change))
-  const count = (change: ChangeKind) => changes.filter((entry) => entry.change === change).length
+  const decisive = changes.filter(({ finding }) => !isAdvisory(finding))
+  const count = (change: ChangeKind) => decisive.filter((entry) => entry.change === change).length
   const isEmpty = changes.length === 0 && results.every(({ counts }) => counts.checkedItems === 0)
   const isUnknown = isEmpty || count('not judged then') + count('not judged any more') > 0
   return {
@@ -100,9 +107,14 @@ function classifyChanges(before: CheckResult, after: CheckResult, snapshot: Chec
     return appliesToFindingOrHost(wasUnknown, finding) ? 'not judged then' : 'new'
   }
   const toUnknown = (finding: CheckFinding): FindingChange => ({ finding, change: 'not judged any more' })
+  // An advisory item that was failing is as undecided as any other.
+  const toNewlyUnknown = (finding: CheckFinding): FindingChange => {
+    const { isAdvisory: _, ...undecided } = finding
+    return toUnknown(failedBefore(finding) ? undecided : finding)
+  }
   return [
     ...after.failed.map((finding): FindingChange => ({ finding, change: classifyFailure(finding) })),
-    ...dedupeFindings(after.unknownByTest.filter((finding) => !wasUnknown(finding))).map(toUnknown),
+    ...dedupeFindings(after.unknownByTest.filter((finding) => !wasUnknown(finding))).map(toNewlyUnknown),
     ...before.failed.flatMap((finding): FindingChange | [] => {
       if (failsNow(finding)) return []
       if (!snapshot.getLiveness(finding.hostname))

@@ -1,3 +1,4 @@
+import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { Table } from '../../../tables/core/table.ts'
 import { isUnknownTeam, linkTable } from '../../../tables/link/link.ts'
@@ -48,10 +49,11 @@ export const interfacesCheck: CheckDefinition = {
     createRowTest('LACP', PORTS, ({ state, lacp, master }, snapshot, hostname) => {
       if (state !== 'up' || typeof master !== 'string') return undefined
       if (typeof lacp === 'string') return lacp === 'up' ? undefined : `LACP on ${master}: ${lacp}`
-      const isUnknown = isUnknownTeam(snapshot.findLink(hostname, master))
-      return isUnknown
-        ? { unknown: `teamd does not report the state of ${master}, or the agent is older than 0.2.0` }
-        : undefined
+      if (!isUnknownTeam(snapshot.findLink(hostname, master))) return undefined
+      const unknown = `teamd does not report the state of ${master}, or the agent is older than 0.2.0`
+      // Such an agent does not ask teamd, so nothing points to a fault.
+      const isOldAgent = (snapshot.getAgentProtocol(hostname) ?? 0) < PROTOCOL_VERSIONS.explicitVersion
+      return isOldAgent ? { unknown, isAdvisory: true } : { unknown }
     }),
     oneWayLldpTest,
   ],

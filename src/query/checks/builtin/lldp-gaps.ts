@@ -36,14 +36,16 @@ export const oneWayLldpTest: CheckTest = {
         )
         const reason = `one-way LLDP: ${peer.hostname} ${peer.interface} does not hear this port`
         // This end may be set to only receive, and the peer may run a program other than lldpd.
-        return transmitters.has(hostname) && peerNeighbors.length > 0 ? reason : { unknown: reason }
+        return transmitters.has(hostname) && peerNeighbors.length > 0
+          ? reason
+          : { unknown: reason, isAdvisory: true }
       })
   },
 }
 
 /**
  * A host that has an agent but no LLDP may be at the far end of any switch port without a neighbor. Both ends
- * of such a link are monitored, so it must not pass without having been compared.
+ * of such a link are monitored, so it is listed as not compared. A host need not run lldpd to be healthy.
  */
 export const unidentifiedLinkTest: CheckTest = {
   name: 'Links Without LLDP',
@@ -69,7 +71,9 @@ export const unidentifiedLinkTest: CheckTest = {
           ({ row }) =>
             runsLldp && isLivePort(row) && (isHeard(row) || (silentHosts.length > 0 && isSwitchPort(row))),
         )
-      return evaluateRows(ports, toInterfaceSubject, ({ row }) => (isHeard(row) ? undefined : { unknown }))
+      return evaluateRows(ports, toInterfaceSubject, ({ row }) =>
+        isHeard(row) ? undefined : { unknown, isAdvisory: true },
+      )
     }
   },
 }

@@ -17,7 +17,14 @@ import { evaluateLiveness } from '../../core/agent-liveness.ts'
 import type { QueryDataSources } from '../../core/handler.ts'
 import { interfacesCheck } from '../builtin/interfaces.ts'
 import { linkFlapTest, recentLinkFlapTest } from '../builtin/link-flaps.ts'
-import { type CheckFinding, type CheckResult, evaluateCheck, toFindingKey } from '../engine/evaluate.ts'
+import {
+  type CheckFinding,
+  type CheckResult,
+  evaluateCheck,
+  isAdvisory,
+  toFindingKey,
+  toVerdict,
+} from '../engine/evaluate.ts'
 import type { HostTable } from '../engine/host-tables.ts'
 import { CheckSnapshot } from '../engine/snapshot.ts'
 import { isSuppressionActive, SuppressionFilter } from '../engine/suppression.ts'
@@ -76,6 +83,8 @@ interface TestOutcome {
   readonly counts: CheckResult['tests'][number]
   /** Identifies the unknown findings, which several tests of a check may share. */
   readonly unknownKeys: readonly string[]
+  /** True if an unknown finding counts toward the verdict. */
+  readonly isUndecided: boolean
   readonly findings: ReadonlyMap<string, CheckFinding>
 }
 
@@ -320,7 +329,14 @@ export class CheckMonitor {
     )
     const { report, findings } = buildTestReport(name, test.name, result, snapshot, this.peers)
     const unknownKeys = result.unknown.map((finding) => `${toFindingKey(finding)}\t${finding.reason}`)
-    this.outcomes.set(id, { time: snapshot.at, counts: result.tests[number]!, unknownKeys, findings })
+    const isUndecided = !result.unknownByTest.every(isAdvisory)
+    this.outcomes.set(id, {
+      time: snapshot.at,
+      counts: result.tests[number]!,
+      unknownKeys,
+      isUndecided,
+      findings,
+    })
     const inputs = new Set(
       [...reads.tables].map((table) =>
         test.selectRows && this.cache.isFiltered(table) ? toFilteredInput(table) : table,
@@ -346,7 +362,11 @@ export class CheckMonitor {
     const failed = sum(outcomes.map(({ counts }) => counts.failed))
     const unknown = new Set(outcomes.flatMap(({ unknownKeys }) => unknownKeys)).size
     if (judged + failed + unknown === 0) return undefined
-    const verdict = failed > 0 ? 'failed' : unknown > 0 ? 'unknown' : 'passed'
+    const verdict = toVerdict(
+      judged,
+      failed,
+      outcomes.some(({ isUndecided }) => isUndecided),
+    )
     return {
       check: name,
       verdict,

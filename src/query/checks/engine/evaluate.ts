@@ -74,7 +74,7 @@ export function evaluateCheck(
       const reason = snapshot.hasHost(hostname) ? snapshot.explainUnknown(test.needs, hostname) : NO_AGENT
       if (reason !== undefined) skippedHosts.add(hostname)
       const outcome = reason === undefined ? evaluateHost(hostname) : toUnknownOutcome(reason)
-      counts.judged += outcome.checked
+      counts.judged += outcome.checked - outcome.findings.filter(isAdvisory).length
       for (const testFinding of outcome.findings) {
         const finding = toCheckFinding(check, test, hostname, testFinding)
         const isFailure = finding.verdict === 'failed'
@@ -85,7 +85,7 @@ export function evaluateCheck(
         if (suppressedBy === undefined) counts[finding.verdict]++
       }
     }
-    const verdict = toVerdict(counts.judged, counts.failed, counts.unknown)
+    const verdict = toVerdict(counts.judged, counts.failed, counts.unknown > 0)
     return { number, name: test.name, verdict, ...counts }
   })
   const unknown = dedupeFindings(unknownByTest)
@@ -101,16 +101,18 @@ export function evaluateCheck(
     failedItems: countSubjects(failed),
     unknownItems: countSubjects(unknown.filter(({ about }) => Object.keys(about).length > 0)),
   }
-  const verdict = toVerdict(checked, failed.length, unknown.length)
+  const verdict = toVerdict(checked, failed.length, !unknownByTest.every(isAdvisory))
   return { verdict, hostnames, counts, failed, suppressed, unknown, unknownByTest, tests }
 }
+
+export const isAdvisory = (finding: TestFinding): boolean => finding.isAdvisory === true
 
 export const listFindingHosts = (found: readonly CheckFinding[]) => [...new Set(found.map((f) => f.hostname))]
 
 /** A check that evaluated nothing has not passed. */
-function toVerdict(checked: number, failed: number, unknown: number): CheckVerdict {
+export function toVerdict(checked: number, failed: number, isUndecided: boolean): CheckVerdict {
   if (failed > 0) return 'failed'
-  return unknown > 0 || checked === 0 ? 'unknown' : 'passed'
+  return isUndecided || checked === 0 ? 'unknown' : 'passed'
 }
 
 /** Identifies the subject of a finding. The reason counts only in place of detail columns. */

@@ -3,7 +3,7 @@ import type { CheckSnapshot } from './snapshot.ts'
 import type { CheckTest, HostTestOutcome, TestFinding } from './types.ts'
 
 /** A string is the reason for a failure; undefined means that the row passes. */
-export type RowProblem = string | { readonly unknown: string } | undefined
+export type RowProblem = string | { readonly unknown: string; readonly isAdvisory?: true } | undefined
 
 /** The rows that a test evaluates on each node. */
 interface RowScope {
@@ -29,7 +29,12 @@ export function evaluateRows(
 
 export function toFinding(problem: NonNullable<RowProblem>, about: TestFinding['about'] = {}): TestFinding {
   if (typeof problem === 'string') return { verdict: 'failed', about, reason: problem }
-  return { verdict: 'unknown', about, reason: problem.unknown }
+  return {
+    verdict: 'unknown',
+    about,
+    reason: problem.unknown,
+    ...(problem.isAdvisory && { isAdvisory: true }),
+  }
 }
 
 export const toUnknownOutcome = (unknown: string) => ({ checked: 0, findings: [toFinding({ unknown })] })

@@ -13,7 +13,7 @@ import {
   type QueryParams,
 } from '../../core/handler.ts'
 import { buildUnknownValueWarning } from '../../core/not-found-warnings.ts'
-import { type CheckResult, evaluateCheck } from './evaluate.ts'
+import { type CheckResult, evaluateCheck, isAdvisory } from './evaluate.ts'
 import { CheckSnapshot } from './snapshot.ts'
 import { SuppressionFilter } from './suppression.ts'
 import { buildScopeWarnings, selectHosts, selectTests } from './test-and-host-selection.ts'
@@ -99,10 +99,17 @@ export async function runChecks(
     // Server checks do not read the local replica, so its staleness is irrelevant to them.
     ...(checks.every(isServerCheck) ? [] : nodeWarnings),
     ...extraWarnings,
+    ...checks.flatMap((check, i) => buildUnverifiedWarnings(check, results[i]!)),
     ...(checks.length === 1 ? (checks[0]!.listWarnings?.(health) ?? []) : []),
     ...filters.flatMap((filter, i) => filter.buildWarnings(isUnscoped(params) ? results[i] : undefined)),
   ]
   return { snapshot, results, warnings }
+}
+
+/** Keeps a pass from being read as covering the items that do not count toward the verdict. */
+function buildUnverifiedWarnings({ line }: CheckDefinition, { unknown }: CheckResult): QueryWarning[] {
+  const items = unknown.filter(isAdvisory).length
+  return items === 0 ? [] : [queryWarnings.create('unverified', { check: toCheckName(line), items })]
 }
 
 /** Returns the nodes without an agent that a check covers, unless the query selects hosts. */

@@ -260,6 +260,11 @@ export class CheckSnapshot {
     return this.data.agents.get(hostname)?.seen
   }
 
+  /** Undefined if the agent has not reported it, and in history from before 0.2.0. */
+  getAgentProtocol(hostname: string): number | undefined {
+    return this.data.agents.get(hostname)?.info.protocol
+  }
+
   listUnreadableTables(hostname: string): readonly UnreadableTable[] {
     const agent = this.data.agents.get(hostname)
     return agent ? listUnreadableTables([agent]) : []

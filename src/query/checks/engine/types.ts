@@ -16,6 +16,11 @@ export type CheckVerdict = 'passed' | 'failed' | 'unknown'
 /** An item, such as a session, that failed or could not be checked. */
 export interface TestFinding {
   readonly verdict: 'failed' | 'unknown'
+  /**
+   * Set on an unknown item that a healthy network can have for good, such as a link to a host without lldpd.
+   * It is listed as not checked, with a warning, but leaves the verdict of the check to the other items.
+   */
+  readonly isAdvisory?: true
   /** Identifies the item, keyed like the check's columns. */
   readonly about: Readonly<Record<string, string>>
   /** A short phrase without a final period. Suppressions can match it: see legacy-reasons.ts. */

@@ -220,6 +220,14 @@ test('a run that exceeds its deadline is unknown, clears nothing, and is a probl
   expect([rig.getState(path!), rig.conditions.describePartialTests()]).toEqual(['cleared', undefined])
 })
 
+test('a port that cannot be verified is counted, and its check passes as in netq check', async () => {
+  const network = createFabric().node('server')
+  network.link('server', 'eth1', { type: 'eth' })
+  network.link('leaf01', 'swp1')
+  const { results } = await new Rig(network).run()
+  expect(results).toContainEqual(expect.objectContaining({ check: 'mtu', verdict: 'passed', unknown: 1 }))
+})
+
 test('charges the CPU time between polls, such as that of garbage collection', async () => {
   const countWaitSeconds = async (betweenPollsMs: number) => {
     const rig = new Rig()
