@@ -115,6 +115,15 @@ function explainFilters(event: Event, settings: NotifierSettings, prefersAlerts:
     if (filter.terminateOnMatch) terminatedBy = filter.name
     const keys = Object.keys(filter.rule).join(', ') || 'empty rule'
     lines.push(`Filter ${filter.name}: matches (${keys}), ${formatOutput(filter)}`)
+    if (
+      prefersAlerts &&
+      filter.output === 'None' &&
+      filter.rule.type !== undefined &&
+      isCoveredByAlerts(event)
+    )
+      lines.push(
+        '  this drops only the event, not the alert that covers it; to follow that, explain `type Alert`',
+      )
     const hasIntegration = listFilterReceivers(filter, settings).some(
       (name) => !needsCoveredEvent(event, name, settings),
     )

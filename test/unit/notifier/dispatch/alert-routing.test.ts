@@ -4,7 +4,7 @@ import {
   HostRateLimiter,
   MAX_HOST_EVENTS_PER_MINUTE,
 } from '../../../../src/notifier/dispatch/host-rate-limit.ts'
-import { routeEvent } from '../../../../src/notifier/dispatch/routing.ts'
+import { explainRouting, routeEvent } from '../../../../src/notifier/dispatch/routing.ts'
 
 const INTEGRATIONS = `
 notifier-integrations:
@@ -73,4 +73,12 @@ test('a host that floods the log does not lose the alert about it', () => {
   }))
   const passed = new HostRateLimiter().limit([...flood, { event: alertEvent(), line: 0 }])
   expect(passed.at(-1).event.type).toBe('Alert')
+})
+
+test('explain says that a None filter on an event type leaves the alert', async () => {
+  const text = `${INTEGRATIONS}notifier-filters: [{name: f, rule: {type: Link}, output: [None]}]`
+  const { settings } = await parseNotifierSections(text, 'netq.yml')
+  const explain = (prefersAlerts) => explainRouting(linkDown, settings, prefersAlerts).lines.join('\n')
+  expect(explain(true)).toContain('drops only the event, not the alert')
+  expect(explain(false)).not.toContain('alert')
 })
