@@ -18,7 +18,7 @@ const formatHosts = (f: { readonly hosts: readonly string[]; readonly more: numb
 /** The findings of `netq config ts show security`: each is a weakness with its consequence, or an unknown. */
 export const securityFindings = defineCatalog({
   'open-read-access': fixedMessage(
-    'Read access is open. Any host that reaches port 9002 can read all telemetry and history, and run SQL.',
+    'Read access is open. Any host that reaches port 9002 can read all telemetry and history, including the running configurations, and run SQL.',
   ),
   'open-enrollment': defineMessage(
     { canRead: booleanFactSchema },
