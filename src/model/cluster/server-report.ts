@@ -16,6 +16,7 @@ import {
 } from '../schemas.ts'
 import { clusterKeyReportSchema } from './cluster-key.ts'
 import { type ClientThrottlingStatus, MAX_THROTTLED_ADDRESSES } from './connection-stats.ts'
+import { storeEngineSchema } from './engine.ts'
 import { certificateValiditySchema } from './installed-certificate.ts'
 
 /**
@@ -85,10 +86,15 @@ const load = z.object({
 export type RedisReport = SchemaOutput<typeof redisReport>
 const redisReport = z.object({
   role: z.enum(['master', 'replica']),
+  /** Absent before release 0.3.0, and until Redis has loaded its data. */
+  engine: optionalField(storeEngineSchema),
   /** The address of this replica's master. Undefined for a master and for a fenced replica. */
   follows: optionalField(safeNameSchema),
   linkUp: z.boolean(),
-  /** True once the replica has connected to its master. Until then it has only its on-disk data. */
+  /**
+   * True once the replica has connected to its master. Until then it has only its on-disk data. False again
+   * with `syncFailed`, which also keeps servers of earlier releases from choosing it.
+   */
   everLinked: z.boolean(),
   /** Time since the master last sent anything, which it does every second. Set while the link is up. */
   silentSeconds: optionalField(z.number()),
@@ -101,6 +107,11 @@ const redisReport = z.object({
   letsFormerIn: optionalField(z.boolean()),
   /** Progress of a full sync, in percent. */
   syncing: optionalField(z.number()),
+  /**
+   * True from a full sync that could not be loaded until one succeeds or Redis restarts. Redis empties its
+   * memory before it loads, so such a replica must not become master. Its files keep the previous data.
+   */
+  syncFailed: optionalField(z.boolean()),
   offset: z.number(),
   load: optionalField(load),
   /** The online replicas of this master, with their lag in seconds. */

@@ -1,3 +1,4 @@
+import { engineConflictSchema, formatEngineConflict } from '../cluster/engine.ts'
 import { safeNameSchema, safeTextSchema } from '../schemas.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage, serverMessage } from './catalog.ts'
 import { controllerReasons } from './controller-reasons.ts'
@@ -36,6 +37,11 @@ export const changeBlockers = defineCatalog({
   ),
   'never-asked': serverMessage((f) => `${f.server} cannot become the master: it has not been contacted yet`),
   'not-online': serverMessage((f) => `${f.server} cannot become the master: it is not an online replica`),
+  'engine-incompatible': defineMessage(
+    engineConflictSchema.shape,
+    (f) =>
+      `${f.master} cannot become the master until another server has its Redis version: ${formatEngineConflict(f)}`,
+  ),
   'no-quorum': fixedMessage('Cannot switch the master: the Sentinels have no quorum'),
 })
 

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { pluralize, stripPeriod } from '../../text/format/plurals-and-periods.ts'
+import { engineConflictSchema, formatEngineConflict } from '../cluster/engine.ts'
 import { nameListSchema, numberFactSchema, safeNameSchema, safeTextSchema } from '../schemas.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage, serverMessage } from './catalog.ts'
 import { unreachableReasons } from './unreachable-reasons.ts'
@@ -109,7 +110,7 @@ export const controllerReasons = defineCatalog({
   ),
   'stopped-replica': serverMessage((f) => `Redis is not running; starting it as a replica of ${f.server}`),
   'copy-damaged': serverMessage(
-    (f) => `the local Redis data is corrupt; archiving it and resyncing from the master ${f.server}`,
+    (f) => `the local Redis data cannot be loaded; archiving it and resyncing from the master ${f.server}`,
   ),
   'stopped-leaderless': fixedMessage(
     'Redis is not running, and no other server is the master; starting Redis',
@@ -152,6 +153,22 @@ export const controllerReasons = defineCatalog({
     (f) => `the master ${f.server} is unreachable from ${f.seenBy.join(' and ')}; starting a failover`,
   ),
   promoted: serverMessage((f) => `${f.server} has been promoted to master`),
+
+  // Servers with different engines.
+  'engine-incompatible': defineMessage(
+    engineConflictSchema.shape,
+    (f) =>
+      `${formatEngineConflict(f)}: install that version on ${f.server}, or put ${f.server} first in the list`,
+  ),
+  'engine-too-old': defineMessage(
+    engineConflictSchema.shape,
+    (f) => `${formatEngineConflict(f)}: waiting until that version is installed on ${f.server}`,
+  ),
+  'handing-back': serverMessage(
+    (f) =>
+      `no replica could load a full sync from this server's Redis version; switching over to ${f.server}`,
+  ),
+  'sync-failed': fixedMessage('the full sync could not be loaded; excluding this server from failovers'),
 
   // Progress and rejection of proposals.
   'waiting-for-confirmation': fixedMessage(

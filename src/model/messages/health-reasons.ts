@@ -1,4 +1,6 @@
+import { z } from 'zod'
 import { formatAge } from '../../text/format/duration.ts'
+import { formatEngine, storeEngineSchema } from '../cluster/engine.ts'
 import { numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from '../schemas.ts'
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
 import { controllerReasons } from './controller-reasons.ts'
@@ -42,6 +44,11 @@ export const healthReasons = defineCatalog({
   copying: defineMessage(
     { master: safeNameSchema, percent: numberFactSchema },
     (f) => `this server is syncing from ${f.master} (${f.percent}%)`,
+  ),
+  'sync-failed': defineMessage(
+    server,
+    (f) =>
+      `${serverLabel(f)} cannot load the master's full sync. If the master runs a newer Redis or Valkey, install that version on ${serverLabel(f)}. Its Redis log has the cause`,
   ),
   'link-down': defineMessage(
     { master: safeNameSchema },
@@ -89,6 +96,18 @@ export const healthReasons = defineCatalog({
     { server: safeNameSchema, seconds: numberFactSchema },
     (f) =>
       `notifications are not being sent: netq-notifier on the master ${f.server} has been unresponsive for ${formatSeconds(f.seconds)}`,
+  ),
+  /** `upgrade` is in the order of the steps. */
+  'engines-mixed': defineMessage(
+    {
+      target: storeEngineSchema,
+      upgrade: z
+        .array(z.object({ server: safeNameSchema, engine: storeEngineSchema }))
+        .max(10)
+        .readonly(),
+    },
+    (f) =>
+      `the servers run different Redis versions, and not all can load a full sync from ${formatEngine(f.target)}. Install that version on ${f.upgrade.map(({ server, engine }) => `${server} (now ${formatEngine(engine)})`).join(', then on ')}, and restart one server at a time`,
   ),
   'not-formed': defineMessage({ doing: controllerReasons.schema }, (f) => controllerReasons.format(f.doing)),
   'not-ok': defineMessage(

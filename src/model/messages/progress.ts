@@ -2,6 +2,7 @@ import { formatAge } from '../../text/format/duration.ts'
 import { ensurePeriod, pluralize, stripPeriod } from '../../text/format/plurals-and-periods.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { engineConflictSchema, formatEngineConflict } from '../cluster/engine.ts'
 import {
   booleanFactSchema,
   nameListSchema,
@@ -327,6 +328,11 @@ export const progressSteps = defineCatalog({
     'Cannot step down: no replica is in sync with this server. Nothing was changed.',
   ),
   'no-quorum': fixedMessage('Cannot step down: the Sentinels have no quorum. Nothing was changed.'),
+  'successor-incompatible': defineMessage(
+    engineConflictSchema.shape,
+    (f) =>
+      `WARNING: ${formatEngineConflict(f)}. Install that version on ${f.server} before its Redis restarts.`,
+  ),
   'hands-over': defineMessage(
     { ...server, to: safeNameSchema },
     (f) => `Switching over from ${f.server} to ${f.to}.`,

@@ -26,6 +26,7 @@ export const serverStatuses = defineCatalog({
     { percent: optionalField(numberFactSchema) },
     (f) => `syncing${f.percent === undefined ? '' : ` ${f.percent}%`}`,
   ),
+  'cannot-load-sync': fixedMessage('cannot load sync'),
   fenced: fixedMessage('fenced'),
   'link-down': fixedMessage('link down'),
   'follows-another': defineMessage({ server: safeNameSchema }, (f) => `follows ${f.server}, not the master`),

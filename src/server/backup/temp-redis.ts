@@ -167,6 +167,10 @@ export class TempRedis {
       const result = await checkAofFile(file, this.runAsPrefix)
       if (result === 'corrupt')
         throw new Error(`${path} is corrupt: redis-check-aof could not read the entire file`)
+      if (result === 'newer-format')
+        throw new Error(
+          `${path} was not verified: it was created by a newer Redis or Valkey than the installed one`,
+        )
       if (result === 'unknown') throw new Error(`${path} was not verified: redis-check-aof did not finish`)
     }
   }
@@ -220,7 +224,7 @@ export class TempRedis {
   private explainLoadFailure(): string {
     const text = this.readLog()
     if (/Can't handle RDB format version/.test(text))
-      return 'it was created by a newer version of Redis than this server runs. Install that version to restore it'
+      return 'it was created by a newer version of Redis than this server runs. Restore it on a server that has that version'
     if (this.encoding === 'valkey-rdb' && !/Valkey/.test(text))
       return 'it was created by Valkey 9 or later, whose format Redis cannot read. Install Valkey to restore it'
     if (/Unexpected end of file|Short read|truncated/i.test(text)) return 'it is truncated'

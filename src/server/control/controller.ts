@@ -247,6 +247,7 @@ export class ClusterController {
       if (this.problem) log.info('control loop recovered')
       this.problem = undefined
     } catch (error) {
+      this.timers.recordFailure(this.decision.action)
       const problem = errorMessage(error)
       if (!this.problem || problem !== controllerReasons.format(this.problem)) this.logFailure(error)
       this.problem = controllerReasons.create('failed', { problem })

@@ -6,6 +6,7 @@ import type { RedisConnectOptions } from '../../store/client/connection.ts'
 import type { PeerClient } from '../peers/client.ts'
 import type { LocalAdminConnections } from '../redis/admin-connections.ts'
 import type { RedisConfigParams, SentinelConfigParams } from '../redis/config.ts'
+import type { AofProblem } from '../redis/data-directory.ts'
 import type { LimitsAndRetentionUpdater } from './act/limits-and-retention.ts'
 import type { ControlDecisionInput } from './decide/types.ts'
 import type { LocalProbeResult } from './observe/local-probe.ts'
@@ -51,7 +52,7 @@ export interface RedisFiles {
   isRedisTlsOnly(): boolean
   /** Writes the members' certificates to the CA file. @returns whether it changed */
   updatePeerCaBundle(view: ControlDecisionInput): boolean
-  isAofCorrupt(): Promise<boolean>
+  findAofProblem(): Promise<AofProblem | undefined>
   /** Archives the data of a stopped Redis, so that it starts empty. */
   moveDataToArchive(kind?: 'damaged'): string
   /** Archives the data of a running Redis. */

@@ -12,8 +12,8 @@ import type { ClusterState } from '../peers/cluster-state.ts'
 import type { AdminConnections } from '../redis/admin-connections.ts'
 import { formatRedisConfig, formatSentinelConfig, parseSentinelEpoch } from '../redis/config.ts'
 import {
+  findAofProblem,
   hardLinkDataToArchive,
-  isAofCorrupt,
   moveDataToArchive,
   prepareDataDirectory,
 } from '../redis/data-directory.ts'
@@ -83,7 +83,7 @@ function createRedisFiles(deps: HostDeps): RedisFiles {
     handOver: () => handover.update(),
     isRedisTlsOnly: () => isRedisTlsOnly(paths),
     updatePeerCaBundle: (view) => caBundle.update(view),
-    isAofCorrupt: () => isAofCorrupt(paths),
+    findAofProblem: () => findAofProblem(paths),
     moveDataToArchive: (kind) => moveDataToArchive(paths, kind),
     hardLinkDataToArchive: () => hardLinkDataToArchive(paths),
     writeSafetyCopy: async (prefix) => writeSafetyCopy(paths, await local.redisWithLongTimeout(), prefix),

@@ -1,3 +1,4 @@
+import { listEngineProblems } from '../../model/cluster/engine-mix.ts'
 import { CLUSTER_HEALTH_STATES, type ClusterHealth, createUnknownHealth } from '../../model/cluster/health.ts'
 import { healthReasons } from '../../model/messages/health-reasons.ts'
 import { evaluateProbe, getFreshObservation, type ProbeResult, probeMasterWritable } from './probes.ts'
@@ -26,6 +27,7 @@ export function checkClusterHealth(snapshot: HealthSnapshot): ClusterHealth {
       ? [healthReasons.create('nobody-told', { server: writes.master, seconds: notifierSilentSeconds })]
       : []),
     ...(servers.length > 1 && !formed ? [healthReasons.create('not-formed', { doing: activity })] : []),
+    ...(formed ? listEngineProblems(servers, reports) : []),
     ...servers.flatMap(({ server, status }) =>
       status.code === 'ok' ? [] : [healthReasons.create('not-ok', { server, status })],
     ),

@@ -128,7 +128,9 @@ export function probeMasterWritable(
   if (rival) return fail(rival)
   if (!redis.diskOk) return fail(toReason('disk-full', subject))
   if (redis.memoryFull) return fail(toReason('memory-full', subject))
-  if (filterResponsiveReplicas(redis.replicas).length < redis.minReplicas)
+  // The master counts a replica as online between each transfer and its failure.
+  const usable = redis.replicas.filter((replica) => !observation.reports.get(replica.ip)?.redis?.syncFailed)
+  if (filterResponsiveReplicas(usable).length < redis.minReplicas)
     return fail(toReason('replicas-gone', subject))
   // The heartbeat goes through the same Lua library and rules as every write, so it proves that writes work.
   const ageMs = getHeartbeatAgeMs(redis, now)
@@ -166,8 +168,9 @@ function probeReplica(redis: RedisObservation, now: number, maxLagMs: number): P
     : pass(toReason('copy-in-time', { master, seconds }))
 }
 
-function probeLink({ follows: master, syncing: percent, linkUp }: RedisObservation): ProbeResult {
+function probeLink({ follows: master, syncing: percent, syncFailed, linkUp }: RedisObservation): ProbeResult {
   if (master === undefined) return fail(toReason('follows-nobody'))
+  if (syncFailed) return fail(toReason('sync-failed', {}))
   if (percent !== undefined) return fail(toReason('copying', { master, percent }))
   return linkUp ? pass(toReason('is-replica', { master })) : fail(toReason('link-down', { master }))
 }

@@ -3,10 +3,10 @@ import type {
   ConnectionStats,
   RedisProcess,
 } from '../../model/cluster/connection-stats.ts'
+import type { ServerSummary } from '../../model/cluster/engine-mix.ts'
 import type { CertificateValidity } from '../../model/cluster/installed-certificate.ts'
 import type { RedisReport, SentinelReport } from '../../model/cluster/server-report.ts'
 import type { ControllerReason } from '../../model/messages/controller-reasons.ts'
-import type { ServerStatus } from '../../model/messages/server-status.ts'
 
 /** The part of a Redis report that the health endpoints need. */
 export type RedisObservation = Pick<
@@ -16,6 +16,8 @@ export type RedisObservation = Pick<
   | 'linkUp'
   | 'loading'
   | 'syncing'
+  | 'syncFailed'
+  | 'engine'
   | 'offset'
   | 'replicas'
   | 'minReplicas'
@@ -34,14 +36,6 @@ export interface ServerObservation {
   readonly redis?: RedisObservation
   readonly redisProblem?: string
   readonly sentinel?: Pick<SentinelReport, 'epoch' | 'replicas' | 'others' | 'quorum' | 'tilt'>
-}
-
-/** One row of `netq config ts show server`. */
-interface ServerSummary {
-  readonly server: string
-  readonly role: string
-  readonly master: string
-  readonly status: ServerStatus
 }
 
 export interface ClusterObservation {

@@ -55,11 +55,12 @@ export function buildRedisAcl(secrets: ClusterSecrets, admin: string): string[] 
       'resetchannels -@all +psync +replconf +ping',
     ),
     // Sentinels: INFO and PING for monitoring, hello messages, and the transaction that promotes or demotes.
+    // Valkey 9.0.0 starts that transaction with FAILOVER ABORT, and cannot fail over if it is denied.
     // Members also use SLAVEOF to detach a removed server (evictRemovedServers).
     formatUser(
       SENTINEL_USER,
       listPasswordHashes(secrets, 'sentinel'),
-      'resetchannels &__sentinel__:hello -@all +multi +exec +slaveof +config|rewrite +client|setname +client|kill +script|kill +ping +info +publish +subscribe',
+      'resetchannels &__sentinel__:hello -@all +multi +exec +slaveof +failover +config|rewrite +client|setname +client|kill +script|kill +ping +info +publish +subscribe',
     ),
   ]
 }

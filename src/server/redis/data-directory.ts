@@ -27,15 +27,25 @@ import {
 import { findAofHoles } from '../../store/aof/repair.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 
+/** Why the installed engine cannot load the data. Data in a newer format is intact. */
+export type AofProblem = 'corrupt' | 'newer-format'
+
+export const AOF_PROBLEM_TEXTS: Readonly<Record<AofProblem, string>> = {
+  corrupt: 'is corrupt',
+  'newer-format': 'needs a newer Redis or Valkey than the installed one',
+}
+
 /**
  * Checks the append-only file of a stopped Redis with redis-check-aof. Redis itself reports a failed load
  * only in its log, which is not machine-readable.
  */
-export async function isAofCorrupt(paths: InstallPaths): Promise<boolean> {
+export async function findAofProblem(paths: InstallPaths): Promise<AofProblem | undefined> {
   const directory = join(paths.redisData, AOF_DIRECTORY)
-  for (const file of listFilesToCheck(directory))
-    if ((await checkAofFile(file, buildUserPrefix(readRedisAccount(paths)))) === 'corrupt') return true
-  return false
+  for (const file of listFilesToCheck(directory)) {
+    const result = await checkAofFile(file, buildUserPrefix(readRedisAccount(paths)))
+    if (result === 'corrupt' || result === 'newer-format') return result
+  }
+  return undefined
 }
 
 /** Returns the manifest, which stands for all files; on Valkey, whose checker rejects it, each file. */

@@ -58,6 +58,9 @@ async function planRedisChanges(admin: Redis, secrets: ClusterSecrets): Promise<
   // Release 0.1.0 let the default user read every control key, and a master's Redis outlives an upgrade.
   if ((await readUser(admin, 'default')).keys?.includes(`${secrets.prefix}c:*`))
     commands.push(['ACL', 'SETUSER', 'default', ...buildDefaultUserAcl(secrets)])
+  // Releases before 0.3.0 denied Sentinel this command (see acl.ts).
+  if ((await readUser(admin, SENTINEL_USER)).commands?.includes('+failover') === false)
+    commands.push(['ACL', 'SETUSER', SENTINEL_USER, '+failover'])
   return commands
 }
 
@@ -112,7 +115,10 @@ async function disconnectRemoteClients(admin: Redis): Promise<void> {
   await admin.call('CLIENT', 'KILL', 'ID', last.id)
 }
 
-async function readUser(admin: Redis, user: string): Promise<{ passwords?: string[]; keys?: string }> {
+async function readUser(
+  admin: Redis,
+  user: string,
+): Promise<{ passwords?: string[]; keys?: string; commands?: string }> {
   const reply = ((await admin.call('ACL', 'GETUSER', user)) ?? []) as unknown[]
   return Object.fromEntries(reply.flatMap((name, i) => (i % 2 === 0 ? [[name, reply[i + 1]]] : [])))
 }

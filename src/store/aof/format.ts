@@ -70,18 +70,23 @@ export function isValkeyRdb(path: string): boolean {
  * Runs the engine's own checker on an AOF file or a manifest. Valkey 9's redis-check-aof rejects every RDB
  * that Valkey 9 writes, so redis-check-rdb checks those; it does not read commands that follow the RDB.
  * @param runAs the command prefix that drops root
- * @returns `unknown` if the checker could not be run or was killed
+ * @returns `newer-format` if a later version or the other engine wrote the file, and `unknown` if the checker
+ *   could not be run or was killed
  */
 export function checkAofFile(
   path: string,
   runAs: readonly string[],
-): Promise<'valid' | 'corrupt' | 'unknown'> {
-  const checker = findEngineProgram(isValkeyRdb(path) ? 'check-rdb' : 'check-aof')
+): Promise<'valid' | 'corrupt' | 'newer-format' | 'unknown'> {
+  const isValkey = isValkeyRdb(path)
+  const checker = findEngineProgram(isValkey ? 'check-rdb' : 'check-aof')
   const [command = '', ...args] = [...runAs, checker, path]
   return new Promise((resolve) => {
-    execFile(command, args, { maxBuffer: MAX_CHECKER_OUTPUT_BYTES }, (error) => {
-      if (error) resolve(error.code === 1 ? 'corrupt' : 'unknown')
-      else resolve('valid')
+    execFile(command, args, { maxBuffer: MAX_CHECKER_OUTPUT_BYTES }, (error, output) => {
+      if (!error) return resolve('valid')
+      if (error.code !== 1) return resolve('unknown')
+      const isNewer =
+        /Can't handle RDB format version/.test(output) || (isValkey && /Wrong signature/.test(output))
+      resolve(isNewer ? 'newer-format' : 'corrupt')
     })
   })
 }

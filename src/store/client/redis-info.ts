@@ -11,7 +11,7 @@ export const INFO_FIELDS = [
   ...['aof_rewrite_in_progress', 'aof_rewrite_scheduled'],
   ...['used_memory', 'maxmemory', 'mem_not_counted_for_evict', 'mem_clients_normal', 'mem_aof_buffer'],
   ...['mem_total_replication_buffers', 'connected_clients', 'maxclients', 'rejected_connections'],
-  ...['evicted_clients', 'total_net_input_bytes', 'sentinel_tilt'],
+  ...['evicted_clients', 'total_net_input_bytes', 'sentinel_tilt', 'redis_version'],
 ] as const
 
 type InfoField = (typeof INFO_FIELDS)[number]
@@ -41,6 +41,12 @@ export class RedisInfo {
     const text = this.fields.get(name) ?? ''
     if (!/^-?\d+$/.test(text)) throw new Error(`Redis does not report ${name} in INFO`)
     return Number(text)
+  }
+
+  /** Valkey reports a fixed `redis_version` for old clients, and its real version under its own name. */
+  identifyEngine(): { name: string; version: string } {
+    const name = this.fields.get('server_name') ?? 'redis'
+    return { name, version: this.fields.get(`${name}_version`) ?? this.text('redis_version') ?? '' }
   }
 
   /** Parses the lines `slave0:ip=10.0.0.6,port=6379,state=online,offset=14,lag=0` of a master. */

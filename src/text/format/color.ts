@@ -6,6 +6,7 @@ const buildCellPattern = (words: readonly string[]) =>
 
 const ERROR_PATTERN = buildCellPattern([
   ...['down', 'failed', 'dropped', 'Rotten', 'critical', 'error', 'bad', 'unreachable', 'no writes'],
+  'cannot load sync',
   ...['no quorum', 'link down', 'fenced', 'refuses', 'rejected', 'not running', 'ERROR', 'CRITICAL'],
 ])
 const WARNING_PATTERN = buildCellPattern([

@@ -74,6 +74,10 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     why: 'Sentinel, and its configuration',
     literals: ['/No such master/', '/s_down|disconnected/', '/^tls-replication yes$/m'],
   },
+  'src/store/aof/format.ts': {
+    why: 'redis-check-rdb',
+    literals: ["/Can't handle RDB format version/", '/Wrong signature/'],
+  },
   'src/server/redis/config.ts': { why: 'a line of a file', literals: ['/^# settings [0-9a-f]+$/m'] },
   'src/store/history-backup-layout.ts': { why: 'file names', literals: ['/^\\d{6}\\.(base|delta|tail)$/'] },
   'src/store/client/stream.ts': { why: 'Redis', literals: ['/no such key/'] },

@@ -234,8 +234,12 @@ function reportFormation(
     return EXIT_STATUS.success
   }
   const first = reports.find((r) => r.ip === order[0])?.doing
-  if (first?.code === 'data-elsewhere')
+  if (first?.code === 'data-elsewhere' || first?.code === 'engine-incompatible')
     return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('unformable', { reason: first }))
+  if (first?.code === 'engine-too-old') {
+    emit(progressSteps.create('cluster-incomplete', { reason: first }))
+    return emitFinalSteps(emit, EXIT_STATUS.indeterminate, progressSteps.create('goes-on'))
+  }
   if (!replacing) emit(progressSteps.create('forming', { servers: order.length }))
   for (const { ip, redis, desired } of reports) {
     if (desired?.formed && redis?.linkUp && redis.follows !== undefined)

@@ -7,6 +7,7 @@ import type {
 import { type ChangeBlocker, changeBlockers } from '../../../model/messages/change-blockers.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import { findMasterReport, lacksQuorum } from '../../control/decide/cluster-facts.ts'
+import { listSaferMasters, toEngineConflict } from '../../control/decide/engine-preference.ts'
 import { type ClusterPollResult, pollCluster, pollClusterFor } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps, ClientConnectedCheck } from '../core/deps.ts'
 import { formatProposalCommand, listPendingChanges } from '../core/pending-changes.ts'
@@ -20,7 +21,9 @@ export async function dryRunServerList(
   const poll = await pollCluster(deps)
   const { desired } = deps.state
   const blocker = desired?.formed
-    ? (findConflictingChange(order, poll.reports) ?? findChangeBlocker(order, poll))
+    ? (findConflictingChange(order, poll.reports) ??
+      findEngineBlocker(order, poll.reports) ??
+      findChangeBlocker(order, poll))
     : undefined
   if (blocker !== undefined) emit(progressSteps.create('obstacle', { why: blocker }))
   const members = desired?.formed ? desired.order : [deps.self]
@@ -83,7 +86,8 @@ export async function proposeChange(
   let blocker: ChangeBlocker | undefined
   for await (const poll of pollClusterFor(deps, BLOCKER_TIMEOUT_MS)) {
     reports = poll.reports
-    const conflict = findConflictingChange(request.order, reports)
+    const conflict =
+      findConflictingChange(request.order, reports) ?? findEngineBlocker(request.order, reports)
     if (conflict !== undefined) return { blocker: conflict }
     blocker = findChangeBlocker(request.order, poll)
     if (blocker === undefined) break
@@ -114,6 +118,18 @@ function findConflictingChange(
   const { proposal, origin, waitsFor } = other
   const change = formatProposalCommand(proposal)
   return changeBlockers.create('change-before', { change, server: origin, waitsFor })
+}
+
+/** Finds out whether the first server would hand the master role back, because no replica could sync. */
+function findEngineBlocker(
+  order: readonly string[],
+  reports: readonly ServerReport[],
+): ChangeBlocker | undefined {
+  const listed = order.flatMap((ip) => reports.filter((report) => report.ip === ip))
+  const first = listed.find(({ ip }) => ip === order[0])
+  if (!first || first.redis?.role === 'master') return undefined
+  const [safer] = listSaferMasters(first, listed)
+  return safer && changeBlockers.create('engine-incompatible', toEngineConflict(safer, first))
 }
 
 /** Finds what prevents a change from starting. A change in progress waits on the same conditions. */

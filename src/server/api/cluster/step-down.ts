@@ -2,6 +2,11 @@ import type { ServerReport } from '../../../model/cluster/server-report.ts'
 import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { lacksQuorum } from '../../control/decide/cluster-facts.ts'
+import {
+  listIncompatibleReplicas,
+  sortByCompatibility,
+  toEngineConflict,
+} from '../../control/decide/engine-preference.ts'
 import { MAX_SWITCHOVER_LAG_SECONDS } from '../../control/decide/reconfigure.ts'
 import { pollCluster, pollClusterWhile } from '../core/cluster-poll.ts'
 import { findNonConvergenceReason, listAbsentServers } from '../core/convergence.ts'
@@ -18,7 +23,8 @@ const AVOID_AS_MASTER_MS = 30_000
 
 /**
  * Switches the master role over to the next in-sync server without changing the server list, so that this
- * server can be stopped without a failover. Gives up after SWITCHOVER_TIMEOUT_MS.
+ * server can be stopped without a failover. Prefers a server from which the others can load a full sync.
+ * Gives up after SWITCHOVER_TIMEOUT_MS.
  * @returns the exit status of the command: `EXIT_STATUS.success` if this server is not, or no longer, the
  *   master
  */
@@ -31,14 +37,19 @@ export async function stepDownAsMaster(deps: AdminCommandDeps, emit: EmitProgres
   const { mine: localReport, reports } = await pollCluster(deps)
   if (localReport.redis?.role !== 'master')
     return emitFinalSteps(emit, EXIT_STATUS.success, progressSteps.create('not-the-master', { server: self }))
-  const candidates = order.filter((ip) => ip !== self && isInSync(ip, localReport, reports))
+  const members = order.flatMap((ip) => reports.filter((report) => report.ip === ip))
+  const inSync = members.filter((report) => report.ip !== self && isInSync(report, localReport))
+  const candidates = sortByCompatibility(inSync, members)
   // If several servers are stopping at once, prefer one that is not, but accept any.
-  const to = candidates.find((ip) => !reports.some((r) => r.ip === ip && r.stepsDown)) ?? candidates[0]
-  if (to === undefined)
+  const successor = candidates.find(({ stepsDown }) => !stepsDown) ?? candidates[0]
+  if (successor === undefined)
     return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('none-in-step'))
   if (!localReport.sentinel || lacksQuorum(localReport.sentinel))
     return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('no-quorum'))
+  const to = successor.ip
   emit(progressSteps.create('hands-over', { server: self, to }))
+  for (const replica of listIncompatibleReplicas(successor, members))
+    emit(progressSteps.create('successor-incompatible', toEngineConflict(replica, successor)))
   const deadlineMs = performance.now() + SWITCHOVER_TIMEOUT_MS
   controller.stepsDown = { to, until: deadlineMs }
   controller.wakeUp()
@@ -80,13 +91,9 @@ async function trackSwitchover(
 }
 
 /** Checks whether a replica could be promoted immediately. */
-function isInSync(ip: string, localReport: ServerReport, reports: readonly ServerReport[]): boolean {
-  const report = reports.find((r) => r.ip === ip)
+function isInSync({ ip, redis, sentinel }: ServerReport, localReport: ServerReport): boolean {
   const online = localReport.redis?.replicas.some(
     (replica) => replica.ip === ip && replica.lag <= MAX_SWITCHOVER_LAG_SECONDS,
   )
-  const redis = report?.redis
-  return (
-    online === true && redis?.linkUp === true && redis.syncing === undefined && report?.sentinel !== undefined
-  )
+  return online === true && redis?.linkUp === true && redis.syncing === undefined && sentinel !== undefined
 }

@@ -1,12 +1,15 @@
+import { listEngineProblems } from '../../../model/cluster/engine-mix.ts'
 import type { ServerReport } from '../../../model/cluster/server-report.ts'
 import { controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { healthReasons } from '../../../model/messages/health-reasons.ts'
 import type { ShowServersRequest } from '../../../model/protocol/local-api.ts'
 import { parseStoredRole } from '../../../store/client/keys.ts'
 import { LocalStoreReader } from '../../../store/read/reader.ts'
 import { toPrintable } from '../../../text/format/table.ts'
 import { formatBytes } from '../../../text/format/units.ts'
 import { normalizeServerAddress } from '../../../text/net/ip.ts'
+import { collectReports } from '../../control/decide/cluster-facts.ts'
 import { evaluateClusterKey } from '../../control/decide/key-rotation.ts'
 import {
   formatClusterKey,
@@ -16,6 +19,7 @@ import {
 import { buildServerDetail, toServerDetailJson } from '../../control/observe/server-detail.ts'
 import {
   buildServerStatusRows,
+  formatEngineFooter,
   formatServerTable,
   type ServerStatusRow,
   type StoredRoles,
@@ -104,6 +108,10 @@ export async function renderServerStatus(
   const rows = await readServerStatusRows(deps, poll, now)
   const keyStatus = evaluateClusterKey(poll)
   const clusterKey = toClusterKeyJson(keyStatus, now)
+  const engineProblems = localReport.desired?.formed ? listEngineProblems(rows, collectReports(poll)) : []
+  const engineWarnings = engineProblems
+    .map((reason) => `WARNING: ${healthReasons.format(reason)}.\n`)
+    .join('')
   if (request.address === undefined) {
     const isForming = localReport.desired && !localReport.desired.formed
     const waiting = isForming ? `\n${controllerReasons.format(controller.decision.reason)}\n` : ''
@@ -116,9 +124,14 @@ export async function renderServerStatus(
         pending: toPendingChangesJson(pending),
         memory: memory ?? null,
         clusterKey,
+        engineProblems: engineProblems.map(healthReasons.toMessage),
       }
     const footers =
-      formatPendingChanges(pending, now) + formatRotationFooter(keyStatus) + formatMemoryUsage(memory)
+      formatEngineFooter(rows) +
+      (engineWarnings && `\n${engineWarnings}`) +
+      formatPendingChanges(pending, now) +
+      formatRotationFooter(keyStatus) +
+      formatMemoryUsage(memory)
     return formatServerTable(rows, now) + waiting + footers
   }
   const address = normalizeServerAddress(String(request.address))
@@ -133,7 +146,8 @@ export async function renderServerStatus(
   if (request.json) return { ...toServerDetailJson(row, probe), clusterKey }
   if ('report' in probe) detail.push(['Cluster key', formatClusterKey(probe.report, keyStatus, now)])
   const width = Math.max(...detail.map(([name]) => name.length))
-  return detail.map(([name, value]) => `${name.padEnd(width)}  ${value}\n`).join('')
+  const lines = detail.map(([name, value]) => `${name.padEnd(width)}  ${value}\n`)
+  return lines.join('') + (engineWarnings && `\n${engineWarnings}`)
 }
 
 /** Builds one status row per server, with the time of its last change. `now` is in ms since the epoch. */

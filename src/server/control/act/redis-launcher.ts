@@ -1,5 +1,6 @@
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'
 import type { RedisConfigParams } from '../../redis/config.ts'
+import { AOF_PROBLEM_TEXTS, type AofProblem } from '../../redis/data-directory.ts'
 import type { ActionContext } from './deps.ts'
 
 /** After this many starts that ended while loading, Redis is started only every RESTART_BACKOFF_MS. */
@@ -12,11 +13,16 @@ export class RedisLauncher {
   /** Number of starts since Redis last finished loading. */
   private failedLoads = 0
   private startedAt = 0
-  isAofCorrupt = false
+  private aofProblem: AofProblem | undefined
   private checkedAtFailure = 0
 
   constructor(deps: ActionContext) {
     this.deps = deps
+  }
+
+  /** True if Redis cannot load its data, for either reason. */
+  get isAofCorrupt(): boolean {
+    return this.aofProblem !== undefined
   }
 
   async start(as: 'fenced' | { replicaOf: string }, onlyTls: boolean): Promise<void> {
@@ -25,7 +31,7 @@ export class RedisLauncher {
     if (this.failedLoads >= MAX_IMMEDIATE_STARTS && now - this.startedAt < RESTART_BACKOFF_MS) {
       this.checkAofInBackground()
       throw new Error(
-        `Redis exited ${pluralize(this.failedLoads, 'time')} while loading its data${this.isAofCorrupt ? ', which is corrupt' : ''}: see ${paths.logs.redis}`,
+        `Redis exited ${pluralize(this.failedLoads, 'time')} while loading its data${this.aofProblem ? `, which ${AOF_PROBLEM_TEXTS[this.aofProblem]}` : ''}: see ${paths.logs.redis}`,
       )
     }
     this.failedLoads++
@@ -41,25 +47,26 @@ export class RedisLauncher {
   private checkAofInBackground(): void {
     if (this.checkedAtFailure === this.failedLoads) return
     this.checkedAtFailure = this.failedLoads
-    void this.deps.files.isAofCorrupt().then((isCorrupt) => {
+    void this.deps.files.findAofProblem().then((problem) => {
       // Ignore the result if the data was loaded or archived in the meantime.
-      if (this.checkedAtFailure > 0) this.isAofCorrupt = isCorrupt
+      if (this.checkedAtFailure > 0) this.aofProblem = problem
     })
   }
 
   resetLoadState(): void {
     this.failedLoads = 0
     this.checkedAtFailure = 0
-    this.isAofCorrupt = false
+    this.aofProblem = undefined
   }
 
   /** The archive is only for diagnosis: the master has all of this data. */
   async archiveCorruptData(): Promise<void> {
     await this.deps.services.stop('redis')
     const path = this.deps.files.moveDataToArchive('damaged')
+    const problem = AOF_PROBLEM_TEXTS[this.aofProblem ?? 'corrupt']
     this.resetLoadState()
     this.deps.log.warning(
-      `the Redis data on disk is corrupt and was moved to ${path}; resyncing from the master`,
+      `the Redis data on disk ${problem} and was moved to ${path}; resyncing from the master`,
     )
   }
 }

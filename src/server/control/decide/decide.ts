@@ -23,7 +23,13 @@ import {
   hasNewerData,
   hasSentinelFailoverStalled,
 } from './election.ts'
-import { decideProposalStep, findSwitchoverCandidate, hasSwitchedOverToSelf } from './reconfigure.ts'
+import { listIncompatibleReplicas, toEngineConflict } from './engine-preference.ts'
+import {
+  decideHandBack,
+  decideProposalStep,
+  findSwitchoverCandidate,
+  hasSwitchedOverToSelf,
+} from './reconfigure.ts'
 import { decidePreRestoreCopy, decideStandaloneRestore } from './restore.ts'
 import { decideLegacyAdminAccess, decideRollingRestart } from './rolling-restart.ts'
 import {
@@ -124,6 +130,8 @@ function decideFormation(view: ControlDecisionInput, order: readonly string[]): 
     const holder = [...reports.values()].find((r) => r.ip !== self && (r.redis?.applied ?? 0) > 0)
     if (holder && mine.redis.applied === 0)
       return wait(toReason('data-elsewhere', { server: holder.ip, self }))
+    const [incompatible] = listIncompatibleReplicas(mine, reports.values())
+    if (incompatible) return wait(toReason('engine-incompatible', toEngineConflict(incompatible, mine)))
     return toDecision({ do: 'form' }, 'forming')
   }
   return wait(toReason('waiting-for-first', { server: order[0]! }))
@@ -151,6 +159,10 @@ function decideMember(view: ControlDecisionInput, order: readonly string[]): Con
   if (redis.loading) return noAction('redis-loading')
   if (redis.closed) return ENABLE_CLIENTS_DECISION
 
+  // Sentinel would promote a replica that a failed sync has emptied, and the others would copy it.
+  if (redis.syncFailed && redis.priority !== 0)
+    return toDecision({ do: 'prioritize', priority: 0 }, 'sync-failed')
+
   const maintenance =
     decideLegacyAdminAccess(view, members, order) ??
     decideTlsMode(view, members.get(master ?? '')?.redis, members) ??
@@ -161,7 +173,11 @@ function decideMember(view: ControlDecisionInput, order: readonly string[]): Con
   const startsSentinel = master !== undefined && !mine.sentinel && !mine.sentinelProblem
   const sentinelDue = startsSentinel && isReadyForSentinel(view, members, master)
   const priority = findSwitchoverCandidate(view, members) === self && redis.role === 'replica' ? 1 : 100
-  if (redis.priority !== priority && !(sentinelMaster !== self && redis.role === 'master'))
+  if (
+    !redis.syncFailed &&
+    redis.priority !== priority &&
+    !(sentinelMaster !== self && redis.role === 'master')
+  )
     return toDecision({ do: 'prioritize', priority }, priority === 1 ? 'next-master' : 'equal-priority')
 
   if (redis.role === 'master') {
@@ -186,7 +202,7 @@ function decideMember(view: ControlDecisionInput, order: readonly string[]): Con
     const minReplicas = redis.replicas.length > 0 || redis.minReplicas > 0 ? 1 : 0
     if (!view.isConfigApplied || redis.minReplicas !== minReplicas)
       return toDecision({ do: 'apply-settings', minReplicas }, 'master-settings')
-    const change = decideProposalStep(view, members, order)
+    const change = decideProposalStep(view, members, order) ?? decideHandBack(view, members, order)
     if (change && 'action' in change) return change
     const roles = Object.fromEntries(order.map((ip) => [ip, ip === self ? 'master' : 'replica']))
     return { action: { do: 'heartbeat', roles }, reason: change?.wait ?? toReason('idle') }

@@ -8,6 +8,7 @@ import {
   type ReportsByAddress,
   toDecision,
 } from './cluster-facts.ts'
+import { sortByCompatibility } from './engine-preference.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
 
 /** Time that an election with two servers present waits for the third. */
@@ -21,6 +22,10 @@ const ELECTION_DELAY_MS = 4000
  * replicas.
  */
 const SENTINEL_FAILOVER_GRACE_MS = 20_000
+
+type DataCounter = 'epoch' | 'marker' | 'offset' | 'applied'
+/** The counters that survive a restart, most significant first. */
+const STORED_COUNTERS: readonly DataCounter[] = ['epoch', 'marker', 'applied']
 
 /**
  * A failover on a Sentinel in TILT does not count: that Sentinel is passive for 30 s after a clock jump or a
@@ -85,10 +90,13 @@ export function decideElection(
   if (present.some((r) => r.sentinel)) return noAction('waiting-for-sentinels')
   if (present.length < order.length && view.leaderlessMs < WAIT_FOR_THIRD_MS)
     return noAction('waiting-for-third')
-  const newest = present.reduce((best, r) => (hasNewerData(r, best, order) ? r : best))
+  const newest = chooseMaster(present, STORED_COUNTERS, order)
   // Servers that joined but have not synced must not elect without the third, which may hold all the data.
   if (newest.redis!.clusterId !== mine.desired!.clusterId && present.length < order.length)
     return noAction('no-copy')
+  // A failed sync empties the memory, so such a server cannot tell whether its disk has newer data.
+  const intact = present.filter((r) => !r.redis!.syncFailed)
+  if (intact.length < quorumSize(order.length) && present.length < order.length) return noAction('no-copy')
   if (newest.ip !== self) return noAction('newest-elsewhere', { server: newest.ip })
   return toDecision({ do: 'promote', epoch: findHighestEpoch(reports) + 1 }, 'newest-here')
 }
@@ -145,10 +153,29 @@ export const canElectSuccessor = (replicas: readonly ServerReport[]): boolean =>
  */
 function findSuccessor(replicas: readonly ServerReport[], order: readonly string[]): string | undefined {
   if (!canElectSuccessor(replicas)) return undefined
-  const isAhead = (a: ServerReport, b: ServerReport) =>
-    isRankedHigher(a, b, ['epoch', 'marker', 'offset', 'applied'], order)
-  const { ip, redis, sentinel } = replicas.reduce((best, other) => (isAhead(other, best) ? other : best))
+  const { ip, redis, sentinel } = chooseMaster(replicas, ['epoch', 'marker', 'offset', 'applied'], order)
   return sentinel && !redis!.loading ? ip : undefined
+}
+
+/**
+ * Returns the server with the newest data. Among equals it prefers the one that the most others can sync
+ * from, and then the server list order. A release that reports no engine goes by the order alone, so it keeps
+ * a tie that it wins that way, and is given no other.
+ */
+function chooseMaster(
+  candidates: readonly ServerReport[],
+  counters: readonly DataCounter[],
+  order: readonly string[],
+): ServerReport {
+  const [first, ...others] = candidates.toSorted((a, b) => (isRankedHigher(a, b, counters, order) ? -1 : 1))
+  const equals = others.filter(
+    ({ redis, sentinel }) =>
+      redis!.engine &&
+      !redis!.loading &&
+      (sentinel || !first!.sentinel) &&
+      counters.every((name) => redis![name] === first!.redis![name]),
+  )
+  return sortByCompatibility([first!, ...equals], candidates)[0]!
 }
 
 /**
@@ -175,14 +202,14 @@ export function decideFollowPromoted(
 
 /** Returns true if `a` has newer data than `b`. The server list order breaks ties. */
 export function hasNewerData(a: ServerReport, b: ServerReport, order: readonly string[]): boolean {
-  return isRankedHigher(a, b, ['epoch', 'marker', 'applied'], order)
+  return isRankedHigher(a, b, STORED_COUNTERS, order)
 }
 
 /** Compares two servers by each counter in turn, and then by the server list order. */
 function isRankedHigher(
   a: ServerReport,
   b: ServerReport,
-  counters: readonly ('epoch' | 'marker' | 'offset' | 'applied')[],
+  counters: readonly DataCounter[],
   order: readonly string[],
 ): boolean {
   const rank = (r: ServerReport) => [...counters.map((name) => r.redis![name]), -order.indexOf(r.ip)]

@@ -1,3 +1,4 @@
+import { isSyncIncompatible } from '../../../model/cluster/engine.ts'
 import type { ClusterChangeProposal } from '../../../model/cluster/server-report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import {
@@ -6,6 +7,7 @@ import {
   type ReportsByAddress,
   toDecision,
 } from './cluster-facts.ts'
+import { listSaferMasters, toEngineConflict } from './engine-preference.ts'
 import {
   createProposalRejecter,
   type DeferredDecision,
@@ -19,6 +21,8 @@ const toReason = controllerReasons.create
 
 /** Highest replication lag of a switchover candidate. The switchover itself waits for the remainder. */
 export const MAX_SWITCHOVER_LAG_SECONDS = 2
+/** Each attempt pauses writes, so a switchover that no operator waits for is retried only after this time. */
+const HAND_BACK_RETRY_MS = 30_000
 
 /**
  * Decides the master's next step for an operator's proposal. Only the master applies changes, by writing them
@@ -61,6 +65,35 @@ export function decideProposalStep(
 }
 
 /**
+ * Hands the master role to an older engine if no replica could load a full sync from this one. That happens
+ * when this server alone had the newest data, or when Sentinel chose it. The replicas resumed without a full
+ * sync, and the switchover waits for the candidate to catch up, so nothing is lost.
+ */
+export function decideHandBack(
+  view: ControlDecisionInput,
+  members: ReportsByAddress,
+  order: readonly string[],
+): ControlDecision | DeferredDecision | undefined {
+  const { mine, self, sinceFailedSwitchoverMs = HAND_BACK_RETRY_MS } = view
+  if (sinceFailedSwitchoverMs < HAND_BACK_RETRY_MS || mine.redis!.staged) return undefined
+  const reports = order.flatMap((ip) => members.get(ip) ?? [])
+  // The change that made this server master must be complete, including its record in the store.
+  const isSettled = reports.every(
+    ({ sentinel }) => !sentinel || (sentinel.master === self && sentinel.epoch <= mine.redis!.epoch),
+  )
+  if (!isSettled) return undefined
+  const candidate = listSaferMasters(mine, reports).find(
+    ({ redis, sentinel, stepsDown }) => redis!.linkUp && redis!.follows === self && sentinel && !stepsDown,
+  )
+  if (!candidate) return undefined
+  const step = decideSwitchover(view, members, candidate.ip)
+  // This reason makes the candidate raise its priority, which it may have only for a moment.
+  const reason = toReason('handing-back', { server: candidate.ip })
+  if ('action' in step) return { action: step.action, reason }
+  return step.wait.code === 'preparing' ? { wait: reason } : undefined
+}
+
+/**
  * Returns true if the master that the Sentinels report has switched over to this server. If its cts-auth is
  * unreachable, the local Redis provides the evidence; left uninformed, the Sentinels would elect their own
  * master after 4 s. A partitioned old master also lists its successor as a replica, but it lacks priority 1,
@@ -92,6 +125,8 @@ export function findSwitchoverCandidate(
     (r) => r.stepsDown?.to !== undefined && r.redis?.role === 'master',
   )
   if (steppingDown) return steppingDown.stepsDown?.to
+  for (const { doing, redis } of members.values())
+    if (doing.code === 'handing-back' && redis?.role === 'master') return doing.facts.server
   const proposal = findNextProposal(view, members)
   if (!proposal || proposal.restore !== undefined || proposal.cancelled !== undefined) return undefined
   if (proposal.base !== view.mine.desired!.generation) return undefined
@@ -125,6 +160,9 @@ function findJoinBlocker(
   // An older release could not log in with a rotated key.
   const isTooOld = observation && 'report' in observation && !observation.report.clusterKey
   if (isTooOld && (mine.clusterKey?.serial ?? 0) > 0) return toReason('key-old-release', { server: joining })
+  const first = members.get(proposal.order[0]!)
+  if (observation && 'report' in observation && isSyncIncompatible(observation.report, first))
+    return toReason('engine-too-old', toEngineConflict(observation.report, first!))
   if ([...members.values()].some((r) => r.greets.includes(joining))) return undefined
   if (!observation || 'unreachable' in observation)
     return toReason('waiting-for-server', { server: joining, why: getUnreachableReason(observation) })

@@ -1,3 +1,4 @@
+import { isSyncIncompatible } from '../../../model/cluster/engine.ts'
 import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
 import { type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
@@ -5,7 +6,8 @@ import type { ControlDecision, ControlDecisionInput } from './types.ts'
 /**
  * Restarts services that run with another release's settings, and corrects the INFO period of a Sentinel that
  * cts-auth did not start. Restarts happen one server at a time and only while all servers are healthy, so an
- * upgrade causes no failover and loses no write. A master's Redis keeps running until it becomes a replica.
+ * upgrade causes no failover and loses no write. A master's Redis keeps running until it becomes a replica,
+ * and a replica's until it can load the full sync that follows a restart.
  */
 export function decideRollingRestart(
   { mine, self }: ControlDecisionInput,
@@ -16,7 +18,8 @@ export function decideRollingRestart(
   const findDueService = (ip: string) => {
     const report = members.get(ip)
     if (report?.outdated?.includes('sentinel')) return 'sentinel'
-    return report?.outdated?.includes('redis') && report.redis?.role === 'replica' ? 'redis' : undefined
+    if (!report?.outdated?.includes('redis') || report.redis?.role !== 'replica') return undefined
+    return isSyncIncompatible(report, members.get(report.redis.follows ?? '')) ? undefined : 'redis'
   }
   const service = findDueService(self)
   if (service === undefined || order.find((ip) => findDueService(ip) !== undefined) !== self) return undefined

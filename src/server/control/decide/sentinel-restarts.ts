@@ -74,7 +74,7 @@ export function toStartSentinelAction(reports: ReportsByAddress, master: string)
 
 /**
  * Sentinels start last, on the master or a linked replica. The first one waits until every reachable server
- * is an online replica, so that none starts with an incomplete topology.
+ * that can sync is an online replica, so that none starts with an incomplete topology.
  */
 export function isReadyForSentinel(
   view: ControlDecisionInput,
@@ -83,6 +83,7 @@ export function isReadyForSentinel(
 ): boolean {
   const isFirst = ![...members.values()].some((r) => r.sentinel)
   const online = members.get(master)?.redis?.replicas.length ?? 0
-  const needed = isFirst ? Math.max(1, collectReports(view).size - 1) : 1
+  const expected = [...collectReports(view).values()].filter((r) => !r.redis?.syncFailed)
+  const needed = isFirst ? Math.max(1, expected.length - 1) : 1
   return (view.self === master || view.mine.redis!.linkUp) && online >= needed
 }

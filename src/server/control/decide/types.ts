@@ -27,9 +27,11 @@ export interface ControlDecisionInput {
   readonly unstagedMs?: number
   /** Time for which this server has been in no cluster; undefined while it is a member. */
   readonly standaloneMs?: number
+  /** Time since a switchover from this server last failed; undefined if none has. */
+  readonly sinceFailedSwitchoverMs?: number
   /** True if the running Redis has the Lua library and the settings for its role. */
   readonly isConfigApplied: boolean
-  /** True if the local Redis repeatedly exited while loading, and its append-only file is corrupt. */
+  /** True if the local Redis repeatedly exited while loading data that is corrupt or in a newer format. */
   readonly isAofCorrupt?: boolean
 }
 
@@ -62,7 +64,8 @@ export type ControlAction =
   /** Makes the local Sentinel replace this lost master, if the other replica is too old to vote. */
   | { readonly do: 'fail-over'; readonly from: string }
   | { readonly do: 'finish-switchover' }
-  | { readonly do: 'prioritize'; readonly priority: 1 | 100 }
+  /** 1 makes Sentinel prefer the local Redis, and 0 excludes it. */
+  | { readonly do: 'prioritize'; readonly priority: 0 | 1 | 100 }
   /** Leaves the cluster and archives the data. `ended` is set if the cluster was dissolved. */
   | { readonly do: 'retire'; readonly ended?: ClusterMembership }
   /** Continues standalone with the data; the cluster was dissolved in this generation. */

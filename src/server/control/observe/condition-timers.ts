@@ -25,6 +25,7 @@ export class ConditionTimers {
   private noQuorumSince: number | undefined
   private appliedConfigKey = ''
   private sentinelRestarted = Number.NEGATIVE_INFINITY
+  private switchoverFailed: number | undefined
   private restartedFor: readonly string[] = []
 
   /** @param now a monotonic clock in milliseconds */
@@ -73,6 +74,9 @@ export class ConditionTimers {
       wrongMasterMs: now - (this.wrongMasterSince ?? now),
       sentinelDisagreesMs: now - (this.sentinelDisagreesSince ?? now),
       ...(this.standaloneSince === undefined ? {} : { standaloneMs: now - this.standaloneSince }),
+      ...(this.switchoverFailed === undefined
+        ? {}
+        : { sinceFailedSwitchoverMs: now - this.switchoverFailed }),
       isConfigApplied: this.appliedConfigKey === toConfigKey(mine),
     }
   }
@@ -84,6 +88,11 @@ export class ConditionTimers {
       this.sentinelRestarted = this.now()
       this.restartedFor = action.removedServers ?? []
     }
+  }
+
+  /** Records an action that failed. */
+  recordFailure(action: ControlAction): void {
+    if (action.do === 'switch-over') this.switchoverFailed = this.now()
   }
 
   /** Returns true if a staged backup has no proposal and its staging has stopped making progress. */

@@ -9,6 +9,7 @@ import { buildStoreKeys, requireSupportedStoreFormat } from '../../../store/clie
 import { RedisInfo } from '../../../store/client/redis-info.ts'
 import { type AdminConnections, parseFieldPairs } from '../../redis/admin-connections.ts'
 import { FENCED_MASTER_ADDRESS } from '../../redis/config.ts'
+import { readStoreEngine } from '../../redis/engine.ts'
 import { SENTINEL_INFO_PERIOD_MS } from '../../redis/sentinel-failover.ts'
 
 /** The part of a server's report that comes from its Redis and Sentinel. */
@@ -65,7 +66,8 @@ async function readRedisReport(redis: Redis, prefix: string): Promise<RedisRepor
   pipeline.get(keys.applied)
   pipeline.call('ACL', 'GETUSER', 'default')
   pipeline.call('ACL', 'GETUSER', LEGACY_ADMIN_USER)
-  const replies = ((await pipeline.exec()) ?? []).map(([error, value]) => {
+  const [results, engine] = await Promise.all([pipeline.exec(), readStoreEngine(redis)])
+  const replies = (results ?? []).map(([error, value]) => {
     // While loading its data, Redis responds to INFO and rejects other commands.
     if (error && !error.message.startsWith('LOADING')) throw error
     return error ? undefined : value
@@ -84,9 +86,13 @@ async function readRedisReport(redis: Redis, prefix: string): Promise<RedisRepor
   requireSupportedStoreFormat(format)
   const total = fields.number('master_sync_total_bytes')
   const linkUp = fields.text('master_link_status') === 'up'
+  const loading = fields.text('loading') === '1'
+  // Redis stops its append-only file to load a full sync, and starts it again only if that succeeds.
+  const syncFailed = !master && !linkUp && !loading && fields.text('aof_enabled') === '0'
   const disk = await statfs(settings.get('dir') ?? '/')
   return {
     role: master ? 'master' : 'replica',
+    ...(engine ? { engine } : {}),
     ...(isMemoryFull(fields) ? { memoryFull: true } : {}),
     diskOk: fields.text('aof_last_write_status') !== 'err' && fields.text('rdb_last_bgsave_status') !== 'err',
     ...(master || fenced || follows === undefined ? {} : { follows }),
@@ -100,8 +106,9 @@ async function readRedisReport(redis: Redis, prefix: string): Promise<RedisRepor
     },
     linkUp,
     ...(linkUp ? { silentSeconds: fields.number('master_last_io_seconds_ago') } : {}),
-    everLinked: !master && fields.number('master_link_down_since_seconds') !== -1,
-    loading: fields.text('loading') === '1',
+    everLinked: !master && !syncFailed && fields.number('master_link_down_since_seconds') !== -1,
+    loading,
+    ...(syncFailed ? { syncFailed } : {}),
     ...(isUserDisabled(defaultUser as unknown[] | undefined) ? { closed: true } : {}),
     ...(legacyAdmin ? { letsFormerIn: true } : {}),
     ...(fields.text('master_sync_in_progress') === '1'

@@ -1,4 +1,5 @@
 import { type ClientThrottlingStatus, REDIS_PROCESS_NAMES } from '../../../model/cluster/connection-stats.ts'
+import { formatEngine } from '../../../model/cluster/engine.ts'
 import type { PeerPollResult, ServerReport } from '../../../model/cluster/server-report.ts'
 import { serverStatuses } from '../../../model/messages/server-status.ts'
 import { unreachableReasons } from '../../../model/messages/unreachable-reasons.ts'
@@ -64,6 +65,8 @@ export function buildServerDetail(
   const heartbeatClock = getMasterClockTime(report, master, now)
   const { version, protocol, fingerprint } = report
   rows.push(['Version', version], ['Protocol', String(protocol)], ['Fingerprint', fingerprint])
+  if (redis?.engine)
+    rows.push(['Engine', `${formatEngine(redis.engine)}, RDB format ${redis.engine.rdbVersion}`])
   if (doorFingerprint) rows.push(['HTTPS fingerprint', doorFingerprint])
   if (certificate) rows.push(['Certificate', formatValidity(certificate, now)])
   rows.push(['Configured servers', desired?.order.join(' ') ?? 'none (HA is off)'])

@@ -1,3 +1,4 @@
+import { formatEngine, isSyncCompatible, type StoreEngine } from '../../../model/cluster/engine.ts'
 import type { PeerPollResult, RedisReport, ServerReport } from '../../../model/cluster/server-report.ts'
 import {
   encodeServerStatus,
@@ -31,6 +32,8 @@ export interface ServerStatusRow {
   /** For a master: replicas that are still connected but have stopped acknowledging. */
   readonly silentReplicas: readonly { readonly server: string; readonly silentSeconds: number }[]
   readonly status: ServerStatus
+  /** Absent if the server does not report it. */
+  readonly engine?: StoreEngine
   /** Time of the row's last change in Unix milliseconds, if known. See status-age-tracker.ts. */
   readonly since?: number
 }
@@ -60,10 +63,11 @@ export function buildServerStatusRows({ mine, peers, roles, now }: ServerStatusR
       server: ip,
       role,
       master: (role === 'master' ? ip : (redis?.follows ?? master)) ?? '-',
-      ...splitReplicas(role === 'master' ? redis : undefined, order),
+      ...splitReplicas(role === 'master' ? redis : undefined, order, reports),
       status: report
         ? determineStatus(report, { servers: order.length, master, reports, now })
         : serverStatuses.create('unreachable', { why: getUnreachableReason(peers.get(ip)) }),
+      ...(redis?.engine ? { engine: redis.engine } : {}),
       ...(stored?.role === role ? { since: stored.since } : {}),
     }
   })
@@ -72,8 +76,9 @@ export function buildServerStatusRows({ mine, peers, roles, now }: ServerStatusR
 function splitReplicas(
   redis: RedisReport | undefined,
   order: readonly string[],
+  reports: ReportsByAddress,
 ): Pick<ServerStatusRow, 'replicas' | 'silentReplicas'> {
-  const connected = redis?.replicas ?? []
+  const connected = redis?.replicas.filter(({ ip }) => !reports.get(ip)?.redis?.syncFailed) ?? []
   const responsive = filterResponsiveReplicas(connected)
   const members = order.flatMap((ip) => connected.find((replica) => replica.ip === ip) ?? [])
   return {
@@ -110,6 +115,13 @@ export function formatServerTable(rows: readonly ServerStatusRow[], now: number)
       row.since === undefined ? '-' : formatAge(now - row.since),
     ]),
   )
+}
+
+/** Returns a line for below the table with each server's engine, or '' if they all run the same. */
+export function formatEngineFooter(rows: readonly ServerStatusRow[]): string {
+  const known = rows.flatMap(({ server, engine }) => (engine ? [{ server, name: formatEngine(engine) }] : []))
+  if (new Set(known.map(({ name }) => name)).size < 2) return ''
+  return `\nEngines: ${known.map(({ server, name }) => `${name} on ${server}`).join(', ')}.\n`
 }
 
 /** Times are Unix seconds, and `state` is the structured form of the status. */
@@ -161,6 +173,9 @@ function determineStatus(
   if (!desired?.formed) return create('waiting')
   const heartbeatAgeMs = getMasterClockTime(report, master, cluster.now) - redis.markerTime
   if (redis.role === 'replica') {
+    // After a failed sync, a new transfer is progress only if this server can read the master's format.
+    if (redis.syncFailed && (redis.syncing === undefined || !isSyncCompatible(report, master)))
+      return create('cannot-load-sync')
     if (redis.syncing !== undefined) return create('syncing', { percent: redis.syncing })
     if (redis.follows === undefined) return create('fenced')
     if (!redis.linkUp) return create('link-down')
@@ -184,6 +199,6 @@ function determineStatus(
 function countFollowers(ip: string, master: RedisReport, reports: ReportsByAddress): number {
   return filterResponsiveReplicas(master.replicas).filter((replica) => {
     const redis = reports.get(replica.ip)?.redis
-    return redis === undefined || redis.follows === ip
+    return redis === undefined || (redis.follows === ip && !redis.syncFailed)
   }).length
 }

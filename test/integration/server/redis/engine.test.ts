@@ -1,7 +1,7 @@
 /**
  * Tests what netq reads from the Redis or Valkey on the PATH. `test:redis8` and `test:valkey` repeat them.
  */
-import { spawn } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import {
   appendFileSync,
   existsSync,
@@ -20,7 +20,8 @@ import { endChild } from '../../../../lab/util/child.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import * as retention from '../../../../src/server/backup/retention.ts'
 import { writeVerifiedCopy } from '../../../../src/server/backup/verified-copy.ts'
-import { isAofCorrupt } from '../../../../src/server/redis/data-directory.ts'
+import { findAofProblem } from '../../../../src/server/redis/data-directory.ts'
+import { readStoreEngine } from '../../../../src/server/redis/engine.ts'
 import { buildStoreKeys, STORE_FORMAT_VERSION } from '../../../../src/store/client/keys.ts'
 import { INFO_FIELDS, RedisInfo } from '../../../../src/store/client/redis-info.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
@@ -147,8 +148,32 @@ test.each(['base', 'increment'])(
   async (file) => {
     const store = await startFilledStore()
     await endChild(store.child, () => store.child.kill())
-    expect(await isAofCorrupt(store.paths)).toBe(false)
+    expect(await findAofProblem(store.paths)).toBeUndefined()
     edit(store[file], (text) => `${text.slice(0, 70)}${'?'.repeat(60)}${text.slice(130)}`)
-    expect(await isAofCorrupt(store.paths)).toBe(true)
+    expect(await findAofProblem(store.paths)).toBe('corrupt')
+  },
+)
+
+test('the engine is identified by its real version and the format of the files that it writes', async () => {
+  const { redis, base } = await startFilledStore()
+  const [, magic, format] = /^(REDIS|VALKEY)(\d{3,4})/.exec(readFileSync(base, 'latin1'))!
+  const [, program, version] = /^(\w+) server v=(\S+)/.exec(
+    String(execFileSync('redis-server', ['--version'])),
+  )!
+  expect(program.toUpperCase()).toBe(magic)
+  expect(await readStoreEngine(redis)).toEqual({
+    name: program.toLowerCase(),
+    version,
+    rdbVersion: Number(format),
+  })
+})
+
+test.each(['REDIS0079', 'VALKEY999'])(
+  'an AOF base that starts with %s is newer, not corrupt',
+  async (header) => {
+    const store = await startFilledStore()
+    await endChild(store.child, () => store.child.kill())
+    edit(store.base, (text) => header + text.slice(header.length))
+    expect(await findAofProblem(store.paths)).toBe('newer-format')
   },
 )

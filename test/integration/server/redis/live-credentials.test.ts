@@ -7,7 +7,7 @@ import {
   dropPreviousKey,
 } from '../../../../src/server/control/act/keyring-changes.ts'
 import { applyCredentials, planCredentialChanges } from '../../../../src/server/redis/live-credentials.ts'
-import { READER_USER } from '../../../../src/store/client/constants.ts'
+import { READER_USER, SENTINEL_USER } from '../../../../src/store/client/constants.ts'
 import { connect } from '../../../support/connection.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
@@ -51,5 +51,32 @@ test('the key prefix gives no access to channel secrets, tokens or the audit log
   await expect(anonymous.hkeys(`${control}enrolment-tokens`)).rejects.toThrow('NOPERM')
   await expect(anonymous.hset(`${control}cluster`, 'servers', '')).rejects.toThrow('NOPERM')
   expect(await anonymous.hget(`${control}enrolment`, 'choice')).toBeNull()
+  expect((await planCredentialChanges('redis', admin, secrets)).commands).toEqual([])
+})
+
+/** Sends the transaction with which the Sentinel of Valkey 9.0.0 changes a role. */
+async function promoteAsValkey900Sentinel() {
+  const sentinel = await store.as({ username: SENTINEL_USER, password: store.secrets.sentinel })
+  await store.admin.replicaof('127.0.0.1', 1)
+  await sentinel
+    .multi()
+    .call('FAILOVER', 'ABORT')
+    .call('SLAVEOF', 'NO', 'ONE')
+    .call('CONFIG', 'REWRITE')
+    .exec()
+  return (await store.admin.role())[0]
+}
+
+test('the Sentinel of Valkey 9.0.0 may promote a replica', async () => {
+  expect(await promoteAsValkey900Sentinel()).toBe('master')
+})
+
+test('a Redis started by 0.2.0 gets the permission that Valkey 9.0.0 needs, without a restart', async () => {
+  const { admin, secrets } = store
+  await admin.call('ACL', 'SETUSER', SENTINEL_USER, '-failover')
+  await expect(promoteAsValkey900Sentinel()).rejects.toThrow('EXECABORT')
+
+  await applyCredentials('redis', admin, secrets, false)
+  expect(await promoteAsValkey900Sentinel()).toBe('master')
   expect((await planCredentialChanges('redis', admin, secrets)).commands).toEqual([])
 })
