@@ -78,7 +78,8 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       \`ok\`, \`warning\` (starting or stopping), \`error\` (should be running, or the command fails) or \`fail\`
       (crashed). \`monitored\` means that a supervisor restarts the service. \`since\` is the start time in
       seconds since the epoch.`,
-    sensors: `Temperature sensors, fans and power supplies. \`state\` is \`ok\`, \`high\`, \`crit\`, \`absent\`
+    sensors: `Temperature sensors, fans, power supplies and voltage regulators: \`type\` is \`temp\`,
+      \`fan\`, \`psu\` or \`regulator\`. \`state\` is \`ok\`, \`high\`, \`crit\`, \`absent\`
       or \`bad\`. Readings are not stored.`,
     config: `The running configuration, one row per line, with secrets masked. \`source\` is \`frr\`,
       \`sysctl\`, \`nftables\`, \`iptables\` or \`tc\`. \`section\` is the enclosing context, and is empty at the

@@ -21,7 +21,7 @@ export const checkSpecs = {
   vxlan: check('vxlan', 'Check that each VNI maps to one VLAN and that VTEP flood lists are complete'),
   addresses: check('addresses', 'Check for IP addresses assigned to more than one node', '[vrf <vrf>] '),
   ntp: check('ntp', 'Check that every clock is synchronized'),
-  sensors: check('sensors', 'Check temperatures, fans and power supplies'),
+  sensors: check('sensors', 'Check temperatures, fans, power supplies and voltage regulators'),
   topology: check('topology', 'Check the cabling against the blueprint'),
   os: check('os', 'Check that switches with the same OS run the same version'),
   license: check('license', 'Check that all required switch licenses are valid'),

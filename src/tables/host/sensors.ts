@@ -7,9 +7,10 @@ import type { EventDraft, EventType, QueryArguments, StoredRow, Table, TableChan
 const keys = ['type', 'name']
 
 /**
- * Temperature sensors, fans and power supplies. `state` is ok, high, crit, absent (unreadable or unplugged)
- * or bad (faulty, or a fan below its minimum speed). `message` gives the thresholds. Readings are not stored:
- * they differ on every poll, which would flood history and make `Last Changed` meaningless.
+ * Temperature sensors, fans, power supplies and voltage regulators. `state` is ok, high, crit, absent
+ * (unreadable or unplugged) or bad (faulty, or a fan below its minimum speed). `message` gives the
+ * thresholds. Readings are not stored: they differ on every poll, which would flood history and make
+ * `Last Changed` meaningless.
  */
 export const sensorsTable: Table = {
   name: 'sensors',
@@ -18,8 +19,8 @@ export const sensorsTable: Table = {
   shows: [
     {
       name: 'sensors',
-      usage: `show sensors all|psu|temp|fan [<name>] ${COMMON_QUERY_USAGE}`,
-      summary: 'state of temperature sensors, fans and power supplies',
+      usage: `show sensors all|psu|temp|fan|regulator [<name>] ${COMMON_QUERY_USAGE}`,
+      summary: 'state of temperature sensors, fans, power supplies and voltage regulators',
       columns: toColumns('Hostname', 'Name', 'Description?', 'State', 'Message?', 'Last Changed'),
       filter: buildFilter,
     },
@@ -28,12 +29,18 @@ export const sensorsTable: Table = {
 }
 
 function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
-  const type = ['psu', 'temp', 'fan'].find((keyword) => args[keyword])
+  const type = ['psu', 'temp', 'fan', 'regulator'].find((keyword) => args[keyword])
   const name = createNameFilter(args, 'name')
   return ({ row }) => matchesFilter(type, row.type) && name(row.name)
 }
 
-const EVENT_TYPE_BY_SENSOR: Readonly<Record<string, EventType>> = { temp: 'Temp', fan: 'Fan', psu: 'PSU' }
+/** Regulators have the type PSU, by which filters written for release 0.1.0 select their alarms. */
+const EVENT_TYPE_BY_SENSOR: Readonly<Record<string, EventType>> = {
+  temp: 'Temp',
+  fan: 'Fan',
+  psu: 'PSU',
+  regulator: 'PSU',
+}
 const SEVERITY_BY_STATE: Readonly<Record<string, EventDraft['severity']>> = {
   ok: 'INFO',
   high: 'WARNING',

@@ -73,7 +73,7 @@ describe('invalid parameters are rejected with a message', () => {
     ['agents', 'json=true', 'Unknown parameter "json". Valid parameters: around, count.'],
     ['agents', 'count=yes', 'Parameter count must be true or false.'],
     ['interfaces-type', '', 'Missing required parameter type: '],
-    ['sensors', '', 'Missing required parameter kind: all, psu, temp, fan.'],
+    ['sensors', '', 'Missing required parameter kind: all, psu, temp, fan, regulator.'],
     ['macs', 'vlan=5000', 'Parameter vlan must be a number from 1 to 4096.'],
     ['macs', 'mac=swp1', 'Parameter mac must be a MAC address such as 00:02:00:00:00:11.'],
     ['ip-routes', 'ip=10.0.0.300', 'Parameter ip must be an IP address or an IP prefix'],

@@ -27,5 +27,6 @@ export const sensorsCheck: CheckDefinition = {
     createSensorTest('PSU Sensors', 'psu'),
     createSensorTest('Fan Sensors', 'fan'),
     createSensorTest('Temperature Sensors', 'temp'),
+    createSensorTest('Regulator Sensors', 'regulator'),
   ],
 }

@@ -116,6 +116,7 @@ function toChipRows(chip: string, values: SysfsValues): Row[] {
     return [{ type, name: `${chip}-${sensor}`, description, state, message }]
   })
   if (isPowerSupply(device, values)) rows.push(toPmbusSupplyRow(chip, values))
+  else if (isRegulator(device, values)) rows.push(toRegulatorRow(chip, values))
   return rows
 }
 
@@ -147,6 +148,12 @@ function isPowerSupply(device: SensorDevice, values: SysfsValues): boolean {
       ([file, value]) => file.startsWith('fan') || (LOW_INPUT_ALARM.test(file) && value === '1'),
     )
   )
+}
+
+/** Thermometers share their name prefixes with regulators, but have no `vin`. Multiple inputs are numbered. */
+function isRegulator(device: SensorDevice, values: SysfsValues): boolean {
+  const label = values.get('in1_label')
+  return label === 'vin' || (label === 'vin1' && device === 'regulator')
 }
 
 type AttributeReader = (attribute: string) => number | undefined
@@ -205,13 +212,16 @@ function evaluateFan(attribute: AttributeReader): SensorState {
 const LOW_INPUT_ALARM = /^in1_(lcrit|min)_alarm$/
 const SUPPLY_ALARM = /^(in|curr|power)\d+_(\w+_)?alarm$/
 
+const listPowerAlarms = (values: SysfsValues) =>
+  [...values.keys()].filter((file) => SUPPLY_ALARM.test(file) && values.get(file) === '1')
+
 function toSupplyRow(name: string, state: string, message: string | null): Row {
   return { type: 'psu', name, description: null, state, message }
 }
 
 function toPmbusSupplyRow(chip: string, values: SysfsValues): Row {
   const input = getInteger(values, 'in1_input')
-  const alarms = [...values.keys()].filter((file) => SUPPLY_ALARM.test(file) && values.get(file) === '1')
+  const alarms = listPowerAlarms(values)
   if (input === undefined) return toSupplyRow(chip, 'absent', 'the supply cannot be read')
   // Some drivers of supplies report an output, or another unit, as an unlabeled `in1`.
   const minInput = values.get('in1_label') === 'vin' ? MIN_REGULATOR_MILLIVOLTS : 1
@@ -219,6 +229,19 @@ function toPmbusSupplyRow(chip: string, values: SysfsValues): Row {
     return toSupplyRow(chip, 'bad', 'no or too little voltage comes in')
   if (alarms.length > 0) return toSupplyRow(chip, 'bad', `it reports ${alarms.join(', ')}`)
   return toSupplyRow(chip, 'ok', null)
+}
+
+/** Only the chip's alarms are faults: it also reads 0 V if the board does not wire its input sense pin. */
+function toRegulatorRow(chip: string, values: SysfsValues): Row {
+  const toRow = (state: string, message: string | null) => ({
+    ...toSupplyRow(chip, state, message),
+    type: 'regulator',
+  })
+  const input = getInteger(values, 'in1_input')
+  const alarms = listPowerAlarms(values)
+  if (alarms.length > 0) return toRow('bad', `it reports ${alarms.join(', ')}`)
+  if (input === undefined) return toRow('absent', 'the regulator cannot be read')
+  return toRow('ok', input > 0 ? null : 'its input reads 0 V, without an alarm')
 }
 
 /** Reports only mains supplies, because an offline battery or USB port is not a fault. */

@@ -49,6 +49,26 @@ describe('show sensors', () => {
   })
 })
 
+it('lists a voltage regulator as its own kind, and reports its alarm', () => {
+  const parse = (alarm: number) =>
+    linuxSensorsTable.parse([
+      ['name:tps53679', 'in1_label:vin', 'in1_input:12000', `curr2_crit_alarm:${alarm}`]
+        .map((line) => `hwmon/hwmon0/${line}\n`)
+        .join(''),
+    ])
+  const [before, after] = [parse(0), parse(1)]
+  const show = (kind: string) => renderRows(sensorsTable.shows[0]!, [...rows, ...after], { [kind]: true })
+  expect(show('regulator')).toEqual(['tps53679 | - | bad | it reports curr2_crit_alarm'])
+  expect(show('psu')).toEqual(render({ psu: true }))
+  expect(
+    sensorsTable.toEvent!({ hostname: 'leaf01', before: before[0], after: after[0] } as never),
+  ).toMatchObject({
+    type: 'PSU',
+    severity: 'ERROR',
+    message: 'SENSORS: leaf01 regulator tps53679: state changed from ok to bad (it reports curr2_crit_alarm)',
+  })
+})
+
 describe('sensors', () => {
   it('ignores readings that stay within the limits', () => {
     const later = output

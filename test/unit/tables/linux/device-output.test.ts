@@ -132,9 +132,13 @@ describe('values that mean unknown', () => {
 
 describe('the device of a sensor', () => {
   it.each([
-    ['tps53679', 'in1_label:vin in1_input:0', []],
-    ['mp2975', 'in1_label:vin in1_input:12000', []],
-    ['pmbus', 'in1_label:vin in1_input:12000', []],
+    ['tps53679', 'in1_label:vin in1_input:0', ['regulator | ok']],
+    ['tps53679', 'in1_label:vin in1_input:0 in1_lcrit_alarm:1', ['regulator | bad']],
+    ['tps53679', 'in1_label:vin', ['regulator | absent']],
+    ['xdpe12284', 'in1_label:vin1 in1_input:12000 curr3_crit_alarm:1', ['regulator | bad']],
+    ['ina219', 'in1_input:12000', []],
+    ['mp2975', 'in1_label:vin in1_input:12000', ['regulator | ok']],
+    ['pmbus', 'in1_label:vin in1_input:12000', ['regulator | ok']],
     ['pmbus', 'in1_label:vin in1_input:230000', ['psu | ok']],
     ['pmbus', 'in1_label:vin in1_input:0', ['psu | bad']],
     ['pmbus', 'in1_label:vin in1_input:48000', ['psu | ok']],
@@ -142,7 +146,7 @@ describe('the device of a sensor', () => {
     ['pmbus', 'in1_label:vin in1_input:1250', ['psu | bad']],
     ['pmbus', 'in1_label:vin in1_input:21000 in1_lcrit_alarm:1', ['psu | bad']],
     ['pmbus', 'in1_label:vin in1_input:21000 in1_min:85000 in1_alarm:1', ['psu | bad']],
-    ['pmbus', 'in1_label:vin in1_input:12000 in1_min:10000 in1_min_alarm:0', []],
+    ['pmbus', 'in1_label:vin in1_input:12000 in1_min:10000 in1_min_alarm:0', ['regulator | ok']],
     ['ym2651', 'in1_input:0', ['psu | bad']],
     ['mlxsw', 'temp2_input:0 temp2_crit:0 temp2_emergency:0', []],
   ])('%s with %s', (name, files, expected) => {

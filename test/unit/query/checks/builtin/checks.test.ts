@@ -428,6 +428,15 @@ it('netq check ntp and sensors evaluate the reported states', async () => {
   ])
 })
 
+it('netq check sensors fails for a voltage regulator with an alarm', async () => {
+  const row = { type: 'regulator', name: 'tps53679', description: null, state: 'bad', message: 'an alarm' }
+  const reader = new FakeReader([agent('leaf01')], { sensors: [stored('leaf01', row)] })
+  expect(await json(reader, 'sensors')).toMatchObject({
+    verdict: 'failed',
+    failedNodes: [{ sensor: 'tps53679', reason: 'bad: an alarm' }],
+  })
+})
+
 it('netq check ntp is unknown for a daemon that does not respond', async () => {
   const reader = new FakeReader([agent('leaf01')], {
     ntp: [stored('leaf01', { ntpApp: 'ntp', ntpSync: 'unknown' })],
