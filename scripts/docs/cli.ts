@@ -6,6 +6,7 @@ import {
   getCommandGrammar,
   getValueHelp,
 } from '../../src/cli/core/command.ts'
+import { isLateKeyword } from '../../src/grammar/late-keywords.ts'
 import { parseRangePlaceholder } from '../../src/grammar/placeholder-types.ts'
 import { EXIT_STATUS } from '../../src/model/messages/exit-status.ts'
 import { nameSetCommand } from '../../src/model/settings/scalar-setting.ts'
@@ -210,6 +211,16 @@ export function renderCliPage(): string {
       '`json` prints JSON, for errors too. Scripts should use it: see [stability](stability.md).',
       `The values that many commands share are described under ${linkToHeading('Values')}.`,
     ]),
+    '## Reserved words',
+    prose(`A name cannot be a keyword of its command, and a leading hostname cannot be one of
+      ${codeList(listReservedHostnames())}. To select such a host, peer or
+      interface, write it as a pattern: \`netq 'chec[k]' show bgp\`. The REST API reserves no words.
+
+      Keywords that were added after release 0.1.0 are names wherever they make no sense as keywords, so
+      \`netq add show bgp\` selects the host \`add\`, and \`netq show bgp state\` the peer \`state\`. Where both
+      readings fit, the keyword wins. In \`netq diff\`, that affects hosts and snapshots named \`aging\`,
+      \`config\`, \`filter\`, \`forwarding\` or \`probe\`. Put such a host first, as in \`netq probe diff 2h 1h\`,
+      and give the time of such a snapshot in place of its name.`),
     '## Global options',
     'These options can appear anywhere on the command line.',
     table(['Option', 'Description'], GLOBAL_OPTIONS),
@@ -315,4 +326,10 @@ function renderAliases(commands: readonly CliCommand[]): string {
     codeList(same.map(({ command }) => getCommandName(command))),
   ])
   return table(['Earlier', 'Current', 'Commands'], rows)
+}
+
+/** Lists the first keywords of all commands, except those that may also be a leading hostname. */
+function listReservedHostnames(): string[] {
+  const words = buildCommands(tables).map((command) => getCommandGrammar(command).prefixes[0]!)
+  return [...new Set(words)].filter((word) => !isLateKeyword('[<hostname>] show', word)).sort()
 }

@@ -38,12 +38,14 @@ const MAX_VALUE_WORDS = 8
  * Matches words (without `netq`) against a usage line, and returns every valid interpretation.
  * @param isCommandPrefix prevents another command's keyword from being parsed as a value
  * @param abbreviate whether keywords may be abbreviated
+ * @param isUnreserved whether a word may be this value even if it is a keyword
  */
 export function matchUsage(
   grammar: UsageGrammar,
   words: readonly string[],
   isCommandPrefix: (words: readonly string[]) => boolean,
   abbreviate = false,
+  isUnreserved: (word: string, value: string) => boolean = () => false,
 ): UsageMatch {
   const parses = new Map<string, UsageInterpretation>()
   let consumed = 0
@@ -134,8 +136,9 @@ export function matchUsage(
   function validateValue(name: string, typed: string, state: MatchState): string | undefined {
     const commandWords = state.words.slice(grammar.takesHostname && state.args.hostname !== undefined ? 1 : 0)
     const type = findPlaceholderType(name)
-    if (isCommandPrefix([...commandWords, typed])) return ''
-    if (grammar.keywords.has(typed) && !type?.acceptsKeywords) return ''
+    const isKeyword =
+      isCommandPrefix([...commandWords, typed]) || (grammar.keywords.has(typed) && !type?.acceptsKeywords)
+    if (isKeyword && !isUnreserved(typed, name)) return ''
     if (isLeftToPrefix(name, typed, grammar.values)) return ''
     if (type) return type.accepts(typed) ? undefined : type.expected
     if (!isPlainWord(typed)) return ''

@@ -66,7 +66,9 @@ export function deriveRestParameters(
       validateParameters(parameters, input)
       const { words, args } = toCommandLine(slots, input)
       for (const word of fixedWords) args[word] = true
-      const { parses } = matchUsage(grammar, [...words, ...fixedWords], () => false)
+      // The parameter's name tells a value from a keyword, so no word is reserved.
+      const isUnreserved = (word: string, value: string) => args[value] === word
+      const { parses } = matchUsage(grammar, [...words, ...fixedWords], () => false, false, isUnreserved)
       if (parses.some((parse) => haveSameEntries(parse.args, args))) return normalizeArguments(grammar, args)
       throw new InvalidParametersError(`Invalid combination of parameters. Usage: \`${usage}\`.`)
     },

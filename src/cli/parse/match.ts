@@ -1,4 +1,5 @@
 import { isAbbreviation } from '../../grammar/abbreviations.ts'
+import { isLateKeyword } from '../../grammar/late-keywords.ts'
 import { matchUsage, type UsageInterpretation, type UsageMatch } from '../../grammar/match.ts'
 import { normalizeArguments } from '../../grammar/normalize-arguments.ts'
 import { findPlaceholderType } from '../../grammar/placeholder-types.ts'
@@ -43,8 +44,21 @@ export function findCommand(commands: Commands, words: Words): CommandMatch {
   const found = matchCommand(commands, words)
   if (found && 'command' in found) return found
   return (
-    matchVendorReading(commands, words) ?? found ?? diagnoseUnknown(selectSpelling(commands, words), words)
+    matchVendorReading(commands, words) ??
+    found ??
+    matchLateKeywordAsName(commands, words) ??
+    diagnoseUnknown(selectSpelling(commands, words), words)
   )
+}
+
+/** Matches a name that became a keyword in a later release, such as the host in `add show bgp`. */
+function matchLateKeywordAsName(commands: Commands, words: Words): CommandMatch | undefined {
+  for (const spelling of [spellWithAliases(commands), commands]) {
+    const candidates = spelling.filter(({ usage }) => words.some((word) => isLateKeyword(usage, word)))
+    const found = matchSpelling(spelling, words, true, candidates, true)
+    if (found && 'command' in found) return found
+  }
+  return undefined
 }
 
 /** Matches a habit from another CLI, such as `show ip bgp summary`. */
@@ -82,10 +96,18 @@ function matchSpelling(
   words: Words,
   abbreviate: boolean,
   candidates = abbreviate ? commands : commands.filter((command) => mayMatchCommand(command, words)),
+  allowsLateKeywords = false,
 ): CommandMatch | undefined {
   const isCommandPrefix = createCommandPrefixTest(commands)
   const hits = candidates.flatMap((command) => {
-    const { parses } = matchUsage(getCommandGrammar(command), words, isCommandPrefix, abbreviate)
+    const isUnreserved = (word: string) => allowsLateKeywords && isLateKeyword(command.usage, word)
+    const { parses } = matchUsage(
+      getCommandGrammar(command),
+      words,
+      isCommandPrefix,
+      abbreviate,
+      isUnreserved,
+    )
     return parses.map((parse) => ({ command, parse }))
   })
   const fewestAbbreviations = Math.min(...hits.map((hit) => hit.parse.abbreviated))

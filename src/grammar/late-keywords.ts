@@ -1,0 +1,22 @@
+/**
+ * Keywords that a later release added where an earlier one took a name. They are not reserved: if a command
+ * line has no meaning with the keyword, the word is a name again, as in `netq add show bgp`.
+ */
+
+/** Each pattern selects usage lines. */
+const LATE_KEYWORDS: readonly (readonly [RegExp, readonly string[]])[] = [
+  [/^\[<hostname>\] /, ['ack', 'add', 'del', 'unack']],
+  [/\bshow bgp /, ['state', 'established', 'failed', 'shutdown']],
+  [/\bshow changes /, ['config', 'filter', 'forwarding', 'probe']],
+  [/\bshow events /, ['absolute', 'alert', 'severity']],
+  [/\bshow sensors /, ['regulator']],
+  [/\bshow validation/, ['type']],
+  [/\bdiff /, ['aging', 'config', 'exclude', 'filter', 'forwarding', 'probe']],
+  [/\bcheck /, ['explain']],
+  [/^config ts add api-token /, ['expires', 'scope']],
+  [/^config ts add notifier /, ['ca']],
+  [/^config ts del notifier /, ['alertmanager']],
+]
+
+export const isLateKeyword = (usage: string, word: string): boolean =>
+  LATE_KEYWORDS.some(([pattern, words]) => words.includes(word) && pattern.test(usage))
