@@ -1,3 +1,4 @@
+import { listProxyWarnings } from '../notifier/channels/proxy.ts'
 import { Notifier } from '../notifier/notifier.ts'
 import { publishProxyEnvironment } from '../notifier/proxy-environment.ts'
 import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'
@@ -17,6 +18,7 @@ export class NotifierDaemon extends Daemon<NotifierDaemonDeps> {
   async start(): Promise<void> {
     const { log, systemd, shutdownHooks, ...deps } = this.deps
     requireSupportedFileFormats(deps.paths, 'netq-notifier')
+    for (const warning of listProxyWarnings(process.env)) log.warning(warning)
     try {
       publishProxyEnvironment(deps.paths)
     } catch (error) {

@@ -25,6 +25,7 @@ import type { Logger } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { EVENT_TYPES } from '../tables/core/table.ts'
 import { createChannel, listReceivers } from './channels/index.ts'
+import { listProxyWarnings } from './channels/proxy.ts'
 import { type Event, SEVERITIES } from './channels/types.ts'
 import { applyNotifierEdit, type RawNotifierSections } from './config/edits.ts'
 import { type NotifierSections, parseNotifierSections } from './config/parse.ts'
@@ -83,6 +84,7 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
       settings,
       behind,
       mistakes: errors,
+      warnings: [...deps.settingsSync.warnings, ...readProxyWarnings(paths)],
       alertNotifications: await store.hasAlertNotifications(),
     }
     return request.body?.json
@@ -103,7 +105,10 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
   })
   server.post<JsonRoute<NotifierTestRequest>>('/v1/notifier/test', async (request, reply) => {
     const result = await sendTestNotification(deps, request.body.integration)
-    return reply.type(text).send(formatCommandResults(request.body, [result]))
+    const warned = readProxyWarnings(paths).map((warning) =>
+      commandResults.create('proxy-ignored', { warning }),
+    )
+    return reply.type(text).send(formatCommandResults(request.body, [result, ...warned]))
   })
   server.post<JsonRoute<NotifierExplainRequest>>('/v1/notifier/explain', async (request, reply) => {
     const store = await local.store()
@@ -144,6 +149,8 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
     return respond(commandResults.create('notifier-told', { do: action }))
   })
 }
+
+const readProxyWarnings = (paths: InstallPaths) => listProxyWarnings(readProxyEnvironment(paths) ?? {})
 
 /** Applies an edit to the cluster-wide settings, after syncing any manual change to the local netq.yml. */
 async function editSettings(deps: NotifierApiDeps, change: NotifierConfigEdit): Promise<CommandResult[]> {

@@ -28,6 +28,8 @@ export interface NotifierOverview {
   readonly behind: Readonly<Record<string, { readonly behindMs?: number | undefined }>>
   /** The errors in the local netq.yml, one line each. */
   readonly mistakes: readonly string[]
+  /** The YAML tags and proxy variables that this server ignores, one line each. */
+  readonly warnings?: readonly string[]
 }
 
 /** Builds the output of `netq config ts show notifier json`, which every user may read. */
@@ -67,6 +69,7 @@ export function formatNotifierOverview(overview: NotifierOverview, logFile: stri
       ? [`Its status was last updated ${formatAge(now - status.updated)} ago; it may be hung.\n`]
       : []),
     ...errors.map((error) => `${error}\n`),
+    ...(overview.warnings ?? []).map((warning) => `Warning: ${warning}\n`),
     `\n${formatTable(['Integration', 'Type', 'Severity', 'Details', 'Status'], receivers)}`,
     `\n${formatTable(['Filter', 'Rule', 'Output'], filterRows)}`,
   ]

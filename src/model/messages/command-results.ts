@@ -171,6 +171,7 @@ export const commandResults = defineCatalog({
     { ports: numberFactSchema },
     (f) => `Skipped ${pluralize(f.ports, 'port')} that the file marks as unconnected or outbound.`,
   ),
+  'blueprint-warning': defineMessage({ warning: safeTextSchema }, (f) => `Warning: ${f.warning}`),
   'blueprint-deleted': fixedMessage('Deleted the blueprint.'),
   'validation-deleted': defineMessage(named, (f) => `Deleted validation ${f.name}.`),
 
@@ -212,6 +213,7 @@ export const commandResults = defineCatalog({
 
   // Notifier service.
   'test-taken': defineMessage(named, (f) => `${f.name} accepted the test notification`),
+  'proxy-ignored': defineMessage({ warning: safeTextSchema }, (f) => `Warning: ${f.warning}`),
   'notifier-runs': defineMessage(
     { pid: numberFactSchema },
     (f) => `netq-notifier is running (pid ${f.pid}).`,

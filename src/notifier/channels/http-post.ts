@@ -6,7 +6,7 @@ import type { DeliveryResult } from './adaptive-batcher.ts'
 import { adviseOnUnknownCa } from './ca.ts'
 import { classifyResponse } from './classify-response.ts'
 import type { ChannelContext } from './integration-type.ts'
-import { ProxySettingError, selectProxy } from './proxy.ts'
+import { selectProxy } from './proxy.ts'
 
 /** The keys of an integration that determine how it connects. */
 interface ConnectionSettings {
@@ -100,7 +100,6 @@ export class HttpPoster {
 type ConnectionError = NodeJS.ErrnoException & { readonly statusCode?: number }
 
 function describeFailure(error: ConnectionError, host: string, proxy: URL | undefined): string {
-  if (error instanceof ProxySettingError) return `${host}: ${error.message}`
   const { code = 'network error', syscall, statusCode } = error
   if (!proxy) return `cannot connect to ${host} (${code})${adviseOnUnknownCa(code)}`
   if (statusCode) {

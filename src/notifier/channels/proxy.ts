@@ -3,9 +3,6 @@ import { unescape as percentDecode } from 'node:querystring'
 import type { z } from 'zod'
 import { type ProxyEnvironment, singleLineTextSchema } from './integration-type.ts'
 
-/** A proxy variable is unusable. The message omits its value, which can hold a password. */
-export class ProxySettingError extends Error {}
-
 /** The `proxy` setting: a proxy URL, or `none` to connect directly. */
 export function proxySchema(zod: typeof z) {
   return singleLineTextSchema(zod, 'proxy').refine((value) => value === 'none' || parseProxyUrl(value), {
@@ -25,21 +22,29 @@ function parseProxyUrl(value: string): URL | undefined {
 /**
  * Returns the proxy for a URL, or undefined to connect directly. The netq.yml setting takes precedence over
  * HTTPS_PROXY, HTTP_PROXY and NO_PROXY, which may be uppercase or lowercase. Node's own selection would
- * ignore an unsupported scheme, and the networks and subdomains in NO_PROXY.
- * @throws ProxySettingError
+ * ignore the networks and subdomains in NO_PROXY. A variable that names no HTTP proxy is skipped, because it
+ * is usually set for the whole machine, and a notification that is never sent is the greater harm.
  */
 export function selectProxy(url: URL, setting: string | undefined, env: ProxyEnvironment): URL | undefined {
   if (setting !== undefined) return setting === 'none' ? undefined : parseProxyUrl(setting)
-  const getVariable = (name: string) => (env[name.toLowerCase()] || env[name])?.trim() || undefined
-  const name = url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY'
-  const value = getVariable(name)
-  if (value === undefined || isProxyBypassed(url, getVariable('NO_PROXY') ?? '')) return undefined
-  const proxy = parseProxyUrl(value.includes('://') ? value : `http://${value}`)
-  if (proxy) return proxy
-  throw new ProxySettingError(
-    `${name} of netq-notifier is not an http:// or https:// proxy URL; correct it, or set \`proxy\` in netq.yml`,
-  )
+  const value = getVariable(env, url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY')
+  if (value === undefined || isProxyBypassed(url, getVariable(env, 'NO_PROXY') ?? '')) return undefined
+  return parseProxyVariable(value)
 }
+
+/** Returns a warning for each variable that is skipped. It omits the value, which can hold a password. */
+export function listProxyWarnings(env: ProxyEnvironment): string[] {
+  return ['HTTPS_PROXY', 'HTTP_PROXY'].flatMap((name) => {
+    const value = getVariable(env, name)
+    if (value === undefined || parseProxyVariable(value)) return []
+    return `${name} of netq-notifier is not an http:// or https:// proxy URL and is ignored: integrations without \`proxy\` in netq.yml connect directly. Correct or unset it with: systemctl edit netq-notifier`
+  })
+}
+
+const getVariable = (env: ProxyEnvironment, name: string) =>
+  (env[name.toLowerCase()] || env[name])?.trim() || undefined
+
+const parseProxyVariable = (value: string) => parseProxyUrl(value.includes('://') ? value : `http://${value}`)
 
 /** NO_PROXY lists domains (with subdomains), addresses and networks, each with an optional port, or `*`. */
 function isProxyBypassed({ hostname, port, protocol }: URL, noProxy: string): boolean {

@@ -3,6 +3,7 @@ import {
   ConfigError,
   type ConfigIssue,
   createConfigIssue,
+  formatIssue,
   isNotifierSection,
   type NotifierSection,
   type ParsedYamlFile,
@@ -53,14 +54,18 @@ export type NotifierSections = { readonly [Name in NotifierSection]?: unknown }
 export async function parseNotifierSections(
   text: string,
   path: string,
-): Promise<{ sections: NotifierSections; settings: NotifierSettings }> {
+): Promise<{ sections: NotifierSections; settings: NotifierSettings; warnings: string[] }> {
   const { file, schema } = await parseNotifierFile(path, text)
   const result = schema.safeParse(file.value)
   const schemaErrors = (result.error?.issues ?? []).flatMap((issue) => toConfigIssues(issue, file))
   const errors = [...schemaErrors, ...validateNames(file)]
   if (!result.success || errors.length > 0)
     throw new ConfigError(errors.sort((a, b) => (a.line ?? 0) - (b.line ?? 0)))
-  return { sections: toStoredSections(file), settings: toSettings(result.data) }
+  return {
+    sections: toStoredSections(file),
+    settings: toSettings(result.data),
+    warnings: file.warnings.map(formatIssue),
+  }
 }
 
 async function parseNotifierFile(path: string, text: string) {

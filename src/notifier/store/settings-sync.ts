@@ -58,6 +58,8 @@ export class NotifierSettingsSync {
   private idleFingerprint: string | undefined
   /** The problems with the file, one line each. The stored settings stay in effect meanwhile. */
   errors: readonly string[] = []
+  /** The YAML tags in the file that are ignored, one line each. */
+  warnings: readonly string[] = []
 
   /** @param onFilePublished called with the new version when an edit of the file has taken effect */
   constructor(paths: InstallPaths, log: Logger, onFilePublished: (version: number) => void = () => {}) {
@@ -100,7 +102,8 @@ export class NotifierSettingsSync {
     const fingerprint = JSON.stringify([localState, shared])
     if (fingerprint === this.idleFingerprint) return
     this.idleFingerprint = undefined
-    const { sections } = await parseNotifierSections(localState.file, this.paths.netqConfig)
+    const { sections, warnings } = await parseNotifierSections(localState.file, this.paths.netqConfig)
+    this.warnings = warnings
     const file = serializeSections(sections)
     // A missing or empty file counts as lost (e.g. to a full disk), not as a deletion of the settings.
     const action = decideSyncAction(file, shared, localState.file === '' ? '' : localState.agreed)

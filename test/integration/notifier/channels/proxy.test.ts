@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createChannel, redactIntegration } from '../../../../src/notifier/channels/index.ts'
-import { selectProxy } from '../../../../src/notifier/channels/proxy.ts'
+import { listProxyWarnings, selectProxy } from '../../../../src/notifier/channels/proxy.ts'
 import { parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
 import { publishProxyEnvironment, readProxyEnvironment } from '../../../../src/notifier/proxy-environment.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
@@ -149,15 +149,16 @@ describe('a receiver behind a proxy', () => {
     },
   )
 
-  it('reports an unusable proxy variable without its value, and does not connect directly', async () => {
-    vi.stubEnv('https_proxy', 'socks5://netq:SECRET@127.0.0.1:1')
-    vi.stubEnv('no_proxy', 'other.example')
-    expect(await slackAt('https://hooks.slack.example/').send(notifications(1), neverAborted)).toEqual({
-      accepted: 0,
-      problem:
-        'hooks.slack.example: HTTPS_PROXY of netq-notifier is not an http:// or https:// proxy URL; correct it, or set `proxy` in netq.yml',
-    })
-  })
+  it.each(['socks5://netq:SECRET@127.0.0.1:1', 'http://netq:SECRET@[oops'])(
+    'is skipped if the variable is %s, with a warning that omits the value',
+    (value) => {
+      const env = { https_proxy: value, HTTP_PROXY: '10.0.0.1:3128' }
+      expect(selectProxy(new URL('https://hooks.slack.example/'), undefined, env)).toBeUndefined()
+      expect(selectProxy(new URL('http://hooks.slack.example/'), undefined, env)?.host).toBe('10.0.0.1:3128')
+      expect(listProxyWarnings(env)).toEqual([expect.stringMatching(/^HTTPS_PROXY .* connect directly/)])
+      expect(listProxyWarnings(env).join()).not.toContain('SECRET')
+    },
+  )
 
   it("is reached with the notifier's variables by another process", async () => {
     const root = mkdtempSync(join(tmpdir(), 'proxy-'))
