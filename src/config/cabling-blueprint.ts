@@ -1,10 +1,10 @@
 import type { ExpectedCable } from '../text/net/expected-cable.ts'
 import { normalizeHostname } from '../text/net/hostname.ts'
-import { parseDotLinks } from './blueprint/dot.ts'
+import { parseDotLinksWithRepairs } from './blueprint/dot-repair.ts'
 import { normalizeJson, parseJsonLinks } from './blueprint/json.ts'
 import { EXAMPLE_EDGE, type LocatedLink, type ParsedLinks, quoteSource } from './blueprint/links.ts'
 import { normalizeLineEnds, normalizeSpaces } from './text-decoding.ts'
-import { ConfigError, type ConfigIssue } from './yaml-validation.ts'
+import { ConfigError, type ConfigIssue, formatIssue } from './yaml-validation.ts'
 
 const MAX_LISTED_ISSUES = 50
 /** The longest name that LLDP can carry. */
@@ -14,6 +14,8 @@ export interface CablingBlueprint {
   readonly cables: readonly ExpectedCable[]
   /** The number of ports that the file declares as unconnected, or as leaving the simulation. */
   readonly skippedPorts: number
+  /** The parts of the file that were ignored or repaired, one line each. */
+  readonly warnings: readonly string[]
 }
 
 /**
@@ -23,20 +25,20 @@ export interface CablingBlueprint {
  * @throws ConfigError with the issues
  */
 export async function parseCablingBlueprint(path: string, text: string): Promise<CablingBlueprint> {
-  const { links, issues, skippedPorts } = await parseLinks(path, text)
+  const { links, issues, warnings, skippedPorts } = await parseLinks(path, text)
   const cables = mergeLinks(links, issues)
   if (issues.length > 0) throw new ConfigError(limitIssues(path, issues))
   if (cables.length === 0) {
     const message = `the file defines no links; expected edges such as ${EXAMPLE_EDGE}`
     throw new ConfigError([{ path, message }])
   }
-  return { cables, skippedPorts }
+  return { cables, skippedPorts, warnings: limitIssues(path, warnings).map(formatIssue) }
 }
 
 async function parseLinks(path: string, source: string): Promise<ParsedLinks> {
   const text = normalizeSpaces(normalizeLineEnds(source))
   const json = normalizeJson(text)
-  if (!json.trimStart().startsWith('{')) return parseDotLinks(path, text)
+  if (!json.trimStart().startsWith('{')) return parseDotLinksWithRepairs(path, text)
   const parsed = await parseJsonLinks(path, json)
   return typeof parsed === 'string' ? parseLinks(`${path} (content)`, parsed) : parsed
 }

@@ -1,5 +1,6 @@
 import { createServer } from 'node:http'
 import type { FastifyInstance } from 'fastify'
+import { selectCheckFiles } from '../../config/yaml-files.ts'
 import { limitConnectionsPerUser, logThrottledClients } from '../../http/connection-limiter.ts'
 import { readAdminGroupId } from '../../platform/accounts.ts'
 import { takeActivationSockets } from '../../platform/daemon/sd-notify.ts'
@@ -121,8 +122,8 @@ function registerSettingsRoutes(
   const tokenUse = new TokenUseTracker(audit, (edit) => writeSetting(settingsDeps, 'tokenUse', edit))
   tokenUse.registerRoute(api)
   shutdownHooks.add('token use', () => tokenUse.flush())
-  const checkLoader = new CustomCheckLoader(paths.checks)
-  const customChecks = new CustomCheckPublisher(settingsDeps, () => checkLoader.load(), log)
+  const checkLoader = new CustomCheckLoader(paths.checks, () => selectCheckFiles(paths))
+  const customChecks = new CustomCheckPublisher(settingsDeps, checkLoader, log)
   registerCheckInputRoutes(api, settingsDeps, customChecks)
   registerEnrollmentRoutes(api, settingsDeps)
   registerLimitRoutes(api, settingsDeps)

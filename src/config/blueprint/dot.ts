@@ -50,7 +50,7 @@ const listNodes = (target: EdgeTargetASTNode): readonly NodeRefASTNode[] =>
   target.type === 'NodeRef' ? [target] : target.children
 
 class DotReader {
-  readonly result: ParsedLinks = { links: [], issues: [], skippedPorts: 0 }
+  readonly result: ParsedLinks = { links: [], issues: [], warnings: [], skippedPorts: 0 }
   private readonly path: string
   private readonly text: string
   private readonly tokens: readonly DotToken[]
@@ -112,8 +112,9 @@ class DotReader {
       if (!token?.value) continue
       const list = name === 'lldp' ? token.value : `${name}=${token.value}`
       const parsed = parsePtmOptions(list, (template) => findAttribute(template)?.value)
-      if (typeof parsed === 'string') this.result.issues.push(this.toIssue(token, parsed))
-      else Object.assign(options, parsed)
+      for (const problem of parsed.problems)
+        this.result.warnings.push(this.toIssue(token, `${problem}. The option is ignored`))
+      Object.assign(options, parsed.options)
     }
     return options
   }

@@ -64,14 +64,14 @@ export async function parseJsonLinks(path: string, text: string): Promise<Parsed
       ? file.readAs(loaderSchema)
       : file.readAs(z.object({ content: loaderSchema })).content,
   )
-  const result: ParsedLinks = { links: [], issues: [], skippedPorts: 0 }
+  const result: ParsedLinks = { links: [], issues: [], warnings: [...file.warnings], skippedPorts: 0 }
   for (const issue of parsed.error?.issues ?? [])
     result.issues.push(...toConfigIssues({ ...issue, path: [...keyPath, ...issue.path] }, file))
   for (const [i, [local, remote]] of (parsed.data?.links ?? []).entries()) {
     const toIssue = (message: string) => createConfigIssue(file, [...keyPath, 'links', i], message)
-    const options = parsePtmOptions(`${local?.ptm ?? ''},${remote?.ptm ?? ''}`)
+    const { options, problems } = parsePtmOptions(`${local?.ptm ?? ''},${remote?.ptm ?? ''}`)
     if (!local || !remote) result.skippedPorts++
-    else if (typeof options === 'string') result.issues.push(toIssue(options))
+    else if (problems.length > 0) result.issues.push(...problems.map(toIssue))
     else {
       const cable = createExpectedCable([local.node, local.interface, remote.node, remote.interface], options)
       result.links.push({ cable, hasOwnOptions: Object.keys(options).length > 0, toIssue })

@@ -15,6 +15,8 @@ export interface LocatedLink {
 export interface ParsedLinks {
   readonly links: LocatedLink[]
   readonly issues: ConfigIssue[]
+  /** Mistakes that do not affect which cables the file lists. */
+  readonly warnings: ConfigIssue[]
   /** The number of ports that the file declares as unconnected, or as leaving the simulation. */
   skippedPorts: number
 }

@@ -114,10 +114,8 @@ it.each([
   ['a:1 -- b:1 [headport=2]', 'has another port in headport'],
   [`a:1 -- b:${'x'.repeat(256)}`, 'is not a valid name'],
   ['{'.repeat(5000), 'nests more than 32 subgraphs'],
-  ['LLDP="match_type=descr"', '`match_type=descr` is not valid; use ifname or portdescr'],
-  ['a:1 -- b:1 [LLDP="matchtype=ifname"]', 'is not an LLDP option'],
-  ['a:1 -- b:1 [LLDP="lldptmpl=none"]', 'names no template'],
-  ['T="lldptmpl=T" LLDP="lldptmpl=T"', 'in the template of'],
+  ['a:1 -- b:1 [l=(x) a:2 -- b:2 [l=y]', 'has a `[` without its `]`'],
+  ['label = (x) a:2 -- b:2 (y)', 'outside quotes'],
   [
     'a:1 -- b:1 [LLDP="match_type=ifname"] b:1 -- a:1 [LLDP="match_type=portdescr"]',
     'different LLDP options',
@@ -128,8 +126,26 @@ it.each([
   expect(issues[0]).toMatch(/^topology\.dot, line 3: /)
 })
 
-it('refuses a truncated file, and lists a limited number of issues', async () => {
-  expect(await readIssues('graph {\n a:1 -- b:1\n')).toEqual([expect.stringContaining('without its `}`')])
+it.each<[string, string, string?]>([
+  ['LLDP="match_type=descr"', '`match_type=descr` is not valid; use ifname or portdescr'],
+  ['[LLDP="matchtype=ifname,match_type=portdescr"]', 'is not an LLDP option', 'match_type=portdescr'],
+  ['[LLDP="lldptmpl=none"]', 'names no template'],
+  ['T="lldptmpl=T" LLDP="lldptmpl=T"', 'in the template of'],
+  ['[LLDP]', 'ignored `[LLDP]`'],
+  ['[label=uplink (100G), LLDP="match_type=portdescr"]', 'not valid DOT', 'match_type=portdescr'],
+  ['; label = Lab [rack 1]', 'ignored `label = Lab [rack 1]`'],
+  ["; label = Pod 1: Jo's (old) lab", 'not valid DOT'],
+  ['subgraph {', 'the file may be cut off'],
+])('loads the cables around %s, with a warning', async (mistake, warning, options) => {
+  const text = `graph {\n  a:1 -- b:1 ${mistake}\n  a:2 -- b:2\n}`
+  const { cables, warnings } = await parseCablingBlueprint('topology.dot', text)
+  expect(cables.map((cable) => cable.join(' '))).toEqual([`a 1 b 1 ${options ?? ''}`.trim(), 'a 2 b 2'])
+  expect(warnings).toEqual([expect.stringContaining(warning)])
+  expect(warnings[0]).toMatch(/^topology\.dot, line [12]: /)
+})
+
+it('refuses a file that ends within a cable, and lists a limited number of issues', async () => {
+  expect(await readIssues('graph {\n a:1 -- b:1\n a:2 -- b')).toEqual([expect.stringContaining('line 3')])
   expect((await readIssues('a -- b\n'.repeat(60))).slice(50)).toEqual(['topology.dot: and 10 more'])
 })
 
@@ -179,6 +195,7 @@ it.each([
   expect(await parseCablingBlueprint('a.json', text)).toEqual({
     cables: [['a', 'p1', 'b', 'p1']],
     skippedPorts: 3,
+    warnings: [],
   })
 })
 

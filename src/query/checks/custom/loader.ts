@@ -1,10 +1,11 @@
 import { basename } from 'node:path'
 import { readUserTextIfExists, straightenCode } from '../../../config/text-decoding.ts'
-import { listYamlFiles, YAML_EXTENSION_PATTERN } from '../../../config/yaml-files.ts'
+import { listYamlFiles, YAML_EXTENSION_PATTERN, type YamlFileSelection } from '../../../config/yaml-files.ts'
 import {
   ConfigError,
   type ConfigIssue,
   createConfigIssue,
+  formatIssue,
   type ParsedYamlFile,
   parseYamlFile,
   strictMappingSchema,
@@ -30,30 +31,50 @@ const NAME_RULE = 'the check name must be at most 64 letters, digits, dots, dash
  */
 export class CustomCheckLoader {
   private readonly directory: string
+  private readonly selectFiles: () => YamlFileSelection
   private cache: { readonly key: string; readonly load: Promise<CustomCheck[]> } | undefined
+  private ignored: ConfigIssue[] = []
 
-  constructor(directory: string) {
+  /** @param selectFiles by default, selects all YAML files in the directory */
+  constructor(
+    directory: string,
+    selectFiles = (): YamlFileSelection => ({ files: listYamlFiles(directory), ignored: [] }),
+  ) {
     this.directory = directory
+    this.selectFiles = selectFiles
+  }
+
+  /** The files and YAML tags that the last load ignored, one line each. */
+  get warnings(): string[] {
+    return this.ignored.map(formatIssue)
   }
 
   /** Returns no checks if the directory is missing. Rejects with the errors of all files combined. */
   async load(): Promise<CustomCheck[]> {
-    const paths = listYamlFiles(this.directory)
-    const texts = paths.slice(0, MAX_CHECKS).map((path) => readUserTextIfExists(path) ?? '')
-    const key = JSON.stringify([paths, texts])
-    if (this.cache?.key !== key) this.cache = { key, load: parseChecks(this.directory, paths, texts) }
+    const { files, ignored } = this.selectFiles()
+    const texts = files.slice(0, MAX_CHECKS).map((path) => readUserTextIfExists(path) ?? '')
+    const key = JSON.stringify([files, ignored, texts])
+    if (this.cache?.key !== key) {
+      this.ignored = [...ignored]
+      this.cache = { key, load: parseChecks(this.directory, files, texts, this.ignored) }
+    }
     return this.cache.load
   }
 }
 
-async function parseChecks(directory: string, paths: string[], texts: string[]): Promise<CustomCheck[]> {
+async function parseChecks(
+  directory: string,
+  paths: readonly string[],
+  texts: readonly string[],
+  warnings: ConfigIssue[],
+): Promise<CustomCheck[]> {
   const checks: CustomCheck[] = []
   const errors: ConfigIssue[] = []
   if (paths.length > MAX_CHECKS)
     errors.push({ path: directory, message: `has more than ${MAX_CHECKS} checks` })
   for (const [i, text] of texts.entries()) {
     try {
-      checks.push(await parseCheck(paths[i]!, text))
+      checks.push(await parseCheck(paths[i]!, text, warnings))
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error
       errors.push(...error.issues)
@@ -63,9 +84,10 @@ async function parseChecks(directory: string, paths: string[], texts: string[]):
   return checks
 }
 
-async function parseCheck(path: string, text: string): Promise<CustomCheck> {
+async function parseCheck(path: string, text: string, warnings: ConfigIssue[]): Promise<CustomCheck> {
   const name = basename(path).replace(YAML_EXTENSION_PATTERN, '')
   const untyped = await parseYamlFile(path, text)
+  warnings.push(...untyped.warnings)
   const isQuery = Object.hasOwn(untyped.value, 'query')
   const schema = (await loadSchemas(findTable(String(untyped.value.table))))[
     isQuery ? 'sqlCheck' : 'tableCheck'

@@ -35,14 +35,15 @@ export function registerCheckInputRoutes(
 ): void {
   const bodyLimit = MAX_BLUEPRINT_UPLOAD_BYTES
   server.post<{ Body: AddBlueprintRequest }>('/v1/blueprint/add', { bodyLimit }, async (request, reply) => {
-    const { cables, skippedPorts } = await parseBlueprintRequest(request.body ?? {})
+    const { cables, skippedPorts, warnings } = await parseBlueprintRequest(request.body ?? {})
     const text = JSON.stringify(cables)
     if (text.length > MAX_CHECK_INPUT_CHARS) throw new ApiError(apiErrors.create('large-blueprint'))
     await writeSetting(deps, 'named', { do: 'set-basis', name: BLUEPRINT_FIELD, text })
     const result = commandResults.create('blueprint-added', { cables: cables.length })
     const skipped =
       skippedPorts > 0 ? [commandResults.create('blueprint-ports-skipped', { ports: skippedPorts })] : []
-    return replyWithCommandResults(reply, request.body, result, ...skipped)
+    const warned = warnings.map((warning) => commandResults.create('blueprint-warning', { warning }))
+    return replyWithCommandResults(reply, request.body, result, ...skipped, ...warned)
   })
   server.post<{ Body: JsonFlagRequest }>('/v1/blueprint/delete', async (request, reply) => {
     await writeSetting(deps, 'named', { do: 'set-basis', name: BLUEPRINT_FIELD, text: '' })
@@ -57,26 +58,34 @@ export function registerCheckInputRoutes(
   })
   server.post<{ Body: JsonFlagRequest }>('/v1/checks/show', async (request, reply) => {
     const checks = await readCustomChecks(await openLocalStore(deps))
-    const { mistakes } = publisher
+    const { mistakes, warnings } = publisher
+    const lines = [...mistakes, ...warnings.map((warning) => `Warning: ${warning}`)]
     return replyFromLocalStore(deps, reply, request.body, {
-      json: () => ({ checks, mistakes }),
-      text: () => [...mistakes.map((item) => `${item}\n`), formatCustomChecks(checks)].join(''),
+      json: () => ({ checks, mistakes, warnings }),
+      text: () => [...lines.map((item) => `${item}\n`), formatCustomChecks(checks)].join(''),
     })
   })
+}
+
+interface CustomCheckSource {
+  /** Rejects with a configuration error if the checks are invalid. */
+  load(): Promise<readonly CustomCheck[]>
+  /** The files and YAML tags that the last load ignored, one line each. */
+  readonly warnings: readonly string[]
 }
 
 /** Publishes the checks in this server's custom checks directory to the store, which replicates them. */
 export class CustomCheckPublisher {
   private readonly deps: MasterForwardDeps
-  private readonly loadChecks: () => Promise<readonly CustomCheck[]>
+  private readonly source: CustomCheckSource
   private readonly log: Logger
   /** Validation errors in the directory, one per line. The last valid checks stay in effect. */
   mistakes: readonly string[] = []
+  warnings: readonly string[] = []
 
-  /** @param loadChecks rejects with a configuration error if the checks are invalid */
-  constructor(deps: MasterForwardDeps, loadChecks: () => Promise<readonly CustomCheck[]>, log: Logger) {
+  constructor(deps: MasterForwardDeps, source: CustomCheckSource, log: Logger) {
     this.deps = deps
-    this.loadChecks = loadChecks
+    this.source = source
     this.log = log
   }
 
@@ -96,7 +105,7 @@ export class CustomCheckPublisher {
   private async loadValidChecks(): Promise<readonly CustomCheck[] | undefined> {
     let mistakes: readonly string[] = []
     try {
-      return await this.loadChecks()
+      return await this.source.load()
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error
       mistakes = error.lines
@@ -104,6 +113,8 @@ export class CustomCheckPublisher {
       return undefined
     } finally {
       this.mistakes = mistakes
+      for (const line of this.source.warnings) if (!this.warnings.includes(line)) this.log.warning(line)
+      this.warnings = this.source.warnings
     }
   }
 }
