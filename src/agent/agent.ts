@@ -40,6 +40,8 @@ export interface AgentOptions {
   /** Enables interface statistics. `lines` returns one sample as batch lines; its errors are only logged. */
   readonly sample?: { lines(): string[]; everyMs?: number }
   readonly observer?: PipelineObserver
+  /** The number of warnings about the configuration, which the heartbeat reports. */
+  readonly configWarnings?: number
 }
 
 const SPOOL_CAP_BYTES = 256 * 1024 * 1024
@@ -116,6 +118,7 @@ export class Agent implements HeartbeatSource {
       agentStart: this.agentStart.time,
       stats: this.options.sample !== undefined,
       heartbeatMs: this.options.heartbeatMs,
+      ...(this.options.configWarnings ? { configWarnings: this.options.configWarnings } : {}),
       ...this.writer!.getHealth(),
     }
   }

@@ -53,6 +53,7 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
         port: config.port,
         ...(vrf === undefined ? {} : { vrf }),
         heartbeatMs: config.heartbeatSeconds * 1000,
+        configWarnings: warnings.length,
         log,
         createSource,
         createSampler: (sink) => new HostSampler({ sink, log, hasStats: config.stats }),

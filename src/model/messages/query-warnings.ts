@@ -250,6 +250,11 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `INCOMPLETE: rows not collected on ${formatHosts(f, ({ table, rows }) => `${rows} in ${toPrintable(table)}`)}. The limit is \`rows_per_table\` in the node's netq.yml. The agent's log names any malformed or oversized rows.`,
   ),
+  'config-ignored': defineMessage(
+    hostSample({}),
+    (f) =>
+      `IGNORED: a configuration file or a YAML tag has no effect on ${formatHostnames(f)}. For the file and the fix, run on the node: netq config show agent. This warning ends when the agent restarts without it.`,
+  ),
   /** A second agent claims the hostname of an enrolled host. */
   'name-asked-for': defineMessage(
     {

@@ -48,6 +48,8 @@ export interface AgentReportedInfo {
   readonly unreadable?: Readonly<Record<string, CollectionFailure>>
   /** The number of rows omitted from each table that exceeds the agent's row limit. */
   readonly leftOut?: Readonly<Record<string, number>>
+  /** The number of configuration files and YAML tags that the agent ignored at its start, if any. */
+  readonly configWarnings?: number
 }
 
 /** A table that an agent cannot collect, so its rows are stale. Times are epoch ms by the agent's clock. */

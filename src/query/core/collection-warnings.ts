@@ -109,6 +109,13 @@ export function buildExcludedRowWarnings(agents: readonly AgentRecord[], table?:
   return excluded.length === 0 ? [] : [queryWarnings.create('left-out', details)]
 }
 
+/** Warns about agents that ignore a configuration file or a YAML tag. */
+export function buildIgnoredConfigWarnings(agents: readonly AgentRecord[]): QueryWarning[] {
+  const affected = agents.filter(({ info }) => info.configWarnings !== undefined)
+  const details = summarizeHostsForWarning(affected, ({ hostname }) => ({ hostname }))
+  return affected.length === 0 ? [] : [queryWarnings.create('config-ignored', details)]
+}
+
 /** Tracks the rows omitted from a result, by host: malformed rows, and rows over the size limit. */
 export class MissingRowTracker {
   private readonly malformedByHost = new Map<string, number>()

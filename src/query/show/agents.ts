@@ -15,6 +15,7 @@ import {
 } from '../core/agent-warnings.ts'
 import {
   buildExcludedRowWarnings,
+  buildIgnoredConfigWarnings,
   buildUnreadableTableWarnings,
   listUnreadableTables,
   toUnreadableTableJson,
@@ -91,6 +92,7 @@ export const agentsHandler = defineQuery(
       ...buildAgentWarnings(agents, health, at, ['Waiting']),
       ...buildUnreadableTableWarnings(listUnreadableTables(agents), at),
       ...buildExcludedRowWarnings(agents),
+      ...buildIgnoredConfigWarnings(agents),
       ...buildEnrollmentWarnings(pendingAgents, agents, at),
       ...buildQuotaWarnings(agents, health, at),
     ]

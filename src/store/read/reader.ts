@@ -196,6 +196,7 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
     heartbeatMs: Number(hash.heartbeat ?? DEFAULT_HEARTBEAT_MS),
     ...(unreadable === undefined ? {} : { unreadable }),
     ...(leftOut.length === 0 ? {} : { leftOut: Object.fromEntries(leftOut) as Record<string, number> }),
+    ...(number('configWarnings') > 0 ? { configWarnings: number('configWarnings') } : {}),
     ...(typeof reported.stats === 'boolean' ? { stats: reported.stats } : {}),
     ...(typeof reported.ntpSync === 'boolean' ? { ntpSync: reported.ntpSync } : {}),
   }

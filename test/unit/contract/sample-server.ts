@@ -80,7 +80,7 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
     },
     local: { redis: async () => store, store: async () => createNotifierStore(now) },
     services: { running: async () => ({ pid: 7 }) },
-    settingsSync: { errors: MISTAKES },
+    settingsSync: { errors: MISTAKES, warnings: MISTAKES },
     agents: async () => undefined,
     view: async () => ({ servers: [{ role: 'master', notifierSilentSeconds: DURATION_SECONDS }] }),
     check: () => checkClusterHealth(healthSnapshot(master)),
@@ -95,7 +95,7 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
     registerAuditSyslogRoutes,
   ])
     addRoutes(api, parts)
-  registerCheckInputRoutes(api, parts, { mistakes: MISTAKES } as never)
+  registerCheckInputRoutes(api, parts, { mistakes: MISTAKES, warnings: MISTAKES } as never)
   const details = { subject: 'CN=a', issuer: 'CN=b', names: ['a'], fingerprint: 'AB' }
   const installed = { details: { ...details, validFrom: now, validUntil: now }, problem: 'truncated' }
   registerCertificateRoutes(api, { paths, httpsCertificates: { installed } as never })

@@ -28,7 +28,7 @@ describe('table usage lines', () => {
     ['show services active json', { active: true, json: true }],
     ['show sensors all', { all: true }],
     ['show sensors temp coretemp-temp1 json', { temp: true, name: 'coretemp-temp1', json: true }],
-    ['show sensors', '`show sensors` is incomplete: expected all, psu, temp or fan.'],
+    ['show sensors', '`show sensors` is incomplete: expected all, psu, temp, fan or regulator.'],
     ['show ntp out-of-sync', { 'out-of-sync': true }],
     ['show interfaces physical', {}],
     ['show interfaces physical swp1 plugged', { 'physical-port': 'swp1', plugged: true }],

@@ -79,6 +79,7 @@ export const isSevere = ({ severity }: Pick<ApiAlert, 'severity'>): boolean =>
 
 /** These warnings cast no doubt on a result. Any other does, including one that a later release adds. */
 const HARMLESS_WARNING_CODES: ReadonlySet<string> = new Set([
+  'config-ignored',
   ...['as-of', 'changes', 'changes-lately', 'past-begins', 'alerts-not-sent', 'alerts-unverified'],
   ...['clocks-wrong', 'probes-off', 'no-blueprint', 'no-own-checks'],
   ...['suppressed', 'suppression-over', 'suppression-ended'],

@@ -150,7 +150,7 @@ function isPowerSupply(device: SensorDevice, values: SysfsValues): boolean {
   )
 }
 
-/** Thermometers share their name prefixes with regulators, but have no `vin`. Multiple inputs are numbered. */
+/** Thermometers share name prefixes with regulators, but have no `vin`. Several inputs are numbered. */
 function isRegulator(device: SensorDevice, values: SysfsValues): boolean {
   const label = values.get('in1_label')
   return label === 'vin' || (label === 'vin1' && device === 'regulator')

@@ -308,7 +308,7 @@ describe('errors are problem documents', () => {
     ['macs?vlan=9999', 400, 'Parameter vlan must be a number from 1 to 4096.'],
     ['agents?hostname=', 400, 'Parameter hostname must be a hostname.'],
     ['agents?hostname=%00', 400, 'Parameter hostname must be a hostname.'],
-    ['sensors', 400, 'Missing required parameter kind: all, psu, temp, fan.'],
+    ['sensors', 400, 'Missing required parameter kind: all, psu, temp, fan, regulator.'],
     ['ipv6-routes?ip=10.0.0.1', 400, '10.0.0.1 is an IPv4 address; use "show ip ...".'],
     ['isis', 404, 'Unknown query. See /api/v1/openapi.json for the list.'],
     ['names', 404, 'Unknown query'],

@@ -351,6 +351,11 @@ describe('the show agents command', () => {
     )
   })
 
+  it('names the nodes that ignore a configuration file', async () => {
+    const agents = [agent('leaf01'), agent('leaf02', {}, { configWarnings: 2 })]
+    expect(await text(new FakeReader(agents), { question: 'agents' })).toMatch(/^IGNORED: .* on leaf02\. /)
+  })
+
   it('fits 80 columns with uptimes of many days', async () => {
     const since = NOW - 210 * 24 * HOUR - 62 * 60 * SECOND - 3 * SECOND
     const old = { systemStart: since, agentStart: since }
