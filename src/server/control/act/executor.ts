@@ -21,7 +21,7 @@ import { type ActionDeps, requireAddressDependency } from './deps.ts'
 import { formatCertificatePins } from './limits-and-retention.ts'
 import { MembershipExecutor } from './membership.ts'
 import { RedisLauncher } from './redis-launcher.ts'
-import { getPeerTlsOptions, setRedisTlsOnly, shouldStartTlsOnly } from './redis-tls.ts'
+import { getPeerTlsOptions, setRedisTlsOnly, shouldStartTlsOnly, TlsSwitchCompleter } from './redis-tls.ts'
 import { RestoreExecutor } from './restore.ts'
 import { SentinelLauncher } from './sentinel-launcher.ts'
 import { SwitchoverExecutor } from './switchover.ts'
@@ -38,6 +38,7 @@ const PEER_REDIS_TIMEOUTS = { connectMs: 1000, commandMs: 3000 }
 /** Executes control actions on this server. Any action may be repeated or fail; the loop decides again. */
 export class ActionExecutor {
   private readonly deps: ExecutorOptions
+  private readonly tlsSwitch: TlsSwitchCompleter
   readonly restore: RestoreExecutor
   private readonly redisLauncher: RedisLauncher
   private readonly sentinelLauncher: SentinelLauncher
@@ -58,6 +59,7 @@ export class ActionExecutor {
     // A standalone server can appear as a new master only because its address changed.
     this.promotionCause = MASTER_CHANGE_CAUSES[deps.state.desired?.formed ? 'failover' : 'address']
     this.outdated = new Set(deps.outdated)
+    this.tlsSwitch = new TlsSwitchCompleter(deps)
     this.membership = new MembershipExecutor(deps, deps.keys)
     const context = { ...deps, secrets: () => this.secrets, outdated: this.outdated }
     this.restore = new RestoreExecutor(context)
@@ -83,6 +85,7 @@ export class ActionExecutor {
       await (await local.redis()).config('SET', 'tls-ca-cert-file', paths.peerCaBundle)
       if (view.mine.sentinel?.onlyTls) this.outdated.add('sentinel')
     }
+    await this.tlsSwitch.run(view)
     switch (action.do) {
       case 'nothing':
         return

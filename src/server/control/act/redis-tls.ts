@@ -3,6 +3,7 @@ import type { TLSSocket } from 'node:tls'
 import type { Redis } from 'ioredis'
 import { readRedisAccount } from '../../../platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../../platform/files.ts'
+import { errorMessage } from '../../../platform/log.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
 import { REDIS_PORT, toTlsPort } from '../../../store/client/constants.ts'
 import { getSignerFingerprint } from '../../../store/ingest/dial.ts'
@@ -18,12 +19,47 @@ export async function setRedisTlsOnly(redis: Redis, paths: InstallPaths, tlsOnly
   if (tlsOnly) {
     await set('tls-ca-cert-file', paths.peerCaBundle, 'tls-replication', 'yes')
     await set('port', 0, 'tls-port', REDIS_PORT)
-    // Existing clear-text connections would otherwise stay open.
-    await redis.call('CLIENT', 'KILL', 'USER', 'default')
   } else await set('tls-port', toTlsPort(REDIS_PORT), 'port', REDIS_PORT, 'tls-replication', 'no')
+  await completeTlsSwitch(redis, tlsOnly)
+}
+
+/** The configuration file changes last: until then, TlsSwitchCompleter repeats these steps. */
+async function completeTlsSwitch(redis: Redis, tlsOnly: boolean): Promise<void> {
+  // Existing clear-text connections would otherwise stay open.
+  if (tlsOnly) await redis.call('CLIENT', 'KILL', 'USER', 'default')
   await redis.call('CLIENT', 'KILL', 'TYPE', 'master')
   // Local programs read the mode from the configuration file.
   await redis.call('CONFIG', 'REWRITE')
+}
+
+/** Every attempt disconnects the agents, so a file that cannot be written is not tried in every round. */
+const COMPLETION_RETRY_MS = 30_000
+
+/**
+ * Completes a switch that was interrupted after the ports had changed. Redis then reports the new mode, but
+ * Sentinel would be started in the old one, which the configuration file still has.
+ */
+export class TlsSwitchCompleter {
+  private readonly deps: ActionDeps
+  private retryAt = Number.NEGATIVE_INFINITY
+
+  constructor(deps: ActionDeps) {
+    this.deps = deps
+  }
+
+  /** Never rejects, because a full disk must not hold up a failover. */
+  async run({ mine: { redis } }: ControlDecisionInput): Promise<void> {
+    const { files, local, clock, log } = this.deps
+    const tlsOnly = redis?.onlyTls === true
+    if (!redis?.tls || tlsOnly === files.isRedisTlsOnly() || clock.monotonicNow() < this.retryAt) return
+    try {
+      await completeTlsSwitch(await local.redis(), tlsOnly)
+      log.info("completed an interrupted change of Redis's TLS mode")
+    } catch (error) {
+      this.retryAt = clock.monotonicNow() + COMPLETION_RETRY_MS
+      log.warning(`cannot complete the change of Redis's TLS mode: ${errorMessage(error)}`)
+    }
+  }
 }
 
 /** Returns the TLS mode for a starting Redis: the master's setting if known, or else the previous mode. */
