@@ -4,8 +4,8 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 export const SLOWEST = [
   'server/failover',
   'service/hostile-rows',
-  'decide/simulation',
-  'decide/key-rotation',
+  'control/interruptions',
+  'control/simulation',
   'parse/fuzz',
   'core/remote-command',
   'dispatch/receiver-queue',

@@ -1,6 +1,10 @@
 import { createHmac } from 'node:crypto'
 import type { KeyHolder, Keyring, KeyringEntry } from '../../../config/keyring.ts'
-import { type ClusterKeyReport, MAX_KEY_HOLDERS } from '../../../model/cluster/cluster-key.ts'
+import {
+  type ClusterKeyReport,
+  type KeyIdentity,
+  MAX_KEY_HOLDERS,
+} from '../../../model/cluster/cluster-key.ts'
 import type { SharedKeyring } from '../../../model/protocol/peer.ts'
 
 /* Pure functions on a keyring: the steps of a rotation, and the record of who may know each key. */
@@ -68,6 +72,18 @@ export function recordHolders(
 const isSameHolder = (holder: KeyHolder, other: KeyHolder) =>
   holder.server === other.server && (holder.fingerprint ?? other.fingerprint) === other.fingerprint
 
+/** Cached, because every report needs it. */
+const identities = new WeakMap<KeyringEntry, KeyIdentity>()
+
+function identify(entry: KeyringEntry): KeyIdentity {
+  const identity = identities.get(entry) ?? {
+    id: createHmac('sha256', entry.key).update('id').digest('hex').slice(0, 12),
+    serial: entry.serial,
+  }
+  identities.set(entry, identity)
+  return identity
+}
+
 /**
  * Describes a keyring without revealing its keys.
  * @param members the other members. A reinstalled server has a new fingerprint, so its old disk is no member.
@@ -76,10 +92,6 @@ export function describeKeyring(
   { active, next, previous, previousHolders = [] }: Keyring,
   members: readonly KeyHolder[],
 ): Omit<ClusterKeyReport, 'unapplied' | 'problem'> {
-  const identify = ({ key, serial }: KeyringEntry) => ({
-    id: createHmac('sha256', key).update('id').digest('hex').slice(0, 12),
-    serial,
-  })
   const exposedTo = [...active.holders, ...previousHolders]
     .filter((holder) => !members.some((member) => isSameHolder(holder, member)))
     .map(({ server }) => server)

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { ClusterKeyReport } from '../../../../../src/model/cluster/cluster-key.ts'
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
-import { markRequested } from '../../../../../src/server/control/act/keyring-changes.ts'
 import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
 import { decideKeyStep, evaluateClusterKey } from '../../../../../src/server/control/decide/key-rotation.ts'
 import type { ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
@@ -18,10 +17,6 @@ import {
   sentinel,
   view,
 } from '../../../../support/server/model/reports.ts'
-import { canLogIn } from '../simulator/keys.ts'
-import { ADDRESSES, THREE } from '../simulator/scenario.ts'
-import type { ModelServer } from '../simulator/server.ts'
-import { World } from '../simulator/world.ts'
 
 const key = (changes: Partial<ClusterKeyReport> = {}): ClusterKeyReport => ({
   id: 'old',
@@ -107,57 +102,4 @@ test('after HA is turned off, the former members get time to learn of it before 
   const alone = member(A, { desired: undefined, redis: asMaster(), clusterKey: exposed })
   expect(decide(view([alone], { standaloneMs: 500 }))).toBeUndefined()
   expect(decide(view([alone], { standaloneMs: 3000 }))).toEqual({ do: 'create-key', exposedTo: [D] })
-})
-
-describe('in the simulator', () => {
-  const KILLS: Readonly<Record<string, (server: ModelServer) => void>> = {
-    'cts-auth': (server) => {
-      server.controller = undefined
-    },
-    Redis: (server) => server.stopRedis(),
-    Sentinel: (server) => server.stopSentinel(),
-    machine: (server) => server.crash(),
-    'whole cluster': ({ world }) => {
-      for (const ip of THREE) world.server(ip).crash()
-    },
-  }
-
-  /** Kills something after this many steps of a rotation. @returns false if the rotation was over by then */
-  function interruptRotation(steps: number, kill: (world: World) => void): boolean {
-    const world = new World(steps, ADDRESSES, decideNextAction)
-    const servers = THREE.map((ip) => world.server(ip))
-    for (const server of servers) server.addServers(THREE)
-    expect(world.runUntilHealthy(60_000, () => THREE)).toBeUndefined()
-    const run = (count: number) => {
-      for (let i = 0; i < count; i++) {
-        world.step()
-        const processes = servers.flatMap(({ redis, sentinel }) => [redis ?? [], sentinel ?? []].flat())
-        if (!processes.every((client) => processes.every((server) => canLogIn(client, server))))
-          world.fault('a member rejects the key that another uses')
-      }
-    }
-    servers[1]!.storeKeyring(markRequested(servers[1]!.disk.keyring))
-    run(steps)
-    const isRotating = world.findKeyProblem(THREE) !== undefined
-    kill(world)
-    run(20)
-    for (const server of servers) server.boot()
-    run(100)
-    const problem = world.runUntilHealthy(60_000, () => THREE)
-    if (problem !== undefined) world.fault(problem)
-    expect(world.faults.length > 0 ? world.events : []).toEqual([])
-    expect(servers.map(({ disk }) => disk.keyring.active.serial)).toEqual([1, 1, 1])
-    return isRotating
-  }
-
-  test.each(Object.keys(KILLS))(
-    'a rotation completes and no member is ever locked out, if the %s is killed at any step',
-    (what) => {
-      for (const ip of what === 'whole cluster' ? THREE.slice(0, 1) : THREE) {
-        let steps = 0
-        while (interruptRotation(steps, (world) => KILLS[what]!(world.server(ip)))) steps++
-        expect(steps).toBeGreaterThan(10)
-      }
-    },
-  )
 })

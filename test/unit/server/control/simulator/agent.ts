@@ -12,7 +12,9 @@ export class ModelAgent {
   readonly ip: string
   produced = 0
   acknowledged = 0
-  private readonly index: number
+  /** The server that it uses until there is a cluster, if any. */
+  standaloneServer: string | undefined
+  readonly index: number
   private trimmed = 0
   private cluster = ''
   private connected: { ip: string; redis: ModelRedis; reign: number } | undefined
@@ -36,7 +38,7 @@ export class ModelAgent {
     }
     this.confirm(world, redis)
     if (this.produced <= this.appliedSeq(redis)) return
-    if (!redis.writable(world.now)) {
+    if (!redis.writable(world.now) || redis.data.staged?.fenced) {
       this.connected = undefined
       return
     }
@@ -64,8 +66,8 @@ export class ModelAgent {
   private tryMaster(world: World, ip: string, replicas: number): boolean {
     if (!world.reachable(this.ip, ip)) return false
     const { redis } = world.server(ip)
-    if (!redis?.answers(world.now) || redis.role !== 'master' || redis.loading(world.now)) return false
-    if (redis.attached.size < replicas) return false
+    if (!redis?.answers(world.now) || redis.role !== 'master' || redis.isClosed) return false
+    if (redis.attached.size < replicas && !this.isStandalone(redis)) return false
     if (this.cluster !== '' && redis.data.clusterId !== this.cluster) return false
     this.cluster = redis.data.clusterId
     if (this.appliedSeq(redis) < this.trimmed)
@@ -74,18 +76,28 @@ export class ModelAgent {
     return true
   }
 
+  private isStandalone({ ip, data }: ModelRedis): boolean {
+    const isOwn = this.cluster === '' ? ip === this.standaloneServer : data.clusterId === this.cluster
+    return isOwn && data.servers.length === 1 && data.servers[0] === ip
+  }
+
   /** Models WAIT, which counts the replicas that have the sent batches. */
   private confirm(world: World, redis: ModelRedis): void {
-    const replicaSeqs = [...redis.attached.keys()]
-      .filter((ip) => world.reachable(redis.ip, ip) && world.server(ip).redis?.link?.run === redis.run)
-      .map((ip) => Math.min(this.appliedSeq(redis), this.appliedSeq(world.server(ip).redis!)))
-      .sort((a, b) => b - a)
-    const [first, second] = replicaSeqs
-    if (first !== undefined && first > this.acknowledged) {
+    const applied = this.appliedSeq(redis)
+    let first = this.isStandalone(redis) ? applied : 0
+    let second = first
+    for (const ip of redis.attached.keys()) {
+      const replica = world.server(ip).redis
+      if (replica?.link?.run !== redis.run || !world.reachable(redis.ip, ip)) continue
+      const seq = Math.min(applied, this.appliedSeq(replica))
+      second = Math.max(second, Math.min(first, seq))
+      first = Math.max(first, seq)
+    }
+    if (first > this.acknowledged) {
       this.acknowledged = first
       world.acknowledged(redis)
     }
-    if (second !== undefined) this.trimmed = Math.max(this.trimmed, second)
+    this.trimmed = Math.max(this.trimmed, second)
   }
 
   /** True if this store has every acknowledged batch and all but the most recent ones. */

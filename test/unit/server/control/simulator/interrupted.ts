@@ -1,7 +1,8 @@
 import fc from 'fast-check'
 import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
-import { ADDRESSES, newestOrder, THREE } from './scenario.ts'
-import { World } from './world.ts'
+import { findClusterProblem, findNewestOrder } from './health.ts'
+import { createCluster } from './operations.ts'
+import { ADDRESSES, THREE } from './world.ts'
 
 /** Time allowed for the cluster to become healthy after all faults are repaired. */
 const CONVERGE_MS = 60_000
@@ -50,52 +51,44 @@ export const anyCanceledChange: fc.Arbitrary<InterruptedChange> = fc.record({
  * Runs the scenario.
  * @returns an empty array if the change was applied or canceled everywhere, or else the log
  */
-export function runInterruptedChange(
+export async function runInterruptedChange(
   { seed, change, on, kills, takenBackAt }: InterruptedChange,
   rule = decideNextAction,
-): string[] {
-  const world = new World(seed, ADDRESSES, rule)
-  for (const ip of THREE) world.server(ip).addServers(THREE)
-  world.runUntilHealthy(60_000, () => THREE)
+): Promise<string[]> {
+  const world = await createCluster(seed, rule)
   const wanted = change.map((index) => ADDRESSES[index]!)
   // The operator does not run the command on the server that is being removed.
   const proposer = world.server(wanted.includes(THREE[on]!) ? THREE[on]! : wanted[0]!)
   const fresh = wanted.find((ip) => !THREE.includes(ip))
-  if (fresh) world.server(fresh).addServers(wanted)
+  if (fresh) {
+    world.server(fresh).boot()
+    world.server(fresh).addServers(wanted)
+  }
   world.record(`--- ${wanted} is proposed on ${proposer.ip}`)
   proposer.addServers(wanted)
-  const dead = new Map<string, number>()
-  const run = (ms: number) => {
-    for (const end = world.now + ms; world.now < end; ) {
-      world.step()
-      for (const [ip, until] of dead)
-        if (until <= world.now) {
-          world.server(ip).boot()
-          dead.delete(ip)
-          world.record(`--- cts-auth of ${ip} is back`)
-        }
-    }
-  }
-  const cancel = () => {
-    const { proposal } = proposer.disk
-    world.record(`--- the proposal is canceled${proposal ? '' : ', too late'}`)
-    if (proposal) proposer.disk.proposal = { ...proposal, cancelled: proposer.ip }
+  const cancel = async () => {
+    // The command needs the proposer's cts-auth.
+    while (!proposer.daemon) await world.run(100)
+    const { state, controller } = proposer.daemon
+    world.record(`--- the proposal is canceled${state.proposal ? '' : ', too late'}`)
+    if (state.proposal) controller.cancel(state.proposal.id, proposer.ip)
   }
   for (const [number, { afterMs, on: at, ms }] of kills.entries()) {
-    run(afterMs)
-    if (number === takenBackAt) cancel()
+    await world.run(afterMs)
+    if (number === takenBackAt) await cancel()
     const victim = world.servers[at]!
-    victim.controller = undefined
-    dead.set(victim.ip, world.now + ms)
-    world.record(`--- cts-auth of ${victim.ip} is killed`)
+    if (!victim.daemon) continue
+    victim.killDaemon()
+    world.record(`--- cts-auth of ${victim.ip} is killed for ${ms} ms`)
+    world.timeline.setTimer(ms, () => victim.boot())
   }
-  run(1000)
-  if (takenBackAt !== undefined && takenBackAt >= kills.length) cancel()
-  run(3000)
-  const problem = world.runUntilHealthy(CONVERGE_MS, () =>
-    takenBackAt === undefined ? wanted : newestOrder(world),
+  await world.run(1000)
+  if (takenBackAt !== undefined && takenBackAt >= kills.length) await cancel()
+  await world.run(3000)
+  const problem = await world.runUntilResolved(CONVERGE_MS, () =>
+    findClusterProblem(world, takenBackAt === undefined ? wanted : findNewestOrder(world)),
   )
   if (problem !== undefined)
     world.fault(`the change is not applied after ${CONVERGE_MS / 1000} s: ${problem}`)
-  return world.faults.length > 0 ? world.events : []
+  return world.failureLog
 }

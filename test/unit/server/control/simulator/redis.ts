@@ -1,5 +1,7 @@
+import type { ClusterSecrets } from '../../../../../src/config/secrets.ts'
 import type { RedisReport } from '../../../../../src/model/cluster/server-report.ts'
-import { type Credentials, canLogIn } from './keys.ts'
+import type { RedisConfigParams } from '../../../../../src/server/redis/config.ts'
+import { ModelAccounts, type Password, toPassword } from './accounts.ts'
 import type { World } from './world.ts'
 
 /** The contents of a store. Immutable, so a replica can share its master's value. */
@@ -11,6 +13,14 @@ export interface StoreData {
   readonly clusterId: string
   readonly generation: number
   readonly servers: readonly string[]
+  /** The server that continues standalone, once turning HA off is committed. */
+  readonly alone: string | undefined
+  /** The source of the function library, and the key prefix that is compiled into it. */
+  readonly library: string | undefined
+  readonly prefix: string | undefined
+  readonly clearText: 'refused' | undefined
+  readonly staged: RedisReport['staged']
+  readonly restored: RedisReport['restored']
 }
 
 export const EMPTY: StoreData = {
@@ -20,6 +30,12 @@ export const EMPTY: StoreData = {
   clusterId: '',
   generation: 0,
   servers: [],
+  alone: undefined,
+  library: undefined,
+  prefix: undefined,
+  clearText: undefined,
+  staged: undefined,
+  restored: undefined,
 }
 
 const REPL_TIMEOUT_MS = 20_000
@@ -27,12 +43,20 @@ const REPL_TIMEOUT_MS = 20_000
 const MAX_LAG_MS = 3000
 const LOADING_MS = 200
 
-let runs = 0
-
 /** One Redis process, with Redis's roles, links and offsets, and the data as a single value. */
 export class ModelRedis {
   readonly ip: string
-  credentials: Credentials
+  readonly accounts: ModelAccounts
+  /** `masterauth` */
+  password: Password
+  /** True until cts-auth enables the default user. */
+  isClosed = true
+  onlyTls: boolean
+  replicatesOverTls: boolean
+  /** True if clients that connected in clear text may still be connected. */
+  hasClearTextClients: boolean
+  /** The settings that have no effect in the model. */
+  readonly settings: Record<string, string> = { bind: '*', 'repl-ping-replica-period': '1' }
   readonly run: number
   readonly loadedAt: number
   data: StoreData
@@ -45,7 +69,7 @@ export class ModelRedis {
   everLinked = false
   syncedAt: number | undefined
   offset = 0
-  minReplicas = 0
+  minReplicas: number
   priority = 100
   frozenUntil = 0
   pausedUntil = 0
@@ -53,15 +77,21 @@ export class ModelRedis {
 
   constructor(
     world: World,
-    options: { ip: string; credentials: Credentials; data: StoreData; follows: string | undefined },
+    ip: string,
+    data: StoreData,
+    config: RedisConfigParams & { secrets: ClusterSecrets },
   ) {
-    this.ip = options.ip
-    this.credentials = options.credentials
-    this.data = options.data
-    runs += 1
-    this.run = runs
+    this.ip = ip
+    this.data = data
+    this.run = world.nextSequence()
     this.loadedAt = world.now + LOADING_MS
-    this.follows = options.follows
+    this.follows = config.follow === 'none' ? undefined : config.follow.ip
+    this.minReplicas = config.member ? 1 : 0
+    this.accounts = new ModelAccounts(config.secrets)
+    this.password = toPassword(config.secrets.replica)
+    this.onlyTls = config.onlyTls
+    this.replicatesOverTls = config.onlyTls
+    this.hasClearTextClients = !config.onlyTls
   }
 
   answers(now: number): boolean {
@@ -79,11 +109,11 @@ export class ModelRedis {
     this.follows = undefined
     this.link = undefined
     this.syncedAt = undefined
-    this.reign = world.nextReign()
+    this.reign = world.nextSequence()
   }
 
   /** Models REPLICAOF <ip>. */
-  follow(ip: string): void {
+  follow(ip: string | undefined): void {
     if (ip === this.ip) throw new Error(`${ip} was told to follow itself`)
     if (this.role === 'replica' && this.follows === ip) return
     this.role = 'replica'
@@ -93,7 +123,21 @@ export class ModelRedis {
     this.attached.clear()
   }
 
-  online(now: number): RedisReport['replicas'] {
+  /** Drops the link to the master. A partial resync restores it without delay. */
+  reconnect(): void {
+    if (!this.link) return
+    this.link = undefined
+    this.syncedAt = 0
+  }
+
+  private canLogIn({ accounts, onlyTls }: ModelRedis): boolean {
+    // A link that is up keeps its TLS mode.
+    return (
+      accounts.replica.includes(this.password.hash) && (!!this.link || onlyTls === this.replicatesOverTls)
+    )
+  }
+
+  private online(now: number): RedisReport['replicas'] {
     return [...this.attached].map(([ip, { lastContactAt, offset }]) => ({
       ip,
       lag: Math.floor((now - lastContactAt) / 1000),
@@ -102,9 +146,8 @@ export class ModelRedis {
   }
 
   writable(now: number): boolean {
-    const good = [...this.attached.values()].filter(
-      ({ lastContactAt }) => now - lastContactAt <= MAX_LAG_MS,
-    ).length
+    let good = 0
+    for (const { lastContactAt } of this.attached.values()) if (now - lastContactAt <= MAX_LAG_MS) good++
     return this.role === 'master' && !this.loading(now) && now >= this.pausedUntil && good >= this.minReplicas
   }
 
@@ -130,7 +173,7 @@ export class ModelRedis {
       (now - this.link.lastContactAt > REPL_TIMEOUT_MS || (isReachable && upstream?.run !== this.link.run))
     )
       this.link = undefined
-    if (!upstream?.answers(now) || upstream.loading(now) || !canLogIn(this, upstream)) {
+    if (!upstream?.answers(now) || upstream.loading(now) || !this.canLogIn(upstream)) {
       this.syncedAt = undefined
       return
     }
@@ -148,16 +191,17 @@ export class ModelRedis {
     upstream.attached.set(this.ip, { lastContactAt: now, offset: this.offset, run: this.run })
   }
 
-  report(now: number): RedisReport {
-    const { data } = this
-    return {
+  /** @param prefix the key prefix of cts-auth, under which another cluster's data is invisible */
+  report(now: number, prefix: string): RedisReport {
+    const data = this.data.prefix === prefix ? this.data : EMPTY
+    const report = {
       role: this.role,
       diskOk: true,
-      ...(this.follows === undefined ? {} : { follows: this.follows }),
+      follows: this.follows,
       linkUp: this.link !== undefined,
       everLinked: this.role === 'replica' && this.everLinked,
       loading: this.loading(now),
-      ...(this.syncedAt === undefined ? {} : { syncing: 50 }),
+      syncing: this.syncedAt ? 50 : undefined,
       offset: this.offset,
       replicas: this.online(now),
       minReplicas: this.minReplicas,
@@ -168,7 +212,14 @@ export class ModelRedis {
       applied: data.appliedSeqs.reduce((sum, seq) => sum + seq, 0),
       clusterId: data.clusterId,
       generation: data.generation,
-      servers: data.servers,
+      servers: data.alone ? [data.alone] : data.servers,
+      closed: this.isClosed,
+      tls: true,
+      onlyTls: this.onlyTls,
+      clearText: data.clearText,
+      staged: data.staged,
+      restored: data.restored,
     }
+    return report as RedisReport
   }
 }

@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
-import { World } from './world.ts'
+import { findClusterProblem, findNewestOrder } from './health.ts'
+import { createCluster } from './operations.ts'
+import { ADDRESSES, THREE, World } from './world.ts'
 
-export const ADDRESSES = ['10.0.0.5', '10.0.0.6', '10.0.0.7', '10.0.0.8'] as const
-export const THREE = ADDRESSES.slice(0, 3)
 /** Time allowed for the cluster to become healthy after all faults are repaired. */
 const CONVERGE_MS = 90_000
 /** Interval at which the simulated operator checks for unfinished configuration. */
@@ -73,28 +73,24 @@ export const anyScenario: fc.Arbitrary<Scenario> = fc.record({
   absent: fc.integer({ min: -1, max: 2 }),
 })
 
-/** Returns the server list with the highest generation, ignoring the server that never returns. */
-export function newestOrder(world: World, away?: string): readonly string[] {
-  const known = world.servers.flatMap(({ ip, disk }) =>
-    ip !== away && disk.desired?.formed ? [disk.desired] : [],
-  )
-  const newest = known.sort((a, b) => b.generation - a.generation)[0]
-  return newest?.order ?? THREE
-}
-
 /**
  * Runs a scenario.
  * @returns an empty array on success, or else the log, in which violations are marked FAULT
  */
-export function runScenario({ seed, formed, events, absent }: Scenario, rule = decideNextAction): string[] {
-  const world = new World(seed, ADDRESSES, rule)
-  for (const ip of [...THREE].sort(() => world.random() - 0.5)) world.server(ip).addServers(THREE)
-  if (formed) world.runUntilHealthy(60_000, () => THREE)
+export async function runScenario(
+  { seed, formed, events, absent }: Scenario,
+  rule = decideNextAction,
+): Promise<string[]> {
+  const world = formed ? await createCluster(seed, rule) : new World(seed, rule)
+  for (const ip of formed ? [] : [...THREE].sort(() => world.random() - 0.5)) {
+    world.server(ip).boot()
+    world.server(ip).addServers(THREE)
+  }
   let changedMembers = false
   for (const { afterMs, event } of events) {
-    world.run(afterMs)
+    await world.run(afterMs)
     world.record(`--- ${JSON.stringify(event)}`)
-    applyEvent(world, event)
+    await applyEvent(world, event)
     changedMembers ||= event.kind === 'replace' || event.kind === 'lose disk'
   }
   world.record('--- all faults repaired')
@@ -103,45 +99,46 @@ export function runScenario({ seed, formed, events, absent }: Scenario, rule = d
   for (const server of world.servers) {
     server.lag = 0
     if (server.ip === away) server.crash()
-    else server.boot()
+    else if (THREE.includes(server.ip)) server.boot()
   }
   let problem: string | undefined
   const deadline = world.now + CONVERGE_MS
   do {
-    problem = world.runUntilHealthy(OPERATOR_MS, () => newestOrder(world, away), away)
+    problem = await world.runUntilResolved(OPERATOR_MS, () =>
+      findClusterProblem(world, findNewestOrder(world, away), away),
+    )
     if (problem !== undefined) {
       finishConfiguration(world, away)
       cancelStuckProposals(world, away)
     }
   } while (problem !== undefined && world.now < deadline)
   if (problem !== undefined) world.fault(`not healthy after ${CONVERGE_MS / 1000} s: ${problem}`)
-  return world.faults.length > 0 ? world.events : []
+  return world.failureLog
 }
 
 /**
  * The operator finishes pending work: configures new and reinstalled servers, and trusts their certificates.
  */
 function finishConfiguration(world: World, away: string | undefined): void {
-  const order = newestOrder(world, away)
-  const changes = world.servers.flatMap(({ disk }) => (disk.proposal ? [disk.proposal.order] : []))
+  const order = findNewestOrder(world, away)
+  const changes = world.servers.flatMap(({ disk }) =>
+    disk.state.proposal ? [disk.state.proposal.order] : [],
+  )
   for (const server of world.servers) {
-    if (server.disk.desired?.formed) continue
+    if (server.disk.state.desired?.formed) continue
     const wanted = order.includes(server.ip) ? order : changes.find((change) => change.includes(server.ip))
     if (wanted) server.addServers(wanted)
   }
-  world.run(2000)
-  for (const server of world.servers) {
-    const { desired, suspects } = server.disk
-    if (desired?.formed && suspects.size > 0) server.addServers(desired.order)
-  }
+  for (const server of world.servers) server.trustPeers()
 }
 
 /** The operator cancels proposals that wait for a server that will not return. */
 function cancelStuckProposals(world: World, away: string | undefined): void {
-  for (const { disk } of world.servers) if (disk.proposal?.order[0] === away) disk.proposal = undefined
+  for (const { daemon } of world.servers)
+    if (daemon?.state.proposal && daemon.state.proposal.order[0] === away) daemon.state.dropProposal()
 }
 
-function applyEvent(world: World, event: Event): void {
+async function applyEvent(world: World, event: Event): Promise<void> {
   switch (event.kind) {
     case 'heal':
       world.heal()
@@ -150,14 +147,14 @@ function applyEvent(world: World, event: Event): void {
       world.cut(ADDRESSES[event.from]!, [...ADDRESSES, 'agent1', 'agent2'][event.to]!)
       break
     case 'isolate':
-      for (const { ip } of [...world.servers, ...world.agents]) world.cut(ADDRESSES[event.on]!, ip)
+      world.isolate(ADDRESSES[event.on]!)
       break
     case 'order':
     case 'replace':
       runCommand(world, world.servers[event.on]!, event)
       break
     default:
-      applyFault(world, world.servers[event.on]!, event)
+      await applyFault(world, world.servers[event.on]!, event)
   }
 }
 
@@ -167,7 +164,7 @@ function runCommand(
   server: Server,
   event: Extract<Event, { kind: 'order' | 'replace' }>,
 ): void {
-  const order = server.disk.desired?.order ?? THREE
+  const order = server.disk.state.desired?.order ?? THREE
   if (event.kind === 'order') {
     const [a, b, c] = order as [string, string, string]
     server.addServers(
@@ -183,17 +180,18 @@ function runCommand(
     return
   }
   // A replacement while another server is being reinstalled would lose a second copy.
-  if (world.servers.filter(({ disk }) => disk.desired?.formed).length !== 3) return
+  if (world.servers.filter(({ disk }) => disk.state.desired?.formed).length !== 3) return
   const fresh = ADDRESSES.find((ip) => !order.includes(ip))!
   const change = order.with(event.place, fresh)
   server.addServers(change)
+  if (fresh === ADDRESSES[3]) world.server(fresh).boot()
   world.server(fresh).addServers(change)
 }
 
 type Server = World['servers'][number]
 type ServerFault = Exclude<Event, { kind: 'heal' | 'cut' | 'isolate' | 'order' | 'replace' }>
 
-function applyFault(world: World, server: Server, event: ServerFault): void {
+async function applyFault(world: World, server: Server, event: ServerFault): Promise<void> {
   switch (event.kind) {
     case 'crash':
       server.crash()
@@ -202,13 +200,13 @@ function applyFault(world: World, server: Server, event: ServerFault): void {
       server.boot()
       break
     case 'kill redis':
-      server.stopRedis()
+      server.stop('redis')
       break
     case 'kill sentinel':
-      server.stopSentinel()
+      server.stop('sentinel')
       break
     case 'restart cts-auth':
-      server.controller = undefined
+      server.killDaemon()
       if (server.up) server.boot()
       break
     case 'freeze':
@@ -219,10 +217,10 @@ function applyFault(world: World, server: Server, event: ServerFault): void {
       break
     case 'lose disk':
       // The guarantee assumes two remaining copies, so a disk is lost only while there are three.
-      if (world.findProblem(newestOrder(world)) !== undefined || !server.disk.desired) break
+      if (findClusterProblem(world, findNewestOrder(world)) !== undefined || !server.disk.state.desired) break
       server.loseDisk()
       // A machine with a new disk cannot return before its loss is noticed.
-      world.run(4000)
+      await world.run(4000)
       server.boot()
   }
 }

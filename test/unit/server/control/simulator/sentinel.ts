@@ -1,5 +1,7 @@
+import type { ClusterSecrets } from '../../../../../src/config/secrets.ts'
 import type { SentinelReport } from '../../../../../src/model/cluster/server-report.ts'
-import { type Credentials, canLogIn } from './keys.ts'
+import type { SentinelConfigParams } from '../../../../../src/server/redis/config.ts'
+import { ModelAccounts, type Password, toPassword } from './accounts.ts'
 import type { ModelRedis } from './redis.ts'
 import type { World } from './world.ts'
 
@@ -29,7 +31,13 @@ interface Failover {
 /** One Sentinel process: failure detection, votes, failovers and gossip. */
 export class ModelSentinel {
   readonly ip: string
-  credentials: Credentials
+  readonly accounts: ModelAccounts
+  /** `auth-pass` and `sentinel-pass` */
+  redisPassword: Password
+  peerPassword: Password
+  readonly onlyTls: boolean
+  /** True until cts-auth shortens the INFO period. */
+  isSlow = true
   master: string
   epoch: number
   currentEpoch: number
@@ -41,21 +49,17 @@ export class ModelSentinel {
   private attempted = Number.NEGATIVE_INFINITY
   private readonly instances = new Map<string, Instance>()
 
-  constructor(options: {
-    ip: string
-    credentials: Credentials
-    master: string
-    epoch: number
-    votedEpoch: number
-    order: readonly string[]
-  }) {
-    this.ip = options.ip
-    this.credentials = options.credentials
+  constructor(options: SentinelConfigParams & { secrets: ClusterSecrets }) {
+    this.ip = options.address
+    this.accounts = new ModelAccounts(options.secrets)
+    this.redisPassword = toPassword(options.secrets.sentinel)
+    this.peerPassword = this.redisPassword
+    this.onlyTls = options.onlyTls
     this.master = options.master
     this.epoch = options.epoch
     this.votedEpoch = Math.max(options.epoch, options.votedEpoch)
     this.currentEpoch = this.votedEpoch
-    this.others = new Set(options.order.filter((ip) => ip !== options.ip))
+    this.others = new Set(options.order.filter((ip) => ip !== options.address))
     this.replicas = new Set(options.order.filter((ip) => ip !== options.master))
   }
 
@@ -69,17 +73,24 @@ export class ModelSentinel {
       : this.master
   }
 
-  private redis(world: World, ip: string): ModelRedis | undefined {
+  /** Returns the Redis at this address, if it responds and accepts this Sentinel. */
+  connect(world: World, ip: string): ModelRedis | undefined {
     if (!world.reachable(this.ip, ip)) return undefined
     const { redis } = world.server(ip)
-    return redis?.answers(world.now) && canLogIn(this, redis) ? redis : undefined
+    const isAccepted =
+      redis?.onlyTls === this.onlyTls && redis.accounts.sentinel.includes(this.redisPassword.hash)
+    return isAccepted && redis.answers(world.now) ? redis : undefined
   }
 
   private peers(world: World): ModelSentinel[] {
-    return [...this.others].flatMap((ip) => {
+    const peers: ModelSentinel[] = []
+    for (const ip of this.others) {
       const { sentinel } = world.server(ip)
-      return sentinel && world.reachable(this.ip, ip) && canLogIn(this, sentinel) ? [sentinel] : []
-    })
+      const isAccepted =
+        sentinel?.onlyTls === this.onlyTls && sentinel.accounts.sentinel.includes(this.peerPassword.hash)
+      if (isAccepted && world.reachable(this.ip, ip)) peers.push(sentinel)
+    }
+    return peers
   }
 
   private pollInstances(world: World): void {
@@ -102,7 +113,7 @@ export class ModelSentinel {
         }
         this.instances.set(ip, known)
       }
-      const redis = this.redis(world, ip)
+      const redis = this.connect(world, ip)
       if (!redis) continue
       known.respondedAt = now
       if (redis.loading(now) || now - known.polledAt < INFO_PERIOD_MS) continue
@@ -184,7 +195,7 @@ export class ModelSentinel {
     this.start(world, true)
   }
 
-  private vote(epoch: number, candidate: string, now: number): string {
+  vote(epoch: number, candidate: string, now: number): string {
     this.currentEpoch = Math.max(this.currentEpoch, epoch)
     if (this.votedEpoch < epoch && this.currentEpoch <= epoch) {
       this.votedEpoch = epoch
@@ -212,16 +223,16 @@ export class ModelSentinel {
       }
       failover.promoted = this.choose(world)
       if (failover.promoted === undefined) this.failover = undefined
-      else this.redis(world, failover.promoted)?.promote(world)
+      else this.connect(world, failover.promoted)?.promote(world)
       return
     }
     const known = this.instances.get(failover.promoted)
     if (known?.info.role !== 'master') {
-      this.redis(world, failover.promoted)?.promote(world)
+      this.connect(world, failover.promoted)?.promote(world)
       return
     }
     for (const ip of this.replicas) {
-      if (ip !== failover.promoted) this.redis(world, ip)?.follow(failover.promoted)
+      if (ip !== failover.promoted) this.connect(world, ip)?.follow(failover.promoted)
     }
     this.epoch = failover.epoch
     this.switchMaster(failover.promoted)
@@ -231,7 +242,7 @@ export class ModelSentinel {
   private choose(world: World): string | undefined {
     const good = [...this.replicas].filter((ip) => {
       const known = this.instances.get(ip)
-      return known && !this.down(world, ip) && this.redis(world, ip) && known.info.priority > 0
+      return known && !this.down(world, ip) && this.connect(world, ip) && known.info.priority > 0
     })
     const info = (ip: string) => this.instances.get(ip)!.info
     return good.sort((a, b) => info(a).priority - info(b).priority || info(b).offset - info(a).offset)[0]
@@ -240,7 +251,7 @@ export class ModelSentinel {
   private fixReplicas(world: World): void {
     for (const ip of this.replicas) {
       const known = this.instances.get(ip)
-      const redis = this.redis(world, ip)
+      const redis = this.connect(world, ip)
       if (!known || !redis || this.down(world, ip)) continue
       const rival = known.info.role === 'master' && world.now - known.roleSince > ROLE_FIX_MS
       const followsWrongMaster =
@@ -251,7 +262,7 @@ export class ModelSentinel {
     }
   }
 
-  report(world: World): SentinelReport {
+  report(world: World): Omit<SentinelReport, 'noQuorumMs'> {
     const quorum = this.peers(world).length + 1 >= this.majority
     const localPriority = this.replicas.has(this.ip) ? this.instances.get(this.ip)?.info.priority : undefined
     return {
@@ -261,7 +272,8 @@ export class ModelSentinel {
       others: this.others.size,
       knows: [...new Set([...this.replicas, ...this.others])],
       quorum,
-      noQuorumMs: quorum ? 0 : 1000,
+      slow: this.isSlow,
+      onlyTls: this.onlyTls,
       ...(localPriority === undefined ? {} : { ownPriority: localPriority }),
       tilt: false,
       failover: this.failover !== undefined,

@@ -1,25 +1,27 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
-import type { ControlDecisionInput } from '../../../../../src/server/control/decide/types.ts'
-import { freeTextReason } from '../../../../support/server/model/reports.ts'
+import { decideNextAction } from '../../../../src/server/control/decide/decide.ts'
+import type { ControlDecisionInput } from '../../../../src/server/control/decide/types.ts'
+import { freeTextReason } from '../../../support/server/model/reports.ts'
+import { INTERRUPTIONS, runOperation } from './simulator/every-step.ts'
 import {
   anyCanceledChange,
   anyInterruptedChange,
   type InterruptedChange,
   runInterruptedChange,
-} from '../simulator/interrupted.ts'
-import { anyScenario, runScenario, type Scenario } from '../simulator/scenario.ts'
+} from './simulator/interrupted.ts'
+import { OPERATIONS } from './simulator/operations.ts'
+import { anyScenario, runScenario, type Scenario } from './simulator/scenario.ts'
 
 const SEEDS = [1, 2, 3, 4]
 const SCENARIOS_PER_SEED = 60
 
 test.each(SEEDS)(
   'after any faults the servers converge on one master with every acknowledged write (seed %i)',
-  (seed) => {
-    fc.assert(
-      fc.property(anyScenario, (scenario) => {
-        expect(runScenario(scenario)).toEqual([])
+  async (seed) => {
+    await fc.assert(
+      fc.asyncProperty(anyScenario, async (scenario) => {
+        expect(await runScenario(scenario)).toEqual([])
       }),
       { numRuns: SCENARIOS_PER_SEED, seed },
     )
@@ -115,23 +117,25 @@ const regressions: readonly (readonly [title: string, Scenario])[] = [
   ],
 ]
 
-test.each(regressions)('%s', (_, scenario) => {
-  expect(runScenario(scenario)).toEqual([])
+test.each(regressions)('%s', async (_, scenario) => {
+  expect(await runScenario(scenario)).toEqual([])
 })
 
 /** Returns the violations of the first generated scenario in which this decision function fails. */
-function findViolations(rule: (view: ControlDecisionInput) => ReturnType<typeof decideNextAction>): string[] {
-  const found = fc.check(
-    fc.property(anyScenario, (scenario) => runScenario(scenario, rule).length === 0),
+async function findViolations(
+  rule: (view: ControlDecisionInput) => ReturnType<typeof decideNextAction>,
+): Promise<string[]> {
+  const found = await fc.check(
+    fc.asyncProperty(anyScenario, async (scenario) => (await runScenario(scenario, rule)).length === 0),
     { numRuns: 100, seed: 1, endOnFailure: true },
   )
   return found.counterexample
-    ? runScenario(found.counterexample[0], rule).filter((line) => / FAULT /.test(line))
+    ? (await runScenario(found.counterexample[0], rule)).filter((line) => / FAULT /.test(line))
     : []
 }
 
-test('the simulation catches a rule that always makes the first server the master', () => {
-  const violations = findViolations((view) => {
+test('the simulation catches a rule that always makes the first server the master', async () => {
+  const violations = await findViolations((view) => {
     const decision = decideNextAction(view)
     const { redis, desired } = view.mine
     if (!desired?.formed || redis?.role !== 'replica') return decision
@@ -145,8 +149,8 @@ test('the simulation catches a rule that always makes the first server the maste
   expect(violations.join('\n')).toMatch(/FAULT/)
 })
 
-test('the simulation catches a rule that holds no election after a full stop', () => {
-  const violations = findViolations((view) => {
+test('the simulation catches a rule that holds no election after a full stop', async () => {
+  const violations = await findViolations((view) => {
     const decision = decideNextAction(view)
     return decision.action.do === 'promote'
       ? { action: { do: 'nothing' }, reason: freeTextReason('no election') }
@@ -155,19 +159,19 @@ test('the simulation catches a rule that holds no election after a full stop', (
   expect(violations.join('\n')).toMatch(/not healthy after/)
 })
 
-test('a proposal is applied even if cts-auth processes are killed', () => {
-  fc.assert(
-    fc.property(anyInterruptedChange, (scenario) => {
-      expect(runInterruptedChange(scenario)).toEqual([])
+test('a proposal is applied even if cts-auth processes are killed', async () => {
+  await fc.assert(
+    fc.asyncProperty(anyInterruptedChange, async (scenario) => {
+      expect(await runInterruptedChange(scenario)).toEqual([])
     }),
     { numRuns: 150, seed: 1 },
   )
 })
 
-test('a canceled proposal is applied everywhere or nowhere, even if cts-auth processes are killed', () => {
-  fc.assert(
-    fc.property(anyCanceledChange, (scenario) => {
-      expect(runInterruptedChange(scenario)).toEqual([])
+test('a canceled proposal is applied everywhere or nowhere, even if cts-auth processes are killed', async () => {
+  await fc.assert(
+    fc.asyncProperty(anyCanceledChange, async (scenario) => {
+      expect(await runInterruptedChange(scenario)).toEqual([])
     }),
     { numRuns: 100, seed: 1 },
   )
@@ -181,11 +185,11 @@ const transientCases: readonly (readonly [title: string, InterruptedChange])[] =
   ],
 ]
 
-test.each(transientCases)('a proposal survives when %s', (_, scenario) => {
-  expect(runInterruptedChange(scenario)).toEqual([])
+test.each(transientCases)('a proposal survives when %s', async (_, scenario) => {
+  expect(await runInterruptedChange(scenario)).toEqual([])
 })
 
-test('the simulation catches a master that rejects a proposal because of a transient condition', () => {
+test('the simulation catches a master that rejects a proposal because of a transient condition', async () => {
   const rule = (view: ControlDecisionInput) => {
     const decision = decideNextAction(view)
     const [proposal] = [view.mine, ...listPeerReports(view)].flatMap((r) => (r.proposal ? [r.proposal] : []))
@@ -195,11 +199,12 @@ test('the simulation catches a master that rejects a proposal because of a trans
       reason: freeTextReason('not now'),
     }
   }
-  const found = fc.check(
-    fc.property(anyInterruptedChange, (scenario) => runInterruptedChange(scenario, rule).length === 0),
-    { numRuns: 150, seed: 1, endOnFailure: true },
-  )
-  expect(found.failed).toBe(true)
+  const switchover = OPERATIONS['a switchover']
+  const { steps } = await runOperation(switchover, 1)
+  const step = steps.findIndex((name) => name.includes('replica-priority 1'))
+  const at = { step, interruption: INTERRUPTIONS['its Redis is killed'] }
+  expect((await runOperation(switchover, 1, at)).failureLog).toEqual([])
+  expect((await runOperation(switchover, 1, at, rule)).failureLog.join('\n')).toMatch(/not now.*FAULT/s)
 })
 
 const listPeerReports = ({ peers }: ControlDecisionInput) =>
