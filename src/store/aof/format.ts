@@ -82,11 +82,13 @@ export function checkAofFile(
   const [command = '', ...args] = [...runAs, checker, path]
   return new Promise((resolve) => {
     execFile(command, args, { maxBuffer: MAX_CHECKER_OUTPUT_BYTES }, (error, output) => {
-      if (!error) return resolve('valid')
-      if (error.code !== 1) return resolve('unknown')
+      // Valkey's checker succeeds on a format that it recognizes but its server refuses to load.
       const isNewer =
-        /Can't handle RDB format version/.test(output) || (isValkey && /Wrong signature/.test(output))
-      resolve(isNewer ? 'newer-format' : 'corrupt')
+        /Can't handle RDB format version|(Foreign|Future) RDB version/.test(output) ||
+        (isValkey && /Wrong signature/.test(output))
+      if (isNewer) resolve('newer-format')
+      else if (error) resolve(error.code === 1 ? 'corrupt' : 'unknown')
+      else resolve('valid')
     })
   })
 }

@@ -76,7 +76,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   },
   'src/store/aof/format.ts': {
     why: 'redis-check-rdb',
-    literals: ["/Can't handle RDB format version/", '/Wrong signature/'],
+    literals: ["/Can't handle RDB format version|(Foreign|Future) RDB version/", '/Wrong signature/'],
   },
   'src/server/redis/config.ts': { why: 'a line of a file', literals: ['/^# settings [0-9a-f]+$/m'] },
   'src/store/history-backup-layout.ts': { why: 'file names', literals: ['/^\\d{6}\\.(base|delta|tail)$/'] },
