@@ -25,6 +25,7 @@ it.each<[string, object]>([
   ['probe diff 2h 1h', { hostname: 'probe' }],
   ['diff config 1h', { 'text-time': 'config' }],
   ['check all hostnames explain', { hostnames: 'explain' }],
+  ['check all against exclude', { 'text-endtime': 'exclude' }],
   ['config ts add notifier slack ca webhook https://x.example/y', { name: 'ca' }],
 ])('reads a later keyword as a name in: %s', (line, expected) => {
   expect(readArguments(line)).toMatchObject(expected)
