@@ -1,5 +1,5 @@
 import { yaml } from './library.ts'
-import { startsWithTag } from './tags.ts'
+import { ANY_TAG, startsWithTag } from './tags.ts'
 
 /** A place in the source at which a key, a value or a list item begins. */
 interface NodeStart {
@@ -154,11 +154,15 @@ function readToEndOfValue(rest: string, flow: string | undefined): string {
   return line.trimEnd()
 }
 
-/** `!up` is a condition, unless it introduces a block scalar, or a mapping or list in the lines below. */
+const TAGGED_KEY = new RegExp(String.raw`^${ANY_TAG} +[\w-]+:(\s|$)`)
+const LONE_TAG = new RegExp(String.raw`^${ANY_TAG}( +&\S+)?$`)
+
+/** `!up` is a condition, unless it introduces a key, a block scalar, or a value in the lines below. */
 function isTagOfBlock(value: string, source: string, { offset, key, isListItem, flow }: NodeStart): boolean {
   if (flow !== undefined) return false
   if (/^!\S*\s+[|>][+-]?$/.test(value)) return true
-  if (!/^!!?[a-z][\w./:-]*( +&\S+)?$/i.test(value)) return false
+  if (key === undefined && TAGGED_KEY.test(value)) return true
+  if (!LONE_TAG.test(value)) return false
   const line = source.slice(source.lastIndexOf('\n', offset) + 1, offset)
   if (/^(--- +)?$/.test(line)) return true
   const [, indent = '', first] = /\n( *)([^\s#])/.exec(source.slice(offset)) ?? []

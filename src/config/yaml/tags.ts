@@ -10,12 +10,15 @@ import { type YamlProblem, yaml } from './library.ts'
 const STANDARD_TAG = /^(!!(str|int|float|bool|null|map|seq|python\/\S+)|!<.*>)(\s|$)/
 /** Tags of Ansible, Home Assistant and configuration loaders. */
 const WELL_KNOWN_TAG = /^!(unsafe|vault|vault-encrypted|secret|include|env|env_var)(?=\s)/i
-const TAGGED_MAPPING = /^![a-z][\w./:-]* +\{ *[\w-]+: /i
-const POSSIBLE_TAG = /^(!(?:!?[a-z][\w./:-]*)?) +(\S.*)$/i
+/** Any other tag, including the bare `!`. */
+export const ANY_TAG = String.raw`!(?:!?\w[\w./:!-]*)?`
+/** A tag before a mapping, or before a list that continues in the next line. `! [ ` is a shell test. */
+const TAGGED_COLLECTION = new RegExp(String.raw`^(?!! [[{] )${ANY_TAG} +(\{ *[\w-]+: |\[[^\]]*$|\{$)`)
+const POSSIBLE_TAG = new RegExp(String.raw`^(${ANY_TAG}) +(\S.*)$`)
 
 /** Returns true if an unquoted value certainly starts with a tag. */
 export function startsWithTag(value: string): boolean {
-  return STANDARD_TAG.test(value) || WELL_KNOWN_TAG.test(value) || TAGGED_MAPPING.test(value)
+  return STANDARD_TAG.test(value) || WELL_KNOWN_TAG.test(value) || TAGGED_COLLECTION.test(value)
 }
 
 /** Splits a scalar whose text could also be a tag and a value, such as `!mine leaf01`. */

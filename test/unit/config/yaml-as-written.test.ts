@@ -66,6 +66,8 @@ describe('netq.yml', () => {
     ['netq-agent: {vrf: !mine mgmt, port: 2000}', '1: the tag !mine', { vrf: 'mgmt', port: 2000 }],
     ['netq-agent: !mine {vrf: mgmt}', '1: the tag !mine', { vrf: 'mgmt' }],
     ['netq-agent: !mine\n  vrf: mgmt', '2: the tag !mine', { vrf: 'mgmt' }],
+    ['netq-agent:\n  !mine vrf: mgmt\n  port: 2000', '2: the tag !mine', { vrf: 'mgmt', port: 2000 }],
+    ['netq-agent:\n  servers: !_1 [10.0.0.5,\n    10.0.0.6, 10.0.0.7]', '2: the tag !_1', { servers: THREE }],
     ['--- !mine\nnetq-agent:\n  vrf: mgmt', '2: the tag !mine', { vrf: 'mgmt' }],
     ['netq-agent:\n  servers: !mine [10.0.0.5]', '2: the tag !mine', { servers: ['10.0.0.5'] }],
     ['netq-agent:\n  servers: [10.0.0.5, !mine 10.0.0.6, 10.0.0.7]', '2: the tag !mine', { servers: THREE }],
