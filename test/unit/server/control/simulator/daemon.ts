@@ -86,10 +86,10 @@ export class SimulatedDaemon {
   }
 
   private async probe(prefix: string): Promise<LocalProbeResult> {
-    const { world, redis, sentinel } = this.process.server
+    const { world, redis, sentinel, disk } = this.process.server
     const result: { -readonly [K in keyof LocalProbeResult]: LocalProbeResult[K] } = {}
     if (sentinel) result.sentinel = sentinel.report(world)
-    if (redis?.answers(world.now)) result.redis = redis.report(world.now, prefix)
+    if (redis?.answers(world.now)) result.redis = { ...redis.report(world.now, prefix), engine: disk.engine }
     else if (redis) {
       await this.process.sleep(COMMAND_TIMEOUT_MS)
       result.redisProblem = 'redis is running, but the status check failed'

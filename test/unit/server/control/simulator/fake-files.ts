@@ -73,7 +73,7 @@ export function createFakeRedisFiles(process: FakeProcess): RedisFiles {
     handOver: async () => {},
     isRedisTlsOnly: () => disk.redisConfig?.onlyTls === true,
     updatePeerCaBundle: () => false,
-    isAofCorrupt: async () => false,
+    findAofProblem: async () => undefined,
     moveDataToArchive: () =>
       process.runStep('archive the data', () => {
         if (server.redis) world.fault(`${server.ip} moved the data of a running Redis`)

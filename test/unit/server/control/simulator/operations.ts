@@ -1,3 +1,4 @@
+import { REDIS_7, REDIS_8 } from '../../../../support/server/model/engines.ts'
 import { findClusterProblem, findLockedOutMember, findStandaloneProblem } from './health.ts'
 import { ADDRESSES, THREE, World } from './world.ts'
 
@@ -105,6 +106,13 @@ export const OPERATIONS = {
       const isPending = isUndisturbed || (daemon?.controller.stepsDown?.until ?? 0) > world.now
       return isPending && redis?.role === 'master' ? `${A} is the master` : findClusterProblem(world, THREE)
     },
+  },
+  'handing the master role to an older engine': {
+    begin(world) {
+      for (const ip of THREE) world.server(ip).disk.engine = ip === A ? REDIS_8 : REDIS_7
+    },
+    findProblem: (world) =>
+      world.server(A).redis?.role === 'master' ? `${A} is the master` : findClusterProblem(world, THREE),
   },
   'replacing a replica': replaceServer([A, B, D], B),
   'replacing the master': replaceServer([B, C, D], C),

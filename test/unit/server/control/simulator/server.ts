@@ -1,5 +1,6 @@
 import type { Keyring } from '../../../../../src/config/keyring.ts'
 import type { ClusterSecrets } from '../../../../../src/config/secrets.ts'
+import type { StoreEngine } from '../../../../../src/model/cluster/engine.ts'
 import type { PersistedClusterState } from '../../../../../src/server/peers/state-file.ts'
 import type { RedisConfigParams, SentinelConfigParams } from '../../../../../src/server/redis/config.ts'
 import { SimulatedDaemon } from './daemon.ts'
@@ -21,6 +22,8 @@ interface Disk {
   sentinelConfig?: SentinelConfigParams & { readonly secrets: ClusterSecrets }
   data: StoreData
   safetyCopy?: StoreData
+  /** Only reported: in the model, every engine loads every sync. */
+  engine?: StoreEngine
 }
 
 /** One machine: its disk, its processes, and the commands that an operator runs on it. */
