@@ -19,6 +19,7 @@ import { latency } from './latency.ts'
 import { probes } from './probes.ts'
 import { prometheus } from './prometheus.ts'
 import { reconnect } from './reconnect.ts'
+import { relay } from './relay.ts'
 import { type Bench, type BenchOptions, BenchReport } from './report.ts'
 import { scale } from './scale.ts'
 import { runThresholdSource, thresholds } from './thresholds.ts'
@@ -38,6 +39,7 @@ const benches: Record<string, Bench> = {
   reconnect,
   'large-fabric': largeFabric,
   agent,
+  relay,
   probes,
   'full-table': fullTable,
   cli,

@@ -29,6 +29,13 @@ export function readUsage(pid: number): ProcessUsage {
   }
 }
 
+/** Returns the RSS, and the part of it that is backed by no file and so shared with no other program. */
+export function readMemory(pid: number): { residentBytes: number; anonymousBytes: number } {
+  const rollup = readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8')
+  const bytes = (name: string) => 1024 * Number(new RegExp(`^${name}:\\s+(\\d+) kB$`, 'm').exec(rollup)?.[1])
+  return { residentBytes: bytes('Rss'), anonymousBytes: bytes('Anonymous') }
+}
+
 /** Throws if the service was never started. */
 export function readPid(server: LabServer, service: ServiceName): number {
   return Number(readFileSync(join(server.paths.pids, service), 'utf8').split(' ')[0])

@@ -96,6 +96,9 @@ export async function build(root) {
         )
         renameSync(`${path}.new`, path)
       }
+      const standby = join(root, 'dist', STANDBY_PROGRAM)
+      writeFileSync(`${standby}.new`, readFileSync(join(root, 'src/cmd', STANDBY_PROGRAM)))
+      renameSync(`${standby}.new`, standby)
       // The chunks of earlier builds would be served and packaged.
       for (const name of readdirSync(join(root, 'dist/web')))
         if (!outputs[0].outputFiles.some(({ path }) => basename(path) === name))
@@ -119,6 +122,9 @@ export async function build(root) {
   removeStaleBundles(root, entries)
   writeFileSync(stampPath(root), digest)
 }
+
+/** The one program of src/cmd that is copied, not bundled. */
+const STANDBY_PROGRAM = 'netq-standby.pl'
 
 const CLI_LOADER = 'scripts/cli-loader.cjs'
 

@@ -11,10 +11,10 @@ import { createProblem } from '../model/messages/problem.ts'
 import type { QueryRequest } from '../model/protocol/local-api.ts'
 import { TOKEN_USE_PATH } from '../model/protocol/token-use.ts'
 import { Daemon, type DaemonDeps, startLoop } from '../platform/daemon/daemon.ts'
+import { Standby } from '../platform/daemon/standby.ts'
 import { loadPeerAccountReader, loadPeerCredentialsReader } from '../platform/native/ffi.ts'
 import { toVrfDevice } from '../platform/native/vrf.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
-import { listenOnPublicSocket } from '../platform/net/unix-listen.ts'
 import { ReadAuthorizer } from '../query/access/read-authorizer.ts'
 import { MetricsEndpoint } from '../query/metrics/endpoint.ts'
 import { readNodeCredentials } from '../query/relay/node-credentials.ts'
@@ -39,18 +39,36 @@ const TOKEN_USE_INTERVAL_MS = 60_000
 /** Per local user. A script may start hundreds of `netq` processes. */
 const MAX_USER_REQUESTS_PER_SECOND = 500
 
-/** netqd: serves queries from the local store on a telemetry server, and relays them on a node. */
-export class QueryDaemon extends Daemon {
+interface QueryDaemonDeps extends DaemonDeps {
+  /** The environment, if the daemon has the process to itself. Without it, it never goes on standby. */
+  readonly env?: NodeJS.ProcessEnv
+}
+
+/**
+ * netqd: serves queries from the local store on a telemetry server. On a node it relays them, and goes on
+ * standby when idle.
+ */
+export class QueryDaemon extends Daemon<QueryDaemonDeps> {
   private readonly dispatcher: QueryDispatcher
   private relay: QueryRelay | undefined
+  /** The server that answered last before the standby. */
+  private lastServer: string | undefined
 
-  constructor(deps: DaemonDeps) {
+  constructor(deps: QueryDaemonDeps) {
     super(deps)
     this.dispatcher = new QueryDispatcher(deps.paths, deps.address, deps.log)
   }
 
   async start(): Promise<void> {
     const { paths, address, bindAddress, log, systemd, shutdownHooks } = this.deps
+    const standby = new Standby({
+      log,
+      shutdownHooks,
+      socketPath: paths.netqdSocket,
+      residentFile: paths.serviceSecrets,
+      env: this.deps.env ?? { NETQ_IDLE_SECONDS: '0' },
+    })
+    this.lastServer = standby.savedState
     shutdownHooks.add('Redis connection', () => this.dispatcher.close())
     const auditAccess = new AuditAccessPolicy(paths, await loadPeerAccountReader())
     const shared = {
@@ -91,7 +109,7 @@ export class QueryDaemon extends Daemon {
     const server = createServer(shared.latency.serve(access.anonymousReaders.serve(local)))
     limitConnectionsPerUser(server, peerOf, serviceUid, MAX_USER_REQUESTS_PER_SECOND)
     logThrottledClients(server, 'Unix socket', log)
-    await listenOnPublicSocket(server, paths.netqdSocket)
+    await standby.listen(server)
     shutdownHooks.add('Unix socket', () => {
       server.close()
       server.closeAllConnections()
@@ -114,11 +132,6 @@ export class QueryDaemon extends Daemon {
     const httpsServer = createQueryHttpsServer({ paths, address, bindAddress, log }, rpc, rest)
     shutdownHooks.add('HTTPS server', () => httpsServer.close())
     startLoop(this.deps, 'HTTPS server', () => httpsServer.reloadCertificate())
-    startLoop(this.deps, 'self-check', async () => {
-      await callDaemon(paths.netqdSocket, '/v1/alive')
-      systemd.alive()
-      return SELF_CHECK_INTERVAL_MS
-    })
     startLoop(this.deps, 'key index', async () => {
       if (!existsSync(paths.serviceSecrets)) return STORE_RETRY_MS
       return this.dispatcher.maintainIndex().catch((error: unknown) => {
@@ -128,7 +141,15 @@ export class QueryDaemon extends Daemon {
       })
     })
     await systemd.ready()
-    log.info(`started, version ${VERSION}`)
+    log.info(standby.hasResumed ? 'resumed' : `started, version ${VERSION}`)
+    // Started last, so that it stops first. It enters standby between its own requests, which would end it.
+    startLoop(this.deps, 'self-check', async (signal) => {
+      await callDaemon(paths.netqdSocket, '/v1/alive')
+      systemd.alive()
+      if (signal.aborted) return 0
+      const untilIdleMs = standby.enterIfIdle(this.relay?.preferredServer ?? this.lastServer)
+      return Math.min(untilIdleMs, SELF_CHECK_INTERVAL_MS)
+    })
   }
 
   /** Uses the local store once cts-auth has set up this host as a server; otherwise relays to a server. */
@@ -147,6 +168,7 @@ export class QueryDaemon extends Daemon {
     this.relay = new QueryRelay(currentServers, knownServers, log, toVrfDevice(vrf), () =>
       readNodeCredentials(paths),
     )
+    this.relay.preferredServer = this.lastServer
     return this.relay.show(request)
   }
 }

@@ -9,4 +9,4 @@ setFlagsFromString('--heap-growing-percent=40')
 // A worker that streams rows has a small live heap, which V8 would otherwise collect ten times per second.
 setFlagsFromString('--initial-old-space-size=64')
 
-runDaemon(createLog('netqd'), (deps) => new QueryDaemon(deps))
+runDaemon(createLog('netqd'), (deps) => new QueryDaemon({ ...deps, env: process.env }))

@@ -43,6 +43,13 @@ async function expectAcknowledged(): Promise<void> {
   await until('changes are acknowledged again', () => load.acknowledgedSince(now))
 }
 
+async function waitForIdleNetqd(): Promise<void> {
+  await until('netqd on the switch is idle', async () => {
+    const { out } = await on('switch').system('systemctl', 'show', '--property=StatusText', 'netqd')
+    return out.startsWith('StatusText=Idle')
+  })
+}
+
 /** Expects healthy servers, no failed units, and new acknowledgments. */
 async function expectClusterHealthy(...names: string[]): Promise<void> {
   for (const name of names) await expectTable(on(name))
@@ -73,6 +80,13 @@ function defineTests() {
     await Promise.all(
       set.machines.map((machine) => installOn(machine, machine.name === 'switch' ? 'node' : 'server')),
     )
+    // The guide's commands then find netqd idle on the switch. On a server the setting has no effect.
+    const dropIn = '/etc/systemd/system/netqd.service.d'
+    const script = `mkdir ${dropIn} && printf '[Service]\\nEnvironment=NETQ_IDLE_SECONDS=1\\n' > ${dropIn}/idle.conf &&
+      systemctl daemon-reload && systemctl restart netqd`
+    for (const name of ['switch', 'ts01'])
+      expect(await on(name).system('sh', '-c', script)).toMatchObject({ status: 0 })
+    await waitForIdleNetqd()
     await expectHealthy(set.machines)
   }, 300_000)
 
@@ -82,6 +96,30 @@ function defineTests() {
     load = new Load({ kind: 'agent', count: 3, servers, folder: join(folder, 'load') }, set.outside)
     load.start()
     await expectAcknowledged()
+  })
+
+  it('an idle netqd on the switch behaves as a running service', async () => {
+    const node = on('switch')
+    const systemctl = async (...args: string[]) => (await node.system('systemctl', ...args)).out.trim()
+    const show = (property: string) => systemctl('show', '--value', `--property=${property}`, 'netqd')
+    const query = () => node.system('runuser', '-u', 'nobody', '--', 'netq', 'switch', 'show', 'agents')
+    await until('the switch is shown', async () => /^switch +Fresh /m.test((await query()).out))
+    await waitForIdleNetqd()
+    const [pid, ping] = [await show('MainPID'), await show('WatchdogTimestampMonotonic')]
+    expect(await systemctl('status', 'netqd')).toMatch(/Active: active \(running\).*Status: "Idle/s)
+    await until('it feeds the watchdog', async () => (await show('WatchdogTimestampMonotonic')) !== ping)
+    expect(await query()).toMatchObject({ status: 0, err: '' })
+    await waitForIdleNetqd()
+    expect((await node.type('cumulus', 'netq __complete swi')).out).toContain('switch\n')
+    expect([await show('MainPID'), await show('NRestarts')]).toEqual([pid, '0'])
+
+    await waitForIdleNetqd()
+    await systemctl('stop', 'netqd')
+    expect(await query()).toMatchObject({ status: 2, err: expect.stringContaining('does not exist') })
+    expect([await systemctl('is-active', 'netqd'), await show('Result')]).toEqual(['inactive', 'success'])
+    await systemctl('start', 'netqd')
+    expect(await query()).toMatchObject({ status: 0, err: '' })
+    expect((await on('ts01').system('journalctl', '--unit=netqd')).out).not.toContain('releasing memory')
   })
 
   it('Checking HA Mode Status, and Restarting HA Mode Services', async () => {

@@ -59,6 +59,11 @@ function defineTests() {
     await serves()
   })
 
+  it("hide a new server's backups from the netqd that the node already ran", async () => {
+    const listing = ['nsenter', '--target', await pidOf('netqd'), '--mount', 'stat', '--format=%a']
+    expect((await machine.system(...listing, '/var/log/backup')).out).toBe('0\n')
+  })
+
   it('install into an image chroot without /proc', () => {
     const names = ['upper', 'work', 'root'].map((name) => join(folder, 'image', name))
     for (const place of names) mkdirSync(place, { recursive: true })

@@ -44,8 +44,11 @@ if [ "$funcstack[1]" = _netq ]; then _netq "$@"; else compdef _netq netq; fi
 `,
 }
 
-/** Keeps the prompt responsive. If the lookup times out, keywords are still offered. */
-const LOOKUP_TIMEOUTS = { firstByteTimeoutMs: 1000, processingTimeoutMs: 5000 }
+/**
+ * Keeps the prompt responsive, but lets an idle netqd resume on a switch's slow CPU. If the lookup times out,
+ * keywords are still offered.
+ */
+const LOOKUP_TIMEOUTS = { firstByteTimeoutMs: 3000, processingTimeoutMs: 5000 }
 
 /**
  * Returns completions for the last word, which may be empty. `words` follow `netq` and are split as bash

@@ -81,7 +81,7 @@ export class QueryRelay {
   private readonly https: PinnedHttpsClient
   private readonly readCredentials: () => NodeCredentials
   /** The server that handled the previous query. */
-  private preferredServer: string | undefined
+  preferredServer: string | undefined
 
   /**
    * @param listServers returns the current servers, at least one
