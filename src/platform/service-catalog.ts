@@ -66,6 +66,8 @@ export const SERVICE_CATALOG = {
     package: 'netq-ts',
     unit: 'cts-auth',
     log: 'var/log/cts/cts-auth.log',
+    // V8 keeps growing the young generation of a process that polls, up to 128 MB of garbage.
+    nodeOptions: ['--max-semi-space-size=4'],
     rootGroup: 'netqd',
     umask: '0027',
     stopTimeoutS: 15,
@@ -86,6 +88,8 @@ export const SERVICE_CATALOG = {
     package: 'netq-ts',
     unit: 'netq-notifier',
     log: 'var/log/cts/netq-notifier.log',
+    // As for cts-auth, with room for a batch of samples.
+    nodeOptions: ['--max-semi-space-size=8'],
     optional: true,
     directories: { '/var/lib/cts/notifier': 0o755 },
     stopTimeoutS: 10,
