@@ -65,6 +65,7 @@ export class QueryDaemon extends Daemon<QueryDaemonDeps> {
       log,
       shutdownHooks,
       socketPath: paths.netqdSocket,
+      idleMarker: paths.netqdIdleMarker,
       residentFile: paths.serviceSecrets,
       env: this.deps.env ?? { NETQ_IDLE_SECONDS: '0' },
     })

@@ -2,10 +2,10 @@
 # listening socket without accepting, and executes the daemon again when a client connects or a file appears.
 # It is Perl because every Debian system has it, and an empty Node.js program takes ten times the memory.
 #
-# Usage: perl netq-standby.pl <descriptor> <socket path> <file> <command>...
+# Usage: perl netq-standby.pl <descriptor> <socket path> <idle marker> <file> <command>...
 use strict;
 
-my ($fd, $socket_path, $wake_file, @command) = @ARGV;
+my ($fd, $socket_path, $idle_marker, $wake_file, @command) = @ARGV;
 my ($POLL_INTERVAL_S, $POLLS_PER_HEARTBEAT) = (1, 5);
 # From the kernel headers; identical on x86-64 and arm64. The Socket module is not on every system.
 my ($AF_UNIX, $SOCK_DGRAM, $MSG_DONTWAIT) = (1, 2, 0x40);
@@ -25,7 +25,7 @@ sub write_heartbeat {
 	print $file "idle $_[0]\n";
 }
 
-$SIG{TERM} = $SIG{INT} = sub { unlink $socket_path; exit 0 };
+$SIG{TERM} = $SIG{INT} = sub { unlink $socket_path, $idle_marker; exit 0 };
 
 vec(my $descriptors = '', $fd, 1) = 1;
 # Without its socket file the daemon cannot be reached, and must get to fail its own check.

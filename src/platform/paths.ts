@@ -106,6 +106,8 @@ export function resolvePaths(root: string) {
     /** The proxy variables of the running notifier, for `netq config ts notifier test`. */
     notifierProxyEnvironment: under('run/netq/netq-notifier-proxy.json'),
     netqdSocket: under('run/netq/netqd.sock'),
+    /** Exists while netqd is idle or resuming, and so needs longer to respond. */
+    netqdIdleMarker: under('run/netq/netqd.idle'),
     /** The first socket is public and read-only; the second is for administrators. */
     ctsAuthSocket: under('run/cts/cts-auth.sock'),
     ctsAdminSocket: under('run/cts/cts-auth-admin.sock'),

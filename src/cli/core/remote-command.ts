@@ -1,5 +1,6 @@
 /** Sends a command to netqd or cts-auth, with fallback to other servers, and prints the response. */
 
+import { existsSync } from 'node:fs'
 import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import { HTTP_RETRY_STATUS } from '../../model/messages/problem.ts'
 import { EXIT_LINE_PREFIX, EXIT_NEEDS_CONFIRMATION } from '../../model/protocol/local-api.ts'
@@ -93,6 +94,8 @@ export async function fetchQueryJson<T>(
 type RemoteCommand = Extract<CliCommand, { handledBy: 'netqd' | 'cts-auth' }>
 
 const FIRST_BYTE_TIMEOUT_MS = 5000
+/** Added for an idle netqd, whose start takes many seconds on a switch with a busy CPU. */
+const RESUME_TIMEOUT_MS = 25_000
 const NEWLINE = 10
 
 /** Time to keep retrying after a daemon reports that it is restarting. */
@@ -152,17 +155,12 @@ async function sendCommand(
     // A console user has the permissions of the session, not those of this process.
     const sockets =
       command.mutates && context.session === undefined ? [paths.ctsAdminSocket, publicSocket] : [publicSocket]
+    const isIdle = command.handledBy === 'netqd' && existsSync(paths.netqdIdleMarker)
+    const timeoutMs = (command.timeoutMs ?? FIRST_BYTE_TIMEOUT_MS) + (isIdle ? RESUME_TIMEOUT_MS : 0)
     let response: DaemonResponse
     try {
       response = await postWithRetry(sockets, (socket) =>
-        postToDaemon(
-          socket,
-          path,
-          body,
-          command.timeoutMs ?? FIRST_BYTE_TIMEOUT_MS,
-          session,
-          context.clientAddress,
-        ),
+        postToDaemon(socket, path, body, timeoutMs, session, context.clientAddress),
       )
     } catch (error) {
       if (!(error instanceof DaemonConnectError)) throw error

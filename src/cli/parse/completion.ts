@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import type { CompletionNames, QueryRequest } from '../../model/protocol/local-api.ts'
 import { COMPLETION_QUERY, SNAPSHOT_COMPLETION_ARGUMENT } from '../../model/queries/specs.ts'
 import { readBodyText } from '../../platform/net/body.ts'
@@ -44,11 +45,10 @@ if [ "$funcstack[1]" = _netq ]; then _netq "$@"; else compdef _netq netq; fi
 `,
 }
 
-/**
- * Keeps the prompt responsive, but lets an idle netqd resume on a switch's slow CPU. If the lookup times out,
- * keywords are still offered.
- */
-const LOOKUP_TIMEOUTS = { firstByteTimeoutMs: 3000, processingTimeoutMs: 5000 }
+/** Keeps the prompt responsive. If the lookup times out, keywords are still offered. */
+const LOOKUP_TIMEOUTS = { firstByteTimeoutMs: 1000, processingTimeoutMs: 5000 }
+/** An idle netqd has to load first. */
+const IDLE_LOOKUP_TIMEOUTS = { ...LOOKUP_TIMEOUTS, firstByteTimeoutMs: 5000 }
 
 /**
  * Returns completions for the last word, which may be empty. `words` follow `netq` and are split as bash
@@ -147,7 +147,7 @@ async function fetchNames(lookup: NameLookup, target: CliTarget): Promise<readon
       path: fromNetqd ? '/v1/show' : lookup.path,
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(fromNetqd ? lookup.body : {}),
-      ...LOOKUP_TIMEOUTS,
+      ...(fromNetqd && existsSync(paths.netqdIdleMarker) ? IDLE_LOOKUP_TIMEOUTS : LOOKUP_TIMEOUTS),
     })
     const text = await readBodyText(response.body, Number.POSITIVE_INFINITY)
     if (response.status !== 200) return []

@@ -1,4 +1,4 @@
-import { accessSync, constants, existsSync, rmSync } from 'node:fs'
+import { accessSync, constants, existsSync, rmSync, writeFileSync } from 'node:fs'
 import type { Server, Socket } from 'node:net'
 import { join } from 'node:path'
 import { toPrintable } from '../../text/format/table.ts'
@@ -26,6 +26,8 @@ function readIdleTimeoutMs({ NETQ_IDLE_SECONDS: text }: NodeJS.ProcessEnv): numb
 
 interface StandbyOptions extends Pick<DaemonDeps, 'log' | 'shutdownHooks'> {
   readonly socketPath: string
+  /** This file tells clients to allow for the daemon's start. */
+  readonly idleMarker: string
   /** The daemon stays in memory while this file exists, and resumes when it appears. */
   readonly residentFile: string
   /** The process's environment. The variables that the previous run passed in it are removed. */
@@ -62,7 +64,7 @@ export class Standby {
 
   /** Listens on the socket of the previous run, or else on a new one that is open to all users. */
   async listen(server: Server): Promise<void> {
-    const { socketPath, shutdownHooks } = this.options
+    const { socketPath, idleMarker, shutdownHooks } = this.options
     const [calls, peerOf] = await Promise.all([loadExecCalls(), loadPeerCredentialsReader()])
     server.on('connection', (socket: Socket) => {
       // The daemon's check of itself is no use.
@@ -80,6 +82,7 @@ export class Standby {
       shutdownHooks.add('socket file', () => rmSync(socketPath, { force: true }))
     }
     await listenOnPublicSocket(server, socketPath, inherited)
+    rmSync(idleMarker, { force: true })
     this.listener = { fd: (server as unknown as { _handle: { fd: number } })._handle.fd, calls }
     this.lastUsedAt = performance.now()
   }
@@ -92,7 +95,7 @@ export class Standby {
    */
   enterIfIdle(state: string | undefined): number {
     const { listener, timeoutMs } = this
-    const { log, socketPath, residentFile, env } = this.options
+    const { log, socketPath, idleMarker, residentFile, env } = this.options
     if (!listener || existsSync(residentFile)) return Number.POSITIVE_INFINITY
     if (this.openConnections > 0) return timeoutMs
     const remainingMs = this.lastUsedAt + timeoutMs - performance.now()
@@ -103,9 +106,12 @@ export class Standby {
     const nextEnv = { ...env, NETQ_STANDBY_FD: String(fd), NETQ_STANDBY_STATE: state, PERL_BADLANG: '0' }
     try {
       accessSync(STANDBY_PROGRAM, constants.R_OK)
+      writeFileSync(idleMarker, '')
       log.info(`idle for ${timeoutMs / 1000} s; releasing memory until the next query`)
-      return calls.exec([PERL, STANDBY_PROGRAM, String(fd), socketPath, residentFile, ...daemon], nextEnv, fd)
+      const files = [socketPath, idleMarker, residentFile]
+      return calls.exec([PERL, STANDBY_PROGRAM, String(fd), ...files, ...daemon], nextEnv, fd)
     } catch (error) {
+      rmSync(idleMarker, { force: true })
       log.warning(`staying in memory: ${errorMessage(error)}`)
       this.timeoutMs = Number.POSITIVE_INFINITY
       return this.timeoutMs

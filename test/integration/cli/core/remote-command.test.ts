@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process'
-import { existsSync, mkdirSync } from 'node:fs'
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createServer } from 'node:net'
-import { dirname } from 'node:path'
+import { dirname, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { EXIT_STATUS } from '../../../../src/model/messages/exit-status.ts'
 import { createProblem, PROBLEM_CONTENT_TYPE } from '../../../../src/model/messages/problem.ts'
@@ -267,12 +267,24 @@ describe('on a server', () => {
     )
   })
 
-  it('waits longer after a 102 Processing response', async () => {
+  it('waits longer after a 102 Processing response, and for an idle netqd', async () => {
     await startDaemon(netqd(), (_recorded, response) => {
       response.writeProcessing()
       setTimeout(() => response.end('all routes\n'), 5500)
     })
-    expect(await checkout.run(['show', 'agents'])).toEqual({ status: 0, out: 'all routes\n', err: '' })
+    const idle = resolvePaths(join(checkout.root, 'idle'))
+    await startDaemon(idle.netqdSocket, ({ body }, response) => {
+      const isQuery = body.question === 'agents'
+      setTimeout(() => response.end(isQuery ? 'resumed\n' : '["leaf01"]'), isQuery ? 5500 : 1500)
+    })
+    writeFileSync(idle.netqdIdleMarker, '')
+    const results = await Promise.all([
+      checkout.run(['show', 'agents']),
+      checkout.run(['show', 'agents'], { NETQ_ROOT: idle.root }),
+      checkout.run(['__complete', 'lea'], { NETQ_ROOT: idle.root }),
+    ])
+    const outputs = ['all routes\n', 'resumed\n', 'leaf01\n']
+    expect(results).toEqual(outputs.map((out) => ({ status: 0, out, err: '' })))
   })
 
   it.each([

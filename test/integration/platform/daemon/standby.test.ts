@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSyn
 import type { RequestListener } from 'node:http'
 import { createServer, type Server } from 'node:https'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { findNetworkBlocker } from '../../../../lab/cluster/netns.ts'
@@ -65,7 +65,9 @@ test('resumes for a query, stays until its response ends, and remembers the serv
   })
   start()
   await waitUntilIdle()
+  expect(existsSync(paths.netqdIdleMarker)).toBe(true)
   const slow = await query()
+  expect(existsSync(paths.netqdIdleMarker)).toBe(false)
   expect(slow.warning).toContain('netqd is not running on that server')
   await delay(6 * IDLE_MS)
   expect(isIdle()).toBe(false)
@@ -109,7 +111,7 @@ test('feeds the watchdog of systemd and of a container while idle, and stops cle
     await until('the heartbeat changes', () => readFileSync(heartbeat, 'utf8').startsWith('idle'))
     expect(systemd.count('WATCHDOG=1')).toBeGreaterThan(0)
     expect(systemd.lines).toContain('STATUS=Idle; resumes with the next query')
-    expect([await netqd.stop(), existsSync(paths.netqdSocket)]).toEqual([0, false])
+    expect([await netqd.stop(), readdirSync(dirname(paths.netqdSocket))]).toEqual([0, []])
   } finally {
     systemd.close()
   }
