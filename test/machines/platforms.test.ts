@@ -31,11 +31,14 @@ const LOGIN_SCRIPT = `
   const cookie = (await logIn('s3cret')).headers.get('set-cookie').split(';')[0]
   console.log(refused.status, (await fetch(origin + '/console/cluster', { headers: { cookie } })).status)`
 
-/** Diverts the package's Node.js, so that the real units start it through qemu. */
+/**
+ * Diverts the package's Node.js, so that the real units start it through qemu. netqd stays in memory, because
+ * it would resume without qemu.
+ */
 const EMULATE_SCRIPT = `
   dpkg-divert --no-rename --divert /usr/lib/netq/node.arm64 --add /usr/lib/netq/node
   mkdir -p /usr/lib/netq
-  printf '#!/bin/sh\\nexec qemu-aarch64 /usr/lib/netq/node.arm64 "$@"\\n' > /usr/lib/netq/node
+  printf '#!/bin/sh\\nNETQ_IDLE_SECONDS=0 exec qemu-aarch64 /usr/lib/netq/node.arm64 "$@"\\n' > /usr/lib/netq/node
   chmod +x /usr/lib/netq/node`
 
 const blocker = findMachineBlocker()

@@ -120,7 +120,9 @@ test('the tarball contains the programs and their licenses, and depends on the p
   const programs = globSync('*.ts', { cwd: join(checkout, 'src/cmd') }).map((file) =>
     file === 'netq.ts' ? 'dist/netq.cjs' : `dist/${file.replace(/\.ts$/, '.js')}`,
   )
-  expect(packedFiles).toEqual(expect.arrayContaining([...programs, 'dist/web/console.js', 'LICENSE']))
+  expect(packedFiles).toEqual(
+    expect.arrayContaining([...programs, 'dist/netq-standby.pl', 'dist/web/console.js', 'LICENSE']),
+  )
   expect(packedFiles.filter((file) => /^(test|src|lab|bench|web)\/|\.tsx?$|bench|fault/.test(file))).toEqual(
     [],
   )
