@@ -1,8 +1,10 @@
 import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { expect } from 'vitest'
 import type { LabServer } from '../../lab/cluster/server.ts'
+import { atBreakpoint, BREAKPOINT_HOOK } from './breakpoint.ts'
 import type { TestCluster } from './cluster.ts'
-import { prepareKill, whenLogged } from './triggers.ts'
+import { prepareKill } from './triggers.ts'
 import { until } from './until.ts'
 
 /** Time that a killed cts-auth stays down: long enough for its peers to notice. */
@@ -16,32 +18,25 @@ export function expectAccurateResult(out: string, now: { master: string; order: 
 }
 
 /**
- * Runs a change, kills the cts-auth of `victim` when `on` logs the pattern, and restarts it.
+ * Runs a change, kills the cts-auth of `victim` exactly when `on` logs the pattern, and restarts it. Rejects
+ * if the pattern is not logged. Needs `enableBreakpoints`.
  * @param meanwhile runs while it is down
- * @returns the command's output, and whether the kill happened: a very short step is not always logged
+ * @returns the result of the change
  */
-export async function interruptChange(
+export async function interruptChange<T>(
   on: LabServer,
   pattern: RegExp,
   victim: LabServer,
-  change: () => Promise<{ out: string }>,
+  change: () => Promise<T>,
   meanwhile: () => Promise<unknown> = async () => {},
-): Promise<{ out: string; killed: boolean }> {
-  const kill = await prepareKill(victim, 'cts-auth')
-  let killedAt = 0
-  const cancel = whenLogged(on, pattern, () => {
-    kill()
-    killedAt = Date.now()
-  })
-  try {
-    const answer = change()
-    const came = await waitForKill(answer, () => killedAt)
-    if (came) await meanwhile().finally(() => restartKilled(victim))
-    else process.stdout.write(`${on.name} did not log ${pattern}\n`)
-    return { out: (await answer).out, killed: came }
-  } finally {
-    cancel()
-  }
+): Promise<T> {
+  const killed = atBreakpoint(on, pattern, await prepareKill(victim, 'cts-auth'))
+  const result = change()
+  await killed
+  const killedAt = Date.now()
+  await until('the others have noticed', () => Date.now() - killedAt > DEAD_MS)
+  await meanwhile().finally(() => restartKilled(victim))
+  return result
 }
 
 /**
@@ -53,37 +48,22 @@ export async function restartKilled(server: LabServer): Promise<void> {
   await server.services.start('cts-auth')
 }
 
-/**
- * Waits until the victim has been down for `DEAD_MS`, or the command has ended without a kill.
- * @param killedAt returns the time of the kill, or 0
- * @returns true if the kill happened
- */
-export async function waitForKill(
-  answer: Promise<{ out: string }>,
-  killedAt: () => number,
-): Promise<boolean> {
-  let over = false
-  void answer.then(() => {
-    over = true
-  })
-  await until('the victim is killed', () => (killedAt() > 0 ? Date.now() - killedAt() > DEAD_MS : over))
-  return killedAt() > 0
-}
-
-/** Runs a command on a server and kills it after this many lines. @returns its output */
-export function runAndKill(
+/** Runs a command on a server, which is killed as it prints this line. Fails if it ends by itself. */
+export async function runAndKill(
   cluster: TestCluster,
   on: string,
   words: readonly string[],
   lines: number,
-): Promise<string> {
+): Promise<void> {
   const { NETQ_ROOT: _, ...env } = process.env
-  const argv = [cluster.program, '--on', on, 'config', 'ts', ...words]
-  const child = spawn(process.execPath, argv, { env: { ...env, NETQ_DEMO: cluster.targetsFile } })
+  const argv = ['--require', BREAKPOINT_HOOK, cluster.program, '--on', on, 'config', 'ts', ...words]
+  const child = spawn(process.execPath, argv, {
+    env: { ...env, NETQ_DEMO: cluster.targetsFile, NETQ_TEST_KILL_AFTER_LINES: String(lines) },
+  })
   let output = ''
   child.stdout.on('data', (part: Buffer) => {
     output += part
-    if (output.split('\n').length > lines) child.kill('SIGKILL')
   })
-  return new Promise((resolve) => child.once('close', () => resolve(output)))
+  const [, signal] = await once(child, 'close')
+  expect(signal, `the command ended before line ${lines}:\n${output}`).toBe('SIGKILL')
 }

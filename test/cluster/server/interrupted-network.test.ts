@@ -3,27 +3,22 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { SPARE_ADDRESS } from '../../../lab/cluster/netns.ts'
 import { LabServer } from '../../../lab/cluster/server.ts'
+import { atBreakpoint, enableBreakpoints } from '../../support/breakpoint.ts'
 import type { FailoverRig } from '../../support/failover-rig.ts'
 import { createNamespacedRig, network } from '../../support/failover-rig-hooks.ts'
 import { expectAccurateResult } from '../../support/interrupted.ts'
-import { whenLogged } from '../../support/triggers.ts'
 import { until } from '../../support/until.ts'
 
 const PARTITION_MS = 15_000
 
-/** Partitions two servers when the pattern is logged. Resolves after the partition has healed. */
-function partitionWhenLogged(on: LabServer, pattern: RegExp, a: string, b: string): Promise<void> {
-  let partitionedAt = 0
-  const unwatch = whenLogged(on, pattern, () => {
-    network.partition(a, b)
-    partitionedAt = Date.now()
-  })
-  return until(
-    `${pattern} is logged, and the partition has lasted long enough`,
-    () => partitionedAt > 0 && Date.now() - partitionedAt > PARTITION_MS,
-  )
-    .then(() => network.heal())
-    .finally(unwatch)
+enableBreakpoints()
+
+/** Partitions two servers exactly when the pattern is logged. Resolves after the partition has healed. */
+async function partitionWhenLogged(on: LabServer, pattern: RegExp, a: string, b: string): Promise<void> {
+  await atBreakpoint(on, pattern, () => network.partition(a, b))
+  const partitionedAt = Date.now()
+  await until('the partition has lasted long enough', () => Date.now() - partitionedAt > PARTITION_MS)
+  network.heal()
 }
 
 /** Returns a server's list, or a placeholder while it has a pending change. */
@@ -37,32 +32,25 @@ function readServerList(rig: FailoverRig, address: string): string {
   return proposal ? 'a change is under way' : (desired?.order.join(' ') ?? '')
 }
 
-// Trigger on actions, which are always logged. A wait is logged only if a poll happens to see it, which one
-// run in four missed.
-test.each([
-  ['the successor prepares', 1, /prioritize: .* switchover candidate/],
-  ['the master demotes itself', 0, /switch-over: /],
-])(
-  'a switchover either completes or is abandoned if its servers are partitioned when %s',
-  async (_, serverIndex, trigger) => {
-    const rig = await createNamespacedRig()
-    const [a, b, c] = rig.addresses
-    const load = await rig.load({ kind: 'agent', count: 3 })
-    const healed = partitionWhenLogged(rig.getServer(rig.addresses[serverIndex]!), trigger, a, b)
-    const change = rig.add('ts03', [b, a, c])
-    await healed
-    const { out } = await change
-    const master = await rig.waitUntilHealthy()
-    await until('all three have one list', () => {
-      return new Set(rig.addresses.map((ip) => readServerList(rig, ip))).size === 1
-    })
-    const order = readServerList(rig, a)
-    expect([`${a} ${b} ${c}`, `${b} ${a} ${c}`]).toContain(order)
-    expectAccurateResult(out, { master, order })
-    if (/Nothing was changed/.test(out)) expect(order).toBe(`${a} ${b} ${c}`)
-    await rig.expectNothingLost(load)
-  },
-)
+// test/unit/server/control/interruptions.test.ts cuts the network at every other step.
+test('a switchover either completes or is abandoned if its servers are partitioned as it starts', async () => {
+  const rig = await createNamespacedRig()
+  const [a, b, c] = rig.addresses
+  const load = await rig.load({ kind: 'agent', count: 3 })
+  const healed = partitionWhenLogged(rig.getServer(a), /switch-over: /, a, b)
+  const change = rig.add('ts03', [b, a, c])
+  await healed
+  const { out } = await change
+  const master = await rig.waitUntilHealthy()
+  await until('all three have one list', () => {
+    return new Set(rig.addresses.map((ip) => readServerList(rig, ip))).size === 1
+  })
+  const order = readServerList(rig, a)
+  expect([`${a} ${b} ${c}`, `${b} ${a} ${c}`]).toContain(order)
+  expectAccurateResult(out, { master, order })
+  if (/Nothing was changed/.test(out)) expect(order).toBe(`${a} ${b} ${c}`)
+  await rig.expectNothingLost(load)
+})
 
 test('a replacement completes after a partition between the new server and the master heals', async () => {
   const rig = await createNamespacedRig()

@@ -1,139 +1,42 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { openAdminConnection } from '../../../lab/cluster/admin-connection.ts'
-import { demoteMaster, promoteWhenCaughtUp } from '../../../src/server/redis/switchover.ts'
-import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
+import { REDIS_PORT, SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { callAsAdmin } from '../../support/admin.ts'
+import { enableBreakpoints } from '../../support/breakpoint.ts'
 import {
   DEAD_MS,
   expectAccurateResult,
   interruptChange,
   restartKilled,
   runAndKill,
-  waitForKill,
 } from '../../support/interrupted.ts'
 import { cluster, getServer, loadedClusterForAll, three } from '../../support/loaded-cluster.ts'
 import { sample } from '../../support/thorough.ts'
-import { prepareKill, whenReplyMatches } from '../../support/triggers.ts'
+import { prepareKill } from '../../support/triggers.ts'
 import { until } from '../../support/until.ts'
 
+enableBreakpoints()
 loadedClusterForAll()
 
 describe('a switchover', () => {
-  /** The log line of each step, and its server: s is the successor, m the old master. */
-  const steps = [
-    ['s', /prioritize: this server is the switchover candidate/],
-    ['m', /heartbeat: \S+ is preparing/],
-    ['m', /switch-over: /],
-    ['s', /finish-switchover: /],
-    ['s', /commit: /],
-    ['m', /adopt: /],
-    ['s', /prioritize: restoring the default/],
-  ] as const
-
-  test('completes when cts-auth on the master or its successor is killed between any two steps', async () => {
-    let { master, order } = await cluster.waitForAgreement(three)
-    let kills = 0
-    const triggers = (['m', 's'] as const).flatMap((victim) => steps.map((step) => ({ victim, step })))
-    for (const { victim, step } of sample('kills in a change of master', triggers, 5)) {
-      const [actor, pattern] = step
-      const [, next = '', third = ''] = [master, ...order.split(' ').filter((ip) => ip !== master)]
-      const servers = { m: getServer(master), s: getServer(next) }
-      const wanted = [next, master, third]
-      const { out, killed } = await interruptChange(servers[actor], pattern, servers[victim], () =>
-        cluster.addServers(getServer(third).name, wanted),
-      )
-      const now = await cluster.waitForAgreement(three)
-      expectAccurateResult(out, now)
-      expect(now, `${victim} was killed at ${pattern}`).toEqual({ master: next, order: wanted.join(' ') })
-      ;({ master, order } = now)
-      if (killed) kills += 1
-    }
-    expect(kills).toBeGreaterThanOrEqual(3)
-    expect(await cluster.findViolations(three)).toBe('')
-  })
-
-  test('loses nothing when cts-auth on the master is killed during the demotion', async () => {
-    let { master, order } = await cluster.waitForAgreement(three)
-    // The window after the promotion is under a millisecond. Of three kills on this trigger, one hit it
-    // (measured) and two came before the promotion.
-    const begins = ['CONFIG GET repl-ping-replica-period', /3600/] as const
-    const triggers = [begins, begins, ['ROLE', /slave/] as const]
-    for (let round = 0; triggers.length > 0 && round < 8; round++) {
-      const [command, pattern] = triggers[0]!
-      const [, next = '', third = ''] = [master, ...order.split(' ').filter((ip) => ip !== master)]
-      const former = getServer(master)
-      const kill = await prepareKill(former, 'cts-auth')
-      let killedAt = 0
-      const killNow = () => {
-        kill()
-        killedAt = Date.now()
-      }
-      const unwatch = await whenReplyMatches(former, command, pattern, killNow, { restMs: 0 })
-      const result = cluster.addServers(getServer(third).name, [next, master, third])
-      // If the test stalls for the 3 ms that a switchover takes, it misses the trigger and retries.
-      if (await waitForKill(result, () => killedAt)) {
-        triggers.shift()
-        await restartKilled(former)
-      }
-      const { out } = await result
-      unwatch()
-      const now = await cluster.waitForAgreement(three)
-      expectAccurateResult(out, now)
-      // The change must complete even if there were briefly two masters, or the Sentinels promoted the third
-      // server.
-      expect(now).toEqual({ master: next, order: [next, master, third].join(' ') })
-      ;({ master, order } = now)
-    }
-    expect(triggers).toEqual([])
-    expect(await cluster.findViolations(three)).toBe('')
-  })
-
+  // test/unit/server/control/interruptions.test.ts interrupts every other step.
   test('is completed by the successor if cts-auth on the old master dies after the demotion', async () => {
     const { master, order } = await cluster.waitForAgreement(three)
     const [next = '', third = ''] = order.split(' ').filter((ip) => ip !== master)
-    const log = () => readFileSync(getServer(next).paths.logs['cts-auth'], 'utf8')
-    const before = log().length
-    const change = () => cluster.addServers(getServer(third).name, [next, master, third])
-    // A kill cannot hit that window reliably, so kill earlier and perform the demotion from the test.
-    await interruptChange(
+    const wanted = [next, master, third]
+    const { out } = await interruptChange(
       getServer(next),
-      /prioritize: this server is the switchover candidate/,
+      /finish-switchover: /,
       getServer(master),
-      change,
-      async () => {
-        await until(`${master} is demoted`, async () => {
-          const [from, to] = await Promise.all([
-            openAdminConnection(getServer(master)),
-            openAdminConnection(getServer(next)),
-          ])
-          try {
-            if (((await from.role()) as string[])[0] === 'master') {
-              const known = await callAsAdmin(
-                getServer(next),
-                'sentinel',
-                'SENTINEL',
-                'REPLICAS',
-                SENTINEL_MASTER_NAME,
-              )
-              expect(String(known)).toContain('slave-priority,1,')
-              await demoteMaster(from, next, (offset) => promoteWhenCaughtUp(to, next, master, offset))
-            }
-            return true
-          } finally {
-            for (const redis of [from, to]) redis.disconnect()
-          }
-        })
-        await until('the list is changed', async () =>
+      () => cluster.addServers(getServer(third).name, wanted),
+      () =>
+        until('the list is changed', async () =>
           (await cluster.readServerList(getServer(third).name)).startsWith(next),
-        )
-        expect(log().slice(before)).toMatch(/finish-switchover: .*commit: /s)
-      },
+        ),
     )
-    expect(await cluster.waitForAgreement(three)).toEqual({
-      master: next,
-      order: [next, master, third].join(' '),
-    })
+    const now = await cluster.waitForAgreement(three)
+    expectAccurateResult(out, now)
+    expect(now).toEqual({ master: next, order: wanted.join(' ') })
     expect(await cluster.findViolations(three)).toBe('')
   })
 
@@ -161,10 +64,39 @@ describe('a switchover', () => {
   })
 })
 
+test('a switch to TLS completes when cts-auth is killed after Redis has changed its ports', async () => {
+  const { master } = await cluster.waitForAgreement(three)
+  const replica = cluster.servers.find(({ address }) => address !== master)!
+  const run = (...words: string[]) => cluster.netq(getServer(master).name, 'config', 'ts', ...words)
+  // The command fails while any server's report is late.
+  const setMode = (mode: string) =>
+    until(`clear text is set to ${mode}`, async () => (await run('set', 'clear-text', mode)).status === 0)
+  const waitForMode = async (mode: string) => {
+    await until(`clear text is ${mode} on all servers`, async () => {
+      const { servers } = JSON.parse((await run('show', 'clear-text', 'json')).out)
+      return servers.every(({ clearText }: { clearText: string }) => clearText === mode)
+    })
+    await cluster.waitForAgreement(three)
+  }
+  // Nothing is logged between the commands of the switch, so the test sends the first two.
+  const changePorts = async () => {
+    const set = (...settings: string[]) => callAsAdmin(replica, 'redis', 'CONFIG', 'SET', ...settings)
+    await set('tls-ca-cert-file', replica.paths.peerCaBundle, 'tls-replication', 'yes')
+    await set('port', '0', 'tls-port', String(REDIS_PORT))
+  }
+  await interruptChange(replica, /refuse-clear-text: /, replica, () => setMode('refused'), changePorts)
+  await waitForMode('refused')
+  expect(readFileSync(replica.paths.redisConfig, 'utf8')).toMatch(/^port 0$/m)
+  await setMode('allowed')
+  await waitForMode('allowed')
+  expect(await cluster.findViolations(three)).toBe('')
+})
+
 describe('an interrupted command', () => {
-  test('completes its change when the CLI is killed after any line of output', async () => {
+  test('completes its change when the CLI is killed midway', async () => {
     let { master, order } = await cluster.waitForAgreement(three)
-    for (const lines of sample('the command killed in a change', [1, 2, 3, 4], 2)) {
+    // Only two lines are certain: the plan, and the first progress line or the result.
+    for (const lines of [1, 2]) {
       const wanted = [...order.split(' ').slice(1), order.split(' ')[0]!]
       await runAndKill(cluster, getServer(master).name, ['add', 'server', ...wanted], lines)
       await until('it is done', async () => (await cluster.readServerList('ts01')) === wanted.join(' '))

@@ -3,11 +3,12 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import { SessionManager } from '../../../src/server/auth/sessions.ts'
+import { atBreakpoint, enableBreakpoints } from '../../support/breakpoint.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { listLogins, tryLogins } from '../../support/cluster-key.ts'
 import { connect } from '../../support/connection.ts'
 import { restartKilled } from '../../support/interrupted.ts'
-import { prepareKill, whenLogged } from '../../support/triggers.ts'
+import { prepareKill } from '../../support/triggers.ts'
 import { until } from '../../support/until.ts'
 
 const NAMES = ['ts01', 'ts02', 'ts03']
@@ -15,6 +16,7 @@ let cluster: TestCluster
 let backup: string
 let firstKeyring: string
 
+enableBreakpoints()
 beforeAll(async () => {
   cluster = new TestCluster()
   await cluster.form()
@@ -85,8 +87,8 @@ test('a rotation waits for a server that is killed halfway, says so, and resumes
   await cluster.load()
   const victim = cluster.getServer('ts03')
   const old = secretsOf('ts03')
-  onTestFinished(whenLogged(cluster.getServer('ts01'), /create-key/, await prepareKill(victim, 'cts-auth')))
-  const { status, out } = await run('ts02', 'rotate', 'key')
+  const killed = atBreakpoint(cluster.getServer('ts01'), /create-key/, await prepareKill(victim, 'cts-auth'))
+  const [{ status, out }] = await Promise.all([run('ts02', 'rotate', 'key'), killed])
   expect(out).toContain(`The rotation of the cluster key is not finished: waiting for ${victim.address}: `)
   expect(status).toBe(2)
   expect((await run('ts02', 'show', 'server')).out).toContain(

@@ -5,10 +5,13 @@ import type { LabServer } from '../../../lab/cluster/server.ts'
 import { createSyntheticAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { callAsAdmin } from '../../support/admin.ts'
+import { enableBreakpoints } from '../../support/breakpoint.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { interruptChange } from '../../support/interrupted.ts'
-import { prepareKill, whenLogged } from '../../support/triggers.ts'
+import { whenLogged } from '../../support/triggers.ts'
 import { until } from '../../support/until.ts'
+
+enableBreakpoints()
 
 let cluster: TestCluster
 let a: string
@@ -39,15 +42,11 @@ async function expectOff(...names: readonly string[]): Promise<void> {
 }
 
 describe('turning HA off', () => {
+  // test/unit/server/control/interruptions.test.ts interrupts every other step.
   test('completes with a frozen Sentinel, when cts-auth on the master is killed midway', async () => {
     const [one, two] = [cluster.getServer('ts01'), cluster.getServer('ts02')]
     await signal(two, 'sentinel', 'SIGSTOP')
-    let result: ReturnType<typeof turnOff> | undefined
-    const { killed } = await interruptChange(one, /commit: /, one, () => {
-      result = turnOff('ts03')
-      return result
-    })
-    expect(killed).toBe(true)
+    const result = interruptChange(one, /commit: /, one, () => turnOff('ts03'))
     expect(await result).toMatchObject({ status: 0, out: expect.stringMatching(/HA mode is off\.\n$/) })
     await expectOff('ts01', 'ts02', 'ts03')
   })
@@ -65,14 +64,6 @@ describe('turning HA off', () => {
     expect(await cluster.readServerList('ts01')).toBe(`${a} ${b} ${c}`)
     for (const name of ['ts02', 'ts03']) await signal(cluster.getServer(name), 'redis', 'SIGCONT')
     expect(await result).toMatchObject({ status: 0, out: expect.stringMatching(/HA mode is off\.\n$/) })
-    await expectOff('ts01', 'ts02', 'ts03')
-  })
-
-  test('completes when Redis on the master dies before it gets the standalone configuration', async () => {
-    const one = cluster.getServer('ts01')
-    const kill = await prepareKill(one, 'redis')
-    whenLogged(one, /stop-sentinel: HA is off/, kill)
-    expect((await turnOff('ts02')).status).toBe(0)
     await expectOff('ts01', 'ts02', 'ts03')
   })
 

@@ -9,12 +9,14 @@ import { listBackups, listPreRestoreCopies } from '../../../../src/server/backup
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { callAsAdmin } from '../../../support/admin.ts'
 import { RecordingAgents, runOn } from '../../../support/backups.ts'
+import { atBreakpoint, enableBreakpoints } from '../../../support/breakpoint.ts'
 import { TestCluster } from '../../../support/cluster.ts'
-import { prepareKill, whenLogged, whenReplyMatches } from '../../../support/triggers.ts'
+import { prepareKill, whenReplyMatches } from '../../../support/triggers.ts'
 import { until } from '../../../support/until.ts'
 
 let cluster: TestCluster
 let agents: RecordingAgents
+enableBreakpoints()
 beforeEach(async () => {
   cluster = new TestCluster()
   agents = new RecordingAgents()
@@ -158,17 +160,9 @@ describe('an interrupted restore', () => {
       const by = { m: at(master), t: typed!, r: other! }
       const before = await restoredOn(typed!.name)
       const name = await backupOn(typed!)
-      const kill = await prepareKill(by[who], service)
-      let wasKilled = false
-      const stopWatching = whenLogged(by[on], pattern, () => {
-        kill()
-        wasKilled = true
-      })
+      const killed = atBreakpoint(by[on], pattern, await prepareKill(by[who], service))
       const result = restore(typed!.name, name, 'yes')
-      await until(`${pattern} is logged on ${by[on].name}`, () => {
-        if (!wasKilled) throw new Error(readFileSync(by[on].paths.logs['cts-auth'], 'utf8').slice(-1000))
-        return wasKilled
-      }).finally(stopWatching)
+      await killed
       if (service === 'cts-auth') await startAgain(by[who])
       const { out } = await result
       ;({ master } = await cluster.waitForAgreement(three))
