@@ -19,12 +19,17 @@ const hashPassword = (password: string) => createHash('sha256').update(password)
 const formatUser = (user: string, hashes: readonly string[], rights: string) =>
   `${user} reset on ${hashes.map((hash) => `#${hash}`).join(' ')} ${rights}`
 
+/** The passwords of each `alternateKey`. Cached, because every check of every user needs them. */
+const alternates = new WeakMap<ClusterSecrets, ClusterSecrets>()
+
 /** Returns the hashes of the passwords that a user accepts: two during a key rotation, otherwise one. */
 export function listPasswordHashes(
   secrets: ClusterSecrets,
   name: 'reader' | 'notifier' | 'replica' | 'sentinel',
 ): string[] {
-  const accepted = secrets.alternateKey ? [secrets, deriveSecrets(secrets.alternateKey)] : [secrets]
+  const { alternateKey } = secrets
+  if (alternateKey && !alternates.has(secrets)) alternates.set(secrets, deriveSecrets(alternateKey))
+  const accepted = alternateKey ? [secrets, alternates.get(secrets)!] : [secrets]
   return accepted.map((passwords) => hashPassword(passwords[name]))
 }
 

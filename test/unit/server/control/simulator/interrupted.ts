@@ -84,7 +84,6 @@ export async function runInterruptedChange(
   }
   await world.run(1000)
   if (takenBackAt !== undefined && takenBackAt >= kills.length) await cancel()
-  await world.run(3000)
   const problem = await world.runUntilResolved(CONVERGE_MS, () =>
     findClusterProblem(world, takenBackAt === undefined ? wanted : findNewestOrder(world)),
   )

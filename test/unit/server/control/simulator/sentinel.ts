@@ -45,6 +45,8 @@ export class ModelSentinel {
   votedFor = ''
   readonly others: Set<string>
   readonly replicas: Set<string>
+  /** The master and the replicas. */
+  private readonly monitored: Set<string>
   failover: Failover | undefined
   private attempted = Number.NEGATIVE_INFINITY
   private readonly instances = new Map<string, Instance>()
@@ -61,6 +63,7 @@ export class ModelSentinel {
     this.currentEpoch = this.votedEpoch
     this.others = new Set(options.order.filter((ip) => ip !== options.address))
     this.replicas = new Set(options.order.filter((ip) => ip !== options.master))
+    this.monitored = new Set([this.master, ...this.replicas])
   }
 
   /**
@@ -95,7 +98,7 @@ export class ModelSentinel {
 
   private pollInstances(world: World): void {
     const { now } = world
-    for (const ip of [this.master, ...this.replicas]) {
+    for (const ip of this.monitored) {
       let known = this.instances.get(ip)
       if (!known) {
         const info = {
@@ -170,6 +173,7 @@ export class ModelSentinel {
   private switchMaster(master: string): void {
     this.replicas.add(this.master)
     this.replicas.delete(master)
+    this.monitored.add(master)
     this.master = master
     this.failover = undefined
     this.instances.clear()
@@ -251,14 +255,13 @@ export class ModelSentinel {
   private fixReplicas(world: World): void {
     for (const ip of this.replicas) {
       const known = this.instances.get(ip)
-      const redis = this.connect(world, ip)
-      if (!known || !redis || this.down(world, ip)) continue
+      if (!known) continue
       const rival = known.info.role === 'master' && world.now - known.roleSince > ROLE_FIX_MS
       const followsWrongMaster =
         known.info.role === 'replica' &&
         known.info.follows !== this.master &&
         world.now - known.followsSince > FAILOVER_TIMEOUT_MS
-      if (rival || followsWrongMaster) redis.follow(this.master)
+      if ((rival || followsWrongMaster) && !this.down(world, ip)) this.connect(world, ip)?.follow(this.master)
     }
   }
 
@@ -270,11 +273,11 @@ export class ModelSentinel {
       epoch: this.epoch,
       replicas: [...this.replicas].filter((ip) => this.instances.has(ip) && !this.down(world, ip)).length,
       others: this.others.size,
-      knows: [...new Set([...this.replicas, ...this.others])],
+      knows: [...this.replicas.union(this.others)],
       quorum,
       slow: this.isSlow,
       onlyTls: this.onlyTls,
-      ...(localPriority === undefined ? {} : { ownPriority: localPriority }),
+      ownPriority: localPriority,
       tilt: false,
       failover: this.failover !== undefined,
       masterDown: this.down(world, this.master),
