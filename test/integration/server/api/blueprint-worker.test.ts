@@ -8,6 +8,7 @@ it('parses a blueprint in a thread, and passes on its issues', async () => {
   expect(await parseBlueprintInWorker('a.dot', 'graph { a:1 -- b:1 a:2 -- unconnected }')).toEqual({
     cables: [['a', '1', 'b', '1']],
     skippedPorts: 1,
+    warnings: [],
   })
   await expect(parseBlueprintInWorker('a.dot', 'graph {\n a -- b }')).rejects.toMatchObject({
     lines: [expect.stringMatching(/^a\.dot, line 2: /)],
