@@ -251,3 +251,15 @@ test('if bgpd hangs at agent startup, the table is reported as unreadable, not a
   expect(again.bgp[0].current).toBe(false)
   expect(again.unreadable[0].lastRead).toBeNull()
 })
+
+test('an agent that has caught up reports no backlog, although its spool keeps the batches', async () => {
+  const node = createNode()
+  node.setScript(WORKING_SCRIPT)
+  node.start()
+  // The heartbeat that reports the table as readable follows the acknowledgment of its rows.
+  await expect
+    .poll(async () => (await node.json('agents')).agents)
+    .toMatchObject([
+      { unreadable: [], unacknowledgedBatches: 0, spooledBatches: expect.toSatisfy((n) => n > 0) },
+    ])
+})
