@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -10,26 +10,20 @@ import { skip } from '../setup/skip.ts'
 import { MachineCluster, SERVERS } from '../support/machine-cluster.ts'
 import { packageFile, saveLogsOnFailure } from '../support/machines.ts'
 import { waitForRedisUser } from '../support/redis-user.ts'
-import { buildRelease, PREVIOUS_RELEASE_COMMIT } from '../support/release.ts'
+import { buildRelease, RELEASES } from '../support/release.ts'
 import { until } from '../support/until.ts'
 
-const PREVIOUS = {
-  commit: PREVIOUS_RELEASE_COMMIT,
-  version: '0.1.0',
-  protocol: PROTOCOL_VERSIONS.localAdministration,
-}
 const CURRENT = { version: VERSION, protocol: PROTOCOL_VERSION }
 /** Three agents push 40 interfaces each. */
 const PUSHED_INTERFACES = 120
 /** A loopback address of ts01, which no agent uses. */
 const STRANGER = '127.0.0.99'
 
-const TITLE = `a rolling upgrade from ${PREVIOUS.commit}`
 const skipReason = findMachineBlocker()
-if (skipReason !== undefined) it(TITLE, () => skip(skipReason))
-else describe(TITLE, defineTests)
+if (skipReason !== undefined) it('a rolling upgrade', () => skip(skipReason))
+else describe.each(RELEASES)('a rolling upgrade from $version', defineTests)
 
-function defineTests(): void {
+function defineTests(previous: (typeof RELEASES)[number]): void {
   let directory: string
   let cluster: MachineCluster
   /** A time before the upgrade, in ms since the epoch, and the interfaces that the old release had for it. */
@@ -55,9 +49,19 @@ function defineTests(): void {
     return (await cluster.run('ts01', `/usr/lib/netq/node -e '${script}'`)).trim()
   }
 
+  /** Changes a replicated setting through each server, whichever release it and the master run. */
+  const expectSettingsToReplicate = async () => {
+    for (const writer of SERVERS)
+      for (const probes of ['on', 'off']) {
+        await cluster.run(writer, `netq config ts set probes ${probes}`)
+        for (const reader of SERVERS)
+          await expect.poll(() => query(reader, 'config ts show probes')).toMatchObject({ probes })
+      }
+  }
+
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'm-'))
-    cluster = new MachineCluster(directory, buildRelease(PREVIOUS.commit))
+    cluster = new MachineCluster(directory, buildRelease(previous.commit))
     await cluster.start()
     await until(
       'all interfaces are stored',
@@ -92,16 +96,17 @@ function defineTests(): void {
       await cluster.waitUntilHealthy()
       for (const peer of SERVERS) {
         const { report } = await query(name, `config ts show server ${cluster.set.getMachine(peer).address}`)
-        const { version, protocol } = upgraded.includes(peer) ? CURRENT : PREVIOUS
+        const { version, protocol } = upgraded.includes(peer) ? CURRENT : previous
         expect(report, `${peer} as seen by ${name}`).toMatchObject({ version, protocol })
       }
+      if (previous.protocol >= PROTOCOL_VERSIONS.alerts) await expectSettingsToReplicate()
     }
     for (const name of SERVERS) await waitForRedisUser(cluster, name)
   }, 600_000)
 
   it('serves the old agents and the old CLI of a node', async () => {
-    expect(await cluster.run('switch', 'netq --version')).toBe(`netq ${PREVIOUS.version}\n`)
-    const { version, protocol } = PREVIOUS
+    expect(await cluster.run('switch', 'netq --version')).toBe(`netq ${previous.version}\n`)
+    const { version, protocol } = previous
     const hostnames = ['agent1', 'agent2', 'agent3', 'switch']
     await expect
       .poll(async () => (await query('switch', 'show agents')).agents)
@@ -114,20 +119,22 @@ function defineTests(): void {
       )
   })
 
-  it('stays open to readers and says so, and the dry run of harden names only the stranger', async () => {
-    expect(await cluster.run('ts02', 'netq config ts show server config')).toContain('Read access is open')
-    const { findings } = await query('ts02', 'config ts show security')
-    expect(findings).toContainEqual(expect.objectContaining({ code: 'open-read-access' }))
-    await query('switch', 'show agents')
-    expect(await sendAnonymousQuery()).toBe('200')
-    const listLockouts = async () => {
-      const plan = await cluster.run('ts02', 'netq config ts harden dry-run')
-      return plan.match(/^Locked out: \S+/gm)
-    }
-    await expect.poll(listLockouts).toEqual([`Locked out: ${STRANGER}`])
-  })
+  if (previous.readAccess === 'open')
+    it('stays open to readers and says so, and the dry run of harden names only the stranger', async () => {
+      expect(await cluster.run('ts02', 'netq config ts show server config')).toContain('Read access is open')
+      const { findings } = await query('ts02', 'config ts show security')
+      expect(findings).toContainEqual(expect.objectContaining({ code: 'open-read-access' }))
+      await query('switch', 'show agents')
+      expect(await sendAnonymousQuery()).toBe('200')
+      const listLockouts = async () => {
+        const plan = await cluster.run('ts02', 'netq config ts harden dry-run')
+        return plan.match(/^Locked out: \S+/gm)
+      }
+      await expect.poll(listLockouts).toEqual([`Locked out: ${STRANGER}`])
+    })
+  else it('keeps refusing anonymous readers', async () => expect(await sendAnonymousQuery()).toBe('401'))
 
-  it('recognizes the old node by its address once read access is enrolled', async () => {
+  it('recognizes the old node once read access is enrolled', async () => {
     await cluster.run('ts01', 'netq config ts set read-access enrolled')
     await expect.poll(sendAnonymousQuery).toBe('401')
     expect((await query('switch', 'show agents')).agents).not.toEqual([])
@@ -136,6 +143,25 @@ function defineTests(): void {
   it('has the same history for a time before the upgrade, on every server', async () => {
     for (const name of SERVERS)
       expect(await readInterfaces(name, before.time), name).toMatchObject(before.interfaces)
+  })
+
+  it('upgrades the node, which then reports and queries as before', async () => {
+    const node = cluster.set.getMachine('switch')
+    mkdirSync(join(node.root, 'etc/netq/config.d'), { recursive: true })
+    writeFileSync(join(node.root, 'etc/netq/config.d/old.yaml'), 'netq-agent:\n  log_level: debug\n')
+    await node.install([packageFile('netq-agent')])
+    expect(await cluster.run('switch', 'netq --version')).toBe(`netq ${VERSION}\n`)
+    await expect
+      .poll(async () => (await query('switch', 'switch show agents')).agents)
+      .toMatchObject([{ hostname: 'switch', status: 'Fresh', ...CURRENT }])
+  })
+
+  it('applies a .yaml file on the node only if the old release did', async () => {
+    const wasIgnored = previous.version === '0.1.0'
+    const { loglevel } = await query('switch', 'config show agent loglevel')
+    expect(loglevel).toBe(wasIgnored ? 'info' : 'debug')
+    const { err } = await cluster.set.getMachine('ts01').type('cumulus', 'netq show agents')
+    expect(/^IGNORED.* switch\b/m.test(err), err).toBe(wasIgnored)
   })
 
   it('loses and duplicates no change, and logs no error', async () => {

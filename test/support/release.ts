@@ -2,11 +2,20 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ensureLabCache } from '../../lab/machines/base-image.ts'
+import { PROTOCOL_VERSIONS } from '../../src/model/protocol/version.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
-/** The release that the rolling upgrade starts from. */
-export const PREVIOUS_RELEASE_COMMIT = '4e69027'
+/** The releases that the rolling upgrade starts from, newest first. `readAccess` is that of a new cluster. */
+export const RELEASES = [
+  { version: '0.2.0', commit: '857b161c', protocol: PROTOCOL_VERSIONS.alerts, readAccess: 'enrolled' },
+  {
+    version: '0.1.0',
+    commit: '4e69027',
+    protocol: PROTOCOL_VERSIONS.localAdministration,
+    readAccess: 'open',
+  },
+] as const
 
 /** An earlier release, built with its own scripts and locked dependencies. */
 export interface ReleaseBuild {
