@@ -103,22 +103,23 @@ function defineTests() {
     const systemctl = async (...args: string[]) => (await node.system('systemctl', ...args)).out.trim()
     const show = (property: string) => systemctl('show', '--value', `--property=${property}`, 'netqd')
     const query = () => node.system('runuser', '-u', 'nobody', '--', 'netq', 'switch', 'show', 'agents')
+    const shown = { status: 0, out: expect.stringMatching(/^switch +Fresh /m) }
     await until('the switch is shown', async () => /^switch +Fresh /m.test((await query()).out))
     await waitForIdleNetqd()
     const [pid, ping] = [await show('MainPID'), await show('WatchdogTimestampMonotonic')]
     expect(await systemctl('status', 'netqd')).toMatch(/Active: active \(running\).*Status: "Idle/s)
     await until('it feeds the watchdog', async () => (await show('WatchdogTimestampMonotonic')) !== ping)
-    expect(await query()).toMatchObject({ status: 0, err: '' })
+    expect(await query()).toMatchObject(shown)
     await waitForIdleNetqd()
     expect((await node.type('cumulus', 'netq __complete swi')).out).toContain('switch\n')
     expect([await show('MainPID'), await show('NRestarts')]).toEqual([pid, '0'])
 
     await waitForIdleNetqd()
     await systemctl('stop', 'netqd')
-    expect(await query()).toMatchObject({ status: 2, err: expect.stringContaining('does not exist') })
+    expect(await query()).toMatchObject({ status: 3, err: expect.stringContaining('does not exist') })
     expect([await systemctl('is-active', 'netqd'), await show('Result')]).toEqual(['inactive', 'success'])
     await systemctl('start', 'netqd')
-    expect(await query()).toMatchObject({ status: 0, err: '' })
+    expect(await query()).toMatchObject(shown)
     expect((await on('ts01').system('journalctl', '--unit=netqd')).out).not.toContain('releasing memory')
   })
 
