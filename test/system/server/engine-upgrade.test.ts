@@ -84,7 +84,7 @@ async function leaveBehind(replica: string, master: string, load: Load): Promise
 
 const readLog = (ip: string) => readFileSync(rig.getServer(ip).paths.logs['cts-auth'], 'utf8')
 
-test('upgrades one server at a time, with a failover to the newer engine in the middle, and loses nothing', async () => {
+test('upgrades one server at a time, with failovers to the newer engine in the middle, and loses nothing', async () => {
   const [a, b, c] = await form(REDIS_7, REDIS_7, REDIS_7)
   const load = await rig.load({ kind: 'agent', count: 3 })
   await expectCheck(a, 0)
@@ -120,15 +120,23 @@ test('upgrades one server at a time, with a failover to the newer engine in the 
   await rig.getServer(c).start()
   expect((await rig.waitForRoles())[0]).toBe(a)
 
-  await rebootWith(c, redis8)
-  await rig.waitForRoles()
-  await expectCheck(b, 1, [a])
-  expect(await ts(a, 'step-down')).toMatchObject({
-    status: 0,
-    out: expect.stringContaining(`Install that version on ${a} before its Redis restarts`),
-  })
+  // The same happens if the master hangs, so that Sentinel chooses its successor.
+  await leaveBehind(c, a, load)
+  await rig.pause(a, 'redis')
+  await rig.waitForPromotion(c)
+  expect(rig.sentinelLogs()).toContain(`+promoted-slave slave ${b}:`)
+  await waitForWrites(load)
+  await rig.getServer(a).kill()
+
   await rebootWith(a, redis8)
-  expect((await rig.waitForRoles())[0]).toBe(b)
+  expect((await rig.waitForRoles())[0]).toBe(c)
+  await expectCheck(b, 1, [c])
+  expect(await ts(c, 'step-down')).toMatchObject({
+    status: 0,
+    out: expect.stringContaining(`Install that version on ${c} before its Redis restarts`),
+  })
+  await rebootWith(c, redis8)
+  expect((await rig.waitForRoles())[0]).toBe(a)
   await expectCheck(a, 0)
   await waitForWrites(load)
   await rig.expectNothingLost(load)
