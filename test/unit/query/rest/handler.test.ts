@@ -250,6 +250,10 @@ describe('the OpenAPI document', () => {
     const { schema } = document.paths[`/api/v1/${question}`]!.get.responses[200]!.content['application/json']!
     const ajv = new Ajv2020({
       strict: false,
+      // Each validator runs only a few times, and the document has been validated above.
+      code: { optimize: false },
+      meta: false,
+      validateSchema: false,
       formats: { int64: { type: 'number', validate: Number.isInteger } },
     })
     const valid = ajv.compile({ ...schema, components: document.components })

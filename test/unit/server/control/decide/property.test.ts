@@ -17,45 +17,42 @@ const isLinked = (members: ReturnType<typeof collectMemberReports>, to: string) 
   [...members.values()].some(({ redis }) => redis?.linkUp && !redis.lost && redis.follows === to)
 
 /** All properties share these samples, because generating them takes ten times as long as deciding. */
-const decisions = fc.sample(anyView, RUNS).map((view) => ({ view, action: decideNextAction(view).action }))
+const views = fc.sample(anyView, RUNS)
+const actions = views.map((view) => decideNextAction(view).action)
+
+/** Checks a rule for every sampled view. */
+function forAllViews(rule: (view: ControlDecisionInput) => void): void {
+  try {
+    for (const view of views) rule(view)
+  } catch (error) {
+    // Run again to shrink the counterexample.
+    fc.assert(fc.property(anyView, rule), RUNS)
+    throw error
+  }
+}
 
 /** Checks a rule for every sampled view that leads to the action `which`. Such views must exist. */
 function forAllDecisions<Kind extends ControlAction['do']>(
   which: Kind,
   rule: (view: ControlDecisionInput, action: Extract<ControlAction, { do: Kind }>) => void,
 ): void {
-  const holds = (view: ControlDecisionInput, action: ControlAction) =>
-    rule(view, action as Extract<ControlAction, { do: Kind }>)
-  const cases = decisions.filter(({ action }) => action.do === which)
-  expect(cases.length).toBeGreaterThan(2)
-  try {
-    for (const { view, action } of cases) holds(view, action)
-  } catch (error) {
-    // Run again to shrink the counterexample.
-    fc.assert(
-      fc.property(anyView, (view) => {
-        const { action } = decideNextAction(view)
-        if (action.do === which) holds(view, action)
-      }),
-      RUNS,
-    )
-    throw error
-  }
+  expect(actions.filter((action) => action.do === which).length).toBeGreaterThan(2)
+  forAllViews((view) => {
+    const { action } = decideNextAction(view)
+    if (action.do === which) rule(view, action as Extract<ControlAction, { do: Kind }>)
+  })
 }
 
 test('every view yields a deterministic decision with a readable reason', () => {
   const decided = new Set<string>()
-  fc.assert(
-    fc.property(anyView, (view) => {
-      const decision = decideNextAction(view)
-      decided.add(decision.action.do)
-      const message = controllerReasons.format(decision.reason)
-      expect(message.trim()).not.toBe('')
-      expect(message).not.toMatch(/undefined|\[object|NaN/)
-      expect(decideNextAction(view)).toEqual(decision)
-    }),
-    RUNS,
-  )
+  forAllViews((view) => {
+    const decision = decideNextAction(view)
+    decided.add(decision.action.do)
+    const message = controllerReasons.format(decision.reason)
+    expect(message.trim()).not.toBe('')
+    expect(message).not.toMatch(/undefined|\[object|NaN/)
+    expect(decideNextAction(view)).toEqual(decision)
+  })
   expect([...decided].sort()).toEqual(
     [
       ...[
@@ -110,26 +107,23 @@ test('only the newest data is promoted, with a majority present and no master or
 })
 
 test('two servers with the same view never both promote themselves', () => {
-  fc.assert(
-    fc.property(anyView, (view) => {
-      const reports = collectReports(view)
-      const viewFrom = (ip: string): ControlDecisionInput => {
-        const others = [...reports.values()].filter((r) => r.ip !== ip)
-        return {
-          ...view,
-          self: ip,
-          mine: reports.get(ip)!,
-          peers: new Map(others.map((report) => [report.ip, { report }])),
-        }
+  forAllViews((view) => {
+    const reports = collectReports(view)
+    const viewFrom = (ip: string): ControlDecisionInput => {
+      const others = [...reports.values()].filter((r) => r.ip !== ip)
+      return {
+        ...view,
+        self: ip,
+        mine: reports.get(ip)!,
+        peers: new Map(others.map((report) => [report.ip, { report }])),
       }
-      const lists = new Set([...reports.values()].map((r) => JSON.stringify(r.desired)))
-      const promoted = [...reports.keys()].filter(
-        (ip) => decideNextAction(viewFrom(ip)).action.do === 'promote',
-      )
-      if (lists.size === 1) expect(promoted.length).toBeLessThanOrEqual(1)
-    }),
-    RUNS,
-  )
+    }
+    const lists = new Set([...reports.values()].map((r) => JSON.stringify(r.desired)))
+    const promoted = [...reports.keys()].filter(
+      (ip) => decideNextAction(viewFrom(ip)).action.do === 'promote',
+    )
+    if (lists.size === 1) expect(promoted.length).toBeLessThanOrEqual(1)
+  })
 })
 
 test('a server promotes itself without an election only if HA is off and its data belongs to no cluster', () => {
