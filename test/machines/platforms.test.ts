@@ -88,7 +88,7 @@ function defineTests({ server, engine, node }: Platforms): void {
   it(`runs its own ${engine} instead of Debian's`, async () => {
     const units = `${engine}-server ${engine}-sentinel`
     expect(await run('ts01', `systemctl is-enabled ${units} || true`)).toBe('disabled\ndisabled\n')
-    expect(await run('ts01', 'ps -u netqd -o comm=')).toContain(`${engine}-server\n`)
+    expect(await run('ts01', 'ps -u netq-redis -o comm=')).toContain(`${engine}-server\n`)
     expect(await run('ts01', 'ls /usr/bin')).not.toMatch(engine === 'redis' ? /^valkey-/m : /^redis-/m)
     expect(await run('ts01', "netq query 'select count(*) as n from agents' csv")).toBe('n\n7\n')
   })
