@@ -5,6 +5,14 @@
 import { findTier } from './tiers.mjs'
 
 const FORMATION = ['cluster/server/formation', 'cluster/server/operations']
+const CONTROL = [
+  ...FORMATION,
+  'cluster/server/interruptions',
+  'cluster/server/key-rotation',
+  'cluster/server/lost-master',
+  'cluster/server/step-down',
+  'system/lab/faults/run',
+]
 const QUERIES = ['cluster/server/api-token']
 const CHECKS = ['cluster/server/check-', 'system/lab/outages']
 const CONSOLE = ['system/console/']
@@ -27,6 +35,7 @@ export const SLOW_TESTS_BY_SOURCE = {
   'src/http/': ['cluster/server/anonymous-access', 'cluster/server/installed-certificate', ...QUERIES],
   'src/model/': [...FORMATION, ...QUERIES],
   'src/model/alerts/': ['system/lab/alerts'],
+  'src/model/cluster/': [...FORMATION, 'system/server/engine-upgrade'],
   'src/model/settings/': ['cluster/server/administration', 'cluster/server/read-access'],
   'src/model/thresholds/': ['cluster/notifier/thresholds'],
   'src/notifier/': ['cluster/notifier/', 'system/notifier/', 'system/lab/alerts'],
@@ -46,14 +55,8 @@ export const SLOW_TESTS_BY_SOURCE = {
   'src/server/audit/': ['system/server/audit'],
   'src/server/auth/': ['system/server/access', 'system/server/login', 'cluster/server/anonymous-access'],
   'src/server/backup/': ['cluster/server/backup/'],
-  'src/server/control/': [
-    ...FORMATION,
-    'cluster/server/interruptions',
-    'cluster/server/key-rotation',
-    'cluster/server/lost-master',
-    'cluster/server/step-down',
-    'system/lab/faults/run',
-  ],
+  'src/server/control/': CONTROL,
+  'src/server/control/decide/': [...CONTROL, 'system/server/engine-upgrade'],
   'src/server/health/': ['cluster/server/health/'],
   'src/server/peers/': [...FORMATION, 'cluster/server/certificate-trust', 'system/server/nat'],
   'src/server/pki/': ['cluster/server/tls', 'cluster/server/installed-certificate'],

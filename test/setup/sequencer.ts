@@ -15,6 +15,7 @@ export const SLOWEST = [
   'redis/engine',
   'lab/fabric',
   'lab/console',
+  'server/engine-upgrade',
   'lab/demo',
   'lab/outages',
   'lab/alerts',
