@@ -169,6 +169,10 @@ export const controllerReasons = defineCatalog({
       `no replica could load a full sync from this server's Redis version; switching over to ${f.server}`,
   ),
   'sync-failed': fixedMessage('the full sync could not be loaded; excluding this server from failovers'),
+  reloading: serverMessage(
+    (f) =>
+      `no master; restarting the Redis on ${f.server} to reload the data that a failed sync removed from memory`,
+  ),
 
   // Progress and rejection of proposals.
   'waiting-for-confirmation': fixedMessage(

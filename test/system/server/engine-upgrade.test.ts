@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { LabCluster } from '../../../lab/cluster/cluster.ts'
 import { ensureEngine } from '../../../scripts/engines.mjs'
+import { AOF_DIRECTORY } from '../../../src/store/aof/format.ts'
 import { REPLICA_USER } from '../../../src/store/client/constants.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { runOn } from '../../support/backups.ts'
@@ -171,6 +172,26 @@ test('replicas that cannot load the only current copy say so, and recover when t
   await rebootWith(c, redis8)
   expect(await rig.waitUntilHealthy()).toBe(b)
   await expectCheck(b, 0)
+  await rig.expectNothingLost(load)
+})
+
+test('replicas that a failed sync has emptied keep their copy if the master then loses its disk', async () => {
+  const [a, b, c] = await form(REDIS_7, redis8, REDIS_7)
+  const load = await rig.load({ kind: 'agent', count: 3 })
+  await leaveBehind(c, a, load)
+  await load.quiet()
+  await until('everything is acknowledged', () => load.complete())
+  await rig.getServer(c).kill()
+  await Promise.all([a, b].map((ip) => rig.getServer(ip).kill()))
+  await Promise.all([b, c].map((ip) => rig.getServer(ip).start()))
+  await rig.waitForPromotion(b)
+  await rig.getServer(a).start()
+  for (const ip of [a, c]) await expect.poll(() => rig.info(ip, 'replication', 'slave_priority')).toBe('0')
+
+  await rig.getServer(b).kill()
+  rmSync(join(rig.getServer(b).paths.redisData, AOF_DIRECTORY), { recursive: true })
+  await rig.getServer(b).start()
+  expect((await rig.waitForRoles())[0]).toBe(a)
   await rig.expectNothingLost(load)
 })
 

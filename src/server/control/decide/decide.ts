@@ -27,6 +27,7 @@ import { listIncompatibleReplicas, toEngineConflict } from './engine-preference.
 import {
   decideHandBack,
   decideProposalStep,
+  findEngineBlocker,
   findSwitchoverCandidate,
   hasSwitchedOverToSelf,
 } from './reconfigure.ts'
@@ -226,6 +227,8 @@ function decideMember(view: ControlDecisionInput, order: readonly string[]): Con
     return toDecision({ do: 'follow', master }, 'following', { server: master })
   if (sentinelDue)
     return toDecision(toStartSentinelAction(members, master), 'watching-master', { server: master })
+  const blocker = findEngineBlocker(view, members)
+  if (blocker) return { action: { do: 'nothing' }, reason: blocker }
   return redis.linkUp
     ? (decidePreRestoreCopy(view) ?? noAction('replica', { server: redis.follows! }))
     : noAction('waiting-for-link', { server: redis.follows! })

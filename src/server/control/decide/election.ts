@@ -87,6 +87,10 @@ export function decideElection(
   if (present.length < quorumSize(order.length))
     return noAction('waiting-for-majority', { present: present.length, servers: order.length })
   if (mine.sentinel) return toDecision({ do: 'stop-sentinel' }, 'electing')
+  // A failed sync empties the memory but not the disk, which may hold the newest data. A restart loads it.
+  if (mine.redis!.syncFailed) return toDecision({ do: 'stop-redis' }, 'reloading', { server: self })
+  const emptied = present.find((r) => r.redis!.syncFailed)
+  if (emptied) return noAction('reloading', { server: emptied.ip })
   if (present.some((r) => r.sentinel)) return noAction('waiting-for-sentinels')
   if (present.length < order.length && view.leaderlessMs < WAIT_FOR_THIRD_MS)
     return noAction('waiting-for-third')
@@ -94,9 +98,6 @@ export function decideElection(
   // Servers that joined but have not synced must not elect without the third, which may hold all the data.
   if (newest.redis!.clusterId !== mine.desired!.clusterId && present.length < order.length)
     return noAction('no-copy')
-  // A failed sync empties the memory, so such a server cannot tell whether its disk has newer data.
-  const intact = present.filter((r) => !r.redis!.syncFailed)
-  if (intact.length < quorumSize(order.length) && present.length < order.length) return noAction('no-copy')
   if (newest.ip !== self) return noAction('newest-elsewhere', { server: newest.ip })
   return toDecision({ do: 'promote', epoch: findHighestEpoch(reports) + 1 }, 'newest-here')
 }

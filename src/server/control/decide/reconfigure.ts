@@ -1,6 +1,7 @@
 import { isSyncIncompatible } from '../../../model/cluster/engine.ts'
 import type { ClusterChangeProposal } from '../../../model/cluster/server-report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
+import { filterResponsiveReplicas } from '../../../store/client/replication.ts'
 import {
   findSentinelMaster,
   getUnreachableReason,
@@ -53,7 +54,8 @@ export function decideProposalStep(
   if (added[0] !== undefined && added[0] === proposal.order[0])
     return refuse(toReason('new-first', { server: added[0] }))
   const wait = findJoinBlocker(view, members, proposal)
-  if (wait !== undefined) return { wait }
+  // A new server can take an hour to appear.
+  if (wait !== undefined) return decideHandBack(view, members, order) ?? { wait }
   const first = proposal.order[0]!
   if (first !== view.self) return decideSwitchover(view, members, first)
   if (view.mine.redis!.replicas.every(({ lag }) => lag > MAX_SWITCHOVER_LAG_SECONDS))
@@ -81,7 +83,9 @@ export function decideHandBack(
   const isSettled = reports.every(
     ({ sentinel }) => !sentinel || (sentinel.master === self && sentinel.epoch <= mine.redis!.epoch),
   )
-  if (!isSettled) return undefined
+  // A connected replica whose cts-auth is restarting may well run this server's engine.
+  const isEngineUnknown = filterResponsiveReplicas(mine.redis!.replicas).some(({ ip }) => !members.has(ip))
+  if (!isSettled || isEngineUnknown) return undefined
   const candidate = listSaferMasters(mine, reports).find(
     ({ redis, sentinel, stepsDown }) => redis!.linkUp && redis!.follows === self && sentinel && !stepsDown,
   )
@@ -131,6 +135,19 @@ export function findSwitchoverCandidate(
   if (!proposal || proposal.restore !== undefined || proposal.cancelled !== undefined) return undefined
   if (proposal.base !== view.mine.desired!.generation) return undefined
   return findJoinBlocker(view, members, proposal) === undefined ? proposal.order[0] : undefined
+}
+
+/**
+ * Returns why this replica cannot take over for a proposal, if the new server's engine is too old for it. A
+ * master that is being replaced has no contact with the new server, and so cannot tell.
+ */
+export function findEngineBlocker(
+  view: ControlDecisionInput,
+  members: ReportsByAddress,
+): ControllerReason | undefined {
+  const proposal = findNextProposal(view, members)
+  const blocker = proposal?.order[0] === view.self ? findJoinBlocker(view, members, proposal) : undefined
+  return blocker?.code === 'engine-too-old' ? blocker : undefined
 }
 
 /** Returns the oldest proposal that would change something and has not been rejected. */

@@ -1,4 +1,5 @@
 import { isSyncIncompatible } from '../../../model/cluster/engine.ts'
+import type { ServerReport } from '../../../model/cluster/server-report.ts'
 import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
 import { type ReportsByAddress, toDecision } from './cluster-facts.ts'
 import type { ControlDecision, ControlDecisionInput } from './types.ts'
@@ -19,13 +20,22 @@ export function decideRollingRestart(
     const report = members.get(ip)
     if (report?.outdated?.includes('sentinel')) return 'sentinel'
     if (!report?.outdated?.includes('redis') || report.redis?.role !== 'replica') return undefined
-    return isSyncIncompatible(report, members.get(report.redis.follows ?? '')) ? undefined : 'redis'
+    return mayFailToSync(report, members.get(report.redis.follows ?? '')) ? undefined : 'redis'
   }
   const service = findDueService(self)
   if (service === undefined || order.find((ip) => findDueService(ip) !== undefined) !== self) return undefined
   if (!order.every((ip) => isHealthy(members, order, ip))) return undefined
   const action = service === 'redis' ? 'stop-redis' : 'stop-sentinel'
   return toDecision({ do: action }, 'settings-outdated', { service })
+}
+
+/**
+ * A master of release 0.2.0 may run a newer engine without reporting it. Earlier releases did not support
+ * one, and their replicas must restart to move to their own user.
+ */
+function mayFailToSync(replica: ServerReport, master: ServerReport | undefined): boolean {
+  if (master?.redis?.engine) return isSyncIncompatible(replica, master)
+  return replica.redis?.engine !== undefined && (master?.protocol ?? 0) >= PROTOCOL_VERSIONS.explicitVersion
 }
 
 /**

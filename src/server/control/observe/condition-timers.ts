@@ -12,6 +12,7 @@ export class ConditionTimers {
   private readonly now: () => number
   private leaderSeen: number
   private leaderless = false
+  private hadFailedSync = false
   private urgentSince: number | undefined
   private localMasterSeen: number | undefined
   private wrongMasterSince: number | undefined
@@ -44,7 +45,10 @@ export class ConditionTimers {
     const reports = collectReports({ mine, peers })
     const masters = [...reports.values()].filter((r) => r.redis?.role === 'master' && r.desired?.formed)
     this.leaderless = masters.length === 0
-    if (!this.leaderless) this.leaderSeen = now
+    const hasFailedSync = [...reports.values()].some((r) => r.redis?.syncFailed)
+    // Servers that restart to reload their data get as much time for it as after a full stop.
+    if (!this.leaderless || (this.hadFailedSync && !hasFailedSync)) this.leaderSeen = now
+    this.hadFailedSync = hasFailedSync
     this.splitBrainSince =
       masters.length > 1 && mine.redis?.role === 'master' ? (this.splitBrainSince ?? now) : undefined
     if (mine.redis?.role !== 'master') this.appliedConfigKey = ''

@@ -107,9 +107,38 @@ describe('after a full stop', () => {
     expect(listActors('promote', reports, LATE)).toEqual([B])
   })
 
-  test('a server that a failed sync has emptied does not complete a majority', () => {
-    expect(decide(B, [fenced(B), fenced(C, EMPTIED)], LATE).reason.code).toBe('no-copy')
-    expect(listActors('promote', [fenced(A, EMPTIED), fenced(B), fenced(C, EMPTIED)], LATE)).toEqual([B])
+  test.each([
+    ['one other server is left', [fenced(B), fenced(C, EMPTIED)], [C]],
+    [
+      'the only other copy is gone',
+      [fenced(A, { applied: 0 }), fenced(B, EMPTIED), fenced(C, EMPTIED)],
+      [B, C],
+    ],
+  ])(
+    'servers that a failed sync has emptied reload their disks before an election, if %s',
+    (_, reports, ips) => {
+      expect(listActors('stop-redis', reports, LATE)).toEqual(ips)
+      expect(listActors('promote', reports, LATE)).toEqual([])
+      expect(decide(reports[0].ip, reports, LATE).reason).toEqual({
+        code: 'reloading',
+        facts: { server: ips[0] },
+      })
+    },
+  )
+
+  test('an election waits for a server that is still reloading, however long there was no master', () => {
+    let now = 0
+    const timers = new ConditionTimers(() => now)
+    const decideAt = (ms, third) => {
+      now = ms
+      const { mine, peers } = view([fenced(B), fenced(A, { applied: 0 }), third])
+      return decideNextAction({ ...timers.buildView(B, mine, peers), isConfigApplied: true })
+    }
+    expect(decideAt(60_000, fenced(C, EMPTIED)).reason.code).toBe('reloading')
+    const restarting = member(C, { redis: undefined })
+    expect(decideAt(60_100, restarting).reason.code).toBe('leaderless')
+    expect(decideAt(65_000, restarting).reason.code).toBe('waiting-for-third')
+    expect(decideAt(66_000, fenced(C, { applied: 6 })).reason.facts).toEqual({ server: C })
   })
 })
 
@@ -130,8 +159,19 @@ describe('a master with a newer engine', () => {
   })
 
   test('hands back while the third server is down', () => {
-    const reports = cluster({ [B]: READY }).filter(({ ip }) => ip !== C)
+    const changes = { [A]: { redis: asMaster({ replicas: online(B) }) }, [B]: READY }
+    const reports = cluster(changes).filter(({ ip }) => ip !== C)
     expect(decide(A, reports).action).toEqual({ do: 'switch-over', to: B })
+  })
+
+  test('keeps the role while a connected replica cannot report its engine', () => {
+    const reports = cluster({ [B]: READY }).filter(({ ip }) => ip !== C)
+    expect(decide(A, reports).reason.code).toBe('idle')
+  })
+
+  test('hands back while a replacement waits for its new server', () => {
+    const proposal = { id: 'p', order: [A, B, D], base: 1, at: 0 }
+    expect(decide(A, cluster({ [A]: { proposal }, [B]: READY })).action).toEqual({ do: 'switch-over', to: B })
   })
 
   test.each([
@@ -182,6 +222,14 @@ describe('a master with a newer engine', () => {
     const outdated = { [B]: { outdated: ['redis'] }, [C]: { outdated: ['redis'] } }
     expect(listActors('stop-redis', cluster(outdated, { ...MIXED, [C]: REDIS_8 }))).toEqual([C])
   })
+
+  test.each([
+    ['0.2.0, which may run it unreported', 7, []],
+    ['0.1.0, which cannot', 2, [B]],
+  ])('is assumed or not for a master of release %s', (_, protocol, restarted) => {
+    const changes = { [A]: { protocol }, [B]: { outdated: ['redis'] } }
+    expect(listActors('stop-redis', cluster(changes, { [B]: REDIS_7 }))).toEqual(restarted)
+  })
 })
 
 describe('a replica whose sync failed', () => {
@@ -221,6 +269,16 @@ describe('a server list', () => {
     })
     expect(propose([A, B, D], { ...engines, [D]: REDIS_12 }).action.do).toBe('commit')
     expect(propose([A, B, D], engines).action.do).toBe('commit')
+  })
+
+  test("that replaces the master names the new server's old engine on the next master", () => {
+    const order = [B, C, D]
+    const members = healthy(A, { [B]: { proposal: { id: 'p', order, base: 1, at: 0 }, greets: [D] } })(A)
+    const engines = { [A]: REDIS_8, [B]: REDIS_8, [C]: REDIS_8, [D]: REDIS_7 }
+    expect(decide(B, withEngines(engines, [...members, configuredServer(D, order)]))).toMatchObject({
+      action: { do: 'nothing' },
+      reason: { code: 'engine-too-old', facts: { server: D, master: B } },
+    })
   })
 
   test('forms a cluster only if every server can sync from the first', () => {
