@@ -3,6 +3,7 @@ import { toColumns } from '../core/columns.ts'
 import { createEventBuilder, formatFieldForEvent, getFieldChange } from '../core/event-builder.ts'
 import { COMMON_QUERY_USAGE, createNameFilter, matchesFilter } from '../core/filters.ts'
 import type { EventDraft, EventType, QueryArguments, StoredRow, Table, TableChange } from '../core/table.ts'
+import { classifySensorDevice } from './sensor-devices.ts'
 
 const keys = ['type', 'name']
 
@@ -57,6 +58,8 @@ function toSensorEvent(change: TableChange): EventDraft | undefined {
   const type =
     kind === undefined || !Object.hasOwn(EVENT_TYPE_BY_SENSOR, kind) ? undefined : EVENT_TYPE_BY_SENSOR[kind]
   if (type === undefined || name === undefined || previous === undefined) return undefined
+  // Agents of release 0.1.0 list regulators as supplies, and the upgrade replaces those rows.
+  if (!change.after && kind === 'psu' && classifySensorDevice(name) === 'regulator') return undefined
   const description = formatFieldForEvent(row, 'description')
   const sensor = `${kind} ${name}${description ? ` (${description})` : ''}`
   const event = createEventBuilder(type, `SENSORS: ${truncatePrintable(change.hostname)} ${sensor}`, name)

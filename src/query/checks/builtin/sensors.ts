@@ -6,12 +6,16 @@ import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 
 const toSubject = ({ name }: Row) => ({ sensor: String(name) })
 
-const createSensorTest = (name: string, type: string) =>
-  createRowTest(name, { table, toSubject, where: (row) => row.type === type }, ({ state, message }) => {
-    if (state === 'ok') return undefined
-    const reason = `${state}${message === null ? '' : `: ${message}`}`
-    return state === 'absent' ? { unknown: reason } : reason
-  })
+const createSensorTest = (name: string, ...types: string[]) =>
+  createRowTest(
+    name,
+    { table, toSubject, where: (row) => types.includes(String(row.type)) },
+    ({ state, message }) => {
+      if (state === 'ok') return undefined
+      const reason = `${state}${message === null ? '' : `: ${message}`}`
+      return state === 'absent' ? { unknown: reason } : reason
+    },
+  )
 
 export const sensorsCheck: CheckDefinition = {
   line: checkSpecs.sensors,
@@ -24,9 +28,9 @@ export const sensorsCheck: CheckDefinition = {
   ],
   hasDisjointTests: true,
   tests: [
-    createSensorTest('PSU Sensors', 'psu'),
+    // A test of their own would be unknown on every node without regulators.
+    createSensorTest('PSU Sensors', 'psu', 'regulator'),
     createSensorTest('Fan Sensors', 'fan'),
     createSensorTest('Temperature Sensors', 'temp'),
-    createSensorTest('Regulator Sensors', 'regulator'),
   ],
 }

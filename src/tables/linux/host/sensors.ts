@@ -1,10 +1,6 @@
 import { compareStrings } from '../../../text/format/natural-sort.ts'
 import { defineScriptSource, POLL_EVERY_OTHER_CYCLE } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
-import { sensorsTable } from '../../host/sensors.ts'
-import { unexpectedOutputError } from '../core/json.ts'
-import { defineLinuxTable } from '../core/linux-table.ts'
-import { parseEachEntry } from '../core/skipped-entries.ts'
 import {
   classifySensorDevice,
   isRealFanLimit,
@@ -14,7 +10,11 @@ import {
   isRealTemperatureLimit,
   type SensorDevice,
   type SensorReading,
-} from './sensor-devices.ts'
+} from '../../host/sensor-devices.ts'
+import { sensorsTable } from '../../host/sensors.ts'
+import { unexpectedOutputError } from '../core/json.ts'
+import { defineLinuxTable } from '../core/linux-table.ts'
+import { parseEachEntry } from '../core/skipped-entries.ts'
 import { parseSmonctl, smonctlSource } from './smonctl.ts'
 
 /** Reads sysfs directly, so that no vendor tool is needed. Old drivers keep their files in `device`. */

@@ -1,13 +1,13 @@
 import { defineExecSource, type JsonObject } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
-import { parseJsonObjects } from '../core/json.ts'
-import { getString } from '../core/json-getters.ts'
 import {
   isRealFanLimit,
   isRealReading,
   isRealTemperatureLimit,
   type SensorReading,
-} from './sensor-devices.ts'
+} from '../../host/sensor-devices.ts'
+import { parseJsonObjects } from '../core/json.ts'
+import { getString } from '../core/json-getters.ts'
 
 /**
  * The sensors of Cumulus Linux's smond, which knows the platform's thresholds and reads the presence of fans

@@ -69,6 +69,15 @@ it('lists a voltage regulator as its own kind, and reports its alarm', () => {
   })
 })
 
+it.each([
+  ['psu', 'tps53679', false],
+  ['psu', 'dps460', true],
+  ['regulator', 'tps53679', true],
+])('the removal of %s %s is an event, unless an upgrade from 0.1.0 causes it: %s', (type, name, isEvent) => {
+  const before = { type, name, description: null, state: 'ok', message: null }
+  expect(sensorsTable.toEvent!({ hostname: 'leaf01', before } as never) !== undefined).toBe(isEvent)
+})
+
 describe('sensors', () => {
   it('ignores readings that stay within the limits', () => {
     const later = output

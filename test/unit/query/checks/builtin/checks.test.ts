@@ -433,7 +433,7 @@ it('netq check sensors fails for a voltage regulator with an alarm', async () =>
   const reader = new FakeReader([agent('leaf01')], { sensors: [stored('leaf01', row)] })
   expect(await json(reader, 'sensors')).toMatchObject({
     verdict: 'failed',
-    failedNodes: [{ sensor: 'tps53679', reason: 'bad: an alarm' }],
+    failedNodes: [{ test: 'PSU Sensors', sensor: 'tps53679', reason: 'bad: an alarm' }],
   })
 })
 
