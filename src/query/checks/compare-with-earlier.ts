@@ -10,6 +10,7 @@ import type { QueryDataSources, QueryParams } from '../core/handler.ts'
 import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
 import { parseAgainstTime } from '../core/time-range.ts'
+import { oneWayLldpTest } from './builtin/lldp-gaps.ts'
 import {
   type CheckFinding,
   type CheckResult,
@@ -107,10 +108,11 @@ function classifyChanges(before: CheckResult, after: CheckResult, snapshot: Chec
     return appliesToFindingOrHost(wasUnknown, finding) ? 'not judged then' : 'new'
   }
   const toUnknown = (finding: CheckFinding): FindingChange => ({ finding, change: 'not judged any more' })
-  // An advisory item that was failing is as undecided as any other.
+  // An advisory item is as undecided as any other if it was failing, or if LLDP has become one-way, which is
+  // how a broken fiber strand looks.
   const toNewlyUnknown = (finding: CheckFinding): FindingChange => {
     const { isAdvisory: _, ...undecided } = finding
-    return toUnknown(failedBefore(finding) ? undecided : finding)
+    return toUnknown(failedBefore(finding) || finding.test === oneWayLldpTest.name ? undecided : finding)
   }
   return [
     ...after.failed.map((finding): FindingChange => ({ finding, change: classifyFailure(finding) })),

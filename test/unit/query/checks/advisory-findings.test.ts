@@ -71,20 +71,43 @@ it('passes beside a team that an old agent cannot read, but not if teamd is sile
   expect((await check(network, 'interfaces')).exit).toBe(2)
 })
 
-it('lists a new host without lldpd in a comparison, and exits with 0', async () => {
-  const history = new HistoryFixture(NOW - 2 * HOUR)
-  onTestFinished(() => history.close())
-  const network = createNetwork()
+const AGAINST = { against: true, 'text-endtime': '1h', json: true } as const
+
+function recordNetwork(history: HistoryFixture, network: FakeNetwork, getTime: (host: string) => number) {
   for (const host of network.agents.keys()) {
     const list = (table: string) =>
       network.rows(table).flatMap(({ hostname, row }) => (hostname === host ? [row] : []))
-    history.add(host === 'server' ? NOW - HOUR / 2 : NOW - 2 * HOUR, host, {
+    history.add(getTime(host), host, {
       link: list('link'),
       lldp: list('lldp'),
     })
   }
-  const args = { against: true, 'text-endtime': '1h', json: true } as const
-  const { body, exit } = await history.query({ question: 'check-mtu', args }, network.reader())
+}
+
+it('lists a new host without lldpd in a comparison, and exits with 0', async () => {
+  const history = new HistoryFixture(NOW - 2 * HOUR)
+  onTestFinished(() => history.close())
+  const network = createNetwork()
+  recordNetwork(history, network, (host) => (host === 'server' ? NOW - HOUR / 2 : NOW - 2 * HOUR))
+  const { body, exit } = await history.query({ question: 'check-mtu', args: AGAINST }, network.reader())
   expect(JSON.parse(body).against).toMatchObject([{ change: 'not judged any more', what: 'swp2' }])
   expect(exit).toBe(0)
+})
+
+it('exits with 2 in a comparison if LLDP to a single-homed host has become one-way', async () => {
+  const history = new HistoryFixture(NOW - 2 * HOUR)
+  onTestFinished(() => history.close())
+  const network = createNetwork()
+    .put('lldp', 'a', { interface: 'swp2', peerHostname: 'server', peerInterface: 'eth1' })
+    .put('lldp', 'server', { interface: 'eth1', peerHostname: 'a', peerInterface: 'swp2' })
+  recordNetwork(history, network, () => NOW - 2 * HOUR)
+  network.drop('lldp', ({ hostname }) => hostname === 'server')
+  const { body, exit } = await history.query(
+    { question: 'check-interfaces', args: AGAINST },
+    network.reader(),
+  )
+  expect(JSON.parse(body).against).toMatchObject([
+    { change: 'not judged any more', what: 'swp2 server eth1' },
+  ])
+  expect(exit).toBe(2)
 })
