@@ -141,3 +141,16 @@ test.each([
 ])('the alert count is %s (%#)', (text, poll) => {
   expect(countAlerts(poll).text).toBe(text)
 })
+
+test('a healthy network names the checks with unverified ports, now and at an earlier time', () => {
+  const mtu = { ...toResult('mtu', 'passed'), unknown: 2, applicable: true }
+  const notes = [{ code: 'unverified', sentence: 'Note.' }]
+  for (const inputs of [
+    withEvaluation({ checks: [mtu] }),
+    { pastChecks: { data: { checks: [mtu], notes }, ageMs: 0 } },
+  ])
+    expect(evaluate(inputs)).toMatchObject({
+      level: 'good',
+      findings: expect.arrayContaining(['1 check with unverified ports: mtu']),
+    })
+})

@@ -80,7 +80,7 @@ export const isSevere = ({ severity }: Pick<ApiAlert, 'severity'>): boolean =>
 /** These warnings cast no doubt on a result. Any other does, including one that a later release adds. */
 const HARMLESS_WARNING_CODES: ReadonlySet<string> = new Set([
   ...['as-of', 'changes', 'changes-lately', 'past-begins', 'alerts-not-sent', 'alerts-unverified'],
-  ...['clocks-wrong', 'probes-off', 'no-blueprint', 'no-own-checks', 'config-ignored'],
+  ...['clocks-wrong', 'probes-off', 'no-blueprint', 'no-own-checks', 'config-ignored', 'unverified'],
   ...['suppressed', 'suppression-over', 'suppression-ended'],
 ])
 

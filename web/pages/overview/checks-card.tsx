@@ -60,4 +60,4 @@ export function ChecksCard({ results, isCurrent, children }: ChecksCardProps) {
 }
 
 const formatResult = ({ verdict, judged, failed, unknown }: ApiCheckResult): string =>
-  `${{ passed: judged, failed, unknown }[verdict]} ${verdict}`
+  `${{ passed: judged, failed, unknown }[verdict]} ${verdict}${verdict === 'passed' && unknown > 0 ? `, ${unknown} unverified` : ''}`

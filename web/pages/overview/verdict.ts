@@ -110,11 +110,14 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
   if (open.length > 0) return toVerdict('warning', `The telemetry servers ${need} attention`)
   if (findings.length + gaps.length > 0)
     return toVerdict('unknown', 'No faults found, but results are incomplete')
+  // A check passes beside ports that a healthy network can leave unverified.
+  const unverified = checks.flatMap((one) => (one.unknown > 0 ? one.check : []))
   return {
     ...toVerdict('good', `The network ${is} healthy`),
     findings: [
       'No alerts',
       `${pluralize(checks.length, 'check')} passed`,
+      ...describeNames(unverified, 'check', 'with unverified ports'),
       `${pluralize(agents.data.agents.length, 'agent')} fresh`,
     ],
   }
