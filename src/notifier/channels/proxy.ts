@@ -27,22 +27,24 @@ function parseProxyUrl(value: string): URL | undefined {
  */
 export function selectProxy(url: URL, setting: string | undefined, env: ProxyEnvironment): URL | undefined {
   if (setting !== undefined) return setting === 'none' ? undefined : parseProxyUrl(setting)
-  const value = getVariable(env, url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY')
-  if (value === undefined || isProxyBypassed(url, getVariable(env, 'NO_PROXY') ?? '')) return undefined
-  return parseProxyVariable(value)
+  if (isProxyBypassed(url, listValues(env, 'NO_PROXY')[0] ?? '')) return undefined
+  return findProxy(env, url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY')
 }
 
 /** Returns a warning for each variable that is skipped. It omits the value, which can hold a password. */
 export function listProxyWarnings(env: ProxyEnvironment): string[] {
   return ['HTTPS_PROXY', 'HTTP_PROXY'].flatMap((name) => {
-    const value = getVariable(env, name)
-    if (value === undefined || parseProxyVariable(value)) return []
+    if (listValues(env, name).length === 0 || findProxy(env, name)) return []
     return `${name} of netq-notifier is not an http:// or https:// proxy URL and is ignored: integrations without \`proxy\` in netq.yml connect directly. Correct or unset it with: systemctl edit netq-notifier`
   })
 }
 
-const getVariable = (env: ProxyEnvironment, name: string) =>
-  (env[name.toLowerCase()] || env[name])?.trim() || undefined
+/** Lists the values of a variable's lowercase and uppercase spellings, in that order. */
+const listValues = (env: ProxyEnvironment, name: string): string[] =>
+  [env[name.toLowerCase()], env[name]].flatMap((value) => value?.trim() || [])
+
+const findProxy = (env: ProxyEnvironment, name: string): URL | undefined =>
+  listValues(env, name).map(parseProxyVariable).find(Boolean)
 
 const parseProxyVariable = (value: string) => parseProxyUrl(value.includes('://') ? value : `http://${value}`)
 

@@ -160,6 +160,12 @@ describe('a receiver behind a proxy', () => {
     },
   )
 
+  it('is not bypassed if only one spelling of the variable is unusable', () => {
+    const env = { https_proxy: 'socks5://127.0.0.1:1', HTTPS_PROXY: 'http://127.0.0.1:3128' }
+    expect(selectProxy(new URL('https://hooks.slack.example/'), undefined, env)?.host).toBe('127.0.0.1:3128')
+    expect(listProxyWarnings(env)).toEqual([])
+  })
+
   it("is reached with the notifier's variables by another process", async () => {
     const root = mkdtempSync(join(tmpdir(), 'proxy-'))
     onTestFinished(() => rmSync(root, { recursive: true }))
