@@ -178,6 +178,8 @@ test('replicas that cannot load the only current copy say so, and recover when t
 test('replicas that a failed sync has emptied keep their copy if the master then loses its disk', async () => {
   const [a, b, c] = await form(REDIS_7, redis8, REDIS_7)
   const load = await rig.load({ kind: 'agent', count: 3 })
+  // Agents can send their recent changes again, but a setting exists only in the store.
+  expect((await ts(a, 'set', 'probes', 'on')).status).toBe(0)
   await leaveBehind(c, a, load)
   await load.quiet()
   await until('everything is acknowledged', () => load.complete())
@@ -192,6 +194,7 @@ test('replicas that a failed sync has emptied keep their copy if the master then
   rmSync(join(rig.getServer(b).paths.redisData, AOF_DIRECTORY), { recursive: true })
   await rig.getServer(b).start()
   expect((await rig.waitForRoles())[0]).toBe(a)
+  expect(await tsJson(b, 'show', 'probes')).toMatchObject({ probes: 'on' })
   await rig.expectNothingLost(load)
 })
 
