@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { CONSOLE_PORT } from '../../src/model/protocol/console-api.ts'
+import type { BackgroundLoop } from '../../src/platform/daemon/background-loop.ts'
 import type { LabCluster } from '../cluster/cluster.ts'
 import { AGENTS_ADDRESS, createNamespacedCluster, type LabNetwork } from '../cluster/netns.ts'
 import type { Progress } from '../demo/progress.ts'
@@ -7,8 +8,9 @@ import { until } from '../util/until.ts'
 import { turnProbesOn, waitForProbes } from './agent-probes.ts'
 import { FabricNetwork } from './network.ts'
 import { forwardPorts } from './port-forward.ts'
+import { repairRouterMacsAfterHealing } from './router-mac-repair.ts'
 import { scenarios } from './scenarios.ts'
-import { installShellCommands } from './shell-commands.ts'
+import { HEALED_FILE, installShellCommands } from './shell-commands.ts'
 import { DEFAULT_SIZES } from './topology.ts'
 
 /** `demo --fabric`: a leaf-spine network and three telemetry servers on its management network. */
@@ -18,6 +20,7 @@ export class FabricDemo {
   private readonly fabric: FabricNetwork
   private readonly folder: string
   private readonly checkout: string
+  private repair: BackgroundLoop | undefined
 
   /**
    * @param folder the demo's directory
@@ -61,6 +64,7 @@ export class FabricDemo {
     })
     await progress.step('netqd starts on every node', () => fabric.startQueryRelays())
     await progress.step('the agents probe each other', () => waitForProbes(fabric.topology, netq))
+    this.repair = repairRouterMacsAfterHealing(fabric, join(this.folder, HEALED_FILE))
     return installShellCommands(this.folder, this.checkout, fabric, { cluster, network: this.network })
   }
 
@@ -77,6 +81,7 @@ export class FabricDemo {
   }
 
   async remove(): Promise<void> {
+    await this.repair?.stop()
     await this.fabric.remove()
     this.network.remove()
   }

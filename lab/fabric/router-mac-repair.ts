@@ -1,4 +1,11 @@
+import { statSync } from 'node:fs'
+import { BackgroundLoop } from '../../src/platform/daemon/background-loop.ts'
+import { createLog } from '../../src/platform/log.ts'
 import type { FabricNetwork } from './network.ts'
+
+/** The time that BGP may take to converge after a fault is healed. */
+const REPAIR_PERIOD_MS = 60_000
+const REPAIR_INTERVAL_MS = 2000
 
 /** Prints the node's VTEP address and router MAC. */
 const DESCRIBE_SCRIPT = `echo $(sed -n 's/^link add vni4001 .* local \\([^ ]*\\) .*/\\1/p' /etc/lab/ip) $(cat /sys/class/net/br4001/address)`
@@ -20,4 +27,16 @@ export async function repairRouterMacs(fabric: FabricNetwork): Promise<void> {
     .map((text) => buildRepairScript(...(text.trim().split(' ') as [string, string])))
     .join('')
   await Promise.all(vteps.map((node) => node.script(script)))
+}
+
+/**
+ * Repairs the router MACs for a while each time that `healedFile` is written, so that healing a fault leaves
+ * a healthy network.
+ */
+export function repairRouterMacsAfterHealing(fabric: FabricNetwork, healedFile: string): BackgroundLoop {
+  return new BackgroundLoop('router MAC repair', createLog('demo'), async () => {
+    const healedAt = statSync(healedFile, { throwIfNoEntry: false })?.mtimeMs ?? 0
+    if (Date.now() - healedAt < REPAIR_PERIOD_MS) await repairRouterMacs(fabric)
+    return REPAIR_INTERVAL_MS
+  })
 }

@@ -1,10 +1,13 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { LabCluster } from '../cluster/cluster.ts'
 import type { LabNetwork } from '../cluster/netns.ts'
 import { spawnCommand } from '../cluster/run-cli.ts'
 import { fabricFaults } from './faults.ts'
 import type { FabricNetwork } from './network.ts'
+
+/** In the network's directory. `fault heal` writes it. */
+export const HEALED_FILE = 'healed'
 
 /** Runs a command on a node or server, using the command prefix stored in `enter/<name>`. */
 const ENTER_SCRIPT = `#!/bin/sh
@@ -61,6 +64,7 @@ export async function runFaultCommand([
     return 2
   }
   const { out, err, status } = await spawnCommand([on, node, 'sh', '-c', fault[action](at)], process.env).done
+  if (action === 'heal' && status === 0) writeFileSync(join(dirname(on), HEALED_FILE), `${name}\n`)
   process.stdout.write(out)
   process.stderr.write(err)
   return status
