@@ -105,7 +105,7 @@ it('a node from 0.1.0 does not apply a leftover file, and says so there and on t
   for (const _ of [1, 2])
     expect((await restart()).stderr).toMatch(/^Warning: .*old\.yaml: ignored, .*\nWarning: .*tag !unsafe/)
   await until('the servers name the node', async () =>
-    /^IGNORED: .* on leaf01\./m.test((await cluster.netq('ts01', 'show', 'agents')).out),
+    /^IGNORED: .* on leaf01\./m.test((await cluster.netq('ts01', 'show', 'agents')).err),
   )
   expect(readFileSync(node.logs['netq-agent'], 'utf8')).toMatch(/WARNING: .*old\.yaml: ignored/)
   expect(existsSync(marker)).toBe(false)
