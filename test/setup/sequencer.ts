@@ -1,6 +1,9 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
-/** The slowest files of each group of tiers, slowest first: a run waits for the file that starts last. */
+/**
+ * The slowest files of each group of tiers start first: a run waits for the file that starts last. Files with
+ * a fabric are spread out, because three fabrics at a time overload two cores.
+ */
 export const SLOWEST = [
   'server/failover',
   'service/hostile-rows',
@@ -13,23 +16,25 @@ export const SLOWEST = [
   'maintenance/chunk-scrubber',
   'peers/rogue-peer',
   'redis/engine',
-  'lab/fabric',
   'lab/console',
-  'server/engine-upgrade',
-  'lab/demo',
-  'lab/outages',
-  'lab/alerts',
-  'install/npm',
   'backup/restore',
   'notifier/cluster',
-  'server/interrupted-network',
-  'faults/run',
-  'server/interruptions',
-  'lab/ospf',
+  'lab/fabric',
+  'server/engine-upgrade',
   'server/turning-off',
-  'faults/controls',
-  'server/interrupted-replacement',
+  'install/npm',
+  'faults/run',
+  'lab/demo',
+  'server/interrupted-network',
+  'server/interruptions',
+  'lab/outages',
   'attack/attack',
+  'faults/controls',
+  'lab/alerts',
+  'lab/bench',
+  'server/interrupted-replacement',
+  'lab/ospf',
+  'notifier/thresholds',
   'history/cluster',
   'redis-pitfalls/failover',
   'redis-pitfalls/sentinels',
