@@ -27,7 +27,7 @@ import { listIncompatibleReplicas, toEngineConflict } from './engine-preference.
 import {
   decideHandBack,
   decideProposalStep,
-  findEngineBlocker,
+  findOutdatedJoinerReason,
   findSwitchoverCandidate,
   hasSwitchedOverToSelf,
 } from './reconfigure.ts'
@@ -227,7 +227,7 @@ function decideMember(view: ControlDecisionInput, order: readonly string[]): Con
     return toDecision({ do: 'follow', master }, 'following', { server: master })
   if (sentinelDue)
     return toDecision(toStartSentinelAction(members, master), 'watching-master', { server: master })
-  const blocker = findEngineBlocker(view, members)
+  const blocker = findOutdatedJoinerReason(view, members)
   if (blocker) return { action: { do: 'nothing' }, reason: blocker }
   return redis.linkUp
     ? (decidePreRestoreCopy(view) ?? noAction('replica', { server: redis.follows! }))

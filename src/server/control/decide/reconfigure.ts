@@ -141,7 +141,7 @@ export function findSwitchoverCandidate(
  * Returns why this replica cannot take over for a proposal, if the new server's engine is too old for it. A
  * master that is being replaced has no contact with the new server, and so cannot tell.
  */
-export function findEngineBlocker(
+export function findOutdatedJoinerReason(
   view: ControlDecisionInput,
   members: ReportsByAddress,
 ): ControllerReason | undefined {
