@@ -103,6 +103,9 @@ it('charts the busiest data port, its optics and the resources, with one query e
   const cpu = page.getByRole('slider', { name: 'CPU' })
   await cpu.press('Home')
   await expect.poll(() => cpu.getAttribute('aria-valuetext')).toBe('2026-11-23 14:00:30 UTC, Busy 7.5%')
+  await plot.dispatchEvent('mouseleave')
+  await cpu.press('ArrowRight')
+  await expect.poll(() => cpu.getAttribute('aria-valuenow')).toBe('1')
 
   const readPixels = () => page.evaluate('document.querySelector("canvas").toDataURL()')
   const light = await readPixels()

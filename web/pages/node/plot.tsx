@@ -120,6 +120,11 @@ function useDarkScheme(): boolean {
   return isDark
 }
 
+/** Focusing a plot can scroll another one away from under a resting pointer, which must keep the cursor. */
+function keepKeyboardCursor(leave: uPlot.Cursor.MouseListener): uPlot.Cursor.MouseListener {
+  return (event) => (document.activeElement?.matches('.node-plot:focus-visible') ? null : leave(event))
+}
+
 function buildOptions(
   element: HTMLElement,
   lineCount: number,
@@ -161,7 +166,7 @@ function buildOptions(
     cursor: {
       y: false,
       drag: { x: false, y: false },
-      bind: { dblclick: () => null },
+      bind: { dblclick: () => null, mouseleave: (_chart, _target, leave) => keepKeyboardCursor(leave) },
       points: { size: 7 },
       sync: { key: 'node' },
     },
