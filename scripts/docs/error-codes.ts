@@ -6,7 +6,7 @@ import { createProblem } from '../../src/model/messages/problem.ts'
 import { queryWarnings } from '../../src/model/messages/query-warnings.ts'
 import { quotaReasons } from '../../src/model/messages/quota-reasons.ts'
 import { securityFindings } from '../../src/model/messages/security-findings.ts'
-import { dropReasons, pathWarnings, untraceableReasons } from '../../src/query/trace/path-outcomes.ts'
+import { dropReasons, pathWarnings, untraceableReasons } from '../../src/network/forwarding/path-outcomes.ts'
 import {
   type AnyCatalog,
   createSample,

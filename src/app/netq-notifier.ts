@@ -1,11 +1,11 @@
+import { evaluateLiveness } from '../network/state/agent-liveness.ts'
+import { listUnreadableTables } from '../network/state/unreadable-tables.ts'
 import { listProxyWarnings } from '../notifier/channels/proxy.ts'
 import { Notifier } from '../notifier/notifier.ts'
 import { publishProxyEnvironment } from '../notifier/proxy-environment.ts'
 import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'
 import { errorMessage, type LogLevel } from '../platform/log.ts'
 import { requireSupportedFileFormats } from '../platform/versioned-files.ts'
-import { evaluateLiveness } from '../query/core/agent-liveness.ts'
-import { listUnreadableTables } from '../query/core/collection-warnings.ts'
 import { VERSION } from '../version.ts'
 
 interface NotifierDaemonDeps extends DaemonDeps {

@@ -1,5 +1,6 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../model/events/system-events.ts'
+import type { BaselineRows } from '../../model/protocol/baseline.ts'
 import type {
   AgentRecord,
   AlertOverview,
@@ -124,6 +125,12 @@ export class PointInTimeReader implements StoreReader {
 
   async alerts(): Promise<AlertOverview> {
     return { alerts: parseAlertRows(this.readClusterRows()) }
+  }
+
+  async baseline(): Promise<BaselineRows> {
+    return new Map(
+      [...readStateAt(this.db, 'cluster', 'baseline', this.at)].map(([key, { row }]) => [key, row]),
+    )
   }
 
   private readClusterRows(): [key: string, row: string][] {

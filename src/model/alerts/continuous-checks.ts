@@ -1,5 +1,6 @@
 /** The replies to `CONTINUOUS_CHECKS_QUERY`, and the keys of the checks' conditions. */
 
+import type { BaselineEdit } from '../protocol/baseline.ts'
 import type { ContinuousCheckResult, ProbableCause } from './alert.ts'
 import type { AlertCondition } from './condition.ts'
 
@@ -26,6 +27,8 @@ export interface CheckProgress {
   readonly reports: readonly TestReport[]
   /** The checks that apply to the network, once all their tests have run. */
   readonly results: readonly ContinuousCheckResult[]
+  /** What the monitor has learned. It is offered again until the store has it. */
+  readonly baselineEdit?: BaselineEdit
   /** True if further tests are due, so that the caller should not pause. */
   readonly hasMore: boolean
 }

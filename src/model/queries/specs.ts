@@ -194,9 +194,16 @@ const queryClasses = new Map(allSpecs.map(({ name, queryClass }) => [name, query
  */
 export const CONTINUOUS_CHECKS_QUERY = 'continuous-checks'
 
+/**
+ * The internal query that computes an edit of the baseline, and changes nothing itself. With `accept`, the ID
+ * of a loss or `all`, the edit stops expecting what is lost. With `learn`, it expects everything that works
+ * now. It returns a `BaselineEditReply`.
+ */
+export const EDIT_BASELINE_QUERY = 'edit-baseline'
+
 /** Returns the class of a query, which selects its queue. */
 export function classifyQuery({ question, args }: QueryRequest): QueryQueueClass {
-  if (question === CONTINUOUS_CHECKS_QUERY) return 'continuous'
+  if (question === CONTINUOUS_CHECKS_QUERY || question === EDIT_BASELINE_QUERY) return 'continuous'
   const queryClass = queryClasses.get(question) ?? 'now'
   const readsHistory =
     [args.around, args.changes, args.explain, args.against].includes(true) ||

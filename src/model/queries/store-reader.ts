@@ -2,6 +2,7 @@ import type { Row, StoredRow } from '../../tables/core/table.ts'
 import type { Alert, AlertingStatus } from '../alerts/alert.ts'
 import type { DeliveryRecord } from '../events/notifications.ts'
 import type { DeferredNewHostStats, QuotaViolation } from '../messages/quota-reasons.ts'
+import type { BaselineRows } from '../protocol/baseline.ts'
 import type { PendingAgent } from '../settings/enrollment.ts'
 import type { ValidationStatus } from '../settings/scheduled-validation.ts'
 
@@ -162,4 +163,6 @@ export interface StoreReader {
   /** Returns the scheduled checks with their latest results. */
   validations(): Promise<readonly ValidationStatus[]>
   alerts(): Promise<AlertOverview>
+  /** Returns one state of the baseline; `known` itself, without reading all rows, if that is still current. */
+  baseline(known?: BaselineRows): Promise<BaselineRows>
 }

@@ -1,4 +1,5 @@
 import type { RowTransition } from '../../history/read/change-scan.ts'
+import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
 import {
   ACKNOWLEDGMENT_KEY_PREFIX,
   ALERT_KEY_PREFIX,
@@ -23,7 +24,6 @@ import {
   toRangeMessageDetails,
 } from '../changes/history-range-scan.ts'
 import {
-  type AvailableHistoryRange,
   buildResultJson,
   buildUnknownHostWarnings,
   createHostFilter,

@@ -1,4 +1,6 @@
 import { forEachHost, type RowTransition } from '../../history/read/change-scan.ts'
+import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
+import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
 import { readStateAt } from '../../history/read/point-in-time-reader.ts'
 import type { RowKeyFilter } from '../../history/storage/chunk.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
@@ -12,7 +14,6 @@ import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { normalizeIp } from '../../text/net/ip.ts'
 import {
-  type AvailableHistoryRange,
   createHostFilter,
   defineQuery,
   type QueryHandler,
@@ -34,13 +35,7 @@ import {
   buildAddressTimeline,
   describeAddressEvent,
 } from './address-timeline.ts'
-import {
-  CHANGE_SCAN_TIMEOUT_MS,
-  defaultToLastDay,
-  type ParsedChange,
-  parseTransition,
-  scanHistory,
-} from './history-range-scan.ts'
+import { CHANGE_SCAN_TIMEOUT_MS, defaultToLastDay, scanHistory } from './history-range-scan.ts'
 
 /** Extracts the location of an address from a row, by table. */
 const LOCATORS_BY_TABLE: Readonly<Record<string, (row: Row) => AddressLocation>> = {

@@ -1,9 +1,9 @@
+import type { ParsedChange } from '../../history/read/parsed-change.ts'
 import { formatCell } from '../../tables/core/columns.ts'
 import type { Row, Table } from '../../tables/core/table.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { formatFieldChanges } from './field-diff.ts'
-import type { ParsedChange } from './history-range-scan.ts'
 
 /** Limits on the text that describes an added or removed row, and a line of configuration. */
 const [MAX_ROW_TEXT_LENGTH, MAX_LINE_LENGTH] = [80, 200]

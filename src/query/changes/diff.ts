@@ -1,5 +1,7 @@
 import { forEachDifference, forEachHost } from '../../history/read/change-scan.ts'
+import type { HistoryAccess } from '../../history/read/history-access.ts'
 import { NewestChangesBuffer } from '../../history/read/newest-changes-buffer.ts'
+import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import { type QueryWarning, queryWarnings, warningsToJson } from '../../model/messages/query-warnings.ts'
@@ -17,7 +19,6 @@ import {
   buildUnknownHostWarnings,
   createHostFilter,
   defineQuery,
-  type HistoryAccess,
   type QueryDataSources,
   type QueryHandler,
   type QueryParams,
@@ -37,8 +38,6 @@ import {
   buildRetentionWarnings,
   CHANGE_SCAN_TIMEOUT_MS,
   MAX_CHANGES_PER_RESULT,
-  type ParsedChange,
-  parseTransition,
   readStaleAgentWarnings,
   toRangeMessageDetails,
 } from './history-range-scan.ts'

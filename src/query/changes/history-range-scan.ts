@@ -4,28 +4,27 @@ import {
   type NewestChangesRequest,
   type RowTransition,
 } from '../../history/read/change-scan.ts'
+import type { AvailableHistoryRange, HistoryAccess } from '../../history/read/history-access.ts'
+import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
 import { readPrunedHistory } from '../../history/read/point-in-time-reader.ts'
 import type { RowKeyFilter } from '../../history/storage/chunk.ts'
 import type { HistoryDb } from '../../history/storage/history-db.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
+import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import { buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
-import { parseStoredRow } from '../../store/read/stored-row.ts'
-import type { StoredRow, Table } from '../../tables/core/table.ts'
-import { findTable, getTableTitle } from '../../tables/index.ts'
+import type { Table } from '../../tables/core/table.ts'
+import { getTableTitle } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import {
   buildCollectionWarnings,
   buildPrunedHistoryWarnings,
-  listUnreadableTables,
   MissingRowTracker,
 } from '../core/collection-warnings.ts'
 import {
-  type AvailableHistoryRange,
   buildUnknownHostWarnings,
   createHostFilter,
-  type HistoryAccess,
   type QueryDataSources,
   type QueryParams,
 } from '../core/handler.ts'
@@ -36,16 +35,6 @@ const DEFAULT_RANGE_MS = 3_600_000
 export const MAX_CHANGES_PER_RESULT = 2000
 /** Leaves time to respond before the query worker is stopped. */
 export const CHANGE_SCAN_TIMEOUT_MS = 20_000
-
-/** A row change from the history, with its rows parsed. */
-export interface ParsedChange {
-  readonly hostname: string
-  readonly table: Table
-  readonly before?: StoredRow | undefined
-  readonly after?: StoredRow | undefined
-  /** The time the agent observed the change, in ms since the epoch on the master's clock. */
-  readonly changed: number
-}
 
 /** The items selected from a range of history, newest first. */
 export interface HistoryScanResult<T> {
@@ -179,18 +168,6 @@ export const toRangeMessageDetails = ({
   until: formatIsoSeconds(to),
   server,
 })
-
-/** Parses the rows of a stored change. Returns undefined if either is malformed. */
-export function parseTransition(
-  { hostname, table, at, changed, before, after }: RowTransition,
-  parseRow = parseStoredRow,
-): ParsedChange | undefined {
-  const toRow = (row: string | undefined) =>
-    row === undefined ? undefined : parseRow(hostname, { taken: at, changed, row })
-  const rows = { before: toRow(before), after: toRow(after) }
-  if ((before !== undefined && !rows.before) || (after !== undefined && !rows.after)) return undefined
-  return { hostname, table: findTable(table)!, changed, before: rows.before, after: rows.after }
-}
 
 /** Warns about selected tables and hosts whose history was pruned beyond the start of the range. */
 export function buildRetentionWarnings(

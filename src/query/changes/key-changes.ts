@@ -1,3 +1,4 @@
+import type { ParsedChange } from '../../history/read/parsed-change.ts'
 import type { HistoryDb } from '../../history/storage/history-db.ts'
 import { queryWarnings } from '../../model/messages/query-warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
@@ -9,7 +10,7 @@ import { toHeaders } from '../core/result-columns.ts'
 import { classifyLayer, isNetworkTable, LAYERS, type Layer, STATE_FIELDS } from './causes/layers.ts'
 import { listChangedFields } from './causes/row-timeline.ts'
 import { formatRowName, summarizeChange } from './change-summary.ts'
-import { type ParsedChange, readChanges } from './history-range-scan.ts'
+import { readChanges } from './history-range-scan.ts'
 import { CHANGE_SUMMARY_COLUMNS } from './show-changes.ts'
 
 /** Routes, neighbors, MAC addresses and probes change all the time, and mostly as effects. */

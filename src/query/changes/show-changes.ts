@@ -1,3 +1,4 @@
+import type { ParsedChange } from '../../history/read/parsed-change.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { getTableTitle, selectTables } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
@@ -6,7 +7,7 @@ import { stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
 import { classifyLayer } from './causes/layers.ts'
 import { formatRowName, summarizeChange, TEXT_ACTIONS } from './change-summary.ts'
-import { type ParsedChange, readChanges } from './history-range-scan.ts'
+import { readChanges } from './history-range-scan.ts'
 import { describeChangeFields, toChangeJson, toDbStateLabel } from './table-changes.ts'
 
 export const changeSummaryFields = {

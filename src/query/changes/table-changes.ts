@@ -1,3 +1,4 @@
+import type { ParsedChange } from '../../history/read/parsed-change.ts'
 import type { ResultColumn } from '../../model/protocol/column-annotations.ts'
 import { lastChangedColumn } from '../../tables/core/columns.ts'
 import type { Column, StoredRow, Table, TableQuerySpec } from '../../tables/core/table.ts'
@@ -13,7 +14,7 @@ import { defineColumns, toHeaders } from '../core/result-columns.ts'
 import { describeColumns, type ResultTable, renderCell } from '../core/result-table.ts'
 import { describeTableFields } from '../core/row-schema.ts'
 import { formatFieldChanges, formatValueChange, isCompoundValue } from './field-diff.ts'
-import { type HistoryScanResult, type ParsedChange, readChanges } from './history-range-scan.ts'
+import { type HistoryScanResult, readChanges } from './history-range-scan.ts'
 
 const DB_STATES = ['Add', 'Update', 'Del'] as const
 

@@ -1,6 +1,6 @@
+import type { CheckResult } from '../../validation/engine/evaluate.ts'
+import type { CheckDefinition } from '../../validation/engine/types.ts'
 import { booleanSchema, type JsonSchema } from '../core/json-schema.ts'
-import type { CheckResult } from './engine/evaluate.ts'
-import type { CheckDefinition } from './engine/types.ts'
 
 /** Replaces `unknown` in text output. The JSON verdict stays `unknown`. */
 export const NOT_APPLICABLE = 'not applicable'

@@ -3,13 +3,12 @@ import { queryWarnings, warningsToJson } from '../../model/messages/query-warnin
 import { checkNames, checkSpecs, toCheckName, toWireCheckName } from '../../model/queries/check-specs.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import { formatTable, truncatePrintable } from '../../text/format/table.ts'
+import { interfacesCheck } from '../../validation/checks/interfaces.ts'
 import type { QueryHandler, QueryParams } from '../core/handler.ts'
 import { stringSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
 import { applicableSchema, isApplicable, NOT_APPLICABLE } from './applicability.ts'
-import { interfacesCheck } from './builtin/interfaces.ts'
 import { checkComparisonSchema, compareWithEarlier } from './compare-with-earlier.ts'
-import { runChecks } from './engine/run.ts'
 import { explainFailures } from './explain-failures.ts'
 import {
   EXPLANATION_SCHEMAS,
@@ -19,6 +18,7 @@ import {
 } from './explanation-report.ts'
 import { EXIT_STATUS_BY_VERDICT, TEST_COUNT_SCHEMAS, VERDICT_COLUMNS, verdictSchema } from './handler.ts'
 import { ALL_CHECKS } from './index.ts'
+import { runChecks } from './run.ts'
 
 const COLUMNS = [...defineColumns({ check: 'Check' }), ...VERDICT_COLUMNS]
 

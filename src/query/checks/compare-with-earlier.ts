@@ -2,25 +2,25 @@ import { isDeepStrictEqual } from 'node:util'
 import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import type { QueryWarning } from '../../model/messages/query-warnings.ts'
 import { toCheckName } from '../../model/queries/check-specs.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { formatRowKey, type Row } from '../../tables/core/table.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import type { QueryDataSources, QueryParams } from '../core/handler.ts'
-import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
-import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
-import { parseAgainstTime } from '../core/time-range.ts'
-import { oneWayLldpTest } from './builtin/lldp-gaps.ts'
+import { oneWayLldpTest } from '../../validation/checks/lldp-gaps.ts'
 import {
   type CheckFinding,
   type CheckResult,
   dedupeFindings,
   isAdvisory,
   toFindingKey,
-} from './engine/evaluate.ts'
-import { type CheckRun, runChecks } from './engine/run.ts'
-import type { CheckSnapshot } from './engine/snapshot.ts'
-import type { CheckDefinition } from './engine/types.ts'
+} from '../../validation/engine/evaluate.ts'
+import type { CheckDefinition } from '../../validation/engine/types.ts'
+import type { QueryDataSources, QueryParams } from '../core/handler.ts'
+import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
+import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
+import { parseAgainstTime } from '../core/time-range.ts'
+import { type CheckRun, runChecks } from './run.ts'
 
 /** How a finding changed between the two times, worst first. These are values in the JSON output. */
 const CHANGE_KINDS = ['new', 'not judged then', 'not judged any more', 'still failing', 'healed'] as const

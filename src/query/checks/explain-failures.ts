@@ -1,16 +1,22 @@
 import { findNewestChanges } from '../../history/read/change-scan.ts'
+import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
+import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { queryableTables } from '../../tables/index.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
+import {
+  type CheckFinding,
+  type FailedCheck,
+  toCheckFinding,
+  toFindingKey,
+} from '../../validation/engine/evaluate.ts'
+import type { CheckDefinition, CheckTest } from '../../validation/engine/types.ts'
 import { type CauseRow, foldCauses } from '../changes/causes/fold.ts'
 import { isNetworkTable } from '../changes/causes/layers.ts'
 import { CAUSE_WINDOW_MS, type FailureOnset, rankCauses } from '../changes/causes/rank.ts'
-import { buildRetentionWarnings, type ParsedChange, parseTransition } from '../changes/history-range-scan.ts'
-import type { AvailableHistoryRange } from '../core/handler.ts'
-import { type CheckFinding, toCheckFinding, toFindingKey } from './engine/evaluate.ts'
-import type { CheckSnapshot } from './engine/snapshot.ts'
-import type { CheckDefinition, CheckTest } from './engine/types.ts'
+import { buildRetentionWarnings } from '../changes/history-range-scan.ts'
 
 const SEARCH_TIMEOUT_MS = 10_000
 /** Each further batch is four times as large. Most failures are recent. */
@@ -25,11 +31,6 @@ interface Onset {
   readonly at: number
   /** When the agent saw that change. */
   readonly changed: number
-}
-
-interface FailedCheck {
-  readonly check: CheckDefinition
-  readonly failed: readonly CheckFinding[]
 }
 
 /** When each failure started, and what may have caused it. */

@@ -5,6 +5,8 @@ import type { ResultColumn } from '../../model/protocol/column-annotations.ts'
 import { EPOCH_SECONDS_DESCRIPTION } from '../../model/protocol/console-api.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatTable } from '../../text/format/table.ts'
+import type { CheckFinding, SuppressedFailure } from '../../validation/engine/evaluate.ts'
+import type { CheckDefinition, CheckVerdict } from '../../validation/engine/types.ts'
 import type { QueryContent, QueryHandler, QueryParams } from '../core/handler.ts'
 import {
   createEnumSchema,
@@ -17,9 +19,6 @@ import {
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
 import { applicableSchema, isApplicable, NOT_APPLICABLE } from './applicability.ts'
 import { type CheckComparison, checkComparisonSchema, compareWithEarlier } from './compare-with-earlier.ts'
-import type { CheckFinding, SuppressedFailure } from './engine/evaluate.ts'
-import { runChecks } from './engine/run.ts'
-import type { CheckDefinition, CheckVerdict } from './engine/types.ts'
 import { explainFailures, type FailureExplanation } from './explain-failures.ts'
 import {
   EXPLANATION_SCHEMAS,
@@ -28,6 +27,7 @@ import {
   toExplanationJson,
 } from './explanation-report.ts'
 import { formatPerTestReport, type PerTestReportInput, toPerTestJson } from './per-test-report.ts'
+import { runChecks } from './run.ts'
 
 export const EXIT_STATUS_BY_VERDICT: Readonly<Record<CheckVerdict, number>> = {
   passed: EXIT_STATUS.success,

@@ -4,10 +4,10 @@
  */
 
 import { toCheckName } from '../../model/queries/check-specs.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
-import { type CheckFinding, type CheckResult, listFindingHosts } from './engine/evaluate.ts'
-import type { CheckSnapshot } from './engine/snapshot.ts'
-import type { CheckDefinition } from './engine/types.ts'
+import { type CheckFinding, type CheckResult, listFindingHosts } from '../../validation/engine/evaluate.ts'
+import type { CheckDefinition } from '../../validation/engine/types.ts'
 
 export interface PerTestReportInput {
   readonly check: CheckDefinition

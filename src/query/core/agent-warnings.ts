@@ -1,10 +1,10 @@
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import { QUOTA_VIOLATION_TTL_MS, quotaReasons } from '../../model/messages/quota-reasons.ts'
+import { isReplicaStale } from '../../model/protocol/heartbeat-timing.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../../model/settings/enrollment.ts'
-import { isReplicaStale } from '../../store/read/replica-staleness.ts'
+import { evaluateLiveness, hasClockSkew, type LivenessStatus } from '../../network/state/agent-liveness.ts'
 import { formatAgentFingerprint } from '../../text/net/fingerprint.ts'
-import { evaluateLiveness, hasClockSkew, type LivenessStatus } from './agent-liveness.ts'
 import { type JsonSchema, messageJsonSchema, nullableStringSchema, timestampSchema } from './json-schema.ts'
 
 /** Further hosts are only counted, so that a warning does not push the table off the screen. */

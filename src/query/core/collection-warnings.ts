@@ -1,49 +1,11 @@
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import type { AgentRecord, MissingRowsCallback, StoreHealth } from '../../model/queries/store-reader.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
-import { correctClockSkew, evaluateLiveness } from './agent-liveness.ts'
+import type { UnreadableTable } from '../../network/state/unreadable-tables.ts'
 import { buildAgentWarnings, summarizeHostsForWarning } from './agent-warnings.ts'
 import { type JsonSchema, nullableTimestampSchema, stringSchema, timestampSchema } from './json-schema.ts'
 
 /** Further warnings are only counted, so that they do not push the table off the screen. */
 const MAX_LISTED_WARNINGS = 5
-
-/** A table that a host's agent cannot collect. Times are in ms since the epoch, in server time. */
-export interface UnreadableTable {
-  readonly hostname: string
-  readonly table: string
-  /** Start of the failure, or the agent's start time if the table was never collected. */
-  readonly since: number
-  /** The last successful collection, if there was one since the agent started. */
-  readonly lastRead?: number
-  readonly reason: string
-  /** True if there are no rows because the history for that time has been pruned. */
-  readonly isPruned: boolean
-}
-
-/** Lists the tables that the agents cannot collect, oldest failure first, optionally for one table only. */
-export function listUnreadableTables(agents: readonly AgentRecord[], table?: string): UnreadableTable[] {
-  return agents
-    .flatMap((agent) =>
-      Object.entries(agent.info.unreadable ?? {}).map(([name, { since, read, why, forgotten = false }]) => ({
-        hostname: agent.hostname,
-        table: name,
-        since: correctClockSkew(since, agent),
-        ...(read === undefined ? {} : { lastRead: correctClockSkew(read, agent) }),
-        reason: forgotten ? why : truncatePrintable(why),
-        isPruned: forgotten,
-      })),
-    )
-    .filter((entry) => table === undefined || entry.table === table)
-    .sort((a, b) => a.since - b.since)
-}
-
-/** Returns true if the stored rows of the agent's table are known to be up to date. */
-export function isTableCurrent(agent: AgentRecord, table: string, health: StoreHealth, now: number): boolean {
-  return (
-    evaluateLiveness(agent, health, now).status === 'Fresh' && agent.info.unreadable?.[table] === undefined
-  )
-}
 
 /** Warns about everything that can make the agents' rows in the given tables stale or incomplete. */
 export function buildCollectionWarnings(

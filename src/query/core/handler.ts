@@ -1,22 +1,20 @@
-import type { HistoryRange } from '../../history/read/change-scan.ts'
-import type { HistoryDb } from '../../history/storage/history-db.ts'
 import type { AuditEntry } from '../../model/events/audit.ts'
 import { type QueryWarning, queryWarnings, warningsToJson } from '../../model/messages/query-warnings.ts'
+import { isReplicaStale } from '../../model/protocol/heartbeat-timing.ts'
 import type { ClusterView, QueryRequest } from '../../model/protocol/local-api.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
-import type { CheckSuppression } from '../../model/settings/check-suppression.ts'
-import type { CustomCheck } from '../../model/settings/custom-check.ts'
 import type { NamedSnapshot } from '../../model/settings/named-snapshot.ts'
+import type { UnreadableTable } from '../../network/state/unreadable-tables.ts'
 import type { StatsStore } from '../../stats/store.ts'
 import type { AuditLogExcerpt } from '../../store/read/audit-log.ts'
-import { buildReplicaWarnings, isReplicaStale } from '../../store/read/replica-staleness.ts'
+import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import type { SampleAccess } from '../../store/read/sample-access.ts'
 import type { ThresholdOverview } from '../../store/read/threshold-coverage.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
 import { formatTable } from '../../text/format/table.ts'
-import type { ExpectedCable } from '../../text/net/expected-cable.ts'
 import { createHostMatcher } from '../../text/net/hostname.ts'
-import { toUnreadableTableJson, type UnreadableTable } from './collection-warnings.ts'
+import type { CheckSources } from '../../validation/engine/sources.ts'
+import { toUnreadableTableJson } from './collection-warnings.ts'
 import type { ResultSchema } from './json-schema.ts'
 import type { ResultTable } from './result-table.ts'
 
@@ -39,17 +37,10 @@ export interface QueryHandler {
 export type QueryParams = Omit<QueryRequest, 'question'>
 
 /** The data that handlers can read. The methods reject while their source is unavailable. */
-export interface QueryDataSources {
-  readonly store: StoreReader
-  readonly history: HistoryAccess
+export interface QueryDataSources extends CheckSources {
   readonly statistics: StatsStore
   readonly samples: SampleAccess
-  /** Rules for failures that checks should ignore. */
-  suppressions(): Promise<readonly CheckSuppression[]>
   snapshots(): Promise<readonly NamedSnapshot[]>
-  /** The expected topology, or undefined if none is configured. */
-  blueprint(): Promise<readonly ExpectedCable[] | undefined>
-  customChecks(): Promise<readonly CustomCheck[]>
   /** The selected threshold rules with the data that they match. */
   thresholds(
     isWanted: (name: string) => boolean,
@@ -62,37 +53,6 @@ export interface QueryDataSources {
   servers(): Promise<ClusterView>
   /** The same object for all live queries of a thread. Handlers key the caches that they share by it. */
   readonly cacheKey?: object
-}
-
-/** Retention and disk usage of the local history. */
-export interface HistoryDiskUsage {
-  readonly file: HistoryDb
-  readonly begin: number
-  readonly retentionDays: number
-  readonly bytes: number
-  readonly maxBytes: number
-}
-
-export interface HistoryAccess {
-  /** Throws an API error if there is no history yet. */
-  readUsage(now: number): HistoryDiskUsage
-  /** Returns the store as it was at `at`. Throws an API error if the history does not cover that time. */
-  openAt(at: number, now: number): StoreReader
-  /** Returns the part of the range that the history covers. Throws an API error if it covers none. */
-  openRange(range: HistoryRange, now: number): AvailableHistoryRange
-}
-
-/** The part of a requested time range that the local history covers. */
-export interface AvailableHistoryRange extends HistoryRange {
-  readonly file: HistoryDb
-  /** Address or name of the server that holds the history. */
-  readonly server: string
-  /** The store as of the end of the range. */
-  readonly store: StoreReader
-  /** Hosts that existed at any time in the range. */
-  readonly hosts: readonly string[]
-  /** Warnings about the parts of the range that are missing. */
-  readonly warnings: readonly QueryWarning[]
 }
 
 /** Text output, which ends with a newline, or a JSON value. */

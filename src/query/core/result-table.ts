@@ -1,9 +1,9 @@
 import type { ResultColumn } from '../../model/protocol/column-annotations.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
+import { isTableCurrent } from '../../network/state/unreadable-tables.ts'
 import { hostnameColumn, lastChangedColumn } from '../../tables/core/columns.ts'
 import type { Column, StoredRow, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
-import { isTableCurrent } from './collection-warnings.ts'
 import {
   booleanSchema,
   nullableStringSchema,

@@ -1,6 +1,11 @@
 import { statSync } from 'node:fs'
 import { readSizeLimit, readUsedBytes } from '../../history/maintenance/size-retention.ts'
 import type { HistoryRange } from '../../history/read/change-scan.ts'
+import type {
+  AvailableHistoryRange,
+  HistoryAccess,
+  HistoryDiskUsage,
+} from '../../history/read/history-access.ts'
 import { PointInTimeReader, readPrunedHistory } from '../../history/read/point-in-time-reader.ts'
 import { HistoryDb } from '../../history/storage/history-db.ts'
 import { OlderFormatError } from '../../history/storage/sqlite.ts'
@@ -12,7 +17,7 @@ import { formatServiceCommand, isInContainer } from '../../platform/daemon/conta
 import { FORMAT_VERSIONS, NewerFormatError } from '../../platform/storage-format.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { findRangeReference, formatIsoSeconds, readTime } from '../../text/parse/time.ts'
-import type { AvailableHistoryRange, HistoryAccess, HistoryDiskUsage, QueryParams } from './handler.ts'
+import type { QueryParams } from './handler.ts'
 
 /** Parses `around <text-time>` to ms since the epoch. Returns undefined for a live query. */
 export function parseAroundTime({ args }: QueryParams, now: number): number | undefined {

@@ -1,6 +1,6 @@
+import { isReplicaStale } from '../../model/protocol/heartbeat-timing.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
-import { isReplicaStale } from '../../store/read/replica-staleness.ts'
-import { correctClockSkew } from '../core/agent-liveness.ts'
+import { correctClockSkew } from '../../network/state/agent-liveness.ts'
 import { defineGauge, type MetricSet, toTimestampSeconds } from './metric-set.ts'
 
 export const stateMetrics: MetricSet<{ readonly health: StoreHealth; readonly now: number }> = {

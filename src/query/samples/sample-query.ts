@@ -4,12 +4,12 @@ import type { ResultColumn } from '../../model/protocol/column-annotations.ts'
 import { isSampleStale, OPTIONAL_SAMPLE_KINDS, type SampleKind } from '../../model/protocol/samples.ts'
 import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
+import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
 import type { LatestSample } from '../../store/read/latest-samples.ts'
 import { createNameFilter, getStringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, QuerySpec } from '../../tables/core/table.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { evaluateLiveness } from '../core/agent-liveness.ts'
 import { summarizeHostsForWarning } from '../core/agent-warnings.ts'
 import {
   defineQuery,

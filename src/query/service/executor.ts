@@ -1,5 +1,6 @@
 import { hostname } from 'node:os'
 import { requireServiceSecrets } from '../../config/secrets.ts'
+import type { HistoryAccess } from '../../history/read/history-access.ts'
 import { CorruptChunkError } from '../../history/storage/chunk.ts'
 import { clusterViewSchema } from '../../model/cluster/cluster-view-schema.ts'
 import { REPORT_CORRUPT_CHUNK_PATH } from '../../model/protocol/history-stats.ts'
@@ -32,10 +33,11 @@ import {
 import { readApiToken } from '../../store/settings/tokens.ts'
 import { ensurePeriod } from '../../text/format/plurals-and-periods.ts'
 import { isSnapshotName } from '../../text/parse/time.ts'
-import { createChangeFeed } from '../checks/continuous/change-feed.ts'
-import { CheckMonitor } from '../checks/continuous/monitor.ts'
-import { executeContinuousQuery } from '../checks/continuous/query.ts'
-import type { HistoryAccess, QueryDataSources, SerializedQueryResult } from '../core/handler.ts'
+import { createChangeFeed } from '../../validation/monitor/change-feed.ts'
+import { CheckMonitor } from '../../validation/monitor/monitor.ts'
+import { executeContinuousQuery } from '../checks/continuous-query.ts'
+import { ALL_CHECKS } from '../checks/index.ts'
+import type { QueryDataSources, SerializedQueryResult } from '../core/handler.ts'
 import { LocalHistory } from '../core/time-range.ts'
 import { HistoryLossDetector } from './history-loss-detector.ts'
 import { executeQuery } from './registry.ts'
@@ -63,7 +65,10 @@ export class QueryExecutor {
   private readonly servers: QueryDataSources['servers']
   private readonly historySocket: string
   private readonly keyIndex: KeyIndex | undefined
-  private readonly checkMonitor = new CheckMonitor(createChangeFeed(() => this.redis.get()))
+  private readonly checkMonitor = new CheckMonitor(
+    ALL_CHECKS,
+    createChangeFeed(() => this.redis.get()),
+  )
 
   constructor({ paths, address }: ServerPathsAndAddress, keyIndex?: KeyIndex) {
     this.keyIndex = keyIndex

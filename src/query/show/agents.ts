@@ -1,9 +1,10 @@
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { PENDING_AGENT_TTL_MS, type PendingAgent } from '../../model/settings/enrollment.ts'
+import { correctClockSkew, evaluateLiveness } from '../../network/state/agent-liveness.ts'
+import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { correctClockSkew, evaluateLiveness } from '../core/agent-liveness.ts'
 import {
   buildAgentWarnings,
   buildEnrollmentWarnings,
@@ -17,7 +18,6 @@ import {
   buildExcludedRowWarnings,
   buildIgnoredConfigWarnings,
   buildUnreadableTableWarnings,
-  listUnreadableTables,
   toUnreadableTableJson,
   unreadableTableSchema,
 } from '../core/collection-warnings.ts'

@@ -1,13 +1,10 @@
 import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import type { StoreReader } from '../../model/queries/store-reader.ts'
+import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import {
-  buildCollectionWarnings,
-  listUnreadableTables,
-  MissingRowTracker,
-} from '../core/collection-warnings.ts'
+import { buildCollectionWarnings, MissingRowTracker } from '../core/collection-warnings.ts'
 import {
   buildResultJson,
   getJsonIndent,

@@ -1,22 +1,19 @@
 import { forEachTransition } from '../../history/read/change-scan.ts'
+import { parseTransition } from '../../history/read/parsed-change.ts'
 import { type Alert, involvesHost } from '../../model/alerts/alert.ts'
 import type { QueryWarning } from '../../model/messages/query-warnings.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
+import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
+import { listUnreadableTables, type UnreadableTable } from '../../network/state/unreadable-tables.ts'
 import { buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { formatIsoMillis } from '../../text/parse/time.ts'
 import { buildAlertingWarnings } from '../alerts/warnings.ts'
-import { parseTransition, resolveChangeRange } from '../changes/history-range-scan.ts'
+import { resolveChangeRange } from '../changes/history-range-scan.ts'
 import { toDbStateLabel } from '../changes/table-changes.ts'
-import { evaluateLiveness } from '../core/agent-liveness.ts'
-import {
-  buildCollectionWarnings,
-  listUnreadableTables,
-  MissingRowTracker,
-  type UnreadableTable,
-} from '../core/collection-warnings.ts'
+import { buildCollectionWarnings, MissingRowTracker } from '../core/collection-warnings.ts'
 import {
   createHostFilter,
   type QueryDataSources,

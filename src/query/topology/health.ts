@@ -9,9 +9,9 @@ import {
   type TopologyProblem,
 } from '../../model/protocol/topology.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
+import { formatShortList } from '../../text/format/short-list.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
-import { formatShortList } from '../checks/engine/row-tests.ts'
-import { assignBlame, groupByEndpoint } from '../probes/probe-test.ts'
+import { assignBlame, groupByEndpoint } from '../../validation/reachability/probe-test.ts'
 import {
   type CabledNode,
   joinKey,

@@ -1,9 +1,12 @@
 import { forEachHost, forEachTransition, type RowTransition } from '../../history/read/change-scan.ts'
+import { parseTransition } from '../../history/read/parsed-change.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import { findExactIncrease } from '../../model/protocol/counter-increases.ts'
 import { computeUtilizationPercent, isSampleStale } from '../../model/protocol/samples.ts'
 import type { AlertOverview, StoreHealth } from '../../model/queries/store-reader.ts'
+import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
+import { isTableCurrent, listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import type { LatestSample } from '../../store/read/latest-samples.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
@@ -13,21 +16,11 @@ import { lldpTable } from '../../tables/link/lldp.ts'
 import { bgpTable } from '../../tables/routing/bgp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
+import { cablingTopologyCheck } from '../../validation/checks/topology.ts'
 import { buildAlertingWarnings } from '../alerts/warnings.ts'
-import {
-  buildRetentionWarnings,
-  CHANGE_SCAN_TIMEOUT_MS,
-  parseTransition,
-} from '../changes/history-range-scan.ts'
-import { cablingTopologyCheck } from '../checks/builtin/topology.ts'
-import { runChecks } from '../checks/engine/run.ts'
-import { evaluateLiveness } from '../core/agent-liveness.ts'
-import {
-  buildCollectionWarnings,
-  isTableCurrent,
-  listUnreadableTables,
-  MissingRowTracker,
-} from '../core/collection-warnings.ts'
+import { buildRetentionWarnings, CHANGE_SCAN_TIMEOUT_MS } from '../changes/history-range-scan.ts'
+import { runChecks } from '../checks/run.ts'
+import { buildCollectionWarnings, MissingRowTracker } from '../core/collection-warnings.ts'
 import { type QueryDataSources, readSelectedHosts } from '../core/handler.ts'
 import type { FlatRow, TopologyRows } from './graph.ts'
 

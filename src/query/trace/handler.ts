@@ -2,10 +2,14 @@ import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import { type QueryWarning, warningsToJson } from '../../model/messages/query-warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
+import { EMPTY_HOP, getPathMtu, startPath, type TracePath } from '../../network/forwarding/path.ts'
+import { markUntraceable } from '../../network/forwarding/path-outcomes.ts'
+import type { NetworkSnapshot } from '../../network/forwarding/snapshot.ts'
+import { selectTargetAddress } from '../../network/forwarding/target-host.ts'
+import { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { getStringArgument, parseMacArgument, parseVlanArgument } from '../../tables/core/filters.ts'
 import { isRoutable, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
-import { CheckSnapshot } from '../checks/engine/snapshot.ts'
 import {
   buildUnknownHostWarnings,
   createHostFilter,
@@ -25,13 +29,9 @@ import {
 } from '../core/json-schema.ts'
 import { defineColumns, withFormat } from '../core/result-columns.ts'
 import { addLinkErrors, linkErrorsSchema } from './link-errors.ts'
-import { EMPTY_HOP, getPathMtu, startPath, type TracePath } from './path.ts'
-import { markUntraceable } from './path-outcomes.ts'
 import { addProbeEvidence } from './probe-evidence.ts'
 import { formatTrace, summarizeTrace } from './render.ts'
-import type { NetworkSnapshot } from './snapshot.ts'
 import { SnapshotLoader } from './snapshot-loader.ts'
-import { selectTargetAddress } from './target-host.ts'
 import { type TraceRequest, type TraceResult, traceForward, traceReturn } from './trace.ts'
 
 type Verdict = TracePath['end']['verdict']

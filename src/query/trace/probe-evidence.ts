@@ -1,12 +1,12 @@
+import type { TracePath } from '../../network/forwarding/path.ts'
+import { markUntraceable, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
+import type { NetworkSnapshot } from '../../network/forwarding/snapshot.ts'
 import { formatFieldForEvent } from '../../tables/core/event-builder.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
 import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
-import { findPathProbe } from '../probes/path-probe.ts'
-import { isFailingProbe } from '../probes/probe-test.ts'
-import type { TracePath } from './path.ts'
-import { markUntraceable, untraceableReasons } from './path-outcomes.ts'
-import type { NetworkSnapshot } from './snapshot.ts'
+import { isFailingProbe } from '../../validation/reachability/probe-test.ts'
+import { findPathProbe } from './path-probe.ts'
 import type { TraceResult } from './trace.ts'
 
 /**

@@ -1,7 +1,7 @@
+import { getLastHop, getPathMtu, type TraceHop, type TracePath } from '../../network/forwarding/path.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatTable, toPrintable } from '../../text/format/table.ts'
-import { getLastHop, getPathMtu, type TraceHop, type TracePath } from './path.ts'
 import type { LinkErrors, ProbeEvidence, TraceResult } from './trace.ts'
 
 const COLUMNS: readonly (readonly [head: string, field: keyof TraceHop])[] = [

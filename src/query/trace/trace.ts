@@ -1,13 +1,29 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
+import { L3Forwarder } from '../../network/forwarding/l3-forwarding.ts'
+import { getIpVersion, type Packet } from '../../network/forwarding/packet.ts'
+import {
+  getLastHop,
+  type PathStream,
+  startPath,
+  type TracePath,
+  updateLastHop,
+} from '../../network/forwarding/path.ts'
+import {
+  addPathWarning,
+  markUntraceable,
+  pathWarnings,
+  untraceableReasons,
+} from '../../network/forwarding/path-outcomes.ts'
+import { UNBOUND_SOURCE } from '../../network/forwarding/policy-rules.ts'
+import type { NetworkSnapshot } from '../../network/forwarding/snapshot.ts'
+import { listSourceAddresses } from '../../network/forwarding/source-address.ts'
+import {
+  findTraceStarts,
+  findVlanEgresses,
+  resolveTraceSource,
+  type TraceStart,
+} from '../../network/forwarding/start-points.ts'
 import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
-import { L3Forwarder } from './l3-forwarding.ts'
-import { getIpVersion, type Packet } from './packet.ts'
-import { getLastHop, type PathStream, startPath, type TracePath, updateLastHop } from './path.ts'
-import { addPathWarning, markUntraceable, pathWarnings, untraceableReasons } from './path-outcomes.ts'
-import { UNBOUND_SOURCE } from './policy-rules.ts'
-import type { NetworkSnapshot } from './snapshot.ts'
-import { listSourceAddresses } from './source-address.ts'
-import { findTraceStarts, findVlanEgresses, resolveTraceSource, type TraceStart } from './start-points.ts'
 
 /** Limits the work per trace: any host can report state that yields endless paths. */
 export const MAX_TRACE_CPU_MS = 5000

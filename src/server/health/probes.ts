@@ -1,6 +1,7 @@
 import { type HealthReason, healthReasons } from '../../model/messages/health-reasons.ts'
 import { serverStatuses } from '../../model/messages/server-status.ts'
-import { filterResponsiveReplicas, MASTER_HEARTBEAT_STALE_MS } from '../../store/client/replication.ts'
+import { MASTER_HEARTBEAT_STALE_MS } from '../../model/protocol/heartbeat-timing.ts'
+import { filterResponsiveReplicas } from '../../store/client/replication.ts'
 import type { ClusterObservation, HealthSnapshot, RedisObservation } from './types.ts'
 
 /** Each probe is served by the endpoint of the same name. */

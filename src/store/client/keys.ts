@@ -40,6 +40,7 @@ export function buildStoreKeys(prefix: string) {
     roles: `${prefix}c:roles`,
     events: `${prefix}c:events`,
     observed: `${prefix}c:observed`,
+    baseline: `${prefix}c:baseline`,
     alerting: `${prefix}c:alerting`,
     alertConditions: `${prefix}c:alert-conditions`,
     cursors: `${prefix}c:cursors`,

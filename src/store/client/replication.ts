@@ -12,12 +12,6 @@ export async function waitForReplicaAck(redis: Redis, clusterSize: number): Prom
   return clusterSize === 1 || Number(await redis.call('WAIT', 1, REPLICA_ACK_TIMEOUT_MS)) >= 1
 }
 
-/**
- * The master writes a heartbeat every second. An older one means that it cannot write or that replication has
- * stalled. The CLI and the health endpoints share this threshold, so that they never disagree.
- */
-export const MASTER_HEARTBEAT_STALE_MS = 5000
-
 /** A replica that lags more does not count toward a write. Also used for Redis' min-replicas-max-lag. */
 export const MAX_REPLICA_LAG_S = 3
 

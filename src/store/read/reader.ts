@@ -1,5 +1,6 @@
 import type { DeliveryRecord } from '../../model/events/notifications.ts'
 import { parseQuotaReason } from '../../model/messages/quota-reasons.ts'
+import { BASELINE_REVISION_KEY, type BaselineRows } from '../../model/protocol/baseline.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import { resolveProtocolVersion } from '../../model/protocol/version.ts'
 import type {
@@ -132,6 +133,13 @@ export class LocalStoreReader implements StoreReader {
 
   async validations(): Promise<ValidationStatus[]> {
     return readValidationResults(await this.getHandle())
+  }
+
+  async baseline(known?: BaselineRows): Promise<BaselineRows> {
+    const { redis, keys } = await this.getHandle()
+    const revision = (await redis.hget(keys.baseline, BASELINE_REVISION_KEY)) ?? undefined
+    if (known && known.get(BASELINE_REVISION_KEY) === revision) return known
+    return new Map(Object.entries(await redis.hgetall(keys.baseline)))
   }
 
   async alerts(): Promise<AlertOverview> {

@@ -1,14 +1,9 @@
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
+import { isReplicaStale, MASTER_HEARTBEAT_STALE_MS } from '../../model/protocol/heartbeat-timing.ts'
 import type { StoreHealth } from '../../model/queries/store-reader.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import { MASTER_HEARTBEAT_STALE_MS } from '../client/replication.ts'
 
 type ReplicaState = Pick<StoreHealth, 'isMaster' | 'markerTime' | 'past'>
-
-/** Checks whether the local replica is too old to count as current. Times are in ms since the epoch. */
-export function isReplicaStale(replica: Pick<ReplicaState, 'markerTime'>, now: number): boolean {
-  return now - replica.markerTime > MASTER_HEARTBEAT_STALE_MS
-}
 
 /** Builds the warnings about the local replica and its clock that accompany a query result. */
 export function buildReplicaWarnings(replica: ReplicaState, now: number): QueryWarning[] {

@@ -210,3 +210,6 @@ export function formatRowKey(table: Table, row: Row): string {
   for (let i = 1; i < keys.length; i++) key += ` ${row[keys[i]!] ?? ''}`
   return /[\x00-\x1f]/.test(key) ? key.replace(/[\x00-\x1f]/g, '?') : key
 }
+
+/** Returns the items of a list field; none if an agent sent anything else. */
+export const toListItems = (value: FieldValue | undefined) => (Array.isArray(value) ? value.map(String) : [])

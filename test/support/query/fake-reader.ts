@@ -1,4 +1,5 @@
 import { serverStatuses } from '../../../src/model/messages/server-status.ts'
+import type { BaselineRows } from '../../../src/model/protocol/baseline.ts'
 import type { ClusterView, QueryRequest } from '../../../src/model/protocol/local-api.ts'
 import type {
   AgentRecord,
@@ -78,6 +79,7 @@ const healthyCluster: ClusterView = {
 /** An in-memory StoreReader that records the hosts whose rows were requested. */
 export class FakeReader implements StoreReader {
   alertOverview: AlertOverview = { alerts: [], live: { status: undefined, areNotificationsOn: true } }
+  baselineRows: BaselineRows = new Map()
   readonly requestedHosts: string[] = []
   pendingAgents: readonly PendingAgent[] = []
   /** One hostname per malformed row. */
@@ -102,6 +104,10 @@ export class FakeReader implements StoreReader {
 
   async agents(matches: (hostname: string) => boolean = () => true) {
     return this.agentRecords.filter(({ hostname }) => matches(hostname))
+  }
+
+  async baseline(): Promise<BaselineRows> {
+    return this.baselineRows
   }
 
   async asking(): Promise<readonly PendingAgent[]> {

@@ -13,7 +13,11 @@ import { quotaReasons } from '../../../src/model/messages/quota-reasons.ts'
 import { securityFindings } from '../../../src/model/messages/security-findings.ts'
 import { serverStatuses } from '../../../src/model/messages/server-status.ts'
 import { unreachableReasons } from '../../../src/model/messages/unreachable-reasons.ts'
-import { dropReasons, pathWarnings, untraceableReasons } from '../../../src/query/trace/path-outcomes.ts'
+import {
+  dropReasons,
+  pathWarnings,
+  untraceableReasons,
+} from '../../../src/network/forwarding/path-outcomes.ts'
 import { listCodeSchemas, listListenerCodes, readProductSource } from '../../support/catalogs.ts'
 
 /** The keys are the names in contract.txt. */

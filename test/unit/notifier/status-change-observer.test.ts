@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest'
 import { decodeServerStatus } from '../../../src/model/messages/server-status.ts'
 import type { ClusterView } from '../../../src/model/protocol/local-api.ts'
+import { evaluateLiveness } from '../../../src/network/state/agent-liveness.ts'
+import { listUnreadableTables } from '../../../src/network/state/unreadable-tables.ts'
 import {
   type ObservedClusterState,
   StatusChangeObserver,
 } from '../../../src/notifier/status-change-observer.ts'
 import { getWriteOutageReason, WriteOutageAlarm } from '../../../src/notifier/write-outage-alarm.ts'
-import { evaluateLiveness } from '../../../src/query/core/agent-liveness.ts'
-import { listUnreadableTables } from '../../../src/query/core/collection-warnings.ts'
 import { agent, healthy, NOW, SECOND } from '../../support/query/fake-reader.ts'
 
 const room = { memoryUsed: 10, memoryMax: 100, diskFree: 50, diskTotal: 100 }

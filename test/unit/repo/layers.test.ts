@@ -4,6 +4,9 @@ import { describe, expect, it } from 'vitest'
 
 const root = resolve(import.meta.dirname, '../../..')
 
+const NETWORK_LAYERS = ['state', 'cabling', 'forwarding', 'reachability'].map((name) => `network/${name}`)
+const VALIDATION_LAYERS = ['engine', 'reachability', 'checks', 'monitor'].map((name) => `validation/${name}`)
+
 /** The directories that each directory may import, besides itself. */
 const allowedImports: Record<string, readonly string[]> = {
   'src/server/api': [
@@ -29,7 +32,21 @@ const allowedImports: Record<string, readonly string[]> = {
   'src/support': ['store', 'config', 'platform'],
   'src/stats': ['http', 'store', 'model', 'config', 'platform', 'text'],
   'src/history': ['http', 'store', 'model', 'tables', 'config', 'platform', 'text'],
+  // The model does no I/O, and each of its directories builds on those before it.
+  'src/network/state': ['model', 'tables', 'text'],
+  'src/network/cabling': ['network/state', 'model', 'tables', 'text'],
+  'src/network/forwarding': ['network/state', 'network/cabling', 'model', 'tables', 'text'],
+  'src/network/reachability': [...NETWORK_LAYERS, 'model', 'tables', 'text'],
+  'src/validation/engine': [...NETWORK_LAYERS, 'history', 'model', 'tables', 'text'],
+  'src/validation/reachability': [...NETWORK_LAYERS, 'validation/engine', 'model', 'tables', 'text'],
+  'src/validation/checks': [
+    ...[...NETWORK_LAYERS, 'validation/engine', 'validation/reachability'],
+    ...['history', 'store', 'model', 'tables', 'text'],
+  ],
+  'src/validation/monitor': [...NETWORK_LAYERS, ...VALIDATION_LAYERS, 'store', 'model', 'tables', 'text'],
   'src/query': [
+    ...NETWORK_LAYERS,
+    ...VALIDATION_LAYERS,
     'history',
     'stats',
     'store',
@@ -75,8 +92,9 @@ function listImports(from: string, text: string): Import[] {
   })
 }
 
-/** Layers are `src/<directory>`, `src/server/<directory>`, or a top-level directory. */
-const layerDepth = (file: string) => (file.startsWith('src/server/') ? 3 : file.startsWith('src/') ? 2 : 1)
+/** Layers are the directories of `src`, those of its three divided ones, or a top-level directory. */
+const layerDepth = (file: string) =>
+  /^src\/(server|network|validation)\//.test(file) ? 3 : file.startsWith('src/') ? 2 : 1
 const findLayer = (file: string) => file.split('/', layerDepth(file)).join('/')
 
 const isCommon = (part: string) => /^src\/[^/]+\.ts$/.test(part)

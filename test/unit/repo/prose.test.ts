@@ -15,7 +15,7 @@ const EXEMPT = /^src\/(model|tables|text)\//
 
 /** Foreign text that a file may match; `*` allows any. */
 const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals: readonly string[] }>> = {
-  'src/query/checks/engine/legacy-reasons.ts': { why: 'suppressions of an earlier release', literals: ['*'] },
+  'src/validation/engine/legacy-reasons.ts': { why: 'suppressions of an earlier release', literals: ['*'] },
   'src/query/sql/handler.ts': { why: 'SQLite', literals: ['/^no such /'] },
   'src/grammar/abbreviations.ts': { why: 'command syntax', literals: ['*'] },
   'src/query/service/token-authenticator.ts': { why: 'HTTP', literals: ['/^Bearer +(\\S+) *$/i'] },
@@ -36,7 +36,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/agent/sources/vtysh-wrapper.ts': { why: "SONiC's vtysh, and Docker", literals: ['*'] },
   'src/query/topology/inputs.ts': { why: 'field values in stored rows', literals: ['*'] },
   'src/query/topology/tiers.ts': { why: 'names of ports and hosts', literals: ['*'] },
-  'src/query/trace/router.ts': { why: 'selectors of ip rule', literals: ['from all l3mdev set'] },
+  'src/network/forwarding/router.ts': { why: 'selectors of ip rule', literals: ['from all l3mdev set'] },
   'src/server/probes/endpoints.ts': { why: 'names of interfaces and VRFs', literals: ['*'] },
   'src/notifier/channels/classify-response.ts': { why: 'responses of receivers', literals: ['*'] },
   'src/server/audit/mask-arguments.ts': { why: 'formats of secrets', literals: ['*'] },

@@ -4,9 +4,9 @@ import {
   type HistoryRange,
   type RowTransition,
 } from '../../../history/read/change-scan.ts'
+import type { AvailableHistoryRange } from '../../../history/read/history-access.ts'
+import { type ParsedChange, parseTransition } from '../../../history/read/parsed-change.ts'
 import { queryableTables } from '../../../tables/index.ts'
-import type { AvailableHistoryRange } from '../../core/handler.ts'
-import { type ParsedChange, parseTransition } from '../history-range-scan.ts'
 import { classifyLayer, LAYERS } from './layers.ts'
 import { RowTimeline } from './row-timeline.ts'
 

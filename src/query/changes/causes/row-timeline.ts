@@ -1,5 +1,5 @@
+import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import type { Row } from '../../../tables/core/table.ts'
-import type { ParsedChange } from '../history-range-scan.ts'
 
 /** One command, such as recreating an interface, changes a row several times within this period. */
 export const BURST_MS = 2000

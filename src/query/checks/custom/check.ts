@@ -6,13 +6,13 @@ import { findTable } from '../../../tables/index.ts'
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
 import { compileFilterCondition, formatConditionValue } from '../../../text/parse/filter-condition.ts'
-import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
+import { toFinding, toUnknownOutcome } from '../../../validation/engine/row-tests.ts'
 import {
   type CheckDefinition,
   type CheckTest,
   NODE_SUMMARY_COUNTERS,
   type TestFinding,
-} from '../engine/types.ts'
+} from '../../../validation/engine/types.ts'
 import { splitHostPatterns } from './conditions.ts'
 import { createSqlTest } from './sql-check.ts'
 

@@ -1,16 +1,16 @@
 import { type QueryWarning, queryWarnings } from '../../../model/messages/query-warnings.ts'
 import type { CustomSqlCheck } from '../../../model/settings/custom-check.ts'
+import type { CheckSnapshot } from '../../../network/state/snapshot.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { Table } from '../../../tables/core/table.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { subtractList } from '../../../text/parse/subtract-list.ts'
+import { toFinding, toUnknownOutcome } from '../../../validation/engine/row-tests.ts'
+import type { CheckTest } from '../../../validation/engine/types.ts'
 import type { QueryDataSources } from '../../core/handler.ts'
 import { runSqlInSandbox, type SqlResult } from '../../sql/engine-client.ts'
 import { type SqlLoadSummary, SqlViewLoader } from '../../sql/view-loader.ts'
 import { customCheckFieldsByView, sqlViews } from '../../sql/views.ts'
-import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
-import type { CheckSnapshot } from '../engine/snapshot.ts'
-import type { CheckTest } from '../engine/types.ts'
 
 /** Time for all queries of one run, and memory per query in MiB. */
 const LIMITS = { seconds: 20, memory: 512 }

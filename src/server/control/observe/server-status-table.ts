@@ -5,12 +5,9 @@ import {
   type ServerStatus,
   serverStatuses,
 } from '../../../model/messages/server-status.ts'
+import { MASTER_HEARTBEAT_STALE_MS } from '../../../model/protocol/heartbeat-timing.ts'
 import type { StoredServerRole } from '../../../store/client/keys.ts'
-import {
-  filterResponsiveReplicas,
-  MASTER_HEARTBEAT_STALE_MS,
-  MAX_REPLICA_LAG_S,
-} from '../../../store/client/replication.ts'
+import { filterResponsiveReplicas, MAX_REPLICA_LAG_S } from '../../../store/client/replication.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import {

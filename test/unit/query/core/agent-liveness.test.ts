@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { evaluateLiveness } from '../../../../src/query/core/agent-liveness.ts'
+import { evaluateLiveness } from '../../../../src/network/state/agent-liveness.ts'
 import { agent, HOUR, healthy, NOW, SECOND } from '../../../support/query/fake-reader.ts'
 
 const silentFor = (ms: number) => agent('leaf01', { seen: NOW - ms })

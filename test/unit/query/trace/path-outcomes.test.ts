@@ -1,5 +1,9 @@
 import { expect, it } from 'vitest'
-import { dropReasons, pathWarnings, untraceableReasons } from '../../../../src/query/trace/path-outcomes.ts'
+import {
+  dropReasons,
+  pathWarnings,
+  untraceableReasons,
+} from '../../../../src/network/forwarding/path-outcomes.ts'
 import { expectCatalogWording } from '../../../support/catalog-wording.ts'
 
 const CATALOGS = {

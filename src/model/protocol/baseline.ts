@@ -1,0 +1,34 @@
+/**
+ * The stored form of the baseline: what has worked, and so is expected to. Only netqd reads the rows
+ * (network/reachability/baseline.ts). The other processes store and forward them.
+ */
+
+/** The key of the row that changes with every edit. */
+export const BASELINE_REVISION_KEY = 'revision'
+
+/** JSON objects as text, by key. Empty before anything was learned. */
+export type BaselineRows = ReadonlyMap<string, string>
+
+/** The store applies all of an edit, or none of it if the baseline has changed since it was read. */
+export interface BaselineEdit {
+  /** The text of the revision row that the edit is based on; empty for none. */
+  readonly basedOn: string
+  /** Includes the new revision row. Empty text deletes a row. */
+  readonly rows: readonly (readonly [key: string, text: string])[]
+}
+
+/** A failure of `check reachability` that only the baseline makes one. */
+export interface AcceptedLoss {
+  readonly id: string
+  readonly hostname: string
+  readonly reason: string
+}
+
+/** The reply to `EDIT_BASELINE_QUERY`. */
+export interface BaselineEditReply {
+  /** Absent if nothing would change. */
+  readonly edit?: BaselineEdit
+  readonly accepted: readonly AcceptedLoss[]
+  /** The size of the baseline after the edit. */
+  readonly destinations: number
+}

@@ -1,0 +1,102 @@
+import { macTable } from '../../tables/l2/mac.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
+import type { SnapshotLoadState } from '../state/load-state.ts'
+import type { CheckSnapshot } from '../state/snapshot.ts'
+import type { PortDirectory, PortRef, TraceInterface } from './ports.ts'
+
+/** Finds the other end of a cable: from LLDP, or else from learned MAC addresses. */
+export class Cabling {
+  private readonly network: PortDirectory
+  private readonly snapshot: CheckSnapshot
+  private readonly loadState: SnapshotLoadState
+  /** The ports that hear each `<hostname> <interface>`. */
+  private listeners: ReadonlyMap<string, readonly PortRef[]> | undefined
+
+  constructor(network: PortDirectory, snapshot: CheckSnapshot, loadState: SnapshotLoadState) {
+    this.network = network
+    this.snapshot = snapshot
+    this.loadState = loadState
+  }
+
+  /**
+   * Returns the peer ports according to LLDP on either end: several on a shared segment. A peer that cannot
+   * be resolved keeps the names that it advertises.
+   */
+  listLldpPeers({ hostname, interface: name }: PortRef): readonly PortRef[] {
+    const heard = this.snapshot.findRows(lldpTable, hostname, 'interface', name)
+    if (heard.length > 0)
+      return heard.map(({ row }) => {
+        const peer = this.snapshot.peers.resolveHost(row)
+        const advertised = {
+          hostname: peer ?? String(row.peerHostname),
+          interface: String(row.peerInterface),
+        }
+        // Resolving the port needs the peer's interfaces, which `findBlocker` has loaded.
+        const isKnown = peer !== undefined && !this.network.findBlocker(peer, linkTable)
+        return (isKnown && this.snapshot.resolvePeerPort(row, hostname)) || advertised
+      })
+    if (!this.loadState.hasTables(lldpTable, linkTable)) return []
+    this.listeners ??= this.indexListeners()
+    return this.listeners.get(`${hostname} ${name}`) ?? []
+  }
+
+  /**
+   * Infers the peer of a port without LLDP: other ports without LLDP that learned this port's MAC address, or
+   * else the only node that owns the destination MAC address.
+   */
+  inferPeers(localPort: PortRef, destinationMac: string | undefined): readonly PortRef[] {
+    const { network } = this
+    const { macAddress } = network.links(localPort.hostname).get(localPort.interface)!
+    const entries = macAddress === null ? [] : this.loadState.searchRows(macTable, 'macAddress', macAddress)
+    if (!this.loadState.hasTables(lldpTable, linkTable) || !entries) return []
+    const isOther = ({ hostname }: PortRef) => hostname !== localPort.hostname
+    const learnedOn = entries
+      .filter(({ row }) => !row.origin && !row.remote && !row.vtep)
+      .flatMap(({ hostname, row }) => this.listMembers({ hostname, interface: String(row.egressPort) }))
+    const withoutLldp = learnedOn.filter((port) => isOther(port) && this.listLldpPeers(port).length === 0)
+    if (withoutLldp.length > 0 || destinationMac === undefined) return withoutLldp
+    const owners = network.findPortsByMac(destinationMac).filter(isOther)
+    // A bond shares its MAC address with its members, and a bridge with one of its ports.
+    const top = owners.find((port) => network.links(port.hostname).get(port.interface)?.master === null)
+    return top && owners.every(({ hostname }) => hostname === top.hostname) ? [top] : []
+  }
+
+  /** Lists the LLDP peers of the ports that carry an interface: itself, its parent, or a bond's members. */
+  listPeersBelow({ hostname, interface: name }: PortRef): readonly PortRef[] {
+    if (this.network.findBlocker(hostname, linkTable)) return []
+    const parent = this.network.links(hostname).get(name)?.parent ?? name
+    const ports = [{ hostname, interface: name }, ...this.listMembers({ hostname, interface: parent })]
+    return ports.flatMap((port) => this.listLldpPeers(port))
+  }
+
+  /** Returns the bridge port, or bridged bond, that an interface is cabled to. */
+  findPeerSwitchPort(local: PortRef): (TraceInterface & { readonly hostname: string }) | undefined {
+    for (const peer of this.listPeersBelow(local)) {
+      const findMaster = (port: TraceInterface | undefined) =>
+        this.network.findInterface({ hostname: peer.hostname, interface: port?.master ?? '' })
+      const end = this.network.findInterface(peer)
+      const port = findMaster(end)?.type === 'bond' ? findMaster(end) : end
+      if (port && findMaster(port)?.type === 'bridge') return { ...port, hostname: peer.hostname }
+    }
+    return undefined
+  }
+
+  /** Returns the active members of a bond, or the port itself. */
+  private listMembers(port: PortRef): readonly PortRef[] {
+    const { hostname } = port
+    const active =
+      this.snapshot.rows(linkTable, hostname) && this.network.links(hostname).get(port.interface)?.active
+    return active?.length ? active.map((name) => ({ hostname, interface: name })) : [port]
+  }
+
+  private indexListeners(): ReadonlyMap<string, readonly PortRef[]> {
+    const pairs = this.snapshot.allRows(lldpTable).flatMap(({ hostname, row }) => {
+      const heard = this.snapshot.resolvePeerPort(row, hostname)
+      return heard
+        ? { key: `${heard.hostname} ${heard.interface}`, hostname, interface: String(row.interface) }
+        : []
+    })
+    return Map.groupBy(pairs, ({ key }) => key)
+  }
+}

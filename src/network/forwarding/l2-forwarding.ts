@@ -1,0 +1,370 @@
+import type { Row } from '../../tables/core/table.ts'
+import { vxlanTable } from '../../tables/l2/vxlan.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { parsePrefix } from '../../text/net/ip.ts'
+import { isInRanges } from '../../text/parse/number-ranges.ts'
+import type { PortRef, TraceInterface } from '../cabling/ports.ts'
+import { findEgressDrop, findFloodingDrop, findPortStateDrop } from './bridge-ports.ts'
+import {
+  appendHop,
+  getLastHop,
+  lowerLastHopMtu,
+  markVisited,
+  type PartialPath,
+  type PathStream,
+  type TracePath,
+  updateLastHop,
+} from './path.ts'
+import {
+  addPathWarning,
+  markDropped,
+  markUntraceable,
+  pathWarnings,
+  untraceableReasons,
+} from './path-outcomes.ts'
+import type { NetworkSnapshot } from './snapshot.ts'
+import { type Underlay, VxlanTunnels } from './vxlan-tunnel.ts'
+
+interface Frame {
+  readonly mac: string
+  /** The sender's MAC address, if it is known. */
+  readonly source: string | null
+  /** Set if the last bridge has not learned the destination, so the next node need not be its owner. */
+  readonly isGuess?: boolean
+  /**
+   * The bridges that this flood has visited. Each is visited once, because the number of paths through a
+   * flooded network is exponential.
+   */
+  readonly flooded?: Set<string>
+}
+
+/** A path whose last hop owns the destination MAC address, on `interface`. */
+export interface L2DeliveredPath extends PartialPath {
+  readonly interface: string
+}
+
+/**
+ * Most copies of a flooded frame are meant to be dropped. A clue marks a drop that may explain why none
+ * arrived: at the port of the destination's `owner`, or in a `tunnel`.
+ */
+type EndedPath = TracePath & { readonly clue?: 'owner' | 'tunnel' }
+
+export type L2Stream = PathStream<EndedPath | L2DeliveredPath>
+/** A VLAN ID; null if untagged. */
+type Tag = number | null
+
+/**
+ * Follows a frame from the sending interface to the owner of its destination MAC address: across cables,
+ * bridges, VLANs, bonds and VXLAN tunnels, using each switch's FDB.
+ */
+export class L2Forwarder {
+  private readonly network: NetworkSnapshot
+  private readonly tunnels: VxlanTunnels
+
+  constructor(network: NetworkSnapshot, underlay: Underlay) {
+    this.network = network
+    this.tunnels = new VxlanTunnels(network, underlay)
+  }
+
+  /** Sends a frame from an interface of the current node, descending through virtual interfaces to a port. */
+  *transmit(name: string, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
+    const { hostname } = getLastHop(path)
+    const device = this.network.links(hostname).get(name)
+    const next = this.enqueue(name, lowerLastHopMtu(path, device?.mtu ?? null))
+    if (!device)
+      yield markUntraceable(path, untraceableReasons.create('no-interface', { hostname, interface: name }))
+    else if (!device.isUp) yield markDropped(path, 'interface-down', { hostname, interface: name })
+    else if ('end' in next) yield next
+    else if (device.type === 'openvswitch' || device.type === 'team')
+      yield markNotModeled(path, name, device.type)
+    else if (device.type === 'vlan' && device.parent !== null)
+      yield* this.transmit(device.parent, Number(device.vlans[0]), frame, next)
+    else if (device.type === 'macvlan' && device.parent !== null)
+      yield* this.transmit(device.parent, vlan, frame, next)
+    else if (device.type === 'bridge') yield* this.forward(device, vlan ?? device.pvid, frame, next)
+    else if (device.type === 'bond') yield* this.transmitOnBond(device, vlan, frame, next)
+    else yield* this.transmitOnCable(device, vlan, frame, next)
+  }
+
+  /** Passes the qdisc of an interface of the current node. */
+  private enqueue(name: string, path: PartialPath): PartialPath | TracePath {
+    const { hostname } = getLastHop(path)
+    const queue = this.network.settings.findDroppingQueue(hostname, name)
+    if (!queue) return path
+    const facts = { hostname, interface: name, qdisc: queue.qdisc }
+    if (queue.isTotal) return markDropped(path, 'queue-drops', facts)
+    return addPathWarning(path, pathWarnings.create('queue-loss', facts))
+  }
+
+  /** Forwards a frame through a bridge of the current node. `from` is the ingress port, if any. */
+  private *forward(
+    bridge: TraceInterface,
+    vlan: Tag,
+    frame: Frame,
+    path: PartialPath,
+    from?: string,
+  ): L2Stream {
+    yield undefined
+    const { hostname } = getLastHop(path)
+    const visitKey = `${hostname} ${bridge.name} ${vlan} ${frame.mac}`
+    if (frame.flooded?.has(visitKey)) return
+    frame.flooded?.add(visitKey)
+    const next = markVisited(path, visitKey)
+    const blocker = this.network.findBridgingBlocker(frame.mac, hostname)
+    if (!next) yield markDropped(path, 'bridging-loop', { hostname, bridge: bridge.name })
+    else if (blocker) yield markUntraceable(next, blocker)
+    else {
+      const localInterface = this.network.findMacOwner(bridge, vlan, frame.mac, hostname)
+      const learned = this.network.findFdbEntry(hostname, bridge, vlan, frame.mac)
+      if (localInterface !== undefined) yield { ...next, interface: localInterface }
+      else if (learned?.origin) yield this.deliverToBridge(bridge, vlan, next)
+      else if (!learned || (learned.remote && typeof learned.vtep !== 'string'))
+        yield* this.flood(bridge, vlan, frame, next, from)
+      else yield* this.forwardToLearned(learned, vlan, { ...frame, isGuess: false }, next, from)
+    }
+  }
+
+  private *forwardToLearned(entry: Row, vlan: Tag, frame: Frame, path: PartialPath, from?: string): L2Stream {
+    const { hostname } = getLastHop(path)
+    const name = String(entry.egressPort)
+    const port = this.network.links(hostname).get(name)
+    const end = port && findEgressDrop(this.network, hostname, port, from)
+    // The FDB shows that the destination is behind this port.
+    if (end) yield { ...path, end, clue: 'owner' }
+    else if (name === from && this.network.settings.get(hostname, name).hairpin !== true)
+      yield markDropped(path, 'sent-back', { hostname, interface: name })
+    else if (typeof entry.vtep !== 'string') yield* this.egressPort(name, vlan, frame, path)
+    else for (const vtep of entry.vtep.split(' ')) yield* this.tunnel(name, vlan, vtep, frame, path)
+  }
+
+  /** Delivers a frame addressed to the bridge itself to the SVI of its VLAN. */
+  private deliverToBridge(bridge: TraceInterface, vlan: Tag, path: PartialPath): TracePath | L2DeliveredPath {
+    if (vlan === null || vlan === bridge.pvid) return { ...path, interface: bridge.name }
+    const { hostname } = getLastHop(path)
+    const [svi] = this.network.findVlanInterfaces(hostname, bridge.name, vlan)
+    if (svi?.isUp) return { ...path, interface: svi.name }
+    const location = { hostname, interface: (svi ?? bridge).name }
+    if (svi) return markDropped(path, 'interface-down', location)
+    return markDropped(path, 'vlan-missing', { ...location, vlan })
+  }
+
+  /** Sends a frame from a bridge port, if the port is in the VLAN. */
+  private *egressPort(name: string, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
+    const { hostname } = getLastHop(path)
+    const port = this.network.links(hostname).get(name)
+    const isVlanAware = this.network.isVlanAware(hostname, port?.master)
+    if (port && vlan !== null && isVlanAware && !isInRanges(port.vlans, vlan))
+      yield markDropped(path, 'vlan-missing', { hostname, interface: name, vlan })
+    // The PVID is also untagged on egress.
+    else yield* this.transmit(name, vlan === port?.pvid ? null : vlan, frame, path)
+  }
+
+  /** Floods a frame to every port of the VLAN. Copies that do not reach the destination are not reported. */
+  private *flood(
+    bridge: TraceInterface,
+    vlan: Tag,
+    frame: Frame,
+    path: PartialPath,
+    from?: string,
+  ): L2Stream {
+    const { mac, flooded } = frame
+    const { hostname } = getLastHop(path)
+    const facts = { hostname, bridge: bridge.name, mac }
+    const copy = {
+      ...frame,
+      isGuess: true,
+      flooded: flooded ?? new Set([`${hostname} ${bridge.name} ${vlan} ${mac}`]),
+    }
+    const links = this.network.links(hostname)
+    const isVlanAware = this.network.isVlanAware(hostname, bridge.name)
+    const isFromTunnel = from !== undefined && links.get(from)?.type === 'vxlan'
+    const ports = [...links.values()].filter(
+      (port) =>
+        port.master === bridge.name &&
+        port.name !== from &&
+        // Split horizon: each VTEP replicates to all others itself.
+        !(isFromTunnel && port.type === 'vxlan') &&
+        (vlan === null || !isVlanAware || isInRanges(port.vlans, vlan)),
+    )
+    const next = addPathWarning(path, pathWarnings.create('flooded', facts))
+    const reached: L2DeliveredPath[] = []
+    const ended: EndedPath[] = []
+    for (const port of ports)
+      for (const result of this.floodPort(port, vlan, copy, next, from))
+        if (!result) yield undefined
+        else if ('interface' in result) reached.push(result)
+        else if (result.clue || result.end.verdict === 'unknown') ended.push(result)
+    const likeliest =
+      ended.find(({ clue }) => clue === 'owner') ??
+      ended.find(({ end }) => end.verdict === 'unknown') ??
+      ended[0]
+    if (reached.length > 0) yield* reached
+    else if (likeliest) yield likeliest
+    else if (!flooded) yield markDropped(path, 'mac-nowhere', facts)
+  }
+
+  private *floodPort(
+    port: TraceInterface,
+    vlan: Tag,
+    frame: Frame,
+    path: PartialPath,
+    from?: string,
+  ): L2Stream {
+    const { network } = this
+    const { hostname } = getLastHop(path)
+    const end = findEgressDrop(network, hostname, port, from) ?? findFloodingDrop(network, hostname, port)
+    if (port.type === 'vxlan') {
+      const blocker = network.findBlocker(hostname, vxlanTable)
+      if (end) return yield { ...path, end, clue: 'tunnel' }
+      if (blocker) return yield markUntraceable(path, blocker)
+      for (const vtep of this.tunnels.findVni(hostname, port.name, vlan)?.floodList ?? [])
+        if (parsePrefix(vtep)) yield* this.tunnel(port.name, vlan, vtep, frame, path)
+      return
+    }
+    const isOwnerPort = () =>
+      network.cabling
+        .listPeersBelow({ hostname, interface: port.name })
+        .some((peer) => network.findInterface(peer)?.macAddress === frame.mac)
+    for (const result of end ? [{ ...path, end }] : this.egressPort(port.name, vlan, frame, path))
+      yield result && 'end' in result && result.end.verdict === 'dropped' && isOwnerPort()
+        ? { ...result, clue: 'owner' }
+        : result
+  }
+
+  /** Yields one path per node that the bond's members lead to: two for an MLAG pair. */
+  private *transmitOnBond(bond: TraceInterface, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
+    const { hostname } = getLastHop(path)
+    const links = this.network.links(hostname)
+    const members = bond.active.flatMap((name) => links.get(name) ?? [])
+    const findPeer = ({ name }: TraceInterface) =>
+      this.network.cabling.listLldpPeers({ hostname, interface: name })[0]?.hostname
+    const byPeer = Map.groupBy(members, findPeer)
+    if (byPeer.size === 0) yield markDropped(path, 'interface-down', { hostname, interface: bond.name })
+    const next = this.network.listBondWarnings(hostname, bond).reduce(addPathWarning, path)
+    for (const [peer, group] of byPeer) {
+      // Without LLDP, it is not known which member leads to which switch.
+      const port = peer === undefined && group.length > 1 ? bond : group.at(-1)!
+      const queued = port === bond ? next : this.enqueue(port.name, next)
+      if ('end' in queued) yield queued as TracePath
+      else yield* this.transmitOnCable(port, vlan, frame, queued)
+    }
+  }
+
+  private *transmitOnCable(port: TraceInterface, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
+    const { cabling } = this.network
+    const localPort = { hostname: getLastHop(path).hostname, interface: port.name }
+    const sent = updateLastHop(lowerLastHopMtu(path, port.mtu), { outPort: port.name, outVlan: vlan })
+    const peers = cabling.listLldpPeers(localPort)
+    if (peers.length > 1) return yield* this.transmitOnSegment(port, peers, vlan, frame, sent)
+    const ends =
+      peers.length > 0 ? peers : cabling.inferPeers(localPort, frame.isGuess ? undefined : frame.mac)
+    if (ends.length === 0)
+      yield markUntraceable(sent, untraceableReasons.create('no-cable', { ...localPort, mac: frame.mac }))
+    const next = peers.length > 0 ? sent : addPathWarning(sent, pathWarnings.create('no-lldp', localPort))
+    for (const end of ends) yield* this.arrive(port, end, vlan, frame, next)
+  }
+
+  /** Several LLDP neighbors share an unmanaged switch, which may also have members that send no LLDP. */
+  private *transmitOnSegment(
+    port: TraceInterface,
+    peers: readonly PortRef[],
+    vlan: Tag,
+    frame: Frame,
+    path: PartialPath,
+  ): L2Stream {
+    const copy = { ...frame, isGuess: true, flooded: frame.flooded ?? new Set<string>() }
+    let hasArrived = false
+    for (const peer of peers)
+      for (const result of this.arrive(port, peer, vlan, copy, path)) {
+        hasArrived ||= result !== undefined && 'interface' in result
+        if (!result || 'interface' in result) yield result
+      }
+    const { hostname } = getLastHop(path)
+    if (!hasArrived)
+      yield markUntraceable(path, untraceableReasons.create('mac-unmonitored', { hostname, mac: frame.mac }))
+  }
+
+  /** Continues at the far end of the cable attached to `port`. */
+  private *arrive(port: TraceInterface, end: PortRef, vlan: Tag, frame: Frame, path: PartialPath): L2Stream {
+    const blocker = this.network.findBlocker(end.hostname, linkTable)
+    const peer = blocker ? undefined : this.network.findInterface(end)
+    const remotePort = { hostname: end.hostname, interface: peer?.name ?? end.interface }
+    if (blocker) yield markUntraceable(path, blocker)
+    else if (!peer) yield markUntraceable(path, untraceableReasons.create('no-interface', remotePort))
+    else if (!peer.isUp) yield markDropped(path, 'interface-down', remotePort)
+    else {
+      const [mtu, peerMtu] = [port.mtu ?? 0, peer.mtu ?? 0]
+      const localPort = { hostname: getLastHop(path).hostname, interface: port.name }
+      const facts = { ...localPort, mtu, peerHostname: end.hostname, peerInterface: peer.name, peerMtu }
+      const next = mtu === peerMtu ? path : addPathWarning(path, pathWarnings.create('mtu-differs', facts))
+      const hop = { hostname: remotePort.hostname, inPort: remotePort.interface, inVlan: vlan }
+      yield* this.receive(peer, vlan, frame, lowerLastHopMtu(appendHop(next, hop), peer.mtu))
+    }
+  }
+
+  /** Receives a frame on a port and passes it to a VLAN subinterface, bond or bridge. */
+  *receive(port: TraceInterface, tag: Tag, frame: Frame, path: PartialPath): L2Stream {
+    const { hostname } = getLastHop(path)
+    const links = this.network.links(hostname)
+    const master = port.master === null ? undefined : links.get(port.master)
+    const location = { hostname, interface: port.name }
+    // Linux matches subinterfaces before the bridge, so `peerlink.4094` bypasses the bridge of `peerlink`.
+    const [subinterface] = tag === null ? [] : this.network.findVlanInterfaces(hostname, port.name, tag)
+    if (subinterface) yield* this.receive(subinterface, null, frame, path)
+    else if (master?.type === 'bond') yield* this.receive(master, tag, toBondFrame(frame, port, master), path)
+    else if (master?.type === 'bridge') yield* this.receiveOnBridge(master, port, tag, frame, path)
+    else if (master && master.type !== 'vrf') yield markNotModeled(path, port.name, master.type)
+    else if (tag !== null) yield markDropped(path, 'vlan-missing', { ...location, vlan: tag })
+    else {
+      const localInterface = this.network.findMacOwner(port, null, frame.mac, hostname)
+      if (localInterface !== undefined) yield { ...path, interface: localInterface }
+      else yield markDropped(path, 'mac-elsewhere', { ...location, mac: frame.mac })
+    }
+  }
+
+  private *receiveOnBridge(
+    bridge: TraceInterface,
+    port: TraceInterface,
+    tag: Tag,
+    frame: Frame,
+    path: PartialPath,
+  ): L2Stream {
+    const { network } = this
+    const { hostname } = getLastHop(path)
+    const location = { hostname, interface: port.name }
+    const end = findPortStateDrop(network, hostname, port.name)
+    if (end) return yield { ...path, end, ...(port.type === 'vxlan' && { clue: 'tunnel' }) }
+    const isVlanAware = network.isVlanAware(hostname, bridge.name)
+    const vlan = isVlanAware ? (tag ?? port.pvid) : tag
+    if (isVlanAware && (vlan === null || !isInRanges(port.vlans, vlan)))
+      return yield markDropped(path, 'vlan-missing', { ...location, ...(vlan === null ? {} : { vlan }) })
+    if (frame.source !== null && network.settings.get(hostname, port.name).locked === true) {
+      const blocker = network.findBridgingBlocker(frame.source, hostname)
+      if (blocker) return yield markUntraceable(path, blocker)
+      if (network.findFdbEntry(hostname, bridge, vlan, frame.source)?.egressPort !== port.name)
+        return yield markDropped(path, 'port-locked', { ...location, mac: frame.source })
+    }
+    yield* this.forward(bridge, vlan, frame, path, port.name)
+  }
+
+  /** Sends a frame through a VXLAN tunnel and into the bridge of the remote VTEP. */
+  private *tunnel(name: string, vlan: Tag, vtep: string, frame: Frame, path: PartialPath): L2Stream {
+    for (const result of this.tunnels.traverse(name, vlan, vtep, path)) {
+      if (!result) yield result
+      else if ('end' in result) yield frame.flooded ? { ...result, clue: 'tunnel' } : result
+      else {
+        yield* this.receive(result.port, result.tag, frame, result.path)
+        if (frame.flooded) return
+      }
+    }
+  }
+}
+
+/** In the modes balance-alb and balance-tlb, each member also receives on a MAC address of its own. */
+const toBondFrame = (frame: Frame, member: TraceInterface, { macAddress }: TraceInterface): Frame =>
+  frame.mac === member.macAddress && macAddress !== null ? { ...frame, mac: macAddress } : frame
+
+function markNotModeled(path: PartialPath, name: string, kind: string): TracePath {
+  const { hostname } = getLastHop(path)
+  return markUntraceable(path, untraceableReasons.create('not-modeled', { hostname, interface: name, kind }))
+}

@@ -1,0 +1,300 @@
+import type { FieldValue, Row, StoredRow, Table } from '../../tables/core/table.ts'
+import { toListItems } from '../../tables/core/table.ts'
+import { clagTable } from '../../tables/l2/clag.ts'
+import { macTable } from '../../tables/l2/mac.ts'
+import { stpTable } from '../../tables/l2/stp.ts'
+import { vxlanTable } from '../../tables/l2/vxlan.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { forwardingTable } from '../../tables/l3/forwarding.ts'
+import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
+import { neighborTable } from '../../tables/l3/neighbor.ts'
+import { packetFilterTable } from '../../tables/l3/packet-filter.ts'
+import { probeTable } from '../../tables/l3/probe.ts'
+import { routeTable } from '../../tables/l3/route.ts'
+import { isBondType, isUnknownTeam, linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
+import type { PortRef, TraceInterface } from '../cabling/ports.ts'
+import type { SnapshotLoadState } from '../state/load-state.ts'
+import type { CheckSnapshot } from '../state/snapshot.ts'
+import { NodeSettings } from './node-settings.ts'
+import {
+  type PathWarning,
+  pathWarnings,
+  type UntraceableReason,
+  untraceableReasons,
+} from './path-outcomes.ts'
+
+/** Tables loaded in full for each node on a path. Of the large ones, a trace reads single rows. */
+export const PER_NODE_TABLES: readonly Table[] = [
+  addressTable,
+  clagTable,
+  forwardingTable,
+  linkTable,
+  lldpTable,
+  ipRuleTable,
+  packetFilterTable,
+  probeTable,
+  stpTable,
+  vxlanTable,
+]
+
+const ROUTING_TABLES = [linkTable, routeTable, neighborTable, ipRuleTable, forwardingTable]
+
+/** A VNI on one node: its VXLAN interface, its bridge VLAN, and the VTEPs it floods to. */
+export interface VniMapping {
+  readonly vni: number
+  readonly interface: string
+  readonly vlan: number | null
+  readonly vtepIp: string | undefined
+  readonly floodList: readonly string[]
+}
+
+const stringOrNull = (value: FieldValue | undefined) => (typeof value === 'string' ? value : null)
+const numberOrNull = (value: FieldValue | undefined) => (typeof value === 'number' ? value : null)
+
+/** The forwarding state of the network, as reported by live agents. Stale data is excluded. */
+export class NetworkTables {
+  protected readonly snapshot: CheckSnapshot
+  private readonly loadState: SnapshotLoadState
+  /** Keyed by table and node. Many paths cross the same nodes. */
+  private readonly rowCache = new Map<string, readonly Row[]>()
+  private readonly linkCache = new Map<string, ReadonlyMap<string, TraceInterface>>()
+  /** Keyed by node. */
+  private readonly vniCache = new Map<string, readonly VniMapping[]>()
+  private readonly vlanAwareBridges = new Map<string, ReadonlySet<string | null>>()
+  private readonly rowIndexes = new Map<string, ReadonlyMap<unknown, readonly Row[]>>()
+  private ipOwners: ReadonlyMap<unknown, readonly StoredRow[]> | undefined
+  private macOwners: ReadonlyMap<unknown, readonly StoredRow[]> | undefined
+  readonly settings: NodeSettings
+
+  constructor(snapshot: CheckSnapshot, loadState: SnapshotLoadState) {
+    this.snapshot = snapshot
+    this.loadState = loadState
+    this.settings = new NodeSettings(snapshot)
+  }
+
+  /** Returns why these tables of a node cannot be used, if so. Call it before reading them. */
+  findBlocker(hostname: string, ...tables: readonly Table[]): UntraceableReason | undefined {
+    if (!this.snapshot.hasAgent(hostname)) return untraceableReasons.create('no-agent', { hostname })
+    if (!this.loadState.hasNode(hostname)) return untraceableReasons.create('not-read', { hostname })
+    const why = this.snapshot.explainUnknown(tables, hostname)
+    return why === undefined ? undefined : untraceableReasons.create('not-current', { hostname, why })
+  }
+
+  /** Like `findBlocker`, for the tables needed to route to an address. */
+  findRoutingBlocker(ip: string, hostname: string): UntraceableReason | undefined {
+    // Ask for the routes first, so that they load in the same round as the node's other tables.
+    const isLoaded = !this.snapshot.hasAgent(hostname) || this.loadState.hasRoutes(hostname, ip)
+    const blocker = this.findBlocker(hostname, ...ROUTING_TABLES)
+    return blocker ?? (isLoaded ? undefined : untraceableReasons.create('not-read', { hostname }))
+  }
+
+  /** Like `findBlocker`, for the tables needed to switch to a MAC address. */
+  findBridgingBlocker(mac: string, hostname: string): UntraceableReason | undefined {
+    const isLoaded = !this.snapshot.hasAgent(hostname) || this.loadState.hasFdbEntries(hostname, mac)
+    const blocker = this.findBlocker(hostname, linkTable, macTable, forwardingTable)
+    return blocker ?? (isLoaded ? undefined : untraceableReasons.create('not-read', { hostname }))
+  }
+
+  resolveHost(name: string): string | undefined {
+    return this.snapshot.resolveHost(name)
+  }
+
+  /** Requires that `findBlocker` found nothing for this table. */
+  rows(table: Table, hostname: string): readonly Row[] {
+    const key = `${table.name} ${hostname}`
+    const rows = this.rowCache.get(key) ?? this.snapshot.rows(table, hostname)!.map(({ row }) => row)
+    this.rowCache.set(key, rows)
+    return rows
+  }
+
+  /** Returns no rows if the table is not current. */
+  rowsIfKnown(table: Table, hostname: string): readonly Row[] {
+    return this.findBlocker(hostname, table) ? [] : this.rows(table, hostname)
+  }
+
+  /** Like `rowsIfKnown`, with the times of the rows. */
+  storedRows(table: Table, hostname: string): readonly StoredRow[] {
+    return this.findBlocker(hostname, table) ? [] : this.snapshot.rows(table, hostname)!
+  }
+
+  /** Like `rows`, for those in which a field has a value. */
+  findRows(table: Table, hostname: string, field: string, value: string): readonly Row[] {
+    const key = `${table.name} ${hostname} ${field}`
+    const index =
+      this.rowIndexes.get(key) ?? Map.groupBy(this.rowsIfKnown(table, hostname), (row) => row[field])
+    this.rowIndexes.set(key, index)
+    return index.get(value) ?? []
+  }
+
+  /** Returns undefined until the table is loaded for all nodes. */
+  allRows(table: Table): readonly StoredRow[] | undefined {
+    return this.loadState.hasTables(table) ? this.snapshot.allRows(table) : undefined
+  }
+
+  /** Returns the rows of all nodes in which a field has a value; undefined until they are loaded. */
+  searchRows(table: Table, field: string, value: string): readonly StoredRow[] | undefined {
+    return this.loadState.searchRows(table, field, value)
+  }
+
+  links(hostname: string): ReadonlyMap<string, TraceInterface> {
+    const cached = this.linkCache.get(hostname)
+    if (cached) return cached
+    const links = new Map(
+      this.rows(linkTable, hostname).map((row) => [String(row.interface), toInterface(row)]),
+    )
+    for (const link of [...links.values()].filter((one) => isStackedTooDeep(links, one)))
+      links.set(link.name, { ...link, parent: null, master: null })
+    this.linkCache.set(hostname, links)
+    return links
+  }
+
+  /** Returns undefined if the interface does not exist or the node has no current data. */
+  findInterface({ hostname, interface: name }: PortRef): TraceInterface | undefined {
+    return this.findBlocker(hostname, linkTable) ? undefined : this.links(hostname).get(name)
+  }
+
+  /** A bridge is VLAN-aware if it, or one of its ports, has VLANs. */
+  isVlanAware(hostname: string, bridge: string | null | undefined): boolean {
+    let bridges = this.vlanAwareBridges.get(hostname)
+    if (!bridges) {
+      const links = [...this.links(hostname).values()]
+      const withVlans = links.filter(({ type, vlans }) => type !== 'vlan' && vlans.length > 0)
+      bridges = new Set(withVlans.flatMap(({ name, master }) => [name, master]))
+      this.vlanAwareBridges.set(hostname, bridges)
+    }
+    return bridge !== undefined && bridges.has(bridge)
+  }
+
+  /** Looks up a MAC address in a bridge's FDB. Entries behind a tunnel may have no VLAN. */
+  findFdbEntry(
+    hostname: string,
+    { name }: TraceInterface,
+    vlan: number | null,
+    mac: string,
+  ): Row | undefined {
+    const rows = this.findRows(macTable, hostname, 'macAddress', mac).filter((row) => row.bridge === name)
+    const fdbVlan = this.isVlanAware(hostname, name) ? vlan : null
+    return rows.find((row) => row.vlan === fdbVlan) ?? rows.find((row) => row.vlan === null)
+  }
+
+  /** True only if STP is known to block the port. */
+  isBlocked(hostname: string, port: string): boolean {
+    return this.rowsIfKnown(stpTable, hostname).some((row) => toListItems(row.blocked).includes(port))
+  }
+
+  /** Returns the subinterfaces or SVIs for a VLAN on top of an interface. */
+  findVlanInterfaces(hostname: string, name: string, vlan: number): readonly TraceInterface[] {
+    return [...this.links(hostname).values()].filter(
+      ({ type, parent, vlans }) => type === 'vlan' && parent === name && vlans[0] === String(vlan),
+    )
+  }
+
+  /** Returns the interface, possibly a macvlan (VRR) gateway, that receives this MAC address on `base`. */
+  findMacOwner(base: TraceInterface, vlan: number | null, mac: string, hostname: string): string | undefined {
+    const inVlan = vlan === null ? [] : this.findVlanInterfaces(hostname, base.name, vlan)
+    const candidates = vlan === null || vlan === base.pvid ? [base, ...inVlan] : inVlan
+    const macvlans = [...this.links(hostname).values()].filter(
+      ({ type, parent }) => type === 'macvlan' && candidates.some(({ name }) => name === parent),
+    )
+    return [...macvlans, ...candidates].find(({ macAddress, isUp }) => isUp && macAddress === mac)?.name
+  }
+
+  /** Warns if a bond has inactive members or is singly attached in an MLAG pair. */
+  listBondWarnings(hostname: string, { name, idle }: TraceInterface): PathWarning[] {
+    const port = { hostname, interface: name }
+    const [pair] = this.rowsIfKnown(clagTable, hostname)
+    const peer = String(pair?.peer ?? 'its peer')
+    const isSingle = toListItems(pair?.single).includes(name)
+    return [
+      ...(isSingle ? [pathWarnings.create('single-homed', { ...port, peer })] : []),
+      ...(idle.length > 0 ? [pathWarnings.create('bond-part', { ...port, idle: idle.join(', ') })] : []),
+    ]
+  }
+
+  vnis(hostname: string): readonly VniMapping[] {
+    const vnis = this.vniCache.get(hostname) ?? this.rows(vxlanTable, hostname).map(toVniMapping)
+    this.vniCache.set(hostname, vnis)
+    return vnis
+  }
+
+  /** @param ip in canonical form */
+  findPortsByIp(ip: string): readonly PortRef[] {
+    this.ipOwners ??= this.indexAllRows(addressTable, (row) => String(row.address).split('/')[0])
+    return (this.ipOwners?.get(ip) ?? []).map(toPortRef)
+  }
+
+  findPortsByMac(mac: string): readonly PortRef[] {
+    this.macOwners ??= this.indexAllRows(linkTable, (row) => row.macAddress)
+    return (this.macOwners?.get(mac) ?? []).map(toPortRef)
+  }
+
+  /**
+   * Returns the nodes that own a MAC address and the IP addresses on those interfaces. If no node owns it,
+   * the IP addresses come from neighbor entries.
+   */
+  findByMac(macAddress: string): { readonly hostnames: readonly string[]; readonly ips: readonly string[] } {
+    if (!this.loadState.hasTables(linkTable, addressTable)) return { hostnames: [], ips: [] }
+    const owners = this.findPortsByMac(macAddress)
+    const rows =
+      owners.length === 0
+        ? (this.loadState.searchRows(neighborTable, 'macAddress', macAddress) ?? [])
+        : owners.flatMap((port) =>
+            this.snapshot.findRows(addressTable, port.hostname, 'interface', port.interface),
+          )
+    const ips = rows.map(({ row }) => String(row.address ?? row.ipAddress).split('/')[0]!)
+    return { hostnames: listHosts(owners), ips: [...new Set(ips)] }
+  }
+
+  private indexAllRows(table: Table, toKey: (row: Row) => unknown) {
+    const rows = this.allRows(table)
+    return rows && Map.groupBy(rows, ({ row }) => toKey(row))
+  }
+}
+
+/** The kernel's limit on nested interfaces. */
+const MAX_STACK_DEPTH = 8
+
+/** An agent can report a cycle of parents or bonds, which a frame would follow without end. */
+function isStackedTooDeep(links: ReadonlyMap<string, TraceInterface>, link: TraceInterface): boolean {
+  return (['parent', 'master'] as const).some((field) => {
+    let current: TraceInterface | undefined = link
+    for (let depth = 0; current && depth <= MAX_STACK_DEPTH; depth++) {
+      const name: string | null = current[field]
+      current = name === null ? undefined : links.get(name)
+    }
+    return current !== undefined
+  })
+}
+
+const toVniMapping = (row: Row): VniMapping => ({
+  vni: Number(row.vni),
+  interface: String(row.interface),
+  vlan: numberOrNull(row.vlan),
+  vtepIp: stringOrNull(row.vtepIp) ?? undefined,
+  floodList: toListItems(row.replicationList),
+})
+
+const toPortRef = ({ hostname, row }: StoredRow): PortRef => ({ hostname, interface: String(row.interface) })
+const listHosts = (ports: readonly PortRef[]) => [...new Set(ports.map(({ hostname }) => hostname))]
+
+function toInterface(row: Row): TraceInterface {
+  const active = toListItems(row.active)
+  // Standby members of an active-backup bond are idle by design.
+  const isActiveBackup = row.mode === 'active-backup' || row.mode === 'activebackup'
+  return {
+    name: String(row.interface),
+    type: isBondType(row.type) && !isUnknownTeam(row) ? 'bond' : String(row.type),
+    isUp: row.state === 'up',
+    vrf: stringOrNull(row.vrf) ?? 'default',
+    mtu: numberOrNull(row.mtu),
+    macAddress: stringOrNull(row.macAddress),
+    master: stringOrNull(row.master),
+    parent: stringOrNull(row.parent),
+    vlans: toListItems(row.vlans),
+    pvid: numberOrNull(row.pvid),
+    tableId: numberOrNull(row.tableId),
+    active,
+    idle: isActiveBackup ? [] : toListItems(row.members).filter((member) => !active.includes(member)),
+  }
+}

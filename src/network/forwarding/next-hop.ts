@@ -1,0 +1,171 @@
+import { neighborTable } from '../../tables/l3/neighbor.ts'
+import type { Nexthop } from '../../tables/l3/route.ts'
+import { isLinkLocal } from '../../text/net/ip.ts'
+import type { PortRef, TraceInterface } from '../cabling/ports.ts'
+import { type L2DeliveredPath, L2Forwarder, type L2Stream } from './l2-forwarding.ts'
+import { getLastHop, lowerLastHopMtu, type PartialPath, type PathStream, type TracePath } from './path.ts'
+import {
+  addPathWarning,
+  markDelivered,
+  markDropped,
+  markUntraceable,
+  pathWarnings,
+  untraceableReasons,
+} from './path-outcomes.ts'
+import type { NetworkSnapshot } from './snapshot.ts'
+import type { Underlay } from './vxlan-tunnel.ts'
+
+/** An IP address that is reached directly through a port. */
+type Neighbor = PortRef & { readonly ip: string }
+
+interface Frame {
+  readonly mac: string
+  readonly source: string
+}
+
+/** The drops of a frame that found no interface with its destination MAC address. */
+const UNCLAIMED_CODES: readonly string[] = ['mac-elsewhere', 'mac-nowhere']
+/** An MLAG pair may share a gateway address without sharing a MAC address. */
+const MAX_OWNER_MACS = 4
+/** With this `arp_ignore`, an interface answers no request. */
+const ARP_IGNORE_ALL = 8
+
+/** Carries a packet one L3 hop: resolves the next hop's MAC address, and switches the frame to its owner. */
+export class NextHopSender {
+  private readonly network: NetworkSnapshot
+  private readonly l2: L2Forwarder
+
+  constructor(network: NetworkSnapshot, underlay: Underlay) {
+    this.network = network
+    this.l2 = new L2Forwarder(network, underlay)
+  }
+
+  /** Sends a packet for `ip` from the last hop of a path. A next hop into another VRF is not handled here. */
+  *send(nextHop: Nexthop | undefined, ip: string, path: PartialPath): L2Stream {
+    const { hostname } = getLastHop(path)
+    const out = nextHop && this.network.links(hostname).get(nextHop.interface)
+    const stopAt = (way: string) =>
+      markUntraceable(path, untraceableReasons.create('not-followed', { hostname, way }))
+    if (!nextHop) yield stopAt('a next hop without an interface')
+    else if (!out || nextHop.encap !== undefined)
+      yield stopAt(`${nextHop.interface} ${nextHop.encap ?? ''}`.trim())
+    else if (!out.isUp) yield markDropped(path, 'interface-down', { hostname, interface: out.name })
+    else if (out.macAddress === null || out.type === 'loopback') yield stopAt(out.name)
+    else {
+      const neighbor = { hostname, interface: out.name, ip: nextHop.gateway ?? ip }
+      yield* this.sendToNeighbor(neighbor, out.macAddress, lowerLastHopMtu(path, nextHop.mtu ?? null))
+    }
+  }
+
+  /** Switches from the last hop of a path to a MAC address. `tag` is null for an untagged frame. */
+  *bridge(out: TraceInterface, tag: number | null, mac: string, path: PartialPath): PathStream {
+    for (const result of this.l2.transmit(out.name, tag, { mac, source: out.macAddress }, path)) {
+      if (result && !('end' in result)) yield markDelivered(result, result.interface)
+      else if (result && getDropCode(result) === 'mac-elsewhere') yield this.doubtDrop(result, mac)
+      else yield result
+    }
+  }
+
+  /** Continues with a frame that a port of the last hop has received from a sender without an agent. */
+  *inject(port: TraceInterface, tag: number | null, mac: string, path: PartialPath): L2Stream {
+    yield* this.l2.receive(port, tag, { mac, source: null }, path)
+  }
+
+  private *sendToNeighbor(neighbor: Neighbor, source: string, path: PartialPath): L2Stream {
+    const { hostname, interface: name, ip } = neighbor
+    const entries = this.network.findRows(neighborTable, hostname, 'ipAddress', ip)
+    const entry = entries.find((row) => row.interface === name)
+    if (entry) return yield* this.sendToMac(neighbor, { mac: String(entry.macAddress), source }, path)
+    const unresolved = markUntraceable(path, untraceableReasons.create('no-neighbor', neighbor))
+    const macs = this.listOwnerMacs(neighbor)
+    if (macs.length === 0 || macs.length > MAX_OWNER_MACS) return yield unresolved
+    if (this.network.settings.get(hostname, name).arp === false)
+      return yield markDropped(path, 'arp-off', { hostname, interface: name })
+    const sent = addPathWarning(path, pathWarnings.create('not-asked', neighbor))
+    let hasArrived = false
+    for (const mac of macs)
+      for (const result of this.sendToOwner(neighbor, { mac, source }, sent)) {
+        hasArrived ||= result !== undefined && !('end' in result)
+        if (result && !('end' in result)) yield this.findArpDrop(result, ip) ?? result
+        // Of several owners, only those in this subnet would answer.
+        else yield macs.length === 1 ? result : undefined
+      }
+    if (!hasArrived && macs.length > 1) yield unresolved
+  }
+
+  /** If the frame ends at a router with proxy ARP, that router answers the request instead of the owner. */
+  private *sendToOwner(neighbor: Neighbor, frame: Frame, path: PartialPath): L2Stream {
+    for (const result of this.sendToMac(neighbor, frame, path)) {
+      const mac = result && 'end' in result && !neighbor.ip.includes(':') && this.findProxyMac(result)
+      if (mac) yield* this.sendToMac(neighbor, { ...frame, mac }, path)
+      else yield result
+    }
+  }
+
+  private findProxyMac({ end }: TracePath): string | undefined {
+    if (end.verdict !== 'dropped' || end.reason.code !== 'mac-elsewhere') return undefined
+    const facts = end.reason.facts as Record<string, unknown>
+    const port = { hostname: String(facts.hostname), interface: String(facts.interface) }
+    const isProxy = this.network.settings.get(port.hostname, port.interface).proxyArp === true
+    return (isProxy && this.network.findInterface(port)?.macAddress) || undefined
+  }
+
+  private *sendToMac(neighbor: Neighbor, frame: Frame, path: PartialPath): L2Stream {
+    for (const result of this.l2.transmit(neighbor.interface, null, frame, path)) {
+      const isUnclaimed = result && 'end' in result && UNCLAIMED_CODES.includes(getDropCode(result))
+      yield isUnclaimed ? this.explainUnclaimed(neighbor, frame.mac, path, result) : result
+    }
+  }
+
+  /** Returns a drop if the interface that a frame would reach does not answer the request for its address. */
+  private findArpDrop(arrival: L2DeliveredPath, ip: string): TracePath | undefined {
+    const port = { hostname: getLastHop(arrival).hostname, interface: arrival.interface }
+    const { arp, arpIgnore } = this.network.settings.get(port.hostname, port.interface)
+    if (ip.includes(':')) return undefined
+    if (arp === false) return markDropped(arrival, 'arp-off', port)
+    return arpIgnore === ARP_IGNORE_ALL ? markDropped(arrival, 'arp-ignored', port) : undefined
+  }
+
+  /**
+   * No interface took the frame. That is the sender's fault if the address belongs to a node with another MAC
+   * address, and proves nothing if it belongs to no node.
+   */
+  private explainUnclaimed(neighbor: Neighbor, mac: string, start: PartialPath, drop: TracePath): TracePath {
+    // A link-local gateway is the router at the other end of the cable.
+    if (isLinkLocal(neighbor.ip)) return drop
+    const owners = this.listOtherOwners(neighbor)
+    const macOwners = this.network.findPortsByMac(mac)
+    if (
+      owners.length > 0 &&
+      !owners.some(({ hostname }) => macOwners.some((port) => port.hostname === hostname))
+    )
+      return markDropped(start, 'wrong-neighbor', { ...neighbor, mac, owner: owners[0]!.hostname })
+    return this.doubtDrop(drop, mac)
+  }
+
+  /**
+   * A MAC address may be behind the node that seems to reject it, on a macvlan in a container, or on the same
+   * unmanaged switch. So the drop stands only if the owner is known to be cabled elsewhere.
+   */
+  private doubtDrop(drop: TracePath, mac: string): TracePath {
+    const owners = this.network.findPortsByMac(mac)
+    const isFlooded = getDropCode(drop) === 'mac-nowhere'
+    const { hostname } = getLastHop(drop)
+    const isLocated = (port: PortRef) =>
+      isFlooded || port.hostname === hostname || this.network.cabling.listPeersBelow(port).length > 0
+    if (owners.some(isLocated)) return drop
+    return markUntraceable(drop, untraceableReasons.create('mac-unmonitored', { hostname, mac }))
+  }
+
+  /** Lists the MAC addresses that an ARP or NDP request could return. */
+  private listOwnerMacs(neighbor: Neighbor): string[] {
+    const owners = this.listOtherOwners(neighbor)
+    return [...new Set(owners.flatMap((port) => this.network.findInterface(port)?.macAddress ?? []))]
+  }
+
+  private listOtherOwners({ hostname, ip }: Neighbor): readonly PortRef[] {
+    return this.network.findPortsByIp(ip).filter((port) => port.hostname !== hostname)
+  }
+}
+
+const getDropCode = ({ end }: TracePath) => (end.verdict === 'dropped' ? end.reason.code : '')

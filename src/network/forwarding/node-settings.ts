@@ -1,0 +1,57 @@
+import type { Row } from '../../tables/core/table.ts'
+import { forwardingTable } from '../../tables/l3/forwarding.ts'
+import { packetFilterTable } from '../../tables/l3/packet-filter.ts'
+import { formatShortList } from '../../text/format/short-list.ts'
+import type { CheckSnapshot } from '../state/snapshot.ts'
+import { type PathWarning, pathWarnings } from './path-outcomes.ts'
+
+const NOT_REPORTED: Row = {}
+
+/**
+ * The forwarding settings and packet filters of the nodes. Older agents report neither, so a packet is
+ * dropped only on a reported value.
+ */
+export class NodeSettings {
+  private readonly snapshot: CheckSnapshot
+
+  constructor(snapshot: CheckSnapshot) {
+    this.snapshot = snapshot
+  }
+
+  /** Returns an interface's row in the `forwarding` table, or an empty one. */
+  get(hostname: string, name: string): Row {
+    return this.snapshot.findRows(forwardingTable, hostname, 'interface', name)[0]?.row ?? NOT_REPORTED
+  }
+
+  /** Filters set the marks that policy rules can match. */
+  mayMarkPackets(hostname: string): boolean {
+    const isReported = Boolean(this.snapshot.rows(forwardingTable, hostname)?.length)
+    const filters = this.snapshot.rows(packetFilterTable, hostname)
+    return !isReported || !filters || filters.some(({ row }) => row.kind !== 'qdisc')
+  }
+
+  /** Returns the qdisc of an interface if it is dropping packets. */
+  findDroppingQueue(
+    hostname: string,
+    name: string,
+  ): { readonly qdisc: string; readonly isTotal: boolean } | undefined {
+    const rows = this.snapshot.findRows(packetFilterTable, hostname, 'interface', name)
+    const queues = rows.filter(
+      ({ row }) => row.kind === 'qdisc' && (row.drops === 'all' || row.drops === 'some'),
+    )
+    const worst = (queues.find(({ row }) => row.drops === 'all') ?? queues[0])?.row
+    return worst && { qdisc: String(worst.name), isTotal: worst.drops === 'all' }
+  }
+
+  /** Warns of the filters that a packet meets on a node: those for all interfaces, and those on `names`. */
+  findFilterWarning(hostname: string, names: readonly (string | null)[]): PathWarning | undefined {
+    const filters = (this.snapshot.rows(packetFilterTable, hostname) ?? [])
+      .map(({ row }) => row)
+      .filter((row) => row.kind !== 'qdisc' && (!row.interface || names.includes(String(row.interface))))
+    if (filters.length === 0) return undefined
+    const dropping = filters.filter(({ drops }) => drops === 'all' || drops === 'some')
+    const listed = (dropping.length > 0 ? dropping : filters).map(({ kind, name }) => `${kind} ${name}`)
+    const facts = { hostname, filters: formatShortList([...new Set(listed)]) }
+    return pathWarnings.create(dropping.length > 0 ? 'filter-drops' : 'filter-present', facts)
+  }
+}

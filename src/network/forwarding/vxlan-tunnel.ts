@@ -1,0 +1,134 @@
+import { vxlanTable } from '../../tables/l2/vxlan.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import type { TraceInterface } from '../cabling/ports.ts'
+import type { VniMapping } from './network-tables.ts'
+import { type Packet, VXLAN_UDP_PORT } from './packet.ts'
+import {
+  getLastHop,
+  getPathMtu,
+  lowerLastHopMtu,
+  type PartialPath,
+  type PathStream,
+  type TracePath,
+  updateLastHop,
+} from './path.ts'
+import {
+  addPathWarning,
+  markDropped,
+  markUntraceable,
+  pathWarnings,
+  untraceableReasons,
+} from './path-outcomes.ts'
+import type { NetworkSnapshot } from './snapshot.ts'
+
+/**
+ * Routes an encapsulated packet from the last hop of a path.
+ * @param ttl set if the tunnel has a fixed TTL, so that the number of hops matters
+ */
+export type Underlay = (vrf: string, packet: Packet, path: PartialPath, ttl: number | undefined) => PathStream
+
+/** A path whose last hop has decapsulated the frame, and receives it on `port` with this VLAN tag. */
+export interface TunnelExit {
+  readonly path: PartialPath
+  readonly port: TraceInterface
+  readonly tag: number | null
+}
+
+/** Follows a frame from one VXLAN interface through the underlay to that of a remote VTEP. */
+export class VxlanTunnels {
+  private readonly network: NetworkSnapshot
+  private readonly underlay: Underlay
+
+  constructor(network: NetworkSnapshot, underlay: Underlay) {
+    this.network = network
+    this.underlay = underlay
+  }
+
+  /** Returns the VNI to which a VXLAN interface maps a VLAN. */
+  findVni(hostname: string, name: string, vlan: number | null): VniMapping | undefined {
+    const vnis = this.network.vnis(hostname).filter((mapping) => mapping.interface === name)
+    return vnis.find((mapping) => mapping.vlan === vlan) ?? (vnis.length === 1 ? vnis[0] : undefined)
+  }
+
+  *traverse(
+    name: string,
+    vlan: number | null,
+    vtep: string,
+    path: PartialPath,
+  ): PathStream<TracePath | TunnelExit> {
+    const { hostname } = getLastHop(path)
+    const blocker = this.network.findBlocker(hostname, vxlanTable)
+    const mapping = blocker ? undefined : this.findVni(hostname, name, vlan)
+    if (!mapping) {
+      const reason = blocker ?? untraceableReasons.create('no-interface', { hostname, interface: name })
+      yield markUntraceable(path, reason)
+      return
+    }
+    const { vni, vtepIp } = mapping
+    const tunnel = { source: vtepIp, destination: vtep, vni, hopIndex: path.hops.length - 1 }
+    const entered = { ...updateLastHop(path, { outTunnel: vni }), tunnels: [...path.tunnels, tunnel] }
+    if (vtepIp !== undefined && this.lacksAddress(hostname, vtepIp)) {
+      yield markDropped(entered, 'vtep-address-missing', { hostname, vni, ip: vtepIp })
+      return
+    }
+    const settings = this.network.settings.get(hostname, name)
+    const ttl = Number(settings.ttl) || undefined
+    const vrf = this.network.links(hostname).get(String(settings.underlay))?.vrf ?? 'default'
+    const packet = { source: vtepIp, destination: vtep, udpPort: Number(settings.udpPort) || VXLAN_UDP_PORT }
+    for (const outer of this.underlay(vrf, packet, entered, ttl)) {
+      if (outer?.end.verdict !== 'delivered') yield outer
+      else if (ttl !== undefined && countRouters(outer, path) >= ttl)
+        yield markDropped(entered, 'tunnel-ttl', { hostname, vni, ttl, ip: vtep })
+      else yield this.decapsulate(hostname, mapping, this.applyTunnelMtu(mapping, vtep, path, outer))
+    }
+  }
+
+  /** The kernel sends nothing from a source address that the node does not have. */
+  private lacksAddress(hostname: string, ip: string): boolean {
+    if (this.network.findBlocker(hostname, addressTable)) return false
+    return !this.network
+      .rows(addressTable, hostname)
+      .some(({ address }) => String(address).startsWith(`${ip}/`))
+  }
+
+  /** Lowers the MTU by the VXLAN overhead. `before` ends at the tunnel; `outer` includes the underlay. */
+  private applyTunnelMtu(mapping: VniMapping, vtep: string, before: PartialPath, outer: TracePath) {
+    const { end: _, ...path } = outer
+    const [ingress, ...hops] = path.hops.slice(before.hops.length - 1)
+    const findMtu = (name: string) => this.network.links(ingress!.hostname).get(name)?.mtu ?? Infinity
+    const underlayMtu = Math.min(findMtu(ingress!.outPort ?? ''), getPathMtu({ hops }) ?? Infinity)
+    // Ethernet 14, IP 20 or 40, UDP 8 and VXLAN 8 bytes.
+    const mtu = Math.min(underlayMtu - (vtep.includes(':') ? 70 : 50), findMtu(mapping.interface))
+    const inner = lowerLastHopMtu(
+      updateLastHop(path, { inTunnel: mapping.vni, inRouterIf: null, inVrf: null }),
+      mtu,
+    )
+    if (mtu >= (getPathMtu(before) ?? 0)) return inner
+    return addPathWarning(inner, pathWarnings.create('tunnel-mtu', { vni: mapping.vni, mtu }))
+  }
+
+  private decapsulate(sender: string, sent: VniMapping, path: PartialPath): TracePath | TunnelExit {
+    const { hostname } = getLastHop(path)
+    const { vni } = sent
+    const blocker = this.network.findBlocker(hostname, linkTable, vxlanTable)
+    if (blocker) return markUntraceable(path, blocker)
+    const mapping = this.network.vnis(hostname).find((other) => other.vni === vni)
+    const port = mapping && this.network.links(hostname).get(mapping.interface)
+    if (!port) return markDropped(path, 'vni-missing', { hostname, vni })
+    if (!port.isUp) return markDropped(path, 'interface-down', { hostname, interface: port.name })
+    const { udpPort: sentTo } = this.network.settings.get(sender, sent.interface)
+    const { udpPort } = this.network.settings.get(hostname, port.name)
+    if (typeof sentTo !== 'number' || typeof udpPort !== 'number' || sentTo === udpPort)
+      return { path, port, tag: mapping.vlan === port.pvid ? null : mapping.vlan }
+    // The reason names the end that deviates from the standard first, whichever way the packet travels.
+    const ends = [[hostname, udpPort] as const, [sender, sentTo] as const]
+    const [odd, peer] = udpPort === VXLAN_UDP_PORT ? ends.reverse() : ends
+    const facts = { hostname: odd![0], vni, port: odd![1], peerHostname: peer![0], peerPort: peer![1] }
+    return markDropped(path, 'vxlan-port', facts)
+  }
+}
+
+/** Counts the nodes between the two VTEPs that decrement the TTL. */
+const countRouters = (outer: PartialPath, before: PartialPath) =>
+  outer.hops.slice(before.hops.length, -1).filter(({ inRouterIf }) => inRouterIf !== null).length

@@ -1,0 +1,174 @@
+import type { FieldValue, StoredRow, Table } from '../../tables/core/table.ts'
+
+type Cell = FieldValue | undefined
+
+/** V8's approximate sizes: of a reference, of the header of a string or list, and of a row with its times. */
+const [POINTER_BYTES, HEADER_BYTES, ROW_BYTES] = [8, 32, 120]
+/** These limits bound the pool to about 30 MB. */
+const MAX_POOLED_VALUES = 100_000
+const MAX_POOLED_CHARS = 100
+/** Short lists gain little from pooling. Huge ones are not lists of VTEPs, and would flush the pool. */
+const isWorthPooling = ({ length }: readonly string[]) => length >= 8 && length <= 5000
+
+/** Rows of one table of one host, held in memory. */
+export interface HeldRows {
+  readonly length: number
+  /** An estimate that counts a shared value only where it was first seen. */
+  readonly bytes: number
+  toRows(): readonly StoredRow[]
+  /** Lists the values of a field without unpacking the rows. It may repeat some. */
+  listValues(field: string): readonly Cell[]
+}
+
+/**
+ * Holds rows in little memory. The nodes of a fabric know the same prefixes, MAC addresses and VTEPs, so
+ * equal values are stored once.
+ */
+export class RowPacker {
+  private readonly strings = new Map<string, string>()
+  /** Keyed by JSON text. */
+  private readonly lists = new Map<string, readonly string[]>()
+  /** The size of the values that were not shared, since the start of the current page. */
+  private bytes = 0
+
+  /** Keeps the rows as objects, for tables that tests read many times. */
+  share(rows: readonly StoredRow[]): HeldRows {
+    this.bytes = ROW_BYTES * rows.length
+    // The VNIs of a leaf usually have the same remote VTEPs, and its ports the same VLANs.
+    const previous: Record<string, readonly string[]> = Object.create(null)
+    const shared = rows.map((stored) => {
+      let { row } = stored
+      for (const field in row) {
+        const value = row[field]
+        this.bytes += POINTER_BYTES
+        if (!Array.isArray(value) || !isWorthPooling(value)) this.bytes += measure(value)
+        else {
+          if (!isSameList(value, previous[field])) {
+            previous[field] = value.map((item) => this.shareString(item))
+            this.bytes += POINTER_BYTES * value.length
+          }
+          row = { ...row, [field]: previous[field]! }
+        }
+      }
+      return row === stored.row ? stored : { ...stored, row }
+    })
+    return holdRows(shared, this.bytes)
+  }
+
+  /** Stores the table's fields as dictionary-encoded columns: about 30 bytes per row instead of 300. */
+  pack({ fields }: Table, hostname: string, rows: readonly StoredRow[]): HeldRows {
+    this.bytes = 0
+    const columns = [
+      this.packColumn(rows, ({ agentTime }) => agentTime),
+      this.packColumn(rows, ({ serverTime }) => serverTime),
+      ...fields.map((field) => this.packColumn(rows, ({ row }) => row[field])),
+    ]
+    return new PackedRows(hostname, fields, columns, rows.length, this.bytes)
+  }
+
+  private packColumn(rows: readonly StoredRow[], getCell: (stored: StoredRow) => Cell): Column {
+    const indexes = new (rows.length > 2 ** 16 ? Uint32Array : Uint16Array)(rows.length)
+    const indexByValue = new Map<Cell, number>()
+    const values: Cell[] = []
+    const lists = new Map<string, readonly string[]>()
+    for (let i = 0, index = -1; i < rows.length; i++) {
+      const cell = getCell(rows[i]!)
+      const previous = values[index]
+      // Comparing is cheaper than pooling, and most routes of a leaf have the same next hops.
+      const value = !Array.isArray(cell)
+        ? cell
+        : isSameList(cell, previous)
+          ? previous
+          : this.shareList(cell, lists)
+      if (index < 0 || value !== values[index]) index = indexByValue.get(value) ?? -1
+      if (index < 0) {
+        index = values.push(typeof value === 'string' ? this.shareString(value) : value) - 1
+        indexByValue.set(value, index)
+      }
+      indexes[i] = index
+    }
+    this.bytes += ROW_BYTES + indexes.byteLength + POINTER_BYTES * values.length
+    return { values: values.slice(), indexes }
+  }
+
+  private shareString(text: string): string {
+    return this.shareValue(this.strings, text, text)
+  }
+
+  /** @param inColumn the column's lists so far, including those that are too long for the pool */
+  private shareList(list: readonly string[], inColumn: Map<string, readonly string[]>): readonly string[] {
+    const key = JSON.stringify(list)
+    const shared = inColumn.get(key) ?? this.shareValue(this.lists, key, list)
+    inColumn.set(key, shared)
+    return shared
+  }
+
+  private shareValue<T extends FieldValue>(pool: Map<string, T>, key: string, value: T): T {
+    const pooled = pool.get(key)
+    if (pooled !== undefined) return pooled
+    if (pool.size === MAX_POOLED_VALUES) pool.clear()
+    if (key.length <= MAX_POOLED_CHARS) pool.set(key, value)
+    this.bytes += measure(value)
+    return value
+  }
+}
+
+function isSameList(list: readonly string[], other: Cell): boolean {
+  return Array.isArray(other) && other.length === list.length && list.every((item, i) => item === other[i])
+}
+
+const holdRows = (rows: readonly StoredRow[], bytes: number): HeldRows => ({
+  length: rows.length,
+  bytes,
+  toRows: () => rows,
+  listValues: (field) => rows.map(({ row }) => row[field]),
+})
+
+function measure(value: Cell): number {
+  if (typeof value === 'string') return HEADER_BYTES + value.length
+  if (!Array.isArray(value)) return 0
+  return value.reduce((bytes: number, item: string) => bytes + POINTER_BYTES + measure(item), HEADER_BYTES)
+}
+
+interface Column {
+  readonly values: readonly Cell[]
+  /** Per row, the index of its value. */
+  readonly indexes: Uint16Array | Uint32Array
+}
+
+/** A class rather than a closure, which would keep the original rows alive. */
+class PackedRows implements HeldRows {
+  readonly length: number
+  readonly bytes: number
+  private readonly hostname: string
+  private readonly fields: readonly string[]
+  /** The agent's time, the server's time, and then the fields. */
+  private readonly columns: readonly Column[]
+
+  constructor(hostname: string, fields: readonly string[], columns: Column[], length: number, bytes: number) {
+    this.hostname = hostname
+    this.fields = fields
+    this.columns = columns
+    this.length = length
+    this.bytes = bytes
+  }
+
+  listValues(field: string): readonly Cell[] {
+    return this.columns[this.fields.indexOf(field) + 2]!.values
+  }
+
+  toRows(): StoredRow[] {
+    const { hostname, fields, columns } = this
+    const getCell = (column: number, i: number) => columns[column]!.values[columns[column]!.indexes[i]!]
+    const rows: StoredRow[] = []
+    for (let i = 0; i < this.length; i++) {
+      const row: Record<string, FieldValue> = {}
+      for (let n = 0; n < fields.length; n++) {
+        const value = getCell(n + 2, i)
+        if (value !== undefined) row[fields[n]!] = value
+      }
+      rows.push({ hostname, serverTime: getCell(1, i) as number, agentTime: getCell(0, i) as number, row })
+    }
+    return rows
+  }
+}

@@ -1,0 +1,132 @@
+import type { FieldValue, Row, StoredRow, Table } from '../../tables/core/table.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
+import {
+  type HostResolver,
+  isSamePortName,
+  parseMacAddress,
+  splitPortName,
+} from '../../text/net/neighbor-identity.ts'
+import { createRowIndex } from './row-index.ts'
+
+/** The part of a snapshot that identifies neighbors. */
+interface RowReader {
+  rows(table: Table, hostname: string): readonly StoredRow[] | undefined
+  allRows(table: Table): readonly StoredRow[]
+  findLink(hostname: string, name?: FieldValue): Row | undefined
+}
+
+/** An interface of a host that has an agent. */
+export interface AgentPort {
+  readonly hostname: string
+  readonly interface: string
+}
+
+/** These interfaces borrow the MAC address of a port, and do not send LLDP frames. */
+const STACKED_TYPES: readonly unknown[] = ['bond', 'bridge', 'vlan', 'macvlan', 'ipvlan', 'vrf', 'team']
+/** Bounds each search, however many equal rows a host reports. */
+const MAX_CANDIDATES = 256
+const MAX_LISTED_HOSTS = 5
+
+const findByPortNumber = createRowIndex((row) => splitPortName(String(row.interface)).number)
+const findByMac = createRowIndex((row) => !STACKED_TYPES.includes(row.type) && row.macAddress)
+const getOnly = <T>(items: readonly T[]) => (items.length === 1 ? items[0] : undefined)
+
+/** Finds the agent and the interface that an LLDP neighbor stands for. An ambiguous match is no match. */
+export class PeerResolver {
+  private readonly snapshot: RowReader
+  readonly hosts: HostResolver
+  private ownersByMac: ReadonlyMap<unknown, readonly string[]> | undefined
+  /** Per host, its ports by the `hostname interface` of the neighbor that they hear. */
+  private readonly listeners = new Map<string, ReadonlyMap<string, readonly Row[]>>()
+
+  constructor(snapshot: RowReader, hosts: HostResolver) {
+    this.snapshot = snapshot
+    this.hosts = hosts
+  }
+
+  /** A MAC address decides if the name is ambiguous, or if the neighbor advertises no name. */
+  resolveHost(neighbor: Row): string | undefined {
+    const name = String(neighbor.peerHostname)
+    const hostname = this.hosts.resolve(name)
+    if (hostname !== undefined) return hostname
+    const nameAsMac = parseMacAddress(name)
+    if (nameAsMac) return getOnly(this.listOwners(nameAsMac))
+    const candidates = this.hosts.listCandidates(name)
+    if (candidates.length === 0) return undefined
+    for (const id of [neighbor.peerPortId, neighbor.peerInterface, neighbor.peerChassisId]) {
+      const mac = parseMacAddress(id)
+      const owner = mac && getOnly(this.listOwners(mac))
+      if (owner && candidates.includes(owner)) return owner
+    }
+    return undefined
+  }
+
+  /** Says why a name resolves to no agent. */
+  explainUnresolved(name: string): string {
+    const candidates = this.hosts.listCandidates(name)
+    if (candidates.length === 0) return `${name} has no agent`
+    return `${name} is ambiguous: it may or may not be ${candidates.slice(0, MAX_LISTED_HOSTS).join(', ')}`
+  }
+
+  /** @param localHost the host that reports the row; with it, the peer's own LLDP table can name the port */
+  resolvePort(neighbor: Row, localHost?: string): AgentPort | undefined {
+    const hostname = this.resolveHost(neighbor)
+    if (hostname === undefined) return undefined
+    const port =
+      this.findAdvertisedPort(hostname, neighbor) ??
+      (localHost === undefined
+        ? undefined
+        : this.findListener(hostname, `${localHost} ${neighbor.interface}`)) ??
+      this.findNamedPort(hostname, String(neighbor.peerInterface))
+    return port && { hostname, interface: String(port.interface) }
+  }
+
+  /** Finds the link row of a port given by its name, an abbreviation of it or its MAC address. */
+  findNamedPort(hostname: string, name: string): Row | undefined {
+    const exact = this.snapshot.findLink(hostname, name) ?? this.findPortByMac(hostname, name)
+    if (exact) return exact
+    const similar = findByPortNumber(this.snapshot.rows(linkTable, hostname), splitPortName(name).number)
+    const matches = similar
+      .slice(0, MAX_CANDIDATES)
+      .filter(({ row }) => isSamePortName(`${row.interface}`, name))
+    return getOnly(matches)?.row
+  }
+
+  /** The port ID comes first, because a description is free text. Bond members share one MAC address. */
+  private findAdvertisedPort(hostname: string, { peerPortId, peerInterface }: Row): Row | undefined {
+    return (
+      this.findPortByMac(hostname, peerPortId) ??
+      this.snapshot.findLink(hostname, peerInterface) ??
+      this.findPortByMac(hostname, peerInterface)
+    )
+  }
+
+  private findPortByMac(hostname: string, id: unknown): Row | undefined {
+    const mac = parseMacAddress(id)
+    return mac ? getOnly(findByMac(this.snapshot.rows(linkTable, hostname), mac))?.row : undefined
+  }
+
+  private findListener(hostname: string, sender: string): Row | undefined {
+    if (!this.listeners.has(hostname)) {
+      const neighbors = (this.snapshot.rows(lldpTable, hostname) ?? []).map(({ row }) => row)
+      const toSender = (row: Row) => {
+        const peer = this.resolveHost(row)
+        return peer === undefined ? '' : `${peer} ${this.findAdvertisedPort(peer, row)?.interface}`
+      }
+      this.listeners.set(hostname, Map.groupBy(neighbors, toSender))
+    }
+    const neighbor = getOnly(this.listeners.get(hostname)!.get(sender) ?? [])
+    return neighbor && this.snapshot.findLink(hostname, neighbor.interface)
+  }
+
+  private listOwners(mac: string): readonly string[] {
+    this.ownersByMac ??= new Map(
+      [...Map.groupBy(this.snapshot.allRows(linkTable), ({ row }) => row.macAddress)].map(([key, rows]) => [
+        key,
+        [...new Set(rows.map(({ hostname }) => hostname))],
+      ]),
+    )
+    return this.ownersByMac.get(mac) ?? []
+  }
+}

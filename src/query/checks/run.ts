@@ -1,0 +1,123 @@
+import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
+import { toCheckName } from '../../model/queries/check-specs.ts'
+import { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
+import { createNameFilter, getStringArgument } from '../../tables/core/filters.ts'
+import type { StoredRow } from '../../tables/core/table.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
+import { type CheckResult, evaluateCheck, isAdvisory } from '../../validation/engine/evaluate.ts'
+import { SuppressionFilter } from '../../validation/engine/suppression.ts'
+import type { CheckDefinition } from '../../validation/engine/types.ts'
+import { MissingRowTracker } from '../core/collection-warnings.ts'
+import {
+  buildUnknownHostWarnings,
+  createHostFilter,
+  type QueryDataSources,
+  type QueryParams,
+} from '../core/handler.ts'
+import { buildUnknownValueWarning } from '../core/not-found-warnings.ts'
+import { buildScopeWarnings, selectHosts, selectTests } from './test-and-host-selection.ts'
+
+/** The results of a run, the snapshot they are based on, and warnings about its data. */
+export interface CheckRun {
+  readonly results: readonly CheckResult[]
+  readonly snapshot: CheckSnapshot
+  readonly warnings: readonly QueryWarning[]
+}
+
+/** Loads one snapshot of the tables that the checks need, and evaluates the selected hosts or servers. */
+export async function runChecks(
+  checks: readonly CheckDefinition[],
+  params: QueryParams,
+  sources: QueryDataSources,
+  at: number,
+): Promise<CheckRun> {
+  const { store, suppressions, servers } = sources
+  const needsServers = checks.some(isServerCheck)
+  const extraWarnings: QueryWarning[] = []
+  const [agents, health, suppressed, view] = await Promise.all([
+    store.agents(),
+    store.health(),
+    // History can be checked while the store is down. No failures are suppressed then.
+    suppressions().catch(() => []),
+    needsServers
+      ? servers().catch((error: unknown) => {
+          extraWarnings.push(queryWarnings.create('servers-unknown', { why: (error as Error).message }))
+        })
+      : undefined,
+  ])
+  const vrf = getStringArgument(params.args, 'vrf')
+  const selectors = checks.map((check) => selectTests(check, params))
+  const tests = checks.flatMap((check, i) => check.tests.filter((_, number) => selectors[i]!(number)))
+  const tables = [
+    ...checks.flatMap(({ reads }) => reads),
+    ...tests.flatMap(({ needs }) => needs),
+    // `explain` finds peers through LLDP; the `vrf` filter finds the VRFs through the interfaces.
+    ...(params.args.explain === true ? [lldpTable] : []),
+    ...(vrf === undefined ? [] : [linkTable]),
+  ]
+  const inVrf = createNameFilter(params.args, 'vrf')
+  const vrfs = new Set<string>()
+  const matchesVrf = ({ row }: StoredRow) => {
+    if (typeof row.vrf === 'string') vrfs.add(row.vrf)
+    // Rows without a VRF, such as LLDP neighbors, apply to every VRF.
+    return row.vrf === undefined || inVrf(row.vrf)
+  }
+  const missing = new MissingRowTracker()
+  const selection = { onMissing: missing.record, ...(vrf !== undefined && { matches: matchesVrf }) }
+  let tableData = await CheckSnapshot.load(tables, store, agents, health, at, selection)
+  for (const { selectRows } of tests)
+    if (selectRows)
+      tableData = await selectRows(tableData, async (into, table, hosts, { isWanted }) =>
+        // Another test may need the whole table.
+        tables.includes(table) ? into : into.loadMore([table], hosts, store, { ...selection, isWanted }),
+      )
+  if (vrf !== undefined && vrfs.size > 0 && ![...vrfs].some(inVrf))
+    extraWarnings.push(buildUnknownValueWarning('VRF', vrf, vrfs))
+  const loaded = new Map<unknown, unknown>()
+  for (const [load, users] of Map.groupBy(tests, (test) => test.load))
+    if (load) loaded.set(load, await load(tableData, sources, users))
+  const snapshot = tableData.with({ loaded, ...(view && { servers: view }) })
+  const { hostnames, unknownHosts } = selectHosts(agents, params)
+  const matches = createHostFilter(params.hostname)
+  const nodes = [...hostnames, ...unknownHosts]
+  const addresses = (view?.servers ?? []).map(({ server }) => server).filter(matches)
+  const matchingAgents = agents.filter(({ hostname }) => matches(hostname))
+  const filters = checks.map(({ line }) => new SuppressionFilter(suppressed, toCheckName(line), at))
+  const results = checks.map((check, i) => {
+    const hosts = isServerCheck(check) ? addresses : [...nodes, ...listExtraNodes(check, params, snapshot)]
+    return evaluateCheck(check, snapshot, hosts, selectors[i]!, filters[i]!.findSuppression)
+  })
+  const nodeWarnings = [
+    ...buildReplicaWarnings(health, at),
+    ...buildUnknownHostWarnings(matchingAgents, params.hostname, health),
+    ...buildScopeWarnings(hostnames.length, agents.length),
+    ...missing.warnings,
+  ]
+  const warnings = [
+    // Server checks do not read the local replica, so its staleness is irrelevant to them.
+    ...(checks.every(isServerCheck) ? [] : nodeWarnings),
+    ...extraWarnings,
+    ...checks.flatMap((check, i) => buildUnverifiedWarnings(check, results[i]!)),
+    ...(checks.length === 1 ? (checks[0]!.listWarnings?.(health) ?? []) : []),
+    ...filters.flatMap((filter, i) => filter.buildWarnings(isUnscoped(params) ? results[i] : undefined)),
+  ]
+  return { snapshot, results, warnings }
+}
+
+/** Keeps a pass from being read as covering the items that do not count toward the verdict. */
+function buildUnverifiedWarnings({ line }: CheckDefinition, { unknown }: CheckResult): QueryWarning[] {
+  const items = unknown.filter(isAdvisory).length
+  return items === 0 ? [] : [queryWarnings.create('unverified', { check: toCheckName(line), items })]
+}
+
+/** Returns the nodes without an agent that a check covers, unless the query selects hosts. */
+function listExtraNodes(check: CheckDefinition, { hostname, args }: QueryParams, snapshot: CheckSnapshot) {
+  if (hostname !== undefined || args.hostnames !== undefined) return []
+  return new Set(check.listExtraNodes?.((name) => snapshot.resolveHost(name) !== undefined))
+}
+
+const isServerCheck = ({ target }: CheckDefinition) => target === 'servers'
+const isUnscoped = ({ hostname, args }: QueryParams) =>
+  [hostname, args.hostnames, args.tests, args.vrf].every((value) => value === undefined)

@@ -1,0 +1,52 @@
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
+import type { AgentRecord } from '../../model/queries/store-reader.ts'
+import { getStringArgument } from '../../tables/core/filters.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
+import { createHostMatcher } from '../../text/net/hostname.ts'
+import { isInRanges } from '../../text/parse/number-ranges.ts'
+import type { TestSelector } from '../../validation/engine/evaluate.ts'
+import type { CheckDefinition } from '../../validation/engine/types.ts'
+import { createHostFilter, type QueryParams } from '../core/handler.ts'
+
+/** Applies `include` and `exclude`. Throws if they name an unknown test or leave none. */
+export function selectTests({ tests }: CheckDefinition, { args }: QueryParams): TestSelector {
+  const spec = getStringArgument(args, 'tests')
+  const isDefault = (number: number) => {
+    const keyword = tests[number]?.keyword
+    return keyword === undefined || args[keyword] === true
+  }
+  if (spec === undefined) return isDefault
+  const ranges = spec.split(',')
+  const isSelected = (number: number) =>
+    args.exclude === true ? isDefault(number) && !isInRanges(ranges, number) : isInRanges(ranges, number)
+  const details = { tests: tests.map(({ name }, number) => `${number} ${name}`) }
+  const exists = (range: string) =>
+    range.split('-').every((number) => tests[Number(number)]) &&
+    tests.some((_, number) => isInRanges([range], number))
+  const missing = ranges.find((range) => !exists(range))
+  if (missing !== undefined)
+    throw new ApiError(apiErrors.create('no-test', { test: truncatePrintable(missing), ...details }))
+  if (!tests.some((_, number) => isSelected(number)))
+    throw new ApiError(apiErrors.create('no-test-left', details))
+  return isSelected
+}
+
+/** Returns the selected hosts in natural order, and the listed names that match no agent. */
+export function selectHosts(agents: readonly AgentRecord[], { hostname, args }: QueryParams) {
+  const list = getStringArgument(args, 'hostnames')?.split(',') ?? []
+  const matchers = list.map(createHostMatcher)
+  const names = agents.map((agent) => agent.hostname).filter(createHostFilter(hostname))
+  const isListed = (name: string) => list.length === 0 || matchers.some((matches) => matches(name))
+  return {
+    hostnames: names.filter(isListed).sort(naturalCompare),
+    unknownHosts: list.filter((_, i) => !names.some((name) => matchers[i]!(name))),
+  }
+}
+
+/** Warns that only some hosts were checked, so that a pass is not read as covering the rest. */
+export function buildScopeWarnings(checked: number, hosts: number): QueryWarning[] {
+  if (checked === 0 || checked === hosts) return []
+  return [queryWarnings.create('not-asked', { hosts: hosts - checked, of: hosts })]
+}

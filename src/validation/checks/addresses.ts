@@ -1,0 +1,136 @@
+import { checkSpecs } from '../../model/queries/check-specs.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { Row, StoredRow } from '../../tables/core/table.ts'
+import { clagTable } from '../../tables/l2/clag.ts'
+import { addressTable as table } from '../../tables/l3/address.ts'
+import { isBondType, linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
+import { isLinkLocal } from '../../text/net/ip.ts'
+import { isCabledPort } from '../engine/link-pairs.ts'
+import { createIndexedRowTest } from '../engine/row-tests.ts'
+import { type CheckDefinition, type CheckTest, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
+
+/** Strips the prefix length, which may differ between duplicates. */
+function toBareAddress(row: Row): string {
+  const text = String(row.address)
+  const slash = text.indexOf('/')
+  return slash < 0 ? text : text.slice(0, slash)
+}
+
+/** Link-local addresses, those behind Docker or libvirt NAT, and Kubernetes service addresses may repeat. */
+const isLocallyScoped = (row: Row) =>
+  isLinkLocal(String(row.address)) ||
+  /^(docker0|docker_gwbridge|kube-ipvs0|br-[\da-f]{12}|virbr\d+)$/.test(String(row.interface))
+
+const TUNNEL = 'tunnel'
+
+/**
+ * Returns a key that intentional duplicates share. An anycast gateway has the same MAC address on every node,
+ * and an MLAG pair's anycast VTEP address is the local end of its tunnels.
+ */
+function findAnycastKey(snapshot: CheckSnapshot, hostname: string, row: Row): string | undefined {
+  if (snapshot.findRows(linkTable, hostname, 'vtep', toBareAddress(row)).length > 0) return TUNNEL
+  const link = snapshot.findLink(hostname, row.interface)
+  if (typeof link?.macAddress !== 'string' || isHostAttachment(snapshot, hostname, link, row))
+    return undefined
+  return link.macAddress
+}
+
+/** Bounds the search below an interface: a VLAN on a bridge on a bond, with this many ports each. */
+const MAX_MEMBERS = 8
+const MAX_DEPTH = 3
+
+/**
+ * True if the interface attaches a host to a network, so that an equal MAC address means a cloned machine.
+ * A gateway is a macvlan, or a bridge with a tunnel, a peerlink or switch ports. An LLDP neighbor shows that
+ * the port is not behind a hypervisor's NAT, where all guests look alike.
+ */
+function isHostAttachment(snapshot: CheckSnapshot, hostname: string, link: Row, { address }: Row): boolean {
+  const isSwitch =
+    snapshot.findRows(linkTable, hostname, 'type', 'vxlan').length > 0 &&
+    link.type !== 'eth' &&
+    !isBondType(link.type)
+  if (isSwitch || link.type === 'macvlan' || snapshot.rows(clagTable, hostname)?.length) return false
+  const isAttached = (port: Row | undefined, depth: number): boolean => {
+    if (!port || depth > MAX_DEPTH) return false
+    const [neighbor] = snapshot.findRows(lldpTable, hostname, 'interface', port.interface)
+    if (neighbor) {
+      const peer = snapshot.peers.resolveHost(neighbor.row)
+      return (
+        port.type !== 'swp' ||
+        (peer !== undefined && snapshot.findRows(table, peer, 'address', address).length > 0)
+      )
+    }
+    if (port.type === 'vlan') return isAttached(snapshot.findLink(hostname, port.parent), depth + 1)
+    const members = snapshot.findRows(linkTable, hostname, 'master', port.interface).slice(0, MAX_MEMBERS)
+    return members.some((member) => isCabledPort(member.row) && isAttached(member.row, depth + 1))
+  }
+  return isAttached(link, 0)
+}
+
+/** True only if clagd reports different pairs. Without clagd, another mechanism may pair the nodes. */
+function areKnownNonPeers(snapshot: CheckSnapshot, ...hostnames: [string, string]): boolean {
+  const [first, second] = hostnames.map((hostname) => snapshot.rows(clagTable, hostname)?.[0]?.row.sysMac)
+  return first !== undefined && second !== undefined && first !== second
+}
+
+type Owner = Pick<StoredRow, 'hostname' | 'row'> & { readonly anycastKey: string | undefined }
+
+/**
+ * Adds an owner; calls must be grouped by host. Two entries with different anycast keys are enough per host,
+ * since any other owner conflicts with one of them. This bounds the list if a host repeats an address 10,000
+ * times.
+ */
+function addOwner(owners: Owner[], owner: Owner): void {
+  const isSameHost = (other: Owner | undefined) => other?.hostname === owner.hostname
+  const [previous, last] = [owners.at(-2), owners.at(-1)]
+  if (isSameHost(last) && (isSameHost(previous) || last!.anycastKey === owner.anycastKey)) return
+  owners.push(owner)
+}
+
+const toKey = (row: Row) => `${row.vrf} ${toBareAddress(row)}`
+const toSubject = (row: Row) => ({
+  address: `${row.address}`,
+  vrf: `${row.vrf}`,
+  interface: `${row.interface}`,
+})
+
+function createDuplicateTest(name: string, isIpv6: boolean): CheckTest {
+  const where = (row: Row) => toBareAddress(row).includes(':') === isIpv6 && !isLocallyScoped(row)
+  return createIndexedRowTest(name, { table, toSubject, extraTables: [linkTable], where }, (snapshot) => {
+    const owners = new Map<string, Owner[]>()
+    for (const { hostname, row } of snapshot.allRows(table).filter(({ row }) => where(row))) {
+      const key = toKey(row)
+      const addressOwners = owners.get(key) ?? []
+      owners.set(key, addressOwners)
+      addOwner(addressOwners, { hostname, row, anycastKey: findAnycastKey(snapshot, hostname, row) })
+    }
+    return (row, hostname) => {
+      const candidates = owners.get(toKey(row)) ?? []
+      const own = candidates.find((owner) => owner.row === row && owner.hostname === hostname)
+      const anycastKey = own ? own.anycastKey : findAnycastKey(snapshot, hostname, row)
+      const isAnycast = (owner: Owner) =>
+        anycastKey !== undefined &&
+        owner.anycastKey === anycastKey &&
+        !(anycastKey === TUNNEL && areKnownNonPeers(snapshot, hostname, owner.hostname))
+      const other = candidates.find((owner) => owner.hostname !== hostname && !isAnycast(owner))
+      return other && `duplicate address: also on ${other.hostname} ${other.row.interface}`
+    }
+  })
+}
+
+export const addressesCheck: CheckDefinition = {
+  line: checkSpecs.addresses,
+  reads: [table, linkTable, clagTable, lldpTable],
+  columns: { address: 'Address', vrf: 'VRF', interface: 'Interface' },
+  summary: [
+    ...NODE_SUMMARY_COUNTERS,
+    ['Checked Addresses', 'checkedAddressCount', 'checkedItems'],
+    ['Failed Addresses', 'failedAddressCount', 'failedItems'],
+  ],
+  hasDisjointTests: true,
+  tests: [
+    createDuplicateTest('IPv4 Duplicate Address', false),
+    createDuplicateTest('IPv6 Duplicate Address', true),
+  ],
+}

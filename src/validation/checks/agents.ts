@@ -1,0 +1,27 @@
+import { checkSpecs } from '../../model/queries/check-specs.ts'
+import type { CheckDefinition } from '../engine/types.ts'
+
+/** `Rotten` fails. `Waiting` is unknown, because the servers could not receive heartbeats. */
+export const agentsCheck: CheckDefinition = {
+  line: checkSpecs.agents,
+  reads: [],
+  columns: { status: 'Status' },
+  summary: [
+    ['Checked nodes', 'checkedNodeCount', 'nodes'],
+    ['Rotten nodes', 'failedNodeCount', 'failedNodes'],
+    ['Unknown nodes', 'unknownNodeCount', 'unknownNodes'],
+  ],
+  tests: [
+    {
+      name: 'Agent Health',
+      needs: [],
+      createEvaluator: (snapshot) => (hostname) => {
+        const { status, reason } = snapshot.getLiveness(hostname)!
+        const since = snapshot.getLastHeartbeat(hostname)
+        const verdict = status === 'Rotten' ? 'failed' : 'unknown'
+        const finding = { verdict, about: { status }, reason, ...(since ? { since } : {}) } as const
+        return { checked: 1, findings: status === 'Fresh' ? [] : [finding] }
+      },
+    },
+  ],
+}

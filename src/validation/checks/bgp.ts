@@ -1,0 +1,161 @@
+import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { createRowIndex } from '../../network/state/row-index.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
+import { toListItems } from '../../tables/core/table.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { BGP_STATE_SHUT_DOWN, bgpDetailsTable, bgpTable as table } from '../../tables/routing/bgp.ts'
+import { formatShortList } from '../../text/format/short-list.ts'
+import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
+import { subtractList } from '../../text/parse/subtract-list.ts'
+import { createRowTest, createUniquenessTest, evaluateRows, type RowProblem } from '../engine/row-tests.ts'
+import { type CheckDefinition, type CheckTest, SESSION_SUMMARY_COUNTERS } from '../engine/types.ts'
+
+const toSubject = (row: Row) => ({
+  vrf: String(row.vrf),
+  peerName: String(row.peerName),
+  peerHostname: String(row.peerHostname ?? '-'),
+})
+
+const DETAILS = { table: bgpDetailsTable, toSubject }
+
+const findSessions = createRowIndex(({ vrf, peerName }) => `${vrf} ${peerName}`)
+const findAddresses = createRowIndex(({ vrf, address }) => `${vrf} ${String(address).split('/')[0]}`)
+const LOCAL_FIELDS = ['routerId', 'localAddress']
+const REMOTE_FIELDS = ['peerRouterId', 'peerAddress']
+
+/** Returns a lookup from a session to the row that its peer reports for it. */
+function indexRemoteEnds(snapshot: CheckSnapshot): (row: Row) => StoredRow | undefined {
+  const toKey = (row: Row, fields: readonly string[]) => {
+    const names = fields.map((field) => row[field])
+    return names.every((name) => typeof name === 'string') ? names.join(' ') : undefined
+  }
+  const fields = [...LOCAL_FIELDS, ...REMOTE_FIELDS]
+  const byEndpoints = new Map(snapshot.allRows(bgpDetailsTable).map((end) => [toKey(end.row, fields), end]))
+  byEndpoints.delete(undefined)
+  return (row) => byEndpoints.get(toKey(row, [...REMOTE_FIELDS, ...LOCAL_FIELDS]))
+}
+
+/** Explains why the remote end is unknown although the peer has an agent. */
+function findUnknownPeer({ hostname, row }: StoredRow, needs: readonly Table[], snapshot: CheckSnapshot) {
+  const [session] = findSessions(snapshot.rows(table, hostname), `${row.vrf} ${row.peerName}`)
+  const peer = snapshot.resolveHost(String(session?.row.peerHostname ?? ''))
+  const unknown = peer && snapshot.explainUnknownPeer(needs, peer)
+  return unknown ? { unknown } : undefined
+}
+
+/** Parses entries such as `ipv4Unicast: 360`, keyed by address family. */
+function parseStalePathTimes(row: Row): ReadonlyMap<string, string> {
+  return new Map(toListItems(row.stalePathTimes).map((text) => text.split(': ') as [string, string]))
+}
+
+/**
+ * Creates a test that compares both ends of a session. Sessions whose peer has no agent, such as those to a
+ * provider, are not counted.
+ * @param findDifferences returns undefined if there is nothing to compare
+ */
+function createPeerComparisonTest(
+  name: string,
+  extraTables: readonly Table[],
+  findDifferences: (local: StoredRow, remote: StoredRow, snapshot: CheckSnapshot) => string[] | undefined,
+): CheckTest {
+  const needs = [bgpDetailsTable, ...extraTables]
+  return {
+    name,
+    needs,
+    createEvaluator(snapshot) {
+      const findRemoteEnd = indexRemoteEnds(snapshot)
+      return (hostname) => {
+        const problems = new Map<StoredRow, RowProblem>()
+        for (const localEnd of snapshot.rows(bgpDetailsTable, hostname) ?? []) {
+          const remoteEnd = findRemoteEnd(localEnd.row)
+          const differences = remoteEnd && findDifferences(localEnd, remoteEnd, snapshot)
+          const problem = differences
+            ? formatShortList(differences)
+            : findUnknownPeer(localEnd, needs, snapshot)
+          if (problem !== undefined) problems.set(localEnd, problem === '' ? undefined : problem)
+        }
+        return evaluateRows([...problems.keys()], toSubject, (localEnd) => problems.get(localEnd))
+      }
+    },
+  }
+}
+
+/** Returns the link row of the interface that faces the peer; undefined for a multihop session. */
+export function findSessionInterface({ hostname, row }: StoredRow, snapshot: CheckSnapshot): Row | undefined {
+  const peer = parsePrefix(String(row.peerName))
+  if (!peer) return snapshot.findLink(hostname, row.peerName)
+  const local = findAddresses(snapshot.rows(addressTable, hostname), `${row.vrf} ${row.localAddress}`)[0]?.row
+  const subnet = parsePrefix(String(local?.address))
+  if (!subnet || !containsSubnet(subnet, peer)) return undefined
+  return snapshot.findLink(hostname, local?.interface)
+}
+
+/** FRR's summary, and so the `bgp` table, omits a neighbor that is activated in no address family. */
+const establishmentTest: CheckTest = {
+  name: 'Session Establishment',
+  needs: [table],
+  createEvaluator: (snapshot) => (hostname) => {
+    const sessions = snapshot.rows(table, hostname)!
+    const inactive = (snapshot.rows(bgpDetailsTable, hostname) ?? []).filter(
+      ({ row }) => hasNoFamily(row) && findSessions(sessions, `${row.vrf} ${row.peerName}`).length === 0,
+    )
+    return evaluateRows([...sessions, ...inactive], toSubject, ({ row }) => {
+      if (hasNoFamily(row)) return 'not established: no address family is activated'
+      if (row.state === 'established') return undefined
+      if (row.state === BGP_STATE_SHUT_DOWN) return 'administratively down'
+      return row.reason ? `not established: ${row.reason}` : 'not established'
+    })
+  },
+}
+
+const hasNoFamily = ({ activeFamilies }: Row) => Array.isArray(activeFamilies) && activeFamilies.length === 0
+
+export const bgpCheck: CheckDefinition = {
+  line: checkSpecs.bgp,
+  reads: [table, bgpDetailsTable],
+  columns: { vrf: 'VRF', peerName: 'Peer Name', peerHostname: 'Peer Hostname' },
+  inventory: { table, toSubject, noun: 'session' },
+  summary: SESSION_SUMMARY_COUNTERS,
+  tests: [
+    establishmentTest,
+    // A family that only one side offers carries no routes, although the session is up.
+    createRowTest('Address Families', DETAILS, ({ sentFamilies: sent, receivedFamilies: received }) => {
+      if (!Array.isArray(sent) || !Array.isArray(received)) return undefined
+      const oneSided = [
+        ...subtractList(sent, received).map((family) => `${family} (local only)`),
+        ...subtractList(received, sent).map((family) => `${family} (peer only)`),
+      ]
+      return oneSided.length === 0 ? undefined : `address family mismatch: ${oneSided.join(', ')}`
+    }),
+    createRowTest('Hold Time', DETAILS, ({ holdTime: negotiated, configuredHoldTime: configured }) => {
+      if (typeof negotiated !== 'number' || typeof configured !== 'number') return undefined
+      return negotiated === configured ? undefined : `Hold time mismatch (${configured}, ${negotiated})`
+    }),
+    createUniquenessTest('Router ID', DETAILS, ({ routerId, vrf }) =>
+      routerId === null ? undefined : `${routerId} (VRF ${vrf})`,
+    ),
+    // If one end drops stale routes of a graceful restart earlier, traffic flows in one direction only.
+    createPeerComparisonTest('Stale-path Time', [], (localEnd, remoteEnd) => {
+      const remote = parseStalePathTimes(remoteEnd.row)
+      return [...parseStalePathTimes(localEnd.row)].flatMap(([family, time]) => {
+        const remoteTime = remote.get(family) ?? time
+        return remoteTime === time ? [] : [`${family}: Stale-path time mismatch (${time}, ${remoteTime})`]
+      })
+    }),
+    // Keepalives are small, so the session stays up while large packets are dropped.
+    createPeerComparisonTest('Interface MTU', [linkTable, addressTable], (localEnd, remoteEnd, snapshot) => {
+      const [local, remote] = [localEnd, remoteEnd].map((end) => findSessionInterface(end, snapshot)?.mtu)
+      if (typeof local !== 'number' || typeof remote !== 'number') return undefined
+      return local === remote ? [] : [`MTU mismatch (${local}, ${remote})`]
+    }),
+    // RFC 8212: the session is established, but FRR discards every route.
+    createRowTest('Policy', DETAILS, ({ missingPolicies, receivedFamilies }) => {
+      const negotiated = new Set(toListItems(receivedFamilies))
+      const missing = toListItems(missingPolicies).filter((entry) => negotiated.has(entry.split(' ')[0]!))
+      if (missing.length === 0) return undefined
+      return `eBGP discards all routes for lack of a policy: ${formatShortList(missing)}`
+    }),
+  ],
+}

@@ -1,0 +1,184 @@
+import { checkSpecs } from '../../model/queries/check-specs.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { FieldValue, Row, Table } from '../../tables/core/table.ts'
+import { toListItems } from '../../tables/core/table.ts'
+import { osTable } from '../../tables/host/inventory.ts'
+import { clagTable as table } from '../../tables/l2/clag.ts'
+import { stpTable } from '../../tables/l2/stp.ts'
+import { vxlanTable } from '../../tables/l2/vxlan.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { evpnTable } from '../../tables/routing/evpn.ts'
+import { formatShortList } from '../../text/format/short-list.ts'
+import { expandVlanRanges, isRangeCovered } from '../../text/parse/number-ranges.ts'
+import { subtractList } from '../../text/parse/subtract-list.ts'
+import { createRowTest, createUniquenessTest } from '../engine/row-tests.ts'
+import type { CheckDefinition, CheckTest } from '../engine/types.ts'
+
+const toSubject = (row: Row) => ({ peer: String(row.peer ?? '-'), sysMac: String(row.sysMac) })
+
+const PAIRS = { table, toSubject }
+
+/** The state that one switch of an MLAG pair reports. */
+const viewSwitch = (snapshot: CheckSnapshot, hostname: string) => ({
+  pair: snapshot.rows(table, hostname)?.[0]?.row,
+  findLink: (name?: FieldValue) => snapshot.findLink(hostname, name),
+  listLinks: (type: string) => snapshot.findRows(linkTable, hostname, 'type', type).map(({ row }) => row),
+  listRows: (other: Table) => (snapshot.rows(other, hostname) ?? []).map(({ row }) => row),
+})
+type MlagSwitch = ReturnType<typeof viewSwitch>
+
+/** A switch belongs to one pair, however many rows it reports. */
+const where = (row: Row, snapshot: CheckSnapshot, host: string) => row === viewSwitch(snapshot, host).pair
+const OWN_PAIR = { ...PAIRS, extraTables: [linkTable], where }
+
+/** Creates a test that both switches agree: attached hosts cannot choose which one receives a packet. */
+function createPairTest(
+  name: string,
+  otherTables: readonly Table[],
+  findDifferences: (self: MlagSwitch, peer: MlagSwitch) => readonly string[],
+): CheckTest {
+  const extraTables = [linkTable, ...otherTables]
+  return createRowTest(name, { ...OWN_PAIR, extraTables }, (row, snapshot, hostname) => {
+    const peer = snapshot.resolveHost(String(row.peer))
+    if (peer === undefined) return { unknown: snapshot.peers.explainUnresolved(`${row.peer ?? 'the peer'}`) }
+    const unknown = snapshot.explainUnknownPeer([table, ...extraTables], peer)
+    if (unknown) return { unknown }
+    const differences = findDifferences(viewSwitch(snapshot, hostname), viewSwitch(snapshot, peer))
+    return differences.length === 0 ? undefined : formatShortList(differences)
+  })
+}
+
+/**
+ * Lists differing fields as `bond1: MTU mismatch (9216, 1500)`, with the local value first.
+ * @param fields maps each label to its field
+ */
+function findMismatches(fields: Record<string, string>, self?: Row, peer?: Row, prefix = '') {
+  if (!self || !peer) return []
+  const format = (value?: FieldValue) => toListItems(value).join(' ') || String(value ?? '') || 'none'
+  return Object.entries(fields).flatMap(([label, field]) => {
+    const [local, remote] = [format(self[field]), format(peer[field])]
+    return local === remote ? [] : [`${prefix}${label} mismatch (${local}, ${remote})`]
+  })
+}
+
+const BOND_FIELDS = { MTU: 'mtu', VLANs: 'vlans', PVID: 'pvid' }
+const STP_FIELDS = { 'STP protocol': 'protocol', 'Bridge ID': 'bridgeId', 'Root bridge': 'rootId' }
+
+/** Returns the VLAN interfaces on bridges, keyed by VLAN. */
+function indexSvis({ listLinks, findLink }: MlagSwitch): ReadonlyMap<string, Row> {
+  const svis = listLinks('vlan').filter(({ parent }) => findLink(String(parent))?.type === 'bridge')
+  return new Map(svis.map((row) => [String(toListItems(row.vlans)[0]), row]))
+}
+
+/** Returns the port or bond of the peerlink. clagd itself usually talks over a subinterface of it. */
+function findPeerlink({ findLink }: MlagSwitch, pair: Row | undefined): Row | undefined {
+  const link = findLink(String(pair?.peerInterface))
+  return link?.type === 'vlan' ? findLink(String(link.parent)) : link
+}
+
+/** Returns the STP row of the bridge that contains the peerlink. */
+function findSpanningTree(self: MlagSwitch): Row | undefined {
+  const master = findPeerlink(self, self.pair)?.master
+  return self.listRows(stpTable).find(({ bridge }) => bridge === master)
+}
+
+/** When a bond's local link is down, its traffic crosses the peerlink. */
+function findUncarriedVlans(row: Row, snapshot: CheckSnapshot, hostname: string): string | undefined {
+  const self = viewSwitch(snapshot, hostname)
+  const carried = toListItems(findPeerlink(self, row)?.vlans)
+  if (carried.length === 0) return undefined
+  let switchedVlans: readonly number[] | undefined
+  const affected = toListItems(row.dual).filter((name) => {
+    const link = self.findLink(name)
+    const ranges = toListItems(link?.vlans)
+    if (ranges.every((range) => isRangeCovered(range, carried))) return false
+    if (link?.type !== 'vxlan') return true
+    switchedVlans ??= listSwitchedVlans(self).filter((vlan) => !isRangeCovered(String(vlan), carried))
+    return switchedVlans.some((vlan) => isRangeCovered(String(vlan), ranges))
+  })
+  if (affected.length === 0) return undefined
+  return `${row.peerInterface} does not carry all VLANs of ${formatShortList(affected)}`
+}
+
+/** Lists the VLANs that have local ports. That of an L3 VNI is routed on the switch that receives it. */
+function listSwitchedVlans({ listLinks, listRows }: MlagSwitch): number[] {
+  const l3Vnis = new Set(listRows(evpnTable).flatMap(({ type, vni }) => (type === 'L3' ? [vni] : [])))
+  const routed = new Set(listRows(vxlanTable).flatMap(({ vni, vlan }) => (l3Vnis.has(vni) ? [vlan] : [])))
+  const ranges = ['bond', 'swp', 'eth'].flatMap(listLinks).flatMap(({ vlans }) => toListItems(vlans))
+  return expandVlanRanges(ranges).filter((vlan) => !routed.has(vlan))
+}
+
+/** A traditional bridge has a subinterface of the peerlink as its port. */
+function findBridgesWithoutPeerlink(row: Row, snapshot: CheckSnapshot, hostname: string): string | undefined {
+  const self = viewSwitch(snapshot, hostname)
+  const listBridges = (port: Row | undefined) => {
+    const children = port ? snapshot.findRows(linkTable, hostname, 'parent', port.interface) : []
+    const masters = [port, ...children.map((child) => child.row)].map((link) => self.findLink(link?.master))
+    return masters.flatMap((master) => (master?.type === 'bridge' ? String(master.interface) : []))
+  }
+  const peerlink = findPeerlink(self, row)
+  if (!peerlink) return undefined
+  const bonds = [...new Set([row.dual, row.single].flatMap(toListItems))].map(self.findLink)
+  const needed = new Set(bonds.filter((link) => link?.type === 'bond').flatMap(listBridges))
+  const missing = subtractList([...needed], listBridges(peerlink))
+  return missing.length === 0
+    ? undefined
+    : `${peerlink.interface} is not a port of ${formatShortList(missing)}`
+}
+
+export const clagCheck: CheckDefinition = {
+  line: checkSpecs.clag,
+  reads: [table, linkTable, stpTable, osTable, evpnTable, vxlanTable],
+  inventory: { ...PAIRS, noun: 'MLAG pair' },
+  columns: { peer: 'Peer', sysMac: 'SysMac' },
+  summary: [
+    ['Checked Nodes', 'checkedNodeCount', 'checkedItems'],
+    ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
+    ['Unknown Nodes', 'unknownNodeCount', 'unknownNodes'],
+  ],
+  tests: [
+    createRowTest('Peering', PAIRS, ({ state }) => (state === 'up' ? undefined : 'the peer is not alive')),
+    createRowTest('Backup IP', PAIRS, ({ backup, backupIp }) => {
+      if (backup === null) return 'no backup IP is configured'
+      return backup === 'up' ? undefined : `backup IP ${backupIp} is unreachable`
+    }),
+    createRowTest('Bonds', PAIRS, ({ down }) =>
+      Array.isArray(down) && down.length > 0 ? `held down by clagd: ${down.join(', ')}` : undefined,
+    ),
+    createUniquenessTest('System MAC', PAIRS, ({ sysMac }) => String(sysMac), 2),
+    createRowTest('Peerlink VLANs', OWN_PAIR, findUncarriedVlans),
+    createPairTest('Anycast Address', [], (self, peer) =>
+      findMismatches({ 'Anycast address': 'anycastIp' }, self.pair, peer.pair),
+    ),
+    // clagd does not report which bonds form a pair, so they are matched by name.
+    createPairTest('Dual Bonds', [], (self, peer) =>
+      toListItems(self.pair?.dual).flatMap((name) =>
+        findMismatches(BOND_FIELDS, self.findLink(name), peer.findLink(name), `${name}: `),
+      ),
+    ),
+    createPairTest('VLAN Interfaces', [], (self, peer) => {
+      const peerSvis = indexSvis(peer)
+      return [...indexSvis(self)].flatMap(([vlan, local]) => {
+        if (!peerSvis.has(vlan)) return [`the peer has no interface for VLAN ${vlan}`]
+        return findMismatches({ MTU: 'mtu', VRF: 'vrf' }, local, peerSvis.get(vlan), `${local.interface}: `)
+      })
+    }),
+    createPairTest('Spanning Tree', [stpTable], (self, peer) => {
+      const [local, remote] = [findSpanningTree(self), findSpanningTree(peer)]
+      if (!local || !remote)
+        return local || remote ? [`only ${local ? 'this switch' : 'the peer'} has a spanning tree`] : []
+      // The pair must appear as one bridge. Fields that mstpd does not report are skipped.
+      const reported = Object.entries(STP_FIELDS).filter(
+        ([, key]) => local[key] !== null && remote[key] !== null,
+      )
+      return findMismatches(Object.fromEntries(reported), local, remote)
+    }),
+    createPairTest('Release', [osTable], (self, peer) =>
+      findMismatches({ Release: 'version' }, self.listRows(osTable)[0], peer.listRows(osTable)[0]),
+    ),
+    createRowTest('Singly Attached Bonds', PAIRS, ({ single }) =>
+      toListItems(single).length > 0 ? `singly attached: ${formatShortList(toListItems(single))}` : undefined,
+    ),
+    createRowTest('Peerlink Bridge', OWN_PAIR, findBridgesWithoutPeerlink),
+  ],
+}

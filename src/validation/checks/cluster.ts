@@ -1,0 +1,116 @@
+import {
+  computeFreeSpaceFractions,
+  LOW_FREE_SPACE_FRACTION,
+} from '../../model/cluster/cluster-view-schema.ts'
+import { classifyCertificate } from '../../model/cluster/installed-certificate.ts'
+import { isRedisUnresponsive, serverStatuses } from '../../model/messages/server-status.ts'
+import type { ClusterView } from '../../model/protocol/local-api.ts'
+import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
+import { type RowProblem, toFinding } from '../engine/row-tests.ts'
+import type { CheckDefinition, CheckTest } from '../engine/types.ts'
+
+type Server = ClusterView['servers'][number]
+type Backups = NonNullable<Server['backups']>
+type Problem = NonNullable<RowProblem>
+
+const CERTIFICATE_WARNING_MS = 30 * 86_400_000
+/** A larger skew makes displayed timestamps unreliable. */
+const MAX_CLOCK_SKEW_MS = 5000
+/** Covers the duration of a backup and its 5-minute timer. */
+const BACKUP_GRACE_MS = 15 * 60_000
+
+/** Checks the telemetry servers, using the reports that they exchange. */
+export const clusterCheck: CheckDefinition = {
+  line: checkSpecs.cluster,
+  target: 'servers',
+  reads: [],
+  columns: {},
+  summary: [
+    ['Total Servers', 'totalServerCount', 'nodes'],
+    ['Failed Servers', 'failedServerCount', 'failedNodes'],
+    ['Unknown Servers', 'unknownServerCount', 'unknownNodes'],
+  ],
+  tests: [
+    createServerTest('Writes, Copy, Quorum', ({ status }) =>
+      status.code === 'ok' ? [] : [serverStatuses.format(status)],
+    ),
+    createServerTest('Memory and Disk', ({ room }) => {
+      if (!room) return [{ unknown: 'Redis did not report its memory and disk usage' }]
+      return Object.entries(computeFreeSpaceFractions(room)).flatMap(([resource, free]) =>
+        free < LOW_FREE_SPACE_FRACTION ? [`${resource} is almost full: ${formatPercent(free)} free`] : [],
+      )
+    }),
+    createServerTest('Certificate', (server, _, at) => [
+      ...checkIdentity(server, at),
+      ...checkInstalledCertificate(server, at),
+    ]),
+    createServerTest('Backups', checkBackups),
+    createServerTest('Clock', ({ clock }, { servers }) => {
+      const master = servers.find(({ role }) => role === 'master')
+      if (clock === undefined || master?.clock === undefined)
+        return [{ unknown: 'no clock reading from this server or from the master' }]
+      const skewMs = clock - master.clock
+      if (Math.abs(skewMs) <= MAX_CLOCK_SKEW_MS) return []
+      return [`clock is ${formatAge(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'} the master`]
+    }),
+    createServerTest('Notifier', ({ role, notifierSilentSeconds: seconds }) => {
+      if (role !== 'master' || seconds === undefined) return []
+      return [`notifier unresponsive for ${formatAge(seconds * 1000)}: no notifications are being sent`]
+    }),
+  ],
+}
+
+function checkIdentity({ certificateEnd: end }: Server, at: number): Problem[] {
+  if (end === undefined) return [{ unknown: 'certificate cannot be read' }]
+  return end - at > CERTIFICATE_WARNING_MS ? [] : [`certificate ${formatExpiry(end, at)}`]
+}
+
+function checkInstalledCertificate({ installedCertificate: installed }: Server, at: number): Problem[] {
+  if (!installed || classifyCertificate(installed, at) === 'valid') return []
+  return [`installed HTTPS certificate ${formatExpiry(installed.validUntil, at)}`]
+}
+
+const formatExpiry = (end: number, at: number) =>
+  `${end > at ? 'expires' : 'expired'} on ${formatIsoSeconds(end)}`
+
+function checkBackups({ role, backups }: Server, { servers }: ClusterView, at: number): Problem[] {
+  if (!backups) return [{ unknown: 'backup status not reported yet' }]
+  const { every, since, onMaster } = backups
+  if (onMaster && role !== 'master') return []
+  // A newly promoted master continues the previous master's backups.
+  const schedules = (onMaster ? servers : [{ backups }]).flatMap((server) => server.backups ?? [])
+  const checkAge = (label: string, getTime: (status: Backups) => number | undefined): Problem[] => {
+    const timesMs = schedules.flatMap((schedule) => getTime(schedule) ?? [])
+    const last = timesMs.length > 0 ? Math.max(...timesMs) : undefined
+    const isOverdue = at - (last ?? since) > 2 * every + BACKUP_GRACE_MS
+    if (last !== undefined)
+      return isOverdue ? [`last ${label} was ${formatAge(at - last)} ago (overdue)`] : []
+    return [isOverdue ? `no ${label} has ever completed` : { unknown: `first ${label} has not run yet` }]
+  }
+  const storeProblems = checkAge('backup', ({ last }) => last)
+  // The history is backed up only after the store, so one finding covers both.
+  if (storeProblems.length > 0 || !backups.history) return storeProblems
+  return checkAge('history backup', ({ history }) => history?.last)
+}
+
+/** Creates a test that runs on each server. An unresponsive server is reported as unknown. */
+function createServerTest(
+  name: string,
+  findProblems: (server: Server, view: ClusterView, at: number) => readonly Problem[],
+): CheckTest {
+  return {
+    name,
+    needs: [],
+    createEvaluator: (snapshot) => (address) => {
+      const server = snapshot.servers!.servers.find((candidate) => candidate.server === address)!
+      const problems = isRedisUnresponsive(server.status)
+        ? [{ unknown: `server is not responding: ${serverStatuses.format(server.status)}` }]
+        : findProblems(server, snapshot.servers!, snapshot.at)
+      return { checked: 1, findings: problems.map((problem) => toFinding(problem)) }
+    },
+  }
+}
+
+const formatPercent = (fraction: number) => `${Math.max(0, Math.round(100 * fraction))}%`

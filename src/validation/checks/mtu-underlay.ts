@@ -1,0 +1,135 @@
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { Row } from '../../tables/core/table.ts'
+import { toListItems } from '../../tables/core/table.ts'
+import { forwardingTable } from '../../tables/l3/forwarding.ts'
+import { isBondType, linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
+import { bgpDetailsTable } from '../../tables/routing/bgp.ts'
+import { ospfTable } from '../../tables/routing/ospf.ts'
+import { isInRanges } from '../../text/parse/number-ranges.ts'
+import { toInterfaceSubject } from '../engine/link-pairs.ts'
+import { evaluateRows } from '../engine/row-tests.ts'
+import type { CheckTest } from '../engine/types.ts'
+import { findSessionInterface } from './bgp.ts'
+import { EVPN_FAMILY, speaksEvpn } from './evpn-vtep-faults.ts'
+
+/** The inner Ethernet header, and the VXLAN, UDP and outer IP headers. */
+const OVERHEAD_BYTES = { ipv4: 50, ipv6: 70 }
+/** Assumed for a host whose MTU is unknown. Switches often have jumbo frames on every port by default. */
+const DEFAULT_HOST_MTU = 1500
+/** Bounds the comparison of every tunnel with every port. */
+const MAX_JUMBO_PORTS = 128
+
+/** Read besides the links, their LLDP neighbors and their addresses. */
+export const UNDERLAY_TABLES = [bgpDetailsTable, ospfTable, forwardingTable]
+
+/** The largest packet that enters a tunnel, and the underlay MTU that it needs. */
+interface TunnelLoad {
+  readonly overlayMtu: number
+  readonly underlayMtu: number
+}
+
+/** Checks that the links of the underlay have room for the VXLAN headers on a full-size packet. */
+export const underlayMtuTest: CheckTest = {
+  name: 'VXLAN Underlay',
+  needs: [linkTable],
+  createEvaluator(snapshot) {
+    const loads = new Map(
+      snapshot.hostnames.map((hostname) => [hostname, findLargestLoad(snapshot, hostname)]),
+    )
+    // A transit node may serve only some of the VTEPs, so it must satisfy the least demanding one.
+    const [transitLoad] = [...loads]
+      .flatMap(([hostname, load]) => (load && speaksEvpn(snapshot, hostname) ? load : []))
+      .sort((a, b) => a.underlayMtu - b.underlayMtu)
+    return (hostname) => {
+      const load = loads.get(hostname) ?? (speaksEvpn(snapshot, hostname) ? transitLoad : undefined)
+      if (!load) return { checked: 0, findings: [] }
+      const ports = [...listUnderlayPorts(snapshot, hostname)].flatMap((name) =>
+        snapshot.findRows(linkTable, hostname, 'interface', name),
+      )
+      return evaluateRows(ports, toInterfaceSubject, ({ row: { mtu } }) =>
+        typeof mtu === 'number' && mtu < load.underlayMtu
+          ? `MTU ${mtu} is too small for VXLAN: packets of ${load.overlayMtu} bytes need ${load.underlayMtu}`
+          : undefined,
+      )
+    }
+  },
+}
+
+function findLargestLoad(snapshot: CheckSnapshot, hostname: string): TunnelLoad | undefined {
+  const tunnels = snapshot.findRows(linkTable, hostname, 'type', 'vxlan')
+  if (tunnels.length === 0) return undefined
+  const jumboPorts = listJumboPorts(snapshot, hostname)
+  let largest: TunnelLoad | undefined
+  for (const { row } of tunnels) {
+    if (typeof row.mtu !== 'number' || row.adminState === 'down') continue
+    const feeding = jumboPorts.filter(
+      ({ port }) =>
+        port.master === row.master &&
+        (typeof row.pvid !== 'number' || isInRanges(toListItems(port.vlans), row.pvid)),
+    )
+    const overlayMtu = Math.min(row.mtu, Math.max(DEFAULT_HOST_MTU, ...feeding.map(({ mtu }) => mtu)))
+    const underlayMtu = overlayMtu + OVERHEAD_BYTES[String(row.vtep).includes(':') ? 'ipv6' : 'ipv4']
+    if (underlayMtu > (largest?.underlayMtu ?? 0)) largest = { overlayMtu, underlayMtu }
+  }
+  return largest
+}
+
+/** Returns the bond that a port belongs to, or else the port. */
+function findLogicalPort(snapshot: CheckSnapshot, hostname: string, name: string): Row | undefined {
+  const port = snapshot.findLink(hostname, name)
+  const master = snapshot.findLink(hostname, port?.master)
+  return master && isBondType(master.type) ? master : port
+}
+
+/** Lists the bridge ports behind which a host is known to send jumbo frames. */
+function listJumboPorts(snapshot: CheckSnapshot, hostname: string) {
+  const isBridged = (host: string, port: Row) => snapshot.findLink(host, port.master)?.type === 'bridge'
+  const ports = (snapshot.rows(lldpTable, hostname) ?? []).flatMap(({ row }) => {
+    const port = findLogicalPort(snapshot, hostname, String(row.interface))
+    const peer = port && isBridged(hostname, port) && snapshot.resolvePeerPort(row, hostname)
+    const peerPort = peer && findLogicalPort(snapshot, peer.hostname, peer.interface)
+    // The MTU of another bridge's port says nothing about the hosts behind it.
+    if (!peer || !peerPort || isBridged(peer.hostname, peerPort)) return []
+    const mtu = Math.min(Number(port.mtu), Number(peerPort.mtu))
+    return mtu > DEFAULT_HOST_MTU ? { port, mtu } : []
+  })
+  return ports.slice(0, MAX_JUMBO_PORTS)
+}
+
+/** A VXLAN device alone proves nothing: a Kubernetes node that peers with a leaf has its own overlay. */
+function shareOverlay(snapshot: CheckSnapshot, hostname: string, peer: string): boolean {
+  if (speaksEvpn(snapshot, hostname) && speaksEvpn(snapshot, peer)) return true
+  return snapshot
+    .findRows(linkTable, hostname, 'type', 'vxlan')
+    .some(({ row: { vni } }) => vni && snapshot.findRows(linkTable, peer, 'vni', vni).length > 0)
+}
+
+/**
+ * Lists the interfaces that carry tunnels: those that a VXLAN device is bound to, and those with a routing
+ * adjacency to another node of the overlay. The routing tables would tell exactly, but are too large to read.
+ */
+function listUnderlayPorts(snapshot: CheckSnapshot, hostname: string) {
+  const facingOverlay = new Set<unknown>()
+  const neighbors = snapshot.rows(lldpTable, hostname) ?? []
+  for (const [peer, rows] of Map.groupBy(neighbors, ({ row }) => snapshot.peers.resolveHost(row)))
+    if (peer !== undefined && shareOverlay(snapshot, hostname, peer))
+      for (const { row } of rows)
+        facingOverlay.add(findLogicalPort(snapshot, hostname, String(row.interface))?.interface)
+  const names = new Set<string>()
+  const add = (link: Row | undefined, isKnownUnderlay: boolean) => {
+    if (!link || link.type === 'loopback' || link.type === 'dummy') return
+    if (isKnownUnderlay || facingOverlay.has(link.interface)) names.add(String(link.interface))
+  }
+  for (const session of snapshot.findRows(bgpDetailsTable, hostname, 'vrf', 'default'))
+    add(
+      findSessionInterface(session, snapshot),
+      toListItems(session.row.receivedFamilies).includes(EVPN_FAMILY) &&
+        toListItems(session.row.sentFamilies).includes(EVPN_FAMILY),
+    )
+  for (const { row } of snapshot.findRows(ospfTable, hostname, 'vrf', 'default'))
+    if (toListItems(row.neighbors).length > 0) add(snapshot.findLink(hostname, row.interface), false)
+  for (const { row } of snapshot.rows(forwardingTable, hostname) ?? [])
+    if (typeof row.underlay === 'string') add(snapshot.findLink(hostname, row.underlay), true)
+  return names
+}

@@ -1,0 +1,94 @@
+import { checkSpecs } from '../../model/queries/check-specs.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { Row } from '../../tables/core/table.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
+import { formatShortList } from '../../text/format/short-list.ts'
+import {
+  compareLinkEndField,
+  createLinkPairTest,
+  LINK_FAILURE_COLUMNS,
+  LINK_SUMMARY_COUNTERS,
+  pairSubinterfaces,
+  toInterfaceSubject,
+} from '../engine/link-pairs.ts'
+import { createRowTest } from '../engine/row-tests.ts'
+import type { CheckDefinition } from '../engine/types.ts'
+import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/untagged-subnets.ts'
+import { unidentifiedLinkTest } from './lldp-gaps.ts'
+import { UNDERLAY_TABLES, underlayMtuTest } from './mtu-underlay.ts'
+
+const getMtu = (row: Row) => (typeof row.mtu === 'number' ? row.mtu : undefined)
+const isSubinterface = ({ type, parent }: Row, snapshot: CheckSnapshot, hostname: string) =>
+  type === 'vlan' && snapshot.findLink(hostname, parent) !== undefined
+const LINKS = { table: linkTable, toSubject: toInterfaceSubject }
+const BRIDGES = { ...LINKS, where: ({ type }: Row) => type === 'bridge' }
+const compareMtus = compareLinkEndField('mtu', 'MTU Mismatch', 'number')
+
+/** Ports on a shared segment exchange packets only within a subnet. */
+function shareSubnet(
+  localRow: Row,
+  remoteRow: Row,
+  snapshot: CheckSnapshot,
+  hosts: [string, string],
+): boolean {
+  return ([4, 6] as const).some((version) => {
+    const local = listUntaggedSubnets(snapshot, hosts[0], localRow, version)
+    const remote = listUntaggedSubnets(snapshot, hosts[1], remoteRow, version)
+    return local.length > 0 && remote.length > 0 && !areSubnetsDisjoint(local, remote)
+  })
+}
+
+/** A bridge's own MTU applies only to the packets that it sends or routes, which takes an address. */
+const hasAddress = (snapshot: CheckSnapshot, hostname: string, { interface: name }: Row) =>
+  snapshot
+    .findRows(addressTable, hostname, 'interface', name)
+    .some(({ row }) => !String(row.address).startsWith('fe80:'))
+
+export const mtuCheck: CheckDefinition = {
+  line: checkSpecs.mtu,
+  reads: [lldpTable, linkTable, addressTable, ...UNDERLAY_TABLES],
+  columns: LINK_FAILURE_COLUMNS,
+  appliesToEveryPort: true,
+  summary: LINK_SUMMARY_COUNTERS,
+  tests: [
+    createLinkPairTest({
+      name: 'Link MTU',
+      table: linkTable,
+      spansSegment: shareSubnet,
+      findMismatch: compareMtus,
+    }),
+    // A VLAN interface with a larger MTU than its parent sends frames that the parent drops.
+    createRowTest('VLAN interface', { ...LINKS, where: isSubinterface }, (row, snapshot, hostname) => {
+      const [mtu, parentMtu] = [getMtu(row) ?? 0, getMtu(snapshot.findLink(hostname, row.parent)!) ?? 0]
+      return mtu <= parentMtu ? undefined : `MTU ${mtu} exceeds that of parent ${row.parent} (${parentMtu})`
+    }),
+    createRowTest('Bridge MTU', { ...BRIDGES, extraTables: [addressTable] }, (row, snapshot, host) => {
+      if (!hasAddress(snapshot, host, row)) return undefined
+      const mtu = getMtu(row) ?? 0
+      const members = snapshot.findRows(linkTable, host, 'master', row.interface)
+      const smaller = members.find((member) => (getMtu(member.row) ?? mtu) < mtu)?.row
+      return smaller && `MTU ${mtu} exceeds that of member ${smaller.interface} (${smaller.mtu})`
+    }),
+    createLinkPairTest({
+      name: 'Subinterface MTU',
+      table: linkTable,
+      useBond: true,
+      spansSegment: () => true,
+      findMismatch(localPort, remotePort, snapshot, hosts) {
+        const mismatches = pairSubinterfaces(localPort, remotePort, snapshot, hosts).flatMap(
+          ([local, remote]) => {
+            // `Link MTU` reports a mismatch that the subinterfaces only inherit.
+            const isInherited = local.mtu === localPort.mtu && remote.mtu === remotePort.mtu
+            const mismatch = isInherited ? undefined : compareMtus(local, remote)
+            return mismatch ? `${local.interface}: ${mismatch}` : []
+          },
+        )
+        return mismatches.length === 0 ? undefined : formatShortList(mismatches)
+      },
+    }),
+    underlayMtuTest,
+    unidentifiedLinkTest,
+  ],
+}

@@ -1,0 +1,64 @@
+import { checkSpecs } from '../../model/queries/check-specs.ts'
+import type { Row } from '../../tables/core/table.ts'
+import { toListItems } from '../../tables/core/table.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
+import { ospfTable as table } from '../../tables/routing/ospf.ts'
+import {
+  compareLinkEndField,
+  createLinkPairTest,
+  LINK_FAILURE_COLUMNS,
+  toInterfaceSubject,
+} from '../engine/link-pairs.ts'
+import { createRowTest, createUniquenessTest } from '../engine/row-tests.ts'
+import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
+
+const INTERFACES = { table, toSubject: toInterfaceSubject }
+const isActive = ({ type, passive }: Row) => type !== 'Loopback' && passive !== true
+/** On a multi-access network, routers that are neither DR nor BDR stay at 2-Way. */
+const STABLE_STATES = ['Full', '2-Way']
+
+/** Creates a test of an OSPFv2 parameter that must match. OSPFv3 has only the adjacency test. */
+function createMatchTest(name: string, field: string, isExempt?: (local: Row, remote: Row) => boolean) {
+  const compare = compareLinkEndField(field, `${name} mismatch`)
+  return createLinkPairTest({
+    name,
+    table,
+    spansSegment: () => true,
+    matches: ({ daemon }) => !String(daemon).endsWith('ospf6d'),
+    findMismatch: (local, remote) => (isExempt?.(local, remote) ? undefined : compare(local, remote)),
+  })
+}
+
+/** An adjacency proves a common area. FRR reports only one area for an interface with several subnets. */
+const areAdjacent = (local: Row, remote: Row) =>
+  toListItems(local.neighbors).includes(String(remote.routerId)) &&
+  toListItems(remote.neighbors).includes(String(local.routerId))
+
+export const ospfCheck: CheckDefinition = {
+  line: checkSpecs.ospf,
+  reads: [table, lldpTable, linkTable],
+  columns: LINK_FAILURE_COLUMNS,
+  inventory: { ...INTERFACES, noun: 'OSPF interface' },
+  summary: [
+    ...NODE_SUMMARY_COUNTERS,
+    ['Total Adjacencies', 'totalSessionCount', 'checkedItems'],
+    ['Failed Adjacencies', 'failedSessionCount', 'failedItems'],
+  ],
+  tests: [
+    createRowTest('Adjacency', { ...INTERFACES, where: isActive }, (row) => {
+      const states = toListItems(row.neighborStates)
+      // Without a designated router, all neighbors stay at 2-Way and exchange no routes.
+      const isUp = states.includes('Full') && states.every((state) => STABLE_STATES.includes(state))
+      return isUp ? undefined : String(row.state)
+    }),
+    createUniquenessTest('Router ID', INTERFACES, ({ routerId }) =>
+      routerId === null ? undefined : `${routerId}`,
+    ),
+    createMatchTest('Hello interval', 'helloInterval'),
+    createMatchTest('Dead interval', 'deadInterval'),
+    createMatchTest('Area', 'area', areAdjacent),
+    createMatchTest('Network type', 'type'),
+    createMatchTest('MTU', 'mtu'),
+  ],
+}

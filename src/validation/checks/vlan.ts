@@ -1,0 +1,81 @@
+import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { toListItems } from '../../tables/core/table.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
+import {
+  compareLinkEndField,
+  createLinkPairTest,
+  LINK_FAILURE_COLUMNS,
+  LINK_SUMMARY_COUNTERS,
+  pairSubinterfaces,
+} from '../engine/link-pairs.ts'
+import type { CheckDefinition } from '../engine/types.ts'
+import { areSubnetsDisjoint, haveEqualSubnet, listUntaggedSubnets } from '../engine/untagged-subnets.ts'
+
+const BONDED = { table: linkTable, useBond: true } as const
+
+export const vlanCheck: CheckDefinition = {
+  line: checkSpecs.vlan,
+  reads: [lldpTable, linkTable, addressTable],
+  columns: LINK_FAILURE_COLUMNS,
+  appliesToEveryPort: true,
+  summary: LINK_SUMMARY_COUNTERS,
+  tests: [
+    createLinkPairTest({
+      name: 'Link VLANs',
+      ...BONDED,
+      findMismatch(localRow, remoteRow) {
+        const [local, remote] = [toListItems(localRow.vlans), toListItems(remoteRow.vlans)]
+        // There is nothing to compare unless both ends are ports of VLAN-aware bridges.
+        if (local.length === 0 || remote.length === 0 || local.join() === remote.join()) return undefined
+        return `VLAN set mismatch (${local.join(' ')}, ${remote.join(' ')})`
+      },
+    }),
+    createLinkPairTest({
+      name: 'Link PVID',
+      ...BONDED,
+      findMismatch: compareLinkEndField('pvid', 'PVID mismatch', 'number'),
+    }),
+    // A server sends untagged frames, so only its subnet reveals that its port is in the wrong VLAN.
+    createLinkPairTest({
+      name: 'Link Network',
+      ...BONDED,
+      extraTables: [addressTable],
+      findMismatch(localRow, remoteRow, snapshot, [hostname, peer]) {
+        for (const version of [4, 6] as const) {
+          const local = listUntaggedSubnets(snapshot, hostname, localRow, version)
+          const remote = listUntaggedSubnets(snapshot, peer, remoteRow, version)
+          if (!areSubnetsDisjoint(local, remote)) continue
+          return `IP subnet mismatch (${local.join(' ')}, ${remote.join(' ')})`
+        }
+        return undefined
+      },
+    }),
+    // With different prefix lengths, one end routes part of the subnet elsewhere.
+    createLinkPairTest({
+      name: 'Link Subnet',
+      ...BONDED,
+      extraTables: [addressTable],
+      findMismatch(localPort, remotePort, snapshot, hosts) {
+        const pairs = [
+          [localPort, remotePort] as const,
+          ...pairSubinterfaces(localPort, remotePort, snapshot, hosts),
+        ]
+        for (const [localRow, remoteRow] of pairs)
+          for (const version of [4, 6] as const) {
+            const local = listUntaggedSubnets(snapshot, hosts[0], localRow, version)
+            const remote =
+              local.length === 0 ? [] : listUntaggedSubnets(snapshot, hosts[1], remoteRow, version)
+            if (remote.length === 0 || haveEqualSubnet(local, remote)) continue
+            const subnets = `(${local.join(' ')}, ${remote.join(' ')})`
+            const prefix = localRow === localPort ? '' : `${localRow.interface}: `
+            if (!areSubnetsDisjoint(local, remote)) return `${prefix}prefix length mismatch ${subnets}`
+            // `Link Network` reports the ports themselves.
+            if (localRow !== localPort) return `${prefix}IP subnet mismatch ${subnets}`
+          }
+        return undefined
+      },
+    }),
+  ],
+}

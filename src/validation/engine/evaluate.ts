@@ -1,0 +1,137 @@
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { toUnknownOutcome } from './row-tests.ts'
+import type { CheckDefinition, CheckTest, CheckVerdict, SummaryCounter, TestFinding } from './types.ts'
+
+const NO_AGENT = 'no agent with this hostname'
+
+/** A finding with the host and the test that produced it. */
+export interface CheckFinding extends TestFinding {
+  readonly hostname: string
+  readonly test: string
+  /** The check's `detailColumns`, if the finding has any of them. */
+  readonly detailColumns?: readonly string[]
+}
+
+export function toCheckFinding(
+  { detailColumns }: CheckDefinition,
+  { name }: CheckTest,
+  hostname: string,
+  finding: TestFinding,
+): CheckFinding {
+  const hasDetails = detailColumns?.some((column) => column in finding.about)
+  return { hostname, test: name, ...finding, ...(detailColumns && hasDetails && { detailColumns }) }
+}
+
+export interface FailedCheck {
+  readonly check: CheckDefinition
+  readonly failed: readonly CheckFinding[]
+}
+
+interface TestResult {
+  readonly number: number
+  readonly name: string
+  /** `skipped` means that the test was not selected. */
+  readonly verdict: CheckVerdict | 'skipped'
+  readonly judged: number
+  readonly failed: number
+  readonly unknown: number
+}
+
+export interface SuppressedFailure extends CheckFinding {
+  readonly suppressedBy: string
+}
+
+export interface CheckResult {
+  readonly verdict: CheckVerdict
+  /** All selected nodes, including those that could not be checked. */
+  readonly hostnames: readonly string[]
+  readonly counts: Readonly<Record<SummaryCounter, number>>
+  readonly failed: readonly CheckFinding[]
+  /** Failures that do not count toward the verdict. */
+  readonly suppressed: readonly SuppressedFailure[]
+  readonly unknown: readonly CheckFinding[]
+  /** Like `unknown`, but with one entry per test instead of deduplicated. */
+  readonly unknownByTest: readonly CheckFinding[]
+  readonly tests: readonly TestResult[]
+}
+
+/** Returns true if the test with this number should run. */
+export type TestSelector = (number: number) => boolean
+
+/** Returns the name of the suppression that covers a failure, if any. */
+export type SuppressionLookup = (failure: CheckFinding, test: number) => string | undefined
+
+/** Evaluates the selected tests of a check on the given hosts. */
+export function evaluateCheck(
+  check: CheckDefinition,
+  snapshot: CheckSnapshot,
+  hostnames: readonly string[],
+  isSelected: TestSelector,
+  findSuppression: SuppressionLookup,
+): CheckResult {
+  const failed: CheckFinding[] = []
+  const suppressed: SuppressedFailure[] = []
+  const unknownByTest: CheckFinding[] = []
+  const skippedHosts = new Set<string>()
+  const tests = check.tests.map((test, number): TestResult => {
+    const counts = { judged: 0, failed: 0, unknown: 0 }
+    if (!isSelected(number)) return { number, name: test.name, verdict: 'skipped', ...counts }
+    const evaluateHost = test.createEvaluator(snapshot, hostnames)
+    for (const hostname of hostnames) {
+      const reason = snapshot.hasHost(hostname) ? snapshot.explainUnknown(test.needs, hostname) : NO_AGENT
+      if (reason !== undefined) skippedHosts.add(hostname)
+      const outcome = reason === undefined ? evaluateHost(hostname) : toUnknownOutcome(reason)
+      counts.judged += outcome.checked - outcome.findings.filter(isAdvisory).length
+      for (const testFinding of outcome.findings) {
+        const finding = toCheckFinding(check, test, hostname, testFinding)
+        const isFailure = finding.verdict === 'failed'
+        const suppressedBy = isFailure ? findSuppression(finding, number) : undefined
+        if (suppressedBy !== undefined) suppressed.push({ ...finding, suppressedBy })
+        else if (isFailure) failed.push(finding)
+        else unknownByTest.push(finding)
+        if (suppressedBy === undefined) counts[finding.verdict]++
+      }
+    }
+    const verdict = toVerdict(counts.judged, counts.failed, counts.unknown > 0)
+    return { number, name: test.name, verdict, ...counts }
+  })
+  const unknown = dedupeFindings(unknownByTest)
+  const checkedByTest = tests.map(({ judged }) => judged)
+  const checked = checkedByTest.reduce((sum, count) => sum + count, 0)
+  const counts = {
+    nodes: hostnames.length,
+    checkedNodes: hostnames.length - skippedHosts.size,
+    failedNodes: listFindingHosts(failed).length,
+    unknownNodes: listFindingHosts(unknown).length,
+    // Tests that cover the same items must not count them twice.
+    checkedItems: check.hasDisjointTests ? checked : Math.max(0, ...checkedByTest),
+    failedItems: countSubjects(failed),
+    unknownItems: countSubjects(unknown.filter(({ about }) => Object.keys(about).length > 0)),
+  }
+  const verdict = toVerdict(checked, failed.length, !unknownByTest.every(isAdvisory))
+  return { verdict, hostnames, counts, failed, suppressed, unknown, unknownByTest, tests }
+}
+
+export const isAdvisory = (finding: TestFinding): boolean => finding.isAdvisory === true
+
+export const listFindingHosts = (found: readonly CheckFinding[]) => [...new Set(found.map((f) => f.hostname))]
+
+/** A check that evaluated nothing has not passed. */
+export function toVerdict(checked: number, failed: number, isUndecided: boolean): CheckVerdict {
+  if (failed > 0) return 'failed'
+  return isUndecided || checked === 0 ? 'unknown' : 'passed'
+}
+
+/** Identifies the subject of a finding. The reason counts only in place of detail columns. */
+export function toFindingKey({ hostname, about, reason, detailColumns }: CheckFinding): string {
+  if (!detailColumns) return `${hostname}\t${JSON.stringify(about)}`
+  const subject = Object.entries(about).filter(([column]) => !detailColumns.includes(column))
+  return `${hostname}\t${JSON.stringify(subject)}\t${reason}`
+}
+
+const countSubjects = (findings: readonly CheckFinding[]) => new Set(findings.map(toFindingKey)).size
+
+/** Keeps one finding per subject and reason, across tests. */
+export function dedupeFindings(findings: readonly CheckFinding[]): CheckFinding[] {
+  return [...new Map(findings.map((f) => [`${toFindingKey(f)}\t${f.reason}`, f])).values()]
+}

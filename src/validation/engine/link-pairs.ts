@@ -1,0 +1,159 @@
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
+import { isBondType, linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
+import { toFinding } from './row-tests.ts'
+import type { CheckDefinition, CheckTest } from './types.ts'
+
+export const LINK_FAILURE_COLUMNS = {
+  interface: 'Interface',
+  peerHostname: 'Peer Hostname',
+  peerInterface: 'Peer Interface',
+}
+
+export const LINK_SUMMARY_COUNTERS: CheckDefinition['summary'] = [
+  ['Checked Nodes', 'checkedNodeCount', 'checkedNodes'],
+  ['Checked Links', 'totalLinkCount', 'checkedItems'],
+  ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
+  ['Failed Links', 'failedLinkCount', 'failedItems'],
+  ['Unverified Links', 'unverifiedLinkCount', 'unknownItems'],
+]
+
+export const toInterfaceSubject = (row: Row) => ({ interface: String(row.interface) })
+
+/** Identifies the link of an LLDP row. */
+export const toLinkSubject = (row: Row) => ({
+  interface: String(row.interface),
+  peerHostname: String(row.peerHostname),
+  peerInterface: String(row.peerInterface),
+})
+
+/** True for physical ports and bonds. */
+export const isCabledPort = (row: Row) => ['bond', 'team', 'eth', 'swp'].includes(String(row.type))
+
+/** Describes a comparison of the two ends of a link. */
+interface LinkComparison {
+  readonly name: string
+  /** The table to compare. It must have an `interface` field. */
+  readonly table: Table
+  /** Compare the bond instead of its member port. */
+  readonly useBond?: true
+  /** Further tables that `findMismatch` reads. */
+  readonly extraTables?: readonly Table[]
+  /** If only the local end reports this field, the link is unknown. */
+  readonly requiredField?: string
+  /**
+   * Returns true if two ports must agree even with a switch between them that passes LLDP on. By default,
+   * only the two ends of a cable are compared.
+   */
+  spansSegment?(local: Row, remote: Row, snapshot: CheckSnapshot, hosts: [string, string]): boolean
+  /** Selects the row to compare if an interface has several. */
+  matches?(row: Row): boolean
+  /**
+   * Returns the reason for a failure, if any. An interface without a row in the table, such as a virtual one
+   * in `port`, is passed as an empty row.
+   * @param hosts the local and the remote hostname
+   */
+  findMismatch(local: Row, remote: Row, snapshot: CheckSnapshot, hosts: [string, string]): string | undefined
+}
+
+/** Compares a field that both ends report, with this type if given: `<label> (100G, 40G)`, local first. */
+export function compareLinkEndField(field: string, label: string, type?: 'string' | 'number') {
+  const isSet = (value: unknown) => (type ? typeof value === type : value !== undefined && value !== null)
+  return ({ [field]: local }: Row, { [field]: remote }: Row) =>
+    isSet(local) && isSet(remote) && local !== remote ? `${label} (${local}, ${remote})` : undefined
+}
+
+/** An interface has one row, or one per routing daemon. This bounds the search if a host reports more. */
+const MAX_ROWS_PER_INTERFACE = 100
+
+type LinkEnd = Pick<StoredRow, 'row' | 'agentTime'>
+const NO_ROW: LinkEnd = { row: {}, agentTime: 0 }
+
+/**
+ * Creates a test that compares both ends of each link found by LLDP. A link whose peer has no agent is
+ * unknown. Ports without a neighbor, or without a row in the table, are skipped.
+ */
+export function createLinkPairTest(comparison: LinkComparison): CheckTest {
+  return {
+    name: comparison.name,
+    needs: [lldpTable, ...listTables(comparison)],
+    isLocal: true,
+    createEvaluator: (snapshot) => (hostname) => {
+      const neighbors = (snapshot.rows(lldpTable, hostname) ?? []).filter(
+        ({ row }) => findLinkEnd(snapshot, comparison, hostname, String(row.interface)) !== NO_ROW,
+      )
+      const findings = neighbors.flatMap((neighbor) => evaluateLink(snapshot, comparison, neighbor) ?? [])
+      return { checked: neighbors.length, findings }
+    },
+  }
+}
+
+const listTables = ({ table, extraTables = [] }: LinkComparison) => [linkTable, table, ...extraTables]
+
+function evaluateLink(snapshot: CheckSnapshot, comparison: LinkComparison, { hostname, row }: StoredRow) {
+  const about = toLinkSubject(row)
+  const unknown = (reason: string) => toFinding({ unknown: reason }, about)
+  const peer = snapshot.peers.resolveHost(row)
+  if (peer === undefined) return unknown(snapshot.peers.explainUnresolved(about.peerHostname))
+  const peerProblem = snapshot.explainUnknownPeer(listTables(comparison), peer)
+  if (peerProblem) return unknown(peerProblem)
+  const local = findLinkEnd(snapshot, comparison, hostname, about.interface)
+  const peerPort = snapshot.resolvePeerPort(row, hostname)
+  const remote = peerPort && findLinkEnd(snapshot, comparison, peer, peerPort.interface)
+  if (!local) return unknown(`${hostname} has no interface ${about.interface}`)
+  if (!remote) return unknown(`${peer} has no interface ${about.peerInterface}`)
+  const isShared =
+    hasSeveralNeighbors(snapshot, hostname, about.interface) ||
+    hasSeveralNeighbors(snapshot, peer, peerPort.interface)
+  if (isShared && !comparison.spansSegment?.(local.row, remote.row, snapshot, [hostname, peer]))
+    return undefined
+  const { requiredField } = comparison
+  const isReported = ({ row }: LinkEnd) =>
+    requiredField !== undefined && typeof row[requiredField] === 'string'
+  if (isReported(local) && !isReported(remote))
+    return unknown(`${peer} reports no ${requiredField} for ${about.peerInterface}`)
+  const reason = comparison.findMismatch(local.row, remote.row, snapshot, [hostname, peer])
+  if (reason === undefined) return undefined
+  return { ...toFinding(reason, about), since: Math.max(local.agentTime, remote.agentTime) }
+}
+
+/** A NIC's firmware may advertise the same port as its host does, so neighbors are counted by agent. */
+function hasSeveralNeighbors(snapshot: CheckSnapshot, hostname: string, name: string): boolean {
+  const neighbors = snapshot.findRows(lldpTable, hostname, 'interface', name)
+  if (neighbors.length < 2) return false
+  const hosts = neighbors
+    .slice(0, MAX_ROWS_PER_INTERFACE)
+    .map(({ row }) => snapshot.peers.resolveHost(row) ?? row.peerHostname)
+  return new Set(hosts).size > 1
+}
+
+/** Bounds the comparison if a host reports more subinterfaces on a port than there are VLANs. */
+const MAX_SUBINTERFACES = 4096
+
+/** Pairs the VLAN subinterfaces of two connected ports by their VLAN ID. */
+export function pairSubinterfaces(local: Row, remote: Row, snapshot: CheckSnapshot, hosts: [string, string]) {
+  const list = (port: Row, hostname: string) =>
+    (port.interface === undefined ? [] : snapshot.findRows(linkTable, hostname, 'parent', port.interface))
+      .slice(0, MAX_SUBINTERFACES)
+      .flatMap(({ row }) => (row.type === 'vlan' ? [[String(row.vlans), row] as const] : []))
+  const remoteByVlan = new Map(list(remote, hosts[1]))
+  return list(local, hosts[0]).flatMap(([vlan, row]) =>
+    remoteByVlan.has(vlan) ? [[row, remoteByVlan.get(vlan)!] as const] : [],
+  )
+}
+
+/** Returns the row for one end of a link; undefined if the host has no such interface. */
+function findLinkEnd(
+  snapshot: CheckSnapshot,
+  { table, useBond, matches = () => true }: LinkComparison,
+  hostname: string,
+  name: string,
+): LinkEnd | undefined {
+  const port = snapshot.findLink(hostname, name)
+  if (!port) return undefined
+  const master = snapshot.findLink(hostname, port.master)
+  const end = useBond && master && isBondType(master.type) ? master : port
+  const rows = snapshot.findRows(table, hostname, 'interface', end.interface)
+  return rows.slice(0, MAX_ROWS_PER_INTERFACE).find(({ row }) => matches(row)) ?? NO_ROW
+}

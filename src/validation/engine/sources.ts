@@ -1,0 +1,16 @@
+import type { HistoryAccess } from '../../history/read/history-access.ts'
+import type { StoreReader } from '../../model/queries/store-reader.ts'
+import type { CheckSuppression } from '../../model/settings/check-suppression.ts'
+import type { CustomCheck } from '../../model/settings/custom-check.ts'
+import type { ExpectedCable } from '../../text/net/expected-cable.ts'
+
+/** The data that checks can read. The methods reject while their source is unavailable. */
+export interface CheckSources {
+  readonly store: StoreReader
+  readonly history: HistoryAccess
+  /** Rules for failures that checks should ignore. */
+  suppressions(): Promise<readonly CheckSuppression[]>
+  /** The expected topology, or undefined if none is configured. */
+  blueprint(): Promise<readonly ExpectedCable[] | undefined>
+  customChecks(): Promise<readonly CustomCheck[]>
+}

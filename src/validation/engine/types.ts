@@ -1,0 +1,128 @@
+/**
+ * A check is a declaration of its name, tables and tests. Each test evaluates one node at a time against a
+ * snapshot. The verdict, text and JSON are derived from the findings (evaluate.ts, ../handler.ts).
+ */
+
+import type { ExamplePath } from '../../model/alerts/condition.ts'
+import type { QueryWarning } from '../../model/messages/query-warnings.ts'
+import type { StoreHealth } from '../../model/queries/store-reader.ts'
+import type { PartialTableLoader } from '../../network/state/network-model.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { QuerySpec, Row, Table } from '../../tables/core/table.ts'
+import type { CheckSources } from './sources.ts'
+
+/** A check that evaluated nothing is `unknown`, never `passed`. */
+export type CheckVerdict = 'passed' | 'failed' | 'unknown'
+
+/** An item, such as a session, that failed or could not be checked. */
+export interface TestFinding {
+  readonly verdict: 'failed' | 'unknown'
+  /**
+   * Set on an unknown item that a healthy network can have for good, such as a link to a host without lldpd.
+   * It is listed as not checked, with a warning, but leaves the verdict of the check to the other items.
+   */
+  readonly isAdvisory?: true
+  /** Identifies the item, keyed like the check's columns. */
+  readonly about: Readonly<Record<string, string>>
+  /** A short phrase without a final period. Suppressions can match it: see legacy-reasons.ts. */
+  readonly reason: string
+  /** When the underlying data last changed, in ms since the epoch. */
+  readonly since?: number
+  /** For a path: the code of the reason that it ends, and the interface on this host at which it does. */
+  readonly pathStop?: { readonly code: string; readonly interface?: string }
+  readonly examplePath?: ExamplePath
+}
+
+/** The outcome of one test on one node. */
+export interface HostTestOutcome {
+  /** The number of items, including unknown ones. */
+  readonly checked: number
+  readonly findings: readonly TestFinding[]
+}
+
+export interface CheckTest {
+  /** For example `Session Establishment`. It is a key in the `numbered` JSON output. */
+  readonly name: string
+  /** Tables that must be current on a node for the test to run there. */
+  readonly needs: readonly Table[]
+  /** Tables that the test reads on only some nodes. They are also in the check's `reads`. */
+  readonly reads?: readonly Table[]
+  /** A node's outcome depends only on the rows that its own evaluation reads, so it can be reused. */
+  readonly isLocal?: true
+  /** The result may change for this long after the rows do, because the test ignores recent ones. */
+  readonly settleMs?: number
+  /** For expensive tests: run only if this keyword or the test's number is given. */
+  readonly keyword?: string
+  /** The test evaluates a time range, so `explain` cannot search for the start of its failures. */
+  readonly usesHistory?: true
+  /** The SQL of a custom check. */
+  readonly query?: string
+  /**
+   * Loads data that is not in a table, for `CheckSnapshot.getLoaded`. It runs once for all selected tests
+   * that declare it.
+   */
+  load?(snapshot: CheckSnapshot, sources: CheckSources, tests: CheckTest[]): Promise<unknown>
+  readonly selectRows?: PartialTableLoader
+  /**
+   * Does the work shared by all nodes and returns the per-node evaluator. That is called only for nodes with
+   * all tables in `needs`.
+   * @param hostnames the selected nodes; defaults to all
+   */
+  createEvaluator(
+    snapshot: CheckSnapshot,
+    hostnames?: readonly string[],
+  ): (hostname: string) => HostTestOutcome
+}
+
+/** Items are what the tests evaluate: sessions, links or ports. */
+export type SummaryCounter = 'nodes' | `${'checked' | 'failed' | 'unknown'}${'Nodes' | 'Items'}`
+
+export interface CheckDefinition {
+  readonly line: QuerySpec
+  /** Set if the check evaluates the telemetry servers, live, instead of nodes. */
+  readonly target?: 'servers'
+  /** Includes the tables read on peers. */
+  readonly reads: readonly Table[]
+  /** The headers of the columns between Hostname and Reason, by their key in `about` and in JSON. */
+  readonly columns: Readonly<Record<string, string>>
+  /**
+   * The columns whose values change while a failure stays the same, such as a count. A finding that has one
+   * is identified by its other columns and its reason.
+   */
+  readonly detailColumns?: readonly string[]
+  /** The items whose removal `against` reports, since no test sees an item that is gone. */
+  readonly inventory?: {
+    readonly table: Table
+    readonly noun: string
+    toSubject(row: Row): TestFinding['about']
+    /** Identifies an item; by default, the table's key does. */
+    toKey?(row: Row): string
+  }
+  /** The summary line: the NetQ 1.x label, the JSON key and the counter of each field. */
+  readonly summary: readonly (readonly [label: string, key: string, counter: SummaryCounter])[]
+  readonly tests: readonly CheckTest[]
+  /** Set if each test covers different items, such as one sensor type, so that their counts add up. */
+  readonly hasDisjointTests?: true
+  /** Set if the check applies to any network with ports, even if LLDP finds no link to evaluate. */
+  readonly appliesToEveryPort?: true
+  /** Loads operator-supplied input, such as the blueprint, and returns the check with its tests. */
+  prepare?(sources: CheckSources): Promise<CheckDefinition>
+  /** Set if that input is not configured. */
+  readonly missingInput?: QueryWarning
+  /** Returns remarks that do not affect the verdict. `check all` omits them. */
+  listWarnings?(health: StoreHealth): readonly QueryWarning[]
+  /** Returns nodes to evaluate in addition to those with an agent. */
+  listExtraNodes?(hasAgent: (name: string) => boolean): readonly string[]
+}
+
+export const NODE_SUMMARY_COUNTERS: CheckDefinition['summary'] = [
+  ['Total Nodes', 'checkedNodeCount', 'nodes'],
+  ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
+  ['Unknown Nodes', 'unknownNodeCount', 'unknownNodes'],
+]
+
+export const SESSION_SUMMARY_COUNTERS: CheckDefinition['summary'] = [
+  ...NODE_SUMMARY_COUNTERS,
+  ['Total Sessions', 'totalSessionCount', 'checkedItems'],
+  ['Failed Sessions', 'failedSessionCount', 'failedItems'],
+]

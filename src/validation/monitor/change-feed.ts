@@ -1,0 +1,30 @@
+import type { StoreHandle } from '../../store/client/local-connection.ts'
+import { LogFollower } from '../../store/read/log-follower.ts'
+import type { ChangeFeed } from './monitor.ts'
+
+/** Beyond this backlog, as in a mass resync, reading the tables again is cheaper. */
+const MAX_BACKLOG_CHARS = 100_000_000
+
+/** Follows the change log of the local Redis. The first call only finds its end. */
+export function createChangeFeed(getHandle: () => Promise<StoreHandle>): ChangeFeed {
+  let follower: LogFollower | undefined
+  return async (onEntry) => {
+    const handle = await getHandle()
+    const current = follower
+    // Unset while reading, because a failed read may have moved the position.
+    follower = undefined
+    for (let chars = 0; current && chars < MAX_BACKLOG_CHARS; ) {
+      const page = await current.read(handle)
+      if (!page) break
+      for (const entry of page.entries) {
+        chars += entry.text.length
+        onEntry(entry)
+      }
+      if (!page.isLastPage) continue
+      follower = current
+      return true
+    }
+    follower = await LogFollower.start(handle)
+    return false
+  }
+}

@@ -1,0 +1,400 @@
+import type { ContinuousCheckResult, ProbableCause } from '../../model/alerts/alert.ts'
+import {
+  type CheckProgress,
+  digestConditionKey,
+  formatTestId,
+  type TestReport,
+} from '../../model/alerts/continuous-checks.ts'
+import type { ChangeLogEntry } from '../../model/protocol/batch.ts'
+import { toCheckName } from '../../model/queries/check-specs.ts'
+import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
+import type { CheckSuppression } from '../../model/settings/check-suppression.ts'
+import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
+import type { HostTable } from '../../network/state/host-tables.ts'
+import { TableCache, toFilteredInput } from '../../network/state/network-model.ts'
+import { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
+import { bgpTable } from '../../tables/routing/bgp.ts'
+import { interfacesCheck } from '../checks/interfaces.ts'
+import { linkFlapTest, recentLinkFlapTest } from '../checks/link-flaps.ts'
+import {
+  type CheckFinding,
+  type CheckResult,
+  evaluateCheck,
+  type FailedCheck,
+  isAdvisory,
+  toFindingKey,
+  toVerdict,
+} from '../engine/evaluate.ts'
+import type { CheckSources } from '../engine/sources.ts'
+import { isSuppressionActive, SuppressionFilter } from '../engine/suppression.ts'
+import type { CheckDefinition, CheckTest } from '../engine/types.ts'
+import { HostOutcomeCache, ReadRecorder } from './host-outcomes.ts'
+import { LinkPeerMemory } from './link-peers.ts'
+import { buildTestReport } from './test-report.ts'
+import { TestSchedule } from './test-schedule.ts'
+
+/** A poll returns its results after this long, and leaves the remaining tests to the next one. */
+const MAX_POLL_MS = 1000
+/** Agents and settings are not in the change log. With 1,000 agents, they are read every 5 s. */
+const CONTEXT_AGE_PER_AGENT_MS = 5
+/** Every test runs this often, in case it depends on something that is not tracked. */
+const REFRESH_MS = 600_000
+/** For a SQL check, which may depend on the time or the history, and for a test that timed out. */
+const SHORT_REFRESH_MS = 60_000
+/** A failure within a time window ends without any change. */
+const FAILING_WINDOW_REFRESH_MS = 15_000
+/** The tables that locate a failure. */
+const LOCATION_TABLES = [lldpTable, linkTable, addressTable, bgpTable]
+
+/** Passes on the entries since the last call. Resolves to false if some may have been missed. */
+export type ChangeFeed = (onEntry: (entry: ChangeLogEntry) => void) => Promise<boolean>
+
+/** Both in milliseconds. */
+export interface MonitorClock {
+  /** Monotonic. */
+  now(): number
+  /** The thread's CPU time so far, optionally with the time that it has waited. */
+  cost(withWaits?: boolean): number
+}
+
+const THREAD_CLOCK: MonitorClock = {
+  now: () => performance.now(),
+  cost(withWaits) {
+    const { user, system } = process.threadCpuUsage()
+    return (user + system) / 1000 + (withWaits ? performance.eventLoopUtilization().idle : 0)
+  },
+}
+
+interface MonitoredTest {
+  readonly name: string
+  readonly check: CheckDefinition
+  readonly test: CheckTest
+}
+
+interface TestOutcome {
+  readonly time: number
+  readonly counts: CheckResult['tests'][number]
+  /** Identifies the unknown findings, which several tests of a check may share. */
+  readonly unknownKeys: readonly string[]
+  /** True if an unknown finding counts toward the verdict. */
+  readonly isUndecided: boolean
+  readonly findings: ReadonlyMap<string, CheckFinding>
+}
+
+/** The state that the tests depend on apart from the tables. */
+interface CheckContext {
+  readonly readAt: number
+  readonly agents: readonly AgentRecord[]
+  readonly statuses: string
+  readonly suppressions: readonly CheckSuppression[]
+  /** Changes whenever a result may. */
+  readonly signature: string
+}
+
+/** Runs each test of `check all` again when data that it read changes. Calls must not overlap. */
+export class CheckMonitor {
+  private readonly checks: readonly CheckDefinition[]
+  private readonly readChanges: ChangeFeed
+  private readonly clock: MonitorClock
+  private readonly cache = new TableCache()
+  private readonly peers = new LinkPeerMemory()
+  private readonly outcomes = new Map<string, TestOutcome>()
+  private readonly hostOutcomes = new Map<string, HostOutcomeCache>()
+  private readonly results = new Map<string, ContinuousCheckResult | undefined>()
+  private schedule = new TestSchedule()
+  private tests: ReadonlyMap<string, MonitoredTest> = new Map()
+  private nextSequence: number | undefined
+  private context: CheckContext | undefined
+  /** A slow test gets a poll of its own, so that the results of the others do not wait for it. */
+  private isSlowTurn = false
+  /** The thread's CPU time that the schedule knows of. */
+  private chargedMs: number
+
+  constructor(checks: readonly CheckDefinition[], readChanges: ChangeFeed, clock = THREAD_CLOCK) {
+    this.checks = checks
+    this.readChanges = readChanges
+    this.clock = clock
+    this.chargedMs = clock.cost()
+  }
+
+  /**
+   * Runs the tests that are due.
+   * @param sequence counts the caller's polls. After a gap or a repeat, every test runs again.
+   */
+  async poll(sequence: number, sources: CheckSources, at: number): Promise<CheckProgress> {
+    const { clock } = this
+    if (sequence !== this.nextSequence) this.reset()
+    this.nextSequence = undefined
+    await this.followChanges()
+    await this.refreshContext(sources, at)
+    // This includes sending the previous reply and collecting garbage after it.
+    this.schedule.recordOverhead(this.takeCost())
+    const now = clock.now()
+    const slowId = this.isSlowTurn ? this.schedule.findNext('slow', now) : undefined
+    const reports: TestReport[] = []
+    let id = slowId ?? this.schedule.findNext('quick', now)
+    if (id !== undefined) {
+      const reads = new ReadRecorder()
+      const snapshot = await this.loadSnapshot(sources.store, at, reads.record)
+      this.peers.learn(snapshot)
+      const sharedMs = this.takeCost()
+      if (this.outcomes.size > 0) this.schedule.recordSharedCost(sharedMs)
+      const deadline = clock.now() + MAX_POLL_MS
+      while (id !== undefined) {
+        reports.push(await this.runTest(id, snapshot, reads, sources, now))
+        const isOver = slowId !== undefined || clock.now() > deadline
+        id = isOver ? undefined : this.schedule.findNext('quick', now)
+      }
+    }
+    for (const name of new Set(reports.map((report) => this.tests.get(report.id)!.name)))
+      this.results.set(name, this.summarizeCheck(name))
+    const hasQuick = this.schedule.findNext('quick', now) !== undefined
+    const hasSlow = this.schedule.findNext('slow', now) !== undefined
+    this.isSlowTurn = hasSlow && !hasQuick && slowId === undefined
+    this.nextSequence = sequence + 1
+    const results = [...this.results.values()].filter((result) => result !== undefined)
+    return {
+      testIds: [...this.tests.keys()],
+      reports,
+      results,
+      hasMore: hasQuick || hasSlow || slowId !== undefined,
+    }
+  }
+
+  /** Ranks the changes before these failures as `explain` does, if the budget allows. Skips slow tests. */
+  async findCause(
+    keyDigests: ReadonlySet<string>,
+    sources: CheckSources,
+    at: number,
+    explain: (failing: readonly FailedCheck[], snapshot: CheckSnapshot) => Promise<ProbableCause | undefined>,
+  ): Promise<ProbableCause | undefined> {
+    const failing = [...this.outcomes].flatMap(([id, { findings }]) => {
+      const failed = [...findings].flatMap(([key, f]) => (keyDigests.has(digestConditionKey(key)) ? f : []))
+      return failed.length > 0 && !this.schedule.isSlow(id) ? { ...this.tests.get(id)!, failed } : []
+    })
+    if (failing.length === 0 || !this.schedule.maySearchCause(this.clock.now())) return undefined
+    this.schedule.recordOverhead(this.takeCost())
+    try {
+      await this.followChanges()
+      let snapshot = await this.loadSnapshot(sources.store, at)
+      const loaded = new Map<unknown, unknown>()
+      for (const { test } of failing) {
+        // `explain` does not search for the start of a SQL check's failures.
+        if (test.query === undefined) snapshot = await this.addTestData(test, snapshot, sources, loaded)
+      }
+      return await explain(failing, snapshot)
+    } finally {
+      this.schedule.recordCauseSearch(this.takeCost())
+    }
+  }
+
+  /** Returns the thread's CPU time since the last call, so that all of it is charged exactly once. */
+  private takeCost(): number {
+    const before = this.chargedMs
+    this.chargedMs = this.clock.cost()
+    return this.chargedMs - before
+  }
+
+  private reset(): void {
+    this.schedule = new TestSchedule()
+    this.outcomes.clear()
+    this.results.clear()
+    this.context = undefined
+    this.isSlowTurn = false
+  }
+
+  private async followChanges(): Promise<void> {
+    const [changed, hosts] = [new Set<string>(), new Set<string>()]
+    const onEntry = (entry: ChangeLogEntry) => {
+      if (this.cache.invalidate(entry, changed)) hosts.add(entry.host)
+    }
+    try {
+      if (await this.readChanges(onEntry)) return
+      this.cache.clear()
+      this.hostOutcomes.clear()
+      this.schedule.markChanged('all', this.clock.now())
+    } finally {
+      this.schedule.markChanged(changed, this.clock.now())
+      for (const outcomes of this.hostOutcomes.values()) outcomes.markChanged(hosts)
+    }
+  }
+
+  private async refreshContext(sources: CheckSources, at: number): Promise<void> {
+    const [previous, now] = [this.context, this.clock.now()]
+    if (previous && now - previous.readAt < CONTEXT_AGE_PER_AGENT_MS * previous.agents.length) return
+    const [agents, health, suppressions, blueprint, customChecks] = await Promise.all([
+      ...([sources.store.agents(), sources.store.health()] as const),
+      ...([sources.suppressions(), sources.blueprint(), sources.customChecks()] as const),
+    ])
+    const statuses = listStatuses(agents, health, at)
+    const describeAgent = ({ hostname, info }: AgentRecord) => [
+      hostname,
+      Object.keys(info.unreadable ?? {}),
+      Object.keys(info.leftOut ?? {}),
+    ]
+    const active = suppressions.filter((rule) => isSuppressionActive(rule, at))
+    const signature = JSON.stringify([statuses, agents.map(describeAgent), active, blueprint, customChecks])
+    this.context = { readAt: now, agents, statuses, suppressions, signature }
+    if (signature === previous?.signature) return
+    this.tests = await listTests(this.checks, {
+      ...sources,
+      blueprint: async () => blueprint,
+      customChecks: async () => customChecks,
+    })
+    const mayBeSlow = ({ test }: MonitoredTest) => test.selectRows !== undefined || test.query !== undefined
+    this.schedule.setTests(new Map([...this.tests].map(([id, entry]) => [id, mayBeSlow(entry)])), now)
+    this.schedule.markChanged('all', now)
+    this.hostOutcomes.clear()
+    const names = new Set([...this.tests.values()].map(({ name }) => name))
+    for (const id of this.outcomes.keys()) if (!this.tests.has(id)) this.outcomes.delete(id)
+    for (const name of this.results.keys()) if (!names.has(name)) this.results.delete(name)
+  }
+
+  /** Loads the small tables of all tests. */
+  private async loadSnapshot(store: StoreReader, at: number, onRead?: ReadRecorder['record']) {
+    const { agents } = this.context!
+    const hostnames = agents.map(({ hostname }) => hostname)
+    const needed = [...this.tests.values()].flatMap(({ check, test }) => [...check.reads, ...test.needs])
+    const health = await store.health()
+    // The agents may be seconds old. If that affects a status, the next ones must renew the results.
+    if (listStatuses(agents, health, at) !== this.context!.statuses) {
+      this.context = { ...this.context!, signature: '' }
+      this.hostOutcomes.clear()
+    }
+    const tables = new Map<string, ReadonlyMap<string, HostTable>>()
+    for (const table of new Set([...LOCATION_TABLES, ...needed]))
+      if (!table.isLarge) tables.set(table.name, await this.cache.read(store, table, hostnames))
+    return CheckSnapshot.fromTables(tables, agents, health, at, onRead)
+  }
+
+  /** Adds the large tables and other data that only this test needs. */
+  private async addTestData(
+    test: CheckTest,
+    small: CheckSnapshot,
+    sources: CheckSources,
+    loaded = new Map<unknown, unknown>(),
+  ): Promise<CheckSnapshot> {
+    const { store } = sources
+    // Whole large tables are too large to keep.
+    const whole = [...test.needs, ...(test.reads ?? [])].filter(({ isLarge }) => isLarge)
+    let snapshot = whole.length > 0 ? await small.loadMore(whole, small.hostnames, store) : small
+    if (test.selectRows)
+      snapshot = await test.selectRows(snapshot, async (into, table, hostnames, filter) =>
+        into.withTable(table, await this.cache.read(store, table, hostnames, filter)),
+      )
+    if (!test.load) return snapshot
+    loaded.set(test.load, await test.load(snapshot, sources, [test]))
+    return snapshot.with({ loaded })
+  }
+
+  private getHostOutcomes(id: string, now: number): HostOutcomeCache {
+    const cached = this.hostOutcomes.get(id)
+    const outcomes = cached && now - cached.createdAt < REFRESH_MS ? cached : new HostOutcomeCache(now)
+    this.hostOutcomes.set(id, outcomes)
+    return outcomes
+  }
+
+  /** @param reads listens to the snapshot */
+  private async runTest(
+    id: string,
+    small: CheckSnapshot,
+    reads: ReadRecorder,
+    sources: CheckSources,
+    now: number,
+  ): Promise<TestReport> {
+    const { name, check, test } = this.tests.get(id)!
+    // A SQL check does its work in another process.
+    const isSql = test.query !== undefined
+    this.schedule.recordOverhead(this.takeCost())
+    const costBefore = this.clock.cost(isSql)
+    reads.tables.clear()
+    const snapshot = await this.addTestData(test, small, sources)
+    const number = check.tests.indexOf(test)
+    const extraNodes = new Set(check.listExtraNodes?.((node) => snapshot.resolveHost(node) !== undefined))
+    const { findSuppression } = new SuppressionFilter(this.context!.suppressions, name, snapshot.at)
+    const hostnames = [...snapshot.hostnames, ...extraNodes]
+    const narrowed = test.isLocal ? this.getHostOutcomes(id, now).wrap(test, reads) : test
+    const tests = check.tests.with(number, narrowed)
+    const result = evaluateCheck(
+      { ...check, tests },
+      snapshot,
+      hostnames,
+      (other) => other === number,
+      findSuppression,
+    )
+    const { report, findings } = buildTestReport(name, test.name, result, snapshot, this.peers)
+    const unknownKeys = result.unknown.map((finding) => `${toFindingKey(finding)}\t${finding.reason}`)
+    const isUndecided = !result.unknownByTest.every(isAdvisory)
+    this.outcomes.set(id, {
+      time: snapshot.at,
+      counts: result.tests[number]!,
+      unknownKeys,
+      isUndecided,
+      findings,
+    })
+    const inputs = new Set(
+      [...reads.tables].map((table) =>
+        test.selectRows && this.cache.isFiltered(table) ? toFilteredInput(table) : table,
+      ),
+    )
+    const isInWindow = test.usesHistory && result.verdict !== 'passed'
+    const usualRefreshMs = isSql || report.isPartial ? SHORT_REFRESH_MS : REFRESH_MS
+    const refreshMs = isInWindow ? FAILING_WINDOW_REFRESH_MS : usualRefreshMs
+    const costMs = this.clock.cost(isSql) - costBefore
+    this.chargedMs = this.clock.cost()
+    this.schedule.recordRun(id, { costMs, inputs, refreshMs, settleMs: test.settleMs }, now)
+    return report
+  }
+
+  /** Counts like `check all`. Returns undefined if the check does not apply, or a test has yet to run. */
+  private summarizeCheck(name: string): ContinuousCheckResult | undefined {
+    const tests = [...this.tests].filter(([, entry]) => entry.name === name)
+    const outcomes = tests.flatMap(([id]) => this.outcomes.get(id) ?? [])
+    if (outcomes.length < tests.length) return undefined
+    const sum = (counts: readonly number[]) => counts.reduce((total, count) => total + count, 0)
+    const judgedByTest = outcomes.map(({ counts }) => counts.judged)
+    const judged = tests[0]![1].check.hasDisjointTests ? sum(judgedByTest) : Math.max(...judgedByTest)
+    const failed = sum(outcomes.map(({ counts }) => counts.failed))
+    const unknown = new Set(outcomes.flatMap(({ unknownKeys }) => unknownKeys)).size
+    if (judged + failed + unknown === 0) return undefined
+    const verdict = toVerdict(
+      judged,
+      failed,
+      outcomes.some(({ isUndecided }) => isUndecided),
+    )
+    return {
+      check: name,
+      verdict,
+      judged,
+      failed,
+      unknown,
+      time: Math.max(...outcomes.map(({ time }) => time)),
+    }
+  }
+}
+
+const listStatuses = (agents: readonly AgentRecord[], health: StoreHealth, at: number) =>
+  agents.map((agent) => evaluateLiveness(agent, health, at).status).join()
+
+/** Lists the tests that `check all` runs on the nodes. Events cover the servers. */
+async function listTests(
+  checks: readonly CheckDefinition[],
+  sources: CheckSources,
+): Promise<Map<string, MonitoredTest>> {
+  const tests = new Map<string, MonitoredTest>()
+  for (const declared of checks.filter(({ target }) => target === undefined)) {
+    const check = declared === interfacesCheck ? RECENT_INTERFACES_CHECK : await declared.prepare?.(sources)
+    const entry = { name: toCheckName(declared.line), check: check ?? declared }
+    for (const test of entry.check.missingInput ? [] : entry.check.tests)
+      if (test.keyword === undefined) tests.set(formatTestId(entry.name, test.name), { ...entry, test })
+  }
+  return tests
+}
+
+const RECENT_INTERFACES_CHECK: CheckDefinition = {
+  ...interfacesCheck,
+  tests: interfacesCheck.tests.map((test) => (test === linkFlapTest ? recentLinkFlapTest : test)),
+}

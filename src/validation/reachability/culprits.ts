@@ -1,0 +1,145 @@
+import type { PathStop } from '../../network/forwarding/path.ts'
+import type { FlowEndpoint } from '../../network/reachability/endpoints.ts'
+import type { FlowEnd } from '../../network/reachability/hop-cache.ts'
+import { SourceSet } from '../../network/reachability/source-set.ts'
+import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { formatShortList } from '../../text/format/short-list.ts'
+import type { HostTestOutcome, TestFinding } from '../engine/types.ts'
+
+/** The pairs of some sources and one destination that end in the same way. */
+export interface FailedFlow {
+  readonly end: Required<FlowEnd>
+  readonly destination: FlowEndpoint
+  /** `members` are positions in `sources`. */
+  readonly sources: readonly FlowEndpoint[]
+  readonly members: SourceSet
+}
+
+/** Groups failed pairs by the node and the reason where their packets die. */
+export class CulpritTally {
+  private readonly hasAgent: (hostname: string) => boolean
+  private readonly vteps: ReadonlyMap<string, FlowEndpoint>
+  private readonly flows: FailedFlow[] = []
+  private readonly checked = new Map<string, number>()
+
+  constructor(hasAgent: (hostname: string) => boolean, vteps: readonly FlowEndpoint[]) {
+    this.vteps = new Map(vteps.map((vtep) => [vtep.ip, vtep]))
+    this.hasAgent = hasAgent
+  }
+
+  /** Counts checked pairs, under the host of their destination. */
+  countPairs(hostname: string, pairs: number): void {
+    this.checked.set(hostname, (this.checked.get(hostname) ?? 0) + pairs)
+  }
+
+  add(flow: FailedFlow): void {
+    if (flow.members.findFirst() !== undefined) this.flows.push(flow)
+  }
+
+  addPair(end: Required<FlowEnd>, source: FlowEndpoint, destination: FlowEndpoint): void {
+    this.add({ end, destination, sources: [source], members: SourceSet.of([source], () => true) })
+  }
+
+  /**
+   * Returns the outcome for each host.
+   * @param selected the checked hosts. A failure elsewhere is reported on one whose pairs it affects.
+   */
+  createEvaluator(selected: ReadonlySet<string>): (hostname: string) => HostTestOutcome {
+    const isUnadvertised = this.createWithdrawalTest()
+    const groups = Map.groupBy(this.flows, (flow) =>
+      isUnadvertised(flow)
+        ? `${this.findUnrouted(flow).hostname}\tunadvertised`
+        : `${this.findCulprit(flow.end)}\t${flow.end.stop.reason.code}`,
+    )
+    const findings = [...groups].flatMap(([key, flows]) => {
+      const [culprit = '', code] = key.split('\t')
+      const hostname = selected.has(culprit) ? culprit : findAffectedHost(flows, selected)
+      const reason = code === 'unadvertised' ? this.describeWithdrawal(flows) : describeStops(flows)
+      return hostname === undefined ? [] : { hostname, finding: toFinding(flows, reason, hostname) }
+    })
+    const byHost = Map.groupBy(findings, ({ hostname }) => hostname)
+    return (hostname) => ({
+      checked: this.checked.get(hostname) ?? 0,
+      findings: (byHost.get(hostname) ?? []).map(({ finding }) => finding),
+    })
+  }
+
+  /** Returns the address that has no route: the destination, or the VTEP of a tunnel on the way. */
+  private findUnrouted({ end, destination }: FailedFlow): FlowEndpoint {
+    return this.vteps.get(getFact(end.stop, 'ip')) ?? destination
+  }
+
+  private describeWithdrawal(flows: readonly FailedFlow[]): string {
+    const ips = listSorted(flows.map((flow) => this.findUnrouted(flow).ip))
+    return `no route to ${ips} on ${listSorted(flows.map(({ end }) => end.hostname))}: not advertised, or filtered`
+  }
+
+  /** A reason names the faulty node, which is not always the last one on the path. */
+  private findCulprit({ hostname, stop }: Required<FlowEnd>): string {
+    const named = getFact(stop, 'hostname')
+    return this.hasAgent(named) ? named : hostname
+  }
+
+  /**
+   * If more nodes lack a route to a destination than a node lacks routes, the destination's route is not
+   * getting out, and that node is healthy.
+   */
+  private createWithdrawalTest(): (flow: FailedFlow) => boolean {
+    const missing = this.flows.filter(({ end }) => isMissingRoute(end.stop))
+    const countDistinct = (toKey: (flow: FailedFlow) => string, toValue: (flow: FailedFlow) => string) =>
+      new Map([...Map.groupBy(missing, toKey)].map(([key, flows]) => [key, new Set(flows.map(toValue)).size]))
+    const toNode = ({ end }: FailedFlow) => end.hostname
+    const toOwner = (flow: FailedFlow) => this.findUnrouted(flow).hostname
+    const [nodesByOwner, ownersByNode] = [countDistinct(toOwner, toNode), countDistinct(toNode, toOwner)]
+    return (flow) =>
+      isMissingRoute(flow.end.stop) && nodesByOwner.get(toOwner(flow))! > ownersByNode.get(toNode(flow))!
+  }
+}
+
+/** VRFs usually end in an unreachable default route. */
+export const isMissingRoute = (stop: PathStop): boolean =>
+  stop.reason.code === 'no-route' ||
+  (stop.reason.code === 'route-to-nowhere' && getFact(stop, 'prefix').endsWith('/0'))
+
+const getFact = ({ reason }: PathStop, name: string) =>
+  String((reason.facts as Record<string, unknown>)[name] ?? '')
+
+const listSorted = (items: readonly string[]) => formatShortList([...new Set(items)].sort(naturalCompare))
+
+function describeStops(flows: readonly FailedFlow[]): string {
+  const [first, ...others] = [...new Set(flows.map(({ end }) => end.stop.reason.sentence))].sort(
+    naturalCompare,
+  )
+  return others.length > 0 ? `${first} (and similar)` : first!
+}
+
+function toFinding(flows: readonly FailedFlow[], reason: string, hostname: string): TestFinding {
+  let pairs = 0
+  // With ECMP, one pair can die at several ports of the same node.
+  for (const bySources of Map.groupBy(flows, ({ sources }) => sources).values())
+    for (const [first, ...others] of Map.groupBy(bySources, ({ destination }) => destination.ip).values())
+      pairs += others.reduce((all, { members }) => all.addAll(members), first!.members.clone()).size
+  const { sources, members, destination, end } = flows[0]!
+  const source = sources[members.findFirst()!]!
+  const example = `${source.hostname} to ${destination.ip}${formatVrfSuffix(source.vrf)}`
+  const verdict = end.stop.verdict === 'dropped' ? 'failed' : 'unknown'
+  const ports = new Set(
+    flows.map(({ end: { stop } }) =>
+      getFact(stop, 'hostname') === hostname ? getFact(stop, 'interface') : '',
+    ),
+  )
+  const [port] = ports
+  const pathStop = { code: end.stop.reason.code, ...(port && ports.size === 1 && { interface: port }) }
+  const examplePath = { from: source.hostname, to: destination.ip, vrf: source.vrf }
+  return { verdict, about: { pairs: String(pairs), example }, reason, pathStop, examplePath }
+}
+
+function findAffectedHost(flows: readonly FailedFlow[], selected: ReadonlySet<string>): string | undefined {
+  for (const { destination, sources, members } of flows) {
+    if (selected.has(destination.hostname)) return destination.hostname
+    const source = sources.find(({ hostname }, i) => members.has(i) && selected.has(hostname))
+    if (source) return source.hostname
+  }
+  return undefined
+}

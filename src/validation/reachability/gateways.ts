@@ -1,0 +1,98 @@
+import { getIpVersion } from '../../network/forwarding/packet.ts'
+import { toDrop } from '../../network/forwarding/path-outcomes.ts'
+import type { FlowEndpoint, HostEndpoint } from '../../network/reachability/endpoints.ts'
+import { toListItems } from '../../tables/core/table.ts'
+import { type Nexthop, parseNexthop, routeTable } from '../../tables/l3/route.ts'
+import { containsSubnet, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
+import type { PairContext } from './pair-context.ts'
+
+/** A host endpoint whose subnet is served by the monitored network. */
+export interface AttachedHost extends HostEndpoint {
+  /** The gateways that its packets reach: one node for each switch of an MLAG pair. */
+  readonly gateways: readonly FlowEndpoint[]
+  /** The gateways' VRF; undefined if it has no monitored gateway. */
+  readonly tenant: string | undefined
+}
+
+/**
+ * Checks the path from each host to its gateways. A gateway without an agent, as on most management networks,
+ * is not checked.
+ */
+export function evaluateGateways(context: PairContext, hosts: readonly HostEndpoint[]): AttachedHost[] {
+  const { network } = context
+  const nextHops = new Map(hosts.map((host) => [host, listGatewayHops(context, host)]))
+  const isMonitored = (ip: string) => network.findPortsByIp(ip).length > 0
+  const usualGateways = new Map(
+    hosts.flatMap((host) =>
+      nextHops
+        .get(host)!
+        .flatMap(({ gateway = '' }) => (isMonitored(gateway) ? [[host.subnetText, gateway] as const] : [])),
+    ),
+  )
+  return hosts.flatMap((host) => {
+    const gateways = nextHops
+      .get(host)!
+      .flatMap((hop) => evaluateGateway(context, host, hop, usualGateways.get(host.subnetText)))
+    const owners = nextHops.get(host)!.flatMap(({ gateway = '' }) => network.findPortsByIp(gateway))
+    const tenant = gateways[0]?.vrf ?? owners.map((port) => network.findInterface(port)?.vrf).find(Boolean)
+    const isCabled = network.cabling
+      .listPeersBelow(host)
+      .some(({ hostname }) => network.resolveHost(hostname))
+    return tenant !== undefined || isCabled ? { ...host, gateways, tenant } : []
+  })
+}
+
+function listGatewayHops({ snapshot }: PairContext, host: HostEndpoint): Nexthop[] {
+  const routes = (snapshot.rows(routeTable, host.hostname) ?? []).filter(
+    ({ row }) => getIpVersion(String(row.prefix)) === host.subnet.version,
+  )
+  // A backup route carries no packets, so its gateway need not even be resolved.
+  const best = [...Map.groupBy(routes, ({ row }) => `${row.vrf} ${row.prefix}`).values()].map((rivals) =>
+    rivals.reduce((a, b) => (Number(b.row.metric) < Number(a.row.metric) ? b : a)),
+  )
+  const hops = best.flatMap(({ row }) =>
+    toListItems(row.nexthops).flatMap((text) => parseNexthop(text) ?? []),
+  )
+  const isOwn = ({ gateway = '', interface: name, isDead }: Nexthop) => {
+    const address = parsePrefix(gateway)
+    return (
+      address &&
+      name === host.interface &&
+      !isDead &&
+      (isLinkLocal(gateway) || containsSubnet(host.subnet, address))
+    )
+  }
+  return [...new Map(hops.filter(isOwn).map((hop) => [hop.gateway, hop])).values()]
+}
+
+/**
+ * Returns the gateways that a next hop reaches.
+ * @param usual a monitored gateway that hosts in this subnet use
+ */
+function evaluateGateway(
+  context: PairContext,
+  host: HostEndpoint,
+  hop: Nexthop,
+  usual: string | undefined,
+): FlowEndpoint[] {
+  const { network, hops, tally } = context
+  const { hostname, vrf } = host
+  const ip = hop.gateway!
+  if (network.findRoutingBlocker(ip, hostname)) return []
+  const results = hops.resolve({ hostname, vrf }, hop, ip)
+  const stops = results.filter((result) => 'stop' in result)
+  const destination = { hostname, vrf, ip }
+  if (network.findPortsByIp(ip).length > 0) {
+    tally.countPairs(hostname, 1)
+    for (const end of stops) tally.addPair(end, host, destination)
+    return results.flatMap((result) =>
+      'stop' in result ? [] : { hostname: result.hostname, vrf: result.vrf, ip },
+    )
+  }
+  if (usual !== undefined && stops.some(({ stop }) => stop.reason.code === 'no-neighbor')) {
+    tally.countPairs(hostname, 1)
+    const stop = toDrop('gateway-unknown', { hostname, interface: hop.interface, ip, usual })
+    tally.addPair({ hostname, stop }, host, destination)
+  }
+  return []
+}

@@ -1,0 +1,53 @@
+import fc from 'fast-check'
+import { expect, it } from 'vitest'
+import { loadHostTables, toStoredRows } from '../../../src/network/state/host-tables.ts'
+import { RowPacker } from '../../../src/network/state/packed-rows.ts'
+import { routeTable } from '../../../src/tables/l3/route.ts'
+import { linkTable } from '../../../src/tables/link/link.ts'
+import { FakeReader, stored } from '../../support/query/fake-reader.ts'
+
+const text = fc.constantFrom('a', 'b', '1', '["a"]', 'null')
+const value = fc.oneof(text, fc.nat(2), fc.boolean(), fc.constant(null), fc.array(text, { maxLength: 10 }))
+const row = fc.dictionary(fc.constantFrom(...routeTable.fields), value, { noNullPrototype: true })
+
+it('returns the rows that it was given, whatever their types', () => {
+  fc.assert(
+    fc.property(fc.array(fc.tuple(row, fc.nat(2), fc.nat())), (inputs) => {
+      const rows = inputs.map((input) => stored('leaf01', ...input))
+      const packer = new RowPacker()
+      expect(packer.pack(routeTable, 'leaf01', rows).toRows()).toEqual(rows)
+      expect(packer.share(rows).toRows()).toEqual(rows)
+    }),
+  )
+})
+
+const buildRoutes = (hostname: string, count: number) =>
+  Array.from({ length: count }, (_, i) =>
+    stored(hostname, {
+      vrf: 'red',
+      prefix: `10.${i >> 8}.${i & 255}.0/24`,
+      nexthops: [`10.0.0.${i % 9}: vlan1`],
+    }),
+  )
+
+it('holds the routes that leaves share in under 50 bytes each', async () => {
+  const hosts = Array.from({ length: 20 }, (_, i) => `leaf${i}`)
+  const reader = new FakeReader([], { route: hosts.flatMap((host) => buildRoutes(host, 1000)) })
+  const limits = { totalBytes: 50 * 20_000, hostTableBytes: 2 ** 20 }
+  const loaded = (await loadHostTables(reader, [routeTable], hosts, {}, limits)).get('route')!
+  for (const [host, pages] of loaded)
+    expect(pages === 'oversized' ? pages : toStoredRows(pages)).toEqual(buildRoutes(host, 1000))
+  expect(loaded.size).toBe(20)
+})
+
+it('drops only the largest table on overflow, even if it was read first', async () => {
+  const link = (hostname: string, chars: number) => stored(hostname, { interface: 'x'.repeat(chars) })
+  const reader = new FakeReader([], {
+    link: [link('rogue', 9000), link('leaf01', 3000)],
+    route: buildRoutes('rogue', 1),
+  })
+  const limits = { totalBytes: 10_000, hostTableBytes: 10_000 }
+  const loaded = await loadHostTables(reader, [linkTable, routeTable], ['rogue', 'leaf01'], {}, limits)
+  expect(Object.fromEntries(loaded.get('link')!)).toEqual({ rogue: 'oversized', leaf01: [expect.anything()] })
+  expect(loaded.get('route')!.get('rogue')).toHaveLength(1)
+})

@@ -1,0 +1,129 @@
+import { expect, it } from 'vitest'
+import { serverStatuses } from '../../../../src/model/messages/server-status.ts'
+import type { ClusterView } from '../../../../src/model/protocol/local-api.ts'
+import {
+  agent,
+  FakeReader,
+  HOUR,
+  healthyServer,
+  NOW,
+  SECOND,
+  show,
+} from '../../../support/query/fake-reader.ts'
+
+const DAY = 24 * HOUR
+type Server = ClusterView['servers'][number]
+
+/** Runs a check with overrides for the replica 10.0.0.6. */
+async function check(changed: Partial<Server>, name = 'cluster', args = {}, master: Partial<Server> = {}) {
+  const servers = [
+    { ...healthyServer('10.0.0.5', 'master'), ...master },
+    { ...healthyServer('10.0.0.6'), ...changed },
+    healthyServer('10.0.0.7'),
+  ]
+  const view = async () => ({ self: '10.0.0.5', formed: true, servers })
+  const request = { question: `check-${name}`, args }
+  return show(request, new FakeReader([agent('leaf01')]), NOW, undefined, [], view)
+}
+
+it('passes with three healthy servers', async () => {
+  const { body, exit, warnings } = await check({})
+  expect({ exit, notes: warnings }).toEqual({ exit: 0, notes: [] })
+  expect(body.split('\n').slice(0, 1)).toEqual(['Total Servers: 3, Failed Servers: 0, Unknown Servers: 0'])
+  expect(body).toContain('0       Writes, Copy, Quorum  passed     3         0         0\n')
+})
+
+it('a short-lived installed certificate passes while it can still be renewed on schedule', async () => {
+  const installedCertificate = { validFrom: NOW - 4 * DAY, validUntil: NOW + 2 * DAY }
+  expect(await check({ installedCertificate })).toMatchObject({ exit: 0 })
+})
+
+const room = healthyServer('').room!
+const backups = { every: HOUR, since: NOW - 9 * DAY }
+
+it.each<[string, Partial<Server>, string]>([
+  ['a stale replica', { status: serverStatuses.create('stale') }, 'stale'],
+  ['a lost quorum', { status: serverStatuses.create('no-quorum') }, 'no quorum'],
+  ['a full disk', { room: { ...room, diskFree: 4 } }, 'disk is almost full: 4% free'],
+  ['low memory', { room: { ...room, memoryUsed: 97 } }, 'memory is almost full: 3% free'],
+  ['an expiring certificate', { certificateEnd: NOW + DAY }, 'certificate expires on 2026-11-24T15:00:00Z'],
+  ['an expired certificate', { certificateEnd: NOW - DAY }, 'certificate expired on 2026-11-22T15:00:00Z'],
+  [
+    'an expiring installed certificate',
+    { installedCertificate: { validFrom: NOW - 89 * DAY, validUntil: NOW + DAY } },
+    'installed HTTPS certificate expires on 2026-11-24T15:00:00Z',
+  ],
+  [
+    'an old backup',
+    { backups: { ...backups, last: NOW - DAY } },
+    'last backup was 1d:0h:0m:0s ago (overdue)',
+  ],
+  [
+    'an old history backup',
+    { backups: { ...backups, last: NOW, history: { last: NOW - DAY } } },
+    'last history backup was 1d:0h:0m:0s ago (overdue)',
+  ],
+  [
+    'no history backup for days',
+    { backups: { ...backups, last: NOW, history: {} } },
+    'no history backup has ever completed',
+  ],
+  ['no backup for days', { backups }, 'no backup has ever completed'],
+  ['a wrong clock', { clock: NOW - 90 * SECOND }, 'clock is 1m:30s behind the master'],
+])('%s fails the server', async (_, changed, reason) => {
+  const { body, exit } = await check(changed, 'cluster', { json: true })
+  expect(exit).toBe(1)
+  expect(JSON.parse(body).failedNodes).toMatchObject([{ hostname: '10.0.0.6', reason }])
+  const { body: all } = await check(changed, 'all')
+  expect(all).toMatch(/^cluster +failed +3 +1 +0$/m)
+})
+
+it.each<[string, Partial<Server>, string]>([
+  [
+    'is unreachable',
+    { status: serverStatuses.create('unreachable') },
+    'server is not responding: unreachable',
+  ],
+  ['reports no backup status', { backups: undefined as never }, 'backup status not reported yet'],
+  ['has no backup yet', { backups: { every: HOUR, since: NOW - HOUR } }, 'first backup has not run yet'],
+])('reports a server that %s as unknown', async (_, changed, reason) => {
+  const { body, exit } = await check(changed, 'cluster', { json: true })
+  expect(exit).toBe(2)
+  expect(JSON.parse(body)).toMatchObject({
+    verdict: 'unknown',
+    failedNodes: [],
+    unknownNodes: [{ hostname: '10.0.0.6', reason }],
+  })
+})
+
+it('counts the backups of the previous master after a failover', async () => {
+  expect((await check({}, 'cluster', {}, { backups })).exit).toBe(1)
+  expect((await check({}, 'cluster', {}, { backups: { ...backups, onMaster: true } })).exit).toBe(0)
+})
+
+it('fails for an unresponsive notifier only on the master', async () => {
+  expect((await check({ notifierSilentSeconds: 40 })).exit).toBe(0)
+  const { body, exit } = await check({}, 'cluster', {}, { notifierSilentSeconds: 40 })
+  expect(exit).toBe(1)
+  expect(body).toMatch(/^10\.0\.0\.5 +notifier unresponsive for 40s: no notifications are being sent /m)
+})
+
+it('does not pass if the servers cannot be queried', async () => {
+  const failingLoader = () => Promise.reject(new Error('cts-auth did not answer within 5 s'))
+  const reader = new FakeReader([agent('leaf01')])
+  const { body, exit, warnings } = await show(
+    { question: 'check-cluster', args: {} },
+    reader,
+    NOW,
+    undefined,
+    [],
+    failingLoader,
+  )
+  expect({ exit, codes: warnings.map(({ code }) => code) }).toEqual({ exit: 2, codes: ['servers-unknown'] })
+  expect(body).toContain('Nothing to check.')
+})
+
+it('netq check all omits the servers when hosts are selected', async () => {
+  const { body } = await check({ status: serverStatuses.create('stale') }, 'all', { hostnames: 'leaf01' })
+  expect(body).not.toContain('cluster')
+})
