@@ -25,6 +25,8 @@ export interface AgentRecord {
   readonly bytes?: number
   /** The limit that the host reached most recently. */
   readonly limited?: QuotaViolation
+  /** The node's labels: those set on the servers over those from its netq.yml. Undefined if it has none. */
+  readonly labels?: Readonly<Record<string, string>>
 }
 
 export interface AgentReportedInfo {
