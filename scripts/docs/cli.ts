@@ -129,7 +129,7 @@ const SECTIONS: readonly Section[] = [
   },
   {
     title: 'Snapshots and check settings',
-    pattern: /^config ts \w+ (snapshot|suppression|validation|blueprint|checks) /,
+    pattern: /^config ts \w+ (snapshot|suppression|validation|blueprint|intent|checks) /,
     intro: 'Run these commands on any telemetry server. The settings apply to all servers.',
   },
   {

@@ -17,6 +17,7 @@ import {
 } from '../../server/api/settings/blueprint-and-custom-checks.ts'
 import { registerCertificateRoutes } from '../../server/api/settings/certificate.ts'
 import { registerEnrollmentRoutes } from '../../server/api/settings/enrollment.ts'
+import { registerIntentRoutes } from '../../server/api/settings/intent.ts'
 import { registerLimitRoutes } from '../../server/api/settings/limits.ts'
 import { registerNamedSettingRoutes } from '../../server/api/settings/named-settings.ts'
 import { registerScalarSettingRoutes } from '../../server/api/settings/scalar-settings.ts'
@@ -125,6 +126,7 @@ function registerSettingsRoutes(
   const checkLoader = new CustomCheckLoader(paths.checks, () => selectCheckFiles(paths))
   const customChecks = new CustomCheckPublisher(settingsDeps, checkLoader, log)
   registerCheckInputRoutes(api, settingsDeps, customChecks)
+  registerIntentRoutes(api, settingsDeps)
   registerEnrollmentRoutes(api, settingsDeps)
   registerLimitRoutes(api, settingsDeps)
   registerScalarSettingRoutes(api, settingsDeps)

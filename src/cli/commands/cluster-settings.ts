@@ -1,7 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { decodeUserText } from '../../config/text-decoding.ts'
 import { UserError } from '../../model/messages/exit-status.ts'
+import type { UploadFileRequest } from '../../model/protocol/local-api.ts'
 import { checkNames, toWireCheckName } from '../../model/queries/check-specs.ts'
+import { MAX_INTENT_UPLOAD_BYTES } from '../../model/settings/intent.ts'
 import { SAVED_TRACE_USAGE, TRACE_ARGUMENT_NAMES, TRACE_CHECK } from '../../model/settings/saved-trace.ts'
 import { TOKEN_SCOPES } from '../../model/settings/token-scopes.ts'
 import { errorMessage } from '../../platform/log.ts'
@@ -14,7 +16,7 @@ const CHECK_HELP = { description: 'check name', choices: CHECK_CHOICES }
 const NAME_HELP = 'a descriptive name: 1 to 64 letters, digits, dots, dashes or underscores'
 const SNAPSHOT_HELP = 'up to 64 letters, digits, dots, dashes or underscores, starting with a letter'
 
-/** Commands for the replicated settings: API tokens, snapshots, suppressions, validations, the blueprint. */
+/** Commands for the replicated settings: API tokens, snapshots, suppressions, validations, check inputs. */
 export const settingCommands: AdminCommandSpecs = {
   'config ts add api-token <name> [scope <scopes>] [expires <span>]': {
     summary: 'Create a REST API token, valid on all servers. The token is shown only once',
@@ -147,10 +149,22 @@ export const settingCommands: AdminCommandSpecs = {
     examples: ['netq config ts add blueprint topology.dot'],
     readsFile: true,
     path: '/v1/blueprint/add',
-    body: ({ file }) => ({ file, text: readBlueprintFile(String(file)) }),
+    body: ({ file }) =>
+      readUpload(String(file), MAX_BLUEPRINT_UPLOAD_BYTES, 'Remove everything but the links from the file.'),
   },
   'config ts show blueprint': { summary: 'Show the expected cabling', path: '/v1/blueprint/show' },
   'config ts del blueprint': { summary: 'Delete the expected cabling', path: '/v1/blueprint/delete' },
+  'config ts add intent <file>': {
+    summary: 'Declare what must reach what, what never may, and which addresses are anycast',
+    values: { file: 'path of a YAML file with named rules; it replaces all earlier rules' },
+    examples: ['netq config ts add intent intent.yml'],
+    readsFile: true,
+    path: '/v1/intent/add',
+    body: ({ file }) =>
+      readUpload(String(file), MAX_INTENT_UPLOAD_BYTES, 'Replace long lists with labels or prefixes.'),
+  },
+  'config ts show intent': { summary: 'Show the declared intent, as a file', path: '/v1/intent/show' },
+  'config ts del intent': { summary: 'Delete the declared intent', path: '/v1/intent/delete' },
   'config ts show checks': {
     summary: 'List the custom checks, and any errors in their files on this server',
     path: '/v1/checks/show',
@@ -160,13 +174,11 @@ export const settingCommands: AdminCommandSpecs = {
 /** Leaves room for the request's flags. */
 const REQUEST_FLAGS_BYTES = 100
 
-function readBlueprintFile(file: string): string {
-  const text = readUserFile(file)
-  const bytes = Buffer.byteLength(JSON.stringify({ file, text })) + REQUEST_FLAGS_BYTES
-  if (bytes <= MAX_BLUEPRINT_UPLOAD_BYTES) return text
+function readUpload(file: string, maxBytes: number, advice: string): UploadFileRequest {
+  const upload = { file, text: readUserFile(file) }
+  if (Buffer.byteLength(JSON.stringify(upload)) + REQUEST_FLAGS_BYTES <= maxBytes) return upload
   throw new UserError(
-    `${file} exceeds the upload limit of ${MAX_BLUEPRINT_UPLOAD_BYTES / 1e6} MB. Nothing was changed. ` +
-      'Remove everything but the links from the file.',
+    `${file} exceeds the upload limit of ${maxBytes / 1e6} MB. Nothing was changed. ${advice}`,
   )
 }
 

@@ -173,6 +173,12 @@ export const commandResults = defineCatalog({
   ),
   'blueprint-warning': defineMessage({ warning: safeTextSchema }, (f) => `Warning: ${f.warning}`),
   'blueprint-deleted': fixedMessage('Deleted the blueprint.'),
+  'intent-added': defineMessage(
+    { rules: numberFactSchema },
+    (f) => `Saved the intent with ${pluralize(f.rules, 'rule')}. To check it: netq check reachability`,
+  ),
+  'intent-warning': defineMessage({ warning: safeTextSchema }, (f) => `Warning: ${f.warning}`),
+  'intent-deleted': fixedMessage('Deleted the intent.'),
   'validation-deleted': defineMessage(named, (f) => `Deleted validation ${f.name}.`),
 
   // Notifier settings.

@@ -369,6 +369,9 @@ const notFound = {
   'large-blueprint': fixedMessage(
     'The blueprint exceeds the limit of one million characters. Nothing was changed.',
   ),
+  'large-intent': fixedMessage(
+    'The intent exceeds the limit of one million characters. Nothing was changed. Replace long lists with labels or prefixes.',
+  ),
   'no-enrolment-token': unknownSetting('enrollment token', 'tokens', 'enrollment'),
   'no-log-level': fixedMessage('No log level is set. Nothing was changed'),
   'no-syslog-server': fixedMessage('No syslog server is set. Nothing was changed'),

@@ -94,8 +94,8 @@ export interface HardenRequest extends ConfirmableRequest {
   readonly dryRun?: boolean
 }
 
-/** POST /v1/blueprint/add on cts-auth: `netq config ts add blueprint`. cts-auth validates. */
-export interface AddBlueprintRequest extends JsonFlagRequest {
+/** POST /v1/blueprint/add and /v1/intent/add on cts-auth, which validates the file. */
+export interface UploadFileRequest extends JsonFlagRequest {
   /** The file name, for error messages. */
   readonly file?: string
   readonly text: string

@@ -12,7 +12,7 @@ import { auditEditSchema, MAX_AUDIT_BODY_BYTES } from './audit.ts'
 import { MAX_HOSTS_PER_REQUEST } from './peer.ts'
 import { tokenReferenceSchema } from './token-use.ts'
 
-/** The size limit of a blueprint, or of one server's custom checks. */
+/** The size limit of a blueprint, of the intent, or of one server's custom checks. */
 export const MAX_CHECK_INPUT_CHARS = 1_000_000
 
 /** TAKEN: the name already exists. UNKNOWN: the name does not exist. FULL: the limit is reached. */
@@ -36,6 +36,13 @@ const writes = {
     ]),
     response: z.object({ outcome }),
     bodyLimit: 2 * MAX_CHECK_INPUT_CHARS,
+  },
+  intent: {
+    path: '/v1/intent',
+    // The rules as JSON. Empty text deletes them.
+    request: z.object({ text: z.string().max(MAX_CHECK_INPUT_CHARS) }),
+    response: z.object({}),
+    bodyLimit: 4 * MAX_CHECK_INPUT_CHARS,
   },
   enrollment: {
     path: '/v1/enrolment',

@@ -27,6 +27,7 @@ import { readThresholdOverview } from '../../store/read/threshold-coverage.ts'
 import {
   readBlueprint,
   readCustomChecks,
+  readIntent,
   readNamedRecord,
   readNamedRecords,
 } from '../../store/settings/read.ts'
@@ -122,6 +123,7 @@ export class QueryExecutor {
       audit: (from, isWanted) => this.read((handle) => readAuditLog(handle, from, isWanted)),
       thresholds: (...selection) => this.read((handle) => readThresholdOverview(handle, ...selection)),
       blueprint: () => this.read(readBlueprint),
+      intent: () => this.read(readIntent),
       customChecks: () => this.read(readCustomChecks),
       ...(!isHistorical && { cacheKey: this }),
     }

@@ -50,6 +50,7 @@ export function buildStoreKeys(prefix: string) {
     settings: `${prefix}c:settings`,
     namedSetting: ({ key }: { readonly key: string }) => `${prefix}c:${key}`,
     checks: `${prefix}c:checks`,
+    intent: `${prefix}c:intent`,
     probes: `${prefix}c:probes`,
     limits: `${prefix}c:limits`,
     totals: `${prefix}d:totals`,

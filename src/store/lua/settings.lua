@@ -11,8 +11,8 @@ local DEFAULT_MAX_RECORDS = 100
 -- FULL or UNKNOWN (no such name).
 -- netq_token <hash> replace name record previous
 -- Replaces a record if its text is still `previous`, which is empty for none. Returns OK, or otherwise TAKEN.
--- netq_token checks set field text
--- Replaces the blueprint or a server's custom checks. Empty text deletes the field.
+-- netq_token checks|intent set field text
+-- Replaces the blueprint, a server's custom checks or the intent. Empty text deletes the field.
 local function edit_setting(_, args)
   local hash, action, name = CONTROL .. args[1], args[2], args[3]
   if action == 'set' then

@@ -1,5 +1,6 @@
 import { VALIDATION_KEY_PREFIX } from '../../model/events/system-events.ts'
 import type { CustomCheck } from '../../model/settings/custom-check.ts'
+import type { IntentRule } from '../../model/settings/intent.ts'
 import type { NamedSettingRecord, SettingStorage } from '../../model/settings/named-setting.ts'
 import { enrollmentSetting } from '../../model/settings/scalar-settings.ts'
 import {
@@ -80,6 +81,11 @@ export const formatCustomChecksField = (server: string) => `own ${server}`
 export async function readBlueprint({ redis, keys }: StoreHandle): Promise<ExpectedCable[] | undefined> {
   const text = await redis.hget(keys.checks, BLUEPRINT_FIELD)
   return text === null ? undefined : (JSON.parse(text) as ExpectedCable[])
+}
+
+/** Reads the rules of the declared intent, in the order of their file. */
+export async function readIntent({ redis, keys }: StoreHandle): Promise<IntentRule[]> {
+  return JSON.parse((await redis.hget(keys.intent, 'rules')) ?? '[]') as IntentRule[]
 }
 
 /**

@@ -58,6 +58,10 @@ const writers: Writers<Exclude<SettingKind, ScalarSettingName> | 'enrollment'> =
     noun: (edit) => findSetting(edit)?.noun ?? 'checks',
     write: async (call, edit) => ({ outcome: await call('netq_token', ...toNamedEditArguments(edit)) }),
   },
+  intent: {
+    noun: () => 'intent',
+    write: (call, { text }) => call('netq_token', 'intent', 'set', 'rules', text).then(() => ({})),
+  },
   enrollment: {
     noun: () => 'enrollment',
     async write(call, edit) {

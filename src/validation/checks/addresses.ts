@@ -1,11 +1,12 @@
 import { checkSpecs } from '../../model/queries/check-specs.ts'
+import type { IntentRule } from '../../model/settings/intent.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { clagTable } from '../../tables/l2/clag.ts'
 import { addressTable as table } from '../../tables/l3/address.ts'
 import { isBondType, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import { isLinkLocal } from '../../text/net/ip.ts'
+import { type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { isCabledPort } from '../engine/link-pairs.ts'
 import { createIndexedRowTest } from '../engine/row-tests.ts'
 import { type CheckDefinition, type CheckTest, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
@@ -95,7 +96,29 @@ const toSubject = (row: Row) => ({
   interface: `${row.interface}`,
 })
 
-function createDuplicateTest(name: string, isIpv6: boolean): CheckTest {
+/** Returns a test for the addresses that an `anycast` rule covers. */
+function createDeclaredAnycastMatcher(rules: readonly IntentRule[]): (row: Row) => boolean {
+  const toNetworkKey = (prefix: IpPrefix, vrf: unknown) =>
+    `${prefix.version} ${toNetworkAddress(prefix)}/${prefix.length} ${vrf}`
+  const declared = rules.flatMap(({ kind, targets, vrf = '' }) =>
+    kind === 'anycast' ? targets.map((target) => ({ prefix: parsePrefix(target)!, vrf })) : [],
+  )
+  const keys = new Set(declared.map(({ prefix, vrf }) => toNetworkKey(prefix, vrf)))
+  const lengths = [...new Set(declared.map(({ prefix }) => prefix.length))]
+  return (row) => {
+    const ip = keys.size > 0 ? parsePrefix(toBareAddress(row)) : undefined
+    const covering = ip ? lengths.flatMap((length) => (length <= ip.length ? { ...ip, length } : [])) : []
+    return covering.some(
+      (prefix) => keys.has(toNetworkKey(prefix, '')) || keys.has(toNetworkKey(prefix, row.vrf)),
+    )
+  }
+}
+
+function createDuplicateTest(
+  name: string,
+  isIpv6: boolean,
+  isDeclaredAnycast: (row: Row) => boolean,
+): CheckTest {
   const where = (row: Row) => toBareAddress(row).includes(':') === isIpv6 && !isLocallyScoped(row)
   return createIndexedRowTest(name, { table, toSubject, extraTables: [linkTable], where }, (snapshot) => {
     const owners = new Map<string, Owner[]>()
@@ -107,6 +130,7 @@ function createDuplicateTest(name: string, isIpv6: boolean): CheckTest {
     }
     return (row, hostname) => {
       const candidates = owners.get(toKey(row)) ?? []
+      if (candidates.length > 1 && isDeclaredAnycast(row)) return undefined
       const own = candidates.find((owner) => owner.row === row && owner.hostname === hostname)
       const anycastKey = own ? own.anycastKey : findAnycastKey(snapshot, hostname, row)
       const isAnycast = (owner: Owner) =>
@@ -119,6 +143,14 @@ function createDuplicateTest(name: string, isIpv6: boolean): CheckTest {
   })
 }
 
+function createTests(rules: readonly IntentRule[]): CheckTest[] {
+  const isDeclaredAnycast = createDeclaredAnycastMatcher(rules)
+  return [
+    createDuplicateTest('IPv4 Duplicate Address', false, isDeclaredAnycast),
+    createDuplicateTest('IPv6 Duplicate Address', true, isDeclaredAnycast),
+  ]
+}
+
 export const addressesCheck: CheckDefinition = {
   line: checkSpecs.addresses,
   reads: [table, linkTable, clagTable, lldpTable],
@@ -129,8 +161,6 @@ export const addressesCheck: CheckDefinition = {
     ['Failed Addresses', 'failedAddressCount', 'failedItems'],
   ],
   hasDisjointTests: true,
-  tests: [
-    createDuplicateTest('IPv4 Duplicate Address', false),
-    createDuplicateTest('IPv6 Duplicate Address', true),
-  ],
+  tests: createTests([]),
+  prepare: async ({ intent }) => ({ ...addressesCheck, tests: createTests(await intent()) }),
 }

@@ -2,6 +2,7 @@ import type { HistoryAccess } from '../../history/read/history-access.ts'
 import type { StoreReader } from '../../model/queries/store-reader.ts'
 import type { CheckSuppression } from '../../model/settings/check-suppression.ts'
 import type { CustomCheck } from '../../model/settings/custom-check.ts'
+import type { IntentRule } from '../../model/settings/intent.ts'
 import type { ExpectedCable } from '../../text/net/expected-cable.ts'
 
 /** The data that checks can read. The methods reject while their source is unavailable. */
@@ -12,5 +13,7 @@ export interface CheckSources {
   suppressions(): Promise<readonly CheckSuppression[]>
   /** The expected topology, or undefined if none is configured. */
   blueprint(): Promise<readonly ExpectedCable[] | undefined>
+  /** The rules that operators have declared; empty if there are none. */
+  intent(): Promise<readonly IntentRule[]>
   customChecks(): Promise<readonly CustomCheck[]>
 }

@@ -74,6 +74,28 @@ it('a blueprint added on one server is used by all', async () => {
   await waitForOutput('ts02', 'blueprint', /^No blueprint is configured/)
 })
 
+it('an intent added on one server is shown by all, and a faulty file changes nothing', async () => {
+  const file = join(cluster.folder, 'intent.yml')
+  const text = 'rules:\n  internet:\n    from: role=leaf\n    reach: 0.0.0.0/0\n'
+  writeFileSync(file, text)
+  expect(await ts('ts02', 'add', 'intent', file)).toMatchObject({
+    status: 0,
+    out: 'Saved the intent with 1 rule. To check it: netq check reachability\n',
+  })
+  writeFileSync(file, text.replace('/0', '/33'))
+  expect(await ts('ts02', 'add', 'intent', file)).toMatchObject({
+    status: 1,
+    err: expect.stringMatching(/intent\.yml, line 4: .*\nNothing was changed\.\n$/),
+  })
+  await waitForOutput('ts03', 'intent', new RegExp(`^${text}$`))
+  expect(await ts('ts03', 'del', 'intent')).toMatchObject({ status: 0 })
+  await waitForOutput('ts02', 'intent', /^No intent is declared/)
+  await until('both changes are in the audit log', async () => {
+    const { out } = await cluster.netq('ts01', 'show', 'audit', 'json')
+    return ['add intent', 'del intent'].every((command) => out.includes(command))
+  })
+})
+
 function write(path: string, text: string): void {
   mkdirSync(dirname(path), { recursive: true })
   writeFileSync(path, text)

@@ -182,7 +182,9 @@ export async function show(
   history = new LocalHistory('/nowhere', 'ts01'),
   suppressions: readonly CheckSuppression[] = [],
   servers: QueryDataSources['servers'] = async () => healthyCluster,
-  overrides: Partial<Pick<QueryDataSources, 'blueprint' | 'customChecks' | 'statistics' | 'samples'>> = {},
+  overrides: Partial<
+    Pick<QueryDataSources, 'blueprint' | 'intent' | 'customChecks' | 'statistics' | 'samples'>
+  > = {},
 ): Promise<SerializedQueryResult> {
   const result = await executeQuery(
     request,
@@ -226,6 +228,7 @@ export async function show(
           })),
       }),
       blueprint: async () => undefined,
+      intent: async () => [],
       customChecks: async () => [],
       statistics: new InfluxStore({ socket: '/nowhere', passwordFile: '/nowhere' }),
       samples: createFakeSamples(buildHealthySamples(at)),

@@ -72,6 +72,7 @@ it('no console command reads a file on the server', () => {
       .map(({ usage }) => usage),
   ).toEqual([
     'config ts add blueprint <file> [json]',
+    'config ts add intent <file> [json]',
     'config ts add certificate <file> key <key-file> [json]',
     'config ts restore <file> identity <identity-file> [yes] [json]',
     expect.stringMatching(/^config ts add notifier slack .* \[ca <file>\] \[json\]$/),

@@ -16,6 +16,7 @@ import { registerAuditSyslogRoutes } from '../../../src/server/api/settings/audi
 import { registerCheckInputRoutes } from '../../../src/server/api/settings/blueprint-and-custom-checks.ts'
 import { registerCertificateRoutes } from '../../../src/server/api/settings/certificate.ts'
 import { registerEnrollmentRoutes } from '../../../src/server/api/settings/enrollment.ts'
+import { registerIntentRoutes } from '../../../src/server/api/settings/intent.ts'
 import { registerLimitRoutes } from '../../../src/server/api/settings/limits.ts'
 import { registerNamedSettingRoutes } from '../../../src/server/api/settings/named-settings.ts'
 import { registerScalarSettingRoutes } from '../../../src/server/api/settings/scalar-settings.ts'
@@ -89,6 +90,7 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
   const modules = [registerNotifierRoutes, registerNamedSettingRoutes, registerEnrollmentRoutes]
   for (const addRoutes of [
     ...modules,
+    registerIntentRoutes,
     registerLimitRoutes,
     registerScalarSettingRoutes,
     registerAcknowledgmentRoutes,
@@ -252,6 +254,9 @@ function createSampleStore(now: number): object {
         { ...tableCheck, where: { type: ['swp'] }, must: { mtu: ['9216'] } },
         { name: 'sql', message: 'm', query: 'select hostname from link' },
       ]),
+    },
+    [keys.intent]: {
+      rules: JSON.stringify([{ name: 'a', kind: 'reach', sources: ['*'], targets: ['leaf01'], vrf: 'red' }]),
     },
     [keys.asking]: { leaf02: `${now} ${now} - ${digest} ${D}`, leaf03: `${now} ${now} - - -` },
     [keys.auditState]: {

@@ -1,9 +1,8 @@
 import type { FastifyInstance } from 'fastify'
-import type { CablingBlueprint } from '../../../config/cabling-blueprint.ts'
 import { ConfigError } from '../../../config/yaml-validation.ts'
 import { commandResults } from '../../../model/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
-import type { AddBlueprintRequest, JsonFlagRequest } from '../../../model/protocol/local-api.ts'
+import type { JsonFlagRequest, UploadFileRequest } from '../../../model/protocol/local-api.ts'
 import { MAX_CHECK_INPUT_CHARS } from '../../../model/protocol/setting-writes.ts'
 import type { CustomCheck } from '../../../model/settings/custom-check.ts'
 import type { Logger } from '../../../platform/log.ts'
@@ -22,7 +21,7 @@ import {
   replyWithCommandResults,
   writeSetting,
 } from '../core/forward-to-master.ts'
-import { parseBlueprintInWorker } from './blueprint-worker.ts'
+import { parseUpload } from './parse-worker.ts'
 
 /** How often the custom checks directory is read. */
 const POLL_INTERVAL_MS = 5000
@@ -34,8 +33,8 @@ export function registerCheckInputRoutes(
   publisher: CustomCheckPublisher,
 ): void {
   const bodyLimit = MAX_BLUEPRINT_UPLOAD_BYTES
-  server.post<{ Body: AddBlueprintRequest }>('/v1/blueprint/add', { bodyLimit }, async (request, reply) => {
-    const { cables, skippedPorts, warnings } = await parseBlueprintRequest(request.body ?? {})
+  server.post<{ Body: UploadFileRequest }>('/v1/blueprint/add', { bodyLimit }, async (request, reply) => {
+    const { cables, skippedPorts, warnings } = await parseUpload('blueprint', request.body ?? {})
     const text = JSON.stringify(cables)
     if (text.length > MAX_CHECK_INPUT_CHARS) throw new ApiError(apiErrors.create('large-blueprint'))
     await writeSetting(deps, 'named', { do: 'set-basis', name: BLUEPRINT_FIELD, text })
@@ -116,16 +115,6 @@ export class CustomCheckPublisher {
       for (const line of this.source.warnings) if (!this.warnings.includes(line)) this.log.warning(line)
       this.warnings = this.source.warnings
     }
-  }
-}
-
-async function parseBlueprintRequest({ file, text }: AddBlueprintRequest): Promise<CablingBlueprint> {
-  if (typeof text !== 'string') throw new ApiError(apiErrors.create('file-missing'))
-  try {
-    return await parseBlueprintInWorker(typeof file === 'string' ? file : 'the blueprint', text)
-  } catch (error) {
-    if (!(error instanceof ConfigError)) throw error
-    throw new ApiError(apiErrors.create('mistakes', { mistakes: error.lines }), { cause: error })
   }
 }
 

@@ -97,6 +97,7 @@ class Rig {
       history,
       suppressions: async () => this.suppressions,
       blueprint: async () => this.blueprint,
+      intent: async () => [],
       customChecks: async () => this.customChecks,
     } as unknown as QueryDataSources
     const ran: string[] = []

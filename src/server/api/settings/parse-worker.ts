@@ -1,36 +1,58 @@
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
-import type { CablingBlueprint } from '../../../config/cabling-blueprint.ts'
 import { ConfigError, type ConfigIssue } from '../../../config/yaml-validation.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import type { UploadFileRequest } from '../../../model/protocol/local-api.ts'
 import { BUNDLE_DIR } from '../../../platform/install-location.ts'
+import type { ParsedUpload, UploadKind } from './upload-parsers.ts'
 
 /** The time is below the 60 s for which the CLI waits. */
 const PARSE_LIMITS = { timeoutMs: 30_000, heapMiB: 512 }
 
+const ADVICE_BY_KIND: Readonly<Record<UploadKind, string>> = {
+  blueprint: 'remove everything but the links from the file',
+  intent: 'replace long lists with labels or prefixes',
+}
+
 /** Files are parsed one at a time, so that the memory limit holds for all requests together. */
 let queue: Promise<unknown> = Promise.resolve()
 
+/** Parses the file of a request. Throws an ApiError that lists its mistakes. */
+export async function parseUpload<K extends UploadKind>(
+  kind: K,
+  { file, text }: UploadFileRequest,
+): Promise<ParsedUpload<K>> {
+  if (typeof text !== 'string') throw new ApiError(apiErrors.create('file-missing'))
+  try {
+    return await parseInWorker(kind, typeof file === 'string' ? file : `the ${kind}`, text)
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error
+    throw new ApiError(apiErrors.create('mistakes', { mistakes: error.lines }), { cause: error })
+  }
+}
+
 /**
- * Parses a blueprint in a thread, because cts-auth also runs the failover logic and must not stall.
+ * Parses a file in a thread, because cts-auth also runs the failover logic and must not stall.
  * @throws ConfigError if the file is invalid or exceeds a limit
  */
-export function parseBlueprintInWorker(
+export function parseInWorker<K extends UploadKind>(
+  kind: K,
   path: string,
   text: string,
   { timeoutMs, heapMiB } = PARSE_LIMITS,
-): Promise<CablingBlueprint> {
+): Promise<ParsedUpload<K>> {
   const signal = AbortSignal.timeout(timeoutMs)
   const result = queue.then(async () => {
-    const worker = new Worker(join(BUNDLE_DIR, 'cts-blueprint-worker.js'), {
-      workerData: { path, text },
+    const worker = new Worker(join(BUNDLE_DIR, 'cts-parse-worker.js'), {
+      workerData: { kind, path, text },
       resourceLimits: { maxOldGenerationSizeMb: heapMiB },
     })
     // An error after the first outcome must not end the daemon.
     worker.on('error', () => {})
     try {
       const [reply] = (await once(worker, 'message', { signal })) as [
-        CablingBlueprint | { readonly issues: ConfigIssue[] },
+        ParsedUpload<K> | { readonly issues: ConfigIssue[] },
       ]
       if ('issues' in reply) throw new ConfigError(reply.issues)
       return reply
@@ -38,7 +60,7 @@ export function parseBlueprintInWorker(
       const { code } = error as NodeJS.ErrnoException
       if (code !== 'ABORT_ERR' && code !== 'ERR_WORKER_OUT_OF_MEMORY') throw error
       const limit = code === 'ABORT_ERR' ? `${timeoutMs / 1000} s` : `${heapMiB} MiB of memory`
-      const message = `parsing needs more than ${limit}; remove everything but the links from the file`
+      const message = `parsing needs more than ${limit}; ${ADVICE_BY_KIND[kind]}`
       throw new ConfigError([{ path, message }], { cause: error })
     } finally {
       await worker.terminate()

@@ -1,0 +1,139 @@
+import { z } from 'zod'
+import {
+  ConfigError,
+  createConfigIssue,
+  formatIssue,
+  parseYamlFile,
+  strictMappingSchema,
+  toConfigIssues,
+} from '../../../config/yaml-validation.ts'
+import { INTENT_RULE_KINDS, type IntentRule, MAX_INTENT_RULES } from '../../../model/settings/intent.ts'
+import { SETTING_NAME_PATTERN } from '../../../model/settings/named-setting.ts'
+import { normalizeHostname } from '../../../text/net/hostname.ts'
+import { findSelectorProblem, isLabelSelector } from '../../../text/net/node-selector.ts'
+import { clearHostBits, explainInvalidIp, parseTypedIp } from '../../../text/net/typed-address.ts'
+
+export interface IntentFile {
+  readonly rules: readonly IntentRule[]
+  /** The YAML tags that were ignored, one line each. */
+  readonly warnings: readonly string[]
+}
+
+const MAX_REPORTED_ISSUES = 100
+const MAX_QUOTED_CHARS = 60
+const EXAMPLE_RULE = '`web-to-db: {from: role=web, reach: role=db}`'
+const NAME_RULE = 'a rule name must be 1 to 64 letters, digits, dots, dashes or underscores'
+
+/**
+ * Parses and validates an intent file.
+ * @throws ConfigError with the line of each mistake
+ */
+export async function parseIntentFile(path: string, text: string): Promise<IntentFile> {
+  const file = await parseYamlFile(path, text, fileSchema)
+  const parsed = fileSchema.safeParse(file.value)
+  if (!parsed.success) {
+    const found = parsed.error.issues.slice(0, MAX_REPORTED_ISSUES)
+    const issues = found.flatMap((issue) => toConfigIssues(issue, file))
+    throw new ConfigError(issues.sort((a, b) => (a.line ?? 0) - (b.line ?? 0)))
+  }
+  // The schema's output lacks a key named `__proto__`.
+  const names = Object.keys(file.value.rules as object)
+  const invalid = names.filter((name) => !SETTING_NAME_PATTERN.test(name)).slice(0, MAX_REPORTED_ISSUES)
+  if (invalid.length > 0)
+    throw new ConfigError(invalid.map((name) => createConfigIssue(file, ['rules', name], NAME_RULE)))
+  if (names.length > MAX_INTENT_RULES)
+    throw new ConfigError([{ path, message: `has more than ${MAX_INTENT_RULES} rules` }])
+  const rules = Object.entries(parsed.data.rules).map(([name, rule]) => ({ name, ...rule }))
+  return { rules, warnings: file.warnings.map(formatIssue) }
+}
+
+type ParsedItem = { readonly item: string } | { readonly problem: string }
+
+const quote = (text: string) =>
+  `\`${text.length > MAX_QUOTED_CHARS ? `${text.slice(0, MAX_QUOTED_CHARS)}...` : text}\``
+
+function parseAddress(text: string): ParsedItem {
+  const ip = parseTypedIp(text)
+  if (!ip || ip.zone) {
+    const cause = explainInvalidIp(text) ?? 'write it like 10.0.0.1, 10.0.0.0/24 or 2001:db8::/32'
+    return { problem: `${quote(text)} is not an address or prefix: ${cause}` }
+  }
+  const { address, length } = ip
+  if (length === undefined || length === (address.includes(':') ? 128 : 32)) return { item: address }
+  const network = clearHostBits(address, length)
+  if (network === address) return { item: `${address}/${length}` }
+  return {
+    problem: `${quote(text)} is ambiguous: write ${address} for the address, or ${network}/${length} for the prefix`,
+  }
+}
+
+function parseEndpoint(text: string): ParsedItem {
+  if (isLabelSelector(text)) {
+    const problem = findSelectorProblem(text)
+    return problem ? { problem } : { item: text }
+  }
+  if (/[:/]|^\d+\.[\d.*? -]*$/.test(text)) return parseAddress(text)
+  if (/^(?!!)[\w.*?[\]!-]{1,253}$/.test(text) && normalizeHostname(text) !== '')
+    return { item: normalizeHostname(text) }
+  return { problem: `${quote(text)} is not a hostname, a glob, a label selector, an address or a prefix` }
+}
+
+/** Also accepts a list without brackets, except of label selectors, where it could mean "all" or "any". */
+function parseItems(written: string, parseItem: (text: string) => ParsedItem): ParsedItem[] {
+  const text = written.trim()
+  const words = parseTypedIp(text) ? [text] : text.split(/[\s,;]+/).filter((word) => word !== '')
+  if (words.length <= 1) return [parseItem(words[0] ?? '')]
+  if (!words.some(isLabelSelector)) return words.map(parseItem)
+  const advice = 'write role=leaf+site=ams for nodes with both labels, or [role=leaf, site=ams] for either'
+  return [{ problem: `${quote(text)} is ambiguous: without spaces, ${advice}` }]
+}
+
+function createListSchema(key: string, expected: string, parseItem: (text: string) => ParsedItem) {
+  const rule = `\`${key}\` must be ${expected}, or a list of those`
+  return z.union([z.string(), z.array(z.string()).min(1, rule)], rule).transform((written, context) => {
+    const items = [written].flat().flatMap((text, i) =>
+      parseItems(text, parseItem).flatMap((parsed) => {
+        if ('item' in parsed) return parsed.item
+        context.addIssue({ code: 'custom', path: Array.isArray(written) ? [i] : [], message: parsed.problem })
+        return []
+      }),
+    )
+    return [...new Set(items)]
+  })
+}
+
+const createEndpointsSchema = (key: string) =>
+  createListSchema(key, 'a hostname, a glob, a label selector, an address or a prefix', parseEndpoint)
+
+const VRF_RULE = '`vrf` must be the name of one VRF'
+
+const ruleSchema = strictMappingSchema(
+  z,
+  {
+    from: createEndpointsSchema('from').optional(),
+    reach: createEndpointsSchema('reach').optional(),
+    never: createEndpointsSchema('never').optional(),
+    anycast: createListSchema('anycast', 'an address or a prefix', parseAddress).optional(),
+    vrf: z
+      .string(VRF_RULE)
+      .trim()
+      .regex(/^[\w.:@+-]{1,64}$/, VRF_RULE)
+      .optional(),
+  },
+  `a rule must have keys below its name, as in ${EXAMPLE_RULE}`,
+).transform((rule, context): Omit<IntentRule, 'name'> => {
+  const reject = (message: string, ...path: string[]) => {
+    context.addIssue({ code: 'custom', path, message })
+    return z.NEVER
+  }
+  const [kind, second] = INTENT_RULE_KINDS.filter((key) => rule[key] !== undefined)
+  if (!kind) return reject('the rule needs `reach`, `never` or `anycast`')
+  if (second) return reject(`a rule cannot have both \`${kind}\` and \`${second}\`: write two rules`, second)
+  if (kind === 'anycast' && rule.from) return reject('an `anycast` rule has no `from`: remove it', 'from')
+  if (kind !== 'anycast' && !rule.from) return reject("the rule needs `from`; for all nodes, write from: '*'")
+  return { kind, sources: rule.from ?? [], targets: rule[kind]!, ...(rule.vrf && { vrf: rule.vrf }) }
+})
+
+const FILE_RULE = `expected \`rules:\`, and below it named rules such as ${EXAMPLE_RULE}`
+
+const fileSchema = strictMappingSchema(z, { rules: z.record(z.string(), ruleSchema, FILE_RULE) }, FILE_RULE)
