@@ -63,8 +63,9 @@ export const alerts: Bench = {
       await server.start()
       const clos = new Clos()
       report.note(`${await seedStore(server, clos.generateTables())} rows of 1,000 nodes`)
-      const writer = new RowWriter(await connectToStore(server))
-      const source = new CheckSource(server.paths, createLog('notifier', 'warning'))
+      const store = await connectToStore(server)
+      const writer = new RowWriter(store)
+      const source = new CheckSource(server.paths, createLog('notifier', 'warning'), async () => store)
       try {
         await finishStartup(server, report)
         const leaves = clos.leaves.map(({ name }) => name)

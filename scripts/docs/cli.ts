@@ -103,6 +103,12 @@ const SECTIONS: readonly Section[] = [
       [notifications guide](../guides/notifications.md).`,
   },
   {
+    title: 'Baseline',
+    pattern: /^config ts (accept loss|learn baseline)/,
+    intro: `The baseline is what has worked, and so is expected by \`netq check reachability\`. These commands run
+      on any telemetry server, as root or a member of the netq group, and the master carries them out.`,
+  },
+  {
     title: 'Cluster',
     pattern: /^config ts (\w+ (server|history)|check|cancel|rotate key|step-down|reset-cluster) /,
     intro: `Run these commands on a telemetry server. Changes require root or membership in the \`netq\` group.

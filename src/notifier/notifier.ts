@@ -70,7 +70,7 @@ export class Notifier {
       record: (records) => this.pendingRecords.add(records),
       flushStore: () => this.flushStore(),
     })
-    const checks = new CheckSource(deps.paths, deps.log)
+    const checks = new CheckSource(deps.paths, deps.log, () => this.local.connectForAlerts())
     this.alerts = new AlertEngine({
       log: deps.log,
       sources: [checks, new ThresholdSource(deps.paths, deps.log)],

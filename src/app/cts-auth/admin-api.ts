@@ -11,6 +11,7 @@ import { writeSetting } from '../../server/api/core/forward-to-master.ts'
 import { createAdminApi } from '../../server/api/routes.ts'
 import { registerAcknowledgmentRoutes } from '../../server/api/settings/alert-acknowledgment.ts'
 import { registerAuditSyslogRoutes } from '../../server/api/settings/audit-syslog.ts'
+import { registerBaselineRoutes } from '../../server/api/settings/baseline.ts'
 import {
   CustomCheckPublisher,
   registerCheckInputRoutes,
@@ -132,6 +133,7 @@ function registerSettingsRoutes(
   registerScalarSettingRoutes(api, settingsDeps)
   const resolvePerson = callers.resolvePerson.bind(callers)
   registerAcknowledgmentRoutes(api, { ...settingsDeps, audit, resolvePerson })
+  registerBaselineRoutes(api, { ...settingsDeps, paths, log })
   registerAuditSyslogRoutes(api, settingsDeps)
   return { tokenUse, customChecks }
 }

@@ -6,6 +6,7 @@ import { listenOnServerAddress } from '../../platform/net/server-addresses.ts'
 import { handleRestoreStagingRequest } from '../../server/api/cluster/remote-restore-staging.ts'
 import { writeSettingLocally } from '../../server/api/core/forward-to-master.ts'
 import { listLocalClients } from '../../server/api/security/server-clients.ts'
+import { editBaselineLocally } from '../../server/api/settings/baseline.ts'
 import { removeHostsLocally } from '../../server/api/settings/decommission.ts'
 import { createPeerServer } from '../../server/peers/server.ts'
 import { openStatsStore } from '../../stats/backend.ts'
@@ -63,6 +64,10 @@ export async function servePeers(
     writeSetting: async (kind, edit) => {
       state.requireMember()
       return writeSettingLocally({ local, controller, flusher }, kind, edit)
+    },
+    editBaseline: async (command) => {
+      state.requireMember()
+      return editBaselineLocally({ paths, log, local, controller, flusher }, command)
     },
     listClients: () => {
       state.requireMember()

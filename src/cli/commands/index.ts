@@ -14,6 +14,7 @@ import { printHelp, printHelpList, printVerboseHelp } from '../parse/help.ts'
 import { alertCommands } from './alerts.ts'
 import { auditCommands } from './audit.ts'
 import { backupEncryptionCommands } from './backup-encryption.ts'
+import { baselineCommands } from './baseline.ts'
 import { certificateCommands } from './certificate.ts'
 import { clusterCommands } from './cluster.ts'
 import { settingCommands } from './cluster-settings.ts'
@@ -60,6 +61,7 @@ const buildDaemonCommands = (tables: readonly Table[]) => [
     notifierCommands,
     ...SCALAR_SETTINGS.map(toScalarSettingCommands),
     alertCommands,
+    baselineCommands,
     auditCommands,
   ].flatMap(toAdminCommands),
 ]

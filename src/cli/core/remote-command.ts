@@ -279,6 +279,8 @@ const VERIFY_COMMANDS: Readonly<Record<string, string>> = {
   'config ts accept agent': 'config ts show enrollment',
   'config ts add enrollment-token': 'config ts show enrollment',
   'config ts del enrollment-token': 'config ts show enrollment',
+  'config ts accept loss': 'check reachability',
+  'config ts learn baseline': 'check reachability',
   'config ts harden': 'config ts show security',
   'config ts restore': 'config ts show backups',
   // Matches `config ts (start|stop|status|restart) notifier`.

@@ -1,4 +1,5 @@
-import { SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
+import { OBSERVED_TABLES } from '../../model/events/system-events.ts'
+import { BASELINE_SERIES } from '../../model/protocol/baseline.ts'
 import { parseLogEntry, parseStoredRowText, type RawStreamEntry } from '../../model/protocol/batch.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
@@ -31,7 +32,8 @@ export async function readBaselineRows({ redis, keys }: StoreHandle, db: History
   for (const host of hosts) {
     const previousTables = new Set(previousByHost.get(host)?.map(({ table }) => table))
     for (const table of RECORDED_TABLES) {
-      const isObserved = SERVER_WRITTEN_TABLES.includes(table)
+      if (table === BASELINE_SERIES.table) continue
+      const isObserved = OBSERVED_TABLES.includes(table)
       const observedRows = observed.get(host)?.filter((entry) => entry.table === table) ?? []
       const base = isObserved
         ? new Map(observedRows.map(({ key, stored }) => [key, stored]))
@@ -41,6 +43,7 @@ export async function readBaselineRows({ redis, keys }: StoreHandle, db: History
         chunks.push({ host, table, ms: 0, bytes: encodeChunk({ base, changes: [] }) })
     }
   }
+  chunks.push(...(await readLearnedBaseline({ redis, keys }, db)))
   const [last] = (await redis.xrevrange(keys.log, '+', '-', 'COUNT', 1)) as RawStreamEntry[]
   const heartbeatMs = Number((await redis.hget(keys.cluster, 'marker-time')) ?? 0)
   const startMs = Math.max(heartbeatMs, last ? parseEntryTime(last[0]) : 0)
@@ -51,6 +54,19 @@ export async function readBaselineRows({ redis, keys }: StoreHandle, db: History
     newest: raw ? parseLogEntry(raw) : undefined,
     replid,
   }
+}
+
+/** Reads what netq expects to work. A single command reads it, so that all rows are of one revision. */
+async function readLearnedBaseline({ redis, keys }: StoreHandle, db: HistoryDb): Promise<EncodedChunk[]> {
+  const { host, table } = BASELINE_SERIES
+  const rows = Object.entries(await redis.hgetall(keys.baseline))
+  const base = new Map(rows.map(([key, row]) => [key, { taken: 0, changed: 0, row }]))
+  const wasRecorded = () =>
+    db.listTables(host).includes(table) ||
+    db.readTableEntries(host, table, Number.MAX_SAFE_INTEGER).length > 0
+  return base.size > 0 || wasRecorded()
+    ? [{ host, table, ms: 0, bytes: encodeChunk({ base, changes: [] }) }]
+    : []
 }
 
 /** Groups the servers' latest observations of agents and servers by host. They have no timestamps. */

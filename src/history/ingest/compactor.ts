@@ -64,7 +64,7 @@ function appendChanges(db: HistoryDb, host: string, table: string, changes: read
   let isNew = !latest
   let rest = changes
   while (rest.length > 0) {
-    const fitting = rest.slice(0, countFitting(chunk, rest))
+    const fitting = rest.slice(0, countFitting(chunk, rest) || countReplayed(db, host, table, rest))
     if (fitting.length > 0) {
       chunk = { base: chunk.base, changes: [...chunk.changes, ...fitting] }
       const bytes = encodeChunk(chunk)
@@ -88,6 +88,15 @@ function countFitting({ base, changes }: HistoryChunk, pending: readonly RowChan
     return chars < 0
   })
   return end === -1 ? Math.min(maxChanges, pending.length) : Math.max(end, changes.length === 0 ? 1 : 0)
+}
+
+/**
+ * Returns how many pending changes precede the newest chunk: a snapshot is followed by the entries that were
+ * logged while it was read. A chunk of their own would sort before the snapshot, and hide later changes.
+ */
+function countReplayed(db: HistoryDb, host: string, table: string, pending: readonly RowChange[]): number {
+  const end = pending.findIndex(({ at }) => !db.hasChunkAfter(host, table, at))
+  return end === -1 ? pending.length : end
 }
 
 function countChars(rows: Iterable<{ readonly row?: string }>): number {

@@ -80,7 +80,11 @@ export function pruneBefore(db: HistoryDb, cutoff: number, host?: string): numbe
   // Remove decommissioned hosts entirely, so that fake hostnames do not accumulate.
   const removedHostsSql =
     "select host from agent where record = '' and ms < ? and not exists (select 1 from agent as next where next.host = agent.host and next.ms > agent.ms)"
-  chunks += db.sql.run(`delete from piece where host in (${removedHostsSql})`, cutoff)
+  // The cluster's own rows stay, even if an agent had the hostname under which they are recorded.
+  chunks += db.sql.run(
+    `delete from piece where host in (${removedHostsSql}) and tbl not in ('cluster', 'baseline')`,
+    cutoff,
+  )
   db.sql.run(`delete from agent where host in (${removedHostsSql})`, cutoff)
   db.sql.run('delete from gap where until < ?', cutoff)
   db.metadata.setCorruptRanges(db.metadata.readCorruptRanges().filter(({ until }) => until >= cutoff))

@@ -1,6 +1,7 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../model/events/system-events.ts'
-import type { BaselineRows } from '../../model/protocol/baseline.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { BASELINE_SERIES, type BaselineRows } from '../../model/protocol/baseline.ts'
 import type {
   AgentRecord,
   AlertOverview,
@@ -127,17 +128,22 @@ export class PointInTimeReader implements StoreReader {
     return { alerts: parseAlertRows(this.readClusterRows()) }
   }
 
+  /** Rejects if the history has lost it, because an empty baseline would hide every loss. */
   async baseline(): Promise<BaselineRows> {
-    return new Map(
-      [...readStateAt(this.db, 'cluster', 'baseline', this.at)].map(([key, { row }]) => [key, row]),
-    )
+    const { db, at } = this
+    const { host, table } = BASELINE_SERIES
+    const rows = new Map(this.readClusterRows(table))
+    const since = db.metadata.readRetentionStart(host)(table)
+    if (rows.size === 0 && since > at && db.hasChunkAfter(host, table, at, since))
+      throw new ApiError(apiErrors.create('baseline-pruned', { since: formatIsoSeconds(since) }))
+    return rows
   }
 
-  private readClusterRows(): [key: string, row: string][] {
+  private readClusterRows(name = 'cluster'): [key: string, row: string][] {
     // These rows belong to no agent, so the corruption cannot be reported as an unreadable table.
-    if (this.db.metadata.readCorruptRangesAt(this.at).some(({ table }) => table === 'cluster'))
+    if (this.db.metadata.readCorruptRangesAt(this.at).some(({ table }) => table === name))
       throw new CorruptChunkError()
-    return [...readStateAt(this.db, 'cluster', 'cluster', this.at)].map(([key, { row }]) => [key, row])
+    return [...readStateAt(this.db, 'cluster', name, this.at)].map(([key, { row }]) => [key, row])
   }
 
   async statsEnd(): Promise<undefined> {

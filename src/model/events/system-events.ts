@@ -10,6 +10,7 @@ import { formatWriteGap } from '../../text/format/failover-write-gap.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { parseMasterChangeCause } from '../messages/failover-causes.ts'
 import { decodeStatusCode, type ServerStatus, toStatusSeverity } from '../messages/server-status.ts'
+import { BASELINE_SERIES } from '../protocol/baseline.ts'
 import type { ValidationResult, ValidationStatus } from '../settings/scheduled-validation.ts'
 
 /*
@@ -55,7 +56,10 @@ export interface KeyedRowChange extends TableChange {
   readonly key: string
 }
 
-export const SERVER_WRITTEN_TABLES: readonly string[] = ['agent', 'cluster']
+/** The servers' observations of the agents and of each other. Their changes are events. */
+export const OBSERVED_TABLES: readonly string[] = ['agent', 'cluster']
+
+export const SERVER_WRITTEN_TABLES: readonly string[] = [...OBSERVED_TABLES, BASELINE_SERIES.table]
 
 /**
  * Checks that a log entry may change a table: servers write only their own tables, and agents only the

@@ -106,6 +106,23 @@ export const commandResults = defineCatalog({
   'alert-notifications-off': fixedMessage(
     'Alert notifications are off. Integrations get each network event. To list the alerts: netq show alerts',
   ),
+  'loss-accepted': defineMessage(
+    { id: safeTextSchema, hostname: safeTextSchema, reason: safeTextSchema },
+    (f) => `Accepted loss ${f.id} of ${f.hostname}: ${f.reason}`,
+  ),
+  'losses-accepted': defineMessage(
+    { count: numberFactSchema, unlisted: numberFactSchema },
+    (f) =>
+      `Accepted ${pluralize(f.count, 'loss', 'losses')}${f.unlisted > 0 ? ` (${f.unlisted} not listed)` : ''}. What was lost is no longer expected, until it works again.`,
+  ),
+  'no-losses': fixedMessage(
+    'There is no loss to accept. Nothing was changed. Only the failures of netq check reachability that have a loss ID can be accepted.',
+  ),
+  'baseline-learned': defineMessage(
+    { destinations: numberFactSchema },
+    (f) =>
+      `Everything that works now is expected to keep working. The baseline has ${pluralize(f.destinations, 'destination')}.`,
+  ),
   'probes-on': fixedMessage(
     'Probes are on. Agents start at their next heartbeat, within 30 s by default. To see the results: netq show probes',
   ),

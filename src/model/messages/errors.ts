@@ -100,6 +100,9 @@ const badRequest = {
     { maxChars: numberFactSchema },
     (f) => `A comment must be text of at most ${f.maxChars} characters. Nothing was changed.`,
   ),
+  'bad-loss-id': fixedMessage(
+    'A loss ID has 6 hexadecimal digits, as listed by netq check reachability. Nothing was changed.',
+  ),
   'bad-probes': fixedMessage('The probes setting must be on or off. Nothing was changed.'),
   'bad-setting': defineMessage(
     { setting: safeTextSchema, known: textListSchema },
@@ -216,6 +219,11 @@ const badRequest = {
     (f) =>
       `No history for ${f.time}: ${f.since === undefined ? 'this server has only just started recording history' : `history on this server starts at ${f.since}`}`,
   ),
+  'baseline-pruned': defineMessage(
+    { since: safeTextSchema },
+    (f) =>
+      `What was expected to work before ${f.since} is unknown: this server pruned that part of the history at its size limit. Query a later time, or another server`,
+  ),
   'no-test': defineMessage(
     { test: safeTextSchema, tests: textListSchema },
     (f) => `Unknown test ${f.test}. Available tests: ${f.tests.join(', ')}`,
@@ -310,6 +318,11 @@ const notFound = {
     { id: safeNameSchema },
     (f) =>
       `Alert ${f.id} does not exist, or was resolved a while ago. Nothing was changed. To list the open alerts: netq show alerts`,
+  ),
+  'no-loss': defineMessage(
+    { id: safeNameSchema },
+    (f) =>
+      `No current loss has the ID ${f.id}. Nothing was changed. To list the losses: netq check reachability`,
   ),
   'no-audit-syslog': fixedMessage('The audit log is not forwarded. Nothing was changed.'),
   'no-question': defineMessage(
@@ -427,6 +440,11 @@ const conflicts = {
     (f) =>
       `This setting is not supported by the release on ${f.servers.join(', ')}. Nothing was changed. Upgrade all servers first.`,
   ),
+  'baseline-unsupported': defineMessage(
+    { server: safeNameSchema },
+    (f) =>
+      `The master, ${f.server}, runs a release of netq that has no baseline. Nothing was changed. Upgrade it first.`,
+  ),
   'token-taken': duplicateSetting('API token', 'tokens', 'api-token'),
   'many-tokens': tooManySettings('API tokens', 'api-token'),
   'moment-taken': defineMessage(
@@ -500,6 +518,11 @@ const unavailable = {
     { why: safeTextSchema },
     (f) =>
       `The master is not accepting writes: ${f.why}. Nothing was changed. For details: netq config ts check`,
+  ),
+  'baseline-not-edited': defineMessage(
+    { problem: safeTextSchema },
+    (f) =>
+      `Cannot change the baseline: ${stripPeriod(f.problem)}. Nothing was changed. Try again, and if it fails again, run: netq config ts check`,
   ),
   'not-restored': defineMessage(
     { problem: safeTextSchema },

@@ -6,6 +6,9 @@
 /** The key of the row that changes with every edit. */
 export const BASELINE_REVISION_KEY = 'revision'
 
+/** The host and table under which the change log and the history hold the rows. */
+export const BASELINE_SERIES = { host: 'cluster', table: 'baseline' } as const
+
 /** JSON objects as text, by key. Empty before anything was learned. */
 export type BaselineRows = ReadonlyMap<string, string>
 

@@ -27,10 +27,12 @@ export const PROTOCOL_VERSIONS = {
   accessControl: 6,
   /** Release 0.2.0. Alerts, threshold rules, the Alertmanager channel and a CA file per channel. */
   alerts: 7,
+  /** Release 0.3.0. The master learns the baseline, and edits it on request (`/v1/baseline`). */
+  baseline: 8,
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.alerts
+export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.baseline
 
 /**
  * Returns the protocol version of a server, a store or an agent.

@@ -11,6 +11,8 @@ import { BackgroundLoop, untilAborted } from '../../platform/daemon/background-l
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import { callDaemon } from '../../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
+import type { StoreHandle } from '../../store/client/local-connection.ts'
+import { BaselineWriter } from './baseline-writer.ts'
 import { CheckConditions } from './check-conditions.ts'
 
 /** This also debounces: the changes of one interval cause one run. */
@@ -34,6 +36,7 @@ export class CheckSource implements ConditionSource {
   readonly name = 'check'
   private readonly paths: InstallPaths
   private readonly log: Logger
+  private readonly baseline: BaselineWriter
   private loop: BackgroundLoop | undefined
   private conditions = new CheckConditions([])
   private results: readonly ContinuousCheckResult[] = []
@@ -45,8 +48,10 @@ export class CheckSource implements ConditionSource {
   private pollStartedAt: number | undefined
   private causeSearch: Promise<unknown> = Promise.resolve()
 
-  constructor(paths: InstallPaths, log: Logger) {
+  /** @param connect returns a connection to the local Redis that may write the baseline */
+  constructor(paths: InstallPaths, log: Logger, connect: () => Promise<StoreHandle>) {
     this.paths = paths
+    this.baseline = new BaselineWriter(connect, log)
     this.log = log
   }
 
@@ -59,6 +64,7 @@ export class CheckSource implements ConditionSource {
   async stop(): Promise<void> {
     await this.loop?.stop()
     this.loop = undefined
+    this.baseline.reset()
     this.conditions = new CheckConditions([])
     this.results = []
     this.problem = undefined
@@ -75,7 +81,7 @@ export class CheckSource implements ConditionSource {
   getProblem(): string | undefined {
     const isLate = this.pollStartedAt !== undefined && performance.now() - this.pollStartedAt > LATE_POLL_MS
     const delay = isLate ? `the checks have given no result for over ${LATE_POLL_MS / 1000} s` : undefined
-    return this.problem ?? delay ?? this.conditions.describePartialTests()
+    return this.problem ?? delay ?? this.baseline.problem ?? this.conditions.describePartialTests()
   }
 
   /** Returns the latest result of each check that applies to the network. */
@@ -117,6 +123,7 @@ export class CheckSource implements ConditionSource {
       if (!progress) return 0
       this.conditions.update(progress)
       this.results = progress.results
+      await this.baseline.save(progress.baselineEdit)
       this.startupMs = progress.hasMore ? this.startupMs + performance.now() - startedAt : 0
       if (progress.hasMore) return 0
       if (this.problem !== undefined) this.log.info('continuous checks: recovered')

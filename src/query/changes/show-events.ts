@@ -1,7 +1,7 @@
 import type { RowTransition } from '../../history/read/change-scan.ts'
 import { changeToEvent, type EventWithoutId } from '../../model/events/events.ts'
 import { SEVERITIES } from '../../model/events/notifications.ts'
-import { SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
+import { OBSERVED_TABLES } from '../../model/events/system-events.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { EVENT_TYPES } from '../../tables/core/table.ts'
 import { tables } from '../../tables/index.ts'
@@ -35,7 +35,7 @@ export const showEventsHandler = defineQuery(
   async (params, sources, now) => {
     const select = createEventSelector(params)
     const scan = await scanHistory(EVENT_SOURCE_TABLES, params, sources, now, select, {
-      serverTables: SERVER_WRITTEN_TABLES,
+      serverTables: OBSERVED_TABLES,
     })
     const { items, count, isTruncated, warnings } = scan
     const formatWhen = (time: number) =>

@@ -65,6 +65,8 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   '/v1/enrolment/tokens/add': 'netq config ts add enrollment-token',
   '/v1/enrolment/tokens/delete': 'netq config ts del enrollment-token',
   '/v1/backup': 'netq config ts backup',
+  '/v1/baseline/accept': 'netq config ts accept loss',
+  '/v1/baseline/learn': 'netq config ts learn baseline',
   '/v1/blueprint/add': 'netq config ts add blueprint',
   '/v1/blueprint/delete': 'netq config ts del blueprint',
   '/v1/intent/add': 'netq config ts add intent',

@@ -5,6 +5,14 @@ import { PinnedHttpsClient, readResponseBody } from '../../http/pinned-client.ts
 import type { ClusterMembership, PeerPollResult, ServerReport } from '../../model/cluster/server-report.ts'
 import { unreachableReasons } from '../../model/messages/unreachable-reasons.ts'
 import {
+  BASELINE_PEER_PATH,
+  BASELINE_QUERY_TIMEOUT_MS,
+  type BaselineCommand,
+  type BaselineOutcome,
+  baselineOutcomeSchema,
+  MAX_BASELINE_RESPONSE_BYTES,
+} from '../../model/protocol/baseline-commands.ts'
+import {
   type DecommissionPeerRequest,
   type DecommissionPeerResponse,
   type HistoryPeerRequest,
@@ -303,6 +311,18 @@ export class PeerClient {
       timeoutMs: DECOMMISSION_TIMEOUT_MS,
       schema: peerResponseSchemas.decommission,
       description: 'decommission response',
+    })
+  }
+
+  /** Accepts losses, or learns the baseline, on the master `ip`. */
+  async editBaseline(ip: string, body: BaselineCommand): Promise<BaselineOutcome> {
+    return this.request(ip, {
+      path: BASELINE_PEER_PATH,
+      body,
+      timeoutMs: BASELINE_QUERY_TIMEOUT_MS + SETTING_TIMEOUT_MS,
+      maxBytes: MAX_BASELINE_RESPONSE_BYTES,
+      schema: baselineOutcomeSchema,
+      description: 'baseline response',
     })
   }
 

@@ -14,6 +14,12 @@ import { errorToProblem, validateRequest } from '../../model/messages/error-http
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { createProblem, PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../../model/messages/problem.ts'
 import {
+  BASELINE_PEER_PATH,
+  type BaselineCommand,
+  type BaselineOutcome,
+  baselineCommandSchema,
+} from '../../model/protocol/baseline-commands.ts'
+import {
   type DecommissionPeerRequest,
   type DecommissionPeerResponse,
   type HistoryPeerRequest,
@@ -89,6 +95,8 @@ export interface PeerHandlers {
   decommission(removal: DecommissionPeerRequest): Promise<DecommissionPeerResponse>
   /** Master only: changes a replicated setting. */
   writeSetting(kind: SettingKind, edit: SettingEdit<SettingKind>): Promise<SettingWriteResult<SettingKind>>
+  /** Master only: accepts losses, or learns the baseline. */
+  editBaseline(command: BaselineCommand): Promise<BaselineOutcome>
   /** Reads interface statistics from the local InfluxDB. */
   stats(request: z.infer<typeof peerRequestSchemas.stats>): Promise<object>
   /** Reads from the local netq-history. */
@@ -194,6 +202,7 @@ export function createPeerServer(
     const { path, request, bodyLimit } = SETTING_WRITE_RPCS[kind]
     post<SettingEdit<SettingKind>>(path, request, (edit) => handlers.writeSetting(kind, edit), bodyLimit)
   }
+  post(BASELINE_PEER_PATH, baselineCommandSchema, (body) => handlers.editBaseline(body))
   post('/v1/stats', schemas.stats, (body) => handlers.stats(body))
   post('/v1/past', schemas.past, (body) => handlers.readHistory(body))
   server.get(SERVER_CLIENTS_PATH, () => handlers.listClients())

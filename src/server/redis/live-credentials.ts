@@ -7,6 +7,7 @@ import {
   SENTINEL_MASTER_NAME,
   SENTINEL_USER,
 } from '../../store/client/constants.ts'
+import { buildStoreKeys } from '../../store/client/keys.ts'
 import { buildDefaultUserAcl, listPasswordHashes } from './acl.ts'
 
 /* Reads and changes the credentials of a running Redis or Sentinel. */
@@ -61,6 +62,10 @@ async function planRedisChanges(admin: Redis, secrets: ClusterSecrets): Promise<
   // Releases before 0.3.0 denied Sentinel this command (see acl.ts).
   if ((await readUser(admin, SENTINEL_USER)).commands?.includes('+failover') === false)
     commands.push(['ACL', 'SETUSER', SENTINEL_USER, '+failover'])
+  // They also had no baseline for the notifier to write.
+  const baselineKey = `~${buildStoreKeys(secrets.prefix).baseline}`
+  if ((await readUser(admin, NOTIFIER_USER)).keys?.includes(baselineKey) === false)
+    commands.push(['ACL', 'SETUSER', NOTIFIER_USER, baselineKey])
   return commands
 }
 

@@ -7,6 +7,7 @@ import admission from '../lua/admission.lua'
 import agents from '../lua/agent-sessions.lua'
 import alerts from '../lua/alerts.lua'
 import audit from '../lua/audit.lua'
+import baseline from '../lua/baseline.lua'
 import batch from '../lua/batch.lua'
 import batchParse from '../lua/batch-parse.lua'
 import cluster from '../lua/cluster.lua'
@@ -30,7 +31,7 @@ const toBlock = (source: string) => `do\n${source}\nend`
 const LUA_MODULES = [
   ...[prelude, admission, limits, agents, samples, batchParse, tableState],
   ...[toBlock(batch), toBlock(cluster), migrateHostnames, audit, toBlock(restore), notifier],
-  ...[alerts, settings, decommission, enrollment, probes].map(toBlock),
+  ...[alerts, baseline, settings, decommission, enrollment, probes].map(toBlock),
 ]
 
 /** Builds the source of the Redis function library for a cluster's key prefix. */

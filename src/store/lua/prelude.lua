@@ -60,6 +60,7 @@
 |                          |        | last                  | the heartbeat before it
 | CONTROL roles            | HASH   | <ip>                  | "<role> <since>"
 | CONTROL observed         | HASH   | <table> <host> <key>  | the servers' latest observation; tabs in the field
+| CONTROL baseline         | HASH   | revision <row key>    | what is expected to work, as JSON (netq_baseline)
 | CONTROL alerting         | HASH   | revision next-id      | the alert engine's checkpoint (netq_alerts)
 |                          |        | cursor status         | its position in the log, and its status as JSON
 | CONTROL alert-conditions | HASH   | <source> <key>        | a member of an open alert, as JSON

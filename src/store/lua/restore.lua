@@ -49,6 +49,8 @@ local function swap(id, name)
   end
   keep_alerts()
   call('UNLINK', CONTROL .. 'observed')
+  -- A backup without a baseline keeps the current one: learning anew would accept every loss.
+  if call('EXISTS', STAGED .. 'c:baseline') == 1 then call('UNLINK', CONTROL .. 'baseline') end
   -- Restoring a token that has since been deleted would grant access again. Pending agents will retry.
   for _, name in ipairs({ 'c:tokens', 'c:enrolment', 'c:enrolment-tokens', 'd:asking', 'd:asking-n' }) do
     call('UNLINK', STAGED .. name)

@@ -125,7 +125,7 @@ const WRITERS = {
 } as Writers<SettingKind>
 
 /** A new master has the library of its predecessor until its control loop replaces it. */
-function explainMissingFunction(error: Error): never {
+export function explainMissingFunction(error: Error): never {
   if (!error.message.includes('Function not found')) throw error
   throw new Error(
     'the master has not loaded its Redis functions yet. Nothing was changed. Try again in a few seconds',

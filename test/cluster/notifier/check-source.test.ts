@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { createLabAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import { CheckSource } from '../../../src/notifier/checks/check-source.ts'
+import { NotifierRedisConnections } from '../../../src/notifier/store/notifier-store.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
 import type { Row, Table } from '../../../src/tables/core/table.ts'
@@ -47,7 +48,11 @@ test('follows a fault and its repair through netqd, and clears nothing while net
   await server.start()
   const setMtu = startNode(cluster, 'leaf01', 'spine01')
   startNode(cluster, 'spine01', 'leaf01')
-  const source = new CheckSource(server.paths, createLog('notifier', 'error'))
+  const connections = new NotifierRedisConnections(server.paths)
+  onTestFinished(() => connections.close())
+  const source = new CheckSource(server.paths, createLog('notifier', 'error'), () =>
+    connections.connectForAlerts(),
+  )
   source.start([])
   onTestFinished(() => source.stop())
   const getMtuResult = () => source.listResults().find(({ check }) => check === 'mtu')

@@ -9,11 +9,13 @@ import { CheckSource } from '../../../src/notifier/checks/check-source.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 
-test('reports a late poll and an incomplete test as problems, for as long as they last', async () => {
+test('reports a late poll, an incomplete test and an unsaved baseline as problems, for as long as they last', async () => {
   const root = mkdtempSync(join(tmpdir(), 'check-source-'))
   const netqdSocket = join(root, 'netqd.sock')
   const fakeNetqd = createServer().listen(netqdSocket)
-  const source = new CheckSource({ ...resolvePaths(root), netqdSocket }, createLog('notifier', 'error'))
+  const source = new CheckSource({ ...resolvePaths(root), netqdSocket }, createLog('notifier', 'error'), () =>
+    Promise.reject(new Error('Redis is down')),
+  )
   const clock = vi.spyOn(performance, 'now').mockReturnValue(0)
   onTestFinished(async () => {
     clock.mockRestore()
@@ -22,10 +24,10 @@ test('reports a late poll and an incomplete test as problems, for as long as the
     rmSync(root, { recursive: true })
   })
   const awaitPoll = async () => (await once(fakeNetqd, 'request'))[1] as ServerResponse
-  const answer = (poll: ServerResponse, isPartial: boolean) => {
+  const answer = (poll: ServerResponse, isPartial: boolean, extra: Partial<CheckProgress> = {}) => {
     const report = { id: 'bgp\tPolicy', conditions: [], unknownHosts: [], undecided: [], isPartial }
     const progress: CheckProgress = { testIds: [report.id], reports: [report], results: [], hasMore: true }
-    poll.setHeader('content-type', 'application/json').end(JSON.stringify(progress))
+    poll.setHeader('content-type', 'application/json').end(JSON.stringify({ ...progress, ...extra }))
     return awaitPoll()
   }
   await once(fakeNetqd, 'listening')
@@ -36,6 +38,9 @@ test('reports a late poll and an incomplete test as problems, for as long as the
   expect(source.getProblem()).toBe('the checks have given no result for over 30 s')
   const second = await answer(first, true)
   expect(source.getProblem()).toMatch(/ran out of time .*: bgp: Policy$/)
-  await answer(second, false)
+  const third = await answer(second, false, { baselineEdit: { basedOn: '', rows: [['revision', '{}']] } })
   expect(source.getProblem()).toBeUndefined()
+  clock.mockReturnValue(42_000)
+  await answer(third, false)
+  expect(source.getProblem()).toMatch(/^cannot save the baseline.*: Redis is down$/)
 })

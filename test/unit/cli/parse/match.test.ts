@@ -206,6 +206,7 @@ describe('completion', () => {
         'check',
         'del',
         'harden',
+        'learn',
         'notifier',
         'reset-cluster',
         'restart',

@@ -1,0 +1,47 @@
+import type { BaselineEdit } from '../../model/protocol/baseline.ts'
+import { errorMessage, type Logger } from '../../platform/log.ts'
+import type { StoreHandle } from '../../store/client/local-connection.ts'
+import { applyBaselineEdit } from '../../store/settings/baseline.ts'
+
+/** Writes fail for a few seconds during a failover or an upgrade, which is not a problem of alerting. */
+const TOLERATED_FAILURE_MS = 10_000
+
+/** Saves the edits of the baseline that netqd offers, because netqd cannot write to the store. */
+export class BaselineWriter {
+  private readonly connect: () => Promise<StoreHandle>
+  private readonly log: Logger
+  private unsaved: BaselineEdit | undefined
+  private failingSince: number | undefined
+  /** Set while saving has been failing for a while. */
+  problem: string | undefined
+
+  constructor(connect: () => Promise<StoreHandle>, log: Logger) {
+    this.connect = connect
+    this.log = log
+  }
+
+  /** Saves an edit, or retries the last one that failed. Never rejects. */
+  async save(edit: BaselineEdit | undefined): Promise<void> {
+    this.unsaved = edit ?? this.unsaved
+    const { unsaved } = this
+    if (!unsaved) return
+    try {
+      // A stale edit is dropped: netqd reads the newer baseline, and offers another.
+      await applyBaselineEdit((await this.connect()).redis, unsaved)
+      if (this.problem !== undefined) this.log.info('saving the baseline: recovered')
+      this.reset()
+    } catch (error) {
+      this.failingSince ??= performance.now()
+      if (performance.now() - this.failingSince < TOLERATED_FAILURE_MS) return
+      const problem = `cannot save the baseline, so new routes are not learned: ${errorMessage(error)}`
+      if (problem !== this.problem) this.log.warning(problem)
+      this.problem = problem
+    }
+  }
+
+  reset(): void {
+    this.unsaved = undefined
+    this.failingSince = undefined
+    this.problem = undefined
+  }
+}

@@ -1,0 +1,105 @@
+import type { FastifyInstance } from 'fastify'
+import { commandResults } from '../../../model/messages/command-results.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import type { BaselineEditReply } from '../../../model/protocol/baseline.ts'
+import {
+  BASELINE_QUERY_TIMEOUT_MS,
+  type BaselineCommand,
+  type BaselineOutcome,
+  lossSelectorSchema,
+  MAX_LISTED_LOSSES,
+} from '../../../model/protocol/baseline-commands.ts'
+import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
+import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+import { EDIT_BASELINE_QUERY } from '../../../model/queries/specs.ts'
+import { errorMessage, type Logger } from '../../../platform/log.ts'
+import { callDaemon } from '../../../platform/net/rpc-client.ts'
+import type { InstallPaths } from '../../../platform/paths.ts'
+import { waitForReplicaAck } from '../../../store/client/replication.ts'
+import { applyBaselineEdit } from '../../../store/settings/baseline.ts'
+import { findWritableServer, pollCluster } from '../core/cluster-poll.ts'
+import type { AdminCommandDeps } from '../core/deps.ts'
+import { fetchClusterSize, type MasterWriteDeps, replyWithCommandResults } from '../core/forward-to-master.ts'
+
+/** An edit is stale if the notifier has saved one of its own in the meantime. */
+const MAX_ATTEMPTS = 5
+/** An edit can hold the whole baseline, escaped as JSON text. */
+const MAX_REPLY_BYTES = 64 * 2 ** 20
+const MAX_REASON_CHARS = 1000
+
+interface BaselineEditorDeps extends MasterWriteDeps {
+  readonly paths: Pick<InstallPaths, 'netqdSocket'>
+  readonly log: Pick<Logger, 'info'>
+}
+
+type BaselineRouteDeps = BaselineEditorDeps & Pick<AdminCommandDeps, 'self' | 'peers'>
+
+/** Registers the routes of `netq config ts accept loss` and `netq config ts learn baseline`. */
+export function registerBaselineRoutes(server: FastifyInstance, deps: BaselineRouteDeps): void {
+  server.post<{ Body: JsonFlagRequest & { id?: unknown } }>(
+    '/v1/baseline/accept',
+    async ({ body }, reply) => {
+      const id = lossSelectorSchema.safeParse(typeof body?.id === 'string' && body.id.toLowerCase()).data
+      if (id === undefined) throw new ApiError(apiErrors.create('bad-loss-id'))
+      const { accepted, acceptedCount: count } = await editBaseline(deps, { accept: id })
+      if (count === 0 && id !== 'all') throw new ApiError(apiErrors.create('no-loss', { id }))
+      if (count === 0) return replyWithCommandResults(reply, body, commandResults.create('no-losses'))
+      const losses = accepted.map((loss) => commandResults.create('loss-accepted', loss))
+      const summary = commandResults.create('losses-accepted', { count, unlisted: count - accepted.length })
+      return replyWithCommandResults(reply, body, ...losses, summary)
+    },
+  )
+  server.post<{ Body: JsonFlagRequest }>('/v1/baseline/learn', async ({ body }, reply) => {
+    const { destinations } = await editBaseline(deps, { learn: true })
+    return replyWithCommandResults(reply, body, commandResults.create('baseline-learned', { destinations }))
+  })
+}
+
+/** Runs a command on the master. If it throws ApiError, nothing was changed. */
+async function editBaseline(deps: BaselineRouteDeps, command: BaselineCommand) {
+  const master = findWritableServer(await pollCluster(deps))
+  if (!master) throw new ApiError(apiErrors.create('nobody-to-keep-it'))
+  if (master.protocol < PROTOCOL_VERSIONS.baseline)
+    throw new ApiError(apiErrors.create('baseline-unsupported', { server: master.ip }))
+  const peers = master.ip === deps.self ? undefined : deps.peers
+  const outcome = await (peers ? peers.editBaseline(master.ip, command) : editBaselineLocally(deps, command))
+  if ('problem' in outcome) throw new ApiError(apiErrors.create('baseline-not-edited', outcome))
+  return outcome
+}
+
+/** Has the local netqd compute an edit, and saves it on this server, which must be the master. */
+export async function editBaselineLocally(
+  deps: BaselineEditorDeps,
+  command: BaselineCommand,
+): Promise<BaselineOutcome> {
+  const deadline = performance.now() + BASELINE_QUERY_TIMEOUT_MS
+  for (let attempt = 0; attempt < MAX_ATTEMPTS && performance.now() < deadline; attempt++) {
+    const reply = await callDaemon<BaselineEditReply>(
+      deps.paths.netqdSocket,
+      '/v1/show',
+      { question: EDIT_BASELINE_QUERY, args: command },
+      Math.ceil(deadline - performance.now()),
+      { maxBytes: MAX_REPLY_BYTES },
+    ).catch(errorMessage)
+    if (typeof reply === 'string')
+      return { problem: `netqd on the master gave no result: ${reply.slice(0, MAX_REASON_CHARS)}` }
+    const { edit, accepted, destinations } = reply
+    if (edit && ('learn' in command || accepted.length > 0)) {
+      const redis = await deps.local.redisWithLongTimeout()
+      if (!(await applyBaselineEdit(redis, edit))) continue
+      if (!(await waitForReplicaAck(redis, await fetchClusterSize(deps))))
+        throw new Error(
+          'no replica acknowledged the change within 1 s, so it may not have been saved. To check, run: netq check reachability',
+        )
+      await deps.flusher.commit()
+    }
+    const listed = accepted
+      .slice(0, MAX_LISTED_LOSSES)
+      .map(({ id, hostname, reason }) => ({ id, hostname, reason: reason.slice(0, MAX_REASON_CHARS) }))
+    // The audit log has only the command, which may say `all`.
+    for (const loss of listed)
+      deps.log.info(commandResults.format(commandResults.create('loss-accepted', loss)))
+    return { accepted: listed, acceptedCount: accepted.length, destinations }
+  }
+  return { problem: 'it kept changing while the edit was computed' }
+}
