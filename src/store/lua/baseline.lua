@@ -1,9 +1,23 @@
 -- The baseline: what has worked, and so is expected to (model/protocol/baseline.ts).
 
+-- A larger edit is logged as several entries. A restore sends each as one argument, which Redis limits.
+local MAX_ENTRY_BYTES = 1048576
+
+local function log_lines(lines)
+  local now, first, bytes = int(now_ms()), 1, 0
+  for i = 1, #lines do
+    bytes = bytes + #lines[i] + 1
+    if i == #lines or bytes + #lines[i + 1] > MAX_ENTRY_BYTES then
+      log_changes('cluster', '0', '0', now, concat(lines, '\n', first, i))
+      first, bytes = i + 1, 0
+    end
+  end
+end
+
 -- netq_baseline based-on [key row]...
--- Applies an edit, and logs the rows that changed as one entry; an empty row is a deletion. Returns OK, or
--- STALE without a change unless `based-on` is the text of the revision row. Called by the master's notifier
--- and cts-auth. It works in a full store, because netqd bounds the baseline.
+-- Applies an edit, and logs the rows that changed; an empty row is a deletion. Returns OK, or STALE without a
+-- change unless `based-on` is the text of the revision row. Called by the master's notifier and cts-auth.
+-- It works in a full store, because netqd bounds the baseline.
 local function edit_baseline(_, args)
   local baseline, revision = CONTROL .. 'baseline', ''
   -- Redis does not roll a function back, so everything is validated before the first write.
@@ -26,7 +40,7 @@ local function edit_baseline(_, args)
       lines[#lines + 1] = 'P\tbaseline\t' .. key .. '\t' .. row
     end
   end
-  log_changes('cluster', '0', '0', int(now_ms()), concat(lines, '\n'))
+  log_lines(lines)
   return 'OK'
 end
 

@@ -1,12 +1,9 @@
-import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { createLabAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import { runCleanups } from '../../../lab/util/cleanup.ts'
-import type { Agent } from '../../../src/agent/agent.ts'
 import { EXIT_STATUS } from '../../../src/model/messages/exit-status.ts'
-import { tables } from '../../../src/tables/index.ts'
 import { TestCluster } from '../../support/cluster.ts'
+import { type NetworkAgents, startNetworkAgents } from '../../support/network-agents.ts'
 import { FakeNetwork } from '../../support/query/fake-network.ts'
 import { until } from '../../support/until.ts'
 
@@ -23,34 +20,8 @@ const network = new FakeNetwork()
 const session = { vrf: 'default', peerName: 'swp51', peerHostname: 'spine01', state: 'established' }
 for (const leaf of ['leaf01', 'leaf02']) network.put('bgp', leaf, session)
 
-/** One callback per agent that makes it collect its node again. */
-const collectors: (() => void)[] = []
-
-function createAgent(host: string, { folder, addresses }: TestCluster): Agent {
-  return createLabAgent({
-    host,
-    root: join(folder, 'agents', host),
-    servers: addresses,
-    heartbeatMs: 1000,
-    observer: {},
-    createSource: ({ onRows }) => {
-      const readAll = () => {
-        for (const table of tables) {
-          const hostRows = network.rows(table.name).filter(({ hostname }) => hostname === host)
-          const fullRows = hostRows.map(({ row }) =>
-            Object.fromEntries(table.fields.map((field) => [field, row[field] ?? null])),
-          )
-          onRows(table, fullRows)
-        }
-      }
-      collectors.push(readAll)
-      return { start: readAll, readAll, stop: async () => {} }
-    },
-  })
-}
-
 let cluster: TestCluster
-let agents: Agent[] = []
+let agents: NetworkAgents
 beforeAll(async () => {
   cluster = new TestCluster()
   // Otherwise a query would restart netqd on the killed server.
@@ -58,12 +29,11 @@ beforeAll(async () => {
   await cluster.form()
   // Start history first, or the initial rows would be changes on one server and the baseline on another.
   await cluster.startHistory()
-  agents = [...network.agents.keys()].map((host) => createAgent(host, cluster))
-  for (const agent of agents) agent.start()
+  agents = startNetworkAgents(network, cluster)
 })
 afterAll(() =>
   runCleanups(
-    () => Promise.all(agents.map((agent) => agent.stop())),
+    () => agents.stop(),
     () => cluster.end(),
   ),
 )
@@ -127,7 +97,7 @@ test('all three servers return the same check results before, during and after a
   network
     .drop('bgp', ({ hostname }) => hostname === 'leaf02')
     .put('bgp', 'leaf02', { ...session, state: 'failed' })
-  for (const read of collectors) read()
+  agents.collect()
   const expected = await waitForVerdicts({ agents: 'passed', bgp: 'failed', mtu: 'failed', ospf: 'unknown' })
   let causes: Awaited<ReturnType<typeof explainOnAll>> = []
   await until('all servers report the start of the failure', async () => {

@@ -69,10 +69,10 @@ function createHistory() {
   }
 }
 
-/** More than a chunk of the history holds. */
-const createLargeRows = (): Rows =>
+/** By default, more than a chunk of the history holds. */
+const createLargeRows = (count = 8): Rows =>
   Object.fromEntries(
-    [...'abcdefgh'].map((key) => [`large ${key}`, JSON.stringify({ text: key.repeat(200_000) })]),
+    Array.from({ length: count }, (_, i) => [`large ${i}`, `{"text":"${`${i % 10}`.repeat(200_000)}"}`]),
   )
 
 async function restore(backup: Store, id: string): Promise<void> {
@@ -85,7 +85,6 @@ test('a history that starts late has every later baseline, also after compaction
   const [early, late] = [createHistory(), createHistory()]
   const beforeLearning = await early.catchUp()
   const first = await edit({ a: '{"v":1}', b: '{"v":"é"}' })
-  // The late history replays this edit on top of its snapshot.
   const second = await edit(createLargeRows())
   const start = await late.catchUp()
   const third = await edit({ a: '{"v":2}', b: '' })
@@ -135,7 +134,8 @@ test('a restore takes the baseline of the backup, or keeps the current one if th
   expect(await readCurrent()).toEqual(own.rows)
   expect(await history.readAt(await history.catchUp())).toEqual(own.rows)
 
-  const saved = await edit(createLargeRows(), backup)
+  // More than Redis accepts as one argument.
+  const saved = await edit(createLargeRows(22), backup)
   await restore(backup, 'with')
   expect(await readCurrent()).toEqual(saved.rows)
   const restoredAt = await history.catchUp()
@@ -162,4 +162,19 @@ test('a baseline that was pruned or is corrupt is an error, not an empty one', a
   corruptChunk(history.db, id)
   removeCorruptChunk(history.db, id, log)
   await expect(history.readAt(second.at)).rejects.toThrow('corrupt')
+})
+
+test('edits that were made while the history took its snapshot do not hide later ones', async () => {
+  const history = createHistory()
+  await edit({ a: '{}' })
+  const startMs = await history.catchUp()
+  await edit(createLargeRows())
+  await history.catchUp()
+  // As if the snapshot had been completed only now.
+  history.db.sql.run('update piece set ms = ? where ms <= ?', await takeTime(), startMs)
+  await takeTime()
+  const later = await edit({ a: '' })
+  await history.catchUp()
+  history.compact()
+  expect(await history.readAt(later.at)).toEqual(later.rows)
 })
