@@ -8,7 +8,7 @@ import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../model/settings/en
 import { findTable } from '../tables/index.ts'
 import type { ObservedStatusRow } from './store/notifier-store.ts'
 
-/** Returns an agent's status, such as Fresh or Rotten. See query/core/agent-liveness.ts. */
+/** Returns an agent's status, such as Fresh or Rotten. See network/state/agent-liveness.ts. */
 export type AgentStatusGetter = (agent: AgentRecord, health: StoreHealth, now: number) => { status: string }
 
 /** Lists the tables that agents cannot read. `since` is server time, in milliseconds since the epoch. */

@@ -171,6 +171,21 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `UNVERIFIED: check ${f.check} could not verify ${pluralize(f.items, 'port')}, which its verdict does not cover. For the reasons, see "Not checked" in: netq check ${f.check}`,
   ),
+  'baseline-empty': defineMessage(
+    {},
+    () =>
+      'LEARNING: the baseline is empty, so a lost route is not noticed yet. Paths and routes join it after they have worked for two minutes.',
+  ),
+  'baseline-full': defineMessage(
+    {},
+    () =>
+      'INCOMPLETE: the baseline is full, so the loss of a newer path or route is not noticed. To see what it holds, run: netq show baseline',
+  ),
+  losses: defineMessage(
+    { losses: numberFactSchema },
+    (f) =>
+      `LOST: ${pluralize(f.losses, 'failure')} with a Loss ID used to work. If that is intended, run: netq config ts accept loss <id>`,
+  ),
   'checks-excluded': defineMessage(
     { checks: textListSchema },
     (f) => `LEFT OUT: these checks were excluded and did not run: ${f.checks.join(', ')}.`,

@@ -43,6 +43,11 @@ export const builtinQueries = withNames({
     summary: 'Show the links with their state, traffic and failing checks; summary shows the worst',
     queryClass: 'topology',
   },
+  baseline: {
+    usage: 'show baseline [never-worked] [around <text-time>] [count] [json]',
+    summary: 'Show the paths and routes that have worked and so are expected, or the pairs that never have',
+    queryClass: 'compared',
+  },
   'mac-history': {
     usage: 'show mac-history <mac> [vlan <1-4096>] [between <text-time> and <text-endtime>] [json]',
     summary: 'Show where and when a MAC address was learned, moved or removed (default: last day)',
@@ -209,6 +214,16 @@ export function classifyQuery({ question, args }: QueryRequest): QueryQueueClass
     [args.around, args.changes, args.explain, args.against].includes(true) ||
     (question === builtinQueries.alerts.name && 'text-endtime' in args)
   return readsHistory && queryClass !== 'queried' ? 'past' : queryClass
+}
+
+/** True for a query that the thread with the model of the present runs. The others would hold up alerts. */
+export function usesLiveModel(request: QueryRequest): boolean {
+  const { question, args } = request
+  const queryClass = classifyQuery(request)
+  const isCheck = question.startsWith('check-') && question !== checkSpecs.cluster.name
+  const isQuick =
+    (isCheck || question === builtinQueries.baseline.name) && !args['mac-consistency'] && !args.vrf
+  return queryClass === 'continuous' || (queryClass === 'compared' && isQuick)
 }
 
 /**

@@ -165,6 +165,6 @@ export interface StoreReader {
   /** Returns the scheduled checks with their latest results. */
   validations(): Promise<readonly ValidationStatus[]>
   alerts(): Promise<AlertOverview>
-  /** Returns one state of the baseline; `known` itself, without reading all rows, if that is still current. */
+  /** Returns one state of the baseline; `known` itself if that is still current. */
   baseline(known?: BaselineRows): Promise<BaselineRows>
 }

@@ -91,8 +91,10 @@ export class Cabling {
   }
 
   private indexListeners(): ReadonlyMap<string, readonly PortRef[]> {
-    const pairs = this.snapshot.allRows(lldpTable).flatMap(({ hostname, row }) => {
-      const heard = this.snapshot.resolvePeerPort(row, hostname)
+    // A change of who hears a port counts as a change of the port's own host: see `ChangeTracker`.
+    const snapshot = this.snapshot.unobserved
+    const pairs = snapshot.allRows(lldpTable).flatMap(({ hostname, row }) => {
+      const heard = snapshot.resolvePeerPort(row, hostname)
       return heard
         ? { key: `${heard.hostname} ${heard.interface}`, hostname, interface: String(row.interface) }
         : []

@@ -38,7 +38,13 @@ export const PER_NODE_TABLES: readonly Table[] = [
   vxlanTable,
 ]
 
-const ROUTING_TABLES = [linkTable, routeTable, neighborTable, ipRuleTable, forwardingTable]
+export const ROUTING_TABLES: readonly Table[] = [
+  linkTable,
+  routeTable,
+  neighborTable,
+  ipRuleTable,
+  forwardingTable,
+]
 
 /** A VNI on one node: its VXLAN interface, its bridge VLAN, and the VTEPs it floods to. */
 export interface VniMapping {
@@ -58,7 +64,6 @@ export class NetworkTables {
   private readonly loadState: SnapshotLoadState
   /** Keyed by table and node. Many paths cross the same nodes. */
   private readonly rowCache = new Map<string, readonly Row[]>()
-  private readonly linkCache = new Map<string, ReadonlyMap<string, TraceInterface>>()
   /** Keyed by node. */
   private readonly vniCache = new Map<string, readonly VniMapping[]>()
   private readonly vlanAwareBridges = new Map<string, ReadonlySet<string | null>>()
@@ -102,6 +107,7 @@ export class NetworkTables {
 
   /** Requires that `findBlocker` found nothing for this table. */
   rows(table: Table, hostname: string): readonly Row[] {
+    this.snapshot.noteRead(table, hostname)
     const key = `${table.name} ${hostname}`
     const rows = this.rowCache.get(key) ?? this.snapshot.rows(table, hostname)!.map(({ row }) => row)
     this.rowCache.set(key, rows)
@@ -120,6 +126,7 @@ export class NetworkTables {
 
   /** Like `rows`, for those in which a field has a value. */
   findRows(table: Table, hostname: string, field: string, value: string): readonly Row[] {
+    this.snapshot.noteRead(table, hostname)
     const key = `${table.name} ${hostname} ${field}`
     const index =
       this.rowIndexes.get(key) ?? Map.groupBy(this.rowsIfKnown(table, hostname), (row) => row[field])
@@ -138,15 +145,7 @@ export class NetworkTables {
   }
 
   links(hostname: string): ReadonlyMap<string, TraceInterface> {
-    const cached = this.linkCache.get(hostname)
-    if (cached) return cached
-    const links = new Map(
-      this.rows(linkTable, hostname).map((row) => [String(row.interface), toInterface(row)]),
-    )
-    for (const link of [...links.values()].filter((one) => isStackedTooDeep(links, one)))
-      links.set(link.name, { ...link, parent: null, master: null })
-    this.linkCache.set(hostname, links)
-    return links
+    return readLinks(this.snapshot.rows(linkTable, hostname)!)
   }
 
   /** Returns undefined if the interface does not exist or the node has no current data. */
@@ -213,6 +212,7 @@ export class NetworkTables {
   }
 
   vnis(hostname: string): readonly VniMapping[] {
+    this.snapshot.noteRead(vxlanTable, hostname)
     const vnis = this.vniCache.get(hostname) ?? this.rows(vxlanTable, hostname).map(toVniMapping)
     this.vniCache.set(hostname, vnis)
     return vnis
@@ -220,11 +220,13 @@ export class NetworkTables {
 
   /** @param ip in canonical form */
   findPortsByIp(ip: string): readonly PortRef[] {
+    this.loadState.onOwnerLookup?.(ip)
     this.ipOwners ??= this.indexAllRows(addressTable, (row) => String(row.address).split('/')[0])
     return (this.ipOwners?.get(ip) ?? []).map(toPortRef)
   }
 
   findPortsByMac(mac: string): readonly PortRef[] {
+    this.loadState.onOwnerLookup?.(mac)
     this.macOwners ??= this.indexAllRows(linkTable, (row) => row.macAddress)
     return (this.macOwners?.get(mac) ?? []).map(toPortRef)
   }
@@ -247,9 +249,23 @@ export class NetworkTables {
   }
 
   private indexAllRows(table: Table, toKey: (row: Row) => unknown) {
-    const rows = this.allRows(table)
-    return rows && Map.groupBy(rows, ({ row }) => toKey(row))
+    if (!this.loadState.hasTables(table)) return undefined
+    // A lookup depends on its address, not on every host.
+    const rows = this.snapshot.unobserved.allRows(table)
+    return Map.groupBy(rows, ({ row }) => toKey(row))
   }
+}
+
+const linksByRows = new WeakMap<object, ReadonlyMap<string, TraceInterface>>()
+
+function readLinks(rows: readonly StoredRow[]): ReadonlyMap<string, TraceInterface> {
+  const cached = linksByRows.get(rows)
+  if (cached) return cached
+  const links = new Map(rows.map(({ row }) => [String(row.interface), toInterface(row)]))
+  for (const link of [...links.values()].filter((one) => isStackedTooDeep(links, one)))
+    links.set(link.name, { ...link, parent: null, master: null })
+  linksByRows.set(rows, links)
+  return links
 }
 
 /** The kernel's limit on nested interfaces. */

@@ -1,25 +1,9 @@
 import type { Row, StoredRow } from '../../tables/core/table.ts'
-import { toListItems } from '../../tables/core/table.ts'
-import { type Nexthop, parseNexthop } from '../../tables/l3/route.ts'
-import { type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { containsSubnet } from '../../text/net/ip.ts'
+import type { RouteAction, RoutePrefix, RouteRegistry } from './route-registry.ts'
 
 /** The agent reports the tables `local` and `main` as the default VRF. Rules tell them apart. */
 export const [LOCAL_TABLE, MAIN_TABLE] = ['table-local', 'default']
-
-/** What a route does with a packet. The routes of a node that do the same share one object. */
-export interface RouteAction {
-  /** `local`, `unicast`, or a discard type such as `blackhole`. */
-  readonly type: string
-  /** The usable next hops. An entry is undefined if the agent did not report it in full. */
-  readonly nextHops: readonly (Nexthop | undefined)[]
-}
-
-export interface RoutePrefix extends IpPrefix {
-  readonly id: number
-  readonly text: string
-  /** True for a /32 or /128. */
-  readonly isHost: boolean
-}
 
 /** The route that the kernel selects for an address. */
 export interface ResolvedRoute {
@@ -27,63 +11,16 @@ export interface ResolvedRoute {
   readonly action: RouteAction
 }
 
-/** Numbers the prefixes of all nodes, which mostly have the same ones. */
-export class PrefixRegistry {
-  private readonly byText = new Map<string, RoutePrefix | undefined>()
-  /** One prefix of each IP version and length, with all such prefixes by network address. */
-  private readonly byLength = new Map<string, { sample: IpPrefix; networks: Map<bigint, RoutePrefix> }>()
-  private readonly covering = new Map<string, readonly RoutePrefix[]>()
-  /** All nodes are asked for the same address in a row. */
-  private last: { readonly ip: string; readonly prefixes: readonly RoutePrefix[] } | undefined
-
-  get size(): number {
-    return this.byText.size
-  }
-
-  /** Returns undefined for text that is not a prefix, such as that of a source-specific route. */
-  register(text: string): RoutePrefix | undefined {
-    const known = this.byText.get(text)
-    if (known || this.byText.has(text)) return known
-    const parsed = parsePrefix(text)
-    const isHost = parsed?.length === (parsed?.version === 4 ? 32 : 128)
-    const prefix = parsed && this.add({ ...parsed, id: this.byText.size, text, isHost })
-    this.byText.set(text, prefix)
-    return prefix
-  }
-
-  private add(prefix: RoutePrefix): RoutePrefix {
-    const key = `${prefix.version}/${prefix.length}`
-    const group = this.byLength.get(key) ?? { sample: prefix, networks: new Map<bigint, RoutePrefix>() }
-    const network = toNetworkAddress(prefix)
-    if (!group.networks.has(network)) group.networks.set(network, prefix)
-    this.byLength.set(key, group)
-    this.covering.clear()
-    this.last = undefined
-    return group.networks.get(network)!
-  }
-
-  /** Lists the prefixes that contain an address, longest first; none if it is not an address. */
-  listCovering(ip: string): readonly RoutePrefix[] {
-    if (this.last?.ip !== ip) this.last = { ip, prefixes: this.covering.get(ip) ?? this.findCovering(ip) }
-    return this.last.prefixes
-  }
-
-  private findCovering(ip: string): readonly RoutePrefix[] {
-    const address = parsePrefix(ip)
-    const found = [...this.byLength.values()].flatMap(({ sample: { version, length }, networks }) =>
-      address?.version === version ? (networks.get(toNetworkAddress({ ...address, length })) ?? []) : [],
-    )
-    found.sort((a, b) => b.length - a.length)
-    this.covering.set(ip, found)
-    return found
-  }
+/** Maps a prefix ID to the number of its action. An entry of `sparse` overrides `dense`. */
+interface ActionIndex {
+  readonly dense: Uint32Array
+  readonly sparse: ReadonlyMap<number, number> | undefined
 }
 
-/** Maps a prefix ID to the position of its action. */
-type ActionIndex = Uint32Array | ReadonlyMap<number, number>
+const EMPTY_INDEX: ActionIndex = { dense: new Uint32Array(), sparse: undefined }
 
-const findPosition = (index: ActionIndex, { id }: RoutePrefix): number =>
-  (index instanceof Uint32Array ? index[id] : index.get(id)) ?? 0
+const findNumber = ({ dense, sparse }: ActionIndex, id: number): number =>
+  sparse?.get(id) ?? (id < dense.length ? dense[id]! : 0)
 
 /** `ip` is the first address that was found to take the route. */
 export type RouteConverter<T> = (action: RouteAction, isHostRoute: boolean, ip: string) => T | undefined
@@ -93,33 +30,97 @@ const MIN_ARRAY_DENSITY = 1 / 8
 
 /** The routing tables of one node, compact enough to hold those of a thousand. */
 export class RoutingTables {
-  private readonly registry: PrefixRegistry
-  /** Position 0 means no route. */
-  private readonly actions: (RouteAction | undefined)[] = [undefined]
-  private readonly tables = new Map<string, ActionIndex>()
+  readonly registry: RouteRegistry
+  private readonly tables: ReadonlyMap<string, ActionIndex>
 
-  constructor(registry: PrefixRegistry, rows: readonly StoredRow[]) {
+  private constructor(registry: RouteRegistry, tables: ReadonlyMap<string, ActionIndex>) {
     this.registry = registry
-    const findAction = this.createActionPool()
-    const best = new Map<string, Map<number, Row>>()
-    for (const { row } of rows) {
-      const prefix = registry.register(String(row.prefix))
-      if (!prefix || findAction(row) === 0) continue
-      const name = row.vrf === MAIN_TABLE && row.type === 'local' ? LOCAL_TABLE : String(row.vrf)
-      const table = best.get(name) ?? best.set(name, new Map()).get(name)!
-      const rival = table.get(prefix.id)
-      if (!rival || rankRoute(row) < rankRoute(rival)) table.set(prefix.id, row)
+    this.tables = tables
+  }
+
+  static parse(registry: RouteRegistry, rows: readonly StoredRow[]): RoutingTables {
+    const tables = [...selectBestRoutes(registry, rows)].map(
+      ([name, best]) => [name, buildIndex(best)] as const,
+    )
+    return new RoutingTables(registry, new Map(tables))
+  }
+
+  /** Returns a copy in which these prefixes have no other routes than `rows`. */
+  replace(prefixes: readonly RoutePrefix[], rows: readonly StoredRow[]): RoutingTables {
+    const best = selectBestRoutes(this.registry, rows)
+    const tables = new Map(this.tables)
+    for (const name of new Set([...tables.keys(), ...best.keys()])) {
+      const index = tables.get(name) ?? EMPTY_INDEX
+      const changed = prefixes
+        .map(({ id }) => [id, best.get(name)?.get(id) ?? 0] as const)
+        .filter(([id, action]) => action !== findNumber(index, id))
+      if (changed.length > 0)
+        tables.set(name, { dense: index.dense, sparse: new Map([...(index.sparse ?? []), ...changed]) })
     }
-    for (const [name, table] of best) this.tables.set(name, buildIndex(table, findAction))
+    return new RoutingTables(this.registry, tables)
+  }
+
+  /** Calls back for each route that differs from that in other tables of the same registry, or in none. */
+  forEachDifference(
+    other: RoutingTables | undefined,
+    onRoute: (table: string, prefix: RoutePrefix, action: RouteAction | undefined) => void,
+  ): void {
+    const { prefixes, actions } = this.registry
+    for (const name of new Set([...this.tables.keys(), ...(other?.tables.keys() ?? [])])) {
+      const [own, theirs] = [this.tables.get(name) ?? EMPTY_INDEX, other?.tables.get(name) ?? EMPTY_INDEX]
+      if (own === theirs) continue
+      const compare = (id: number) => {
+        const action = findNumber(own, id)
+        if (action !== findNumber(theirs, id)) onRoute(name, prefixes[id]!, actions[action])
+      }
+      const end = own.dense === theirs.dense ? 0 : Math.max(own.dense.length, theirs.dense.length)
+      for (let id = 0; id < end; id++) compare(id)
+      for (const id of new Set([...(own.sparse?.keys() ?? []), ...(theirs.sparse?.keys() ?? [])]))
+        if (id >= end) compare(id)
+    }
+  }
+
+  /** Returns the action of the route for exactly this prefix. */
+  find(table: string, { id }: RoutePrefix): RouteAction | undefined {
+    return this.registry.actions[findNumber(this.tables.get(table) ?? EMPTY_INDEX, id)]
+  }
+
+  /** True if the table forwards some smaller part of the prefix. It visits every route. */
+  hasRouteWithin(table: string, outer: RoutePrefix): boolean {
+    if (outer.isHost) return false
+    const { dense, sparse } = this.tables.get(table) ?? EMPTY_INDEX
+    return [...dense.keys(), ...(sparse?.keys() ?? [])].some((id) => {
+      const prefix = this.registry.prefixes[id]!
+      return (
+        prefix.length > outer.length &&
+        this.find(table, prefix)?.type === 'unicast' &&
+        containsSubnet(outer, prefix)
+      )
+    })
+  }
+
+  /** Lists the actions that any table has for these prefixes. */
+  listActions(prefixes: readonly RoutePrefix[]): RouteAction[] {
+    const numbers = new Set<number>()
+    for (const index of this.tables.values()) {
+      let last = 0
+      for (const { id } of prefixes) {
+        const action = findNumber(index, id)
+        if (action !== last) numbers.add(action)
+        last = action
+      }
+    }
+    return [...numbers].flatMap((action) => this.registry.actions[action] ?? [])
   }
 
   /** Finds the longest matching prefix in a table. A `throw` route ends the lookup without a match. */
-  lookUp(table: string, ip: string): ResolvedRoute | undefined {
+  lookUp(table: string, ip: string, maxLength = Infinity): ResolvedRoute | undefined {
     const index = this.tables.get(table)
     if (!index) return undefined
     for (const prefix of this.registry.listCovering(ip)) {
-      const action = this.actions[findPosition(index, prefix)]
-      if (action) return action.type === 'throw' ? undefined : { prefix, action }
+      const action = this.registry.actions[findNumber(index, prefix.id)]
+      if (action && prefix.length <= maxLength)
+        return action.type === 'throw' ? undefined : { prefix, action }
     }
     return undefined
   }
@@ -129,55 +130,63 @@ export class RoutingTables {
    * Each result of `convert` is reused, so that a million lookups allocate nothing.
    */
   createLookup<T>(tables: readonly string[], convert: RouteConverter<T>): (ip: string) => T | undefined {
-    const { registry, actions } = this
+    const { registry } = this
     const indexes = tables.map((table) => this.tables.get(table)).filter((index) => index !== undefined)
-    const converted: (T | undefined)[] = []
+    const converted = new Map<number, T | undefined>()
     return (ip) => {
       const prefixes = registry.listCovering(ip)
       for (const index of indexes)
         for (const prefix of prefixes) {
-          const position = findPosition(index, prefix)
-          if (position === 0) continue
-          const slot = 2 * position + Number(prefix.isHost)
-          converted[slot] ??= convert(actions[position]!, prefix.isHost, ip)
-          return converted[slot]
+          const action = findNumber(index, prefix.id)
+          if (action === 0) continue
+          const slot = 2 * action + Number(prefix.isHost)
+          const known = converted.get(slot)
+          if (known) return known
+          const result = convert(registry.actions[action]!, prefix.isHost, ip)
+          converted.set(slot, result)
+          return result
         }
       return undefined
     }
   }
+}
 
-  /** Returns a function from a row to the position of its action, or to 0 if the kernel skips the route. */
-  private createActionPool(): (row: Row) => number {
-    const byText = new Map<string, number>()
-    // Packed rows share their lists, which saves building the text for most.
-    const unicastByList = new Map<unknown, number>()
-    return ({ type, nexthops }) => {
-      let position = type === 'unicast' ? unicastByList.get(nexthops) : undefined
-      if (position !== undefined) return position
-      const texts = toListItems(nexthops)
-      const key = `${type} ${texts}`
-      position = byText.get(key)
-      if (position === undefined) {
-        const nextHops = texts.map(parseNexthop).filter((hop) => !hop?.isDead && !hop?.isForTos)
-        const isSkipped = texts.length > 0 && nextHops.length === 0
-        position = isSkipped ? 0 : this.actions.push({ type: String(type), nextHops }) - 1
-        byText.set(key, position)
-      }
-      if (type === 'unicast') unicastByList.set(nexthops, position)
-      return position
-    }
+/** Returns, by table and prefix ID, the number of the action that the kernel uses. */
+function selectBestRoutes(
+  registry: RouteRegistry,
+  rows: readonly StoredRow[],
+): Map<string, ReadonlyMap<number, number>> {
+  const best = new Map<string, { actions: Map<number, number>; rows: Map<number, Row> }>()
+  for (const { row } of rows) {
+    const prefix = registry.register(String(row.prefix))
+    const action = prefix ? registry.registerAction(row) : 0
+    if (!prefix || action === 0) continue
+    const name = row.vrf === MAIN_TABLE && row.type === 'local' ? LOCAL_TABLE : String(row.vrf)
+    const table = best.get(name) ?? best.set(name, { actions: new Map(), rows: new Map() }).get(name)!
+    const rival = table.rows.get(prefix.id)
+    if (rival && !isPreferred(row, rival)) continue
+    table.rows.set(prefix.id, row)
+    table.actions.set(prefix.id, action)
   }
+  return new Map([...best].map(([name, { actions }]) => [name, actions]))
 }
 
 /** Among routes for one prefix, a local address wins, and then the lowest metric. */
 const rankRoute = ({ type, metric }: Row) => (type === 'local' ? -1 : Number(metric))
 
-function buildIndex(rows: ReadonlyMap<number, Row>, findAction: (row: Row) => number): ActionIndex {
+/** The agent does not report the order of equal routes, and that of the rows must not decide. */
+const isPreferred = (row: Row, rival: Row) =>
+  rankRoute(row) === rankRoute(rival)
+    ? String(row.type) > String(rival.type)
+    : rankRoute(row) < rankRoute(rival)
+
+function buildIndex(actions: ReadonlyMap<number, number>): ActionIndex {
   let size = 0
-  for (const id of rows.keys()) size = Math.max(size, id + 1)
-  if (rows.size < size * MIN_ARRAY_DENSITY)
-    return new Map([...rows].map(([id, row]) => [id, findAction(row)]))
-  const index = new Uint32Array(size)
-  for (const [id, row] of rows) index[id] = findAction(row)
-  return index
+  for (const id of actions.keys()) size = Math.max(size, id + 1)
+  if (actions.size < size * MIN_ARRAY_DENSITY) return { ...EMPTY_INDEX, sparse: actions }
+  const dense = new Uint32Array(size)
+  actions.forEach((action, id) => {
+    dense[id] = action
+  })
+  return { dense, sparse: undefined }
 }

@@ -13,7 +13,8 @@ import {
   type RuleOutcome,
   selectsOn,
 } from './policy-rules.ts'
-import type { ResolvedRoute, RouteAction, RouteConverter, RoutingTables } from './route-lookup.ts'
+import type { ResolvedRoute, RouteConverter, RoutingTables } from './route-lookup.ts'
+import type { RouteAction } from './route-registry.ts'
 
 /** What a node does with a reply to a packet; undefined if it has no route. */
 export type ReverseRoute = RouteAction | 'unknown' | undefined

@@ -1,34 +1,57 @@
-import { routeTable } from '../../tables/l3/route.ts'
+import { parseRouteKeyPrefix, routeTable } from '../../tables/l3/route.ts'
+import { toStoredRows } from '../state/host-tables.ts'
+import type { HeldRows } from '../state/packed-rows.ts'
+import { PatchedRows } from '../state/patched-rows.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
-import { PrefixRegistry, RoutingTables } from './route-lookup.ts'
+import { RoutingTables } from './route-lookup.ts'
+import { RouteRegistry } from './route-registry.ts'
 
-/** A registry never forgets a prefix, so a cache with more than this is replaced. */
-const MAX_PREFIXES = 50_000
+/** A registry never forgets a prefix or an action, so it is replaced when churn has added this many. */
+const MAX_CHURN_ENTRIES = 50_000
 
-const caches = new WeakMap<object, RoutingTableCache>()
-
-/** Keeps parsed routes for as long as their rows are held, so that a rerun parses only the changed nodes. */
+/** Keeps parsed routes for as long as their rows are held. After a change, it parses only that prefix. */
 export class RoutingTableCache {
-  private readonly prefixes = new PrefixRegistry()
-  private readonly byRows = new WeakMap<object, RoutingTables>()
+  registry = new RouteRegistry()
+  private byRows = new WeakMap<object, RoutingTables>()
+  private readonly parsedHosts = new Set<string>()
+  /** The entries that the first parse of each host added to the registry. */
+  private initialEntries = 0
 
-  /** Returns the cache of all snapshots that share this one's route table. */
+  /** Returns the cache of the snapshot's model. Call it between evaluations only. */
   static of(snapshot: CheckSnapshot): RoutingTableCache {
-    const table = snapshot.identifyTable(routeTable)
-    let cache = caches.get(table)
-    if (!cache || cache.prefixes.size > MAX_PREFIXES) {
-      cache = new RoutingTableCache()
-      caches.set(table, cache)
+    const cache = snapshot.keep(RoutingTableCache)
+    if (cache.registry.size > 2 * cache.initialEntries + MAX_CHURN_ENTRIES) {
+      cache.registry = new RouteRegistry()
+      cache.byRows = new WeakMap()
+      cache.parsedHosts.clear()
+      cache.initialEntries = 0
     }
     return cache
   }
 
-  /** The node's routes must be known. */
-  get(snapshot: CheckSnapshot, hostname: string): RoutingTables {
-    const rows = snapshot.identifyRows(routeTable, hostname)!
-    const tables =
-      this.byRows.get(rows) ?? new RoutingTables(this.prefixes, snapshot.rows(routeTable, hostname)!)
-    this.byRows.set(rows, tables)
+  /** Returns undefined if the node's routes are not known. */
+  get(snapshot: CheckSnapshot, hostname: string): RoutingTables | undefined {
+    const pages = snapshot.identifyRows(routeTable, hostname)
+    const sizeBefore = this.registry.size
+    const tables = pages && this.parse(pages)
+    if (pages?.length && !this.parsedHosts.has(hostname)) {
+      this.parsedHosts.add(hostname)
+      this.initialEntries += this.registry.size - sizeBefore
+    }
+    return tables
+  }
+
+  private parse(pages: readonly HeldRows[]): RoutingTables {
+    let tables = this.byRows.get(pages)
+    if (tables) return tables
+    const patched = PatchedRows.find(pages)
+    if (patched) {
+      const texts = [...new Set(patched.patch.keys().map(parseRouteKeyPrefix))]
+      const prefixes = texts.flatMap((text) => this.registry.register(text) ?? [])
+      const rows = texts.flatMap((text) => patched.findRows('prefix', text))
+      tables = this.parse(patched.base).replace(prefixes, rows)
+    } else tables = RoutingTables.parse(this.registry, toStoredRows(pages))
+    this.byRows.set(pages, tables)
     return tables
   }
 }

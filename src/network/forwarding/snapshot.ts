@@ -2,6 +2,7 @@ import { Cabling } from '../cabling/cabling.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 import { NetworkTables } from './network-tables.ts'
+import type { RoutingTables } from './route-lookup.ts'
 import { Router } from './router.ts'
 import { RoutingTableCache } from './routing-table-cache.ts'
 
@@ -9,7 +10,7 @@ import { RoutingTableCache } from './routing-table-cache.ts'
 export class NetworkSnapshot extends NetworkTables {
   readonly cabling: Cabling
   private readonly routers = new Map<string, Router>()
-  private readonly routes: RoutingTableCache
+  readonly routes: RoutingTableCache
 
   constructor(snapshot: CheckSnapshot, loadState: SnapshotLoadState) {
     super(snapshot, loadState)
@@ -17,11 +18,16 @@ export class NetworkSnapshot extends NetworkTables {
     this.cabling = new Cabling(this, snapshot, loadState)
   }
 
+  /** Returns undefined if they are not known. */
+  getRoutes(hostname: string): RoutingTables | undefined {
+    return this.routes.get(this.snapshot, hostname)
+  }
+
   /** Requires that `findRoutingBlocker` found nothing. */
   getRouter(hostname: string): Router {
     let router = this.routers.get(hostname)
     if (!router) {
-      router = new Router(this, hostname, this.routes.get(this.snapshot, hostname))
+      router = new Router(this, hostname, this.getRoutes(hostname)!)
       this.routers.set(hostname, router)
     }
     return router

@@ -1,11 +1,15 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { StoredRow } from '../../tables/core/table.ts'
+import { type Table, toListItems } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
+import { forwardingTable } from '../../tables/l3/forwarding.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIp, type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
-import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
+import { memoizeByHost } from '../state/host-memo.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 
 /** An address of a node, as the source or the destination of packets. */
@@ -32,16 +36,28 @@ export interface HostEndpoint extends FlowEndpoint {
 export interface Endpoints {
   readonly routers: readonly RouterEndpoint[]
   readonly hosts: readonly HostEndpoint[]
+  /** The nodes that run BGP or OSPF, or terminate a tunnel of the fabric. */
+  readonly routerNames: ReadonlySet<string>
 }
 
-/** A further loopback address is checked once its routes have had time to spread. */
-const SETTLING_TIME_MS = 10_000
+/** What one node contributes, before anycast addresses are known. */
+interface NodeEndpoints {
+  readonly hostname: string
+  readonly addresses: readonly NodeAddress[]
+  /** Best first. */
+  readonly loopbacks: readonly NodeAddress[]
+  readonly vteps: readonly Omit<RouterEndpoint, 'isPrimary'>[]
+  /** A host runs no routing protocol and terminates no tunnel of the fabric. */
+  readonly isHost: boolean
+  /** A node whose tables are unknown is neither. */
+  readonly isRouter: boolean
+}
+
 /** Bounds the work for a node with very many addresses. */
 const MAX_ADDRESSES_PER_NODE = 64
 
-interface NodeAddress extends FlowEndpoint {
-  readonly interface: string
-  readonly prefix: IpPrefix
+interface NodeAddress extends HostEndpoint {
+  readonly isLoopback: boolean
   readonly since: number
 }
 
@@ -52,106 +68,147 @@ export function hasTooManyRoutes({ routers, hosts }: Endpoints): boolean {
   return new Set(routers.map(({ hostname }) => hostname)).size * (routers.length + hosts.length) > MAX_ROUTES
 }
 
-/** Finds the endpoints of the nodes with current data. */
-export function findEndpoints(snapshot: CheckSnapshot, network: NetworkSnapshot): Endpoints {
-  const hostnames = snapshot.hostnames.toSorted(naturalCompare)
-  const addresses = hostnames.map((hostname) =>
-    (snapshot.rows(addressTable, hostname) ?? []).flatMap(toAddress),
-  )
-  const isAnycast = ({ ip, hostname }: FlowEndpoint) =>
-    network.findPortsByIp(ip).some((port) => port.hostname !== hostname)
-  const routers: RouterEndpoint[] = []
-  const hosts: HostEndpoint[] = []
-  for (const [i, hostname] of hostnames.entries()) {
-    const own = listRouterEndpoints(snapshot, network, hostname, addresses[i]!, isAnycast)
-    routers.push(...own.slice(0, MAX_ADDRESSES_PER_NODE))
-    if (!isHost(snapshot, network, hostname)) continue
-    const unique = addresses[i]!.filter((address) => !isAnycast(address))
-    hosts.push(...listHostEndpoints(unique).slice(0, MAX_ADDRESSES_PER_NODE))
-  }
-  return { routers, hosts }
+/** Returns the same object for as long as the nodes have the same endpoints. */
+export function findEndpoints(snapshot: CheckSnapshot): Endpoints {
+  return snapshot.keep(EndpointFinder).find(snapshot).endpoints
 }
 
-function toAddress({ hostname, row, agentTime: since }: StoredRow): NodeAddress | [] {
+/**
+ * Returns the nodes that have each subnet on an interface. An address counts as its own /32 or /128 only if
+ * it is on a loopback, so that workloads have none.
+ */
+export function findSubnetOwners(snapshot: CheckSnapshot): ReadonlyMap<string, readonly string[]> {
+  return snapshot.keep(EndpointFinder).find(snapshot).subnetOwners
+}
+
+interface FoundEndpoints {
+  readonly endpoints: Endpoints
+  readonly subnetOwners: ReadonlyMap<string, readonly string[]>
+}
+
+class EndpointFinder {
+  private nodes = new Map<string, NodeEndpoints>()
+  private found: FoundEndpoints | undefined
+
+  find(snapshot: CheckSnapshot): FoundEndpoints {
+    const nodes = new Map(snapshot.hostnames.map((hostname) => [hostname, readNode(snapshot, hostname)]))
+    const isSame =
+      nodes.size === this.nodes.size &&
+      nodes.entries().every(([name, node]) => isDeepStrictEqual(node, this.nodes.get(name)))
+    this.nodes = nodes
+    if (!isSame || !this.found)
+      this.found = combineNodes([...nodes.keys()].sort(naturalCompare).map((name) => nodes.get(name)!))
+    return this.found
+  }
+}
+
+function combineNodes(nodes: readonly NodeEndpoints[]): FoundEndpoints {
+  const addresses = nodes.flatMap((node) => node.addresses)
+  const byIp = Map.groupBy(addresses, ({ ip }) => ip)
+  const isUnique = ({ ip, hostname }: FlowEndpoint) =>
+    byIp.get(ip)!.every((other) => other.hostname === hostname)
+  const routers = nodes.flatMap((node) =>
+    listRouterEndpoints(node, isUnique).slice(0, MAX_ADDRESSES_PER_NODE),
+  )
+  const hosts = nodes.flatMap((node) =>
+    node.isHost ? listHostEndpoints(node.addresses.filter(isUnique)).slice(0, MAX_ADDRESSES_PER_NODE) : [],
+  )
+  const bySubnet = Map.groupBy(addresses, ({ subnetText }) => subnetText)
+  const subnetOwners = new Map<string, readonly string[]>()
+  for (const [text, members] of bySubnet) {
+    const owners = members.filter(
+      ({ subnet, isLoopback }) => isLoopback || subnet.length < (subnet.version === 4 ? 32 : 128),
+    )
+    if (owners.length > 0) subnetOwners.set(text, [...new Set(owners.map(({ hostname }) => hostname))])
+  }
+  const routerNames = new Set(nodes.flatMap(({ hostname, isRouter }) => (isRouter ? hostname : [])))
+  return { endpoints: { routers, hosts, routerNames }, subnetOwners }
+}
+
+const NODE_TABLES = [
+  addressTable,
+  linkTable,
+  forwardingTable,
+  vxlanTable,
+  bgpTable,
+  bgpDetailsTable,
+  ospfTable,
+]
+const LOOPBACK_TYPES: readonly unknown[] = ['loopback', 'dummy', 'vrf']
+
+const readNode = memoizeByHost(NODE_TABLES, (snapshot, hostname): NodeEndpoints => {
+  const readRows = (table: Table) => snapshot.rows(table, hostname)
+  const addresses = (readRows(addressTable) ?? []).flatMap((stored) => toAddress(snapshot, stored))
+  const routerIds = [bgpDetailsTable, ospfTable].flatMap((table) =>
+    (readRows(table) ?? []).map(({ row }) => row.routerId),
+  )
+  const loopbacks = addresses
+    .filter((address) => address.interface === 'lo' && address.vrf === 'default')
+    .sort((a, b) => Number(routerIds.includes(b.ip)) - Number(routerIds.includes(a.ip)) || compareByAge(a, b))
+  // Container overlays such as those of Flannel and Calico have neither a bridge nor a flood list. Unrelated
+  // clusters use the same VNI.
+  const vnis = readRows(vxlanTable)
+    ?.map(({ row }) => row)
+    .filter(
+      (row) =>
+        toListItems(row.replicationList).length > 0 ||
+        snapshot.findLink(hostname, String(row.interface))?.master !== null,
+    )
+  const byVtep = Map.groupBy(vnis ?? [], ({ vtepIp }) => (typeof vtepIp === 'string' ? vtepIp : ''))
+  const vteps = [...byVtep].flatMap(([ip, rows]) => {
+    const [settings] = snapshot.findRows(forwardingTable, hostname, 'interface', rows[0]!.interface)
+    const vrf = snapshot.findLink(hostname, settings?.row.underlay)?.vrf
+    const numbers = rows.map(({ vni }) => Number(vni))
+    return parsePrefix(ip)
+      ? { hostname, vrf: typeof vrf === 'string' ? vrf : 'default', ip, vnis: numbers }
+      : []
+  })
+  const isHost = [bgpTable, ospfTable].every((table) => readRows(table)?.length === 0) && vnis?.length === 0
+  const isRouter = [bgpTable, ospfTable].some((table) => readRows(table)?.length) || vteps.length > 0
+  return { hostname, addresses, loopbacks, vteps, isHost, isRouter }
+})
+
+function toAddress(
+  snapshot: CheckSnapshot,
+  { hostname, row, agentTime: since }: StoredRow,
+): NodeAddress | [] {
   const text = String(row.address)
   const prefix = parsePrefix(text)
   if (!prefix || isLinkLocal(text)) return []
+  const subnet = { ...prefix, bits: toNetworkAddress(prefix) }
   return {
     hostname,
     vrf: String(row.vrf),
     ip: text.split('/')[0]!,
     interface: String(row.interface),
-    prefix,
+    subnet,
+    subnetText: `${formatIp(subnet)}/${subnet.length}`,
+    isLoopback:
+      row.interface === 'lo' || LOOPBACK_TYPES.includes(snapshot.findLink(hostname, row.interface)?.type),
     since,
   }
 }
 
-/** A host runs no routing protocol and terminates no tunnel of the fabric. */
-const isHost = (snapshot: CheckSnapshot, network: NetworkSnapshot, hostname: string) =>
-  [bgpTable, ospfTable].every((table) => snapshot.rows(table, hostname)?.length === 0) &&
-  listFabricVnis(snapshot, network, hostname)?.length === 0
-
-/**
- * Leaves out container overlays such as those of Flannel and Calico, which have neither a bridge nor a flood
- * list. Unrelated clusters use the same VNI. Returns undefined without current data.
- */
-function listFabricVnis(snapshot: CheckSnapshot, network: NetworkSnapshot, hostname: string) {
-  if (!snapshot.rows(vxlanTable, hostname)) return undefined
-  return network
-    .vnis(hostname)
-    .filter((vni) => vni.floodList.length > 0 || snapshot.findLink(hostname, vni.interface)?.master !== null)
-}
-
 function listRouterEndpoints(
-  snapshot: CheckSnapshot,
-  network: NetworkSnapshot,
-  hostname: string,
-  addresses: readonly NodeAddress[],
-  isAnycast: (endpoint: FlowEndpoint) => boolean,
+  { loopbacks, vteps }: NodeEndpoints,
+  isUnique: (endpoint: FlowEndpoint) => boolean,
 ): RouterEndpoint[] {
-  const vnis = listFabricVnis(snapshot, network, hostname) ?? []
-  const vteps = [...Map.groupBy(vnis, ({ vtepIp }) => vtepIp ?? '')].filter(([ip]) => parsePrefix(ip))
-  const routerIds = [bgpDetailsTable, ospfTable].flatMap((table) =>
-    (snapshot.rows(table, hostname) ?? []).map(({ row }) => row.routerId),
-  )
-  const loopbacks = addresses
-    .filter((address) => address.interface === 'lo' && address.vrf === 'default')
-    .sort((a, b) => Number(routerIds.includes(b.ip)) - Number(routerIds.includes(a.ip)) || compareByAge(a, b))
   const primaries = [4, 6].map((version) =>
-    loopbacks.find((address) => address.prefix.version === version && !isAnycast(address)),
+    loopbacks.find((address) => address.subnet.version === version && isUnique(address)),
   )
-  const isPrimary = (ip: string) => primaries.some((address) => address?.ip === ip)
-  const tunnelEnds = vteps.map(([ip, mappings]) => {
-    const { underlay } = network.settings.get(hostname, mappings[0]!.interface)
-    const vrf = snapshot.findLink(hostname, underlay)?.vrf
-    const vniNumbers = mappings.map(({ vni }) => vni)
-    return {
-      hostname,
-      vrf: typeof vrf === 'string' ? vrf : 'default',
-      ip,
-      isPrimary: isPrimary(ip),
-      vnis: vniNumbers,
-    }
-  })
   const others = loopbacks
-    .filter(({ ip }) => !vteps.some(([vtep]) => vtep === ip))
-    .filter(({ ip, since }) => isPrimary(ip) || snapshot.at - since >= SETTLING_TIME_MS)
-  return [
-    ...tunnelEnds,
-    ...others.map(({ ip, vrf }) => ({ hostname, vrf, ip, isPrimary: isPrimary(ip), vnis: [] })),
-  ]
+    .filter(({ ip }) => !vteps.some((vtep) => vtep.ip === ip))
+    .map(({ hostname, vrf, ip }) => ({ hostname, vrf, ip, vnis: [] }))
+  return [...vteps, ...others].map((endpoint) => ({
+    ...endpoint,
+    isPrimary: primaries.some((address) => address?.ip === endpoint.ip),
+  }))
 }
 
 /** Returns the oldest address of each interface and subnet. Further ones take the same paths. */
 function listHostEndpoints(addresses: readonly NodeAddress[]): HostEndpoint[] {
-  const endpoints = addresses
-    .filter((address) => address.interface !== 'lo')
-    .sort(compareByAge)
-    .map(({ prefix, since: _, ...address }) => {
-      const subnet = { ...prefix, bits: toNetworkAddress(prefix) }
-      return { ...address, subnet, subnetText: `${formatIp(subnet)}/${subnet.length}` }
-    })
-  const groups = Map.groupBy(endpoints, (endpoint) => `${endpoint.interface} ${endpoint.subnetText}`)
+  const sorted = addresses.filter((address) => address.interface !== 'lo').sort(compareByAge)
+  const groups = Map.groupBy(sorted, (address) => `${address.interface} ${address.subnetText}`)
   return [...groups.values()].map(([oldest]) => oldest!)
 }
 

@@ -2,18 +2,38 @@ import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import type { Packet, RoutingPoint } from '../forwarding/packet.ts'
 import { toDrop, toUnknown } from '../forwarding/path-outcomes.ts'
 import { selectsOn } from '../forwarding/policy-rules.ts'
-import type { RouteAction } from '../forwarding/route-lookup.ts'
+import type { RouteAction } from '../forwarding/route-registry.ts'
 import type { ReverseRoute, Router } from '../forwarding/router.ts'
 import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import type { FlowEndpoint } from './endpoints.ts'
 import type { FlowEnd, HopCache } from './hop-cache.ts'
 import { SourceSet } from './source-set.ts'
+import type { InputRecorder } from './tracked-cache.ts'
 
 /** Where the packets of all sources to one destination end. With ECMP, a source can have several ends. */
 export interface FlowOutcome {
   readonly ends: ReadonlyMap<FlowEnd, SourceSet>
   /** The sources that have a route for exactly this address. */
   readonly hostRouted: SourceSet
+}
+
+export interface SolverContext {
+  readonly network: NetworkSnapshot
+  readonly hops: HopCache
+  readonly recorder: InputRecorder
+  /** Is told when a node's routes to the sources decide which packets it accepts. */
+  onReverseLookup(hostname: string): void
+  /** Makes the running computation depend on the routes of all nodes to an address. */
+  watchRoutes(ip: string): void
+}
+
+/** Returns the sources with a delivered path and, if `isStrict`, no dropped one. */
+export function collectDelivered({ ends }: FlowOutcome, into: SourceSet, isStrict = false): SourceSet {
+  let delivered = into
+  for (const [{ stop }, sources] of ends) if (!stop) delivered.addAll(sources)
+  for (const [{ stop }, sources] of isStrict ? ends : [])
+    if (stop?.verdict === 'dropped') delivered = delivered.subtract(sources)
+  return delivered
 }
 
 /** One routing decision: a node and VRF and, only where it matters, the ingress interface. */
@@ -76,6 +96,8 @@ const MAX_TTL = 255
 export class FlowSolver {
   private readonly network: NetworkSnapshot
   private readonly hops: HopCache
+  private readonly recorder: InputRecorder
+  private readonly onReverseLookup: SolverContext['onReverseLookup']
   readonly sources: readonly FlowEndpoint[]
   private readonly version: 4 | 6
   private readonly allIndexes: readonly number[]
@@ -83,11 +105,16 @@ export class FlowSolver {
   private readonly reverseRoutes = new Map<string, ReadonlyMap<ReverseRoute, SourceSet>>()
   private starts: readonly State[] | undefined
   private pass = 0
-  /** A tunnel's underlay may itself lead into a tunnel, and a solver is not reentrant. */
   isBusy = false
 
   /** @param sources all of this IP version */
-  constructor(network: NetworkSnapshot, hops: HopCache, sources: readonly FlowEndpoint[], version: 4 | 6) {
+  constructor(
+    { network, hops, recorder, onReverseLookup }: SolverContext,
+    sources: readonly FlowEndpoint[],
+    version: 4 | 6,
+  ) {
+    this.recorder = recorder
+    this.onReverseLookup = onReverseLookup
     this.network = network
     this.hops = hops
     this.sources = sources
@@ -99,7 +126,10 @@ export class FlowSolver {
   solve(destination: string, only?: SourceSet, udpPort?: number): FlowOutcome {
     this.isBusy = true
     const packet = { destination, source: undefined, ...(udpPort === undefined ? {} : { udpPort }) }
-    this.starts ??= this.sources.map(({ hostname, vrf }) => this.getState({ hostname, vrf }))
+    // States are shared by all destinations. `PathModel` watches what they depend on.
+    this.starts ??= this.recorder.isolate(() =>
+      this.sources.map(({ hostname, vrf }) => this.getState({ hostname, vrf })),
+    )
     const outcome = { ends: new Map<FlowEnd, SourceSet>(), hostRouted: this.createSet() }
     const indexes = only ? this.allIndexes.filter((i) => only.has(i)) : this.allIndexes
     // Rules can send different sources around a cycle in which none of them loops.
@@ -197,7 +227,8 @@ export class FlowSolver {
     const branches: Branch[] = []
     for (const { sample, members } of classes) {
       if (only !== undefined && members && !members.has(only)) continue
-      const route = router.selectRoute(at, sample === undefined ? packet : { ...packet, source: sample })
+      const sent = sample === undefined ? packet : { ...packet, source: sample }
+      const route = this.recorder.isolate(() => router.selectRoute(at, sent))
       const action = 'action' in route ? route.action : undefined
       // An address and its local route are not reported at the same instant.
       const isLocal =
@@ -221,13 +252,16 @@ export class FlowSolver {
     if (cached) return cached
     const edges = action.nextHops
       .flatMap((nextHop) => this.hops.resolve(at, nextHop, destination))
-      .map((result): Edge => ('stop' in result ? toEndEdge(result) : this.createEdge(result, destination)))
+      .map(
+        (result): Edge =>
+          'stop' in result ? toEndEdge(result) : this.recorder.isolate(() => this.createEdge(result)),
+      )
     if (hasOnlyGateways(action)) edgesByAction.set(action, edges)
     return edges
   }
 
-  private createEdge(at: RoutingPoint, destination: string): Edge {
-    const to = this.getState(at, destination)
+  private createEdge(at: RoutingPoint): Edge {
+    const to = this.getState(at)
     if (this.version === 6 || !to.router?.validatesSources(at))
       return { to, end: undefined, filter: undefined }
     const rejected = this.createSet()
@@ -240,6 +274,7 @@ export class FlowSolver {
     const key = `${at.hostname} ${at.vrf}`
     const cached = this.reverseRoutes.get(key)
     if (cached) return cached
+    this.onReverseLookup(at.hostname)
     const groups = new Map<ReverseRoute, SourceSet>()
     for (const [i, { ip }] of this.sources.entries()) {
       const route = router.findReverseRoute(at, ip, undefined)
@@ -250,9 +285,9 @@ export class FlowSolver {
     return groups
   }
 
-  private getState(point: RoutingPoint, destination = ''): State {
+  private getState(point: RoutingPoint): State {
     const { hostname, vrf } = point
-    const blocker = this.network.findRoutingBlocker(destination, hostname)
+    const blocker = this.network.findRoutingBlocker('', hostname)
     const router = blocker ? undefined : this.network.getRouter(hostname)
     const isSpecific =
       router && (router.dependsOnIngress(this.version) || !router.isForwarding(point, this.version))
@@ -296,7 +331,7 @@ export class FlowSolver {
     }))
   }
 
-  createSet(): SourceSet {
+  private createSet(): SourceSet {
     return new SourceSet(this.sources.length)
   }
 }

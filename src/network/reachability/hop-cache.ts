@@ -1,3 +1,4 @@
+import { addressTable } from '../../tables/l3/address.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
 import { NextHopSender } from '../forwarding/next-hop.ts'
 import type { RoutingPoint } from '../forwarding/packet.ts'
@@ -5,6 +6,7 @@ import { getLastHop, type PathStop, startPath } from '../forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
 import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import type { Underlay } from '../forwarding/vxlan-tunnel.ts'
+import type { InputRecorder, TrackedCache } from './tracked-cache.ts'
 
 /** Where packets end: `stop` is undefined if they are delivered. */
 export interface FlowEnd {
@@ -18,30 +20,76 @@ export type HopResult = RoutingPoint | Required<FlowEnd>
 /** A node can report bridges and tunnels that multiply the paths of one hop without bound. */
 const MAX_STEPS_PER_HOP = 20_000
 
-/** Resolves next hops with the trace's L2 model. A gateway is resolved once, for all destinations. */
+/** The results of one next hop to a gateway. */
+export interface GatewayHop {
+  readonly hostname: string
+  readonly nextHop: Nexthop
+  readonly results: readonly HopResult[]
+  /** Equal for results that send every packet the same way. */
+  readonly fingerprint: string
+}
+
+/**
+ * Resolves next hops with the trace's L2 model. A gateway is resolved once, for all destinations, which do
+ * not depend on what it read: `PathModel` discards them if its results change.
+ */
 export class HopCache {
   private readonly network: NetworkSnapshot
   private readonly sender: NextHopSender
-  private readonly byGateway = new Map<string, readonly HopResult[]>()
+  private readonly recorder: InputRecorder
+  private readonly gateways: TrackedCache<GatewayHop>
 
-  constructor(network: NetworkSnapshot, underlay: Underlay) {
+  constructor(
+    network: NetworkSnapshot,
+    underlay: Underlay,
+    recorder: InputRecorder,
+    gateways: TrackedCache<GatewayHop>,
+  ) {
     this.network = network
     this.sender = new NextHopSender(network, underlay)
+    this.recorder = recorder
+    this.gateways = gateways
   }
 
   resolve(at: RoutingPoint, nextHop: Nexthop | undefined, destination: string): readonly HopResult[] {
     const { hostname } = at
-    const out =
-      nextHop?.encap === undefined ? this.network.links(hostname).get(nextHop?.interface ?? '') : undefined
-    if (out?.type === 'vrf') return [{ hostname, vrf: out.name }]
     if (nextHop?.gateway === undefined) return this.follow(hostname, nextHop, destination)
+    return this.resolveGateway(hostname, nextHop).results
+  }
+
+  resolveGateway(hostname: string, nextHop: Nexthop): GatewayHop {
     const key = `${hostname} ${nextHop.gateway} ${nextHop.interface} ${nextHop.encap}`
-    const results = this.byGateway.get(key) ?? this.follow(hostname, nextHop, destination)
-    this.byGateway.set(key, results)
-    return results
+    const compute = (): GatewayHop => {
+      const results = this.follow(hostname, nextHop, nextHop.gateway!)
+      return {
+        hostname,
+        nextHop,
+        results,
+        fingerprint: results.map((result) => this.describe(result)).join('\n'),
+      }
+    }
+    return this.recorder.isolate(() => this.gateways.get(key, compute))
+  }
+
+  /** Includes the settings with which the solver receives a packet. It leaves out the age of stale data. */
+  private describe(result: HopResult): string {
+    const { network } = this
+    const { hostname } = result
+    if ('stop' in result) {
+      const { code, sentence } = result.stop.reason
+      return `${hostname} ${code === 'not-current' ? sentence.split(':')[0] : sentence}`
+    }
+    const { vrf, ingress = '' } = result
+    const { ipv4Forwarding, ipv6Forwarding, rpFilter } = network.settings.get(hostname, ingress)
+    const addresses = rpFilter ? network.findRows(addressTable, hostname, 'interface', ingress) : []
+    const hasIpv4 = addresses.some(({ address }) => !String(address).includes(':'))
+    return `${hostname} ${vrf} ${ingress} ${ipv4Forwarding} ${ipv6Forwarding} ${rpFilter} ${hasIpv4}`
   }
 
   private follow(from: string, nextHop: Nexthop | undefined, destination: string): HopResult[] {
+    const out =
+      nextHop?.encap === undefined ? this.network.links(from).get(nextHop?.interface ?? '') : undefined
+    if (out?.type === 'vrf') return [{ hostname: from, vrf: out.name }]
     const results = new Map<string, HopResult>()
     let steps = 0
     for (const path of this.sender.send(nextHop, destination, startPath(from))) {
@@ -57,6 +105,7 @@ export class HopCache {
       } else if (path.end.verdict !== 'delivered')
         results.set(path.end.reason.sentence, { hostname, stop: path.end })
     }
-    return [...results.values()]
+    // The order of an agent's rows must not show in the results.
+    return [...results].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, result]) => result)
   }
 }

@@ -1,80 +1,112 @@
-import type { StoredRow, Table } from '../../tables/core/table.ts'
-import { toListItems } from '../../tables/core/table.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
-import { type Nexthop, parseNexthop, routeTable } from '../../tables/l3/route.ts'
+import { parseRouteKeyPrefix, routeTable } from '../../tables/l3/route.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { memoizeText } from '../../text/text-cache.ts'
 import type { PortRef } from '../cabling/ports.ts'
-import { NetworkSnapshot } from '../forwarding/snapshot.ts'
-import type { KeySelector, PartialTableLoader } from '../state/network-model.ts'
+import type { RoutingTables } from '../forwarding/route-lookup.ts'
+import type { RoutePrefix } from '../forwarding/route-registry.ts'
+import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
+import { memoizeByHost } from '../state/host-memo.ts'
+import type { RowSelector } from '../state/network-model.ts'
 import { createRouteFilter } from '../state/route-filter.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
-import { findEndpoints, hasTooManyRoutes } from './endpoints.ts'
+import { Baseline } from './baseline.ts'
+import { findEndpoints, findSubnetOwners, hasTooManyRoutes } from './endpoints.ts'
+import { viewLoadedNetwork } from './loaded-network.ts'
 
-/** Returns a view of a snapshot to which `selectReachabilityRows` has added all the rows that are needed. */
-export function viewLoadedNetwork(snapshot: CheckSnapshot): NetworkSnapshot {
-  const indexes = new Map<string, ReadonlyMap<unknown, readonly StoredRow[]>>()
-  const searchRows = (table: Table, field: string, value: string) => {
-    const key = `${table.name} ${field}`
-    const index = indexes.get(key) ?? Map.groupBy(snapshot.allRows(table), ({ row }) => row[field])
-    indexes.set(key, index)
-    return index.get(value) ?? []
-  }
-  const isLoaded = () => true
-  return new NetworkSnapshot(snapshot, {
-    hasNode: isLoaded,
-    hasRoutes: isLoaded,
-    hasFdbEntries: isLoaded,
-    hasTables: isLoaded,
-    searchRows,
-  })
-}
+/** The routes that are held whole: of one node, and on average of all. Larger tables are filtered. */
+const WHOLE_ROUTES = { maxPerNode: 20_000, minPerNode: 2500, total: 2_500_000 }
+
+const isDiscardKey = (key: string) => / (?:blackhole|unreachable|prohibit) /.test(key)
+const isHostRouteKey = (key: string) => /^[\d.]+\/32$|\/128$/.test(parseRouteKeyPrefix(key))
 
 /**
- * Loads the routes that cover an endpoint, the neighbors that they lead to, and the FDB entries of those that
- * may be behind a bridge. That is a small part of the tables of a large fabric.
+ * Loads the baseline, the routes, the neighbors on the way to an endpoint, and the FDB entries of those that
+ * may be behind a bridge. Of a very large routing table, it keeps the routes that cover a known address, and
+ * the discard routes.
+ * @param extraIps further destinations that will be solved
  */
-export const selectReachabilityRows: PartialTableLoader = async (small, loadRows) => {
-  const network = viewLoadedNetwork(small)
-  const { routers, hosts } = findEndpoints(small, network)
-  const ips = [...routers, ...hosts].map(({ ip }) => ip)
-  if (ips.length === 0 || hasTooManyRoutes({ routers, hosts })) return small
-  const routed = await loadRows(small, routeTable, small.hostnames, {
-    id: toFilterId(ips),
-    isWanted: createRouteFilter(ips),
+export async function selectReachabilityRows(
+  withoutBaseline: CheckSnapshot,
+  { loadRows, readBaseline }: RowSelector,
+  extraIps: readonly string[] = [],
+): Promise<CheckSnapshot> {
+  const small = withoutBaseline.with({ baseline: await readBaseline() })
+  const { hostnames } = small
+  const endpoints = findEndpoints(small)
+  if (hasTooManyRoutes(endpoints)) return small
+  const ips = [...[...endpoints.routers, ...endpoints.hosts].map(({ ip }) => ip), ...extraIps]
+  const prefixes = [...findSubnetOwners(small).keys(), ...Baseline.of(small.baseline).prefixes]
+  const { maxPerNode, minPerNode, total } = WHOLE_ROUTES
+  const routed = await loadRows(small, routeTable, hostnames, {
+    // The unspecified addresses select the default routes.
+    terms: [...ips, ...prefixes, '0.0.0.0', '::'],
+    createFilter(terms) {
+      const covers = createRouteFilter(terms)
+      return (key) => covers(key) || isDiscardKey(key)
+    },
+    whole: {
+      maxRows: Math.max(minPerNode, Math.min(maxPerNode, total / hostnames.length)),
+      isRelevant: (key) => !isHostRouteKey(key),
+    },
   })
-  const lists = [...routed.listValues(routeTable, 'nexthops')]
-  const nextHops = [...new Set(lists.flatMap(toListItems))].flatMap((text) => parseNexthop(text) ?? [])
-  const resolved = await loadRows(routed, neighborTable, small.hostnames, createNeighborFilter(nextHops, ips))
-  const macs = listBridgedMacs(resolved, network, [
-    ...ips,
-    ...nextHops.flatMap(({ gateway }) => gateway ?? []),
-  ])
-  const bridges = small.hostnames.filter(
-    (name) => small.findRows(linkTable, name, 'type', 'bridge').length > 0,
-  )
+  const network = viewLoadedNetwork(routed)
+  const nextHops = routed.keep(NextHopLister).list(network, hostnames, ips)
+  const resolved = await loadRows(routed, neighborTable, hostnames, {
+    terms: [...nextHops, ...ips.map((ip) => `${ip} `)],
+    createFilter: createNeighborFilter,
+  })
+  const macs = listBridgedMacs(resolved, network, [...ips, ...nextHops.map((hop) => hop.split(' ')[0]!)])
+  const bridges = hostnames.filter((name) => small.findRows(linkTable, name, 'type', 'bridge').length > 0)
   if (macs.size === 0) return resolved
   return loadRows(resolved, macTable, bridges, {
-    id: toFilterId(macs),
-    isWanted: (key) => macs.has(key.slice(0, key.indexOf(' '))),
+    terms: macs,
+    createFilter: (terms) => (key) => terms.has(key.slice(0, key.indexOf(' '))),
   })
 }
 
-const toFilterId = (...sets: Iterable<string>[]) =>
-  sets.map((set) => [...new Set(set)].sort().join()).join('\n')
+/** Lists the next hops toward some addresses as `<gateway> <interface>`. A direct one has no gateway. */
+class NextHopLister {
+  private prefixes: readonly RoutePrefix[] = []
+  private byTables = new WeakMap<RoutingTables, readonly string[]>()
+
+  list(network: NetworkSnapshot, hostnames: readonly string[], ips: readonly string[]): string[] {
+    const all = hostnames.flatMap((hostname) => network.getRoutes(hostname) ?? [])
+    const covering = [...ips, '0.0.0.0', '::'].flatMap((ip) => network.routes.registry.listCovering(ip))
+    const prefixes = [...new Set(covering)]
+    if (prefixes.length !== this.prefixes.length || prefixes.some((prefix, i) => prefix !== this.prefixes[i]))
+      this.byTables = new WeakMap()
+    this.prefixes = prefixes
+    return [...new Set(all.flatMap((tables) => this.listOfNode(tables)))]
+  }
+
+  private listOfNode(tables: RoutingTables): readonly string[] {
+    if (!this.byTables.has(tables)) {
+      const hops = tables.listActions(this.prefixes).flatMap(({ nextHops }) => nextHops)
+      this.byTables.set(tables, [
+        ...new Set(hops.flatMap((hop) => (hop ? `${hop.gateway ?? ''} ${hop.interface}` : []))),
+      ])
+    }
+    return this.byTables.get(tables)!
+  }
+}
 
 /** Selects the `neighbor` keys of the gateways, and of the endpoints on directly connected interfaces. */
-function createNeighborFilter(nextHops: readonly Nexthop[], ips: readonly string[]): KeySelector {
-  const gateways = new Set(nextHops.map((hop) => `${hop.gateway} ${hop.interface}`))
-  const connected = new Set(nextHops.flatMap((hop) => (hop.gateway === undefined ? hop.interface : [])))
-  const endpoints = new Set(ips)
-  const isWanted = memoizeText((key) => {
+function createNeighborFilter(terms: ReadonlySet<string>): (key: string) => boolean {
+  return memoizeText((key) => {
     const split = key.indexOf(' ')
-    return gateways.has(key) || (connected.has(key.slice(split + 1)) && endpoints.has(key.slice(0, split)))
+    return terms.has(key) || (terms.has(key.slice(split)) && terms.has(key.slice(0, split + 1)))
   })
-  return { id: toFilterId(gateways, connected, endpoints), isWanted }
 }
+
+const listNeighbors = memoizeByHost([neighborTable], (snapshot, hostname) =>
+  (snapshot.rows(neighborTable, hostname) ?? []).map(({ row }) => ({
+    hostname,
+    interface: String(row.interface),
+    mac: String(row.macAddress),
+  })),
+)
 
 /** Lists the MAC addresses of the neighbors and owners of these addresses, except on routed links. */
 function listBridgedMacs(
@@ -87,13 +119,13 @@ function listBridgedMacs(
     return device?.master === null && device.parent === null && device.type !== 'bridge'
   }
   const isRoutedLink = (port: PortRef) => {
-    const peers = network.cabling.listLldpPeers(port)
-    return peers.length > 0 && [port, ...peers].every(isRoutedPort)
+    const peers = isRoutedPort(port) ? network.cabling.listLldpPeers(port) : []
+    return peers.length > 0 && peers.every(isRoutedPort)
   }
   const macs = new Set<string>()
   for (const hostname of snapshot.hostnames)
-    for (const { row } of snapshot.rows(neighborTable, hostname) ?? [])
-      if (!isRoutedLink({ hostname, interface: String(row.interface) })) macs.add(String(row.macAddress))
+    for (const neighbor of listNeighbors(snapshot, hostname))
+      if (!isRoutedLink(neighbor)) macs.add(neighbor.mac)
   for (const port of [...new Set(ips)].flatMap((ip) => network.findPortsByIp(ip))) {
     const mac = network.findInterface(port)?.macAddress
     if (mac && !isRoutedLink(port)) macs.add(mac)

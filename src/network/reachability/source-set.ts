@@ -48,6 +48,11 @@ export class SourceSet {
     return size
   }
 
+  /** Equal sets have equal keys. */
+  get key(): string {
+    return this.words.join()
+  }
+
   /** Returns the lowest member, or undefined if the set is empty. */
   findFirst(): number | undefined {
     const at = this.words.findIndex((word) => word !== 0)
@@ -59,5 +64,38 @@ export class SourceSet {
     const result = new SourceSet(32 * other.length)
     for (let i = 0; i < other.length; i++) result.words[i] = this.words[i]! & (other[i]! ^ inversion)
     return result
+  }
+}
+
+/** Converts between the sets of one solver and sets of names. Equal sets share one object. */
+export class SourceNames {
+  private readonly names: readonly (string | undefined)[]
+  private readonly byKey = new Map<string, ReadonlySet<string>>()
+  private readonly byNames = new WeakMap<object, SourceSet>()
+
+  /** @param names undefined for a source that has no lasting name */
+  constructor(names: readonly (string | undefined)[]) {
+    this.names = names
+  }
+
+  get size(): number {
+    return this.byKey.size
+  }
+
+  toNames(sources: SourceSet): ReadonlySet<string> {
+    const { key } = sources
+    if (!this.byKey.has(key))
+      this.byKey.set(key, new Set(this.names.filter((name, i): name is string => !!name && sources.has(i))))
+    return this.byKey.get(key)!
+  }
+
+  /** The caller must not change the result. */
+  toSources(names: ReadonlySet<string>): SourceSet {
+    if (!this.byNames.has(names))
+      this.byNames.set(
+        names,
+        SourceSet.of(this.names, (name) => name !== undefined && names.has(name)),
+      )
+    return this.byNames.get(names)!
   }
 }

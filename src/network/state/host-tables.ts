@@ -14,6 +14,8 @@ export type HostTables = ReadonlyMap<string, ReadonlyMap<string, HostTable>>
 /** Selects the rows to load. */
 export interface RowLoadOptions extends ScanOptions {
   readonly matches?: (stored: StoredRow) => boolean
+  /** A table with more rows is `oversized`. */
+  readonly maxRows?: number | undefined
 }
 
 /**
@@ -24,12 +26,12 @@ export async function loadHostTables(
   store: StoreReader,
   tables: readonly Table[],
   hostnames: readonly string[],
-  { matches, ...options }: RowLoadOptions,
+  { matches, maxRows = Infinity, ...options }: RowLoadOptions,
   { totalBytes, hostTableBytes } = SNAPSHOT_LIMITS,
 ): Promise<HostTables> {
   const tablesByName = new Map(tables.map((table) => [table.name, table]))
   const loaded = new Map(tables.map(({ name }) => [name, new Map<string, HostTable>()]))
-  const sizes = new Map<HostTable, { table: string; hostname: string; bytes: number }>()
+  const sizes = new Map<HostTable, { table: string; hostname: string; bytes: number; rows: number }>()
   const packer = new RowPacker()
   let bytes = 0
   const drop = (pages: HostTable) => {
@@ -46,13 +48,14 @@ export async function loadHostTables(
     const selected = matches ? rows.filter(matches) : rows
     if (selected.length === 0) continue
     const page = holdPage(packer, table, hostname, selected)
-    const size = sizes.get(pages) ?? { table: name, hostname, bytes: 0 }
+    const size = sizes.get(pages) ?? { table: name, hostname, bytes: 0, rows: 0 }
     pages.push(page)
     byHost.set(hostname, pages)
     sizes.set(pages, size)
     size.bytes += page.bytes
     bytes += page.bytes
-    if (size.bytes > hostTableBytes) drop(pages)
+    size.rows += selected.length
+    if (size.bytes > hostTableBytes || size.rows > maxRows) drop(pages)
     while (bytes > totalBytes) drop([...sizes].reduce((a, b) => (b[1].bytes > a[1].bytes ? b : a))[0])
   }
   return loaded
@@ -61,12 +64,7 @@ export async function loadHostTables(
 /** A column has a fixed overhead, which a few rows do not repay. */
 const MIN_PACKED_ROWS = 16
 
-export function holdPage(
-  packer: RowPacker,
-  table: Table,
-  hostname: string,
-  rows: readonly StoredRow[],
-): HeldRows {
+function holdPage(packer: RowPacker, table: Table, hostname: string, rows: readonly StoredRow[]): HeldRows {
   return table.isLarge && rows.length >= MIN_PACKED_ROWS
     ? packer.pack(table, hostname, rows)
     : packer.share(rows)
@@ -77,3 +75,6 @@ export function toStoredRows(pages: readonly HeldRows[]): readonly StoredRow[] {
     ? pages[0]!.toRows()
     : ([] as StoredRow[]).concat(...pages.map((page) => page.toRows()))
 }
+
+/** Stands for an empty table. It is one object, so that its identity shows that nothing changed. */
+export const NO_PAGES: readonly HeldRows[] = []

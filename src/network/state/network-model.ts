@@ -1,99 +1,96 @@
-import { type ChangeLogEntry, parseBatchPayload } from '../../model/protocol/batch.ts'
-import type { StoreReader } from '../../model/queries/store-reader.ts'
-import type { Table } from '../../tables/core/table.ts'
-import { tables as allTables } from '../../tables/index.ts'
-import { type HostTable, loadHostTables } from './host-tables.ts'
-import type { CheckSnapshot } from './snapshot.ts'
+import type { BaselineRows } from '../../model/protocol/baseline.ts'
+import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
+import type { StoredRow, Table } from '../../tables/core/table.ts'
+import { HeldTable, type RowSelection } from './held-table.ts'
+import type { HostTable } from './host-tables.ts'
+import { CheckSnapshot } from './snapshot.ts'
 
-/** Selects rows by their key. */
-export interface KeySelector {
-  /** Filters with the same ID select the same rows, which can then be reused. */
-  readonly id: string
-  isWanted(key: string): boolean
-}
-
-/** Adds a part of the large tables to a snapshot that has the small ones. */
-export type PartialTableLoader = (
-  snapshot: CheckSnapshot,
-  loadRows: (
+/** Adds what a test needs beyond the small tables. */
+export interface RowSelector {
+  /** Returns a copy of the snapshot that has at least the selected rows of these hosts. */
+  loadRows(
     into: CheckSnapshot,
     table: Table,
     hostnames: readonly string[],
-    filter: KeySelector,
-  ) => Promise<CheckSnapshot>,
-) => Promise<CheckSnapshot>
-
-interface CachedTable {
-  readonly byHost: Map<string, HostTable>
-  /** The hosts whose rows are up to date. A host without rows has no entry in `byHost`. */
-  readonly current: Set<string>
-  readonly filter: KeySelector | undefined
+    selection: RowSelection,
+  ): Promise<CheckSnapshot>
+  readBaseline(): Promise<BaselineRows>
 }
 
-/** Names the input that consists of a table's filtered rows. The table's own name stands for all its rows. */
-export const toFilteredInput = (table: string) => `${table} (filtered)`
+export type PartialTableLoader = (snapshot: CheckSnapshot, selector: RowSelector) => Promise<CheckSnapshot>
 
 /**
- * Keeps tables between runs, so that a run reads only the hosts that changed. Reading takes most of the time
- * of a check.
+ * The state of the network, kept current by applying each change to it. It reads a table from the store the
+ * first time that a snapshot needs it. A model of a past moment reads from the history instead. Calls must
+ * not overlap, and a snapshot is valid until the next change.
  */
-export class TableCache {
-  private readonly tables = new Map<string, CachedTable>()
+export class NetworkModel {
+  private readonly tables = new Map<string, HeldTable>()
+  private memory = new Map<unknown, unknown>()
+  private baseline: BaselineRows | undefined
 
   /**
-   * Marks the rows that an entry outdates, and adds the names of the changed inputs to `changed`.
-   * @returns true if the entry changed a table that is kept whole
+   * Replaces a row, or deletes it.
+   * @param parse is called only if the row is held. Null means that its text cannot be applied.
+   * @returns false if the selection of the table shows that no result depends on the row
    */
-  invalidate({ host, text }: ChangeLogEntry, changed: Set<string>): boolean {
-    let isHostChanged = false
-    const invalidateTable = (name: string, key?: string) => {
-      changed.add(name)
-      const cached = this.tables.get(name)
-      // Most changes of the large tables concern workloads, which no check follows.
-      if (!cached || (key !== undefined && cached.filter?.isWanted(key) === false)) return
-      cached.current.delete(host)
-      if (cached.filter) changed.add(toFilteredInput(name))
-      else isHostChanged = true
-    }
-    for (const line of parseBatchPayload(text)) {
-      if (line.op === 'X') for (const { name } of allTables) invalidateTable(name)
-      else if ('table' in line) invalidateTable(line.table, 'key' in line ? line.key : undefined)
-    }
-    return isHostChanged
+  apply(hostname: string, table: string, key: string, parse: () => StoredRow | undefined | null): boolean {
+    return this.tables.get(table)?.apply(hostname, key, parse) ?? true
   }
 
-  /** Returns the rows of these hosts. The result is valid until the next call for the same table. */
-  async read(
-    store: StoreReader,
-    table: Table,
-    hostnames: readonly string[],
-    filter?: KeySelector,
-  ): Promise<ReadonlyMap<string, HostTable>> {
-    let cached = this.tables.get(table.name)
-    if (!cached || cached.filter?.id !== filter?.id) {
-      cached = { byHost: new Map(), current: new Set(), filter }
-      this.tables.set(table.name, cached)
-    }
-    const { byHost, current } = cached
-    const wanted = new Set(hostnames)
-    for (const hostname of [...current, ...byHost.keys()])
-      if (!wanted.has(hostname) || !current.has(hostname)) {
-        byHost.delete(hostname)
-        current.delete(hostname)
-      }
-    const outdated = hostnames.filter((hostname) => !current.has(hostname))
-    if (outdated.length === 0) return byHost
-    const loaded = await loadHostTables(store, [table], outdated, { isWanted: filter?.isWanted })
-    for (const [hostname, rows] of loaded.get(table.name)!) byHost.set(hostname, rows)
-    for (const hostname of outdated) current.add(hostname)
-    return byHost
+  /** Reads a host's rows again when they are next needed. */
+  forget(hostname: string): void {
+    for (const table of this.tables.values()) table.forget(hostname)
   }
 
-  isFiltered(table: string): boolean {
-    return this.tables.get(table)?.filter !== undefined
-  }
-
+  /** Starts over, because changes may have been missed. */
   clear(): void {
     this.tables.clear()
+    this.memory = new Map()
+    this.baseline = undefined
+  }
+
+  /** True if only a part of the table is of interest to the results. */
+  isSelected(table: string): boolean {
+    return this.tables.get(table)?.isSelected === true
+  }
+
+  /**
+   * Returns the state of these small tables, and of the others that the model holds.
+   * @param onMalformed is told of each row that was left out
+   */
+  async takeSnapshot(
+    store: StoreReader,
+    tables: readonly Table[],
+    { agents, health, at }: { agents: readonly AgentRecord[]; health: StoreHealth; at: number },
+    onMalformed?: (hostname: string) => void,
+  ): Promise<CheckSnapshot> {
+    const hostnames = agents.map(({ hostname }) => hostname)
+    const held = [...this.tables.values()].map(({ table }) => table).filter(({ isLarge }) => !isLarge)
+    const byTable = new Map<string, ReadonlyMap<string, HostTable>>()
+    for (const table of new Set([...tables, ...held])) {
+      byTable.set(table.name, await this.getTable(table).read(store, hostnames))
+      if (onMalformed && tables.includes(table)) this.getTable(table).reportMalformed(onMalformed)
+    }
+    return CheckSnapshot.fromTables(byTable, agents, health, at, { memory: this.memory, matches: undefined })
+  }
+
+  createSelector(store: StoreReader, onMalformed?: (hostname: string) => void): RowSelector {
+    return {
+      loadRows: async (into, table, hostnames, selection) => {
+        const byHost = await this.getTable(table).read(store, hostnames, selection)
+        if (onMalformed) this.getTable(table).reportMalformed(onMalformed)
+        return into.withTable(table, byHost)
+      },
+      readBaseline: async () => {
+        this.baseline = await store.baseline(this.baseline)
+        return this.baseline
+      },
+    }
+  }
+
+  private getTable(table: Table): HeldTable {
+    if (!this.tables.has(table.name)) this.tables.set(table.name, new HeldTable(table))
+    return this.tables.get(table.name)!
   }
 }

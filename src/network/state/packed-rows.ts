@@ -12,12 +12,11 @@ const isWorthPooling = ({ length }: readonly string[]) => length >= 8 && length 
 
 /** Rows of one table of one host, held in memory. */
 export interface HeldRows {
-  readonly length: number
   /** An estimate that counts a shared value only where it was first seen. */
   readonly bytes: number
   toRows(): readonly StoredRow[]
-  /** Lists the values of a field without unpacking the rows. It may repeat some. */
-  listValues(field: string): readonly Cell[]
+  /** Finds the rows in which a field has a value, without unpacking the others. */
+  findRows(field: string, value: string): readonly StoredRow[]
 }
 
 /**
@@ -118,10 +117,9 @@ function isSameList(list: readonly string[], other: Cell): boolean {
 }
 
 const holdRows = (rows: readonly StoredRow[], bytes: number): HeldRows => ({
-  length: rows.length,
   bytes,
   toRows: () => rows,
-  listValues: (field) => rows.map(({ row }) => row[field]),
+  findRows: (field, value) => rows.filter(({ row }) => row[field] === value),
 })
 
 function measure(value: Cell): number {
@@ -138,8 +136,8 @@ interface Column {
 
 /** A class rather than a closure, which would keep the original rows alive. */
 class PackedRows implements HeldRows {
-  readonly length: number
   readonly bytes: number
+  private readonly length: number
   private readonly hostname: string
   private readonly fields: readonly string[]
   /** The agent's time, the server's time, and then the fields. */
@@ -153,22 +151,37 @@ class PackedRows implements HeldRows {
     this.bytes = bytes
   }
 
-  listValues(field: string): readonly Cell[] {
-    return this.columns[this.fields.indexOf(field) + 2]!.values
+  findRows(field: string, value: string): StoredRow[] {
+    const { values, indexes } = this.columns[this.fields.indexOf(field) + 2]!
+    const index = values.indexOf(value)
+    const rows: StoredRow[] = []
+    for (let i = indexes.indexOf(index); i >= 0; i = indexes.indexOf(index, i + 1)) rows.push(this.unpack(i))
+    return rows
   }
 
   toRows(): StoredRow[] {
-    const { hostname, fields, columns } = this
-    const getCell = (column: number, i: number) => columns[column]!.values[columns[column]!.indexes[i]!]
     const rows: StoredRow[] = []
-    for (let i = 0; i < this.length; i++) {
-      const row: Record<string, FieldValue> = {}
-      for (let n = 0; n < fields.length; n++) {
-        const value = getCell(n + 2, i)
-        if (value !== undefined) row[fields[n]!] = value
-      }
-      rows.push({ hostname, serverTime: getCell(1, i) as number, agentTime: getCell(0, i) as number, row })
-    }
+    for (let i = 0; i < this.length; i++) rows.push(this.unpack(i))
     return rows
+  }
+
+  private unpack(i: number): StoredRow {
+    const { hostname, fields } = this
+    const row: Record<string, FieldValue> = {}
+    for (let n = 0; n < fields.length; n++) {
+      const value = this.getCell(n + 2, i)
+      if (value !== undefined) row[fields[n]!] = value
+    }
+    return {
+      hostname,
+      serverTime: this.getCell(1, i) as number,
+      agentTime: this.getCell(0, i) as number,
+      row,
+    }
+  }
+
+  private getCell(column: number, i: number): Cell {
+    const { values, indexes } = this.columns[column]!
+    return values[indexes[i]!]
   }
 }

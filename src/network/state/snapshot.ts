@@ -1,3 +1,4 @@
+import type { BaselineRows } from '../../model/protocol/baseline.ts'
 import type { ClusterView } from '../../model/protocol/local-api.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
 import {
@@ -16,14 +17,24 @@ import { type AgentLiveness, evaluateLiveness } from './agent-liveness.ts'
 import {
   type HostTable,
   type HostTables,
-  holdPage,
   loadHostTables,
+  NO_PAGES,
   type RowLoadOptions,
   toStoredRows,
 } from './host-tables.ts'
-import { type HeldRows, RowPacker } from './packed-rows.ts'
+import type { HeldRows } from './packed-rows.ts'
+import { PatchedRows } from './patched-rows.ts'
 import { type AgentPort, PeerResolver } from './peer-resolver.ts'
-import { isTableCurrent, listUnreadableTables, type UnreadableTable } from './unreadable-tables.ts'
+import { listUnreadableTables, type UnreadableTable } from './unreadable-tables.ts'
+
+export type ReadListener = (table: Table, hostname: string) => void
+
+/** Is told what a result depends on. */
+interface ReadObserver {
+  readonly onRead: ReadListener
+  /** Called for the time, and for what changes with it, such as the age of a heartbeat. */
+  onClock(): void
+}
 
 interface SnapshotData {
   readonly agents: ReadonlyMap<string, AgentRecord>
@@ -33,7 +44,11 @@ interface SnapshotData {
   /** The filter that the rows were loaded with. */
   readonly matches: RowLoadOptions['matches']
   /** Called for every table and host that is read. */
-  readonly onRead?: (table: Table, hostname: string) => void
+  readonly onRead?: ReadListener
+  /** What outlives the snapshot: see `keep`. */
+  readonly memory: Map<unknown, unknown>
+  readonly livenessByHost: Map<string, AgentLiveness>
+  readonly baseline?: BaselineRows
   readonly servers?: ClusterView
   /** The result of each test loader, keyed by the loader. */
   readonly loaded?: ReadonlyMap<unknown, unknown>
@@ -53,6 +68,12 @@ interface CachedTable {
   readonly indexes: Map<string, ReadonlyMap<FieldValue | undefined, readonly StoredRow[]>>
 }
 
+/** Keyed by the held rows, so that the snapshots of one model share the indexes of unchanged tables. */
+const cachedTables = new WeakMap<object, CachedTable>()
+const UNKNOWN_TABLE: CachedTable = { rows: undefined, indexes: new Map() }
+const NO_HISTORY: AgentLiveness = { status: 'Waiting', reason: 'no history for that time' }
+const NO_BASELINE: BaselineRows = new Map()
+
 /**
  * The network state that checks and traces evaluate. It exposes only tables that a live agent can currently
  * read: stale rows are treated as unknown, however healthy they look.
@@ -62,6 +83,8 @@ export class CheckSnapshot {
   /** Tests look up rows about ten times per link. Keyed by table, then host. */
   private readonly cache = new Map<Table, Map<string, CachedTable>>()
   private peerResolver: PeerResolver | undefined
+  private quietCopy: CheckSnapshot | undefined
+  private observer: ReadObserver | undefined
 
   private constructor(data: SnapshotData) {
     this.data = data
@@ -76,9 +99,12 @@ export class CheckSnapshot {
     at: number,
     selection: RowLoadOptions = {},
   ): Promise<CheckSnapshot> {
-    const agentsByName = new Map(agents.map((agent) => [agent.hostname, agent]))
-    const loaded = await loadHostTables(store, tables, [...agentsByName.keys()], selection)
-    return new CheckSnapshot({ agents: agentsByName, tables: loaded, health, at, matches: selection.matches })
+    const hostnames = agents.map(({ hostname }) => hostname)
+    const loaded = await loadHostTables(store, tables, hostnames, selection)
+    return CheckSnapshot.fromTables(loaded, agents, health, at, {
+      memory: new Map(),
+      matches: selection.matches,
+    })
   }
 
   /** Creates a snapshot of tables that are already loaded. */
@@ -87,17 +113,10 @@ export class CheckSnapshot {
     agents: readonly AgentRecord[],
     health: StoreHealth,
     at: number,
-    onRead?: SnapshotData['onRead'],
+    extra: Pick<SnapshotData, 'memory' | 'matches'>,
   ): CheckSnapshot {
     const byName = new Map(agents.map((agent) => [agent.hostname, agent]))
-    return new CheckSnapshot({
-      agents: byName,
-      tables,
-      health,
-      at,
-      matches: undefined,
-      ...(onRead && { onRead }),
-    })
+    return new CheckSnapshot({ agents: byName, tables, health, at, livenessByHost: new Map(), ...extra })
   }
 
   /** Returns a copy in which a table has these rows. */
@@ -121,30 +140,69 @@ export class CheckSnapshot {
     return new CheckSnapshot({ ...this.data, tables: merged })
   }
 
-  /** Returns a copy with the changes undone. They must be ordered newest first. */
-  revert(changes: readonly RowChange[]): CheckSnapshot {
+  /** Returns a copy with the changes made, such as those of the history. They must be ordered oldest first. */
+  apply(changes: readonly RowChange[]): CheckSnapshot {
     const tables = new Map(this.data.tables)
     for (const [table, tableChanges] of Map.groupBy(changes, (change) => change.table)) {
       const byHost = new Map(tables.get(table.name))
       tables.set(table.name, byHost)
       for (const [hostname, hostChanges] of Map.groupBy(tableChanges, (change) => change.hostname)) {
-        const pages = byHost.get(hostname) ?? []
-        if (pages === 'oversized') continue
-        const toKey = ({ row }: StoredRow) => formatRowKey(table, row)
-        const earlier = new Map(hostChanges.map(({ before, after }) => [toKey((before ?? after)!), before]))
-        const rows = [
-          ...toStoredRows(pages).filter((stored) => !earlier.has(toKey(stored))),
-          ...[...earlier.values()].flatMap((row) => (row && this.data.matches?.(row) !== false ? row : [])),
-        ]
-        byHost.set(hostname, [holdPage(new RowPacker(), table, hostname, rows)])
+        const pages = byHost.get(hostname) ?? NO_PAGES
+        const patch = hostChanges.map(({ before, after }) => {
+          const key = formatRowKey(table, (after ?? before)!.row)
+          return [key, after && this.data.matches?.(after) !== false ? after : undefined] as const
+        })
+        if (pages !== 'oversized') byHost.set(hostname, [PatchedRows.apply(table, pages, new Map(patch))])
       }
     }
     return new CheckSnapshot({ ...this.data, tables })
   }
 
+  /** Returns a copy with the changes undone. They must be ordered newest first. */
+  revert(changes: readonly RowChange[]): CheckSnapshot {
+    return this.apply(changes.map((change) => ({ ...change, before: change.after, after: change.before })))
+  }
+
   /** Returns a copy with data that does not come from tables, or with a read listener. */
-  with(extra: Pick<SnapshotData, 'servers' | 'loaded' | 'onRead'>): CheckSnapshot {
+  with(extra: Pick<SnapshotData, 'servers' | 'loaded' | 'onRead' | 'baseline'>): CheckSnapshot {
     return new CheckSnapshot({ ...this.data, ...extra })
+  }
+
+  /**
+   * Returns the one instance of a cache for all snapshots of a model. They may come in any order, so the
+   * cache must compare what it read: see `identifyRows`.
+   */
+  keep<T>(Cache: new () => T): T {
+    const { memory } = this.data
+    if (!memory.has(Cache)) memory.set(Cache, new Cache())
+    return memory.get(Cache) as T
+  }
+
+  /** Runs a computation, and tells the observer what it reads. */
+  observe<T>(observer: ReadObserver, compute: () => T): T {
+    const outer = this.observer
+    this.observer = observer
+    try {
+      return compute()
+    } finally {
+      this.observer = outer
+    }
+  }
+
+  /** A copy whose reads are reported to nobody. */
+  get unobserved(): CheckSnapshot {
+    this.quietCopy ??= this.with({ onRead: () => {} })
+    return this.quietCopy
+  }
+
+  /** Reports a read, also on behalf of a result that is reused. */
+  noteRead(table: Table, hostname: string): void {
+    this.data.onRead?.(table, hostname)
+    this.observer?.onRead(table, hostname)
+  }
+
+  get baseline(): BaselineRows {
+    return this.data.baseline ?? NO_BASELINE
   }
 
   get servers(): ClusterView | undefined {
@@ -158,6 +216,7 @@ export class CheckSnapshot {
 
   /** The time of the snapshot, in ms since the epoch. */
   get at(): number {
+    this.observer?.onClock()
     return this.data.at
   }
 
@@ -168,6 +227,10 @@ export class CheckSnapshot {
   /** True for the name of an agent or of a telemetry server. */
   hasHost(name: string): boolean {
     return this.data.agents.has(name) || this.servers?.servers.some(({ server }) => server === name) === true
+  }
+
+  get hostCount(): number {
+    return this.data.agents.size
   }
 
   /** All hosts that have an agent. */
@@ -184,14 +247,21 @@ export class CheckSnapshot {
   }
 
   /** Returns a key for caching what follows from `rows`. Other rows have another key, unknown ones none. */
-  identifyRows(table: Table, hostname: string): object | undefined {
-    this.data.onRead?.(table, hostname)
+  identifyRows(table: Table, hostname: string): readonly HeldRows[] | undefined {
+    this.noteRead(table, hostname)
     return this.findCurrentPages(table, hostname)
   }
 
-  /** Returns a key that lives as long as the loaded table, even if the rows of some hosts are replaced. */
-  identifyTable({ name }: Table): object {
-    return this.data.tables.get(name) ?? this
+  /** Like `identifyRows`, even if the rows are stale. It does not count as a read. */
+  identifyHeldRows({ name }: Table, hostname: string): HostTable {
+    return this.data.tables.get(name)?.get(hostname) ?? NO_PAGES
+  }
+
+  /** Returns a text that changes with whatever a test can read about an agent, apart from times. */
+  identifyAgent(hostname: string): string {
+    const { info, labels } = this.data.agents.get(hostname)!
+    const status = this.findLiveness(hostname)!.status
+    return JSON.stringify([status, info.protocol, info.unreadable, info.leftOut, labels])
   }
 
   /** Returns a host's rows even if they are stale. No verdict may depend on them. */
@@ -201,12 +271,16 @@ export class CheckSnapshot {
   }
 
   private readTable(table: Table, hostname: string): CachedTable {
-    this.data.onRead?.(table, hostname)
-    let cached = this.cache.get(table)?.get(hostname)
-    if (cached) return cached
+    this.noteRead(table, hostname)
+    const known = this.cache.get(table)?.get(hostname)
+    if (known) return known
     const pages = this.findCurrentPages(table, hostname)
-    cached = { rows: pages && toStoredRows(pages), indexes: new Map() }
-    if (!table.isLarge) this.cache.set(table, (this.cache.get(table) ?? new Map()).set(hostname, cached))
+    const cached = pages
+      ? (cachedTables.get(pages) ?? { rows: toStoredRows(pages), indexes: new Map() })
+      : UNKNOWN_TABLE
+    if (table.isLarge) return cached
+    if (pages) cachedTables.set(pages, cached)
+    this.cache.set(table, (this.cache.get(table) ?? new Map()).set(hostname, cached))
     return cached
   }
 
@@ -215,19 +289,12 @@ export class CheckSnapshot {
     return this.hostnames.flatMap((hostname) => this.rows(table, hostname) ?? [])
   }
 
-  /** Lists the values of a field in the known rows of all hosts, which is fast even for a large table. */
-  listValues(table: Table, field: string): ReadonlySet<FieldValue | undefined> {
-    for (const hostname of this.hostnames) this.data.onRead?.(table, hostname)
-    const pages = this.hostnames.flatMap((hostname) => this.findCurrentPages(table, hostname) ?? [])
-    return new Set(pages.flatMap((page) => page.listValues(field)))
-  }
-
   private findCurrentPages(table: Table, hostname: string): readonly HeldRows[] | undefined {
-    const { agents, tables, health, at } = this.data
-    const agent = agents.get(hostname)
-    if (!agent || !isTableCurrent(agent, getTableTitle(table.name), health, at)) return undefined
-    if (health.past?.gap || this.getOmittedRows(hostname)[getTableTitle(table.name)]) return undefined
-    const pages = tables.get(table.name)?.get(hostname) ?? []
+    if (!this.isFresh(hostname)) return undefined
+    const { unreadable, leftOut } = this.data.agents.get(hostname)!.info
+    const title = unreadable || leftOut ? getTableTitle(table.name) : ''
+    if (unreadable?.[title] !== undefined || leftOut?.[title]) return undefined
+    const pages = this.identifyHeldRows(table, hostname)
     return pages === 'oversized' ? undefined : pages
   }
 
@@ -252,18 +319,31 @@ export class CheckSnapshot {
 
   /** Returns undefined if the host has no agent. */
   getLiveness(hostname: string): AgentLiveness | undefined {
-    const { agents, health, at } = this.data
-    const agent = agents.get(hostname)
-    if (agent && health.past?.gap) return { status: 'Waiting', reason: 'no history for that time' }
-    return agent && evaluateLiveness(agent, health, at)
+    this.observer?.onClock()
+    return this.findLiveness(hostname)
+  }
+
+  private findLiveness(hostname: string): AgentLiveness | undefined {
+    const { agents, health, at, livenessByHost } = this.data
+    const known = livenessByHost.get(hostname)
+    const agent = known ? undefined : agents.get(hostname)
+    if (!agent) return known
+    const liveness = health.past?.gap ? NO_HISTORY : evaluateLiveness(agent, health, at)
+    livenessByHost.set(hostname, liveness)
+    return liveness
   }
 
   isFresh(hostname: string): boolean {
-    return this.getLiveness(hostname)?.status === 'Fresh'
+    return this.findLiveness(hostname)?.status === 'Fresh'
+  }
+
+  getLabels(hostname: string): Readonly<Record<string, string>> {
+    return this.data.agents.get(hostname)?.labels ?? {}
   }
 
   /** In ms since the epoch. */
   getLastHeartbeat(hostname: string): number | undefined {
+    this.observer?.onClock()
     return this.data.agents.get(hostname)?.seen
   }
 

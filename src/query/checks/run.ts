@@ -1,5 +1,6 @@
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import { toCheckName } from '../../model/queries/check-specs.ts'
+import { NetworkModel } from '../../network/state/network-model.ts'
 import { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { createNameFilter, getStringArgument } from '../../tables/core/filters.ts'
@@ -65,14 +66,28 @@ export async function runChecks(
     return row.vrf === undefined || inVrf(row.vrf)
   }
   const missing = new MissingRowTracker()
-  const selection = { onMissing: missing.record, ...(vrf !== undefined && { matches: matchesVrf }) }
-  let tableData = await CheckSnapshot.load(tables, store, agents, health, at, selection)
-  for (const { selectRows } of tests)
-    if (selectRows)
-      tableData = await selectRows(tableData, async (into, table, hosts, { isWanted }) =>
-        // Another test may need the whole table.
-        tables.includes(table) ? into : into.loadMore([table], hosts, store, { ...selection, isWanted }),
-      )
+  const onMalformed = (hostname: string) => missing.record(hostname, 'no-row')
+  const model = (await sources.model?.()) ?? new NetworkModel()
+  const large = tables.filter(({ isLarge }) => isLarge)
+  let tableData =
+    vrf === undefined
+      ? await model.takeSnapshot(
+          store,
+          tables.filter(({ isLarge }) => !isLarge),
+          { agents, health, at },
+          onMalformed,
+        )
+      : await CheckSnapshot.load(tables, store, agents, health, at, {
+          onMissing: missing.record,
+          matches: matchesVrf,
+        })
+  for (const selectRows of new Set(tests.map((test) => test.selectRows)))
+    if (selectRows) tableData = await selectRows(tableData, model.createSelector(store, onMalformed))
+  // Whole large tables are too large to keep.
+  if (vrf === undefined && large.length > 0)
+    tableData = await tableData.loadMore([...new Set(large)], tableData.hostnames, store, {
+      onMissing: missing.record,
+    })
   if (vrf !== undefined && vrfs.size > 0 && ![...vrfs].some(inVrf))
     extraWarnings.push(buildUnknownValueWarning('VRF', vrf, vrfs))
   const loaded = new Map<unknown, unknown>()
@@ -100,7 +115,7 @@ export async function runChecks(
     ...(checks.every(isServerCheck) ? [] : nodeWarnings),
     ...extraWarnings,
     ...checks.flatMap((check, i) => buildUnverifiedWarnings(check, results[i]!)),
-    ...(checks.length === 1 ? (checks[0]!.listWarnings?.(health) ?? []) : []),
+    ...(checks.length === 1 ? (checks[0]!.listWarnings?.(health, snapshot, results[0]!.failed) ?? []) : []),
     ...filters.flatMap((filter, i) => filter.buildWarnings(isUnscoped(params) ? results[i] : undefined)),
   ]
   return { snapshot, results, warnings }

@@ -4,6 +4,7 @@ import { isReplicaStale } from '../../model/protocol/heartbeat-timing.ts'
 import type { ClusterView, QueryRequest } from '../../model/protocol/local-api.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
 import type { NamedSnapshot } from '../../model/settings/named-snapshot.ts'
+import type { NetworkModel } from '../../network/state/network-model.ts'
 import type { UnreadableTable } from '../../network/state/unreadable-tables.ts'
 import type { StatsStore } from '../../stats/store.ts'
 import type { AuditLogExcerpt } from '../../store/read/audit-log.ts'
@@ -51,6 +52,8 @@ export interface QueryDataSources extends CheckSources {
   audit(from: number, isWanted: (entry: AuditEntry) => boolean): Promise<AuditLogExcerpt>
   /** The current cluster state, from cts-auth. */
   servers(): Promise<ClusterView>
+  /** Returns the model of the present. Only the queries of the thread that holds it have this. */
+  model?(): Promise<NetworkModel>
   /** The same object for all live queries of a thread. Handlers key the caches that they share by it. */
   readonly cacheKey?: object
 }

@@ -6,6 +6,7 @@ import { ApiError } from '../../model/messages/errors.ts'
 import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import { formatWarnings, isNotFoundWarning } from '../../model/messages/query-warnings.ts'
 import type { QueryRequest } from '../../model/protocol/local-api.ts'
+import { usesLiveModel } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
@@ -22,6 +23,9 @@ import { DEFAULT_LIMITS, QueryWorker } from './worker-client.ts'
 /** The rows that a streamed result typically holds, for the budget of responses in flight. */
 const STREAM_CHARS = 16 * 2 ** 20
 
+/** A replica keeps its model for this long after a check. The master's is in constant use. */
+const MODEL_IDLE_MS = 3_600_000
+
 interface QueryRunner {
   execute(query: TimestampedQuery): Promise<SerializedQueryResult>
   close(): void
@@ -33,6 +37,7 @@ export class QueryDispatcher {
   private readonly runners: Readonly<Record<QueryQueueClass, QueryRunner>>
   /** A large scrape takes seconds, which no query should wait for. */
   private readonly scraper: QueryWorker
+  private lastModelQuery: Promise<unknown> = Promise.resolve()
 
   constructor(paths: InstallPaths, address: string | undefined, log: Logger) {
     const location = { paths, address }
@@ -42,7 +47,11 @@ export class QueryDispatcher {
       past: new QueryWorker(location, log),
       compared: new QueryWorker(location, log),
       queried: new QueryWorker(location, log),
-      continuous: new QueryWorker(location, log, { ...DEFAULT_LIMITS, seconds: MAX_POLL_SECONDS }),
+      continuous: new QueryWorker(location, log, {
+        ...DEFAULT_LIMITS,
+        seconds: MAX_POLL_SECONDS,
+        idleMs: MODEL_IDLE_MS,
+      }),
       topology: new QueryWorker(location, log),
     }
     this.scraper = new QueryWorker(location, log)
@@ -56,7 +65,7 @@ export class QueryDispatcher {
       const around = parseAroundTime(request, now)
       const at = around === undefined ? now : (decodeCursor(request)?.at ?? around)
       const query = { request, at, now, isHistorical: at !== now || queryClass === 'past' }
-      const { type, body, chunks, warnings, exit = 0 } = await this.runners[queryClass].execute(query)
+      const { type, body, chunks, warnings, exit = 0 } = await this.execute(query, queryClass)
       const exitStatus = exit === 0 && warnings.some(isNotFoundWarning) ? EXIT_STATUS.negative : exit
       return {
         status: 200,
@@ -72,6 +81,14 @@ export class QueryDispatcher {
       const hasVerdict = queryHandlers.get(params.question)?.hasVerdict === true
       return toProblemReply(errorToProblem(error), hasVerdict ? { exitStatus: EXIT_STATUS.failed } : {})
     }
+  }
+
+  private execute(query: TimestampedQuery, queryClass: QueryQueueClass): Promise<SerializedQueryResult> {
+    if (query.isHistorical || !usesLiveModel(query.request)) return this.runners[queryClass].execute(query)
+    // Each class has one slot, so a poll of the notifier waits for at most one query.
+    const result = this.lastModelQuery.then(() => this.runners.continuous.execute(query))
+    this.lastModelQuery = result.catch(() => {})
+    return result
   }
 
   /** Returns the network's metrics as gzip, one scrape at a time. Rejects while the store is unavailable. */

@@ -5,7 +5,7 @@ import { CorruptChunkError } from '../../history/storage/chunk.ts'
 import { clusterViewSchema } from '../../model/cluster/cluster-view-schema.ts'
 import { REPORT_CORRUPT_CHUNK_PATH } from '../../model/protocol/history-stats.ts'
 import type { QueryRequest } from '../../model/protocol/local-api.ts'
-import { CONTINUOUS_CHECKS_QUERY } from '../../model/queries/specs.ts'
+import { CONTINUOUS_CHECKS_QUERY, EDIT_BASELINE_QUERY, usesLiveModel } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
 import { suppressionSetting } from '../../model/settings/check-suppression.ts'
 import { snapshotSetting } from '../../model/settings/named-snapshot.ts'
@@ -35,7 +35,9 @@ import { readApiToken } from '../../store/settings/tokens.ts'
 import { ensurePeriod } from '../../text/format/plurals-and-periods.ts'
 import { isSnapshotName } from '../../text/parse/time.ts'
 import { createChangeFeed } from '../../validation/monitor/change-feed.ts'
+import { LiveModel } from '../../validation/monitor/live-model.ts'
 import { CheckMonitor } from '../../validation/monitor/monitor.ts'
+import { executeBaselineEdit } from '../checks/baseline-handler.ts'
 import { executeContinuousQuery } from '../checks/continuous-query.ts'
 import { ALL_CHECKS } from '../checks/index.ts'
 import type { QueryDataSources, SerializedQueryResult } from '../core/handler.ts'
@@ -66,10 +68,8 @@ export class QueryExecutor {
   private readonly servers: QueryDataSources['servers']
   private readonly historySocket: string
   private readonly keyIndex: KeyIndex | undefined
-  private readonly checkMonitor = new CheckMonitor(
-    ALL_CHECKS,
-    createChangeFeed(() => this.redis.get()),
-  )
+  private readonly liveModel = new LiveModel(createChangeFeed(() => this.redis.get()))
+  private readonly checkMonitor = new CheckMonitor(ALL_CHECKS, this.liveModel)
 
   constructor({ paths, address }: ServerPathsAndAddress, keyIndex?: KeyIndex) {
     this.keyIndex = keyIndex
@@ -126,9 +126,11 @@ export class QueryExecutor {
       intent: () => this.read(readIntent),
       customChecks: () => this.read(readCustomChecks),
       ...(!isHistorical && { cacheKey: this }),
+      ...(!isHistorical && usesLiveModel(request) && { model: () => this.liveModel.update() }),
     }
     if (request.question === CONTINUOUS_CHECKS_QUERY)
       return executeContinuousQuery(this.checkMonitor, request, sources, Date.now())
+    if (request.question === EDIT_BASELINE_QUERY) return executeBaselineEdit(request, sources, Date.now())
     // Starting a worker or retrying takes time. As of the dispatch time, the replica could seem ahead of this
     // server's clock.
     return executeQuery(request, sources, isHistorical ? at : Date.now())

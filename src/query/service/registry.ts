@@ -10,6 +10,7 @@ import { stateDiffHandler } from '../changes/diff.ts'
 import { keyChangesHandler } from '../changes/key-changes.ts'
 import { showChangesHandler } from '../changes/show-changes.ts'
 import { showEventsHandler } from '../changes/show-events.ts'
+import { baselineHandler } from '../checks/baseline-handler.ts'
 import { checkAllHandler } from '../checks/check-all-handler.ts'
 import { createCheckHandler } from '../checks/handler.ts'
 import { ALL_CHECKS } from '../checks/index.ts'
@@ -46,6 +47,7 @@ const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler
   agents: agentsHandler,
   alerts: alertsHandler,
   topology: topologyHandler,
+  baseline: baselineHandler,
   audit: auditLogHandler,
   notifications: notificationLogHandler,
   validation: validationStatusHandler,

@@ -13,7 +13,10 @@ import type { ServerPathsAndAddress, TimestampedQuery } from './executor.ts'
 import type { WorkerQueryResult, WorkerReply, WorkerScrapeResult, WorkerTask } from './worker.ts'
 
 /** Time limit per query, and heap limit in MiB. */
-export const DEFAULT_LIMITS = { seconds: 50, memory: 1024 }
+export const DEFAULT_LIMITS: { seconds: number; memory: number; idleMs?: number } = {
+  seconds: 50,
+  memory: 1024,
+}
 /**
  * The heap is polled and V8's own limit is set well above ours, because V8 usually aborts the whole process
  * when a worker runs out of heap.
@@ -83,7 +86,7 @@ export class QueryWorker {
     this.idleTimer = setTimeout(() => {
       if (this.streams.size > 0) this.idleTimer?.refresh()
       else this.restartThread()
-    }, IDLE_RESTART_MS).unref()
+    }, this.limits.idleMs ?? IDLE_RESTART_MS).unref()
     if ('response' in reply || 'metrics' in reply) return reply as T
     if ('apiError' in reply) throw new ApiError(reply.apiError)
     throw 'bug' in reply ? new UnexpectedError(`in the query worker: ${reply.bug}`) : new Error(reply.outage)

@@ -19,7 +19,7 @@ const TIMEOUTS = { connectMs: 300, commandMs: 500, deadlineMs: 900 }
 const CACHE_TTL_MS = 1000
 const STATUS_LABELS = { Fresh: 'fresh', Waiting: 'waiting', Rotten: 'rotten' } as const
 
-/** Classifies an agent; see query/core/agent-liveness.ts. */
+/** Classifies an agent; see network/state/agent-liveness.ts. */
 export type AgentStatusResolver = (
   agent: AgentRecord,
   health: StoreHealth,

@@ -1,17 +1,32 @@
+import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import { checkSpecs } from '../../model/queries/check-specs.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
+import { Baseline } from '../../network/reachability/baseline.ts'
 import { bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
+import { expectedRoutesTest } from '../reachability/expected-routes-test.ts'
 import { forwardingTest } from '../reachability/forwarding-test.ts'
 import { PROBE_TEST_TABLES, probeTest } from '../reachability/probe-test.ts'
 
 export const reachabilityCheck: CheckDefinition = {
   line: checkSpecs.reachability,
   reads: [...PER_NODE_TABLES, ...PROBE_TEST_TABLES, bgpTable, bgpDetailsTable, ospfTable],
-  columns: { pairs: 'Pairs', example: 'Example' },
-  detailColumns: ['pairs', 'example'],
+  columns: { pairs: 'Pairs', example: 'Example', prefix: 'Prefix', lossId: 'Loss ID' },
+  detailColumns: ['pairs', 'example', 'lossId'],
   summary: [...NODE_SUMMARY_COUNTERS, ['Checked Pairs', 'checkedPairCount', 'checkedItems']],
   hasDisjointTests: true,
-  tests: [forwardingTest, probeTest],
+  tests: [forwardingTest, probeTest, expectedRoutesTest],
+  listWarnings(_, snapshot, failed) {
+    const losses = failed.filter(({ about }) => about.lossId !== undefined).length
+    return [
+      ...listBaselineWarnings(Baseline.of(snapshot.baseline)),
+      ...(losses > 0 ? [queryWarnings.create('losses', { losses })] : []),
+    ]
+  },
+}
+
+export function listBaselineWarnings({ expectations, isFull }: Baseline): QueryWarning[] {
+  if (isFull) return [queryWarnings.create('baseline-full')]
+  return expectations.size === 0 ? [queryWarnings.create('baseline-empty')] : []
 }

@@ -1,4 +1,5 @@
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { OutcomeCache } from './outcome-cache.ts'
 import { toUnknownOutcome } from './row-tests.ts'
 import type { CheckDefinition, CheckTest, CheckVerdict, SummaryCounter, TestFinding } from './types.ts'
 
@@ -76,7 +77,7 @@ export function evaluateCheck(
   const tests = check.tests.map((test, number): TestResult => {
     const counts = { judged: 0, failed: 0, unknown: 0 }
     if (!isSelected(number)) return { number, name: test.name, verdict: 'skipped', ...counts }
-    const evaluateHost = test.createEvaluator(snapshot, hostnames)
+    const evaluateHost = snapshot.keep(OutcomeCache).createEvaluator(test, snapshot, hostnames)
     for (const hostname of hostnames) {
       const reason = snapshot.hasHost(hostname) ? snapshot.explainUnknown(test.needs, hostname) : NO_AGENT
       if (reason !== undefined) skippedHosts.add(hostname)

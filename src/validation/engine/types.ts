@@ -6,6 +6,7 @@
 import type { ExamplePath } from '../../model/alerts/condition.ts'
 import type { QueryWarning } from '../../model/messages/query-warnings.ts'
 import type { StoreHealth } from '../../model/queries/store-reader.ts'
+import type { Loss } from '../../network/reachability/baseline.ts'
 import type { PartialTableLoader } from '../../network/state/network-model.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { QuerySpec, Row, Table } from '../../tables/core/table.ts'
@@ -31,6 +32,8 @@ export interface TestFinding {
   /** For a path: the code of the reason that it ends, and the interface on this host at which it does. */
   readonly pathStop?: { readonly code: string; readonly interface?: string }
   readonly examplePath?: ExamplePath
+  /** What has to leave the baseline for the finding to end. `about.lossId` then identifies it. */
+  listLosses?(): readonly Loss[]
 }
 
 /** The outcome of one test on one node. */
@@ -110,7 +113,11 @@ export interface CheckDefinition {
   /** Set if that input is not configured. */
   readonly missingInput?: QueryWarning
   /** Returns remarks that do not affect the verdict. `check all` omits them. */
-  listWarnings?(health: StoreHealth): readonly QueryWarning[]
+  listWarnings?(
+    health: StoreHealth,
+    snapshot: CheckSnapshot,
+    failed: readonly TestFinding[],
+  ): readonly QueryWarning[]
   /** Returns nodes to evaluate in addition to those with an agent. */
   listExtraNodes?(hasAgent: (name: string) => boolean): readonly string[]
 }

@@ -1,9 +1,12 @@
+import type { ChangeLogEntry } from '../../model/protocol/batch.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { LogFollower } from '../../store/read/log-follower.ts'
-import type { ChangeFeed } from './monitor.ts'
 
 /** Beyond this backlog, as in a mass resync, reading the tables again is cheaper. */
 const MAX_BACKLOG_CHARS = 100_000_000
+
+/** Passes on the entries since the last call. Resolves to false if some may have been missed. */
+export type ChangeFeed = (onEntry: (entry: ChangeLogEntry) => void) => Promise<boolean>
 
 /** Follows the change log of the local Redis. The first call only finds its end. */
 export function createChangeFeed(getHandle: () => Promise<StoreHandle>): ChangeFeed {

@@ -5,14 +5,13 @@ import {
   formatTestId,
   type TestReport,
 } from '../../model/alerts/continuous-checks.ts'
-import type { ChangeLogEntry } from '../../model/protocol/batch.ts'
 import { toCheckName } from '../../model/queries/check-specs.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
 import type { CheckSuppression } from '../../model/settings/check-suppression.ts'
+import { selectReachabilityRows } from '../../network/reachability/load-rows.ts'
 import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
-import type { HostTable } from '../../network/state/host-tables.ts'
-import { TableCache, toFilteredInput } from '../../network/state/network-model.ts'
-import { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { NetworkModel } from '../../network/state/network-model.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
@@ -31,13 +30,14 @@ import {
 import type { CheckSources } from '../engine/sources.ts'
 import { isSuppressionActive, SuppressionFilter } from '../engine/suppression.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
-import { HostOutcomeCache, ReadRecorder } from './host-outcomes.ts'
+import { BaselineWatcher } from './baseline-watcher.ts'
 import { LinkPeerMemory } from './link-peers.ts'
+import { type LiveModel, toSelectedInput } from './live-model.ts'
 import { buildTestReport } from './test-report.ts'
-import { TestSchedule } from './test-schedule.ts'
+import { type TestKind, TestSchedule } from './test-schedule.ts'
 
 /** A poll returns its results after this long, and leaves the remaining tests to the next one. */
-const MAX_POLL_MS = 1000
+const MAX_POLL_MS = 300
 /** Agents and settings are not in the change log. With 1,000 agents, they are read every 5 s. */
 const CONTEXT_AGE_PER_AGENT_MS = 5
 /** Every test runs this often, in case it depends on something that is not tracked. */
@@ -48,9 +48,6 @@ const SHORT_REFRESH_MS = 60_000
 const FAILING_WINDOW_REFRESH_MS = 15_000
 /** The tables that locate a failure. */
 const LOCATION_TABLES = [lldpTable, linkTable, addressTable, bgpTable]
-
-/** Passes on the entries since the last call. Resolves to false if some may have been missed. */
-export type ChangeFeed = (onEntry: (entry: ChangeLogEntry) => void) => Promise<boolean>
 
 /** Both in milliseconds. */
 export interface MonitorClock {
@@ -97,12 +94,11 @@ interface CheckContext {
 /** Runs each test of `check all` again when data that it read changes. Calls must not overlap. */
 export class CheckMonitor {
   private readonly checks: readonly CheckDefinition[]
-  private readonly readChanges: ChangeFeed
+  private readonly live: LiveModel
   private readonly clock: MonitorClock
-  private readonly cache = new TableCache()
+  private baseline = new BaselineWatcher()
   private readonly peers = new LinkPeerMemory()
   private readonly outcomes = new Map<string, TestOutcome>()
-  private readonly hostOutcomes = new Map<string, HostOutcomeCache>()
   private readonly results = new Map<string, ContinuousCheckResult | undefined>()
   private schedule = new TestSchedule()
   private tests: ReadonlyMap<string, MonitoredTest> = new Map()
@@ -113,9 +109,9 @@ export class CheckMonitor {
   /** The thread's CPU time that the schedule knows of. */
   private chargedMs: number
 
-  constructor(checks: readonly CheckDefinition[], readChanges: ChangeFeed, clock = THREAD_CLOCK) {
+  constructor(checks: readonly CheckDefinition[], live: LiveModel, clock = THREAD_CLOCK) {
     this.checks = checks
-    this.readChanges = readChanges
+    this.live = live
     this.clock = clock
     this.chargedMs = clock.cost()
   }
@@ -128,7 +124,7 @@ export class CheckMonitor {
     const { clock } = this
     if (sequence !== this.nextSequence) this.reset()
     this.nextSequence = undefined
-    await this.followChanges()
+    const model = await this.followChanges()
     await this.refreshContext(sources, at)
     // This includes sending the previous reply and collecting garbage after it.
     this.schedule.recordOverhead(this.takeCost())
@@ -137,14 +133,16 @@ export class CheckMonitor {
     const reports: TestReport[] = []
     let id = slowId ?? this.schedule.findNext('quick', now)
     if (id !== undefined) {
-      const reads = new ReadRecorder()
-      const snapshot = await this.loadSnapshot(sources.store, at, reads.record)
+      const reads = new Set<string>()
+      const snapshot = (await this.loadSnapshot(model, sources.store, at)).with({
+        onRead: ({ name }) => reads.add(name),
+      })
       this.peers.learn(snapshot)
       const sharedMs = this.takeCost()
       if (this.outcomes.size > 0) this.schedule.recordSharedCost(sharedMs)
       const deadline = clock.now() + MAX_POLL_MS
       while (id !== undefined) {
-        reports.push(await this.runTest(id, snapshot, reads, sources, now))
+        reports.push(await this.runTest(id, model, snapshot, reads, sources, now))
         const isOver = slowId !== undefined || clock.now() > deadline
         id = isOver ? undefined : this.schedule.findNext('quick', now)
       }
@@ -154,13 +152,23 @@ export class CheckMonitor {
     const hasQuick = this.schedule.findNext('quick', now) !== undefined
     const hasSlow = this.schedule.findNext('slow', now) !== undefined
     this.isSlowTurn = hasSlow && !hasQuick && slowId === undefined
+    const hasMore = hasQuick || hasSlow || slowId !== undefined
+    if (reports.some((report) => this.tests.get(report.id)!.test.selectRows)) this.baseline.markChanged()
+    const loadReachability = async () =>
+      selectReachabilityRows(
+        await this.loadSnapshot(model, sources.store, at),
+        model.createSelector(sources.store),
+      )
+    const isLearning = !hasQuick && this.baseline.isDue(now, this.context!.agents.length)
+    const baselineEdit = isLearning ? this.baseline.learn(await loadReachability(), now) : undefined
     this.nextSequence = sequence + 1
     const results = [...this.results.values()].filter((result) => result !== undefined)
     return {
       testIds: [...this.tests.keys()],
       reports,
       results,
-      hasMore: hasQuick || hasSlow || slowId !== undefined,
+      ...(baselineEdit && { baselineEdit }),
+      hasMore,
     }
   }
 
@@ -173,17 +181,18 @@ export class CheckMonitor {
   ): Promise<ProbableCause | undefined> {
     const failing = [...this.outcomes].flatMap(([id, { findings }]) => {
       const failed = [...findings].flatMap(([key, f]) => (keyDigests.has(digestConditionKey(key)) ? f : []))
-      return failed.length > 0 && !this.schedule.isSlow(id) ? { ...this.tests.get(id)!, failed } : []
+      return failed.length > 0 && this.schedule.mayExplain(id) ? { ...this.tests.get(id)!, failed } : []
     })
     if (failing.length === 0 || !this.schedule.maySearchCause(this.clock.now())) return undefined
     this.schedule.recordOverhead(this.takeCost())
     try {
-      await this.followChanges()
-      let snapshot = await this.loadSnapshot(sources.store, at)
+      const model = await this.followChanges()
+      let snapshot = await this.loadSnapshot(model, sources.store, at)
       const loaded = new Map<unknown, unknown>()
       for (const { test } of failing) {
         // `explain` does not search for the start of a SQL check's failures.
-        if (test.query === undefined) snapshot = await this.addTestData(test, snapshot, sources, loaded)
+        if (test.query === undefined)
+          snapshot = await this.addTestData(test, model, snapshot, sources, loaded)
       }
       return await explain(failing, snapshot)
     } finally {
@@ -200,26 +209,17 @@ export class CheckMonitor {
 
   private reset(): void {
     this.schedule = new TestSchedule()
+    this.baseline = new BaselineWatcher()
     this.outcomes.clear()
     this.results.clear()
     this.context = undefined
     this.isSlowTurn = false
   }
 
-  private async followChanges(): Promise<void> {
-    const [changed, hosts] = [new Set<string>(), new Set<string>()]
-    const onEntry = (entry: ChangeLogEntry) => {
-      if (this.cache.invalidate(entry, changed)) hosts.add(entry.host)
-    }
-    try {
-      if (await this.readChanges(onEntry)) return
-      this.cache.clear()
-      this.hostOutcomes.clear()
-      this.schedule.markChanged('all', this.clock.now())
-    } finally {
-      this.schedule.markChanged(changed, this.clock.now())
-      for (const outcomes of this.hostOutcomes.values()) outcomes.markChanged(hosts)
-    }
+  private async followChanges(): Promise<NetworkModel> {
+    const model = await this.live.update()
+    this.schedule.markChanged(this.live.takeChanges(), this.clock.now())
+    return model
   }
 
   private async refreshContext(sources: CheckSources, at: number): Promise<void> {
@@ -244,35 +244,29 @@ export class CheckMonitor {
       blueprint: async () => blueprint,
       customChecks: async () => customChecks,
     })
-    const mayBeSlow = ({ test }: MonitoredTest) => test.selectRows !== undefined || test.query !== undefined
-    this.schedule.setTests(new Map([...this.tests].map(([id, entry]) => [id, mayBeSlow(entry)])), now)
+    this.schedule.setTests(new Map([...this.tests].map(([id, { test }]) => [id, toTestKind(test)])), now)
     this.schedule.markChanged('all', now)
-    this.hostOutcomes.clear()
     const names = new Set([...this.tests.values()].map(({ name }) => name))
     for (const id of this.outcomes.keys()) if (!this.tests.has(id)) this.outcomes.delete(id)
     for (const name of this.results.keys()) if (!names.has(name)) this.results.delete(name)
   }
 
   /** Loads the small tables of all tests. */
-  private async loadSnapshot(store: StoreReader, at: number, onRead?: ReadRecorder['record']) {
+  private async loadSnapshot(model: NetworkModel, store: StoreReader, at: number): Promise<CheckSnapshot> {
     const { agents } = this.context!
-    const hostnames = agents.map(({ hostname }) => hostname)
     const needed = [...this.tests.values()].flatMap(({ check, test }) => [...check.reads, ...test.needs])
     const health = await store.health()
     // The agents may be seconds old. If that affects a status, the next ones must renew the results.
-    if (listStatuses(agents, health, at) !== this.context!.statuses) {
+    if (listStatuses(agents, health, at) !== this.context!.statuses)
       this.context = { ...this.context!, signature: '' }
-      this.hostOutcomes.clear()
-    }
-    const tables = new Map<string, ReadonlyMap<string, HostTable>>()
-    for (const table of new Set([...LOCATION_TABLES, ...needed]))
-      if (!table.isLarge) tables.set(table.name, await this.cache.read(store, table, hostnames))
-    return CheckSnapshot.fromTables(tables, agents, health, at, onRead)
+    const tables = [...LOCATION_TABLES, ...needed].filter(({ isLarge }) => !isLarge)
+    return model.takeSnapshot(store, tables, { agents, health, at })
   }
 
   /** Adds the large tables and other data that only this test needs. */
   private async addTestData(
     test: CheckTest,
+    model: NetworkModel,
     small: CheckSnapshot,
     sources: CheckSources,
     loaded = new Map<unknown, unknown>(),
@@ -281,27 +275,18 @@ export class CheckMonitor {
     // Whole large tables are too large to keep.
     const whole = [...test.needs, ...(test.reads ?? [])].filter(({ isLarge }) => isLarge)
     let snapshot = whole.length > 0 ? await small.loadMore(whole, small.hostnames, store) : small
-    if (test.selectRows)
-      snapshot = await test.selectRows(snapshot, async (into, table, hostnames, filter) =>
-        into.withTable(table, await this.cache.read(store, table, hostnames, filter)),
-      )
+    if (test.selectRows) snapshot = await test.selectRows(snapshot, model.createSelector(store))
     if (!test.load) return snapshot
     loaded.set(test.load, await test.load(snapshot, sources, [test]))
     return snapshot.with({ loaded })
   }
 
-  private getHostOutcomes(id: string, now: number): HostOutcomeCache {
-    const cached = this.hostOutcomes.get(id)
-    const outcomes = cached && now - cached.createdAt < REFRESH_MS ? cached : new HostOutcomeCache(now)
-    this.hostOutcomes.set(id, outcomes)
-    return outcomes
-  }
-
-  /** @param reads listens to the snapshot */
+  /** @param reads receives the names of the tables that are read from the snapshot */
   private async runTest(
     id: string,
+    model: NetworkModel,
     small: CheckSnapshot,
-    reads: ReadRecorder,
+    reads: Set<string>,
     sources: CheckSources,
     now: number,
   ): Promise<TestReport> {
@@ -310,21 +295,13 @@ export class CheckMonitor {
     const isSql = test.query !== undefined
     this.schedule.recordOverhead(this.takeCost())
     const costBefore = this.clock.cost(isSql)
-    reads.tables.clear()
-    const snapshot = await this.addTestData(test, small, sources)
+    reads.clear()
+    const snapshot = await this.addTestData(test, model, small, sources)
     const number = check.tests.indexOf(test)
     const extraNodes = new Set(check.listExtraNodes?.((node) => snapshot.resolveHost(node) !== undefined))
     const { findSuppression } = new SuppressionFilter(this.context!.suppressions, name, snapshot.at)
     const hostnames = [...snapshot.hostnames, ...extraNodes]
-    const narrowed = test.isLocal ? this.getHostOutcomes(id, now).wrap(test, reads) : test
-    const tests = check.tests.with(number, narrowed)
-    const result = evaluateCheck(
-      { ...check, tests },
-      snapshot,
-      hostnames,
-      (other) => other === number,
-      findSuppression,
-    )
+    const result = evaluateCheck(check, snapshot, hostnames, (other) => other === number, findSuppression)
     const { report, findings } = buildTestReport(name, test.name, result, snapshot, this.peers)
     const unknownKeys = result.unknown.map((finding) => `${toFindingKey(finding)}\t${finding.reason}`)
     const isUndecided = !result.unknownByTest.every(isAdvisory)
@@ -335,11 +312,8 @@ export class CheckMonitor {
       isUndecided,
       findings,
     })
-    const inputs = new Set(
-      [...reads.tables].map((table) =>
-        test.selectRows && this.cache.isFiltered(table) ? toFilteredInput(table) : table,
-      ),
-    )
+    const toInput = (table: string) => (model.isSelected(table) ? toSelectedInput(table) : table)
+    const inputs = new Set(test.selectRows ? [...reads, 'baseline'].map(toInput) : reads)
     const isInWindow = test.usesHistory && result.verdict !== 'passed'
     const usualRefreshMs = isSql || report.isPartial ? SHORT_REFRESH_MS : REFRESH_MS
     const refreshMs = isInWindow ? FAILING_WINDOW_REFRESH_MS : usualRefreshMs
@@ -374,6 +348,11 @@ export class CheckMonitor {
       time: Math.max(...outcomes.map(({ time }) => time)),
     }
   }
+}
+
+function toTestKind({ isLocal, selectRows, query }: CheckTest): TestKind {
+  if (selectRows) return 'paths'
+  return isLocal ? 'local' : query === undefined ? 'global' : 'sql'
 }
 
 const listStatuses = (agents: readonly AgentRecord[], health: StoreHealth, at: number) =>

@@ -1,13 +1,21 @@
-/** A test that takes longer is slow. Slow tests have their own budget, so that they do not delay the rest. */
-const SLOW_TEST_MS = 1000
 /**
- * Shares of one core for the thread, and the work that may be saved up. They leave part of the limit of 25%
- * for what the thread cannot measure: Redis, the poller and V8's helper threads, which add nearly half.
+ * - `local` and `paths` tests compute only what a change touches.
+ * - `global` and `sql` tests start over.
  */
-const QUICK_BUDGET = { share: 0.07, maxSavedMs: 4000 }
-const SLOW_BUDGET = { share: 0.08, maxSavedMs: 4000 }
-const CAUSE_BUDGET = { share: 0.01, maxSavedMs: 4000 }
-const TOTAL_SHARE = QUICK_BUDGET.share + SLOW_BUDGET.share + CAUSE_BUDGET.share
+export type TestKind = 'local' | 'paths' | 'global' | 'sql'
+
+/** A test that starts over and takes longer is slow. */
+const SLOW_TEST_MS = 100
+/** The search for a cause repeats a test many times. */
+const MAX_EXPLAINED_TEST_MS = 1000
+/**
+ * Shares of one core for the thread. Each kind of work has its own, so that it cannot hold up the others.
+ * They leave part of the target of 10% for what the thread cannot measure: Redis, the poller and V8's helpers.
+ */
+const SHARES = { cause: 0.005, quick: 0.025, paths: 0.025, slow: 0.02 }
+const TOTAL_SHARE = Object.values(SHARES).reduce((sum, share) => sum + share)
+/** The work that a budget may save up for an outage. */
+const MAX_SAVED_MS = 4000
 /** Overhead takes at most this part of the budgets, so that a busy log cannot stop the tests. */
 const MAX_OVERHEAD_PART = 0.5
 /** More is forgiven, so that the tests do not stay slow long after a mass resync. */
@@ -15,20 +23,22 @@ const MAX_UNPAID_OVERHEAD_MS = 10_000
 /** Added to each cost when ranking, since the cost of a very cheap test is mostly noise. */
 const MIN_COST_MS = 5
 
+/** Such a test runs last until it has been measured. */
+const isCostly = (kind: TestKind) => kind === 'paths' || kind === 'sql'
+
 /** A token bucket of CPU time. Work may start while the balance is positive, and may overdraw it. */
 class CpuBudget {
-  private readonly limits: typeof QUICK_BUDGET
-  private balanceMs: number
+  private readonly share: number
+  private balanceMs = MAX_SAVED_MS
 
-  constructor(limits: typeof QUICK_BUDGET) {
-    this.limits = limits
-    this.balanceMs = limits.maxSavedMs
+  constructor(share: number) {
+    this.share = share
   }
 
   /** Returns the time that did not fit. */
   refill(elapsedMs: number, extraMs: number): number {
-    const total = this.balanceMs + elapsedMs * this.limits.share + extraMs
-    this.balanceMs = Math.min(total, this.limits.maxSavedMs)
+    const total = this.balanceMs + elapsedMs * this.share + extraMs
+    this.balanceMs = Math.min(total, MAX_SAVED_MS)
     return total - this.balanceMs
   }
 
@@ -53,6 +63,7 @@ export interface TestRun {
 }
 
 interface ScheduledTest {
+  readonly kind: TestKind
   costMs: number
   /** Undefined until the first run. */
   inputs?: ReadonlySet<string>
@@ -68,18 +79,23 @@ interface ScheduledTest {
  */
 export class TestSchedule {
   private readonly tests = new Map<string, ScheduledTest>()
-  private readonly quick = new CpuBudget(QUICK_BUDGET)
-  private readonly slow = new CpuBudget(SLOW_BUDGET)
-  private readonly causes = new CpuBudget(CAUSE_BUDGET)
+  private readonly quick = new CpuBudget(SHARES.quick)
+  private readonly paths = new CpuBudget(SHARES.paths)
+  private readonly slow = new CpuBudget(SHARES.slow)
+  private readonly causes = new CpuBudget(SHARES.cause)
   private unpaidOverheadMs = 0
   private refilledAt: number | undefined
 
-  /** @param tests for each ID, whether the test counts as slow until it has been measured */
-  setTests(tests: ReadonlyMap<string, boolean>, now: number): void {
+  setTests(tests: ReadonlyMap<string, TestKind>, now: number): void {
     for (const id of this.tests.keys()) if (!tests.has(id)) this.tests.delete(id)
-    for (const [id, mayBeSlow] of tests)
+    for (const [id, kind] of tests)
       if (!this.tests.has(id))
-        this.tests.set(id, { costMs: mayBeSlow ? SLOW_TEST_MS : 0, dueAt: now, changedAt: now })
+        this.tests.set(id, {
+          kind,
+          costMs: isCostly(kind) ? MAX_EXPLAINED_TEST_MS : 0,
+          dueAt: now,
+          changedAt: now,
+        })
   }
 
   markChanged(inputs: ReadonlySet<string> | 'all', now: number): void {
@@ -95,8 +111,8 @@ export class TestSchedule {
     this.refill(now)
     let best: { id: string; rank: number } | undefined
     for (const [id, { costMs, inputs, dueAt }] of this.tests) {
-      if (dueAt > now || this.isSlow(id) !== (speed === 'slow')) continue
-      if (inputs && !this[speed].isAvailable) continue
+      if (dueAt > now || (this.findBudget(id) === this.slow) !== (speed === 'slow')) continue
+      if (inputs && !this.findBudget(id).isAvailable) continue
       const rank = (now - dueAt + 1) / (costMs + MIN_COST_MS)
       if (!best || rank > best.rank) best = { id, rank }
     }
@@ -107,14 +123,20 @@ export class TestSchedule {
   recordRun(id: string, { costMs, inputs, refreshMs, settleMs }: TestRun, startedAt: number): void {
     const test = this.tests.get(id)!
     // A first run also fills the cache. Charging for it would blind a new master for a minute.
-    if (test.inputs) (this.isSlow(id) ? this.slow : this.quick).spend(costMs)
+    if (test.inputs) this.findBudget(id).spend(costMs)
     const settledAt = test.changedAt + (settleMs ?? 0)
     const dueAt = Math.min(startedAt + refreshMs, settledAt > startedAt ? settledAt : Infinity)
-    this.tests.set(id, { costMs, inputs, dueAt, changedAt: test.changedAt })
+    this.tests.set(id, { ...test, costMs, inputs, dueAt })
   }
 
-  isSlow(id: string): boolean {
-    return this.tests.get(id)!.costMs >= SLOW_TEST_MS
+  private findBudget(id: string): CpuBudget {
+    const { kind, costMs } = this.tests.get(id)!
+    if (kind === 'paths') return this.paths
+    return kind !== 'local' && costMs >= SLOW_TEST_MS ? this.slow : this.quick
+  }
+
+  mayExplain(id: string): boolean {
+    return this.tests.get(id)!.costMs < MAX_EXPLAINED_TEST_MS
   }
 
   /** Charges for work that all tests share, such as reading the changed tables. */
@@ -143,10 +165,8 @@ export class TestSchedule {
     const paidMs = Math.min(this.unpaidOverheadMs, passedMs * TOTAL_SHARE * MAX_OVERHEAD_PART)
     this.unpaidOverheadMs -= paidMs
     const elapsedMs = passedMs - paidMs / TOTAL_SHARE
-    const unusedMs = this.slow.refill(
-      elapsedMs,
-      this.quick.refill(elapsedMs, this.causes.refill(elapsedMs, 0)),
-    )
-    this.quick.refill(0, unusedMs)
+    const budgets = [this.causes, this.quick, this.paths, this.slow]
+    const unusedMs = budgets.reduce((extraMs, budget) => budget.refill(elapsedMs, extraMs), 0)
+    this.paths.refill(0, this.quick.refill(0, unusedMs))
   }
 }

@@ -1,11 +1,22 @@
 import type { PathStop } from '../../network/forwarding/path.ts'
+import { toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
+import { formatLossId, type Loss } from '../../network/reachability/baseline.ts'
 import type { FlowEndpoint } from '../../network/reachability/endpoints.ts'
 import type { FlowEnd } from '../../network/reachability/hop-cache.ts'
-import { SourceSet } from '../../network/reachability/source-set.ts'
+import { type SourceNames, SourceSet } from '../../network/reachability/source-set.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import type { HostTestOutcome, TestFinding } from '../engine/types.ts'
+
+/** The sources that the baseline has for a destination. */
+export interface PairMemory {
+  readonly key: string
+  readonly names: SourceNames
+  readonly remembered: SourceSet
+}
 
 /** The pairs of some sources and one destination that end in the same way. */
 export interface FailedFlow {
@@ -14,18 +25,22 @@ export interface FailedFlow {
   /** `members` are positions in `sources`. */
   readonly sources: readonly FlowEndpoint[]
   readonly members: SourceSet
+  /** Set if some members are a failure only because they have worked. */
+  readonly memory?: PairMemory
 }
 
 /** Groups failed pairs by the node and the reason where their packets die. */
 export class CulpritTally {
-  private readonly hasAgent: (hostname: string) => boolean
+  private readonly snapshot: CheckSnapshot
   private readonly vteps: ReadonlyMap<string, FlowEndpoint>
   private readonly flows: FailedFlow[] = []
   private readonly checked = new Map<string, number>()
+  /** False if some destinations were skipped for lack of time. */
+  isComplete = true
 
-  constructor(hasAgent: (hostname: string) => boolean, vteps: readonly FlowEndpoint[]) {
+  constructor(snapshot: CheckSnapshot, vteps: readonly FlowEndpoint[]) {
     this.vteps = new Map(vteps.map((vtep) => [vtep.ip, vtep]))
-    this.hasAgent = hasAgent
+    this.snapshot = snapshot
   }
 
   /** Counts checked pairs, under the host of their destination. */
@@ -55,8 +70,9 @@ export class CulpritTally {
     const findings = [...groups].flatMap(([key, flows]) => {
       const [culprit = '', code] = key.split('\t')
       const hostname = selected.has(culprit) ? culprit : findAffectedHost(flows, selected)
-      const reason = code === 'unadvertised' ? this.describeWithdrawal(flows) : describeStops(flows)
-      return hostname === undefined ? [] : { hostname, finding: toFinding(flows, reason, hostname) }
+      const reason =
+        code === 'unadvertised' ? this.describeWithdrawal(flows) : describeStops(flows, this.snapshot)
+      return hostname === undefined ? [] : { hostname, finding: toFinding(flows, reason, hostname, key) }
     })
     const byHost = Map.groupBy(findings, ({ hostname }) => hostname)
     return (hostname) => ({
@@ -78,7 +94,7 @@ export class CulpritTally {
   /** A reason names the faulty node, which is not always the last one on the path. */
   private findCulprit({ hostname, stop }: Required<FlowEnd>): string {
     const named = getFact(stop, 'hostname')
-    return this.hasAgent(named) ? named : hostname
+    return this.snapshot.hasAgent(named) ? named : hostname
   }
 
   /**
@@ -107,14 +123,22 @@ const getFact = ({ reason }: PathStop, name: string) =>
 
 const listSorted = (items: readonly string[]) => formatShortList([...new Set(items)].sort(naturalCompare))
 
-function describeStops(flows: readonly FailedFlow[]): string {
-  const [first, ...others] = [...new Set(flows.map(({ end }) => end.stop.reason.sentence))].sort(
-    naturalCompare,
-  )
+/** A stop may have been found a while ago, so the age of stale data is looked up again. */
+function describeStop(stop: PathStop, snapshot: CheckSnapshot): string {
+  const hostname = getFact(stop, 'hostname')
+  const isSilent = stop.reason.code === 'not-current' && !snapshot.isFresh(hostname)
+  const why = isSilent ? snapshot.explainUnknown([linkTable], hostname) : undefined
+  return (why ? toUnknown(untraceableReasons.create('not-current', { hostname, why })) : stop).reason.sentence
+}
+
+function describeStops(flows: readonly FailedFlow[], snapshot: CheckSnapshot): string {
+  const stops = new Map(flows.map(({ end: { stop } }) => [stop.reason.sentence, stop]))
+  const sentences = new Set(stops.values().map((stop) => describeStop(stop, snapshot)))
+  const [first, ...others] = [...sentences].sort(naturalCompare)
   return others.length > 0 ? `${first} (and similar)` : first!
 }
 
-function toFinding(flows: readonly FailedFlow[], reason: string, hostname: string): TestFinding {
+function toFinding(flows: readonly FailedFlow[], reason: string, hostname: string, key: string): TestFinding {
   let pairs = 0
   // With ECMP, one pair can die at several ports of the same node.
   for (const bySources of Map.groupBy(flows, ({ sources }) => sources).values())
@@ -132,7 +156,22 @@ function toFinding(flows: readonly FailedFlow[], reason: string, hostname: strin
   const [port] = ports
   const pathStop = { code: end.stop.reason.code, ...(port && ports.size === 1 && { interface: port }) }
   const examplePath = { from: source.hostname, to: destination.ip, vrf: source.vrf }
-  return { verdict, about: { pairs: String(pairs), example }, reason, pathStop, examplePath }
+  const about = { pairs: String(pairs), example }
+  // Missing data is not a loss. Accepting it would forget pairs that may well work.
+  const memories = ['not-current', 'not-read'].includes(pathStop.code)
+    ? []
+    : flows.flatMap(({ memory }) => memory ?? [])
+  if (memories.length === 0) return { verdict, about, reason, pathStop, examplePath }
+  const listLosses = () =>
+    memories.map((memory): Loss => [memory.key, memory.names.toNames(memory.remembered)])
+  return {
+    verdict,
+    about: { ...about, lossId: formatLossId(key) },
+    reason,
+    pathStop,
+    examplePath,
+    listLosses,
+  }
 }
 
 function findAffectedHost(flows: readonly FailedFlow[], selected: ReadonlySet<string>): string | undefined {

@@ -1,7 +1,9 @@
 import { toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
+import { Baseline } from '../../network/reachability/baseline.ts'
 import { type FlowEndpoint, findEndpoints, hasTooManyRoutes } from '../../network/reachability/endpoints.ts'
-import { selectReachabilityRows, viewLoadedNetwork } from '../../network/reachability/load-rows.ts'
-import { TunnelUnderlay } from '../../network/reachability/tunnel-underlay.ts'
+import { selectReachabilityRows } from '../../network/reachability/load-rows.ts'
+import { findPaths } from '../../network/reachability/path-model.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { toUnknownOutcome } from '../engine/row-tests.ts'
@@ -9,6 +11,7 @@ import type { CheckTest } from '../engine/types.ts'
 import { CulpritTally } from './culprits.ts'
 import { evaluateGateways } from './gateways.ts'
 import { evaluateHostPairs } from './host-pairs.ts'
+import type { PairContext } from './pair-context.ts'
 import { CONVERGENCE_TIME_MS, evaluateRouterPairs } from './router-pairs.ts'
 
 /** The destinations that remain are reported as unknown, before the whole query is canceled. */
@@ -21,23 +24,45 @@ export const forwardingTest: CheckTest = {
   settleMs: CONVERGENCE_TIME_MS,
   selectRows: selectReachabilityRows,
   createEvaluator(snapshot, hostnames = snapshot.hostnames) {
-    const deadlineMs = performance.now() + MAX_DURATION_MS
-    const network = viewLoadedNetwork(snapshot)
-    const { routers, hosts } = findEndpoints(snapshot, network)
-    if (hasTooManyRoutes({ routers, hosts })) return () => toUnknownOutcome('the network has too many pairs')
-    const vteps = routers.filter(({ vnis }) => vnis.length > 0)
-    const { hops } = new TunnelUnderlay(network, vteps)
-    const tally = new CulpritTally((hostname) => snapshot.hasAgent(hostname), vteps)
-    const hasTimeFor = (destination: FlowEndpoint) => {
-      if (performance.now() < deadlineMs) return true
-      const { hostname } = destination
-      const stop = toUnknown(untraceableReasons.create('not-read', { hostname }))
-      tally.addPair({ hostname, stop }, destination, destination)
-      return false
-    }
-    const context = { snapshot, network, hops, tally, hasTimeFor }
-    for (const version of [4, 6] as const) evaluateRouterPairs(context, routers, version)
-    evaluateHostPairs(context, evaluateGateways(context, hosts))
-    return tally.createEvaluator(new Set(hostnames))
+    const tally = evaluatePairs(snapshot)
+    return tally?.createEvaluator(new Set(hostnames)) ?? (() => toUnknownOutcome(TOO_MANY_PAIRS))
   },
+}
+
+export const TOO_MANY_PAIRS = 'the network has too many pairs'
+
+export const createTally = (snapshot: CheckSnapshot): CulpritTally =>
+  new CulpritTally(
+    snapshot,
+    findEndpoints(snapshot).routers.filter(({ vnis }) => vnis.length > 0),
+  )
+
+/** Returns undefined if the network is too large. */
+export function evaluatePairs(
+  snapshot: CheckSnapshot,
+  outputs: Pick<PairContext, 'observations' | 'neverWorked'> = {},
+): CulpritTally | undefined {
+  const deadlineMs = performance.now() + MAX_DURATION_MS
+  if (hasTooManyRoutes(findEndpoints(snapshot))) return undefined
+  const tally = createTally(snapshot)
+  const hasTimeFor = (destination: FlowEndpoint) => {
+    if (performance.now() < deadlineMs) return true
+    const { hostname } = destination
+    const stop = toUnknown(untraceableReasons.create('not-read', { hostname }))
+    tally.addPair({ hostname, stop }, destination, destination)
+    tally.isComplete = false
+    return false
+  }
+  const baseline = Baseline.of(snapshot.baseline)
+  const context = { ...findPaths(snapshot), ...outputs, snapshot, baseline, tally, hasTimeFor }
+  const hosts = evaluateGateways(context, context.endpoints.hosts)
+  for (const version of [4, 6] as const) {
+    evaluateRouterPairs(context, version)
+    evaluateHostPairs(
+      context,
+      hosts.filter(({ subnet }) => subnet.version === version),
+      version,
+    )
+  }
+  return tally
 }

@@ -1,6 +1,7 @@
 import { getIpVersion } from '../../network/forwarding/packet.ts'
 import { toDrop } from '../../network/forwarding/path-outcomes.ts'
 import type { FlowEndpoint, HostEndpoint } from '../../network/reachability/endpoints.ts'
+import { memoizeByHost } from '../../network/state/host-memo.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { type Nexthop, parseNexthop, routeTable } from '../../tables/l3/route.ts'
 import { containsSubnet, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
@@ -13,6 +14,10 @@ export interface AttachedHost extends HostEndpoint {
   /** The gateways' VRF; undefined if it has no monitored gateway. */
   readonly tenant: string | undefined
 }
+
+/** Names a host endpoint in the baseline. Its address is left out, because a lease may change it. */
+export const formatHostName = (host: HostEndpoint): string =>
+  `${host.hostname} ${host.interface} ${host.subnetText}`
 
 /**
  * Checks the path from each host to its gateways. A gateway without an agent, as on most management networks,
@@ -38,17 +43,22 @@ export function evaluateGateways(context: PairContext, hosts: readonly HostEndpo
     const isCabled = network.cabling
       .listPeersBelow(host)
       .some(({ hostname }) => network.resolveHost(hostname))
-    return tenant !== undefined || isCabled ? { ...host, gateways, tenant } : []
+    const hasWorked = context.baseline.getSources('host', formatHostName(host)).size > 0
+    return tenant !== undefined || isCabled || hasWorked ? { ...host, gateways, tenant } : []
   })
 }
 
-function listGatewayHops({ snapshot }: PairContext, host: HostEndpoint): Nexthop[] {
-  const routes = (snapshot.rows(routeTable, host.hostname) ?? []).filter(
-    ({ row }) => getIpVersion(String(row.prefix)) === host.subnet.version,
-  )
+const listBestRoutes = memoizeByHost([routeTable], (snapshot, hostname) => {
+  const routes = snapshot.rows(routeTable, hostname) ?? []
   // A backup route carries no packets, so its gateway need not even be resolved.
-  const best = [...Map.groupBy(routes, ({ row }) => `${row.vrf} ${row.prefix}`).values()].map((rivals) =>
+  return [...Map.groupBy(routes, ({ row }) => `${row.vrf} ${row.prefix}`).values()].map((rivals) =>
     rivals.reduce((a, b) => (Number(b.row.metric) < Number(a.row.metric) ? b : a)),
+  )
+})
+
+function listGatewayHops({ snapshot }: PairContext, host: HostEndpoint): Nexthop[] {
+  const best = listBestRoutes(snapshot, host.hostname).filter(
+    ({ row }) => getIpVersion(String(row.prefix)) === host.subnet.version,
   )
   const hops = best.flatMap(({ row }) =>
     toListItems(row.nexthops).flatMap((text) => parseNexthop(text) ?? []),

@@ -1,78 +1,85 @@
+import type { PathStop } from '../../network/forwarding/path.ts'
+import { formatDestinationKey } from '../../network/reachability/baseline.ts'
 import type { FlowEndpoint } from '../../network/reachability/endpoints.ts'
-import { FlowSolver } from '../../network/reachability/flow-solver.ts'
-import { SourceSet } from '../../network/reachability/source-set.ts'
+import { collectDelivered } from '../../network/reachability/flow-solver.ts'
+import { SourceNames, SourceSet } from '../../network/reachability/source-set.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
-import { isMissingRoute } from './culprits.ts'
-import type { AttachedHost } from './gateways.ts'
-import { collectDelivered, type PairContext } from './pair-context.ts'
+import { type AttachedHost, formatHostName } from './gateways.ts'
+import { judgeFlow, type PairContext } from './pair-context.ts'
 
-/** Checks the paths from gateways to their hosts, and among the hosts of each VRF or unrouted subnet. */
-export function evaluateHostPairs(context: PairContext, hosts: readonly AttachedHost[]): void {
-  const tenantBySubnet = new Map(
-    hosts.flatMap(({ subnetText, tenant }) => (tenant ? [[subnetText, tenant] as const] : [])),
-  )
-  const findTenant = ({ tenant, subnetText }: AttachedHost) =>
-    tenant ?? tenantBySubnet.get(subnetText) ?? subnetText
-  for (const group of Map.groupBy(hosts, (host) => `${host.subnet.version} ${findTenant(host)}`).values())
-    evaluateTenant(context, group, findTenant(group[0]!))
-}
+/** The drops with which networks are kept apart on purpose. Between default routes, that ends in a loop. */
+const ISOLATING_CODES: readonly string[] = [
+  ...['no-route', 'route-to-nowhere', 'rule-discards', 'routing-loop'],
+  ...['rp-filter', 'forwarding-off', 'ports-isolated'],
+]
+
+/** True if the routes offer a path that a port, a VLAN, a tunnel or a neighbor entry then breaks. */
+const isMalfunction = ({ verdict, reason }: PathStop) =>
+  verdict === 'dropped' && !ISOLATING_CODES.includes(reason.code)
 
 const toKey = ({ hostname, vrf, ip }: FlowEndpoint) => `${hostname} ${vrf} ${ip}`
 
 /**
- * Hosts in one subnet must reach each other. The default VRF also holds networks that are not meant to meet,
- * and a host may route only some subnets through the fabric. So between two subnets, a missing route or an
- * unknown path counts only if some pair works, or if the route is missing inside a named VRF.
+ * Checks the paths among the hosts of one IP version, and from their gateways. A host must be reached from
+ * its own subnet. Subnets of one VRF may not be meant to meet, so a pair between them counts only if it is in
+ * the baseline, or if a malfunction drops it.
  */
-function evaluateTenant(context: PairContext, hosts: readonly AttachedHost[], tenant: string): void {
-  const { network, hops, tally } = context
+export function evaluateHostPairs(
+  context: PairContext,
+  hosts: readonly AttachedHost[],
+  version: 4 | 6,
+): void {
   const gateways = hosts.flatMap((host) => host.gateways).filter(({ ip }) => !isLinkLocal(ip))
   const sources: readonly FlowEndpoint[] = [
     ...hosts,
     ...new Map(gateways.map((one) => [toKey(one), one])).values(),
   ]
   const indexes = new Map(sources.map((source, i) => [toKey(source), i]))
-  const solver = new FlowSolver(network, hops, sources, hosts[0]!.subnet.version)
-  const selectHosts = (isMember: (host: AttachedHost) => boolean) =>
-    SourceSet.of(sources, (_, i) => i < hosts.length && isMember(hosts[i]!))
-  const subnetTexts = [...new Set(hosts.map(({ subnetText }) => subnetText))]
-  const subnets = new Map(
-    subnetTexts.map((text) => [text, selectHosts(({ subnetText }) => subnetText === text)]),
+  const solver = context.createSolver(sources, version)
+  const names = new SourceNames(sources.map((_, i) => hosts[i] && formatHostName(hosts[i])))
+  const tenantBySubnet = new Map(
+    hosts.flatMap(({ subnetText, tenant }) => (tenant ? [[subnetText, tenant] as const] : [])),
   )
-  const routedHosts = selectHosts((host) => host.tenant !== undefined)
-  const connected = new Map(subnetTexts.map((text) => [text, solver.createSet()]))
+  const toSubnetKey = ({ tenant, subnetText }: AttachedHost) =>
+    `${tenant ?? tenantBySubnet.get(subnetText)} ${subnetText}`
+  const groupHosts = (toGroup: (host: AttachedHost) => string | undefined) => {
+    const groups = new Map<string | undefined, SourceSet>()
+    for (const [i, host] of hosts.entries())
+      (groups.get(toGroup(host)) ?? groups.set(toGroup(host), solver.createSet()).get(toGroup(host))!).add(i)
+    return (host: AttachedHost) => groups.get(toGroup(host))!
+  }
+  const findOwn = groupHosts(({ hostname }) => hostname)
+  const [findSubnet, findTenant] = [groupHosts(toSubnetKey), groupHosts(({ tenant }) => tenant)]
   const strays = findStraySources(context, hosts, sources.length)
-  const solved = hosts.flatMap((host) => {
-    if (!context.hasTimeFor(host)) return []
-    const own = selectHosts(({ hostname }) => hostname === host.hostname)
-    const local = subnets.get(host.subnetText)!.subtract(own)
+  for (const host of hosts) {
+    if (!context.hasTimeFor(host)) continue
+    const [name, own, stray] = [formatHostName(host), findOwn(host), strays.get(host.subnetText)!]
+    const local = findSubnet(host).subtract(own)
     for (const gateway of host.gateways) if (!isLinkLocal(gateway.ip)) local.add(indexes.get(toKey(gateway))!)
-    const attempted = (host.tenant === undefined ? solver.createSet() : routedHosts.subtract(own)).addAll(
-      local,
-    )
+    const remembered = names.toSources(context.baseline.getSources('host', name)).subtract(own)
+    const memory = { key: formatDestinationKey('host', name), names, remembered }
+    const related = host.tenant === undefined ? findSubnet(host) : findTenant(host)
+    const attempted = related.subtract(own).addAll(local).addAll(remembered)
     const outcome = solver.solve(host.ip, attempted)
-    const delivered = collectDelivered(outcome, solver.createSet()).subtract(strays.get(host.subnetText)!)
-    for (const [text, members] of subnets) {
-      if (members.intersect(delivered).findFirst() === undefined) continue
-      connected.get(host.subnetText)!.addAll(members)
-      connected.get(text)!.addAll(subnets.get(host.subnetText)!)
-    }
-    return { host, local, attempted, ends: outcome.ends }
-  })
-  const hostnames = new Set(hosts.map(({ hostname }) => hostname))
-  for (const { host, local, attempted, ends } of solved) {
-    const expected = connected.get(host.subnetText)!.intersect(attempted).addAll(local)
-    const checked = expected.clone()
-    for (const [{ hostname, stop }, ended] of ends) {
+    const working = collectDelivered(outcome, own.intersect(related), true).subtract(stray)
+    const checked = working.subtract(own).addAll(local).addAll(remembered)
+    for (const [{ hostname, stop }, members] of outcome.ends) {
       if (!stop) continue
-      const isInNamedVrf = tenant !== 'default' && !hostnames.has(hostname)
-      const isCertain = stop.verdict === 'dropped' && (!isMissingRoute(stop) || isInNamedVrf)
-      const members = ended.intersect(expected)
-      if (isCertain) members.addAll(ended.subtract(strays.get(host.subnetText)!))
-      tally.add({ end: { hostname, stop }, destination: host, sources, members })
-      checked.addAll(members)
+      const required = isMalfunction(stop) ? attempted.subtract(stray).addAll(local) : local
+      checked.addAll(
+        judgeFlow(
+          context,
+          { end: { hostname, stop }, destination: host, sources, members },
+          required,
+          memory,
+        ),
+      )
     }
-    tally.countPairs(host.hostname, checked.size)
+    context.tally.countPairs(host.hostname, checked.size)
+    context.observations?.set(memory.key, {
+      working: names.toNames(working),
+      findOrigins: () => [host.hostname],
+    })
   }
 }
 

@@ -1,80 +1,69 @@
 import { getIpVersion, VXLAN_UDP_PORT } from '../../network/forwarding/packet.ts'
+import { formatDestinationKey } from '../../network/reachability/baseline.ts'
 import type { RouterEndpoint } from '../../network/reachability/endpoints.ts'
-import { type FlowOutcome, FlowSolver } from '../../network/reachability/flow-solver.ts'
-import { SourceSet } from '../../network/reachability/source-set.ts'
+import { collectDelivered, type FlowOutcome } from '../../network/reachability/flow-solver.ts'
+import { SourceNames, SourceSet } from '../../network/reachability/source-set.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
 import { routeTable } from '../../tables/l3/route.ts'
-import { bgpTable } from '../../tables/routing/bgp.ts'
-import { isMissingRoute } from './culprits.ts'
-import { collectDelivered, type PairContext } from './pair-context.ts'
+import { isMissingRoute, type PairMemory } from './culprits.ts'
+import { judgeFlow, type PairContext } from './pair-context.ts'
 
 /** While BGP withdraws an address, two routers can briefly point at each other. */
 export const CONVERGENCE_TIME_MS = 3000
-/** A loopback that this share of the other routers reach is meant to be reached by all. */
-const MIN_ADVERTISED_SHARE = 0.75
 
 /**
  * Checks the paths between the loopbacks and VTEPs of one IP version. Not every loopback is meant to be
- * reachable from everywhere, so a missing route is a failure only between VTEPs that share a VNI, and between
- * routers whose loopbacks most others reach. Any other pair fails if the source has a host route for the
- * destination and the packet is dropped regardless.
+ * reachable from everywhere, so a missing route is a failure only between VTEPs that share a VNI, and for a
+ * pair in the baseline. Any other pair fails if the source has a host route for the destination and the
+ * packet is dropped regardless.
  */
-export function evaluateRouterPairs(
-  context: PairContext,
-  all: readonly RouterEndpoint[],
-  version: 4 | 6,
-): void {
-  const { snapshot, network, hops, tally } = context
-  const endpoints = all.filter(({ ip }) => getIpVersion(ip) === version)
+export function evaluateRouterPairs(context: PairContext, version: 4 | 6): void {
+  const { snapshot, baseline, tally } = context
+  const endpoints = context.endpoints.routers.filter(({ ip }) => getIpVersion(ip) === version)
   const sources = endpoints.filter(({ isPrimary, vnis }) => isPrimary || vnis.length > 0)
-  const solver = new FlowSolver(network, hops, sources, version)
-  const primaries = SourceSet.of(sources, ({ isPrimary }) => isPrimary)
-  const solved = [...Map.groupBy(endpoints, ({ ip }) => ip).values()].flatMap((owners) => {
-    if (!context.hasTimeFor(owners[0]!)) return []
-    const outcome = solver.solve(owners[0]!.ip)
-    const own = SourceSet.of(sources, ({ hostname }) => owners.some((owner) => owner.hostname === hostname))
-    const routed = collectDelivered(outcome, outcome.hostRouted.clone()).subtract(own)
-    return { owners, outcome, own, routed }
-  })
-  const advertised = new Set(
-    solved.flatMap(({ owners: [owner], routed }) =>
-      owner!.isPrimary && routed.intersect(primaries).size >= MIN_ADVERTISED_SHARE * (primaries.size - 1)
-        ? owner!
-        : [],
-    ),
+  const solver = context.createSolver(sources, version)
+  const names = new SourceNames(
+    sources.map(({ hostname, isPrimary }) => (isPrimary ? hostname : `${hostname} vtep`)),
   )
-  const sharedAsns = listSharedAsns(snapshot)
-  const loopPrevented = new Set(sharedAsns.flatMap((hostnames) => [...hostnames]))
-  const members = SourceSet.of(
-    sources,
-    (source) => advertised.has(source) && !loopPrevented.has(source.hostname),
-  )
+  const indexesByHost = Map.groupBy(sources.keys(), (i) => sources[i]!.hostname)
   const isConverging = createConvergenceTest(snapshot)
   const findTunnelPeers = createTunnelPeerLookup(sources)
   const hasProtocolRules = snapshot
     .allRows(ipRuleTable)
     .some(({ row }) => /ipproto|port/.test(String(row.packets)))
-  for (const { owners, outcome, own, routed } of solved) {
+  for (const [ip, owners] of Map.groupBy(endpoints, (endpoint) => endpoint.ip)) {
     const destination = owners[0]!
+    if (!context.hasTimeFor(destination)) continue
+    const outcome = solver.solve(ip)
+    const own = solver.createSet()
+    for (const { hostname } of owners) for (const i of indexesByHost.get(hostname) ?? []) own.add(i)
     const tunnelPeers = findTunnelPeers(owners).subtract(own)
-    // A default route also leads to the routers from which loop prevention withholds this destination.
-    const twins = sharedAsns.filter((hostnames) => hostnames.has(destination.hostname))
-    const report = ({ ends }: FlowOutcome, expected: SourceSet, attempted: SourceSet) => {
+    const remembered = names.toSources(baseline.getSources('router', ip)).subtract(own)
+    const memory = { key: formatDestinationKey('router', ip), names, remembered }
+    const report = ({ ends }: FlowOutcome, certain: SourceSet, offered: SourceSet, learned?: PairMemory) => {
       for (const [{ hostname, stop }, ended] of ends) {
-        const needingRoute = twins.some((hostnames) => hostnames.has(hostname)) ? tunnelPeers : expected
-        const isWithdrawal = stop?.reason.code === 'routing-loop' && isConverging(hostname, destination.ip)
-        const checked = stop && (isMissingRoute(stop) || isWithdrawal ? needingRoute : attempted)
-        if (checked)
-          tally.add({ end: { hostname, stop }, destination, sources, members: ended.intersect(checked) })
+        if (!stop) continue
+        const isWithdrawal = stop.reason.code === 'routing-loop' && isConverging(hostname, ip)
+        const required = isMissingRoute(stop) || isWithdrawal ? certain : offered.clone().addAll(certain)
+        judgeFlow(
+          context,
+          { end: { hostname, stop }, destination, sources, members: ended },
+          required,
+          learned,
+        )
       }
     }
-    const expected = advertised.has(destination) ? members.subtract(own) : solver.createSet()
+    const hostRouted = outcome.hostRouted.subtract(own)
     // Rules can treat a tunnel's packets differently from a ping.
-    if (!hasProtocolRules) expected.addAll(tunnelPeers)
-    else report(solver.solve(destination.ip, tunnelPeers, VXLAN_UDP_PORT), tunnelPeers, tunnelPeers)
-    report(outcome, expected, outcome.hostRouted.subtract(own).addAll(expected))
-    tally.countPairs(destination.hostname, routed.addAll(expected).addAll(tunnelPeers).size)
+    if (hasProtocolRules) report(solver.solve(ip, tunnelPeers, VXLAN_UDP_PORT), tunnelPeers, tunnelPeers)
+    report(outcome, hasProtocolRules ? solver.createSet() : tunnelPeers, hostRouted, memory)
+    const checked = collectDelivered(outcome, hostRouted).subtract(own).addAll(remembered).addAll(tunnelPeers)
+    tally.countPairs(destination.hostname, checked.size)
+    context.observations?.set(memory.key, {
+      working: names.toNames(collectDelivered(outcome, own, true)),
+      findOrigins: () => [...new Set(owners.map(({ hostname }) => hostname))],
+    })
   }
 }
 
@@ -102,17 +91,4 @@ function createTunnelPeerLookup(
     owners
       .flatMap(({ vnis }) => vnis)
       .reduce((peers, vni) => peers.addAll(byVni.get(vni) ?? peers), new SourceSet(sources.length))
-}
-
-/**
- * Lists, by ASN, the eBGP routers whose ASN can appear in the paths of other routers' loopbacks, so that loop
- * prevention withholds those by design: spines that share an ASN, and borders that also peer in a VRF.
- */
-function listSharedAsns(snapshot: CheckSnapshot): readonly ReadonlySet<string>[] {
-  const sessions = snapshot.allRows(bgpTable).filter(({ row }) => row.asn !== row.peerAsn)
-  const byAsn = [...Map.groupBy(sessions, ({ row }) => row.asn).values()]
-  const reused = byAsn.filter(
-    (rows) => new Set(rows.map(({ hostname, row }) => `${hostname} ${row.vrf}`)).size > 1,
-  )
-  return reused.map((rows) => new Set(rows.map(({ hostname }) => hostname)))
 }

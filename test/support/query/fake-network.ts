@@ -1,4 +1,12 @@
+import {
+  BASELINE_REVISION_KEY,
+  type BaselineEdit,
+  type BaselineEditReply,
+  type BaselineRows,
+} from '../../../src/model/protocol/baseline.ts'
 import type { AgentRecord, AgentReportedInfo, StoreHealth } from '../../../src/model/queries/store-reader.ts'
+import { executeBaselineEdit } from '../../../src/query/checks/baseline-handler.ts'
+import type { QueryDataSources, QueryParams } from '../../../src/query/core/handler.ts'
 import type { Row, StoredRow } from '../../../src/tables/core/table.ts'
 import { agent, FakeReader, HOUR, healthy, NOW, stored } from './fake-reader.ts'
 
@@ -7,6 +15,7 @@ export class FakeNetwork {
   readonly agents = new Map<string, AgentRecord>()
   private readonly rowsByTable: Record<string, StoredRow[]> = {}
   private interfaceCount = 0
+  baseline: BaselineRows = new Map()
 
   /** Adds a node with an agent and a loopback interface. */
   node(hostname: string, loopback?: string): this {
@@ -137,7 +146,27 @@ export class FakeNetwork {
   }
 
   reader(health: StoreHealth = healthy): FakeReader {
-    return new FakeReader([...this.agents.values()], this.rowsByTable, health)
+    const reader = new FakeReader([...this.agents.values()], this.rowsByTable, health)
+    return Object.assign(reader, { baselineRows: this.baseline })
+  }
+
+  /** Applies an edit of the baseline as the store does. */
+  save(edit: BaselineEdit | undefined): void {
+    if (edit?.basedOn !== (this.baseline.get(BASELINE_REVISION_KEY) ?? '')) return
+    this.baseline = new Map([...new Map([...this.baseline, ...edit.rows])].filter(([, text]) => text !== ''))
+  }
+
+  /** As `netq config ts learn baseline`. */
+  async learn(): Promise<this> {
+    await this.editBaseline({ learn: true })
+    return this
+  }
+
+  async editBaseline(args: QueryParams['args']): Promise<BaselineEditReply> {
+    const sources = { store: this.reader() } as unknown as QueryDataSources
+    const reply: BaselineEditReply = JSON.parse((await executeBaselineEdit({ args }, sources, NOW)).body)
+    this.save(reply.edit)
+    return reply
   }
 }
 

@@ -10,6 +10,7 @@ import { LocalHistory } from '../../../../src/query/core/time-range.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import type { ExpectedCable } from '../../../../src/text/net/expected-cable.ts'
 import { CLASS_BY_TEST } from '../../../../src/validation/monitor/classification.ts'
+import { LiveModel } from '../../../../src/validation/monitor/live-model.ts'
 import { CheckMonitor } from '../../../../src/validation/monitor/monitor.ts'
 import { MAX_CONDITIONS_PER_TEST } from '../../../../src/validation/monitor/test-report.ts'
 import { FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
@@ -63,12 +64,12 @@ class Rig {
   private now = 0
   private readonly monitor = new CheckMonitor(
     ALL_CHECKS,
-    async (onEntry) => {
+    new LiveModel(async (onEntry) => {
       for (const entry of this.entries.splice(0)) onEntry(entry)
       const { isLogContinuous } = this
       this.isLogContinuous = true
       return isLogContinuous
-    },
+    }),
     { now: () => this.now, cost: () => this.costMs },
   )
 

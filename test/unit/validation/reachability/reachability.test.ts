@@ -158,9 +158,12 @@ describe('hosts', () => {
     expect((await check(network)).failed).toEqual([expect.stringMatching(/^spine01 2: .* blackhole/)])
   })
 
-  it('fail if one direction between two subnets has no route', async () => {
-    const network = leafSpine().drop('route', isRoute('10.1.2.0/24', 'leaf01'))
-    expect((await check(network)).failed).toEqual(['leaf01 1: leaf01 has no route to 10.1.2.101'])
+  it('fail if one direction between two subnets loses its route', async () => {
+    const network = (await leafSpine().learn()).drop('route', isRoute('10.1.2.0/24', 'leaf01'))
+    expect((await check(network)).failed).toEqual([
+      'leaf01 1: leaf01 has no route to 10.1.2.101',
+      'leaf01 1: 10.1.2.0/24 is no longer reachable from leaf01',
+    ])
   })
 
   it('fail with a gateway that is down, or that nobody has', async () => {
@@ -193,7 +196,7 @@ describe('hosts', () => {
       network.route(server, '192.168.0.0/16', [`192.168.${i}.1: eth0`])
       network.settings(`leaf0${i}`, 'swp1', { rpFilter: 2 })
     }
-    expect(await check(network)).toMatchObject({ verdict: 'passed', failed: [] })
+    expect(await check(await network.learn())).toMatchObject({ verdict: 'passed', failed: [] })
     network.drop('route', isRoute('10.1.2.0/24', 'leaf01'))
     expect((await check(network)).verdict).toBe('failed')
   })
@@ -242,13 +245,17 @@ it('is unknown, without reading routes, on a network with too many pairs', async
   expect(await check(network)).toMatchObject({ verdict: 'unknown', judged: 0, failed: [] })
 })
 
-it('reads the large tables only by key, and only the FDB entries that it needs', async () => {
+it('reads the neighbors and the FDB only by key, and only the FDB entries that it needs', async () => {
   const network = overlay().learned('leaf01', '02:00:00:00:be:ef', 'swp1')
   const reader = network.reader()
   const scan = vi.spyOn(reader, 'scan')
   await show({ question: 'check-reachability', args: {} }, reader, NOW)
   const large = scan.mock.calls.filter(([[table = '']]) => ['route', 'neighbor', 'mac'].includes(table))
-  expect(large.map(([, , options]) => typeof options?.isWanted)).toEqual(['function', 'function', 'function'])
+  expect(large.map(([, , options]) => typeof options?.isWanted)).toEqual([
+    'undefined',
+    'function',
+    'function',
+  ])
   const isWanted = (mac: string) => large[2]![2]!.isWanted!(`${mac} 10 bridge`, 'mac')
   expect([isWanted(getMac(network, 'server02', 'eth1')), isWanted('02:00:00:00:be:ef')]).toEqual([
     true,

@@ -1,0 +1,149 @@
+import {
+  type Baseline,
+  type Expectation,
+  getSourceHost,
+  NO_SOURCES,
+  parseDestinationKey,
+} from './baseline.ts'
+import { SetAlgebra } from './set-algebra.ts'
+
+/** What has worked for this long is expected. */
+export const LEARNING_TIME_MS = 120_000
+
+/** What works now for one destination. */
+export interface Observation {
+  readonly working: ReadonlySet<string>
+  findOrigins(): readonly string[]
+}
+
+export interface NetworkObservation {
+  /** By destination key. A `router` or `host` without an entry does not exist, or its node is unknown. */
+  readonly destinations: ReadonlyMap<string, Observation>
+  hasAgent(hostname: string): boolean
+  /** True if the node's addresses and routes are current. */
+  isKnown(hostname: string): boolean
+}
+
+/** Sources that have worked without a break since a time. */
+interface Candidate {
+  readonly sources: ReadonlySet<string>
+  readonly since: number
+}
+
+/** More would not tell which node took a destination with it. */
+const MAX_ORIGINS = 16
+
+/**
+ * Decides what joins the baseline and what leaves it. Nothing leaves because it fails: only with its node,
+ * or with the address that it stands for. Times are in milliseconds on a monotonic clock.
+ */
+export class BaselineLearner {
+  private candidates = new Map<string, readonly Candidate[]>()
+  /** Since when each other change has been waiting. */
+  private waiting = new Map<string, number>()
+  private readonly learningTimeMs: number
+  /** When a step could next have another result, although the network has not changed. */
+  dueAt = Infinity
+
+  constructor(learningTimeMs = LEARNING_TIME_MS) {
+    this.learningTimeMs = learningTimeMs
+  }
+
+  /** Starts every wait again, because the network was not watched for a while. */
+  interrupt(): void {
+    this.candidates.clear()
+    this.waiting.clear()
+    this.dueAt = Infinity
+  }
+
+  /** Returns the expectations that should be stored. */
+  step(baseline: Baseline, network: NetworkObservation, now: number): Map<string, Expectation> {
+    const [earlier, waiting, sets] = [this.candidates, this.waiting, new SetAlgebra()]
+    this.candidates = new Map()
+    this.waiting = new Map()
+    this.dueAt = Infinity
+    const hasLasted = (since: number) => {
+      const dueAt = since + this.learningTimeMs
+      if (dueAt > now) this.dueAt = Math.min(this.dueAt, dueAt)
+      return dueAt <= now
+    }
+    const hasWaited = (change: string) => {
+      this.waiting.set(change, waiting.get(change) ?? now)
+      return hasLasted(this.waiting.get(change)!)
+    }
+    const next = forgetRemoved(baseline, network, hasWaited)
+    for (const [key, { working, findOrigins }] of network.destinations) {
+      const expected = next.get(key)
+      let sources = expected?.sources ?? NO_SOURCES
+      let unclaimed = sets.apply('difference', working, sources)
+      const candidates: Candidate[] = []
+      for (const { sources: claimed, since } of [
+        ...(earlier.get(key) ?? []),
+        { sources: working, since: now },
+      ]) {
+        const still = sets.apply('intersection', unclaimed, claimed)
+        if (still.size === 0) continue
+        unclaimed = sets.apply('difference', unclaimed, still)
+        candidates.push({ sources: still, since })
+        // A discard route must be known before the prefix around it is.
+        if (key.startsWith('discard ') || hasLasted(since)) sources = sets.apply('union', sources, still)
+      }
+      // A candidate stays until the store has it.
+      if (candidates.length > 0) this.candidates.set(key, candidates)
+      if (sources.size === 0) continue
+      // While a destination is lost, what seems to be its origin is only where the remaining routes end.
+      const isIntact = sets.apply('difference', sources, working).size === 0
+      const found = isIntact || !expected ? findOrigins().toSorted().slice(0, MAX_ORIGINS) : expected.origins
+      const isMoved = `${found}` !== `${expected?.origins}` && (!expected || hasWaited(`${key}\t${found}`))
+      next.set(key, { sources, origins: isMoved ? found : expected!.origins })
+    }
+    return next
+  }
+}
+
+/** True if the nodes that a destination was on or behind have all been decommissioned. */
+export const isAbandoned = ({ origins }: Expectation, hasAgent: (hostname: string) => boolean): boolean =>
+  origins.length > 0 && !origins.some(hasAgent)
+
+/** Returns the expectations without decommissioned nodes, removed addresses and removed discard routes. */
+function forgetRemoved(
+  { expectations }: Baseline,
+  { destinations, hasAgent, isKnown }: NetworkObservation,
+  hasWaited: (change: string) => boolean,
+): Map<string, Expectation> {
+  const next = new Map(expectations)
+  const removedHosts = new Set<string>()
+  for (const [key, expected] of expectations) {
+    const { kind, name } = parseDestinationKey(key)
+    const observed = destinations.get(key)
+    if (isAbandoned(expected, hasAgent)) {
+      const sources = expected.sources.intersection(observed?.working ?? NO_SOURCES)
+      next.set(key, { sources, origins: observed?.findOrigins().toSorted().slice(0, MAX_ORIGINS) ?? [] })
+    } else if (kind === 'discard') {
+      const isGone = (hostname: string) =>
+        isKnown(hostname) && !observed?.working.has(hostname) && hasWaited(`${key}\t${hostname}`)
+      next.set(key, {
+        ...expected,
+        sources: new Set(expected.sources.values().filter((host) => !isGone(host))),
+      })
+    } else if (
+      kind !== 'route' &&
+      !observed &&
+      expected.origins.filter(hasAgent).every(isKnown) &&
+      hasWaited(key)
+    ) {
+      next.delete(key)
+      removedHosts.add(name)
+    }
+  }
+  const kept = new Map<ReadonlySet<string>, ReadonlySet<string>>()
+  for (const [key, { sources, origins }] of next) {
+    if (!kept.has(sources)) {
+      const names = [...sources].filter((name) => hasAgent(getSourceHost(name)) && !removedHosts.has(name))
+      kept.set(sources, names.length === sources.size ? sources : new Set(names))
+    }
+    if (kept.get(sources)!.size === 0) next.delete(key)
+    else next.set(key, { sources: kept.get(sources)!, origins })
+  }
+  return next
+}

@@ -1,0 +1,161 @@
+import { createHash } from 'node:crypto'
+import { z } from 'zod'
+import { BASELINE_REVISION_KEY, type BaselineEdit, type BaselineRows } from '../../model/protocol/baseline.ts'
+
+/**
+ * What a destination is, and how it and its sources are named. A source's name starts with its hostname.
+ * - `router`: a loopback or VTEP address. A source is a node's main loopback, or `<hostname> vtep`.
+ * - `host`: `<hostname> <interface> <subnet>`, and so is a source. The address may change.
+ * - `route`: `<vrf> <prefix>`. A source is a node that has a route for it.
+ * - `discard`: `<vrf> <prefix>`. A source is a node on which a discard route for it is normal.
+ */
+const KINDS = ['router', 'host', 'route', 'discard'] as const
+export type DestinationKind = (typeof KINDS)[number]
+
+export const formatDestinationKey = (kind: DestinationKind, name: string): string => `${kind} ${name}`
+
+export function parseDestinationKey(key: string): { kind: DestinationKind; name: string } {
+  const split = key.indexOf(' ')
+  return { kind: key.slice(0, split) as DestinationKind, name: key.slice(split + 1) }
+}
+
+/** Splits the name of a `route` or a `discard`. */
+export function parseRouteName(name: string): { vrf: string; prefix: string } {
+  const split = name.lastIndexOf(' ')
+  return { vrf: name.slice(0, split), prefix: name.slice(split + 1) }
+}
+
+export const getSourceHost = (name: string): string => name.split(' ', 1)[0]!
+
+/** What is expected of one destination. */
+export interface Expectation {
+  /** Destinations with equal sources share one set. */
+  readonly sources: ReadonlySet<string>
+  /** The nodes that the destination is on or behind. Decommissioning them all ends the expectation. */
+  readonly origins: readonly string[]
+}
+
+/** Some sources that no longer reach a destination or, for a `discard`, that newly discard it. */
+export type Loss = readonly [destinationKey: string, sources: Iterable<string>]
+
+const FORMAT_VERSION = 1
+/** The bounds on what is remembered: the destinations, and the size of the stored rows. */
+export const BASELINE_LIMITS = { destinations: 50_000, chars: 8 * 2 ** 20 }
+const MAX_DESTINATIONS_PER_ROW = 1000
+
+/** A row holds destinations that have the same sources, each as its key followed by its origins. */
+const rowSchema = z.object({
+  sources: z.array(z.string()),
+  destinations: z.array(z.tuple([z.string()], z.string())),
+})
+const revisionSchema = z.object({ version: z.number(), isFull: z.boolean().optional() })
+
+const parsedBaselines = new WeakMap<BaselineRows, Baseline>()
+
+/** What has worked, and so is expected to. It is immutable. */
+export class Baseline {
+  readonly rows: BaselineRows
+  readonly expectations: ReadonlyMap<string, Expectation>
+  /** The prefixes of the expected routes. */
+  readonly prefixes: readonly string[]
+  /** True if something that works was left out for lack of room. */
+  readonly isFull: boolean
+  /** True if a row is damaged, or from a later release. Such a baseline is never edited. */
+  readonly isUnreadable: boolean
+
+  private constructor(rows: BaselineRows) {
+    this.rows = rows
+    const revision = parseJson(revisionSchema, rows.get(BASELINE_REVISION_KEY) ?? '{"version":1}')
+    const groups = [...rows]
+      .filter(([key]) => key !== BASELINE_REVISION_KEY)
+      .map(([, text]) => parseJson(rowSchema, text))
+    const expectations = new Map<string, Expectation>()
+    for (const group of groups) {
+      const sources = new Set(group?.sources)
+      for (const [key, ...origins] of group?.destinations ?? []) expectations.set(key, { sources, origins })
+    }
+    this.expectations = expectations
+    const routes = [...expectations.keys()].map(parseDestinationKey).filter(({ kind }) => kind === 'route')
+    this.prefixes = routes.map(({ name }) => parseRouteName(name).prefix)
+    this.isFull = revision?.isFull === true
+    this.isUnreadable = revision?.version !== FORMAT_VERSION || groups.includes(undefined)
+  }
+
+  static of(rows: BaselineRows): Baseline {
+    if (!parsedBaselines.has(rows)) parsedBaselines.set(rows, new Baseline(rows))
+    return parsedBaselines.get(rows)!
+  }
+
+  getSources(kind: DestinationKind, name: string): ReadonlySet<string> {
+    return this.expectations.get(formatDestinationKey(kind, name))?.sources ?? NO_SOURCES
+  }
+
+  /** Returns the expectations without the lost pairs, and with the new discard routes. */
+  accept(losses: readonly Loss[]): Map<string, Expectation> {
+    const next = new Map(this.expectations)
+    for (const [key, lost] of losses) {
+      const { sources = NO_SOURCES, origins = [] } = next.get(key) ?? {}
+      const isDiscard = parseDestinationKey(key).kind === 'discard'
+      next.set(key, { sources: sources[isDiscard ? 'union' : 'difference'](new Set(lost)), origins })
+    }
+    return next
+  }
+
+  /**
+   * Returns the edit that stores these expectations; undefined if they are stored. Beyond the limits, what is
+   * already expected has priority.
+   * @param isLearning false for an acceptance, which must take effect whatever its size
+   */
+  planEdit(expectations: ReadonlyMap<string, Expectation>, isLearning: boolean): BaselineEdit | undefined {
+    if (this.isUnreadable) return undefined
+    let rows = formatRows(expectations)
+    const chars = rows.values().reduce((sum, text) => sum + text.length, 0)
+    const isOver = expectations.size > BASELINE_LIMITS.destinations || chars > BASELINE_LIMITS.chars
+    const isFull = isLearning ? isOver : this.isFull
+    if (isLearning && isOver)
+      rows = formatRows(new Map([...this.expectations].filter(([key]) => expectations.has(key))))
+    const stored = [...this.rows.keys()].filter((key) => key !== BASELINE_REVISION_KEY)
+    const changes = [...new Set([...stored, ...rows.keys()])]
+      .map((key) => [key, rows.get(key) ?? ''] as const)
+      .filter(([key, text]) => text !== (this.rows.get(key) ?? ''))
+    if (changes.length === 0 && isFull === this.isFull) return undefined
+    const basedOn = this.rows.get(BASELINE_REVISION_KEY) ?? ''
+    const id = digest(JSON.stringify([basedOn, changes]))
+    const revision = JSON.stringify({ version: FORMAT_VERSION, id, ...(isFull && { isFull }) })
+    return { basedOn, rows: [...changes, [BASELINE_REVISION_KEY, revision]] }
+  }
+}
+
+export const NO_SOURCES: ReadonlySet<string> = new Set()
+
+const digest = (text: string) => createHash('sha256').update(text).digest('hex').slice(0, 16)
+
+/** Returns the ID with which an operator accepts a finding. */
+export const formatLossId = (finding: string): string => digest(finding).slice(0, 6)
+
+function parseJson<T>(schema: z.ZodType<T>, text: string): T | undefined {
+  try {
+    return schema.safeParse(JSON.parse(text)).data
+  } catch {
+    return undefined
+  }
+}
+
+/** The nodes of a fabric mostly reach the same destinations, so 1,000 of them need about 50 rows. */
+function formatRows(expectations: ReadonlyMap<string, Expectation>): Map<string, string> {
+  const groups = new Map<string, (readonly string[])[]>()
+  for (const [sources, entries] of Map.groupBy(expectations, ([, expectation]) => expectation.sources)) {
+    if (sources.size === 0) continue
+    const text = JSON.stringify([...sources].sort())
+    groups.set(text, [...(groups.get(text) ?? []), ...entries.map(([key, { origins }]) => [key, ...origins])])
+  }
+  const rows = new Map<string, string>()
+  for (const [sources, destinations] of groups) {
+    destinations.sort((a, b) => (a[0]! < b[0]! ? -1 : 1))
+    for (let i = 0; i < destinations.length; i += MAX_DESTINATIONS_PER_ROW) {
+      const part = JSON.stringify(destinations.slice(i, i + MAX_DESTINATIONS_PER_ROW))
+      rows.set(`${digest(sources)} ${i}`, `{"sources":${sources},"destinations":${part}}`)
+    }
+  }
+  return rows
+}

@@ -1,0 +1,37 @@
+import type { StoredRow, Table } from '../../tables/core/table.ts'
+import { NetworkSnapshot } from '../forwarding/snapshot.ts'
+import type { CheckSnapshot } from '../state/snapshot.ts'
+
+/** Is told what the forwarding model asks for. */
+interface NetworkListener {
+  onNode(hostname: string): void
+  onRoutes(ip: string): void
+  onSearch(): void
+  onOwnerLookup(address: string): void
+}
+
+/** Returns a view of a snapshot that already has all the rows that are needed. */
+export function viewLoadedNetwork(snapshot: CheckSnapshot, listener?: NetworkListener): NetworkSnapshot {
+  const indexes = new Map<string, ReadonlyMap<unknown, readonly StoredRow[]>>()
+  const searchRows = (table: Table, field: string, value: string) => {
+    listener?.onSearch()
+    const key = `${table.name} ${field}`
+    const index = indexes.get(key) ?? Map.groupBy(snapshot.unobserved.allRows(table), ({ row }) => row[field])
+    indexes.set(key, index)
+    return index.get(value) ?? []
+  }
+  return new NetworkSnapshot(snapshot, {
+    hasNode(hostname) {
+      listener?.onNode(hostname)
+      return true
+    },
+    hasRoutes(_, ip) {
+      listener?.onRoutes(ip)
+      return true
+    },
+    hasFdbEntries: () => true,
+    hasTables: () => true,
+    searchRows,
+    onOwnerLookup: (address) => listener?.onOwnerLookup(address),
+  })
+}

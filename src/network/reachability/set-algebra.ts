@@ -1,0 +1,19 @@
+type SetOperation = 'union' | 'intersection' | 'difference'
+
+/** Combines each pair of shared sets once, so that the results are shared too. */
+export class SetAlgebra {
+  private readonly results = new Map<
+    object,
+    Map<object, Partial<Record<SetOperation, ReadonlySet<string>>>>
+  >()
+
+  apply(operation: SetOperation, a: ReadonlySet<string>, b: ReadonlySet<string>): ReadonlySet<string> {
+    const byOther = this.results.get(a) ?? this.results.set(a, new Map()).get(a)!
+    const results = byOther.get(b) ?? byOther.set(b, {}).get(b)!
+    if (!results[operation]) {
+      const result = a[operation](b)
+      results[operation] = result.size === a.size ? a : result
+    }
+    return results[operation]
+  }
+}

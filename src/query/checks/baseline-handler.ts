@@ -1,0 +1,154 @@
+import { builtinQueries } from '../../model/queries/specs.ts'
+import {
+  Baseline,
+  getSourceHost,
+  parseDestinationKey,
+  parseRouteName,
+} from '../../network/reachability/baseline.ts'
+import { selectReachabilityRows } from '../../network/reachability/load-rows.ts'
+import { NetworkModel } from '../../network/state/network-model.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { getStringArgument } from '../../tables/core/filters.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { formatShortList } from '../../text/format/short-list.ts'
+import { listBaselineWarnings, reachabilityCheck } from '../../validation/checks/reachability.ts'
+import { planAcceptance, planImmediateLearning } from '../../validation/reachability/baseline-edits.ts'
+import { createTally, evaluatePairs } from '../../validation/reachability/forwarding-test.ts'
+import {
+  defineQuery,
+  type QueryDataSources,
+  type QueryParams,
+  readSelectedHosts,
+  renderResultTable,
+  type SerializedQueryResult,
+} from '../core/handler.ts'
+import { createEnumSchema, nullableStringSchema, numberSchema, stringSchema } from '../core/json-schema.ts'
+import { defineColumns, toHeaders } from '../core/result-columns.ts'
+
+const KIND_TITLES = { router: 'loopback', host: 'host', route: 'prefix', discard: 'discard route' } as const
+
+const SCHEMA = {
+  name: 'baseline',
+  columns: defineColumns({
+    kind: 'Kind',
+    destination: 'Destination',
+    vrf: 'VRF',
+    origins: 'Origin',
+    sources: 'Sources',
+    detail: 'Detail',
+  }),
+  fields: {
+    kind: createEnumSchema(...Object.values(KIND_TITLES), 'never worked'),
+    destination: stringSchema,
+    vrf: nullableStringSchema,
+    origins: {
+      type: 'array',
+      items: stringSchema,
+      description: 'The nodes that the destination is on or behind; with `never-worked`, the node that drops',
+    },
+    sources: { ...numberSchema, description: 'Number of sources; with `never-worked`, of pairs' },
+    detail: { ...stringSchema, description: 'Some of the sources; with `never-worked`, the reason' },
+  },
+}
+
+interface BaselineRecord extends Record<string, unknown> {
+  readonly kind: string
+  readonly destination: string
+  readonly vrf: string | null
+  readonly origins: readonly string[]
+  readonly sources: number
+  readonly detail: string
+}
+
+/** Handles `show baseline`. A hostname selects the destinations that the node is a source or an origin of. */
+export const baselineHandler = defineQuery(builtinQueries.baseline, SCHEMA, async (params, sources, at) => {
+  const { agents, health, hostWarnings } = await readSelectedHosts(sources.store, params, at)
+  const selected = new Set(agents.map(({ hostname }) => hostname))
+  const baseline = Baseline.of(await sources.store.baseline())
+  const records =
+    params.args['never-worked'] === true
+      ? listNeverWorked(await loadReachability(sources, at), selected)
+      : listExpected(baseline, selected)
+  const cells = () =>
+    records.map((record) => [
+      record.kind,
+      record.destination,
+      record.vrf ?? '-',
+      formatShortList(record.origins) || '-',
+      String(record.sources),
+      record.detail,
+    ])
+  const table = {
+    name: SCHEMA.name,
+    count: records.length,
+    headers: toHeaders(SCHEMA.columns),
+    cells,
+    records: () => records,
+  }
+  return renderResultTable(table, params, [...hostWarnings, ...listBaselineWarnings(baseline)], {
+    health,
+    at,
+  })
+})
+
+function listExpected({ expectations }: Baseline, selected: ReadonlySet<string>): BaselineRecord[] {
+  const groups = Map.groupBy(expectations, ([, { sources }]) => sources)
+  const records = [...groups].flatMap(([sources, entries]) => {
+    const hostnames = [...new Set(sources.values().map(getSourceHost))].sort(naturalCompare)
+    const isSelected = (names: readonly string[]) => names.some((name) => selected.has(name))
+    const [hasSelected, detail] = [isSelected(hostnames), formatShortList(hostnames)]
+    return entries.flatMap(([key, { origins }]) => {
+      const { kind, name } = parseDestinationKey(key)
+      const { vrf, prefix } =
+        kind === 'route' || kind === 'discard' ? parseRouteName(name) : { vrf: null, prefix: name }
+      const record = {
+        kind: KIND_TITLES[kind],
+        destination: prefix,
+        vrf,
+        origins,
+        sources: sources.size,
+        detail,
+      }
+      return hasSelected || isSelected(origins) ? record : []
+    })
+  })
+  const toOrder = ({ kind, vrf, destination }: BaselineRecord) => `${kind} ${vrf} ${destination}`
+  return records.sort((a, b) => naturalCompare(toOrder(a), toOrder(b)))
+}
+
+function listNeverWorked(snapshot: CheckSnapshot, selected: ReadonlySet<string>): BaselineRecord[] {
+  const neverWorked = createTally(snapshot)
+  evaluatePairs(snapshot, { neverWorked })
+  const evaluateHost = neverWorked.createEvaluator(selected)
+  return [...selected].sort(naturalCompare).flatMap((hostname) =>
+    evaluateHost(hostname).findings.map(({ about, reason, examplePath }) => ({
+      kind: 'never worked',
+      destination: examplePath!.to,
+      vrf: examplePath!.vrf,
+      origins: [hostname],
+      sources: Number(about.pairs),
+      detail: `from ${examplePath!.from}: ${reason}`,
+    })),
+  )
+}
+
+async function loadReachability(
+  { store, model: getModel }: QueryDataSources,
+  at: number,
+): Promise<CheckSnapshot> {
+  const [agents, health] = await Promise.all([store.agents(), store.health()])
+  const model = (await getModel?.()) ?? new NetworkModel()
+  const small = await model.takeSnapshot(store, reachabilityCheck.reads, { agents, health, at })
+  return selectReachabilityRows(small, model.createSelector(store))
+}
+
+/** Serves `EDIT_BASELINE_QUERY`. */
+export async function executeBaselineEdit(
+  { args }: QueryParams,
+  sources: QueryDataSources,
+  at: number,
+): Promise<SerializedQueryResult> {
+  const [snapshot, id] = [await loadReachability(sources, at), getStringArgument(args, 'accept')]
+  const reply = id === undefined ? planImmediateLearning(snapshot) : planAcceptance(snapshot, id)
+  return { type: 'json', body: `${JSON.stringify(reply)}\n`, warnings: [] }
+}

@@ -1,0 +1,36 @@
+import type { BaselineEdit } from '../../model/protocol/baseline.ts'
+import { BaselineLearner } from '../../network/reachability/baseline-learner.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { planLearning } from '../reachability/baseline-edits.ts'
+
+/** With 1,000 agents, a changing network is shown to the learner every 10 s. */
+const INTERVAL_PER_AGENT_MS = 10
+/** An edit that the store does not have yet is offered again after this long. */
+const RETRY_MS = 5000
+
+/** Decides when the learner looks at the network. Times are in milliseconds on a monotonic clock. */
+export class BaselineWatcher {
+  private readonly learner = new BaselineLearner()
+  private isChanged = false
+  private learnedAt = -Infinity
+  private retryAt = Infinity
+
+  /** Call it when a path or a route may have changed. */
+  markChanged(): void {
+    this.isChanged = true
+  }
+
+  isDue(now: number, agentCount: number): boolean {
+    const isWanted = this.isChanged || now >= Math.min(this.learner.dueAt, this.retryAt)
+    return isWanted && now - this.learnedAt >= INTERVAL_PER_AGENT_MS * agentCount
+  }
+
+  /** @param snapshot has the rows of `selectReachabilityRows` */
+  learn(snapshot: CheckSnapshot, now: number): BaselineEdit | undefined {
+    const edit = planLearning(snapshot, this.learner, now)
+    this.isChanged = false
+    this.learnedAt = now
+    this.retryAt = edit ? now + RETRY_MS : Infinity
+    return edit
+  }
+}

@@ -1,0 +1,59 @@
+import { type ChangeLogEntry, parseBatchPayload } from '../../model/protocol/batch.ts'
+import { parseEntryTime } from '../../model/protocol/entry-id.ts'
+import { NetworkModel } from '../../network/state/network-model.ts'
+import { parseStoredRow } from '../../store/read/stored-row.ts'
+import { tables } from '../../tables/index.ts'
+import { copyText } from '../../text/text-cache.ts'
+import type { ChangeFeed } from './change-feed.ts'
+
+/** Names the input that consists of a table's selected rows. The table's own name stands for all its rows. */
+export const toSelectedInput = (table: string): string => `${table} (selected)`
+
+const TABLE_NAMES: ReadonlySet<string> = new Set([...tables.map(({ name }) => name), 'baseline'])
+
+/** The model of the present, which the monitor and the queries of one thread share. */
+export class LiveModel {
+  private readonly model = new NetworkModel()
+  private readonly readChanges: ChangeFeed
+  private changed: Set<string> | 'all' = new Set()
+
+  constructor(readChanges: ChangeFeed) {
+    this.readChanges = readChanges
+  }
+
+  /** Applies the log up to its end. Calls must not overlap with each other, or with a use of the model. */
+  async update(): Promise<NetworkModel> {
+    if (!(await this.readChanges((entry) => this.apply(entry)))) {
+      this.model.clear()
+      this.changed = 'all'
+    }
+    return this.model
+  }
+
+  /** Returns the inputs that have changed since the last call. */
+  takeChanges(): ReadonlySet<string> | 'all' {
+    const { changed } = this
+    this.changed = new Set()
+    return changed
+  }
+
+  private apply({ id, host, changed, text }: ChangeLogEntry): void {
+    const note = (table: string, isSelected: boolean) => {
+      if (this.changed === 'all' || !TABLE_NAMES.has(table)) return
+      this.changed.add(table)
+      if (isSelected) this.changed.add(toSelectedInput(table))
+    }
+    for (const line of parseBatchPayload(text)) {
+      if (line.op === 'X') {
+        this.model.forget(host)
+        for (const table of TABLE_NAMES) note(table, true)
+      } else if (line.op === 'P' || line.op === 'S' || line.op === 'D') {
+        const parse = () =>
+          line.op === 'D'
+            ? undefined
+            : (parseStoredRow(copyText(host), { taken: parseEntryTime(id), changed, row: line.row }) ?? null)
+        note(line.table, this.model.apply(host, line.table, line.key, parse))
+      }
+    }
+  }
+}

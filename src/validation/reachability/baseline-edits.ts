@@ -1,0 +1,88 @@
+import type { BaselineEdit, BaselineEditReply } from '../../model/protocol/baseline.ts'
+import { ROUTING_TABLES } from '../../network/forwarding/network-tables.ts'
+import {
+  Baseline,
+  formatDestinationKey,
+  type Loss,
+  parseDestinationKey,
+} from '../../network/reachability/baseline.ts'
+import {
+  BaselineLearner,
+  type NetworkObservation,
+  type Observation,
+} from '../../network/reachability/baseline-learner.ts'
+import { findPaths } from '../../network/reachability/path-model.ts'
+import { observeRoutes } from '../../network/reachability/route-observer.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { vxlanTable } from '../../tables/l2/vxlan.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { bgpTable } from '../../tables/routing/bgp.ts'
+import { ospfTable } from '../../tables/routing/ospf.ts'
+import { expectedRoutesTest } from './expected-routes-test.ts'
+import { evaluatePairs, forwardingTest } from './forwarding-test.ts'
+
+/** Without one of these, a node's endpoints and routes may seem to be gone. */
+const DEFINING_TABLES = [...ROUTING_TABLES, addressTable, bgpTable, ospfTable, vxlanTable]
+
+/** Returns what works now; undefined if the network could not be evaluated in full. */
+function observeNetwork(snapshot: CheckSnapshot): NetworkObservation | undefined {
+  const observations = new Map<string, Observation>()
+  if (!evaluatePairs(snapshot, { observations })?.isComplete) return undefined
+  observeRoutes(snapshot, findPaths(snapshot), Baseline.of(snapshot.baseline), observations)
+  return {
+    destinations: observations,
+    hasAgent: (hostname) => snapshot.hasAgent(hostname),
+    isKnown: (hostname) => snapshot.explainUnknown(DEFINING_TABLES, hostname) === undefined,
+  }
+}
+
+/**
+ * Shows the network to the learner, and returns the edit that stores its conclusions, if any.
+ * @param snapshot has the rows of `selectReachabilityRows`
+ */
+export function planLearning(
+  snapshot: CheckSnapshot,
+  learner: BaselineLearner,
+  now: number,
+): BaselineEdit | undefined {
+  const [baseline, network] = [Baseline.of(snapshot.baseline), observeNetwork(snapshot)]
+  if (network) return baseline.planEdit(learner.step(baseline, network, now), true)
+  learner.interrupt()
+  return undefined
+}
+
+/** Plans to expect everything that works now. */
+export function planImmediateLearning(snapshot: CheckSnapshot): BaselineEditReply {
+  return toReply(snapshot, planLearning(snapshot, new BaselineLearner(0), 0), [])
+}
+
+/** Plans to accept the loss with this ID, or `all`. */
+export function planAcceptance(snapshot: CheckSnapshot, id: string): BaselineEditReply {
+  const findings = [forwardingTest, expectedRoutesTest].flatMap((test) => {
+    const evaluateHost = test.createEvaluator(snapshot)
+    return snapshot.hostnames.flatMap((hostname) =>
+      evaluateHost(hostname).findings.map((finding) => ({ ...finding, hostname })),
+    )
+  })
+  const chosen = findings.filter(({ about: { lossId } }) => lossId && (id === 'all' || lossId === id))
+  const baseline = Baseline.of(snapshot.baseline)
+  const losses = chosen.flatMap((finding) => finding.listLosses!())
+  // A node that does not reach a loopback has usually lost the route to it as well.
+  const routes = losses.flatMap(([key, sources]): Loss[] => {
+    const { kind, name } = parseDestinationKey(key)
+    const route = formatDestinationKey('route', `default ${name}/${name.includes(':') ? 128 : 32}`)
+    return kind === 'router' ? [[route, sources]] : []
+  })
+  const edit = baseline.planEdit(baseline.accept([...losses, ...routes]), false)
+  const accepted = chosen.map(({ about, hostname, reason }) => ({ id: about.lossId!, hostname, reason }))
+  return toReply(snapshot, edit, edit ? accepted : [])
+}
+
+function toReply(
+  { baseline }: CheckSnapshot,
+  edit: BaselineEdit | undefined,
+  accepted: BaselineEditReply['accepted'],
+): BaselineEditReply {
+  const rows = [...new Map([...baseline, ...(edit?.rows ?? [])])].filter(([, text]) => text !== '')
+  return { ...(edit && { edit }), accepted, destinations: Baseline.of(new Map(rows)).expectations.size }
+}

@@ -1,0 +1,167 @@
+import { ROUTING_TABLES } from '../../network/forwarding/network-tables.ts'
+import { Baseline, formatLossId, type Loss } from '../../network/reachability/baseline.ts'
+import { findEndpoints, hasTooManyRoutes } from '../../network/reachability/endpoints.ts'
+import { selectReachabilityRows } from '../../network/reachability/load-rows.ts'
+import { findPaths, type NetworkPaths } from '../../network/reachability/path-model.ts'
+import { getFirstAddress, type VrfPrefix } from '../../network/reachability/route-holdings.ts'
+import {
+  compareExpectedRoutes,
+  type ExpectedRoute,
+  listNewDiscards,
+  type NewDiscard,
+} from '../../network/reachability/route-losses.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { formatShortList } from '../../text/format/short-list.ts'
+import { formatIp, toNetworkAddress } from '../../text/net/ip.ts'
+import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
+import type { CheckTest, TestFinding } from '../engine/types.ts'
+import { TOO_MANY_PAIRS } from './forwarding-test.ts'
+
+/** Each of a node's first few prefixes is a finding of its own, so that an old one does not hide a new one. */
+const MAX_LISTED_PREFIXES = 5
+/** Addresses for documentation, which only a default route covers. */
+const OUTSIDE_ADDRESSES = { 4: '198.51.100.1', 6: '2001:db8::1' }
+
+/** What is wrong with one prefix. */
+interface RouteProblem extends VrfPrefix {
+  readonly key: string
+  readonly code: 'lost' | 'discarded' | 'unknown'
+  readonly culprit: string
+  readonly nodes: readonly string[]
+  readonly reason: string
+}
+
+/** Checks that the routers still forward the prefixes in the baseline. */
+export const expectedRoutesTest: CheckTest = {
+  name: 'Expected Routes',
+  // A prefix that is lost everywhere fails on its origin, whose agent is often silent too.
+  needs: [],
+  selectRows: selectReachabilityRows,
+  createEvaluator(snapshot, hostnames = snapshot.hostnames) {
+    const baseline = Baseline.of(snapshot.baseline)
+    if (baseline.isUnreadable)
+      return () => toUnknownOutcome('the baseline is damaged, or from a later release')
+    if (baseline.prefixes.length === 0) return () => ({ checked: 0, findings: [] })
+    if (hasTooManyRoutes(findEndpoints(snapshot))) return () => toUnknownOutcome(TOO_MANY_PAIRS)
+    const paths = findPaths(snapshot)
+    const routes = compareExpectedRoutes(snapshot, paths, baseline)
+    const loopbacks = new Set(paths.endpoints.routers.map(({ ip, vrf }) => `${vrf} ${ip}`))
+    const problems = [
+      ...routes.flatMap((route) => listProblems(route, snapshot, baseline, loopbacks)),
+      ...listNewDiscards(snapshot, paths, baseline).map((discard) => toDiscardProblem(discard, paths)),
+    ]
+    const findings = groupProblems(problems, new Set(hostnames))
+    const groups = [...Map.groupBy(routes, ({ sources }) => sources)]
+    return (hostname) => {
+      const checked = groups.reduce(
+        (sum, [sources, { length }]) => sum + (sources.has(hostname) ? length : 0),
+        0,
+      )
+      const unknown = checked > 0 ? snapshot.explainUnknown(ROUTING_TABLES, hostname) : undefined
+      const own = findings.get(hostname) ?? []
+      return unknown === undefined
+        ? { checked, findings: own }
+        : { checked: 0, findings: [...own, toFinding({ unknown })] }
+    }
+  },
+}
+
+const describePrefix = ({ vrf, prefix }: VrfPrefix) =>
+  `${prefix.length === 0 ? `the default route ${prefix.text}` : prefix.text}${formatVrfSuffix(vrf)}`
+
+/** @param loopbacks as `<vrf> <ip>` */
+function listProblems(
+  route: ExpectedRoute,
+  snapshot: CheckSnapshot,
+  baseline: Baseline,
+  loopbacks: ReadonlySet<string>,
+): RouteProblem[] {
+  const { key, vrf, prefix, missing, origins } = route
+  if (missing.size === 0) return []
+  // `Forwarding Paths` follows the pairs with a loopback, and knows better where they fail.
+  const ip = getFirstAddress(prefix)
+  const paired =
+    prefix.isHost && loopbacks.has(`${vrf} ${ip}`) ? baseline.getSources('router', ip) : undefined
+  const listNodes = (...fates: ('lost' | 'default' | 'unknown')[]) =>
+    fates.flatMap((fate) => missing.get(fate) ?? []).sort(naturalCompare)
+  const lost = listNodes('lost', 'default').filter(
+    (node) => !paired?.has(node) || missing.get('default')?.includes(node),
+  )
+  const unknown = listNodes('unknown')
+  const toProblem = (code: RouteProblem['code'], nodes: readonly string[], reason: string) => {
+    // A prefix that several nodes lack is not getting out.
+    const origin = nodes.length > 1 ? origins.find((hostname) => snapshot.hasAgent(hostname)) : undefined
+    return nodes.length > 0 ? [{ key, vrf, prefix, code, nodes, reason, culprit: origin ?? nodes[0]! }] : []
+  }
+  const leaves = missing.has('lost') ? '' : '; only a default route out of the monitored network remains'
+  return [
+    ...toProblem(
+      'lost',
+      lost,
+      `${describePrefix(route)} is no longer reachable from ${formatShortList(lost)}${leaves}`,
+    ),
+    ...toProblem(
+      'unknown',
+      unknown,
+      `the route for ${describePrefix(route)} is gone, and a shorter one leads to a node without current data`,
+    ),
+  ]
+}
+
+function toDiscardProblem(
+  { hostname, within, ...discard }: NewDiscard,
+  { network }: NetworkPaths,
+): RouteProblem {
+  const { type } = network.getRoutes(hostname)!.find(discard.vrf, discard.prefix)!
+  const reason = `a new ${type} route for ${describePrefix(discard)} on ${hostname} discards a part of ${within}`
+  return { ...discard, code: 'discarded', culprit: hostname, nodes: [hostname], reason }
+}
+
+/** @param selected the checked hosts. A problem elsewhere is reported on one that it affects. */
+function groupProblems(
+  problems: readonly RouteProblem[],
+  selected: ReadonlySet<string>,
+): ReadonlyMap<string | undefined, TestFinding[]> {
+  const findHost = ({ culprit, nodes }: RouteProblem) =>
+    [culprit, ...nodes].find((name) => selected.has(name))
+  // Default routes first.
+  const sorted = problems.toSorted(
+    (a, b) => a.prefix.length - b.prefix.length || naturalCompare(a.key, b.key),
+  )
+  const toFindings = (all: readonly RouteProblem[]) =>
+    [...Map.groupBy(all, ({ code }) => code).values()].flatMap((group) => {
+      const listed = group.length > MAX_LISTED_PREFIXES + 1 ? MAX_LISTED_PREFIXES : group.length
+      const parts = [...group.slice(0, listed).map((problem) => [problem]), group.slice(listed)]
+      return parts.filter(({ length }) => length > 0).map(toRouteFinding)
+    })
+  return new Map([...Map.groupBy(sorted, findHost)].map(([hostname, all]) => [hostname, toFindings(all)]))
+}
+
+function toRouteFinding(problems: readonly RouteProblem[]): TestFinding {
+  const { code, culprit, key, vrf, prefix, nodes, reason } = problems[0]!
+  const isSingle = problems.length === 1
+  const to = prefix.length === 0 ? OUTSIDE_ADDRESSES[prefix.version] : getExampleAddress(prefix)
+  const about = {
+    prefix: isSingle ? `${prefix.text}${formatVrfSuffix(vrf)}` : `other ${code}`,
+    pairs: String(problems.reduce((sum, problem) => sum + problem.nodes.length, 0)),
+    example: `${nodes[0]} to ${to}${formatVrfSuffix(vrf)}`,
+  }
+  const finding = {
+    reason: isSingle
+      ? reason
+      : `${reason} (and ${pluralize(problems.length - 1, 'more prefix', 'more prefixes')})`,
+    examplePath: { from: nodes[0]!, to, vrf },
+  }
+  if (code === 'unknown') return { verdict: 'unknown', about, ...finding }
+  // The ID of a group covers its members, so that it cannot accept a loss that the operator has not seen.
+  const lossId = formatLossId(isSingle ? `${culprit} ${key}` : `${problems.map((problem) => problem.key)}`)
+  const listLosses = () => problems.map((problem): Loss => [problem.key, problem.nodes])
+  return { verdict: 'failed', about: { ...about, lossId }, ...finding, listLosses }
+}
+
+/** A subnet's first address is not a host. */
+const getExampleAddress = (prefix: VrfPrefix['prefix']) =>
+  prefix.isHost ? getFirstAddress(prefix) : formatIp({ ...prefix, bits: toNetworkAddress(prefix) + 1n })

@@ -1,0 +1,163 @@
+import { expect } from 'vitest'
+import { Random } from '../../../lab/faults/random.ts'
+import { batchLineEncoders, type ChangeLogEntry } from '../../../src/model/protocol/batch.ts'
+import { ALL_CHECKS } from '../../../src/query/checks/index.ts'
+import { runChecks } from '../../../src/query/checks/run.ts'
+import type { QueryDataSources } from '../../../src/query/core/handler.ts'
+import { formatRowKey, type Row, type StoredRow } from '../../../src/tables/core/table.ts'
+import { findTable } from '../../../src/tables/index.ts'
+import { LiveModel } from '../../../src/validation/monitor/live-model.ts'
+import { centralGateway, leafSpine } from '../../unit/query/trace/helpers.ts'
+import { type FakeNetwork, linkLocal } from './fake-network.ts'
+import { agent, FakeReader, HOUR, NOW } from './fake-reader.ts'
+
+const TABLES = ['route', 'link', 'address', 'neighbor', 'mac', 'lldp', 'vxlan', 'forwarding', 'rule', 'bgp']
+const VALUES: Readonly<Record<string, readonly Row[string][]>> = {
+  type: ['blackhole'],
+  state: ['down'],
+  mtu: [1500],
+  pvid: [20],
+  rpFilter: [1, 2],
+  ipv4Forwarding: [false],
+  portState: ['disabled'],
+  udpPort: [8472],
+  peerHostname: ['spine01.example.com', 'leaf02.a', 'leaf02.b', 'stranger'],
+}
+const RULES = [
+  'from 10.0.0.11',
+  'from all to 10.0.0.12',
+  'from all iif swp1',
+  'from all ipproto udp dport 4789',
+]
+/** With more faults at once, most paths would end at the first. */
+const MAX_ACTIVE_FAULTS = 3
+/** These need the history or the servers. */
+const CHECKS = ALL_CHECKS.filter(({ line }) => !/cluster|own|topology/.test(line.name)).map((check) => ({
+  ...check,
+  tests: check.tests.filter(({ load, keyword }) => !load && !keyword),
+}))
+
+function createNetwork(isOverlay: boolean): FakeNetwork {
+  const network = isOverlay ? centralGateway() : leafSpine()
+  for (const { hostname, row } of network.rows('link'))
+    network.settings(hostname, `${row.interface}`, {
+      ipv4Forwarding: true,
+      rpFilter: 0,
+      portState: 'forwarding',
+      udpPort: 4789,
+    })
+  for (const n of [1, 2]) {
+    for (const role of ['leaf', 'spine'])
+      network
+        .put('bgp', `${role}0${n}`, { vrf: 'default', peerName: 'swp51', state: 'established' })
+        .rules(`${role}0${n}`)
+    network.route(`leaf0${n}`, '0.0.0.0/0', [`${linkLocal('spine01', `swp${n}`)}: swp51`])
+  }
+  return network
+}
+
+/**
+ * Changes a fake network at random. After each change, it compares all checks of a model that follows the log
+ * with those of a model that starts from nothing.
+ * @returns the distinct reasons of the findings of `check reachability`
+ */
+export async function compareAfterRandomChanges(seed: number, count: number): Promise<Set<string>> {
+  const random = new Random(seed)
+  const network = await createNetwork(seed % 2 === 0).learn()
+  const toKey = (table: string, hostname: string, row: Row) =>
+    `${hostname}\t${formatRowKey(findTable(table)!, row)}`
+  const state = new Map(
+    TABLES.map((table) => [
+      table,
+      new Map(network.rows(table).map((one) => [toKey(table, one.hostname, one.row), one])),
+    ]),
+  )
+  const entries: ChangeLogEntry[] = []
+  const live = new LiveModel(async (onEntry) => {
+    for (const entry of entries.splice(0)) onEntry(entry)
+    return true
+  })
+
+  /** Returns the function that undoes the change. */
+  const write = (table: string, host: string, old: Row, row: Row | undefined): (() => unknown) => {
+    const [rows, key] = [state.get(table)!, toKey(table, host, old)]
+    const before = rows.get(key)?.row
+    if (row) rows.set(key, { hostname: host, row, agentTime: NOW - HOUR, serverTime: NOW })
+    else rows.delete(key)
+    const rowKey = key.split('\t')[1]!
+    const text = row
+      ? batchLineEncoders.put(table, rowKey, JSON.stringify(row))
+      : batchLineEncoders.delete(table, rowKey)
+    entries.push({
+      id: `${NOW}-0`,
+      host,
+      prev: 1,
+      seq: 2,
+      changed: NOW - HOUR,
+      text,
+      resent: false,
+      before: [],
+    })
+    return () => write(table, host, old, before)
+  }
+  const hostnames = [...network.agents.keys()]
+  const pickRow = (table: string): StoredRow | undefined => random.pick([...state.get(table)!.values()])
+  const injectFault = (): (() => unknown) => {
+    const [kind, node] = [random.between(0, 19), random.pick(hostnames)]
+    if (kind < 2) {
+      const unreadable = { [random.pick(['route', 'link', 'lldp', 'mac'])]: { since: 1, why: 'broken' } }
+      network.silent(node, kind === 0 ? undefined : unreadable)
+      return () => network.agents.set(node, agent(node))
+    }
+    if (kind === 2) {
+      const rule = { version: 4, priority: 100, packets: random.pick(RULES), action: 'prohibit' }
+      return write('rule', node, rule, rule)
+    }
+    const table = kind < 9 ? 'route' : random.pick(TABLES)
+    const [picked, other] = [pickRow(table), pickRow(table)]
+    if (!picked) return () => {}
+    const { hostname, row } = picked
+    if (random.next() < 0.3) return write(table, hostname, row, undefined)
+    // A copy on another node moves an address, a route or a cable.
+    if (random.next() < 0.15) return write(table, node, row, row)
+    const field = random.pick(Object.keys(row).filter((name) => name !== 'interface'))
+    const changed = { ...row, [field]: random.pick([...(VALUES[field] ?? []), other!.row[field] ?? null]) }
+    return write(table, hostname, changed, changed)
+  }
+
+  const evaluate = async (model?: QueryDataSources['model']) => {
+    const rows = Object.fromEntries(
+      [...state].map(([table, byKey]) => [table, [...byKey].sort().map(([, one]) => one)]),
+    )
+    const store = Object.assign(new FakeReader([...network.agents.values()], rows), {
+      baselineRows: network.baseline,
+    })
+    const sources = {
+      store,
+      suppressions: async () => [],
+      ...(model && { model }),
+    } as unknown as QueryDataSources
+    const { results } = await runChecks(CHECKS, { args: {} }, sources, NOW)
+    return results.map(({ tests, failed, unknown }) => ({
+      tests,
+      findings: [...failed, ...unknown]
+        .map((one) => `${one.hostname} ${JSON.stringify(one.about)} ${one.reason}`)
+        .sort(),
+    }))
+  }
+  const active: (() => unknown)[] = []
+  const reasons = new Set<string>()
+  for (let n = 0; n < count; n++) {
+    // Undoing in reverse order restores the healthy network.
+    if (
+      random.between(1, MAX_ACTIVE_FAULTS + 1) <=
+      active.length + Number(active.length === MAX_ACTIVE_FAULTS)
+    )
+      active.pop()!()
+    else active.push(injectFault())
+    const incremental = await evaluate(() => live.update())
+    expect(incremental, `seed ${seed}, change ${n}`).toEqual(await evaluate())
+    for (const finding of incremental.at(-1)!.findings) reasons.add(finding.replace(/.*\} |\S*\d\S*/g, ''))
+  }
+  return reasons
+}

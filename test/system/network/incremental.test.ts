@@ -1,0 +1,10 @@
+import { expect, test } from 'vitest'
+import { compareAfterRandomChanges } from '../../support/query/random-changes.ts'
+
+test.for([1, 2, 3, 4])(
+  'incremental and full evaluation agree after each of 2,500 random changes, with seed %i',
+  { timeout: 600_000 },
+  async (seed) => {
+    expect((await compareAfterRandomChanges(seed, 2500)).size).toBeGreaterThan(15)
+  },
+)

@@ -1,0 +1,7 @@
+import { expect, test } from 'vitest'
+import { compareAfterRandomChanges } from '../../support/query/random-changes.ts'
+
+// test/system/network/incremental.test.ts makes 10,000 changes.
+test.for([5, 6])('incremental and full evaluation agree after random changes, with seed %i', async (seed) => {
+  expect((await compareAfterRandomChanges(seed, 60)).size).toBeGreaterThan(2)
+})

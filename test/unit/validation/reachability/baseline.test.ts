@@ -1,0 +1,345 @@
+import { describe, expect, it } from 'vitest'
+import { BASELINE_LIMITS, Baseline } from '../../../../src/network/reachability/baseline.ts'
+import { MAX_OUTSIDE_PREFIXES } from '../../../../src/network/reachability/route-observer.ts'
+import type { StoredRow } from '../../../../src/tables/core/table.ts'
+import { reachabilityCheck } from '../../../../src/validation/checks/reachability.ts'
+import { LiveModel } from '../../../../src/validation/monitor/live-model.ts'
+import { CheckMonitor } from '../../../../src/validation/monitor/monitor.ts'
+import { type FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
+import { agent, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
+import { leafSpine } from '../../query/trace/helpers.ts'
+
+const ROUTERS = ['leaf01', 'leaf02', 'spine01', 'spine02']
+
+async function query(network: FakeNetwork, question: string, args = {}, hostname?: string) {
+  const request = { question, args: { json: true as const, ...args }, ...(hostname && { hostname }) }
+  return JSON.parse((await show(request, network.reader(), NOW)).body)
+}
+
+async function listFailures(network: FakeNetwork, hostname?: string): Promise<string[]> {
+  const { failedNodes } = await query(network, 'check-reachability', {}, hostname)
+  return failedNodes.map((row: Record<string, string>) => `${row.hostname}: ${row.reason}`)
+}
+
+const getVerdict = async (network: FakeNetwork) => (await query(network, 'check-reachability')).verdict
+
+const isRoute =
+  (prefix: string, ...hosts: string[]) =>
+  ({ hostname, row }: StoredRow) =>
+    row.prefix === prefix && row.origin !== true && (hosts.length === 0 || hosts.includes(hostname))
+
+/** Has leaf02 announce a prefix to the other routers. */
+function announce(network: FakeNetwork, prefix: string, vrf = 'default'): FakeNetwork {
+  for (const n of [1, 2])
+    network.route(`spine0${n}`, prefix, [`${linkLocal('leaf02', `swp5${n}`)}: swp2`], { vrf })
+  const up = [1, 2].map((n) => `${linkLocal(`spine0${n}`, 'swp1')}: swp5${n}`)
+  return network.route('leaf01', prefix, up, { vrf })
+}
+
+/** Has leaf02 learn a prefix from a provider without an agent, and announce it. */
+const importPrefix = (network: FakeNetwork, prefix: string) =>
+  announce(network, prefix).route('leaf02', prefix, ['192.0.2.1: swp9'])
+
+function createNetwork(): FakeNetwork {
+  const network = leafSpine()
+  network.link('leaf02', 'swp9')
+  for (const router of ROUTERS) network.put('bgp', router, { vrf: 'default', peerName: 'swp51' })
+  for (const server of ['server01', 'server02']) {
+    const own = network.rows('route').filter(isRoute('0.0.0.0/0', server))
+    for (const { row } of own) Object.assign(row, { protocol: 'dhcp' })
+  }
+  return network
+}
+
+function decommission(network: FakeNetwork, hostname: string): FakeNetwork {
+  network.agents.delete(hostname)
+  return network
+}
+
+describe('a prefix that has worked', () => {
+  it.for([
+    ['0.0.0.0/0', 'default', 'the default route 0.0.0.0/0'],
+    ['::/0', 'red', 'the default route ::/0 (VRF red)'],
+    ['2001:db8:7::/48', 'default', '2001:db8:7::/48'],
+  ] as const)(
+    'fails on the node that announced %s in VRF %s when all lose it',
+    async ([prefix, vrf, name]) => {
+      const network = await announce(createNetwork(), prefix, vrf).learn()
+      expect(await getVerdict(network)).toBe('passed')
+      network.drop('route', isRoute(prefix, ...ROUTERS))
+      expect(await listFailures(network)).toEqual([
+        `leaf02: ${name} is no longer reachable from leaf01, spine01, spine02`,
+      ])
+      expect(await listFailures(network, 'leaf01')).toEqual([expect.stringMatching(/^leaf01: .* no longer/)])
+      expect(await listFailures(network, 'server01')).toEqual([])
+    },
+  )
+
+  it('keeps failing while more and more routers lose it', async () => {
+    const network = await importPrefix(createNetwork(), '198.51.100.0/24').learn()
+    for (const router of ROUTERS) {
+      network.drop('route', isRoute('198.51.100.0/24', router))
+      expect(await listFailures(await network.learn())).toHaveLength(1)
+    }
+  })
+
+  it('fails when the loopback address behind it is removed, although a default route remains', async () => {
+    const network = importPrefix(createNetwork(), '0.0.0.0/0').address('leaf02', 'lo', '203.0.113.1/32')
+    await announce(network, '203.0.113.1/32').learn()
+    for (const table of ['route', 'address'])
+      network.drop(table, ({ row }) => (row.prefix ?? row.address) === '203.0.113.1/32')
+    expect(await listFailures(await network.learn())).toEqual([
+      expect.stringMatching(/^leaf02: 203.0.113.1\/32 is no longer .* only a default route out of/),
+    ])
+  })
+
+  it('fails when a discard route takes a part or all of it, but not for one that was there', async () => {
+    const network = importPrefix(createNetwork(), '198.51.100.0/24')
+    await network.route('spine01', '198.51.100.128/25', [], { type: 'blackhole' }).learn()
+    expect(await getVerdict(network)).toBe('passed')
+    network.route('spine01', '198.51.100.7/32', [], { type: 'prohibit' })
+    network.route('spine02', '198.51.100.0/24', [], { type: 'blackhole', metric: -1 })
+    expect(await listFailures(await network.learn())).toEqual([
+      'spine01: a new prohibit route for 198.51.100.7/32 on spine01 discards a part of 198.51.100.0/24',
+      'spine02: 198.51.100.0/24 is no longer reachable from spine02',
+    ])
+    await network.editBaseline({ accept: 'all' })
+    expect(await getVerdict(network)).toBe('passed')
+  })
+
+  it.for<[string, (network: FakeNetwork) => unknown]>([
+    ['an aggregate', (network) => importPrefix(network, '198.51.0.0/16')],
+    ['its halves', (network) => importPrefix(importPrefix(network, '198.51.100.0/25'), '198.51.100.128/25')],
+    [
+      'a default route to a router that has it',
+      (network) => announce(network, '0.0.0.0/0').route('leaf02', '198.51.100.0/24', ['192.0.2.1: swp9']),
+    ],
+  ])('still works through %s', async ([, replace]) => {
+    const network = await importPrefix(createNetwork(), '198.51.100.0/24').learn()
+    replace(network.drop('route', isRoute('198.51.100.0/24')))
+    expect(await getVerdict(network)).toBe('passed')
+  })
+
+  it('is unknown, not passed, on a silent router, and fails on a silent origin', async () => {
+    const network = await importPrefix(createNetwork(), '198.51.100.0/24').learn()
+    expect(await getVerdict(await network.silent('leaf02').learn())).toBe('unknown')
+    network.drop('route', isRoute('198.51.100.0/24', 'leaf01', 'spine01', 'spine02'))
+    expect(await listFailures(network)).toEqual([expect.stringMatching(/^leaf02: 198.51.100.0\/24 is no/)])
+  })
+
+  it('is one of a few findings when a router loses hundreds', async () => {
+    const network = createNetwork()
+    for (let n = 0; n < 200; n++) importPrefix(network, `198.18.${n}.0/24`)
+    await network.learn()
+    network.drop('route', ({ hostname, row }) => hostname === 'leaf01' && `${row.prefix}`.startsWith('198'))
+    const failures = await listFailures(network)
+    expect([failures.length, failures.at(-1)]).toEqual([
+      6,
+      expect.stringContaining('(and 194 more prefixes)'),
+    ])
+  })
+})
+
+describe('subnets', () => {
+  const isolate = (network: FakeNetwork) =>
+    network.drop('route', isRoute('10.1.1.0/24')).drop('route', isRoute('10.1.2.0/24'))
+
+  it.for<[string, (network: FakeNetwork) => unknown]>([
+    ['missing routes', isolate],
+    ['a missing route in one direction', (network) => network.drop('route', isRoute('10.1.2.0/24'))],
+    ['a discard route', (network) => network.route('leaf01', '10.1.2.0/25', [], { type: 'blackhole' })],
+    ['a policy rule', (network) => network.rules('leaf02', ['from 10.1.1.0/24', 'prohibit'])],
+  ])('that are kept apart by %s fail only if they once met', async ([, separate]) => {
+    const network = createNetwork()
+    separate(network)
+    expect(await getVerdict(await network.learn())).toBe('passed')
+    const { baseline } = await query(network, 'baseline', { 'never-worked': true })
+    expect(baseline).toContainEqual(
+      expect.objectContaining({ kind: 'never worked', destination: '10.1.2.101' }),
+    )
+    const connected = await createNetwork().learn()
+    separate(connected)
+    expect(await getVerdict(connected)).toBe('failed')
+  })
+
+  it('fail when a host loses its default route', async () => {
+    const network = (await createNetwork().learn()).drop('route', isRoute('0.0.0.0/0', 'server01'))
+    expect(await listFailures(network)).toContain('server01: server01 has no route to 10.1.2.101')
+  })
+
+  it('stay expected for a host whose lease changes its address', async () => {
+    const network = await createNetwork().learn()
+    network
+      .drop('address', ({ hostname }) => hostname === 'server02')
+      .address('server02', 'eth1', '10.1.2.77/24')
+    expect(await getVerdict(network)).toBe('passed')
+    expect(await listFailures(isolate(network))).toContain('leaf01: leaf01 has no route to 10.1.2.77')
+  })
+})
+
+describe('churn is not remembered', () => {
+  const listPrefixes = (network: FakeNetwork) => Baseline.of(network.baseline).prefixes.toSorted()
+  const USUAL = ['10.0.0.11/32', '10.0.0.12/32', '10.1.1.0/24', '10.1.2.0/24']
+
+  it("a workload's host route, and the routes of a host", async () => {
+    const network = announce(announce(createNetwork(), '10.1.2.50/32'), '2001:db8::50/128')
+    await network.address('server02', 'eth1', '10.1.2.50/32').learn()
+    expect(listPrefixes(network)).toEqual(USUAL)
+  })
+
+  it.for([MAX_OUTSIDE_PREFIXES + 1, 20_001])(
+    'an Internet table of %i routes, apart from its default',
+    async (count) => {
+      const network = importPrefix(createNetwork(), '0.0.0.0/0')
+      for (let n = 0; n < count; n++)
+        network.route('leaf02', `64.${n >> 8}.${n & 255}.0/24`, ['192.0.2.1: swp9'])
+      expect(listPrefixes(await network.learn())).toEqual(['0.0.0.0/0', ...USUAL])
+      expect(await getVerdict(network)).toBe('passed')
+      expect(await getVerdict(network.drop('route', isRoute('0.0.0.0/0', 'leaf02')))).toBe('failed')
+    },
+  )
+
+  it('the discard route of a new aggregate under the default route', async () => {
+    const network = await importPrefix(createNetwork(), '0.0.0.0/0').learn()
+    network
+      .route('leaf01', '10.244.1.0/26', [], { type: 'blackhole' })
+      .route('leaf01', '10.244.1.5/32', ['swp1'])
+    expect(await getVerdict(network)).toBe('passed')
+  })
+})
+
+describe('accepting', () => {
+  it('one loss leaves the others, and what works', async () => {
+    const network = await importPrefix(importPrefix(createNetwork(), '0.0.0.0/0'), '198.51.100.0/24').learn()
+    network
+      .drop('route', isRoute('0.0.0.0/0', ...ROUTERS))
+      .drop('route', isRoute('198.51.100.0/24', 'leaf01'))
+    const [first, second] = (await query(network, 'check-reachability')).failedNodes
+    expect(await network.editBaseline({ accept: 'ffffff' })).toMatchObject({ accepted: [] })
+    const { accepted } = await network.editBaseline({ accept: first.lossId })
+    expect(accepted).toEqual([{ id: first.lossId, hostname: first.hostname, reason: first.reason }])
+    expect((await query(network, 'check-reachability')).failedNodes).toEqual([second])
+    expect(await getVerdict(network.drop('route', isRoute('198.51.100.0/24', 'spine01')))).toBe('failed')
+  })
+
+  it('a lost loopback also accepts the route to it', async () => {
+    const network = (await createNetwork().learn()).drop('route', isRoute('10.0.0.12/32'))
+    expect(await listFailures(network)).toContain('leaf01: leaf01 has no route to 10.0.0.12')
+    await network.editBaseline({ accept: 'all' })
+    expect(await getVerdict(network)).toBe('passed')
+  })
+
+  it('does not cover what is certain by construction', async () => {
+    const network = (await createNetwork().learn()).change('leaf01', 'swp1', { state: 'down' })
+    await network.editBaseline({ accept: 'all' })
+    expect(await getVerdict(network)).toBe('failed')
+  })
+
+  it('is implied for what a decommissioned node took with it, and for nothing else', async () => {
+    const network = await importPrefix(createNetwork(), '198.51.100.0/24').learn()
+    network.drop('route', ({ row }) => /^(198.51|10.1.2|10.0.0.12)/.test(`${row.prefix}`))
+    network.drop('route', isRoute('10.1.1.0/24', 'spine01'))
+    decommission(decommission(network, 'leaf02'), 'server02')
+    const rest = ['spine01: 10.1.1.0/24 is no longer reachable from spine01']
+    expect(await listFailures(network)).toEqual(rest)
+    await network.learn()
+    network.agents.set('leaf02', agent('leaf02'))
+    expect(await listFailures(network.silent('leaf02'))).toEqual(rest)
+  })
+})
+
+describe('the monitor', () => {
+  function startMonitor(network: FakeNetwork) {
+    let [now, sequence] = [0, 0]
+    // The log of this fake is never continuous, so each poll reads the network again.
+    const monitor = new CheckMonitor([reachabilityCheck], new LiveModel(async () => false), {
+      now: () => now,
+      cost: () => 0,
+    })
+    const none = async () => []
+    return async (seconds: number) => {
+      for (const end = now + seconds * SECOND; now < end; now += 20 * SECOND) {
+        const sources = {
+          store: network.reader(),
+          suppressions: none,
+          blueprint: none,
+          customChecks: none,
+          intent: async () => undefined,
+        }
+        network.save((await monitor.poll(sequence++, sources as never, NOW)).baselineEdit)
+      }
+    }
+  }
+  const isExpected = (network: FakeNetwork, key: string) =>
+    Baseline.of(network.baseline).expectations.has(key)
+
+  it('expects what has worked for two minutes without a break, and never forgets a loss', async () => {
+    const network = importPrefix(createNetwork(), '198.51.100.0/24')
+    const wait = startMonitor(network)
+    await wait(120)
+    expect((await query(network, 'check-reachability')).warnings).toMatchObject([{ code: 'baseline-empty' }])
+    network.drop('route', isRoute('198.51.100.0/24'))
+    await wait(20)
+    expect(isExpected(network, 'route default 10.1.2.0/24')).toBe(true)
+    importPrefix(network, '198.51.100.0/24')
+    await wait(120)
+    expect(isExpected(network, 'route default 198.51.100.0/24')).toBe(false)
+    await wait(20)
+    network.drop('route', isRoute('198.51.100.0/24'))
+    await wait(400)
+    await startMonitor(network)(400)
+    expect(await listFailures(network)).toEqual([expect.stringMatching(/^leaf02: 198.51.100.0\/24 is no/)])
+  })
+
+  it('forgets a host whose address is gone, but not one that is silent', async () => {
+    const network = await createNetwork().learn()
+    network.silent('server01').drop('address', ({ hostname }) => hostname === 'server02')
+    await startMonitor(network)(160)
+    const hosts = ['server01 eth1 10.1.1.0/24', 'server02 eth1 10.1.2.0/24']
+    expect(hosts.map((name) => isExpected(network, `host ${name}`))).toEqual([true, false])
+  })
+
+  it('writes nothing while the network is steady', async () => {
+    const network = await importPrefix(createNetwork(), '0.0.0.0/0').learn()
+    const { baseline } = network
+    await startMonitor(network)(300)
+    expect(network.baseline).toBe(baseline)
+  })
+})
+
+describe('the stored baseline', () => {
+  it('keeps what it has, and says so, when more would not fit', async () => {
+    const network = await createNetwork().learn()
+    const baseline = Baseline.of(network.baseline)
+    const expectation = { sources: new Set(['leaf01']), origins: [] }
+    const many = Array.from(
+      { length: BASELINE_LIMITS.destinations },
+      (_, n) => [`router ${n}`, expectation] as const,
+    )
+    network.save(baseline.planEdit(new Map([...baseline.expectations, ...many]), true))
+    expect(Baseline.of(network.baseline).expectations).toEqual(baseline.expectations)
+    expect((await query(network, 'check-reachability')).warnings).toMatchObject([{ code: 'baseline-full' }])
+  })
+
+  it.for([
+    ['revision', '{"version":2}'],
+    ['x 0', '{"sources":'],
+  ] as const)('is unknown, and left alone, with the row %s %s', async ([key, text]) => {
+    const network = await createNetwork().learn()
+    network.baseline = new Map([...network.baseline, [key, text]])
+    expect(await getVerdict(network)).toBe('unknown')
+    expect((await importPrefix(network, '0.0.0.0/0').editBaseline({ learn: true })).edit).toBeUndefined()
+  })
+
+  it('is listed with its origins', async () => {
+    const { baseline } = await query(await importPrefix(createNetwork(), '0.0.0.0/0').learn(), 'baseline')
+    expect(baseline).toContainEqual({
+      kind: 'prefix',
+      destination: '0.0.0.0/0',
+      vrf: 'default',
+      origins: ['leaf02'],
+      sources: 4,
+      detail: ROUTERS.join(', '),
+    })
+  })
+})
