@@ -45,11 +45,12 @@ export class RouteRegistry {
 
   /** Returns the number of a route's action, or 0 if the kernel skips the route. */
   registerAction(row: Row): number {
-    const { type, nexthops, protocol } = row
+    const { type, nexthops, protocol, origin } = row
     const known = Array.isArray(nexthops) ? this.actionsByList.get(nexthops) : undefined
-    if (known && known.row.type === type && known.row.protocol === protocol) return known.action
+    if (known && known.row.type === type && known.row.protocol === protocol && known.row.origin === origin)
+      return known.action
     const texts = toListItems(nexthops)
-    const isLearned = ROUTING_PROTOCOLS.test(String(protocol))
+    const isLearned = origin !== true && ROUTING_PROTOCOLS.test(String(protocol))
     const key = `${type} ${isLearned} ${texts}`
     let action = this.actionsByText.get(key)
     if (action === undefined) {

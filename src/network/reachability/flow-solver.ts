@@ -27,13 +27,11 @@ export interface SolverContext {
   watchRoutes(ip: string): void
 }
 
-/** Returns the sources with a delivered path and, if `isStrict`, no dropped one. */
-export function collectDelivered({ ends }: FlowOutcome, into: SourceSet, isStrict = false): SourceSet {
-  let delivered = into
-  for (const [{ stop }, sources] of ends) if (!stop) delivered.addAll(sources)
-  for (const [{ stop }, sources] of isStrict ? ends : [])
-    if (stop?.verdict === 'dropped') delivered = delivered.subtract(sources)
-  return delivered
+/** Returns `base` plus the sources that have a delivered path or, if `isStrict`, only such paths. */
+export function collectDelivered({ ends }: FlowOutcome, base: SourceSet, isStrict = false): SourceSet {
+  const [delivered, stopped] = [base.clone(), base.subtract(base)]
+  for (const [{ stop }, sources] of ends) (stop ? stopped : delivered).addAll(sources)
+  return isStrict ? delivered.subtract(stopped).addAll(base) : delivered
 }
 
 /** One routing decision: a node and VRF and, only where it matters, the ingress interface. */

@@ -44,7 +44,7 @@ const SCHEMA = {
     origins: {
       type: 'array',
       items: stringSchema,
-      description: 'The nodes that the destination is on or behind; with `never-worked`, the node that drops',
+      description: 'The nodes that the destination is on or behind',
     },
     sources: { ...numberSchema, description: 'Number of sources; with `never-worked`, of pairs' },
     detail: { ...stringSchema, description: 'Some of the sources; with `never-worked`, the reason' },
@@ -119,17 +119,17 @@ function listExpected({ expectations }: Baseline, selected: ReadonlySet<string>)
 function listNeverWorked(snapshot: CheckSnapshot, selected: ReadonlySet<string>): BaselineRecord[] {
   const neverWorked = createTally(snapshot)
   evaluatePairs(snapshot, { neverWorked })
-  const evaluateHost = neverWorked.createEvaluator(selected)
-  return [...selected].sort(naturalCompare).flatMap((hostname) =>
-    evaluateHost(hostname).findings.map(({ about, reason, examplePath }) => ({
+  return neverWorked
+    .listByDestination()
+    .filter(({ destination, nodes }) => [destination.hostname, ...nodes].some((name) => selected.has(name)))
+    .map(({ destination, finding: { about, reason, examplePath } }) => ({
       kind: 'never worked',
-      destination: examplePath!.to,
+      destination: destination.ip,
       vrf: examplePath!.vrf,
-      origins: [hostname],
+      origins: [destination.hostname],
       sources: Number(about.pairs),
       detail: `from ${examplePath!.from}: ${reason}`,
-    })),
-  )
+    }))
 }
 
 async function loadReachability(

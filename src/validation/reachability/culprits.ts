@@ -81,6 +81,16 @@ export class CulpritTally {
     })
   }
 
+  /** Returns one finding per destination, as if it were the only one, and the nodes that it involves. */
+  listByDestination(): { destination: FlowEndpoint; finding: TestFinding; nodes: readonly string[] }[] {
+    const groups = Map.groupBy(this.flows, ({ destination }) => `${destination.vrf} ${destination.ip}`)
+    return [...groups].map(([key, flows]) => ({
+      destination: flows[0]!.destination,
+      finding: toFinding(flows, describeStops(flows, this.snapshot), '', key),
+      nodes: [...new Set(flows.map(({ end }) => end.hostname))],
+    }))
+  }
+
   /** Returns the address that has no route: the destination, or the VTEP of a tunnel on the way. */
   private findUnrouted({ end, destination }: FailedFlow): FlowEndpoint {
     return this.vteps.get(getFact(end.stop, 'ip')) ?? destination

@@ -59,7 +59,7 @@ function decommission(network: FakeNetwork, hostname: string): FakeNetwork {
 describe('a prefix that has worked', () => {
   it.for([
     ['0.0.0.0/0', 'default', 'the default route 0.0.0.0/0'],
-    ['::/0', 'red', 'the default route ::/0 (VRF red)'],
+    ['::/0', 'red', 'the default route ::/0 vrf red'],
     ['2001:db8:7::/48', 'default', '2001:db8:7::/48'],
   ] as const)(
     'fails on the node that announced %s in VRF %s when all lose it',
@@ -224,7 +224,9 @@ describe('accepting', () => {
 
   it('a lost loopback also accepts the route to it', async () => {
     const network = (await createNetwork().learn()).drop('route', isRoute('10.0.0.12/32'))
-    expect(await listFailures(network)).toContain('leaf01: leaf01 has no route to 10.0.0.12')
+    expect(await listFailures(network)).toEqual([
+      expect.stringMatching(/^leaf02: no route to 10.0.0.12 on leaf01/),
+    ])
     await network.editBaseline({ accept: 'all' })
     expect(await getVerdict(network)).toBe('passed')
   })
@@ -277,7 +279,9 @@ describe('the monitor', () => {
     const network = importPrefix(createNetwork(), '198.51.100.0/24')
     const wait = startMonitor(network)
     await wait(120)
-    expect((await query(network, 'check-reachability')).warnings).toMatchObject([{ code: 'baseline-empty' }])
+    expect(
+      (await show({ question: 'check-reachability', args: {} }, network.reader(), NOW)).warnings,
+    ).toMatchObject([{ code: 'baseline-empty' }])
     network.drop('route', isRoute('198.51.100.0/24'))
     await wait(20)
     expect(isExpected(network, 'route default 10.1.2.0/24')).toBe(true)
@@ -318,7 +322,9 @@ describe('the stored baseline', () => {
     )
     network.save(baseline.planEdit(new Map([...baseline.expectations, ...many]), true))
     expect(Baseline.of(network.baseline).expectations).toEqual(baseline.expectations)
-    expect((await query(network, 'check-reachability')).warnings).toMatchObject([{ code: 'baseline-full' }])
+    expect(
+      (await show({ question: 'check-reachability', args: {} }, network.reader(), NOW)).warnings,
+    ).toMatchObject([{ code: 'baseline-full' }])
   })
 
   it.for([
