@@ -14,7 +14,7 @@ const CONTROL = [
   'system/lab/faults/run',
 ]
 const QUERIES = ['cluster/server/api-token']
-const CHECKS = ['cluster/server/check-', 'system/lab/outages']
+const CHECKS = ['cluster/server/check-', 'cluster/server/baseline', 'system/lab/outages']
 const CONSOLE = ['system/console/']
 
 /**
