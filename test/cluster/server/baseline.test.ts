@@ -50,7 +50,7 @@ afterAll(() =>
 
 const run = (name: string, line: string) => expectSuccess(cluster.netq(name, ...line.split(' ')))
 
-/** Waits until the check fails for this prefix on these servers or, without one, passes. Returns its output. */
+/** Waits until the check fails for this prefix or, without one, passes. Returns its output. */
 async function waitForCheck(lost: string | undefined, names = NAMES, ...options: string[]): Promise<string> {
   let output = ''
   await until(`check reachability ${lost ? `fails for ${lost}` : 'passes'}`, async () => {
