@@ -75,6 +75,12 @@ const rsyslog = ['rsyslogd', 'rsyslog-gnutls']
 const tinyproxy = ['tinyproxy', 'tinyproxy-bin']
 
 /**
+ * Optional: tests of the import of labels.
+ * @type {typeof influx}
+ */
+const ansible = ['ansible-inventory', 'ansible-core']
+
+/**
  * Optional: tests of the Prometheus endpoint, its rules (with promtool) and the Alertmanager channel.
  * @type {typeof needed}
  */
@@ -227,6 +233,7 @@ export async function ensureSystem({
   await ensureExtra(zsh, 'zsh completion cannot be tested.')
   await ensureExtra(rsyslog, 'Forwarding to syslog cannot be tested.')
   await ensureExtra(tinyproxy, 'Notifications through a proxy cannot be tested.')
+  await ensureExtra(ansible, 'The import of labels cannot be tested.')
   await ensureExtra(chromium, 'The console cannot be tested.')
   for (const one of neededForOneTimeCodes) await ensureExtra(one, 'One-time codes cannot be tested.')
   for (const one of neededForMonitoring) await ensureExtra(one, `The tests that use ${one[0]} will fail.`)

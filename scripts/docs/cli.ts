@@ -134,6 +134,11 @@ const SECTIONS: readonly Section[] = [
       [access control](../operations/access.md), [agents](../operations/agents.md) and [TLS](../operations/tls.md).`,
   },
   {
+    title: 'Labels',
+    pattern: /^config ts \w+ (imported-)?labels? /,
+    intro: 'Run these commands on any telemetry server. See [Labels](../guides/labels.md).',
+  },
+  {
     title: 'Snapshots and check settings',
     pattern: /^config ts \w+ (snapshot|suppression|validation|blueprint|intent|checks) /,
     intro: 'Run these commands on any telemetry server. The settings apply to all servers.',

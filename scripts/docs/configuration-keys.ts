@@ -70,6 +70,10 @@ export const CONFIG_SECTIONS: readonly ConfigSection[] = [
         meaning:
           'The heartbeat interval. An agent is Rotten after three missed heartbeats, but at least 90 s.',
       },
+      labels: {
+        fallback: () => 'none',
+        meaning: "The node's [labels](../guides/labels.md). Those that are set on the servers override them.",
+      },
       stats: {
         fallback: ({ agent }) => agent.stats,
         meaning: 'Whether to collect [interface statistics](../guides/statistics.md).',

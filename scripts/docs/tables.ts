@@ -74,6 +74,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     alerts: `Open and recently resolved alerts. \`conditions\` is their number. This table has no change table,
       and custom checks cannot use it.`,
     agents: 'Agents and their [heartbeat status](../concepts/data-freshness.md). It has no change table.',
+    labels: 'The [labels](../guides/labels.md) of the agents, one row per key. It has no change table.',
     services: `systemd services, FRR daemons and [user commands](configuration.md#user-commands). \`status\` is
       \`ok\`, \`warning\` (starting or stopping), \`error\` (should be running, or the command fails) or \`fail\`
       (crashed). \`monitored\` means that a supervisor restarts the service. \`since\` is the start time in

@@ -42,6 +42,7 @@ export interface AgentOptions {
   readonly observer?: PipelineObserver
   /** The number of warnings about the configuration, which the heartbeat reports. */
   readonly configWarnings?: number
+  readonly labels?: AgentReportedInfo['labels']
 }
 
 const SPOOL_CAP_BYTES = 256 * 1024 * 1024
@@ -119,6 +120,7 @@ export class Agent implements HeartbeatSource {
       stats: this.options.sample !== undefined,
       heartbeatMs: this.options.heartbeatMs,
       ...(this.options.configWarnings ? { configWarnings: this.options.configWarnings } : {}),
+      ...(this.options.labels && { labels: this.options.labels }),
       ...this.writer!.getHealth(),
     }
   }

@@ -54,6 +54,7 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
         ...(vrf === undefined ? {} : { vrf }),
         heartbeatMs: config.heartbeatSeconds * 1000,
         configWarnings: warnings.length,
+        labels: config.labels,
         log,
         createSource,
         createSampler: (sink) => new HostSampler({ sink, log, hasStats: config.stats }),

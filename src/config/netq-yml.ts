@@ -2,6 +2,15 @@ import type { z } from 'zod'
 import type { LogLevel } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { normalizeServerAddress } from '../text/net/ip.ts'
+import {
+  LABEL_KEY_PATTERN,
+  LABEL_KEY_RULE,
+  LABEL_VALUE_PATTERN,
+  LABEL_VALUE_RULE,
+  type Labels,
+  MAX_LABELS,
+  MAX_REPORTED_LABEL_BYTES,
+} from '../text/net/labels.ts'
 import { parseDuration } from '../text/parse/time.ts'
 import { omitLegacyServer, readLegacyServers } from './legacy-netq-yml.ts'
 import { findServerListProblem } from './server-list-validation.ts'
@@ -36,6 +45,8 @@ export interface NetqConfig {
     readonly stats: boolean
     /** Maximum number of rows collected per table. */
     readonly rowsPerTable: number
+    /** The node's own labels. Those set on the servers override them. */
+    readonly labels?: Labels
   }
   /** Retention of interface statistics in a telemetry server's InfluxDB. */
   readonly stats: { readonly retentionDays: number }
@@ -113,6 +124,7 @@ export async function readNetqConfig(paths: InstallPaths): Promise<NetqConfig> {
       heartbeatSeconds: agent.heartbeat_seconds ?? 30,
       logLevel: agent.log_level ?? 'info',
       ...(agent.hostname === undefined ? {} : { hostname: agent.hostname }),
+      ...(agent.labels && { labels: agent.labels }),
       stats: agent.stats ?? false,
       rowsPerTable: agent.rows_per_table ?? 100_000,
     },
@@ -161,6 +173,7 @@ export function netqFileSchema(zod: typeof z) {
         /^[a-z\d][\w.-]{0,252}$/i,
         '`hostname` may contain only letters, digits, dots, dashes and underscores',
       ),
+      labels: labelsSchema(zod).nullable(),
       stats: boolean('`stats` must be true or false'),
       rows_per_table: integer('rows_per_table', 1000, 10_000_000),
     }),
@@ -201,6 +214,24 @@ function serverSchemas(zod: typeof z) {
       vrfRule,
     ),
   }
+}
+
+function labelsSchema({ record, string }: typeof z) {
+  const valueRule = `a value in \`labels\` must be ${LABEL_VALUE_RULE}`
+  const value = string(valueRule).regex(LABEL_VALUE_PATTERN, valueRule)
+  return record(string(), value, '`labels` must map keys to values, such as `role: leaf`').superRefine(
+    (labels, context) => {
+      const report = (message: string, ...path: string[]) =>
+        context.addIssue({ code: 'custom', message, path })
+      const keys = Object.keys(labels)
+      for (const key of keys)
+        if (!LABEL_KEY_PATTERN.test(key)) report(`a key in \`labels\` must be ${LABEL_KEY_RULE}`, key)
+      if (keys.length > MAX_LABELS || Buffer.byteLength(JSON.stringify(labels)) > MAX_REPORTED_LABEL_BYTES)
+        report(
+          `\`labels\` can have at most ${MAX_LABELS} entries, and ${MAX_REPORTED_LABEL_BYTES} bytes as JSON`,
+        )
+    },
+  )
 }
 
 function integerSchema({ number }: typeof z, key: string, min: number, max: number) {

@@ -20,6 +20,7 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['exclude', { minChars: 3, after: /\bcheck all\b/ }],
   ['interface-utilization', { minChars: 11 }],
   ['interface-rates', { minChars: 11 }],
+  ['labels', { minChars: 2 }],
   ['probe', { minChars: 2 }],
   ['probes', { minChars: 2 }],
   ['resource-series', { minChars: 10 }],

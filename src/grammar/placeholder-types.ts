@@ -3,6 +3,8 @@ import { queryableTableTitles } from '../tables/index.ts'
 import { PROBE_STATES } from '../tables/l3/probe.ts'
 import { LINK_STATES } from '../tables/link/link.ts'
 import { parseFingerprintPrefix } from '../text/net/fingerprint.ts'
+import { LABEL_KEY_PATTERN, LABEL_KEY_RULE, LABEL_VALUE_RULE, parseLabel } from '../text/net/labels.ts'
+import { findSelectorProblem, isNodePattern } from '../text/net/node-selector.ts'
 import {
   explainInvalidIp,
   parseTypedHostAddress,
@@ -77,7 +79,8 @@ const ADDRESS_LIKE = /^(\d+\.[\d.]*|[\da-f.]*:[\da-f:.]*)(\/[\d.]*)?$/i
 const isPlainHostname = (word: string) => /^\w[\w.-]*$/.test(word) && !ADDRESS_LIKE.test(word)
 
 const hostType: PlaceholderType = {
-  accepts: (word) => /^[\w.*?[\]!-]+$/.test(word) && isPlainWord(word),
+  accepts: (word) => isNodePattern(word) && isPlainWord(word),
+  explain: findSelectorProblem,
   expected: 'a hostname',
 }
 const macType: PlaceholderType = {
@@ -151,7 +154,16 @@ const VALUE_TYPES: Readonly<Record<string, PlaceholderType>> = {
   hostname: hostType,
   hostnames: {
     accepts: (word) => word.split(',').every((item) => hostType.accepts(item)),
+    explain: (word) => word.split(',').map(findSelectorProblem).find(Boolean),
     expected: 'a comma-separated list of hostnames',
+  },
+  label: {
+    accepts: (word) => word.split(',').every((item) => parseLabel(item) !== undefined),
+    expected: `a label such as role=leaf, with a key of ${LABEL_KEY_RULE}, and a value of ${LABEL_VALUE_RULE}`,
+  },
+  'label-key': {
+    accepts: (word) => word.split(',').every((item) => LABEL_KEY_PATTERN.test(item.toLowerCase())),
+    expected: 'the key of a label, such as rack',
   },
   tables: {
     accepts: (word) => /^[a-z][\w-]*(,[a-z][\w-]*)*$/.test(word),
@@ -197,9 +209,12 @@ const interfaceHelp: PlaceholderHelp = { description: "interface name or pattern
 
 /** Help for value names shared by several commands. A command's own `values` take precedence. */
 const VALUE_HELP: Readonly<Record<string, PlaceholderHelp>> = {
-  hostname: { description: "hostname or pattern: leaf01, 'leaf*', 'leaf0[1-3]'", completeFrom: 'hosts' },
+  hostname: {
+    description: "hostname, pattern or labels: leaf01, 'leaf*', 'leaf0[1-3]', role=leaf",
+    completeFrom: 'hosts',
+  },
   hostnames: {
-    description: "comma-separated hostnames or patterns: leaf01,leaf02,'spine*'",
+    description: "comma-separated hostnames, patterns or labels: leaf01,'spine*',role=border",
     completeFrom: 'hosts',
     isList: true,
   },

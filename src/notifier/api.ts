@@ -1,6 +1,7 @@
 import { hostname } from 'node:os'
 import type { FastifyInstance } from 'fastify'
 import { ConfigError } from '../config/yaml-validation.ts'
+import { describeSelectors, requireValidSelector } from '../model/labels/selectors.ts'
 import {
   type CommandResult,
   commandResults,
@@ -24,13 +25,16 @@ import type { ServiceSupervisor } from '../platform/daemon/supervisor.ts'
 import type { Logger } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { EVENT_TYPES } from '../tables/core/table.ts'
+import { toPrintable } from '../text/format/table.ts'
+import { findSelectorProblem, isLabelSelector } from '../text/net/node-selector.ts'
 import { createChannel, listReceivers } from './channels/index.ts'
 import { listProxyWarnings } from './channels/proxy.ts'
 import { type Event, SEVERITIES } from './channels/types.ts'
 import { applyNotifierEdit, type RawNotifierSections } from './config/edits.ts'
-import { type NotifierSections, parseNotifierSections } from './config/parse.ts'
+import { type NotifierSections, type NotifierSettings, parseNotifierSections } from './config/parse.ts'
 import { formatNotifierOverview, toRedactedOverview } from './config-overview.ts'
 import { explainRouting } from './dispatch/routing.ts'
+import { listRuleSelectors, withSelectedHosts } from './dispatch/rule-selectors.ts'
 import { readProxyEnvironment } from './proxy-environment.ts'
 import { readNotifierStatus } from './status-file.ts'
 import {
@@ -84,7 +88,11 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
       settings,
       behind,
       mistakes: errors,
-      warnings: [...deps.settingsSync.warnings, ...readProxyWarnings(paths)],
+      warnings: [
+        ...deps.settingsSync.warnings,
+        ...readProxyWarnings(paths),
+        ...(await listSelectorWarnings(settings, local)),
+      ],
       alertNotifications: await store.hasAlertNotifications(),
     }
     return request.body?.json
@@ -115,7 +123,7 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
     const event = createExampleEvent(request.body?.event ?? {})
     const explanation = explainRouting(
       event,
-      await readNotifierSettings(store),
+      await withSelectedHosts(await readNotifierSettings(store), () => local.reader().agents()),
       await store.hasAlertNotifications(),
     )
     if (request.body?.json) return explanation
@@ -152,9 +160,25 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
 
 const readProxyWarnings = (paths: InstallPaths) => listProxyWarnings(readProxyEnvironment(paths) ?? {})
 
+async function listSelectorWarnings(
+  settings: NotifierSettings,
+  local: NotifierRedisConnections,
+): Promise<string[]> {
+  const { selectedHosts } = await withSelectedHosts(settings, () => local.reader().agents())
+  return listRuleSelectors(settings, Date.now())
+    .filter((selector) => selectedHosts![selector]!.length === 0)
+    .map((selector) =>
+      toPrintable(findSelectorProblem(selector) ?? `no node matches the rule hostname ${selector}`),
+    )
+}
+
 /** Applies an edit to the cluster-wide settings, after syncing any manual change to the local netq.yml. */
 async function editSettings(deps: NotifierApiDeps, change: NotifierConfigEdit): Promise<CommandResult[]> {
   const { settingsSync } = deps
+  const [key, pattern = ''] = ('rule' in change && change.rule) || []
+  const hasSelector = key === 'hostname' && isLabelSelector(pattern)
+  if (hasSelector) requireValidSelector(pattern)
+  const selections = hasSelector ? describeSelectors([pattern], await deps.local.reader().agents()) : []
   for (;;) {
     const store = await deps.local.store()
     const view = await deps.view()
@@ -168,8 +192,8 @@ async function editSettings(deps: NotifierApiDeps, change: NotifierConfigEdit): 
       const result = applyNotifierEdit(sections, change, Date.now())
       const published = await validateSections(sections)
       await master.publish(version, published)
-      if (!view.formed) return [result]
-      return [result, commandResults.create('used-by-all', { servers: view.servers.length })]
+      if (!view.formed) return [result, ...selections]
+      return [result, ...selections, commandResults.create('used-by-all', { servers: view.servers.length })]
     } catch (error) {
       // On a concurrent change, retry from the new version.
       if (!(error instanceof VersionConflictError)) throw error

@@ -1,5 +1,6 @@
 import { clusterViewSchema } from '../model/cluster/cluster-view-schema.ts'
 import type { ClusterView } from '../model/protocol/local-api.ts'
+import type { AgentRecord } from '../model/queries/store-reader.ts'
 import { BackgroundLoop } from '../platform/daemon/background-loop.ts'
 import { readFileIfExists, replaceFile } from '../platform/files.ts'
 import { errorMessage, type Logger, type LogLevel } from '../platform/log.ts'
@@ -11,6 +12,7 @@ import { CheckSource } from './checks/check-source.ts'
 import type { NotifierSettings } from './config/parse.ts'
 import { DeliveryRecordBuffer } from './dispatch/delivery-record-buffer.ts'
 import { NotificationDispatcher } from './dispatch/dispatcher.ts'
+import { withSelectedHosts } from './dispatch/rule-selectors.ts'
 import {
   type AgentStatusGetter,
   StatusChangeObserver,
@@ -57,6 +59,7 @@ export class Notifier {
   private readonly pendingRecords: DeliveryRecordBuffer
   private readonly alerts: AlertEngine
   private settings: NotifierSettings | undefined
+  private labelsByHost: ReadonlyMap<string, AgentRecord['labels']> = new Map()
   private loops: readonly BackgroundLoop[] = []
   /** The time of the latest master heartbeat seen here, in milliseconds since the epoch. */
   private lastHeartbeatMs = 0
@@ -79,6 +82,7 @@ export class Notifier {
       listPendingChecks: () => checks.listPendingChecks(),
       connect: () => this.local.connectForAlerts(),
       getSettings: () => this.settings,
+      getLabels: (hostname) => this.labelsByHost.get(hostname),
       getTime: Date.now,
     })
   }
@@ -117,7 +121,12 @@ export class Notifier {
     })
     this.lastHeartbeatMs = health.markerTime
     this.writeStatus(master)
-    const settings = await readNotifierSettings(store)
+    let agents: Promise<AgentRecord[]> | undefined
+    const readAgents = () => (agents ??= reader.agents())
+    // Also on a replica, whose first events as the master must not pass a silence.
+    const settings = await withSelectedHosts(await readNotifierSettings(store), readAgents)
+    if (master)
+      this.labelsByHost = new Map((await readAgents()).map(({ hostname, labels }) => [hostname, labels]))
     this.deps.logLevel(settings.logLevel)
     this.settings = settings
     // If nothing evaluates alerts, the events are better than silence.
@@ -132,8 +141,8 @@ export class Notifier {
     )
     if (!master) return
     const observed = await store.readObservations()
-    const [agents, pendingAgents] = await Promise.all([reader.agents(), reader.asking()])
-    const snapshot = { agents, asking: pendingAgents, health, view, now: Date.now() }
+    const [current, pendingAgents] = await Promise.all([readAgents(), reader.asking()])
+    const snapshot = { agents: current, asking: pendingAgents, health, view, now: Date.now() }
     await store.writeObservations(this.observer.findChanges(snapshot, observed))
   }
 

@@ -12,7 +12,11 @@ import { type DocumentKind, encodeSampleDocument, type SampleData } from '../../
 import { SETTING_WRITE_RPCS } from '../../src/model/protocol/setting-writes.ts'
 import { PROTOCOL_VERSION } from '../../src/model/protocol/version.ts'
 import { QueryExecutor } from '../../src/query/service/executor.ts'
-import type { SettingsDeps } from '../../src/server/api/settings/named-settings.ts'
+import { registerLabelRoutes } from '../../src/server/api/settings/labels.ts'
+import {
+  registerNamedSettingRoutes,
+  type SettingsDeps,
+} from '../../src/server/api/settings/named-settings.ts'
 import { registerThresholdRoutes } from '../../src/server/api/settings/thresholds.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { applySettingEdit } from '../../src/store/settings/write.ts'
@@ -21,8 +25,9 @@ import { startStore } from './redis.ts'
 const [REPLICA, MASTER] = ['10.0.0.5', '10.0.0.6']
 
 /**
- * Starts a real Redis, and serves the real CLI with the real threshold routes and queries. The cluster around
- * them is a fake: a replica that forwards each edit through the peer schema to that same Redis.
+ * Starts a real Redis, and serves the real CLI with the real routes of thresholds, labels and named settings,
+ * and the real queries. The cluster around them is a fake: a replica that forwards each edit through the
+ * peer schema to that same Redis.
  */
 export async function startThresholdStore() {
   const store = await startStore()
@@ -56,6 +61,8 @@ export async function startThresholdStore() {
       return reply.code(problem.status).type('application/problem+json').send(problem)
     })
     registerThresholdRoutes(server, deps)
+    registerLabelRoutes(server, deps)
+    registerNamedSettingRoutes(server, deps)
     server.post<{ Body: QueryRequest }>('/v1/show', async ({ body: request }, reply) => {
       const now = Date.now()
       await admin.hset(keys.cluster, 'marker-time', now)
@@ -113,10 +120,11 @@ export async function startThresholdStore() {
         setSeen: (time: number) => admin.hset(keys.agent(host), 'seen', time),
       }
     },
-    /** Deletes all hosts, rules and integrations. */
+    /** Deletes all hosts, rules, labels and integrations. */
     async clear() {
       const data = await admin.keys(`${secrets.prefix}d:*`)
-      await admin.del(...data, keys.namedSetting({ key: 'thresholds' }), keys.settings)
+      const named = ['thresholds', 'suppressions'].map((key) => keys.namedSetting({ key }))
+      await admin.del(...data, ...named, keys.settings, keys.labels)
     },
     async stop() {
       await Promise.all(servers.map((server) => server.close()))

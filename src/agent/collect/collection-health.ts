@@ -2,9 +2,10 @@ import type { CollectionFailure } from '../../model/queries/store-reader.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
+import { MAX_REPORTED_LABEL_BYTES } from '../../text/net/labels.ts'
 
 /** Budget for the unreadable tables. Older servers accept 4096 bytes for the whole heartbeat. */
-const MAX_HEARTBEAT_BYTES = 3000
+const MAX_HEARTBEAT_BYTES = 3000 - MAX_REPORTED_LABEL_BYTES
 /** Maximum reason lengths, tried in order until the list fits the budget. */
 const REASON_LENGTHS = [120, 60, 20, 0]
 /** A larger jump of the wall clock changes the reported timestamps. */

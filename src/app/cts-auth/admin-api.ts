@@ -19,6 +19,7 @@ import {
 import { registerCertificateRoutes } from '../../server/api/settings/certificate.ts'
 import { registerEnrollmentRoutes } from '../../server/api/settings/enrollment.ts'
 import { registerIntentRoutes } from '../../server/api/settings/intent.ts'
+import { registerLabelRoutes } from '../../server/api/settings/labels.ts'
 import { registerLimitRoutes } from '../../server/api/settings/limits.ts'
 import { registerNamedSettingRoutes } from '../../server/api/settings/named-settings.ts'
 import { registerScalarSettingRoutes } from '../../server/api/settings/scalar-settings.ts'
@@ -121,6 +122,7 @@ function registerSettingsRoutes(
   const settingsDeps = { self, controller, local, flusher, peers, view, resolveUser }
   registerNamedSettingRoutes(api, settingsDeps)
   registerThresholdRoutes(api, settingsDeps)
+  registerLabelRoutes(api, settingsDeps)
   const tokenUse = new TokenUseTracker(audit, (edit) => writeSetting(settingsDeps, 'tokenUse', edit))
   tokenUse.registerRoute(api)
   shutdownHooks.add('token use', () => tokenUse.flush())

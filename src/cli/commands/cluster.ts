@@ -5,7 +5,7 @@ import type {
   TrustServerRequest,
 } from '../../model/protocol/local-api.ts'
 import * as limits from '../../model/settings/limits.ts'
-import { isGlobPattern } from '../../text/parse/glob.ts'
+import { selectsSeveral } from '../../text/net/node-selector.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
 
 /** cts-auth serves the health check from local state, so a slower response means that health is unknown. */
@@ -161,7 +161,7 @@ export const clusterCommands: AdminCommandSpecs = {
     // As in NetQ, `purge` confirms one host. For a pattern, the operator must first see the matching hosts.
     body: ({ hostname, purge }): DecommissionRequest => ({
       hostname: String(hostname),
-      ...(purge && !isGlobPattern(String(hostname)) && { yes: true }),
+      ...(purge && !selectsSeveral(String(hostname)) && { yes: true }),
     }),
   },
 }

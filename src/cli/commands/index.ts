@@ -18,6 +18,7 @@ import { baselineCommands } from './baseline.ts'
 import { certificateCommands } from './certificate.ts'
 import { clusterCommands } from './cluster.ts'
 import { settingCommands } from './cluster-settings.ts'
+import { labelCommands } from './labels.ts'
 import { notifierCommands } from './notifier.ts'
 import { toScalarSettingCommands } from './scalar-settings.ts'
 import { thresholdCommands } from './thresholds.ts'
@@ -55,6 +56,7 @@ const buildDaemonCommands = (tables: readonly Table[]) => [
   ...[
     clusterCommands,
     settingCommands,
+    labelCommands,
     thresholdCommands,
     certificateCommands,
     backupEncryptionCommands,

@@ -32,7 +32,7 @@ const INTEGRATION_HELP = {
 }
 const RULE_HELP = {
   key: { description: FILTER_RULE_KEYS.join(', '), choices: FILTER_RULE_KEYS },
-  value: `regular expression that matches the whole value: leaf-.*; event types are ${EVENT_TYPES.join(', ')}`,
+  value: `regular expression that matches the whole value: leaf-.*; for hostname also labels: role=leaf; event types are ${EVENT_TYPES.join(', ')}`,
 }
 const EXISTING_NAME_HELP = 'name, as listed by `show notifier`'
 

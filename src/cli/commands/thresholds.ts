@@ -22,7 +22,8 @@ const RULE_HELP = {
   completeFrom: 'thresholds',
 } as const
 const OPTION_HELP = {
-  scope: "hostname, then interface, sensor, disk, service or BGP neighbor; names or patterns: 'leaf*,swp1'",
+  scope:
+    "hostname, then interface, sensor, disk, service or BGP neighbor; names or patterns: 'leaf*,swp1', role=leaf,swp1",
   '0-31622400': 'seconds from now during which the rule raises no new alert; 0 ends the suppression',
   'threshold-value': 'the rule is true beyond this value, in the unit of its event',
   'recovery-value': 'a firing alert resolves at this value (default: the threshold)',

@@ -281,6 +281,10 @@ const VERIFY_COMMANDS: Readonly<Record<string, string>> = {
   'config ts del enrollment-token': 'config ts show enrollment',
   'config ts accept loss': 'check reachability',
   'config ts learn baseline': 'check reachability',
+  'config ts add label': 'show labels',
+  'config ts del label': 'show labels',
+  'config ts import labels': 'show labels',
+  'config ts del imported-labels': 'show labels',
   'config ts harden': 'config ts show security',
   'config ts restore': 'config ts show backups',
   // Matches `config ts (start|stop|status|restart) notifier`.

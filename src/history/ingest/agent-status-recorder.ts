@@ -66,7 +66,10 @@ export async function recordAgentStatuses(store: StoreReader, db: HistoryDb, now
   })
 }
 
-function toStoredAgent({ seen, skew, initialized, info }: AgentRecord, now: number): RecordedAgentStatus {
+function toStoredAgent(
+  { seen, skew, initialized, info, labels }: AgentRecord,
+  now: number,
+): RecordedAgentStatus {
   // Record silence at half the Rotten threshold, so that queries for later times report Rotten on time.
   const isSilent = now - seen > computeHeartbeatTimeoutMs(info.heartbeatMs) / 2
   // Spool sizes change constantly and are of no historical interest.
@@ -75,6 +78,7 @@ function toStoredAgent({ seen, skew, initialized, info }: AgentRecord, now: numb
     skew: Math.round(skew / SKEW_STEP_MS) * SKEW_STEP_MS,
     initialized,
     info: { ...lasting, spooledBatches: 0, spooledBytes: 0 },
+    ...(labels && { labels }),
     ...(isSilent ? { seen } : {}),
   }
 }

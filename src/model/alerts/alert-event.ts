@@ -54,13 +54,14 @@ export function toFiringEvent(
 }
 
 function toAlertDetails(alert: StoredAlert): AlertDetails {
-  const { id, since, summary, cause, conditions, notification } = alert
+  const { id, since, summary, cause, labels, conditions, notification } = alert
   return {
     id,
     severity: notification?.severity ?? alert.severity,
     since,
     summary,
     ...(cause && { cause: `${cause.hostname} ${cause.text}` }),
+    ...(labels && { labels }),
     conditions: conditions.slice(0, MAX_NOTIFIED_CONDITIONS).map(({ message }) => message),
     conditionCount: conditions.length + (alert.omitted ?? 0),
     ...(notification?.escalatedFrom && { escalatedFrom: notification.escalatedFrom }),

@@ -1,3 +1,4 @@
+import type { Labels } from '../../text/net/labels.ts'
 import type { AlertRoutes, Severity } from '../events/notifications.ts'
 import type { ValidationResult } from '../settings/scheduled-validation.ts'
 import type { AlertCondition } from './condition.ts'
@@ -47,6 +48,8 @@ export interface StoredAlert {
   readonly severity: Severity
   /** The node at the center of the fault. It is fixed once the alert has notified. */
   readonly hostname: string
+  /** The labels of that node, which are fixed with it. */
+  readonly labels?: Labels
   /** One line: `leaf01 is down (4 links, 6 sessions, 12 paths)`. */
   readonly summary: string
   readonly cause?: ProbableCause

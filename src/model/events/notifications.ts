@@ -36,6 +36,8 @@ export interface AlertDetails {
   readonly since: number
   readonly summary: string
   readonly cause?: string
+  /** The labels of the alert's node. */
+  readonly labels?: Readonly<Record<string, string>>
   /** The messages of the most significant conditions. */
   readonly conditions: readonly string[]
   /** The number of all conditions. */

@@ -21,6 +21,11 @@ import { READ_ACCESS_DESCRIPTIONS, READ_ACCESS_MODES } from '../settings/read-ac
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage } from './catalog.ts'
 import { EXIT_STATUS } from './exit-status.ts'
 
+/** The first few of `count` nodes. */
+const nodeList = { hosts: textListSchema, count: numberFactSchema }
+const formatNodes = ({ hosts, count }: { readonly hosts: readonly string[]; readonly count: number }) =>
+  count === 1 ? hosts[0] : `${count} nodes (${hosts.join(', ')}${count > hosts.length ? ', ...' : ''})`
+
 const named = { name: safeTextSchema }
 const server = { server: safeTextSchema }
 const limit = z.enum(limitNames as [LimitName, ...LimitName[]])
@@ -197,6 +202,54 @@ export const commandResults = defineCatalog({
   'intent-warning': defineMessage({ warning: safeTextSchema }, (f) => `Warning: ${f.warning}`),
   'intent-deleted': fixedMessage('Deleted the intent.'),
   'validation-deleted': defineMessage(named, (f) => `Deleted validation ${f.name}.`),
+
+  // Labels.
+  'labels-added': defineMessage(
+    { labels: safeTextSchema, ...nodeList },
+    (f) => `Set ${f.labels} on ${formatNodes(f)}.`,
+  ),
+  'labels-deleted': defineMessage(
+    { keys: textListSchema, ...nodeList },
+    (f) => `Deleted ${f.keys.join(', ')} from ${formatNodes(f)}.`,
+  ),
+  'labels-imported': defineMessage(
+    {
+      hosts: numberFactSchema,
+      keys: z.array(z.object({ key: safeTextSchema, hosts: numberFactSchema })).readonly(),
+      added: numberFactSchema,
+      changed: numberFactSchema,
+      removed: numberFactSchema,
+    },
+    (f) =>
+      `Imported the labels of ${pluralize(f.hosts, 'host')} (${f.keys.map(({ key, hosts }) => `${key}: ${hosts}`).join(', ')}): ` +
+      `${f.added} added, ${f.changed} changed, ${f.removed} removed. To list them: netq show labels`,
+  ),
+  'labels-import-deleted': defineMessage(
+    { hosts: numberFactSchema },
+    (f) => `Deleted the imported labels of ${pluralize(f.hosts, 'host')}.`,
+  ),
+  'labels-waiting': defineMessage(
+    nodeList,
+    (f) => `No agent has reported yet for ${formatNodes(f)}. The labels apply once one does.`,
+  ),
+  'labels-ambiguous': defineMessage(
+    nodeList,
+    (f) =>
+      `Warning: the labels do not apply to ${formatNodes(f)}. The names are ambiguous without a domain; use those in: netq show agents`,
+  ),
+  'labels-not-imported': defineMessage(nodeList, (f) => `The inventory has no labels for ${formatNodes(f)}.`),
+  'labels-overridden': defineMessage(
+    nodeList,
+    (f) => `Labels set with add label override the inventory on ${formatNodes(f)}.`,
+  ),
+  'labels-warning': defineMessage({ warning: safeTextSchema }, (f) => `Warning: ${f.warning}`),
+  'selector-matches': defineMessage(
+    { selector: safeTextSchema, nodes: numberFactSchema, of: numberFactSchema },
+    (f) =>
+      f.nodes === 0
+        ? `Warning: no node matches ${f.selector}, so this has no effect until one does. To list the labels: netq show labels`
+        : `${f.selector} now matches ${f.nodes} of ${pluralize(f.of, 'node')}.`,
+  ),
 
   // Notifier settings.
   'item-added': defineMessage(

@@ -178,6 +178,7 @@ const badRequest = {
   }),
   // Queries.
   'bad-argument': defineMessage({ problem: safeTextSchema }, (f) => f.problem),
+  'bad-selector': defineMessage({ problem: safeTextSchema }, (f) => `${f.problem}.`),
   'no-ip': defineMessage(
     { word: safeTextSchema },
     (f) => `Cannot trace: ${JSON.stringify(f.word)} is not an IP address`,
@@ -379,6 +380,21 @@ const notFound = {
     (f) =>
       `There is no user-defined validation named ${f.name}. Nothing was changed. To list the validations: netq config ts show validation`,
   ),
+  'no-selected-node': defineMessage(
+    { selector: safeTextSchema },
+    (f) =>
+      `No node matches ${f.selector}, so nothing was looked up or checked. To list the labels: netq show labels`,
+  ),
+  'no-node-to-label': defineMessage(
+    { pattern: safeTextSchema },
+    (f) =>
+      `No node matches ${f.pattern}. Nothing was changed. To label a node before its agent reports, give its exact name.`,
+  ),
+  'no-label': defineMessage(
+    { key: safeTextSchema, hostnames: safeTextSchema },
+    (f) =>
+      `No label ${f.key} was set on ${f.hostnames} with add label. Nothing was changed. Any other label must be removed at its source, the inventory or the node's netq.yml. To see the sources: netq show labels`,
+  ),
   'large-blueprint': fixedMessage(
     'The blueprint exceeds the limit of one million characters. Nothing was changed.',
   ),
@@ -461,6 +477,17 @@ const conflicts = {
     { name: safeTextSchema },
     (f) =>
       `Threshold rule ${f.name} already exists. Nothing was changed. To change it: netq add tca tca_id ${f.name} <options>`,
+  ),
+  'many-labels': defineMessage(
+    { hostname: safeTextSchema, limit: numberFactSchema },
+    (f) =>
+      `${f.hostname} would exceed the limit of ${f.limit} labels. Nothing was changed. Delete one first: netq config ts del label ${f.hostname} <key>`,
+  ),
+  'large-labels': fixedMessage(
+    'The labels would exceed the limit of four million characters. Nothing was changed. Import fewer hosts or keys.',
+  ),
+  'labels-changed': fixedMessage(
+    'The labels are being changed on another server, or this server lags behind the master. Nothing was changed. Try again, on the master.',
   ),
   'tca-changed': defineMessage(
     { name: safeTextSchema },

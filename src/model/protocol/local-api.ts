@@ -24,7 +24,7 @@ export const MAX_KEY_FILE_BYTES = 64_000
 export interface QueryRequest {
   /** The query name (see queries/specs.ts). */
   readonly question: string
-  /** A hostname or glob. Absent means all hosts. */
+  /** A hostname, glob or label selector. Absent means all hosts. */
   readonly hostname?: string
   readonly args: Readonly<Record<string, string | true>>
   /** Requests compact JSON on one line, for clients that are programs. */

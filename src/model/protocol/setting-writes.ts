@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { MAX_STORED_LABEL_CHARS } from '../labels/stored-labels.ts'
 import { ipSchema } from '../schemas.ts'
 import { apiTokenSetting } from '../settings/api-token.ts'
 import { ENROLLMENT_MODES } from '../settings/enrollment.ts'
@@ -65,6 +66,17 @@ const writes = {
     ]),
     // `changed` lists the hosts whose pending agent was replaced or has gone away in the meantime.
     response: z.object({ outcome, changed: z.array(hostname).max(MAX_HOSTS_PER_REQUEST) }),
+  },
+  labels: {
+    path: '/v1/labels',
+    // Replaces all labels, if `previous` is still their revision. Otherwise the outcome is TAKEN.
+    request: z.object({
+      previous: z.string().max(36),
+      revision: z.uuid(),
+      text: z.string().max(MAX_STORED_LABEL_CHARS),
+    }),
+    response: z.object({ outcome }),
+    bodyLimit: 4 * MAX_STORED_LABEL_CHARS,
   },
   limit: {
     path: '/v1/limit',

@@ -61,6 +61,8 @@ export interface TopologyNode {
   readonly agentStatus: 'Fresh' | 'Waiting' | 'Rotten' | null
   /** 0 for servers, 1 for leaves, 2 for spines and so on. Null if unconnected, or a management switch. */
   readonly tier: number | null
+  /** Absent if the node has none. */
+  readonly labels?: Readonly<Record<string, string>>
   readonly level: NodeLevel
   /** That of the busiest port, in percent. */
   readonly utilization: number | null

@@ -29,10 +29,12 @@ export const PROTOCOL_VERSIONS = {
   alerts: 7,
   /** Release 0.3.0. The master learns the baseline, and edits it on request (`/v1/baseline`). */
   baseline: 8,
+  /** Release 0.3.0. Labels (`/v1/labels`), and label selectors in settings. */
+  labels: 9,
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.baseline
+export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.labels
 
 /**
  * Returns the protocol version of a server, a store or an agent.

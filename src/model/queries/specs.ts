@@ -19,6 +19,10 @@ export const builtinQueries = withNames({
     usage: 'show agents [around <text-time>] [count] [json]',
     summary: 'Show agents and their heartbeat status',
   },
+  labels: {
+    usage: 'show labels [count] [json]',
+    summary: 'Show the labels of the nodes, and the source of each',
+  },
   changes: {
     usage: `show changes [between <text-time> and <text-endtime>] [${queryableTableTitles.join('|')}] [count] [json]`,
     summary: 'Show changes to one or all tables, newest first (default: last hour)',

@@ -53,6 +53,8 @@ export interface AgentReportedInfo {
   readonly leftOut?: Readonly<Record<string, number>>
   /** The number of configuration files and YAML tags that the agent ignored at its start, if any. */
   readonly configWarnings?: number
+  /** The labels in the node's netq.yml, if any. */
+  readonly labels?: Readonly<Record<string, string>>
 }
 
 /** A table that an agent cannot collect, so its rows are stale. Times are epoch ms by the agent's clock. */

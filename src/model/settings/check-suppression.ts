@@ -20,7 +20,7 @@ export interface CheckSuppression extends NamedSettingRecord {
   readonly check: string
   /** Test numbers, such as `0,2-4`. Absent means all tests. */
   readonly tests?: string
-  /** A hostname or glob. Absent means all hosts. */
+  /** A hostname, glob or label selector. Absent means all hosts. */
   readonly hostname?: string
   /** A pattern for the failing object or the reason (see compileFailureMatcher). Absent matches all. */
   readonly about?: string
@@ -77,6 +77,7 @@ export const suppressionSetting: NamedSettingDefinition<CheckSuppression> = {
   }),
   maxRecords: 100,
   readAccess: 'everyone',
+  listHostPatterns: ({ hostname }) => (hostname === undefined ? [] : [hostname]),
   codes: {
     taken: 'suppression-taken',
     full: 'many-suppressions',

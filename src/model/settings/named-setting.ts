@@ -58,6 +58,8 @@ export interface NamedSettingDefinition<T extends NamedSettingRecord = NamedSett
   readonly readAccess: 'everyone' | 'administrators'
   /** Returns the protocol version that the servers need in order to honor a record. */
   requiredProtocol?(record: T): number
+  /** Returns the record's hostname patterns, which may be label selectors. */
+  listHostPatterns?(record: T): readonly string[]
   readonly codes: {
     readonly taken: CodeWithName<ErrorValue>
     readonly full: ErrorValue['code']

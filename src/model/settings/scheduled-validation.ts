@@ -129,6 +129,7 @@ export const validationSetting: NamedSettingDefinition<ScheduledValidation> = {
   }),
   maxRecords: 100,
   readAccess: 'everyone',
+  listHostPatterns: ({ args }) => (typeof args.hostnames === 'string' ? args.hostnames.split(',') : []),
   codes: {
     taken: 'validation-taken',
     full: 'many-validations',

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { truncatePrintable } from '../../text/format/table.ts'
+import { isNodePattern } from '../../text/net/node-selector.ts'
 import { SEVERITIES } from '../events/notifications.ts'
 import { ApiError, apiErrors } from '../messages/errors.ts'
 import { type NamedSettingRecord, SETTING_NAME_PATTERN } from '../settings/named-setting.ts'
@@ -103,16 +104,19 @@ export function changeRule(rule: ThresholdRule, request: ThresholdRequest, now: 
   }
 }
 
+/** The console has no shell that would remove the quotes of NetQ's `'*'`. */
+export const splitScope = (scope: string): string[] =>
+  scope.split(',').map((pattern) => pattern.replace(/^'(.*)'$/, '$1'))
+
 /** Lists the hostname and, unless the event is about the whole host, the object. */
 function parseScope(scope: string, { object: kind, id }: ThresholdEvent) {
-  // The console has no shell that would remove the quotes of NetQ's `'*'`.
-  const patterns = scope.split(',').map((pattern) => pattern.replace(/^'(.*)'$/, '$1'))
+  const patterns = splitScope(scope)
   const [hostname = '', object = '*'] = patterns
   const { noun, example } = OBJECT_KINDS[kind]
   const isValid =
     patterns.length <= (kind === 'host' ? 1 : 2) &&
     patterns.every((pattern) => pattern.length <= MAX_SCOPE_PATTERN_CHARS) &&
-    /^[\w.*?[\]!-]+$/.test(hostname) &&
+    isNodePattern(hostname) &&
     /^[!-~]([ -~]*[!-~])?$/.test(object)
   if (isValid) return { hostname, object }
   const form = kind === 'host' ? '<hostname>' : `<hostname>,<${noun}>`

@@ -1,4 +1,9 @@
-import { normalizeHostname } from '../../text/net/hostname.ts'
+import {
+  bindNodeMatcher,
+  isLabelSelector,
+  type LabeledNode,
+  splitSelectorTerms,
+} from '../../text/net/node-selector.ts'
 import { compileGlob, isGlobPattern } from '../../text/parse/glob.ts'
 import type { ThresholdRule } from './rule.ts'
 
@@ -10,21 +15,27 @@ export interface ScopeMatcher {
   matchesObject(name: string): boolean
 }
 
-export function compileScope({ hostname, object }: Scope): ScopeMatcher {
-  return { matchesHost: compileGlob(normalizeHostname(hostname)), matchesObject: compileGlob(object) }
+/** @param nodes those that a label selector can select */
+export function compileScope({ hostname, object }: Scope, nodes: readonly LabeledNode[] = []): ScopeMatcher {
+  return { matchesHost: bindNodeMatcher(hostname, nodes), matchesObject: compileGlob(object) }
 }
 
-/** Exceeds the length of any pattern. */
+/** Both exceed the length of any pattern. */
 const EXACT_NAME_RANK = 1000
+const SELECTOR_RANK = 500
+
+const rankHostPattern = (pattern: string) =>
+  isLabelSelector(pattern) ? SELECTOR_RANK + splitSelectorTerms(pattern).length : rankPattern(pattern)
 
 const rankPattern = (pattern: string) =>
   isGlobPattern(pattern) ? pattern.replace(/\[.+?\]/g, '?').replaceAll('*', '').length : EXACT_NAME_RANK
 
 /**
- * Returns a number that is higher for a more specific rule: a name beats a pattern, a longer pattern a
- * shorter one, and the host counts before the object. Any rule of an operator beats a default rule.
+ * Returns a number that is higher for a more specific rule: a name beats a label selector, which beats a
+ * pattern. More terms or a longer pattern win next, and the host counts before the object. Any rule of an
+ * operator beats a default rule.
  */
 export function rankSpecificity(rule: ThresholdRule): number {
   if (rule.isDefault) return -1
-  return rankPattern(rule.hostname) * (EXACT_NAME_RANK + 1) + rankPattern(rule.object)
+  return rankHostPattern(rule.hostname) * (EXACT_NAME_RANK + 1) + rankPattern(rule.object)
 }

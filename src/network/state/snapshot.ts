@@ -224,6 +224,10 @@ export class CheckSnapshot {
     return this.data.agents.has(hostname)
   }
 
+  getLabels(hostname: string): AgentRecord['labels'] {
+    return this.data.agents.get(hostname)?.labels
+  }
+
   /** True for the name of an agent or of a telemetry server. */
   hasHost(name: string): boolean {
     return this.data.agents.has(name) || this.servers?.servers.some(({ server }) => server === name) === true

@@ -3,6 +3,7 @@ import type { AlertingStatus, ContinuousCheckResult } from '../../model/alerts/a
 import type { ConditionSource } from '../../model/alerts/condition.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
+import type { Labels } from '../../text/net/labels.ts'
 import type { NotifierSettings } from '../config/parse.ts'
 import { AlertRouter } from './alert-router.ts'
 import { type AlertCheckpoint, AlertStore, isSameState } from './alert-store.ts'
@@ -25,6 +26,7 @@ export interface AlertEngineDeps {
   connect(): Promise<StoreHandle>
   /** Returns undefined until the settings have been read. */
   getSettings(): NotifierSettings | undefined
+  getLabels?(hostname: string): Labels | undefined
   getTime(): number
 }
 
@@ -134,6 +136,7 @@ export class AlertEngine {
       areNotificationsOn,
       router: this.router,
       hasAgent: (hostname) => events.hasAgent(hostname),
+      getLabels: (hostname) => this.deps.getLabels?.(hostname),
       isAcknowledged: (id) => acknowledged.has(id),
       findCause: (id) => causes.getCause(id),
       isAwaitingCause: (id) => causes.isImminent(id, now),

@@ -46,6 +46,7 @@ export interface TrackerContext {
   readonly areNotificationsOn: boolean
   readonly router: Pick<AlertRouter, 'getRoutingKey' | 'findNotification'>
   hasAgent(hostname: string): boolean
+  getLabels?(hostname: string): StoredAlert['labels']
   isAcknowledged(id: string): boolean
   findCause(id: string): ProbableCause | undefined
   /** Returns true if the alert's probable cause is about to be known. */
@@ -233,20 +234,22 @@ export class AlertTracker {
   private describe(
     { omitted: _, ...alert }: StoredAlert,
     members: readonly TrackedCondition[],
-    { now, hasAgent, findCause }: TrackerContext,
+    { now, hasAgent, findCause, getLabels }: TrackerContext,
   ): StoredAlert {
     const current = members
       .filter(({ clearedAt }) => clearedAt === undefined || now - clearedAt <= RECENTLY_CLEARED_MS)
       .map(({ condition }) => condition)
       .sort(compareConditions)
     if (current.length === 0) return { ...alert, ...listConditions(members) }
-    const { cause = findCause(alert.id), ...rest } = alert
+    const { cause = findCause(alert.id), labels: notifiedLabels, ...rest } = alert
     const { hostname, ...description } = describeAlert(current, cause, hasAgent)
+    const labels = alert.notification ? notifiedLabels : getLabels?.(hostname)
     return {
       ...rest,
       ...description,
-      // Receivers identify an incident by its host.
+      // Receivers identify an incident by its host, and Alertmanager also by its labels.
       ...(alert.notification ? {} : { hostname }),
+      ...(labels && { labels }),
       since: members.reduce((since, member) => Math.min(since, getStartTime(member)), alert.since),
       ...listConditions(members),
     }

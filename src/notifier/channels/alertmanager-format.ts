@@ -61,6 +61,10 @@ function toPostableAlert(event: Event, severity: Severity, startsAt: number, end
       ...(alert ? { alert_id: alert.id } : { type: toText(event.type), subject: toText(event.subject) }),
       hostname: toText(event.hostname),
       severity: severity.toLowerCase(),
+      // The prefix keeps a node from replacing one of the above.
+      ...Object.fromEntries(
+        Object.entries(alert?.labels ?? {}).map(([key, value]) => [`label_${key}`, toText(value)]),
+      ),
     },
     annotations: {
       summary: toText(alert?.summary ?? event.message),

@@ -37,13 +37,14 @@ export function toPagerDutyEvent({ event, filter }: Notification) {
 
 export const toPagerDutyResolve = (key: string) => ({ event_action: 'resolve', dedup_key: key })
 
-function toAlertFields({ id, since, cause, conditions, conditionCount }: AlertDetails) {
+function toAlertFields({ id, since, cause, labels, conditions, conditionCount }: AlertDetails) {
   const listed = conditions.slice(0, MAX_LISTED_CONDITIONS).map(formatSummary)
   const omitted = conditionCount - listed.length
   return {
     alert: id,
     since: formatIsoTimeOrEpoch(since),
     ...(cause === undefined ? {} : { probable_cause: formatSummary(cause) }),
+    ...(labels && { labels }),
     conditions: omitted > 0 ? [...listed, `and ${omitted} more`] : listed,
   }
 }

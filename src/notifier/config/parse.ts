@@ -24,6 +24,8 @@ export interface NotifierSettings {
   /** In evaluation order. If the file has none, this holds `default`, which sends everything to ALL. */
   readonly filters: readonly NotifierFilter[]
   readonly silences: readonly Silence[]
+  /** The hostnames that each label selector in a rule selects at present; see `withSelectedHosts`. */
+  readonly selectedHosts?: Readonly<Record<string, readonly string[]>>
 }
 
 export interface NotifierFilter {

@@ -1,6 +1,7 @@
 import type { z } from 'zod'
 import { configFileSchema, strictMappingSchema } from '../../config/yaml-validation.ts'
 import { FILTER_RULE_KEYS, type FilterRuleKey } from '../../model/events/notifications.ts'
+import { isLabelSelector, isNodePattern } from '../../text/net/node-selector.ts'
 import { validateRegex } from '../../text/parse/regex.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'
 import { integrationSchema } from '../channels/index.ts'
@@ -60,7 +61,8 @@ function ruleSchema(zod: typeof z) {
       .string(message)
       .max(1000, `\`${key}\` must be at most 1000 characters`)
       .superRefine((pattern, context) => {
-        const problem = validateRegex(pattern)
+        const isSelector = key === 'hostname' && isLabelSelector(pattern) && isNodePattern(pattern)
+        const problem = isSelector ? undefined : validateRegex(pattern)
         if (problem) context.addIssue({ code: 'custom', message: `\`${key}\` ${problem}` })
         else if (key === 'severity' && /^[a-z]+$/i.test(pattern) && !isSeverity(pattern)) {
           const message = `\`severity\` must be one of ${SEVERITIES.join(', ')}, or a regular expression`

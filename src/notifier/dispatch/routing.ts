@@ -19,6 +19,7 @@ export interface ReceiverRoute {
  * Returns the routes of an event, keyed by receiver name. Filters are evaluated in order, up to the first
  * match with `terminate_on_match` (the default). An event that matches no filter is dropped. Never throws.
  * Rule values are RE2 regular expressions that must match the whole value: `leaf-01` does not match leaf-011.
+ * A hostname can also be a label selector, which `withSelectedHosts` must have resolved.
  * Matching is case-sensitive, except for hostnames and after a leading `(?i)`. As in NetQ, a bare severity
  * name in any case means that severity or higher, while `(WARNING)` matches exactly.
  * `None` drops the event, an empty output sends to syslog only, and a list or `ALL` sends to those
@@ -40,7 +41,7 @@ export function routeEvent(
     )
   const routes = new Map<string, ReceiverRoute>()
   for (const filter of settings.filters) {
-    if (findMismatches(filter.rule, event).length > 0) continue
+    if (findMismatches(filter.rule, event, settings).length > 0) continue
     const isReplaced = prefersAlerts && isReplacedByAlert(event, filter)
     for (const name of listFilterReceivers(filter, settings)) {
       if (routes.has(name) || getUnmetSeverity(event, name, settings)) continue
@@ -64,9 +65,10 @@ function needsCoveredEvent({ recovers }: Event, name: string, { integrations }: 
 }
 
 /** Returns the name of the first silence that covers the event. */
-export function findSilence(event: Event, { silences }: NotifierSettings): string | undefined {
-  return silences.find(({ rule, until }) => event.time < until && findMismatches(rule, event).length === 0)
-    ?.name
+export function findSilence(event: Event, settings: NotifierSettings): string | undefined {
+  return settings.silences.find(
+    ({ rule, until }) => event.time < until && findMismatches(rule, event, settings).length === 0,
+  )?.name
 }
 
 /** The result of `routeEvent`, with a line-by-line explanation. */
@@ -106,7 +108,7 @@ function explainFilters(event: Event, settings: NotifierSettings, prefersAlerts:
       lines.push(`Filter ${filter.name}: skipped (matching stopped at ${terminatedBy})`)
       continue
     }
-    const [mismatch] = findMismatches(filter.rule, event)
+    const [mismatch] = findMismatches(filter.rule, event, settings)
     if (mismatch !== undefined) {
       lines.push(`Filter ${filter.name}: no match (${mismatch})`)
       continue
@@ -167,7 +169,7 @@ function getUnmetSeverity(event: Event, name: string, settings: NotifierSettings
 }
 
 /** Returns one reason for each key of the rule that does not match. */
-function findMismatches(rule: FilterRule, event: Event): string[] {
+function findMismatches(rule: FilterRule, event: Event, { selectedHosts }: NotifierSettings): string[] {
   return (Object.entries(rule) as [FilterRuleKey, string][]).flatMap(([key, expected]) => {
     const value = getRuleField(event, key)
     if (key === 'severity') {
@@ -177,6 +179,10 @@ function findMismatches(rule: FilterRule, event: Event): string[] {
         return isMet ? [] : [`severity ${value} is below ${expected}`]
       }
     }
+    if (key === 'hostname' && selectedHosts && Object.hasOwn(selectedHosts, expected))
+      return selectedHosts[expected]!.includes(value.toLowerCase())
+        ? []
+        : [`the labels of ${JSON.stringify(value)} do not match ${expected}`]
     // Hostnames are stored in lowercase, but filters written for the first build of 0.1.0 may use the
     // original case.
     const pattern = key === 'hostname' ? `(?i)${expected}` : expected

@@ -1,4 +1,5 @@
 import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
+import { listRuleSelectors } from '../dispatch/rule-selectors.ts'
 import type { MasterStoreOperations } from './notifier-store.ts'
 import { parseStoredSettings } from './settings-sync.ts'
 
@@ -24,7 +25,10 @@ export function guardSettingsProtocol(
 }
 
 async function findRequiredProtocol(text: string): Promise<number> {
-  const { integrations } = await parseStoredSettings(text)
+  const settings = await parseStoredSettings(text)
+  // An older master would take a label selector for a regular expression that matches no host.
+  if (listRuleSelectors(settings, Date.now()).length > 0) return PROTOCOL_VERSIONS.labels
+  const { integrations } = settings
   const sections = JSON.parse(text || '{}') as { 'netq-notifier'?: { proxy?: string } | null }
   const proxies = integrations.map((entry) => (entry.type === 'email' ? undefined : entry.proxy))
   const isNew =

@@ -4,6 +4,7 @@ import type { Measurement } from '../../model/thresholds/measurements.ts'
 import type { ThresholdRule } from '../../model/thresholds/rule.ts'
 import { compileScope, rankSpecificity, type ScopeMatcher } from '../../model/thresholds/scope.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
+import type { LabeledNode } from '../../text/net/node-selector.ts'
 
 /** An active rule, prepared for evaluation. */
 export interface CompiledRule extends ScopeMatcher {
@@ -20,13 +21,14 @@ export interface CompiledRule extends ScopeMatcher {
 export function compileRules(
   rules: readonly ThresholdRule[],
   integrations: readonly string[],
+  nodes: readonly LabeledNode[] = [],
 ): CompiledRule[] {
   return rules.flatMap((rule) => {
     const event = findThresholdEvent(rule.eventId)
     if (!event || !rule.isActive) return []
     const channels = rule.channels.filter((name) => integrations.includes(name))
     const id = `${rule.name}/${event.id}`
-    return { rule, event, id, specificity: rankSpecificity(rule), channels, ...compileScope(rule) }
+    return { rule, event, id, specificity: rankSpecificity(rule), channels, ...compileScope(rule, nodes) }
   })
 }
 

@@ -8,6 +8,7 @@ import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { isAgentSilent, isSampleFeed, MeasurementReader } from '../../store/read/measurement-reader.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { readIntegrationNames, readThresholdRules } from '../../store/settings/read.ts'
+import { createNodeMatcher, isLabelSelector } from '../../text/net/node-selector.ts'
 import { type CompiledRule, compileRules } from './conditions.ts'
 import { ThresholdEvaluator } from './evaluator.ts'
 
@@ -37,8 +38,8 @@ export class ThresholdPoller {
   }
 
   async poll(handle: StoreHandle, now: number, signal?: AbortSignal): Promise<void> {
-    await this.loadRules(handle)
     const agents = await new LocalStoreReader({ get: async () => handle }).agents()
+    await this.loadRules(handle, agents)
     this.evaluator.configure(this.rules, new Set(agents.map(({ hostname }) => hostname)))
     for (const [feed, state] of this.feeds) {
       const wanted = agents.filter(({ hostname }) => state.rules.some((rule) => rule.matchesHost(hostname)))
@@ -51,15 +52,18 @@ export class ThresholdPoller {
   }
 
   /** After a change, new readers yield the latest data again, so that the change applies at once. */
-  private async loadRules(handle: StoreHandle): Promise<void> {
+  private async loadRules(handle: StoreHandle, agents: readonly AgentRecord[]): Promise<void> {
     const [rules, integrations] = await Promise.all([
       readThresholdRules(handle),
       readIntegrationNames(handle),
     ])
-    const text = JSON.stringify([rules, integrations])
+    const selections = rules
+      .filter(({ hostname }) => isLabelSelector(hostname))
+      .map((rule) => agents.filter(createNodeMatcher(rule.hostname)).map(({ hostname }) => hostname))
+    const text = JSON.stringify([rules, integrations, selections])
     if (text === this.settingsText) return
     this.settingsText = text
-    this.rules = compileRules(rules, integrations)
+    this.rules = compileRules(rules, integrations, agents)
     this.feeds = new Map()
     for (const [feed, group] of Map.groupBy(this.rules, ({ event }) => event.feed))
       this.feeds.set(feed, { reader: new MeasurementReader(feed), rules: group, emptySince: new Map() })

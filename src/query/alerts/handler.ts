@@ -68,7 +68,7 @@ export const alertsHandler = defineQuery(
     const warnings = [...loaded.warnings]
     if (id !== undefined && !loaded.alerts.some((alert) => alert.id === id))
       warnings.push(queryWarnings.create('unknown-alert', { id: toPrintable(id).slice(0, 20) }))
-    else if (alerts.length === 0) warnings.push(...(await explainEmptyList(loaded, params.hostname)))
+    else if (alerts.length === 0) warnings.push(...(await explainEmptyList(loaded, params)))
     if (live && !live.areNotificationsOn && alerts.some(({ state }) => state !== 'resolved'))
       warnings.push(queryWarnings.create('alerts-not-sent'))
     if (args.json === true) {
@@ -122,8 +122,12 @@ function selectStates(args: QueryArguments, defaultsToAll: boolean): readonly Al
   return args.all === true || defaultsToAll ? ALERT_STATES : OPEN_STATES
 }
 
-function createHostAndSeverityFilter({ hostname, args }: QueryParams): (alert: Alert) => boolean {
-  const matchesHost = createHostFilter(hostname)
+function createHostAndSeverityFilter({
+  hostname,
+  selectedHosts,
+  args,
+}: QueryParams): (alert: Alert) => boolean {
+  const matchesHost = createHostFilter({ hostname, selectedHosts })
   const minimum = SEVERITIES.findIndex((severity) => args[severity.toLowerCase()] === true)
   return (alert) => SEVERITIES.indexOf(alert.severity) >= minimum && involvesHost(alert, matchesHost)
 }
@@ -150,9 +154,9 @@ function compareByUrgency(a: Alert, b: Alert): number {
 /** Returns the reasons, other than a healthy network, that no alert may have matched. */
 async function explainEmptyList(
   { store, live, alerts }: LoadedAlerts,
-  hostname: string | undefined,
+  { hostname, selectedHosts }: QueryParams,
 ): Promise<QueryWarning[]> {
-  const matchesHost = createHostFilter(hostname)
+  const matchesHost = createHostFilter({ hostname, selectedHosts })
   // A peer in an alert need not have an agent.
   const isHostKnown = alerts.some((alert) => involvesHost(alert, matchesHost))
   // One live agent settles it, and every open console asks every few seconds. In the history, the first name

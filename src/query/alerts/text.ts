@@ -3,6 +3,7 @@ import { checkNames } from '../../model/queries/check-specs.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatTable, toPrintable } from '../../text/format/table.ts'
+import { formatLabels } from '../../text/net/labels.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { toHeaders } from '../core/result-columns.ts'
 import { ALERTS_SCHEMA } from './json.ts'
@@ -39,6 +40,7 @@ export function formatSingleAlert(alert: Alert, at: number, isLive: boolean): st
     State: alert.notification?.silenced ? `${alert.state} (silenced)` : alert.state,
     Severity: alert.severity,
     Hostname: alert.hostname,
+    Labels: alert.labels && formatLabels(alert.labels),
     Started: formatTime(alert.since),
     Fired: formatTime(alert.firedAt),
     Resolved: formatTime(alert.resolvedAt),

@@ -81,13 +81,7 @@ function createAddressHistoryHandler(
     const scan = await scanHistory(tables, defaultToLastDay(params), sources, now, select, { isKeyWanted })
     const { items, isTruncated, range, warnings } = scan
     // Include the hosts that had the address throughout the range.
-    const initial = await readInitialRows(
-      range,
-      tables,
-      createHostFilter(params.hostname),
-      isKeyWanted,
-      select,
-    )
+    const initial = await readInitialRows(range, tables, createHostFilter(params), isKeyWanted, select)
     const timeline = buildAddressTimeline([
       ...initial.map((change) => ({ ...toSighting(change), time: range.from, isInitial: true as const })),
       ...items.toReversed().map(toSighting),

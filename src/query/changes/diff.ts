@@ -93,7 +93,7 @@ async function executeDiff(typed: QueryParams, { history }: QueryDataSources, no
   const range = parseTimeRange(params, now)!
   const before = history.openAt(range.from, now)
   const available = history.openRange(range, now)
-  const matchesHost = createHostFilter(params.hostname)
+  const matchesHost = createHostFilter(params)
   const hosts = available.hosts.filter(matchesHost).sort(naturalCompare)
   const tables = selectDiffTables(params.args)
   const counts = new Map<string, TableDiffCounts>()
@@ -180,7 +180,7 @@ function withDefaultEnd(params: QueryParams, history: HistoryAccess, now: number
   // The names of existing snapshots have been replaced with their times.
   if (!isSnapshotName(end) || params.hostname !== undefined) return params
   const { hosts } = history.openRange({ from: 0, to: now }, now)
-  return hosts.some(createHostFilter(end)) ? { ...untilNow, hostname: end } : params
+  return hosts.some(createHostFilter({ hostname: end })) ? { ...untilNow, hostname: end } : params
 }
 
 function selectDiffTables(args: QueryArguments): Table[] {

@@ -87,7 +87,7 @@ export async function scanHistory<T>(
   { serverTables = [], isKeyWanted, skipFirstMs }: ScanOptions = {},
 ): Promise<HistoryScanResult<T>> {
   const { range, warnings: rangeWarnings } = resolveChangeRange(params, tables, history, now)
-  const matchesHost = createHostFilter(params.hostname)
+  const matchesHost = createHostFilter(params)
   const servers = serverTables.length > 0 ? range.file.listServerNames() : []
   // Deduplicate, because a host can have the same name as a server.
   const hosts = [...new Set([...range.hosts, ...servers])].filter(matchesHost).sort(naturalCompare)
@@ -154,7 +154,7 @@ export function resolveChangeRange(
   const heading = isDefaultRange
     ? queryWarnings.create('changes-lately', { server: available.server })
     : queryWarnings.create('changes', toRangeMessageDetails(available))
-  const pruned = buildRetentionWarnings(available, tables, createHostFilter(params.hostname))
+  const pruned = buildRetentionWarnings(available, tables, createHostFilter(params))
   return { range: available, warnings: [heading, ...available.warnings, ...pruned] }
 }
 

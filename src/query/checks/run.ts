@@ -95,11 +95,11 @@ export async function runChecks(
     if (load) loaded.set(load, await load(tableData, sources, users))
   const snapshot = tableData.with({ loaded, ...(view && { servers: view }) })
   const { hostnames, unknownHosts } = selectHosts(agents, params)
-  const matches = createHostFilter(params.hostname)
+  const matches = createHostFilter(params)
   const nodes = [...hostnames, ...unknownHosts]
   const addresses = (view?.servers ?? []).map(({ server }) => server).filter(matches)
   const matchingAgents = agents.filter(({ hostname }) => matches(hostname))
-  const filters = checks.map(({ line }) => new SuppressionFilter(suppressed, toCheckName(line), at))
+  const filters = checks.map(({ line }) => new SuppressionFilter(suppressed, toCheckName(line), at, snapshot))
   const results = checks.map((check, i) => {
     const hosts = isServerCheck(check) ? addresses : [...nodes, ...listExtraNodes(check, params, snapshot)]
     return evaluateCheck(check, snapshot, hosts, selectors[i]!, filters[i]!.findSuppression)

@@ -1,10 +1,11 @@
+import { requireValidSelector } from '../../model/labels/selectors.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
-import { createHostMatcher } from '../../text/net/hostname.ts'
+import { bindNodeMatcher } from '../../text/net/node-selector.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
 import type { TestSelector } from '../../validation/engine/evaluate.ts'
 import type { CheckDefinition } from '../../validation/engine/types.ts'
@@ -34,10 +35,11 @@ export function selectTests({ tests }: CheckDefinition, { args }: QueryParams): 
 }
 
 /** Returns the selected hosts in natural order, and the listed names that match no agent. */
-export function selectHosts(agents: readonly AgentRecord[], { hostname, args }: QueryParams) {
-  const list = getStringArgument(args, 'hostnames')?.split(',') ?? []
-  const matchers = list.map(createHostMatcher)
-  const names = agents.map((agent) => agent.hostname).filter(createHostFilter(hostname))
+export function selectHosts(agents: readonly AgentRecord[], params: QueryParams) {
+  const list = getStringArgument(params.args, 'hostnames')?.split(',') ?? []
+  for (const pattern of list) requireValidSelector(pattern)
+  const matchers = list.map((pattern) => bindNodeMatcher(pattern, agents))
+  const names = agents.map((agent) => agent.hostname).filter(createHostFilter(params))
   const isListed = (name: string) => list.length === 0 || matchers.some((matches) => matches(name))
   return {
     hostnames: names.filter(isListed).sort(naturalCompare),

@@ -1,4 +1,5 @@
 import type { AuditEntry } from '../../model/events/audit.ts'
+import type { StoredLabels } from '../../model/labels/stored-labels.ts'
 import { type QueryWarning, queryWarnings, warningsToJson } from '../../model/messages/query-warnings.ts'
 import { isReplicaStale } from '../../model/protocol/heartbeat-timing.ts'
 import type { ClusterView, QueryRequest } from '../../model/protocol/local-api.ts'
@@ -26,6 +27,8 @@ export interface QueryHandler {
   readonly command?: { readonly line: QuerySpec; readonly records: ResultSchema; readonly isPaged?: true }
   /** True if exit status 1 means a negative result, so that errors must use a different status. */
   readonly hasVerdict?: true
+  /** True if the handler resolves a label selector itself, and so gets no `selectedHosts`. */
+  readonly resolvesSelector?: true
   /**
    * Runs the query against local data, reading only the rows of the selected hosts. Rejects with an API error
    * if the query is invalid, and with the reader's error if the store is unavailable.
@@ -35,12 +38,16 @@ export interface QueryHandler {
 }
 
 /** A query request without the query name. */
-export type QueryParams = Omit<QueryRequest, 'question'>
+export interface QueryParams extends Omit<QueryRequest, 'question'> {
+  /** The hosts that `hostname` selects, if it is a label selector. */
+  readonly selectedHosts?: ReadonlySet<string> | undefined
+}
 
 /** The data that handlers can read. The methods reject while their source is unavailable. */
 export interface QueryDataSources extends CheckSources {
   readonly statistics: StatsStore
   readonly samples: SampleAccess
+  storedLabels(): Promise<StoredLabels>
   snapshots(): Promise<readonly NamedSnapshot[]>
   /** The selected threshold rules with the data that they match. */
   thresholds(
@@ -89,8 +96,15 @@ export interface SerializedQueryResult extends ResultMetadata {
   readonly chunks?: AsyncIterable<string>
 }
 
-export const createHostFilter = (pattern: string | undefined) =>
-  pattern === undefined ? () => true : createHostMatcher(pattern)
+interface HostSelection extends Pick<QueryParams, 'selectedHosts'> {
+  readonly hostname?: string | undefined
+}
+
+/** Creates a matcher for the hosts that a query selects, by name, pattern or labels. */
+export function createHostFilter({ hostname, selectedHosts }: HostSelection): (hostname: string) => boolean {
+  if (selectedHosts) return (name) => selectedHosts.has(name)
+  return hostname === undefined ? () => true : createHostMatcher(hostname)
+}
 
 /** Warns if the hostname matches no agent or, given `health`, if no agent has ever reported. */
 export function buildUnknownHostWarnings(
@@ -121,11 +135,11 @@ export interface Freshness {
 }
 
 /** Reads the agents that the query selects, with the warnings about the replica and the host filter. */
-export async function readSelectedHosts(store: StoreReader, { hostname }: QueryParams, at: number) {
-  const [agents, health] = await Promise.all([store.agents(createHostFilter(hostname)), store.health()])
+export async function readSelectedHosts(store: StoreReader, params: QueryParams, at: number) {
+  const [agents, health] = await Promise.all([store.agents(createHostFilter(params)), store.health()])
   const hostWarnings = [
     ...buildReplicaWarnings(health, at),
-    ...buildUnknownHostWarnings(agents, hostname, health),
+    ...buildUnknownHostWarnings(agents, params.hostname, health),
   ]
   return { agents, health, hostWarnings }
 }

@@ -40,3 +40,5 @@ export const messageJsonSchema: JsonSchema = {
   type: 'object',
   properties: { code: stringSchema, facts: openObjectSchema, sentence: stringSchema },
 }
+/** The labels of a node, by key. */
+export const labelsSchema: JsonSchema = { type: 'object', additionalProperties: stringSchema }

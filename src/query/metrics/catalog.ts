@@ -6,7 +6,13 @@ import {
   openAlertMetrics,
   validationMetrics,
 } from './alert-metrics.ts'
-import { agentInfoMetrics, hostMetrics, stateMetrics, tableProblemMetrics } from './host-metrics.ts'
+import {
+  agentInfoMetrics,
+  hostLabelMetrics,
+  hostMetrics,
+  stateMetrics,
+  tableProblemMetrics,
+} from './host-metrics.ts'
 import type { Collector, MetricSet } from './metric-set.ts'
 import { sampleSources, sampleStatusMetrics } from './sample-metrics.ts'
 import { tableMetricSets } from './table-metrics.ts'
@@ -25,7 +31,7 @@ export function listNetworkMetrics(): NetworkMetric[] {
     )
   return [
     ...describe(undefined, stateMetrics, sampleStatusMetrics),
-    ...describe('hosts', hostMetrics, agentInfoMetrics, tableProblemMetrics),
+    ...describe('hosts', hostMetrics, agentInfoMetrics, hostLabelMetrics, tableProblemMetrics),
     ...tableMetricSets.flatMap((set) => describe(set.collector, set)),
     ...describe('checks', checkMetrics, validationMetrics),
     ...describe('alerts', alertingMetrics, alertCountMetrics, openAlertMetrics),

@@ -46,6 +46,14 @@ export const agentInfoMetrics: MetricSet<AgentRecord> = {
   metrics: [defineGauge('host_info', 'Always 1; the version label holds the version of the agent.', () => 1)],
 }
 
+/** One series per label, so that nodes cannot add label names to the metric. */
+export const hostLabelMetrics: MetricSet<Readonly<Record<'hostname' | 'key' | 'value', string>>> = {
+  labels: { hostname: ({ hostname }) => hostname, key: ({ key }) => key, value: ({ value }) => value },
+  metrics: [
+    defineGauge('host_label', 'Always 1, for each label of the host, such as its role or site.', () => 1),
+  ],
+}
+
 export interface TableProblem {
   readonly hostname: string
   readonly table: string

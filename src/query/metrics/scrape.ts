@@ -1,5 +1,7 @@
 import { ALERT_STATES, type AlertingStatus, MAX_ALERTING_STATUS_AGE_MS } from '../../model/alerts/alert.ts'
 import { SEVERITIES } from '../../model/events/notifications.ts'
+import { listAgentLabels } from '../../model/labels/node-labels.ts'
+import { requireSelectedHosts } from '../../model/labels/selectors.ts'
 import { isReplicaStale } from '../../model/protocol/heartbeat-timing.ts'
 import { isSampleStale, type SampleKind } from '../../model/protocol/samples.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
@@ -11,6 +13,7 @@ import { LocalStoreReader } from '../../store/read/reader.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { linkTable } from '../../tables/link/link.ts'
+import { isLabelSelector } from '../../text/net/node-selector.ts'
 import { getActiveQuota } from '../core/agent-warnings.ts'
 import { createHostFilter } from '../core/handler.ts'
 import {
@@ -21,7 +24,13 @@ import {
   validationMetrics,
 } from './alert-metrics.ts'
 import { Exposition } from './exposition.ts'
-import { agentInfoMetrics, hostMetrics, stateMetrics, tableProblemMetrics } from './host-metrics.ts'
+import {
+  agentInfoMetrics,
+  hostLabelMetrics,
+  hostMetrics,
+  stateMetrics,
+  tableProblemMetrics,
+} from './host-metrics.ts'
 import type { Collector } from './metric-set.ts'
 import { type SampleSource, sampleSources, sampleStatusMetrics } from './sample-metrics.ts'
 import { tableMetricSets } from './table-metrics.ts'
@@ -33,7 +42,7 @@ const HOSTS_PER_SAMPLE_READ = 100
 
 export interface ScrapeRequest {
   readonly collectors: readonly Collector[]
-  /** A hostname or glob. It does not apply to checks and alerts, which span hosts. */
+  /** A hostname, glob or label selector. It does not apply to checks and alerts, which span hosts. */
   readonly hostname?: string
   /** True if a replica should report only the freshness of its state. */
   readonly isMasterOnly: boolean
@@ -74,7 +83,12 @@ class NetworkScrape {
 
   async collect(): Promise<void> {
     const { store, request, health, now } = this.context
-    const agents = await store.agents(createHostFilter(request.hostname))
+    const { hostname } = request
+    // A selector that selects nothing fails the scrape. An empty one would silence every alerting rule.
+    const selectedHosts = isLabelSelector(hostname)
+      ? requireSelectedHosts(hostname!, await store.agents())
+      : undefined
+    const agents = await store.agents(createHostFilter({ hostname, selectedHosts }))
     const current = agents.filter(
       (agent) => evaluateLiveness(agent, health, now).status === 'Fresh' && !getActiveQuota(agent, now),
     )
@@ -168,6 +182,7 @@ class NetworkScrape {
       agents.map((agent) => ({ agent, isStale: !current.has(agent) })),
     )
     exposition.add(agentInfoMetrics, agents)
+    exposition.add(hostLabelMetrics, agents.flatMap(listAgentLabels))
     for (const { hostname, info } of current) {
       const unreadable = new Set(Object.keys(info.unreadable ?? {}))
       const omitted = new Map(this.malformedRows.get(hostname))

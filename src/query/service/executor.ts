@@ -21,6 +21,7 @@ import {
 } from '../../store/client/local-connection.ts'
 import { readAuditLog } from '../../store/read/audit-log.ts'
 import type { KeyIndex } from '../../store/read/key-index.ts'
+import { readStoredLabels } from '../../store/read/labels.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { createSampleAccess } from '../../store/read/sample-access.ts'
 import { readThresholdOverview } from '../../store/read/threshold-coverage.ts'
@@ -122,6 +123,7 @@ export class QueryExecutor {
       snapshots: () => this.read((handle) => readNamedRecords(handle, snapshotSetting)),
       audit: (from, isWanted) => this.read((handle) => readAuditLog(handle, from, isWanted)),
       thresholds: (...selection) => this.read((handle) => readThresholdOverview(handle, ...selection)),
+      storedLabels: async () => (await this.read(readStoredLabels)).stored,
       blueprint: () => this.read(readBlueprint),
       intent: () => this.read(readIntent),
       customChecks: () => this.read(readCustomChecks),

@@ -20,6 +20,7 @@ import {
   type QueryHandler,
   type SerializedQueryResult,
 } from '../core/handler.ts'
+import { resolveSelector } from '../core/label-selection.ts'
 import { domHandler } from '../samples/dom.ts'
 import { domSeriesHandler } from '../samples/dom-series.ts'
 import { ethtoolStatsHandler } from '../samples/ethtool-stats.ts'
@@ -31,6 +32,7 @@ import { auditLogHandler } from '../show/audit.ts'
 import { completionHandler } from '../show/completion.ts'
 import { interfaceRatesHandler } from '../show/interface-rates.ts'
 import { interfaceStatsHandler } from '../show/interface-stats.ts'
+import { labelsHandler } from '../show/labels.ts'
 import { notificationLogHandler } from '../show/notifications.ts'
 import { resolveAddressHandler } from '../show/resolve-addresses.ts'
 import { historyStorageHandler, retentionHandler } from '../show/retention.ts'
@@ -45,6 +47,7 @@ import { traceHandler } from '../trace/handler.ts'
 /** Handlers for queries that are not tied to one table. The type requires one for every spec. */
 const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler>> = {
   agents: agentsHandler,
+  labels: labelsHandler,
   alerts: alertsHandler,
   topology: topologyHandler,
   baseline: baselineHandler,
@@ -96,7 +99,8 @@ export async function executeQuery(
   const handler = queryHandlers.get(request.question)
   if (!handler)
     throw new ApiError(apiErrors.create('unknown-question', { question: toPrintable(request.question) }))
-  const result = await handler.execute(request, sources, at)
+  const selectedHosts = handler.resolvesSelector ? undefined : await resolveSelector(request, sources, at)
+  const result = await handler.execute({ ...request, selectedHosts }, sources, at)
   if ('chunks' in result) return { body: '', ...result }
   if ('text' in result) {
     const { text, ...metadata } = result

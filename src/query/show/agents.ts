@@ -24,6 +24,7 @@ import {
 import { createHostFilter, defineQuery, readSelectedHosts, renderResultTable } from '../core/handler.ts'
 import {
   createEnumSchema,
+  labelsSchema,
   nullableNumberSchema,
   nullableTimestampSchema,
   numberSchema,
@@ -72,6 +73,7 @@ const AGENTS_SCHEMA = {
     unreadable: { type: ['array', 'null'], items: unreadableTableSchema },
     asking: pendingAgentJsonSchema,
     limit: quotaViolationJsonSchema,
+    labels: labelsSchema,
     lastChanged: nullableTimestampSchema,
   },
 }
@@ -85,7 +87,7 @@ export const agentsHandler = defineQuery(
   AGENTS_SCHEMA,
   async (params, { store }, at) => {
     const { agents, health, hostWarnings } = await readSelectedHosts(store, params, at)
-    const pendingAgents = await store.asking(createHostFilter(params.hostname))
+    const pendingAgents = await store.asking(createHostFilter(params))
     agents.sort((a, b) => naturalCompare(a.hostname, b.hostname))
     const warnings = [
       ...hostWarnings,
@@ -156,6 +158,7 @@ function toAgentJson(
     // Another agent that claims this hostname. The claim expires after ten minutes without a retry.
     asking: pending && now - pending.asked < PENDING_AGENT_TTL_MS ? toPendingAgentJson(pending) : null,
     limit: toQuotaViolationJson(agent, now),
+    labels: agent.labels ?? {},
     lastChanged: toSeconds(agent.seen),
   }
 }

@@ -63,7 +63,7 @@ export const auditLogHandler = defineQuery(
     const range = parseTimeRange(params, now)
     // Without an end, so that the entries of a server whose clock is ahead are shown too.
     const { from, to } = range ?? { from: now - DEFAULT_RANGE_MS, to: Number.POSITIVE_INFINITY }
-    const matchesServer = createHostFilter(params.hostname)
+    const matchesServer = createHostFilter(params)
     const { account } = params.args
     const isWanted = ({ time, server, user }: AuditEntry) =>
       time <= to && matchesServer(server) && (typeof account !== 'string' || user === account)

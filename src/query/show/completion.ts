@@ -4,8 +4,12 @@ import { findTableQuery } from '../../tables/index.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { createHostMatcher } from '../../text/net/hostname.ts'
-import type { QueryDataSources, QueryHandler, QueryParams } from '../core/handler.ts'
+import {
+  createHostFilter,
+  type QueryDataSources,
+  type QueryHandler,
+  type QueryParams,
+} from '../core/handler.ts'
 import { completeSql } from '../sql/completion.ts'
 import { sqlViews } from '../sql/views.ts'
 
@@ -23,7 +27,7 @@ export const completionHandler: QueryHandler = {
 
 /** Returns the shell completions in natural order. */
 async function listCompletions(
-  { args, hostname }: QueryParams,
+  { args, hostname, selectedHosts }: QueryParams,
   { store: reader, snapshots }: QueryDataSources,
 ): Promise<string[]> {
   const [prefix = '', argument] = [getStringArgument(args, 'prefix'), getStringArgument(args, 'argument')]
@@ -46,7 +50,7 @@ async function listCompletions(
     (queryName === builtinQueries['mac-history'].name ? macTable : linkTable)
   const target = findArgumentField(table, argument)
   if (!target) return []
-  const hosts = await reader.agents(hostname === undefined ? undefined : createHostMatcher(hostname))
+  const hosts = await reader.agents(createHostFilter({ hostname, selectedHosts }))
   const hostnames = hosts.slice(0, MAX_SAMPLED_HOSTS).map((agent) => agent.hostname)
   // An interface or VRF exists even if this table has no rows for it.
   const extraTables = ['interface', 'vrf'].includes(target.field) && table !== linkTable ? [linkTable] : []

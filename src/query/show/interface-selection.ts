@@ -17,12 +17,15 @@ import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
 
 /** Reads the statistics of the interfaces that a query selects, in order and with their warnings. */
 export async function readSelectedInterfaces<T extends InterfaceKey>(
-  { hostname, args }: QueryParams,
+  { hostname, selectedHosts, args }: QueryParams,
   { store, statistics }: QueryDataSources,
   now: number,
   read: (filter: InterfaceFilter) => Promise<T[]>,
 ): Promise<{ items: T[]; warnings: QueryWarning[] }> {
-  const [agents, health] = await Promise.all([store.agents(createHostFilter(hostname)), store.health()])
+  const [agents, health] = await Promise.all([
+    store.agents(createHostFilter({ hostname, selectedHosts })),
+    store.health(),
+  ])
   const streamEnd = await store.statsEnd()
   const hostnames = agents.map((agent) => agent.hostname)
   const filter = {

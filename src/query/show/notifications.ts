@@ -49,7 +49,7 @@ export const notificationLogHandler = defineQuery(
   NOTIFICATIONS_SCHEMA,
   async (params, { store }, at) => {
     const [records, health] = await Promise.all([store.notifications(), store.health()])
-    const matchesHost = createHostFilter(params.hostname)
+    const matchesHost = createHostFilter(params)
     const matching = records.filter(({ event }) => matchesHost(event.hostname))
     const resultTable = {
       name: 'notifications',

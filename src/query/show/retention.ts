@@ -96,7 +96,7 @@ export const historyStorageHandler = defineQuery(
   async (params, { history }, now) => {
     const { begin, retentionDays, bytes, maxBytes, file } = history.readUsage(now)
     const since = new Map(file.metadata.readHostCutoffs().map((entry) => [entry.host, entry.since]))
-    const matchesHost = createHostFilter(params.hostname)
+    const matchesHost = createHostFilter(params)
     const hosts = [...readHostSizes(file)]
       .filter(([host]) => host !== '' && matchesHost(host))
       .map(([hostname, size]) => ({

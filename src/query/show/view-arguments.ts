@@ -73,10 +73,12 @@ async function hasObject(
   { table, spec }: Target,
   argument: string,
   word: string,
-  { hostname }: QueryParams,
+  { hostname, selectedHosts }: QueryParams,
   store: StoreReader,
 ): Promise<boolean> {
-  const hostnames = (await store.agents(createHostFilter(hostname))).map((agent) => agent.hostname)
+  const hostnames = (await store.agents(createHostFilter({ hostname, selectedHosts }))).map(
+    (agent) => agent.hostname,
+  )
   const field = findArgumentField(table, argument)?.field
   // An interface or VRF exists even if this table has no rows for it.
   if (field === 'interface' || field === 'vrf') {

@@ -1,6 +1,7 @@
 import { forEachTransition } from '../../history/read/change-scan.ts'
 import { parseTransition } from '../../history/read/parsed-change.ts'
 import { type Alert, involvesHost } from '../../model/alerts/alert.ts'
+import { listAgentLabels } from '../../model/labels/node-labels.ts'
 import type { QueryWarning } from '../../model/messages/query-warnings.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
@@ -29,6 +30,7 @@ import {
   ALERTS_VIEW,
   BEFORE_SUFFIX,
   INTERFACE_STATS_VIEW,
+  LABELS_VIEW,
   type SqlView,
   sqlViews,
 } from './views.ts'
@@ -78,12 +80,13 @@ export class SqlViewLoader {
       sendRows(name, projectRecords(records, reads[name]!))
     const toRow = (agent: AgentRecord) => toAgentRow(agent, health, this.at)
     if (needed.includes(AGENTS_VIEW)) await sendRecords(AGENTS_VIEW, agents.map(toRow))
+    if (needed.includes(LABELS_VIEW)) await sendRecords(LABELS_VIEW, agents.flatMap(listAgentLabels))
     if (needed.includes(INTERFACE_STATS_VIEW))
       await sendRecords(INTERFACE_STATS_VIEW, await this.loadStatistics(sql, hostnames))
     const alertingWarnings: QueryWarning[] = []
     if (needed.includes(ALERTS_VIEW)) {
       const overview = await store.alerts()
-      const matchesHost = createHostFilter(this.params.hostname)
+      const matchesHost = createHostFilter(this.params)
       const alerts = overview.alerts.filter((alert) => involvesHost(alert, matchesHost))
       await sendRecords(ALERTS_VIEW, alerts.map(toAlertRow))
       alertingWarnings.push(...buildAlertingWarnings(overview, this.at))
@@ -130,7 +133,7 @@ export class SqlViewLoader {
     const health = await range.store.health()
     this.rangeWarnings.push(...warnings)
     if (this.params.args.around !== true) this.rangeWarnings.push(...buildStalenessWarnings(health, range.to))
-    this.changeHosts = range.hosts.filter(createHostFilter(this.params.hostname))
+    this.changeHosts = range.hosts.filter(createHostFilter(this.params))
     for (const view of views) {
       const { name, table } = view
       const { isHostWanted, isKeyWanted } = selectRows(view)

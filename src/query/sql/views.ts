@@ -71,6 +71,13 @@ export const AGENTS_VIEW: SqlView = {
   description: 'Agents and their heartbeat status',
 }
 
+export const LABELS_VIEW: SqlView = {
+  name: 'labels',
+  fields: { hostname: 'text', key: 'text', value: 'text' },
+  keys: ['hostname', 'key'],
+  description: 'Labels of the nodes',
+}
+
 export const INTERFACE_STATS_VIEW: SqlView = {
   name: 'interface_stats',
   fields: {
@@ -109,6 +116,7 @@ export const sqlViews: readonly SqlView[] = [
   ...tables.flatMap((table) => [createStateView(table), createChangeView(table)]),
   INTERFACE_STATS_VIEW,
   ALERTS_VIEW,
+  LABELS_VIEW,
 ]
 
 export const sqlFieldsByView = Object.fromEntries(sqlViews.map(({ name, fields }) => [name, fields]))

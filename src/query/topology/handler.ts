@@ -35,9 +35,10 @@ function getCache(key: object | undefined): TopologyCache {
 export const topologyHandler = defineQuery(
   builtinQueries.topology,
   TOPOLOGY_SCHEMA,
-  async ({ hostname, args }, sources, at) => {
+  async ({ hostname, selectedHosts, args }, sources, at) => {
     const snapshot = await getCache(sources.cacheKey).read(sources, at, args.around === true)
-    const selected = hostname === undefined ? snapshot : selectHosts(snapshot, createHostFilter(hostname))
+    const selected =
+      hostname === undefined ? snapshot : selectHosts(snapshot, createHostFilter({ hostname, selectedHosts }))
     const { nodes, links, lossyPaths } = selected
     const isSummary = args.summary === true
     const toAge = (time: number) => Math.max(0, at - time) / 1000

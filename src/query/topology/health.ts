@@ -21,7 +21,7 @@ import {
   toPortKey,
 } from './graph.ts'
 import type { PortCounterRates, TopologyState, Traffic } from './inputs.ts'
-import { inferTiers, isManagementPort } from './tiers.ts'
+import { findTierOfRole, inferTiers, isManagementPort } from './tiers.ts'
 
 const HIGH_UTILIZATION_PERCENT = 90
 /** Linux counts frames of unknown protocols as drops, so a healthy port has a few. */
@@ -74,10 +74,12 @@ export function assessTopology(
       const { name: hostname, agentStatus = null } = node
       const problems = selectProblems([...placer.list(hostname), ...listSessionFindings(node, placer)])
       const probes = lossByHost.get(hostname)
+      const labels = state.labels.get(hostname)
       return {
         hostname,
         agentStatus,
-        tier: tiers.get(hostname) ?? null,
+        tier: findTierOfRole(labels?.role) ?? tiers.get(hostname) ?? null,
+        ...(labels && { labels }),
         level: toLevel(node, problems),
         utilization: findBusiest(current.get(hostname)?.values() ?? [])?.utilization ?? null,
         lossPercent: probes ? getLossPercent(findWorstProbe(probes)) : null,

@@ -16,6 +16,7 @@ import { lldpTable } from '../../tables/link/lldp.ts'
 import { bgpTable } from '../../tables/routing/bgp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
+import type { Labels } from '../../text/net/labels.ts'
 import { cablingTopologyCheck } from '../../validation/checks/topology.ts'
 import { buildAlertingWarnings } from '../alerts/warnings.ts'
 import { buildRetentionWarnings, CHANGE_SCAN_TIMEOUT_MS } from '../changes/history-range-scan.ts'
@@ -42,6 +43,8 @@ const WANTED_TEXTS: Readonly<Record<string, RegExp>> = {
 
 /** The network's state at one time. */
 export interface TopologyState extends Pick<TopologyRows, 'agents' | 'lldp' | 'down' | 'bgp'> {
+  /** By hostname. */
+  readonly labels: ReadonlyMap<string, Labels | undefined>
   readonly bonds: readonly FlatRow[]
   /** The current probes that lose packets. */
   readonly lossyProbes: readonly StoredRow[]
@@ -91,6 +94,7 @@ export async function readTopologyState(
   const unreadable = listUnreadableTables(agents).filter(({ table }) => titles.has(table))
   const alertingWarnings = buildEvaluationWarnings(alerts, at)
   return {
+    labels: new Map(agents.map(({ hostname, labels }) => [hostname, labels])),
     agents: agents.map((agent) => ({
       hostname: agent.hostname,
       status: evaluateLiveness(agent, health, at).status,

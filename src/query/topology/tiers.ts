@@ -8,6 +8,21 @@ const MANAGEMENT_PORT = /^(eth0|mgmt\d*|ma\d|me0|fxp0|Management\d.*)$/
 export const isManagementPort = (port: string): boolean => MANAGEMENT_PORT.test(port)
 const LEAF_NAME = /leaf|(^|[^a-z])tor([^a-z]|$)/
 
+/** By tier. NetBox's roles are slugs such as `tor-switch`. */
+const ROLE_PATTERNS = [
+  /^(server|host)s?$/,
+  /^((border[-_]?)?(leafs?|leaves)|border|exit|tor)$/,
+  /^spines?$/,
+  /^super[-_]?spines?$/,
+]
+
+/** Returns the tier that a `role` label names, if it is a common one. */
+export function findTierOfRole(role: string | undefined): number | undefined {
+  const name = role?.toLowerCase().replace(/[-_]switch$/, '') ?? ''
+  const tier = ROLE_PATTERNS.findIndex((pattern) => pattern.test(name))
+  return tier < 0 ? undefined : tier
+}
+
 /**
  * Infers each node's tier from its distance to the servers: servers are 0, leaves 1, spines 2, and so on.
  * Unconnected nodes and management switches have no tier.

@@ -50,7 +50,7 @@ export const traceHandler: QueryHandler = {
   async execute(params, { store, samples }, at) {
     const [agents, health] = await Promise.all([store.agents(), store.health()])
     const loader = new SnapshotLoader(await CheckSnapshot.load([], store, agents, health, at), store)
-    const matches = createHostFilter(params.hostname)
+    const matches = createHostFilter(params)
     const filterByHost = (result: TraceResult): TraceResult => ({
       ...result,
       paths: result.paths.filter(({ hops }) => hops.some(({ hostname }) => matches(hostname))),

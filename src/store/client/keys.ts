@@ -51,6 +51,7 @@ export function buildStoreKeys(prefix: string) {
     namedSetting: ({ key }: { readonly key: string }) => `${prefix}c:${key}`,
     checks: `${prefix}c:checks`,
     intent: `${prefix}c:intent`,
+    labels: `${prefix}c:labels`,
     probes: `${prefix}c:probes`,
     limits: `${prefix}c:limits`,
     totals: `${prefix}d:totals`,

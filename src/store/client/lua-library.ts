@@ -13,6 +13,7 @@ import batchParse from '../lua/batch-parse.lua'
 import cluster from '../lua/cluster.lua'
 import decommission from '../lua/decommission.lua'
 import enrollment from '../lua/enrollment.lua'
+import labels from '../lua/labels.lua'
 import limits from '../lua/limits.lua'
 import migrateHostnames from '../lua/migrate-hostnames.lua'
 import notifier from '../lua/notifier.lua'
@@ -31,7 +32,7 @@ const toBlock = (source: string) => `do\n${source}\nend`
 const LUA_MODULES = [
   ...[prelude, admission, limits, agents, samples, batchParse, tableState],
   ...[toBlock(batch), toBlock(cluster), migrateHostnames, audit, toBlock(restore), notifier],
-  ...[alerts, baseline, settings, decommission, enrollment, probes].map(toBlock),
+  ...[alerts, baseline, settings, labels, decommission, enrollment, probes].map(toBlock),
 ]
 
 /** Builds the source of the Redis function library for a cluster's key prefix. */

@@ -84,6 +84,7 @@
 | CONTROL checks           | HASH   | blueprint             | the expected cabling
 |                          |        | own <ip>              | that server's custom checks
 | CONTROL intent           | HASH   | rules                 | the declared intent (model/settings/intent.ts)
+| CONTROL labels           | HASH   | revision text         | the nodes' labels (model/labels/stored-labels.ts)
 | CONTROL probes           | HASH   | <host>                | its assignment (model/protocol/probe-assignment.ts)
 | CONTROL enrolment        | HASH   | choice                | the enrollment mode: open (default), token or approve
 | CONTROL enrolment-tokens | HASH   | <SHA-1 of a token>    | an enrollment token's metadata, as JSON

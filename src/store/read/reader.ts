@@ -1,4 +1,5 @@
 import type { DeliveryRecord } from '../../model/events/notifications.ts'
+import { listLabelSources, mergeLabels, parseReportedLabels } from '../../model/labels/stored-labels.ts'
 import { parseQuotaReason } from '../../model/messages/quota-reasons.ts'
 import { BASELINE_REVISION_KEY, type BaselineRows } from '../../model/protocol/baseline.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
@@ -25,6 +26,7 @@ import { readValidationResults } from '../settings/read.ts'
 import { readAlertingStatus, readAlertNotifications, readAlerts } from './alerts.ts'
 import { scanWithIndex } from './indexed-scan.ts'
 import type { KeyIndex } from './key-index.ts'
+import { assignLabelsCached, readStoredLabels } from './labels.ts'
 import { BoundedRowBuffer } from './row-buffer.ts'
 import { createRowParsers } from './row-cache.ts'
 import { toRowPages } from './row-pages.ts'
@@ -51,12 +53,19 @@ export class LocalStoreReader implements StoreReader {
   }
 
   async agents(matches: (hostname: string) => boolean = () => true): Promise<AgentRecord[]> {
-    const { redis, keys } = await this.getHandle()
-    const hosts = (await redis.smembers(keys.hosts)).filter(matches).sort()
+    const handle = await this.getHandle()
+    const { redis, keys } = handle
+    const [all, storedLabels] = await Promise.all([redis.smembers(keys.hosts), readStoredLabels(handle)])
+    const assignment = assignLabelsCached(storedLabels, all)
+    const hosts = all.filter(matches).sort()
     const records = await runPipelined<string, Record<string, string>>(redis, hosts, (pipeline, host) =>
       pipeline.hgetall(keys.agent(host)),
     )
-    return hosts.map((host, i) => parseAgentRecord(host, records[i]!))
+    return hosts.map((host, i) => {
+      const agent = parseAgentRecord(host, records[i]!)
+      const labels = mergeLabels(listLabelSources(assignment, host, agent.info.labels))
+      return labels ? { ...agent, labels } : agent
+    })
   }
 
   async asking(matches: (hostname: string) => boolean = () => true): Promise<PendingAgent[]> {
@@ -190,6 +199,7 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
   const unreadable = parseUnreadableTables(reported.unreadable)
   const leftOut = Object.entries(reported.leftOut ?? {}).filter(([, rows]) => Number.isSafeInteger(rows))
   const { unacknowledgedBatches } = reported
+  const labels = parseReportedLabels(reported.labels)
   const info: AgentReportedInfo = {
     version: typeof reported.version === 'string' ? reported.version : '',
     ...(hash.info === undefined
@@ -205,6 +215,7 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
     ...(unreadable === undefined ? {} : { unreadable }),
     ...(leftOut.length === 0 ? {} : { leftOut: Object.fromEntries(leftOut) as Record<string, number> }),
     ...(number('configWarnings') > 0 ? { configWarnings: number('configWarnings') } : {}),
+    ...(labels && { labels }),
     ...(typeof reported.stats === 'boolean' ? { stats: reported.stats } : {}),
     ...(typeof reported.ntpSync === 'boolean' ? { ntpSync: reported.ntpSync } : {}),
   }

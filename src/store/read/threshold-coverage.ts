@@ -51,7 +51,7 @@ async function readCoverage(
   now: number,
 ): Promise<RuleCoverage[]> {
   const entries = rules.map((rule) => {
-    const scope = compileScope(rule)
+    const scope = compileScope(rule, agents)
     const hosts = agents.map(({ hostname }) => hostname).filter(scope.matchesHost)
     const counts = { reportingHosts: new Set<string>(), objects: 0, objectsInScope: 0, matches: 0 }
     return { scope, coverage: { rule, event: findThresholdEvent(rule.eventId), hosts, ...counts } }

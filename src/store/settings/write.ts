@@ -78,6 +78,13 @@ const writers: Writers<Exclude<SettingKind, ScalarSettingName> | 'enrollment'> =
       return { outcome: await call('netq_token', 'enrolment-tokens', edit.do, ...args), changed }
     },
   },
+  labels: {
+    noun: () => 'labels',
+    showPrefix: 'netq show',
+    write: async (call, edit) => ({
+      outcome: await call('netq_labels', edit.previous, edit.revision, edit.text),
+    }),
+  },
   limit: {
     noun: () => 'limits',
     write: (call, edit) => call('netq_limit', toLimitHashField(edit), edit.amount ?? '').then(() => ({})),

@@ -8,6 +8,9 @@ export function normalizeHostname(name: string): string {
   return name.slice(0, end).toLowerCase()
 }
 
+/** Returns true if an agent can have this name. The store applies the same rule (lua/prelude.lua). */
+export const isValidHostname = (name: string): boolean => /^[a-z\d][\w.-]{0,252}$/i.test(name)
+
 /** Creates a case-insensitive matcher for a hostname or glob. */
 export function createHostMatcher(pattern: string): (hostname: string) => boolean {
   const matches = compileGlob(normalizeHostname(pattern))

@@ -1,6 +1,6 @@
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import { type CheckSuppression, compileFailureMatcher } from '../../model/settings/check-suppression.ts'
-import { createHostMatcher } from '../../text/net/hostname.ts'
+import { compileHostMatcher, type LabelLookup } from '../../text/net/node-selector.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
 import type { CheckFinding, CheckResult, SuppressionLookup } from './evaluate.ts'
 import { toLegacyReason } from './legacy-reasons.ts'
@@ -11,13 +11,15 @@ export const isSuppressionActive = ({ created, until }: CheckSuppression, at: nu
 /** Applies the active suppressions to the failures of one check, and reports what they matched. */
 export class SuppressionFilter {
   private readonly rules: readonly (CheckSuppression & { readonly matches: FailureMatcher })[]
+  private readonly nodes: LabelLookup
   private readonly counts = new Map<string, { suppressed: number; changed: number }>()
 
   /** @param at ms since the epoch */
-  constructor(suppressions: readonly CheckSuppression[], check: string, at: number) {
+  constructor(suppressions: readonly CheckSuppression[], check: string, at: number, nodes: LabelLookup) {
+    this.nodes = nodes
     this.rules = suppressions
       .filter((rule) => rule.check === check && isSuppressionActive(rule, at))
-      .map((rule) => ({ ...rule, matches: compileMatcher(rule) }))
+      .map((rule) => ({ ...rule, matches: compileMatcher(rule, nodes) }))
   }
 
   readonly findSuppression: SuppressionLookup = (failure, test) => {
@@ -41,7 +43,7 @@ export class SuppressionFilter {
   buildWarnings(result: CheckResult | undefined): QueryWarning[] {
     const isUndecided = ({ hostname = '*', tests }: CheckSuppression) =>
       result === undefined ||
-      result.unknownByTest.some((finding) => createHostMatcher(hostname)(finding.hostname)) ||
+      result.unknownByTest.some((finding) => compileHostMatcher(hostname, this.nodes)(finding.hostname)) ||
       result.tests.some(({ number, verdict }) => verdict === 'skipped' && coversTest(tests, number))
     const ended = this.rules.filter(
       (rule) => rule.until === undefined && !this.counts.has(rule.name) && !isUndecided(rule),
@@ -59,8 +61,11 @@ const coversTest = (tests: string | undefined, test: number) =>
 
 type FailureMatcher = (failure: CheckFinding, test: number) => boolean
 
-function compileMatcher({ check, tests, hostname, about }: CheckSuppression): FailureMatcher {
-  const matchesHost = hostname === undefined ? () => true : createHostMatcher(hostname)
+function compileMatcher(
+  { check, tests, hostname, about }: CheckSuppression,
+  nodes: LabelLookup,
+): FailureMatcher {
+  const matchesHost = hostname === undefined ? () => true : compileHostMatcher(hostname, nodes)
   const matchesSubject = about === undefined ? () => true : compileFailureMatcher(about)
   // The reasons of custom checks are the operator's own words, which no release has reworded.
   const hasLegacyWording = check !== 'own'

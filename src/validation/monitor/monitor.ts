@@ -299,7 +299,7 @@ export class CheckMonitor {
     const snapshot = await this.addTestData(test, model, small, sources)
     const number = check.tests.indexOf(test)
     const extraNodes = new Set(check.listExtraNodes?.((node) => snapshot.resolveHost(node) !== undefined))
-    const { findSuppression } = new SuppressionFilter(this.context!.suppressions, name, snapshot.at)
+    const { findSuppression } = new SuppressionFilter(this.context!.suppressions, name, snapshot.at, snapshot)
     const hostnames = [...snapshot.hostnames, ...extraNodes]
     const result = evaluateCheck(check, snapshot, hostnames, (other) => other === number, findSuppression)
     const { report, findings } = buildTestReport(name, test.name, result, snapshot, this.peers)

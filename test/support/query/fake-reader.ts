@@ -1,3 +1,4 @@
+import { NO_STORED_LABELS } from '../../../src/model/labels/stored-labels.ts'
 import { serverStatuses } from '../../../src/model/messages/server-status.ts'
 import type { BaselineRows } from '../../../src/model/protocol/baseline.ts'
 import type { ClusterView, QueryRequest } from '../../../src/model/protocol/local-api.ts'
@@ -230,6 +231,7 @@ export async function show(
       blueprint: async () => undefined,
       intent: async () => [],
       customChecks: async () => [],
+      storedLabels: async () => NO_STORED_LABELS,
       statistics: new InfluxStore({ socket: '/nowhere', passwordFile: '/nowhere' }),
       samples: createFakeSamples(buildHealthySamples(at)),
       ...overrides,

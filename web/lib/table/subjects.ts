@@ -2,7 +2,16 @@ import { humanizeField } from './labels.ts'
 
 /** The queries of the Network page, in the order of its list. A test requires an entry for each one. */
 const QUERIES_BY_SUBJECT: Readonly<Record<string, readonly string[]>> = {
-  Nodes: ['agents', 'services', 'resource-util', 'resource-series', 'sensors', 'ntp', 'running-config'],
+  Nodes: [
+    'agents',
+    'labels',
+    'services',
+    'resource-util',
+    'resource-series',
+    'sensors',
+    'ntp',
+    'running-config',
+  ],
   Interfaces: [
     ...['interfaces', 'interfaces-type', 'interfaces-physical', 'lldp', 'topology', 'dom', 'dom-series'],
     ...['interface-utilization', 'interface-stats', 'interface-rates', 'ethtool-stats'],

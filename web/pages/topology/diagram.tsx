@@ -1,4 +1,5 @@
 import { useMemo, useRef, useState } from 'preact/hooks'
+import { formatLabels } from '../../../src/text/net/labels.ts'
 import { PageLink, StatusIcon } from '../../components/common.tsx'
 import { buildUrl } from '../../lib/router.ts'
 import { useElementWidth } from '../../lib/use-width.ts'
@@ -10,8 +11,8 @@ import { ZoomFrame } from './zoom-frame.tsx'
 
 /** More nodes would be unreadable and slow to render. */
 export const MAX_DRAWN_NODES = 1500
-/** Room for an arc between two nodes of the top row, and for the icons on the corners of nodes. */
-const MARGIN_PX = { top: 44, bottom: 16 }
+/** Room for an arc between two nodes of the top row, for the icons on nodes, and for the names of racks. */
+const MARGIN_PX = { top: 44, bottom: 24 }
 
 /** @param find the search, whose change resets the zoom */
 export function Diagram({ nodes, bundles, found, find }: Subgraph & { readonly find: string }) {
@@ -27,7 +28,7 @@ export function Diagram({ nodes, bundles, found, find }: Subgraph & { readonly f
     const shown = [...nodes.values()].filter(({ hostname }) => names.has(hostname))
     const tiers = new Map(shown.map(({ hostname, tier }) => [hostname, tier ?? undefined]))
     const visibleBundles = bundles.filter((bundle) => bundle.hosts.every((name) => names.has(name)))
-    const layout = layOutTopology(tiers, visibleBundles, width)
+    const layout = layOutTopology(tiers, visibleBundles, width, (name) => nodes.get(name)?.labels)
     const troubledEnds = new Set(visibleBundles.flatMap(({ state, hosts }) => (state === 'up' ? [] : hosts)))
     // Part of the memo, so that pointing at a node and zooming do not render every node again.
     const boxes = (
@@ -57,12 +58,14 @@ export function Diagram({ nodes, bundles, found, find }: Subgraph & { readonly f
           class={`diagram ${layout.isDense ? 'dense' : ''}`}
           style={{ height: `${layout.height}px`, top: `${MARGIN_PX.top}px` }}
         >
-          {layout.racks.map(({ x, y, width, height }) => (
+          {layout.racks.map(({ x, y, width, height, name }) => (
             <div
               key={`${x} ${y}`}
               class="rack"
               style={{ left: `${x}px`, top: `${y}px`, width: `${width}px`, height: `${height}px` }}
-            />
+            >
+              {name && <span title={name}>{name}</span>}
+            </div>
           ))}
           <LinkLines
             bundles={drawn.bundles}
@@ -101,6 +104,7 @@ function NodeBox({ node, layout, isFound, hasTroubledLink, onPoint }: NodeBoxPro
   const { x, y } = layout.positions.get(hostname)!
   const details = [
     `${hostname} ${label}`.trim(),
+    ...(node.labels ? [formatLabels(node.labels)] : []),
     ...problems.map(({ message }) => message),
     ...(utilization === null ? [] : [`Busiest port: ${formatUtilization(utilization)}`]),
   ]

@@ -6,6 +6,7 @@ import {
   type TopologyNode,
 } from '../../../src/model/protocol/topology.ts'
 import type { HostPair } from '../../../src/text/net/neighbor-map.ts'
+import { bindNodeMatcher, isLabelSelector } from '../../../src/text/net/node-selector.ts'
 
 export interface MapNode extends Omit<TopologyNode, 'agentStatus'> {
   /** Undefined for a node without an agent. */
@@ -49,13 +50,17 @@ export interface Subgraph extends MapGraph {
   readonly found: ReadonlySet<string>
 }
 
-/** Selects the hosts that match the search, and their neighbors. An exact name selects only that host. */
+/**
+ * Selects the hosts that match the search, and their neighbors. An exact name selects only that host.
+ * The search can also be a label selector.
+ */
 export function filterGraph({ nodes, bundles }: MapGraph, find: string): Subgraph {
   const needle = find.trim().toLowerCase()
   if (needle === '') return { nodes, bundles, found: new Set() }
-  const found = new Set(
-    nodes.has(needle) ? [needle] : [...nodes.keys()].filter((name) => name.includes(needle)),
-  )
+  const matches = isLabelSelector(needle)
+    ? bindNodeMatcher(needle, [...nodes.values()])
+    : (name: string) => name.includes(needle)
+  const found = new Set(nodes.has(needle) ? [needle] : [...nodes.keys()].filter(matches))
   const incident = bundles.filter(({ hosts }) => hosts.some((name) => found.has(name)))
   const visible = new Set([...found, ...incident.flatMap(({ hosts }) => hosts)])
   return { nodes: new Map([...nodes].filter(([name]) => visible.has(name))), bundles: incident, found }

@@ -1,3 +1,5 @@
+import { naturalCompare } from '../../../src/text/format/natural-sort.ts'
+import type { Labels } from '../../../src/text/net/labels.ts'
 import { buildNeighborMap, type HostPair } from '../../../src/text/net/neighbor-map.ts'
 
 /** Must match topology.css. */
@@ -33,6 +35,11 @@ export interface Area extends Point {
   readonly height: number
 }
 
+interface RackArea extends Area {
+  /** From the labels `site` and `rack`; empty if there are none. */
+  readonly name: string
+}
+
 export interface TopologyLayout {
   /** The top-left corner of each node. */
   readonly positions: ReadonlyMap<string, Point>
@@ -40,17 +47,19 @@ export interface TopologyLayout {
   readonly bendY: ReadonlyMap<string, number>
   readonly nodeWidth: number
   /** The outline of each group of leaves and their servers. */
-  readonly racks: readonly Area[]
+  readonly racks: readonly RackArea[]
   /** Servers are stacked in several rows. Their lines would overlap, so position alone shows their leaves. */
   readonly isDense: boolean
   readonly height: number
 }
 
 interface Rack {
+  name: string
   leaves: string[]
   hosts: string[]
 }
 
+type LabelGetter = (hostname: string) => Labels | undefined
 type Tiers = ReadonlyMap<string, number | undefined>
 
 /**
@@ -62,11 +71,12 @@ export function layOutTopology(
   tiers: Tiers,
   bundles: readonly HostPair[],
   availableWidth: number,
+  getLabels: LabelGetter = () => undefined,
 ): TopologyLayout {
   const width = Math.max(availableWidth, NODE_WIDTH_PX.min + 2 * RACK_PADDING_PX)
   const lengths = [...tiers.keys()].map((name) => name.length).sort((a, b) => b - a)
   const [longest = 0, typical = 0] = [lengths[0], lengths[Math.floor(lengths.length * MAX_CLIPPED_FRACTION)]]
-  const racks = groupIntoRacks(tiers, bundles)
+  const racks = groupIntoRacks(tiers, bundles, getLabels)
   const layouts = [
     longest * CHAR_WIDTH_PX + STATUS_WIDTH_PX,
     typical * CHAR_WIDTH_PX + STATUS_WIDTH_PX,
@@ -151,7 +161,7 @@ function layOutWithNodeWidth(nodeWidth: number, tiers: Tiers, racks: readonly Ra
     return { ...rack, columns, width: rowWidth(columns) + 2 * RACK_PADDING_PX }
   })
   const isDense = sized.some((rack) => rack.hosts.length > rack.columns)
-  const areas: Area[] = []
+  const areas: RackArea[] = []
   const bands = wrapIntoBands(sized, width)
   for (const band of bands) {
     const usedWidth = band.reduce((sum, rack) => sum + rack.width + RACK_GAP_PX, -RACK_GAP_PX)
@@ -165,7 +175,7 @@ function layOutWithNodeWidth(nodeWidth: number, tiers: Tiers, racks: readonly Ra
       const gap = rack.leaves.length === 0 ? 0 : isDense ? RACK_GAP_PX : LEAF_GAP_PX
       const end =
         rack.hosts.length === 0 ? below : placeGrid(rack.hosts, rack.columns, { ...inner, y: below + gap })
-      areas.push({ x, y, width: rack.width, height: end + RACK_PADDING_PX - y })
+      areas.push({ name: rack.name, x, y, width: rack.width, height: end + RACK_PADDING_PX - y })
       x += rack.width + RACK_GAP_PX
       return end + RACK_PADDING_PX
     })
@@ -183,17 +193,35 @@ function layOutWithNodeWidth(nodeWidth: number, tiers: Tiers, racks: readonly Ra
   }
 }
 
-/** Leaves that share a server or a cable form one rack. Nodes connected to no leaf go in a final rack. */
-function groupIntoRacks(tiers: Tiers, bundles: readonly HostPair[]): Rack[] {
+/**
+ * Nodes with the same labels `site` and `rack` form one rack. Without the label `rack`, leaves of one site
+ * that share a server or a cable do. Nodes connected to no leaf go in a final rack.
+ */
+function groupIntoRacks(tiers: Tiers, bundles: readonly HostPair[], getLabels: LabelGetter): Rack[] {
   const neighbors = buildNeighborMap(bundles)
   const listLeaves = (name: string) =>
     [...(neighbors.get(name) ?? [])].filter((peer) => tiers.get(peer) === 1)
+  const labeledRacks = new Map<string, Rack>()
+  const findLabeledRack = (hostname: string) => {
+    const { site, rack } = getLabels(hostname) ?? {}
+    if (rack === undefined) return undefined
+    const name = site === undefined ? rack : `${site} / ${rack}`
+    const key = name.toLowerCase()
+    if (!labeledRacks.has(key)) labeledRacks.set(key, { name, leaves: [], hosts: [] })
+    return labeledRacks.get(key)
+  }
   const names = [...tiers.keys()]
   const leaves = names.filter((name) => tiers.get(name) === 1)
-  const rackByLeaf = new Map(leaves.map((name): [string, Rack] => [name, { leaves: [name], hosts: [] }]))
+  const rackByLeaf = new Map<string, Rack>()
+  for (const name of leaves) {
+    const rack = findLabeledRack(name) ?? { name: getLabels(name)?.site ?? '', leaves: [], hosts: [] }
+    rack.leaves.push(name)
+    rackByLeaf.set(name, rack)
+  }
   const join = (peer: string, other: string) => {
     const [rack, merged] = [rackByLeaf.get(peer)!, rackByLeaf.get(other)!]
-    if (rack === merged || rack.leaves.length + merged.leaves.length > MAX_LEAVES_PER_RACK) return
+    if (rack === merged || rack.name !== merged.name) return
+    if (rack.leaves.length + merged.leaves.length > MAX_LEAVES_PER_RACK) return
     rack.leaves.push(...merged.leaves)
     for (const name of merged.leaves) rackByLeaf.set(name, rack)
   }
@@ -203,11 +231,13 @@ function groupIntoRacks(tiers: Tiers, bundles: readonly HostPair[]): Rack[] {
     const [first, ...others] = listLeaves(name)
     for (const other of others) join(first!, other)
   }
-  const unattached: Rack = { leaves: [], hosts: [] }
+  const unattached: Rack = { name: '', leaves: [], hosts: [] }
   for (const name of names)
     if (!((tiers.get(name) ?? -1) > 0))
-      (rackByLeaf.get(listLeaves(name)[0] ?? '') ?? unattached).hosts.push(name)
-  const racks = [...new Set(rackByLeaf.values())]
+      (findLabeledRack(name) ?? rackByLeaf.get(listLeaves(name)[0] ?? '') ?? unattached).hosts.push(name)
+  const racks = [...new Set([...rackByLeaf.values(), ...labeledRacks.values()])].sort(
+    (a, b) => Number(a.name === '') - Number(b.name === '') || naturalCompare(a.name, b.name),
+  )
   // If lines are not drawn, group leaves without servers by the spines that they share.
   const getPodKey = ({ leaves: [leaf = ''] }: Rack) =>
     [...(neighbors.get(leaf) ?? [])]
@@ -215,7 +245,7 @@ function groupIntoRacks(tiers: Tiers, bundles: readonly HostPair[]): Rack[] {
       .sort()
       .join(' ')
   const pods = Map.groupBy(racks, (rack) =>
-    bundles.length > MAX_DRAWN_LINKS && rack.hosts.length === 0 ? getPodKey(rack) : rack,
+    bundles.length > MAX_DRAWN_LINKS && rack.hosts.length === 0 ? `${rack.name}\t${getPodKey(rack)}` : rack,
   )
   const joined = [...pods.values()].map((podRacks) => ({
     ...podRacks[0]!,

@@ -48,7 +48,7 @@ export function TopologyPage() {
         <input
           type="search"
           aria-label="Find a host and its neighbors"
-          placeholder="Find a host"
+          placeholder="Find a host or label"
           value={find}
           onInput={(event) => navigate(buildUrl(path, { find: event.currentTarget.value }), false)}
         />

@@ -4,7 +4,7 @@ import type { CustomTableCheck } from '../../../model/settings/custom-check.ts'
 import { formatRowKey, type Row, type StoredRow, type Table } from '../../../tables/core/table.ts'
 import { findTable } from '../../../tables/index.ts'
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'
-import { createHostMatcher } from '../../../text/net/hostname.ts'
+import { compileHostMatcher, isLabelSelector } from '../../../text/net/node-selector.ts'
 import { compileFilterCondition, formatConditionValue } from '../../../text/parse/filter-condition.ts'
 import { toFinding, toUnknownOutcome } from '../../../validation/engine/row-tests.ts'
 import {
@@ -44,8 +44,7 @@ export const allCustomChecks: CheckDefinition = {
 }
 
 function createTableTest({ name, hosts, where, must, atLeast, message }: CustomTableCheck, table: Table) {
-  const hostMatchers = splitHostPatterns(hosts).map(createHostMatcher)
-  const isHost = (hostname: string) => hostMatchers.some((matches) => matches(hostname))
+  const patterns = splitHostPatterns(hosts)
   const [evaluateWhere, evaluateMust] = [compileConditions(where), compileConditions(must)]
   const checkRow = ({ row, agentTime }: StoredRow): TestFinding | [] => {
     const { verdict, field = '' } = evaluateMust(row)
@@ -62,8 +61,14 @@ function createTableTest({ name, hosts, where, must, atLeast, message }: CustomT
     reads: [table],
     createEvaluator(snapshot) {
       let listedRows = 0
+      const matchers = patterns.map((pattern) => compileHostMatcher(pattern, snapshot))
+      const unmatched = patterns.find(
+        (pattern, i) => isLabelSelector(pattern) && !snapshot.hostnames.some(matchers[i]!),
+      )
       return (hostname) => {
-        if (!isHost(hostname)) return { checked: 0, findings: [] }
+        // Any host may be one that has lost its label.
+        if (!matchers.some((matches) => matches(hostname)))
+          return unmatched ? toUnknownOutcome(`no node matches ${unmatched}`) : { checked: 0, findings: [] }
         const unknownReason = snapshot.explainUnknown([table], hostname)
         if (unknownReason) return toUnknownOutcome(unknownReason)
         const rows = snapshot.rows(table, hostname)!.filter(({ row }) => evaluateWhere(row).verdict === true)

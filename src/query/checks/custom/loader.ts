@@ -15,6 +15,7 @@ import type { CustomCheck } from '../../../model/settings/custom-check.ts'
 import { SETTING_NAME_PATTERN } from '../../../model/settings/named-setting.ts'
 import { getFieldType, type Table } from '../../../tables/core/table.ts'
 import { findTable, tables } from '../../../tables/index.ts'
+import { findSelectorProblem } from '../../../text/net/node-selector.ts'
 import { customCheckFieldsByView } from '../../sql/views.ts'
 import { parseWrittenCondition, splitHostPatterns } from './conditions.ts'
 
@@ -139,8 +140,9 @@ async function loadSchemas(table: Table | undefined) {
   const sqlRule = 'an SQL check must be a map with the keys query and message'
   const sqlCheck = strictMappingSchema(z, { query, message }, sqlRule)
   const hostsRule =
-    '`hosts` must be hostnames or glob patterns, such as leaf* or [leaf01, spine0?], without negation'
-  const isHostPattern = (pattern: string) => pattern.length <= 253 && !/[{}|()$]|^[!^]|^not$/i.test(pattern)
+    '`hosts` must be hostnames or glob patterns, such as leaf* or [leaf01, spine0?], without negation, or label selectors such as role=leaf'
+  const isHostPattern = (pattern: string) =>
+    pattern.length <= 253 && !findSelectorProblem(pattern) && !/[{}|()$]|^[!^]|^not$/i.test(pattern)
   const hosts = z
     .union([z.string(), z.array(z.string())], hostsRule)
     .transform((value) => [value].flat().flatMap(splitHostPatterns))

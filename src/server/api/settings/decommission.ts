@@ -8,11 +8,9 @@ import {
   MAX_HOSTS_PER_REQUEST,
 } from '../../../model/protocol/peer.ts'
 import type { AgentRecord, AgentReportedInfo } from '../../../model/queries/store-reader.ts'
-import { LocalStoreReader } from '../../../store/read/reader.ts'
 import { removeHosts } from '../../../store/settings/remove-hosts.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
-import { createHostMatcher } from '../../../text/net/hostname.ts'
-import { isGlobPattern } from '../../../text/parse/glob.ts'
+import { bindNodeMatcher, selectsSeveral } from '../../../text/net/node-selector.ts'
 import { findWritableServer, pollCluster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import {
@@ -21,6 +19,7 @@ import {
   type MasterWriteDeps,
   openLocalStore,
 } from '../core/forward-to-master.ts'
+import { readAgents } from '../core/host-patterns.ts'
 import { emitFinalSteps } from '../core/progress.ts'
 
 const MAX_LISTED_HOSTS = 20
@@ -48,7 +47,7 @@ export async function decommissionHosts(
     return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('no-such-host', { hostname }))
   const now = Date.now()
   const isAlive = ({ seen, info }: KnownHost) => now - seen < computeHeartbeatTimeoutMs(info.heartbeatMs)
-  const force = redis?.memoryFull === true && !isGlobPattern(hostname) && known.some(isAlive)
+  const force = redis?.memoryFull === true && !selectsSeveral(hostname) && known.some(isAlive)
   if (force) emit(progressSteps.create('heard-and-full', { hostname }))
   const silent = known.filter((host) => force || !isAlive(host))
   const alive = known.filter((host) => !silent.includes(host)).map((host) => host.hostname)
@@ -88,8 +87,9 @@ export async function removeHostsLocally(
 /** Finds matching hosts in the local replica, including approved ones that never connected. */
 async function findKnownHosts(deps: LocalStoreDeps, hostname: string): Promise<KnownHost[]> {
   const store = await openLocalStore(deps)
-  const matches = createHostMatcher(hostname)
-  const agents = await new LocalStoreReader({ get: async () => store }).agents(matches)
+  const all = await readAgents(deps)
+  const matches = bindNodeMatcher(hostname, all)
+  const agents = all.filter((agent) => matches(agent.hostname))
   const registered = new Set(agents.map((host) => host.hostname))
   const owners = await store.redis.hkeys(store.keys.owners)
   const expected = owners

@@ -1,4 +1,5 @@
 import type { FastifyInstance } from 'fastify'
+import { listLabeledNodes } from '../../../model/labels/node-labels.ts'
 import { commandResults } from '../../../model/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
@@ -12,6 +13,7 @@ import {
   type PendingAgent,
 } from '../../../model/settings/enrollment.ts'
 import { SETTING_NAME_PATTERN } from '../../../model/settings/named-setting.ts'
+import { readStoredLabels } from '../../../store/read/labels.ts'
 import { parsePendingAgents } from '../../../store/read/reader.ts'
 import { readEnrollmentSettings } from '../../../store/settings/read.ts'
 import { generateEnrollmentToken, hashEnrollmentToken } from '../../../store/settings/tokens.ts'
@@ -19,8 +21,8 @@ import { formatAge } from '../../../text/format/duration.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { formatAgentFingerprint, parseAgentFingerprint } from '../../../text/net/fingerprint.ts'
-import { createHostMatcher, normalizeHostname } from '../../../text/net/hostname.ts'
-import { isGlobPattern } from '../../../text/parse/glob.ts'
+import { normalizeHostname } from '../../../text/net/hostname.ts'
+import { bindNodeMatcher, selectsSeveral } from '../../../text/net/node-selector.ts'
 import { findWritableServer, pollCluster } from '../core/cluster-poll.ts'
 import type { AdminCommandDeps } from '../core/deps.ts'
 import {
@@ -56,7 +58,7 @@ export function parseAcceptRequest({ hostname, fingerprint, yes }: AcceptAgentRe
   const digest = parseAgentFingerprint(String(fingerprint))
   if (digest === undefined)
     throw new ApiError(apiErrors.create('bad-agent-fingerprint', { fingerprint: String(fingerprint) }))
-  if (isGlobPattern(hostname)) throw new ApiError(apiErrors.create('fingerprint-of-several', { hostname }))
+  if (selectsSeveral(hostname)) throw new ApiError(apiErrors.create('fingerprint-of-several', { hostname }))
   return { hostname: normalizeHostname(hostname), digest, yes: yes === true }
 }
 
@@ -70,7 +72,9 @@ export async function acceptAgents(
   if (master === undefined)
     return emitFinalSteps(emit, EXIT_STATUS.indeterminate, progressSteps.create('none-to-accept-at'))
   const { pending } = await readEnrollmentStatus(deps, Date.now())
-  const matches = createHostMatcher(hostname)
+  // A pending agent has reported nothing, so only the labels that are set on the servers can select it.
+  const { stored } = await readStoredLabels(await openLocalStore(deps))
+  const matches = bindNodeMatcher(hostname, listLabeledNodes(stored, pending))
   const matching = pending.filter(
     (agent) => matches(agent.hostname) && (digest === undefined || agent.digest?.startsWith(digest)),
   )

@@ -16,6 +16,7 @@ import {
   replyWithCommandResults,
   writeSetting,
 } from '../core/forward-to-master.ts'
+import { checkHostPatterns } from '../core/host-patterns.ts'
 import { requireProtocol } from '../core/require-protocol.ts'
 
 export interface SettingsDeps extends MasterForwardDeps {
@@ -34,6 +35,7 @@ export function registerNamedSettingRoutes(server: FastifyInstance, deps: Settin
     server.post<NamedSettingRoute>(`/v1/${key}/add`, async (request, reply) => {
       const record = setting.parseRequest(buildNamedRecord(deps, request), request.body)
       await requireProtocol(deps, setting.requiredProtocol?.(record))
+      const selections = await checkHostPatterns(deps, setting.listHostPatterns?.(record) ?? [])
       const token = setting.hasToken && generateApiToken()
       const edit = buildAddEdit(setting, record, token && toApiTokenField(token, record))
       const { outcome } = await writeSetting(deps, 'named', edit)
@@ -41,7 +43,7 @@ export function registerNamedSettingRoutes(server: FastifyInstance, deps: Settin
       if (outcome === 'FULL') throw new ApiError({ code: codes.full, facts: {} } as ErrorValue)
       const result = setting.describeAdded(record, token ?? '')
       if (token) return replyWithToken(reply, request.body, result, token)
-      return replyWithCommandResults(reply, request.body, result)
+      return replyWithCommandResults(reply, request.body, result, ...selections)
     })
     server.post<NamedSettingRoute>(`/v1/${key}/delete`, async (request, reply) => {
       const name = requireSettingName(request.body)

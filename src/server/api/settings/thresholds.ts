@@ -10,6 +10,7 @@ import {
   createRule,
   rejectRule,
   requireThresholdEvent,
+  splitScope,
   type ThresholdRequest,
   thresholdRequestSchema,
 } from '../../../model/thresholds/edit.ts'
@@ -17,6 +18,7 @@ import { type ThresholdRule, thresholdSetting } from '../../../model/thresholds/
 import { readIntegrationNames, readNamedRecords } from '../../../store/settings/read.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { openLocalStore, replyWithCommandResults, writeSetting } from '../core/forward-to-master.ts'
+import { checkHostPatterns } from '../core/host-patterns.ts'
 import { requireProtocol } from '../core/require-protocol.ts'
 import { type NamedSettingRoute, requireSettingName, type SettingsDeps } from './named-settings.ts'
 
@@ -28,12 +30,21 @@ export function registerThresholdRoutes(server: FastifyInstance, deps: SettingsD
     const store = await openLocalStore(deps)
     const stored = await readNamedRecords(store, thresholdSetting)
     requireChannels(request.channels ?? [], await readIntegrationNames(store))
+    const selections = await checkHostPatterns(
+      deps,
+      request.scope === undefined ? [] : splitScope(request.scope).slice(0, 1),
+    )
     const by = `${deps.resolveUser(raw)} on ${deps.self}`
     const rule =
       request.tcaId === undefined
         ? await addRule(deps, request, stored, by)
         : await replaceRule(deps, request.tcaId, request, stored, by)
-    return replyWithCommandResults(reply, { json: request.json === true }, ...describeSaved(rule))
+    return replyWithCommandResults(
+      reply,
+      { json: request.json === true },
+      ...describeSaved(rule),
+      ...selections,
+    )
   })
   server.post<NamedSettingRoute>('/v1/thresholds/delete', async ({ body }, reply) => {
     const name = truncatePrintable(requireSettingName(body))

@@ -206,6 +206,7 @@ describe('completion', () => {
         'check',
         'del',
         'harden',
+        'import',
         'learn',
         'notifier',
         'reset-cluster',

@@ -125,7 +125,9 @@ it.each([
   ['interfaces', 'maintenance'],
   ['own', undefined],
 ])('applies legacy wording only to built-in checks: %s', (name, suppressedBy) => {
-  const filter = new SuppressionFilter([rule({ check: name, about: 'it has no link' })], name, NOW)
+  const filter = new SuppressionFilter([rule({ check: name, about: 'it has no link' })], name, NOW, {
+    getLabels: () => undefined,
+  })
   const failure = { hostname: 'leaf01', test: 'Carrier', about: {}, reason: 'no carrier' }
   expect(filter.findSuppression({ ...failure, verdict: 'failed' }, 0)).toBe(suppressedBy)
 })

@@ -1,0 +1,25 @@
+import { describeSelectors, requireValidSelector } from '../../../model/labels/selectors.ts'
+import type { CommandResult } from '../../../model/messages/command-results.ts'
+import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+import type { AgentRecord } from '../../../model/queries/store-reader.ts'
+import { LocalStoreReader } from '../../../store/read/reader.ts'
+import { isLabelSelector } from '../../../text/net/node-selector.ts'
+import { type LocalStoreDeps, openLocalStore } from './forward-to-master.ts'
+import { requireProtocol } from './require-protocol.ts'
+
+export const readAgents = (deps: LocalStoreDeps): Promise<AgentRecord[]> =>
+  new LocalStoreReader({ get: () => openLocalStore(deps) }).agents()
+
+/**
+ * Checks the hostname patterns of a setting before it is stored, and describes what its label selectors select.
+ * Throws ApiError if one is malformed, or if an older server would take it for a hostname and match nothing.
+ */
+export async function checkHostPatterns(
+  deps: LocalStoreDeps,
+  patterns: readonly string[],
+): Promise<CommandResult[]> {
+  if (!patterns.some(isLabelSelector)) return []
+  for (const pattern of patterns) requireValidSelector(pattern)
+  await requireProtocol(deps, PROTOCOL_VERSIONS.labels)
+  return describeSelectors(patterns, await readAgents(deps))
+}

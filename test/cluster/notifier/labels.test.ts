@@ -1,0 +1,66 @@
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { createLabAgent } from '../../../lab/cluster/synthetic-agent.ts'
+import { sensorsTable } from '../../../src/tables/host/sensors.ts'
+import { TestCluster } from '../../support/cluster.ts'
+import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
+import { until } from '../../support/until.ts'
+
+const FAILED_PSU = { type: 'psu', name: 'psu1', description: null, state: 'bad', message: null }
+
+test('labels scope a threshold and a silence, reach the alert, and outlast the master', {
+  timeout: 120_000,
+}, async () => {
+  const cluster = new TestCluster()
+  const receiver = new WebhookReceiver()
+  const nodes = ['leaf01', 'leaf02', 'spine01'].map((host) =>
+    createLabAgent({
+      host,
+      root: join(cluster.folder, 'agents', host),
+      heartbeatMs: 1000,
+      observer: {},
+      servers: cluster.addresses.slice(0, 3),
+      createSource: ({ onRows }) => {
+        const readAll = () => onRows(sensorsTable, [FAILED_PSU])
+        return { readAll, start: readAll, stop: async () => {} }
+      },
+    }),
+  )
+  onTestFinished(async () => {
+    await Promise.all(nodes.map((node) => node.stop()))
+    await Promise.all([cluster.end(), receiver.stop()])
+  })
+  for (const server of cluster.servers) {
+    server.extras = ['netq-notifier']
+    server.startsNetqdOnDemand = false
+  }
+  await Promise.all([cluster.form(), receiver.start()])
+  const run = async (line: string, ...more: string[]) => {
+    const result = await cluster.netq('ts02', ...line.split(' '), ...more)
+    expect(result).toMatchObject({ status: 0 })
+    return result.out
+  }
+  await run(`config ts add notifier webhook noc url ${receiver.url} secret`, SECRET)
+  await run('config ts add label leaf01,leaf02 role=leaf site=ams')
+  await run('config ts add label leaf02 site=lab')
+  await run('config ts add notifier silence hostname site=lab for 1h')
+  await run('add tca event_id TCA_SENSOR_STATE scope role=leaf severity error channel noc')
+  for (const node of nodes) node.start()
+
+  await until('the silenced alert is recorded', async () =>
+    /silenced .*leaf02/.test(await run('show notifications')),
+  )
+  const listAlerts = () =>
+    receiver.events.filter((event) => JSON.stringify(event).includes('state became bad'))
+  await until('the other alert is sent', () => listAlerts().length > 0)
+  expect(listAlerts()).toMatchObject([
+    { hostname: 'leaf01', alert: { labels: { role: 'leaf', site: 'ams' } } },
+  ])
+  expect(await run('show audit json')).toContain('"labels": "role=leaf,site=ams"')
+
+  await cluster.servers[0]!.kill()
+  await until('the new master takes a label', () => run('config ts add label site=lab rack=r2'))
+  await until('it has the earlier labels too', async () =>
+    /leaf02/.test(await run('role=leaf+rack=r2 show agents')),
+  )
+})

@@ -1,0 +1,103 @@
+import { execFileSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { LocalStoreReader } from '../../../src/store/read/reader.ts'
+import { formatLabels } from '../../../src/text/net/labels.ts'
+import { startThresholdStore, type ThresholdStore } from '../../support/threshold-store.ts'
+
+const SECRET = 'hunter2-of-this-test'
+
+let store: ThresholdStore
+beforeAll(async () => {
+  store = await startThresholdStore()
+  for (const host of ['leaf01', 'leaf02', 'spine01.example.net']) await store.addAgent(host)
+})
+afterAll(() => store.stop())
+
+/** Runs Debian's ansible-inventory on the files, and imports its output. */
+function importInventory(files: Record<string, string>, { options = [] as string[], map = '' } = {}) {
+  const { root } = store.paths
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(root, name), text)
+  const args = [...Object.keys(files).flatMap((name) => ['-i', name]), '--list', ...options]
+  const env = { PATH: process.env.PATH, HOME: root, LC_ALL: 'C.UTF-8' }
+  const output = execFileSync('ansible-inventory', args, { cwd: root, env, stdio: 'pipe' })
+  writeFileSync(join(root, 'output.json'), output)
+  return store.netq(`config ts import labels ${join(root, 'output.json')}${map && ` map ${map}`}`)
+}
+
+async function readLabels(): Promise<string[]> {
+  const agents = await new LocalStoreReader({ get: async () => store.handle }).agents()
+  return agents.map(({ hostname, labels = {} }) => `${hostname} ${formatLabels(labels)}`)
+}
+
+const INI = `
+[leafs]
+leaf[01:02].example.net rack=12
+leaf[0003:1200].example.net
+[spines]
+SPINE01 rack="Row A"
+[site_ams:children]
+leafs
+spines
+[all:vars]
+ansible_password=${SECRET}
+`
+
+test('an INI inventory of 1,200 hosts gives labels from variables and nested groups, and no secret', async () => {
+  const { out, status } = await importInventory({ hosts: INI })
+  expect(out).toContain('Imported the labels of 1201 hosts')
+  expect(out).toContain('Warning: replaced spaces or symbols in rack with dashes: SPINE01')
+  expect(status).toBe(0)
+  expect(await readLabels()).toEqual([
+    'leaf01 rack=12 role=leaf site=ams',
+    'leaf02 rack=12 role=leaf site=ams',
+    'spine01.example.net rack=Row-A role=spine site=ams',
+  ])
+  expect(await store.handle.redis.hget(store.handle.keys.labels, 'text')).not.toContain(SECRET)
+})
+
+// The variables have the shape that netbox.netbox.nb_inventory gives them, with and without `plurals`.
+const YAML = `
+all:
+  hosts:
+    leaf01: { device_roles: [tor-switch], sites: [ams1], racks: [!unsafe R1], custom_fields: { pod: 3 } }
+    leaf02: { role: leaf, site: '{{ dc }}', rack_role: compute, zone: b }
+    spine01:
+      role: spine
+      site: !vault |
+        $ANSIBLE_VAULT;1.1;AES256
+        3030
+    Core Router: { role: core }
+  children:
+    site_group_emea: { hosts: { leaf01: } }
+    rack_role_compute: { hosts: { leaf02: } }
+`
+
+test("NetBox's names, constructed groups and mappings give labels, and the rest is reported", async () => {
+  const constructed = 'plugin: constructed\nkeyed_groups: [{ key: zone, prefix: az }]\n'
+  const map = 'pod=custom_fields.pod zone=group:az_*'
+  const { out } = await importInventory({ 'hosts.yml': YAML, 'constructed.yml': constructed }, { map })
+  expect(await readLabels()).toEqual([
+    'leaf01 pod=3 rack=R1 role=tor-switch site=ams1',
+    'leaf02 role=leaf zone=b',
+    'spine01.example.net role=spine',
+  ])
+  expect(out).toMatch(/skipped site where it is a template.*: leaf02/)
+  expect(out).toMatch(/skipped site where it is encrypted.*: spine01/)
+  expect(out).toContain('skipped names that no agent can have: Core Router')
+})
+
+test.each([
+  ['--export', INI, { options: ['--export'] }, 'without --export'],
+  ['--yaml', INI, { options: ['--yaml'] }, 'is not the complete JSON output'],
+  ['a source that failed', '[broken', {}, 'has no hosts'],
+  ['a secret', INI, { map: 'x=ansible_password' }, 'may hold a secret'],
+  ['a mistyped variable', INI, { map: 'site=datacentre' }, 'has a value for site=datacentre'],
+])('%s is refused, and changes nothing', async (_name, hosts, options, problem) => {
+  const before = await readLabels()
+  const { status, err } = await importInventory({ hosts }, options)
+  expect({ status, err }).toEqual({ status: 1, err: expect.stringContaining(problem) })
+  expect(err).not.toContain(SECRET)
+  expect(await readLabels()).toEqual(before)
+})
