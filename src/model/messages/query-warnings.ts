@@ -375,6 +375,14 @@ export const queryWarnings = defineCatalog({
       `NO CHANNEL: ${f.name} cannot notify ${f.channels.join(', ')}, which no longer exists. To remove it: netq add tca tca_id ${f.name} channel drop ${f.channels.join(',')}`,
   ),
 
+  'intent-omitted': defineMessage(
+    { targets: safeTextSchema },
+    (f) =>
+      `INCOMPLETE: pairs that fail or cannot be verified now are left out, for these targets: ${f.targets}`,
+  ),
+  'intent-too-large': fixedMessage(
+    'TOO LARGE: these rules exceed the limits of an intent file. Remove some, or replace long lists with labels or prefixes.',
+  ),
   'no-blueprint': fixedMessage(
     'NO BLUEPRINT: the expected topology is not defined. To define it: netq config ts add blueprint <file>',
   ),

@@ -52,6 +52,11 @@ export const builtinQueries = withNames({
     summary: 'Show the paths and routes that have worked and so are expected, or the pairs that never have',
     queryClass: 'compared',
   },
+  'learned-intent': {
+    usage: 'show learned-intent [around <text-time>] [json]',
+    summary: 'Print the baseline as an intent file, to edit and pass to netq config ts add intent',
+    queryClass: 'compared',
+  },
   'mac-history': {
     usage: 'show mac-history <mac> [vlan <1-4096>] [between <text-time> and <text-endtime>] [json]',
     summary: 'Show where and when a MAC address was learned, moved or removed (default: last day)',

@@ -2,6 +2,7 @@ import { macTable } from '../../tables/l2/mac.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { parseRouteKeyPrefix, routeTable } from '../../tables/l3/route.ts'
 import { linkTable } from '../../tables/link/link.ts'
+import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { memoizeText } from '../../text/text-cache.ts'
 import type { PortRef } from '../cabling/ports.ts'
 import type { RoutingTables } from '../forwarding/route-lookup.ts'
@@ -21,16 +22,37 @@ const WHOLE_ROUTES = { maxPerNode: 20_000, minPerNode: 2500, total: 2_500_000 }
 const isDiscardKey = (key: string) => / (?:blackhole|unreachable|prohibit) /.test(key)
 const isHostRouteKey = (key: string) => /^[\d.]+\/32$|\/128$/.test(parseRouteKeyPrefix(key))
 
+interface FurtherDestinations {
+  /** Addresses that will be solved. */
+  readonly ips?: readonly string[]
+  /** Prefixes whose covering routes are needed. */
+  readonly prefixes?: readonly string[]
+  /** Prefixes within which every route is needed. */
+  readonly ranges?: readonly string[]
+}
+
+const RANGE_TERM = 'within '
+
+function createRangeFilter(terms: Iterable<string>): (key: string) => boolean {
+  const ranges = [...terms].flatMap((term) =>
+    term.startsWith(RANGE_TERM) ? parsePrefix(term.slice(RANGE_TERM.length))! : [],
+  )
+  if (ranges.length === 0) return () => false
+  return memoizeText((key) => {
+    const prefix = parsePrefix(parseRouteKeyPrefix(key))
+    return prefix !== undefined && ranges.some((range) => containsSubnet(range, prefix))
+  })
+}
+
 /**
  * Loads the baseline, the routes, the neighbors on the way to an endpoint, and the FDB entries of those that
  * may be behind a bridge. Of a very large routing table, it keeps the routes that cover a known address, and
  * the discard routes.
- * @param extraIps further destinations that will be solved
  */
 export async function selectReachabilityRows(
   withoutBaseline: CheckSnapshot,
   { loadRows, readBaseline }: RowSelector,
-  extraIps: readonly string[] = [],
+  { ips: extraIps = [], prefixes: extraPrefixes = [], ranges = [] }: FurtherDestinations = {},
 ): Promise<CheckSnapshot> {
   const small = withoutBaseline.with({ baseline: await readBaseline() })
   const { hostnames } = small
@@ -41,10 +63,17 @@ export async function selectReachabilityRows(
   const { maxPerNode, minPerNode, total } = WHOLE_ROUTES
   const routed = await loadRows(small, routeTable, hostnames, {
     // The unspecified addresses select the default routes.
-    terms: [...ips, ...prefixes, '0.0.0.0', '::'],
+    terms: [
+      ...ips,
+      ...prefixes,
+      ...extraPrefixes,
+      ...ranges.map((range) => RANGE_TERM + range),
+      '0.0.0.0',
+      '::',
+    ],
     createFilter(terms) {
-      const covers = createRouteFilter(terms)
-      return (key) => covers(key) || isDiscardKey(key)
+      const [covers, isInRange] = [createRouteFilter(terms), createRangeFilter(terms)]
+      return (key) => covers(key) || isDiscardKey(key) || isInRange(key)
     },
     whole: {
       maxRows: Math.max(minPerNode, Math.min(maxPerNode, total / hostnames.length)),

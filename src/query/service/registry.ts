@@ -14,6 +14,7 @@ import { baselineHandler } from '../checks/baseline-handler.ts'
 import { checkAllHandler } from '../checks/check-all-handler.ts'
 import { createCheckHandler } from '../checks/handler.ts'
 import { ALL_CHECKS } from '../checks/index.ts'
+import { learnedIntentHandler } from '../checks/learned-intent-handler.ts'
 import {
   getJsonIndent,
   type QueryDataSources,
@@ -51,6 +52,7 @@ const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler
   alerts: alertsHandler,
   topology: topologyHandler,
   baseline: baselineHandler,
+  'learned-intent': learnedIntentHandler,
   audit: auditLogHandler,
   notifications: notificationLogHandler,
   validation: validationStatusHandler,

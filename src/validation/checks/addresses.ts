@@ -162,5 +162,6 @@ export const addressesCheck: CheckDefinition = {
   ],
   hasDisjointTests: true,
   tests: createTests([]),
-  prepare: async ({ intent }) => ({ ...addressesCheck, tests: createTests(await intent()) }),
+  // History can be checked while the store is down. No address is exempt then.
+  prepare: async ({ intent }) => ({ ...addressesCheck, tests: createTests(await intent().catch(() => [])) }),
 }

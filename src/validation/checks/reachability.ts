@@ -7,16 +7,21 @@ import { ospfTable } from '../../tables/routing/ospf.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 import { expectedRoutesTest } from '../reachability/expected-routes-test.ts'
 import { forwardingTest } from '../reachability/forwarding-test.ts'
+import { createIntentTest, unreadIntentTest } from '../reachability/intent-test.ts'
 import { PROBE_TEST_TABLES, probeTest } from '../reachability/probe-test.ts'
 
 export const reachabilityCheck: CheckDefinition = {
   line: checkSpecs.reachability,
   reads: [...PER_NODE_TABLES, ...PROBE_TEST_TABLES, bgpTable, bgpDetailsTable, ospfTable],
-  columns: { pairs: 'Pairs', example: 'Example', prefix: 'Prefix', lossId: 'Loss ID' },
+  columns: { pairs: 'Pairs', example: 'Example', prefix: 'Prefix', lossId: 'Loss ID', rule: 'Rule' },
   detailColumns: ['pairs', 'example', 'lossId'],
   summary: [...NODE_SUMMARY_COUNTERS, ['Checked Pairs', 'checkedPairCount', 'checkedItems']],
   hasDisjointTests: true,
-  tests: [forwardingTest, probeTest, expectedRoutesTest],
+  tests: [forwardingTest, probeTest, expectedRoutesTest, unreadIntentTest],
+  async prepare({ intent }) {
+    const intentTest = await intent().then(createIntentTest, () => unreadIntentTest)
+    return { ...reachabilityCheck, tests: reachabilityCheck.tests.with(-1, intentTest) }
+  },
   listWarnings(_, snapshot, failed) {
     const losses = failed.filter(({ about }) => about.lossId !== undefined).length
     return [

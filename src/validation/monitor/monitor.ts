@@ -225,24 +225,33 @@ export class CheckMonitor {
   private async refreshContext(sources: CheckSources, at: number): Promise<void> {
     const [previous, now] = [this.context, this.clock.now()]
     if (previous && now - previous.readAt < CONTEXT_AGE_PER_AGENT_MS * previous.agents.length) return
-    const [agents, health, suppressions, blueprint, customChecks] = await Promise.all([
+    const [agents, health, suppressions, blueprint, customChecks, intent] = await Promise.all([
       ...([sources.store.agents(), sources.store.health()] as const),
-      ...([sources.suppressions(), sources.blueprint(), sources.customChecks()] as const),
+      ...([sources.suppressions(), sources.blueprint(), sources.customChecks(), sources.intent()] as const),
     ])
     const statuses = listStatuses(agents, health, at)
-    const describeAgent = ({ hostname, info }: AgentRecord) => [
+    const describeAgent = ({ hostname, info, labels }: AgentRecord) => [
       hostname,
+      labels,
       Object.keys(info.unreadable ?? {}),
       Object.keys(info.leftOut ?? {}),
     ]
     const active = suppressions.filter((rule) => isSuppressionActive(rule, at))
-    const signature = JSON.stringify([statuses, agents.map(describeAgent), active, blueprint, customChecks])
+    const signature = JSON.stringify([
+      statuses,
+      agents.map(describeAgent),
+      active,
+      blueprint,
+      customChecks,
+      intent,
+    ])
     this.context = { readAt: now, agents, statuses, suppressions, signature }
     if (signature === previous?.signature) return
     this.tests = await listTests(this.checks, {
       ...sources,
       blueprint: async () => blueprint,
       customChecks: async () => customChecks,
+      intent: async () => intent,
     })
     this.schedule.setTests(new Map([...this.tests].map(([id, { test }]) => [id, toTestKind(test)])), now)
     this.schedule.markChanged('all', now)

@@ -4,7 +4,9 @@ import { describe, expect, it } from 'vitest'
 
 const root = resolve(import.meta.dirname, '../../..')
 
-const NETWORK_LAYERS = ['state', 'cabling', 'forwarding', 'reachability'].map((name) => `network/${name}`)
+const NETWORK_LAYERS = ['state', 'cabling', 'forwarding', 'reachability', 'intent'].map(
+  (name) => `network/${name}`,
+)
 const VALIDATION_LAYERS = ['engine', 'reachability', 'checks', 'monitor'].map((name) => `validation/${name}`)
 
 /** The directories that each directory may import, besides itself. */
@@ -36,7 +38,8 @@ const allowedImports: Record<string, readonly string[]> = {
   'src/network/state': ['model', 'tables', 'text'],
   'src/network/cabling': ['network/state', 'model', 'tables', 'text'],
   'src/network/forwarding': ['network/state', 'network/cabling', 'model', 'tables', 'text'],
-  'src/network/reachability': [...NETWORK_LAYERS, 'model', 'tables', 'text'],
+  'src/network/reachability': [...NETWORK_LAYERS.slice(0, -1), 'model', 'tables', 'text'],
+  'src/network/intent': [...NETWORK_LAYERS, 'model', 'tables', 'text'],
   'src/validation/engine': [...NETWORK_LAYERS, 'history', 'model', 'tables', 'text'],
   'src/validation/reachability': [...NETWORK_LAYERS, 'validation/engine', 'model', 'tables', 'text'],
   'src/validation/checks': [

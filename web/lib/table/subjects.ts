@@ -27,7 +27,7 @@ const QUERIES_BY_SUBJECT: Readonly<Record<string, readonly string[]>> = {
   ],
   Routing: ['bgp', 'ospf', 'bfd', 'ip-routes', 'ipv6-routes', 'ip-rules', 'ipv6-rules'],
   Overlay: ['evpn', 'evpn-duplicates', 'vxlan'],
-  Forwarding: ['probes', 'trace', 'baseline', 'forwarding', 'filters'],
+  Forwarding: ['probes', 'trace', 'baseline', 'learned-intent', 'forwarding', 'filters'],
   'Alerts and changes': [
     ...[
       'alerts',

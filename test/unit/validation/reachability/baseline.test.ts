@@ -266,7 +266,7 @@ describe('the monitor', () => {
           suppressions: none,
           blueprint: none,
           customChecks: none,
-          intent: async () => undefined,
+          intent: none,
         }
         network.save((await monitor.poll(sequence++, sources as never, NOW)).baselineEdit)
       }
