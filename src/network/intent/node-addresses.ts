@@ -43,7 +43,8 @@ export class NodeAddresses {
   readonly hostnames: readonly string[]
   private readonly addresses: SortedPrefixes<NodeAddress>
   readonly subnets: SortedPrefixes
-  private readonly subnetsByLength = new Map<number, Set<string>>()
+  /** The addresses in each subnet. The longest subnets come first. */
+  private readonly membersByLength: readonly (readonly [number, ReadonlyMap<string, NodeAddress[]>])[]
   private readonly primaries: ReadonlySet<string>
   private readonly mainAddresses = new Map<string, readonly NodeAddress[]>()
   private readonly matches = new Map<string, readonly string[]>()
@@ -55,8 +56,12 @@ export class NodeAddresses {
     const all = this.hostnames.flatMap((hostname) => this.listAll(hostname))
     this.addresses = new SortedPrefixes(all)
     this.subnets = new SortedPrefixes(all.map(({ subnet }) => subnet))
-    for (const [length, group] of Map.groupBy(all, ({ subnet }) => subnet.length))
-      this.subnetsByLength.set(length, new Set(group.map(({ subnet }) => `${subnet.version} ${subnet.bits}`)))
+    this.membersByLength = [...Map.groupBy(all, ({ subnet }) => subnet.length)]
+      .sort(([a], [b]) => b - a)
+      .map(([length, group]) => [
+        length,
+        Map.groupBy(group, ({ subnet }) => `${subnet.version} ${subnet.bits}`),
+      ])
     this.primaries = new Set(
       findEndpoints(snapshot).routers.flatMap(({ ip, isPrimary }) => (isPrimary ? ip : [])),
     )
@@ -84,15 +89,14 @@ export class NodeAddresses {
     return [...this.addresses.listWithin(prefix)]
   }
 
-  /** True if the prefix is, or is a part of, the subnet of an interface. */
-  isAttached(prefix: IpPrefix): boolean {
-    return this.subnetsByLength
-      .entries()
-      .some(
-        ([length, subnets]) =>
-          length <= prefix.length &&
-          subnets.has(`${prefix.version} ${toNetworkAddress({ ...prefix, length })}`),
-      )
+  /** Lists the addresses of the smallest subnet of an interface that contains the prefix. */
+  listAttached(prefix: IpPrefix): readonly NodeAddress[] {
+    for (const [length, members] of this.membersByLength) {
+      if (length > prefix.length) continue
+      const found = members.get(`${prefix.version} ${toNetworkAddress({ ...prefix, length })}`)
+      if (found) return found
+    }
+    return []
   }
 
   /**

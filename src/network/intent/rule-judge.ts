@@ -138,13 +138,15 @@ export class RuleJudge {
   }
 
   private judgeReach({ hostname, stop }: FlowEnd, destination: RuleDestination): Judgment | undefined {
-    const { ip, owner, prefix, isOutside } = destination
+    const { ip, owner, prefix, attached } = destination
+    const isOutside = attached.length === 0
     if (!stop)
       return !owner || owner.hostname === hostname
         ? undefined
         : { verdict: 'failed', culprit: hostname, reason: `delivered to ${hostname}, which also has ${ip}` }
     if (isOutside && LEAVING_CODES.includes(stop.reason.code)) return undefined
-    if (prefix && (isOnSubnet(stop, ip) || this.isUnusedPart(stop, prefix.length))) return undefined
+    if (prefix && isOutside && this.isUnusedPart(stop, prefix.length)) return undefined
+    if (prefix && isOnSubnet(stop, ip)) return doubtWiderSubnet({ hostname, stop }, destination)
     return toJudgment({ hostname, stop }, '')
   }
 
@@ -157,20 +159,20 @@ export class RuleJudge {
     return tables!.hasRouteWithin(getFact(stop, 'vrf'), discarded)
   }
 
-  private judgeNever(
-    { hostname, stop }: FlowEnd,
-    { ip, owner, prefix }: RuleDestination,
-  ): Judgment | undefined {
+  private judgeNever({ hostname, stop }: FlowEnd, destination: RuleDestination): Judgment | undefined {
+    const { ip, owner, prefix } = destination
     // Another tenant may use the target's address.
     if (!stop)
       return owner && owner.hostname !== hostname
         ? undefined
         : { verdict: 'failed', reason: `delivered to ${hostname}` }
     if (prefix && isOnSubnet(stop, ip))
-      return {
-        verdict: 'failed',
-        reason: `delivered to the subnet on ${hostname} ${getFact(stop, 'interface')}`,
-      }
+      return (
+        doubtWiderSubnet({ hostname, stop }, destination) ?? {
+          verdict: 'failed',
+          reason: `delivered to the subnet on ${hostname} ${getFact(stop, 'interface')}`,
+        }
+      )
     return stop.verdict === 'dropped' ? undefined : toJudgment({ hostname, stop }, '')
   }
 
@@ -252,6 +254,16 @@ export class RuleJudge {
 function toJudgment({ hostname, stop }: Required<FlowEnd>, lead: string): Judgment {
   const verdict = stop.verdict === 'dropped' ? 'failed' : 'unknown'
   return { verdict, culprit: hostname, reason: `${lead}${stop.reason.sentence}`, stop }
+}
+
+/** Either the masks on one link differ, or a subnet such as Docker's hides the destination's. */
+function doubtWiderSubnet(
+  { hostname, stop }: Required<FlowEnd>,
+  { ip, attached }: RuleDestination,
+): Judgment | undefined {
+  if (attached.length === 0 || attached.some((one) => one.hostname === hostname)) return undefined
+  const reason = `${hostname} ${getFact(stop, 'interface')} has a wider subnet for ${ip} than ${attached[0]!.hostname}`
+  return { verdict: 'unknown', culprit: hostname, reason }
 }
 
 /** Groups items by a name, and those groups by their IP versions: `4`, `6`, `46` or none. */

@@ -24,8 +24,8 @@ export interface RuleDestination {
   readonly owner?: NodeAddress
   /** Set if `ip` is only a sample of this prefix. */
   readonly prefix?: IpPrefix
-  /** True if it is in no subnet of a monitored node. */
-  readonly isOutside: boolean
+  /** The addresses that monitored nodes have in its subnet. Empty if it is outside their subnets. */
+  readonly attached: readonly NodeAddress[]
 }
 
 /** Why a part of a rule cannot be judged. */
@@ -46,6 +46,10 @@ export interface RulePlan {
 const MAX_DESTINATIONS = 50_000
 const UNSPECIFIED_ADDRESSES = { 4: '0.0.0.0', 6: '::' }
 const MANAGEMENT_VRF = 'mgmt'
+
+const listDistinct = (prefixes: readonly IpPrefix[]) => [
+  ...new Map(prefixes.map((one) => [`${one.bits}/${one.length}`, one])).values(),
+]
 
 /** Turns rules into the sources and destinations to solve. The snapshot must have the routes. */
 export class RulePlanner {
@@ -132,7 +136,7 @@ export class RulePlanner {
         const addresses = this.listTargetAddresses(rule, hostname)
         if (addresses.length === 0) gaps.push({ item: hostname, reason: `${hostname} has no address` })
         for (const owner of addresses)
-          yield { target: hostname, ip: owner.ip, version: owner.version, owner, isOutside: false }
+          yield { target: hostname, ip: owner.ip, version: owner.version, owner, attached: [owner] }
       }
       return
     }
@@ -141,8 +145,8 @@ export class RulePlanner {
       for (const { ip } of rule.kind === 'reach'
         ? this.listTypicalSamples(whole)
         : this.boundaries.listSamples(whole)) {
-        const isOutside = !this.nodes.isAttached(parsePrefix(ip)!)
-        yield { target: item, ip, version, isOutside, ...(!isHostPrefix(whole) && { prefix: whole }) }
+        const attached = this.nodes.listAttached(parsePrefix(ip)!)
+        yield { target: item, ip, version, attached, ...(!isHostPrefix(whole) && { prefix: whole }) }
       }
   }
 
@@ -158,16 +162,21 @@ export class RulePlanner {
     return inVrf.length > 0 ? inVrf : nodes.listMain(hostname, 'default')
   }
 
-  /** A range that is neither routed as a whole nor a subnet stands for the subnets in it. */
-  private resolveRange({ vrf = 'default' }: IntentRule, range: IpPrefix): Iterable<IpPrefix> {
-    if (range.length === 0 || isHostPrefix(range) || this.nodes.isAttached(range)) return [range]
+  /**
+   * A range that is neither routed as a whole nor a subnet stands for the subnets in it. An aggregate
+   * outlasts the loss of its parts, so it also stands for the subnets of the main addresses in it.
+   */
+  private resolveRange({ vrf = 'default' }: IntentRule, range: IpPrefix): readonly IpPrefix[] {
+    const { nodes } = this
+    if (range.length === 0 || isHostPrefix(range) || nodes.listAttached(range).length > 0) return [range]
     const covering = this.network.routes.registry.listCovering(formatIp(range))
     const route = covering.find(({ length }) => length === range.length)
-    if (route && this.holdings.get(vrf, route).holders.size > 0) return [range]
-    const subnets = new Map(
-      this.nodes.subnets.listWithin(range).map((one) => [`${one.bits}/${one.length}`, one]),
-    )
-    return subnets.size > 0 ? subnets.values() : [range]
+    if (route && this.holdings.get(vrf, route).holders.size > 0) {
+      const main = nodes.listWithin(range).filter((one) => nodes.listMain(one.hostname, vrf).includes(one))
+      return [range, ...listDistinct(main.map(({ subnet }) => subnet))]
+    }
+    const subnets = listDistinct([...nodes.subnets.listWithin(range)])
+    return subnets.length > 0 ? subnets : [range]
   }
 
   /** Samples the prefix itself and each part that a node discards, or all parts if they cover it. */

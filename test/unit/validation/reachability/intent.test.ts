@@ -93,6 +93,23 @@ describe('reach', () => {
     expect(await judge(aggregated, 'from: spine01, reach: 10.1.0.0/16')).toEqual(['passed'])
   })
 
+  it('fails if an aggregate discards a subnet of a node', async () => {
+    const [network, rule] = [leafSpine(), 'from: spine01, reach: 10.1.0.0/16']
+    network.route('spine01', '10.1.0.0/16', [], { type: 'blackhole' })
+    network.route('leaf01', '10.1.0.0/16', [`${linkLocal('spine01', 'swp1')}: swp51`])
+    expect(await judge(network, rule)).toEqual(['passed'])
+    expect((await judge(withdraw(network, '10.1.2.0/24', 'spine01'), rule))[1]).toMatch(
+      /spine01 matched the blackhole route for 10.1.0.0\/16/,
+    )
+  })
+
+  it('does not take a discarded subnet for an aggregate because of a host route in it', async () => {
+    const network = withdraw(leafSpine(), '10.1.2.0/24', 'leaf01')
+    network.route('leaf01', '10.1.2.0/24', [], { type: 'blackhole' })
+    network.route('leaf01', '10.1.2.101/32', [`${linkLocal('spine01', 'swp1')}: swp51`])
+    expect((await judge(network, 'from: server01, reach: 10.1.2.0/24'))[0]).toBe('failed')
+  })
+
   it('follows a tunnel', async () => {
     expect(await judge(overlay(), 'from: server*, reach: server*')).toEqual(['passed'])
   })
@@ -146,6 +163,16 @@ describe('never', () => {
     network.route('leaf01', '10.1.2.0/24', [`${linkLocal('spine01', 'swp1')}: swp51`], { vrf: 'red' })
     expect((await judge(network, rule))[0]).toBe('failed')
   })
+})
+
+it.each(['reach', 'never'])('%s does not take a wider subnet on the way for the target', async (kind) => {
+  const network = withdraw(leafSpine(), '10.1.2.0/24', 'leaf01')
+  network.link('server01', 'docker0', { type: 'eth' })
+  network.address('server01', 'docker0', '10.1.0.1/16')
+  expect(await judge(network, `from: server01, ${kind}: 10.1.2.128/25`)).toEqual([
+    'unknown',
+    expect.stringMatching(/server01 docker0 has a wider subnet for 10.1.2.128 than leaf02$/),
+  ])
 })
 
 it.each([
