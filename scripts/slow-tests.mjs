@@ -36,6 +36,7 @@ export const SLOW_TESTS_BY_SOURCE = {
   'src/model/': [...FORMATION, ...QUERIES],
   'src/model/alerts/': ['system/lab/alerts'],
   'src/model/cluster/': [...FORMATION, 'system/server/engine-upgrade'],
+  'src/model/labels/': ['system/cli/ansible-inventory', 'cluster/notifier/labels'],
   'src/model/settings/': ['cluster/server/administration', 'cluster/server/read-access'],
   'src/model/thresholds/': ['cluster/notifier/thresholds'],
   'src/network/': [...CHECKS, 'system/network/', 'system/lab/fabric'],

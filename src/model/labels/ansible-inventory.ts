@@ -8,7 +8,7 @@ const MAX_LISTED_HOSTS = 5
 const GROUP_PREFIX = 'group:'
 /** Everyone who can query netq can read the labels. */
 const SECRET_NAME_PATTERN =
-  /pass(w|_|phrase|$)|pwd|secret|token|community|private|credential|vault|(^|[_.])(key|psk)$/i
+  /pass(w|_|phrase|$)|pwd|secret|token|community|private|credential|vault|(^|[_.]|api|auth)(key|psk)s?$/i
 
 interface InventoryHost {
   readonly variables: unknown
@@ -62,7 +62,7 @@ const fromGroup =
   ({ groups }) =>
     [value, ...otherNames].some((name) => groups.has(name)) ? [value] : []
 
-/** The first lookup with a result counts. The plural names and the exclusions are those of NetBox's plugin. */
+/** The first lookup with a result counts. The plural names and the exclusions are for NetBox's plugin. */
 const DEFAULT_LOOKUPS: Readonly<Record<string, readonly LabelLookup[]>> = {
   role: [
     ...['role', 'device_role', 'device_roles'].map(fromVariable),
@@ -85,7 +85,7 @@ const DEFAULT_LOOKUPS: Readonly<Record<string, readonly LabelLookup[]>> = {
 
 /**
  * Extracts labels from the output of `ansible-inventory --list`, and nothing else of its variables.
- * @param mappings each `key=source[,source...]`, where a source is a variable, `group:name` or `group:prefix*`
+ * @param mappings each `key=source[,source...]`. A source is a variable, `group:name` or `group:prefix*`
  * @throws UserError if the input is invalid or yields no label
  */
 export function parseInventoryLabels(
@@ -93,7 +93,11 @@ export function parseInventoryLabels(
   text: string,
   mappings: readonly string[],
 ): InventoryLabels {
-  const lookups = Object.entries({ ...DEFAULT_LOOKUPS, ...Object.fromEntries(mappings.map(parseMapping)) })
+  const mapped = mappings.map(parseMapping)
+  const [repeated] = mapped.find(([key], i) => mapped.findIndex(([other]) => other === key) < i) ?? []
+  if (repeated)
+    refuse(`${repeated} is mapped twice. Separate its sources with commas, as in site=datacenter,dc`)
+  const lookups = Object.entries({ ...DEFAULT_LOOKUPS, ...Object.fromEntries(mapped) })
   if (lookups.length > MAX_LABELS) refuse(`an import can set at most ${MAX_LABELS} labels per host`)
   const inventory = parseInventory(file, text)
   const hosts = new Map<string, Labels>()
@@ -199,7 +203,8 @@ function parseInventory(file: string, text: string): Map<string, InventoryHost> 
 /** Drops the parser's message, which quotes the text and so could reveal a secret. */
 function parseJson(text: string): Readonly<Record<string, unknown>> | undefined {
   try {
-    const value: unknown = JSON.parse(text)
+    // Python writes these numbers, which JSON lacks. No string ends a line without its quote.
+    const value: unknown = JSON.parse(text.replace(/(NaN|-?Infinity)(?=,?$)/gm, 'null'))
     return isMapping(value) ? value : undefined
   } catch {
     return undefined

@@ -74,6 +74,15 @@ export function addLabels(state: LabelState, { hostnames, labels }: LabelRequest
       throw new ApiError(apiErrors.create('many-labels', { hostname: name, limit: MAX_LABELS }))
     cli.set(name, merged)
   }
+  // Another spelling of a target's name would override the new value.
+  const resolve = createNameResolver(Object.fromEntries(cli), listHostnames(state))
+  const [names, hosts] = [new Set(targets), new Set(targets.map(resolve))]
+  for (const [name, earlier] of cli) {
+    if (names.has(name) || !hosts.has(resolve(name))) continue
+    const kept = Object.entries(earlier).filter(([key]) => !Object.hasOwn(labels, key))
+    if (kept.length > 0) cli.set(name, Object.fromEntries(kept))
+    else cli.delete(name)
+  }
   const result = commandResults.create('labels-added', {
     labels: formatLabels(labels),
     ...listNames(targets),

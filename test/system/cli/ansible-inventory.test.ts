@@ -62,7 +62,7 @@ const YAML = `
 all:
   hosts:
     leaf01: { device_roles: [tor-switch], sites: [ams1], racks: [!unsafe R1], custom_fields: { pod: 3 } }
-    leaf02: { role: leaf, site: '{{ dc }}', rack_role: compute, zone: b }
+    leaf02: { role: leaf, site: '{{ dc }}', rack_role: compute, zone: b, limits: [.inf, -.inf, .nan] }
     spine01:
       role: spine
       site: !vault |
@@ -93,6 +93,8 @@ test.each([
   ['--yaml', INI, { options: ['--yaml'] }, 'is not the complete JSON output'],
   ['a source that failed', '[broken', {}, 'has no hosts'],
   ['a secret', INI, { map: 'x=ansible_password' }, 'may hold a secret'],
+  ['a key named like a secret', INI, { map: 'x=snmp_authkey' }, 'may hold a secret'],
+  ['a key that is mapped twice', INI, { map: 'site=rack site=group:leafs' }, 'site is mapped twice'],
   ['a mistyped variable', INI, { map: 'site=datacentre' }, 'has a value for site=datacentre'],
 ])('%s is refused, and changes nothing', async (_name, hosts, options, problem) => {
   const before = await readLabels()

@@ -61,6 +61,12 @@ test('a label waits for its agent, and applies to neither of two that its name c
   expect((await netq('config ts add label leaf03 site=ams')).out).toContain('ambiguous')
 })
 
+test('a label replaces one that was set under another spelling of the name', async () => {
+  await netq('config ts add label leaf01 role=leaf rack=r1')
+  await netq('config ts add label leaf01.example.net role=border')
+  expect(await listLabels()).toEqual(['leaf01 rack r1 cli true', 'leaf01 role border cli true'])
+})
+
 test('an import of 2,000 hosts replaces the previous one, and reports the difference', async () => {
   const others = Object.fromEntries(Array.from({ length: 1998 }, (_, i) => [`h${i}`, { site: 'ams' }]))
   await importLabels({ ...others, leaf01: { role: 'leaf', rack: 'r1' }, spine01: { role: 'spine' } })
