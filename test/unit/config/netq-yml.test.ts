@@ -104,11 +104,18 @@ describe('reading netq.yml', () => {
     expect(await readIssues()).toEqual([
       `${paths.netqConfig}, line 3: \`servers\`: ts02 is not an IP address. You cannot use DNS names here`,
       `${paths.netqConfig}, line 6: \`port\` must be an integer from 1025 to 65535`,
-      `${paths.netqConfig}, line 7: unknown key \`verf\` (valid keys: servers, port, vrf, heartbeat_seconds, log_level, hostname, stats, rows_per_table)`,
+      `${paths.netqConfig}, line 7: unknown key \`verf\` (valid keys: servers, port, vrf, heartbeat_seconds, log_level, hostname, labels, stats, rows_per_table)`,
       `${paths.netqConfig}, line 8: unknown key \`netq-agnet\` (valid keys: netq-agent, netq-notifier, notifier-integrations, notifier-filters, notifier-silences, netq-stats, netq-backup, user-commands)`,
       `${fragment('more.yml')}, line 2: \`heartbeat_seconds\` must be an integer from 1 to 300`,
       `${fragment('more.yml')}, line 3: \`log_level\` must be one of debug, info, warning, error`,
     ])
+  })
+
+  it('reads labels as they are written, and refuses invalid ones', async () => {
+    write(paths.netqConfig, 'netq-agent:\n  labels:\n    rack: 012\n    pod: 1.10\n    site: no\n')
+    expect((await readNetqConfig(paths)).agent.labels).toEqual({ rack: '012', pod: '1.10', site: 'no' })
+    write(paths.netqConfig, 'netq-agent:\n  labels:\n    rack: Row A\n')
+    expect(await readIssues()).toEqual([expect.stringContaining('line 3: a value in `labels` must be')])
   })
 
   it('accepts the statistics retention in days or weeks', async () => {

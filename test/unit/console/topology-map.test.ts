@@ -102,3 +102,17 @@ it('has a caveat for each input that is missing', () => {
     ...['Failing checks may be missing.', 'Still reading traffic.', 'Cannot read lost links.'],
   ])
 })
+
+it('groups and names the racks by the labels site and rack', () => {
+  const racks: Record<string, string> = { leaf1: 'r2', leaf2: 'r1', leaf3: 'R2', server1: 'r1' }
+  const tiers = new Map(Object.keys(racks).map((name) => [name, Number(name.startsWith('leaf'))]))
+  const layout = layOutTopology(tiers, [], 1200, (name) => ({ site: 'ams', rack: racks[name]! }))
+  const listMembers = (area: Area) =>
+    [...layout.positions].flatMap(([name, at]) =>
+      overlaps(area, { ...at, width: 1, height: 1 }) ? name : [],
+    )
+  expect(layout.racks.map((rack) => [rack.name, ...listMembers(rack)])).toEqual([
+    ['ams / r1', 'leaf2', 'server1'],
+    ['ams / r2', 'leaf1', 'leaf3'],
+  ])
+})

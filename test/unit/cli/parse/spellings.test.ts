@@ -7,6 +7,7 @@ import { compileFailureMatcher } from '../../../../src/model/settings/check-supp
 import { getRestRoutes, parseRestParams } from '../../../../src/query/rest/routes.ts'
 import { parsePrefixArgument } from '../../../../src/tables/core/filters.ts'
 import { tables } from '../../../../src/tables/index.ts'
+import { createNodeMatcher } from '../../../../src/text/net/node-selector.ts'
 import { compileTextSearch } from '../../../../src/text/net/typed-address.ts'
 import { compileFilterCondition } from '../../../../src/text/parse/filter-condition.ts'
 import { agent, FakeReader, NOW, show, stored } from '../../../support/query/fake-reader.ts'
@@ -106,6 +107,15 @@ it.each([
 ])('REST accepts %s?%s', (name, query, args) => {
   expect(parseRestParams(getRestRoutes().get(name)!, new URLSearchParams(query)).args).toMatchObject(args)
 })
+
+it.each(['hostname=role=leaf+site=ams', 'hostname=role%3Dleaf%2Bsite%3Dams'])(
+  'REST selects by %s',
+  (query) => {
+    const { hostname } = parseRestParams(getRestRoutes().get('bgp')!, new URLSearchParams(query))
+    const nodes = ['ams', 'fra'].map((site) => ({ hostname: site, labels: { role: 'leaf', site } }))
+    expect(nodes.filter(createNodeMatcher(hostname!))).toEqual([nodes[0]])
+  },
+)
 
 it.each([
   ['4438.3900.0A5D', MAC],

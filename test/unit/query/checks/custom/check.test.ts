@@ -21,7 +21,7 @@ const link = (hostname: string, name: string, overrides: Row = {}) =>
 /** Runs the custom checks in the test directory. */
 async function check(rows: ReturnType<typeof link>[], silent: readonly string[] = []) {
   const hosts = [...new Set(rows.map(({ hostname }) => hostname))].map((name) =>
-    agent(name, silent.includes(name) ? { seen: NOW - HOUR } : {}),
+    agent(name, { labels: { role: name.slice(0, -2) }, ...(silent.includes(name) && { seen: NOW - HOUR }) }),
   )
   const loadChecks = () => new CustomCheckLoader(directory).load()
   const request = { question: 'check-own', args: { json: true } } as const
@@ -56,6 +56,17 @@ it('evaluates the conditions of a file and reports its message', async () => {
     { hostname: 'leaf01', what: 'swp51', reason: 'an uplink is down, missing or too small (mtu: 1500)' },
     { hostname: 'leaf02', what: null, reason: 'an uplink is down, missing or too small (1 of 2)' },
   ])
+})
+
+it.each([
+  ['role=leaf', 'passed'],
+  ['role!=leaf', 'failed'],
+  ['role=*+leaf*', 'passed'],
+  ['[leaf01, role=leef]', 'unknown'],
+])('hosts: %s selects by labels, and is %s', async (hosts, verdict) => {
+  write('up.yml', `table: link\nhosts: ${hosts}\nmust: {state: up}\nmessage: down\n`)
+  const rows = [link('leaf01', 'swp1'), link('spine01', 'swp1', { state: 'down' })]
+  expect(await check(rows)).toMatchObject({ verdict })
 })
 
 it.each<[string, passes: Row[string], fails: Row[string]]>([
