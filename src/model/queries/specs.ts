@@ -228,12 +228,15 @@ export function classifyQuery({ question, args }: QueryRequest): QueryQueueClass
 /** True for a query that the thread with the model of the present runs. The others would hold up alerts. */
 export function usesLiveModel(request: QueryRequest): boolean {
   const { question, args } = request
-  const queryClass = classifyQuery(request)
+  if (question === CONTINUOUS_CHECKS_QUERY || question === EDIT_BASELINE_QUERY) return true
   const isCheck = question.startsWith('check-') && question !== checkSpecs.cluster.name
-  const isQuick =
-    (isCheck || question === builtinQueries.baseline.name) && !args['mac-consistency'] && !args.vrf
-  return queryClass === 'continuous' || (queryClass === 'compared' && isQuick)
+  if (!isCheck && question !== builtinQueries.baseline.name) return false
+  return classifyQuery(request) === 'compared' && !args['mac-consistency'] && !args.vrf
 }
+
+/** The topology's thread has its own instance of the model, so that open consoles cannot delay an alert. */
+export const hasLiveModel = (request: QueryRequest): boolean =>
+  usesLiveModel(request) || request.question === builtinQueries.topology.name
 
 /**
  * The internal query behind tab completion. It returns a JSON list of at most 200 names that start with

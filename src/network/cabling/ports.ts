@@ -32,3 +32,6 @@ export interface PortDirectory {
   findInterface(port: PortRef): TraceInterface | undefined
   findPortsByMac(mac: string): readonly PortRef[]
 }
+
+const MANAGEMENT_PORT = /^(eth0|mgmt\d*|ma\d|me0|fxp0|Management\d.*)$/
+export const isManagementPort = (port: string): boolean => MANAGEMENT_PORT.test(port)

@@ -2,12 +2,12 @@ import type { AlertCondition, ConditionSource } from '../../model/alerts/conditi
 import { changeToEvent, type LoggedChange } from '../../model/events/events.ts'
 import { SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
+import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { AdaptivePageSize } from '../../store/client/paging.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { HostResolver } from '../../text/net/neighbor-identity.ts'
 import { extractChanges } from '../dispatch/event-extraction.ts'
-import { evictOldest } from '../evict-oldest.ts'
 import type { AlertStore } from './alert-store.ts'
 import { isLasting, isProblem, isStillFailing, toEventCondition } from './event-conditions.ts'
 
@@ -20,7 +20,6 @@ const VERIFY_INTERVAL_MS = 10_000
 const RESTORE_WAIT_MS = 90_000
 /** One host can raise thousands of events per second, and must not crowd out the others. */
 const MAX_CONDITIONS_PER_HOST = 1000
-const MAX_LOST_NEIGHBORS = 10_000
 
 export type EventSourceStore = Pick<
   AlertStore,
@@ -39,8 +38,8 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
   cursor: string
   private readonly active = new Map<string, AlertCondition>()
   private readonly countByHost = new Map<string, number>()
-  /** The last LLDP neighbor of ports that lost it, by `<host> <interface>`. */
-  private readonly lostNeighbors = new Map<string, string>()
+  /** Events must be located while netqd is down, so this memory is fed from the log. */
+  private readonly lostNeighbors = new NeighborMemory()
   private readonly pageSize = new AdaptivePageSize(MAX_ENTRIES_PER_READ)
   private hosts: ReadonlySet<string> = new Set()
   /** The rows that changed, and the conditions that began, since the last complete poll. */
@@ -87,7 +86,9 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
     if (isVerifyDue || this.unlocated.size > 0) this.hosts = new Set(await store.readHosts())
     await this.verify(store, isVerifyDue && Math.abs(now - (await store.readRestoreTime())) > RESTORE_WAIT_MS)
     await this.locatePeers(store)
-    if (isVerifyDue) this.verifiedAt = started
+    if (!isVerifyDue) return
+    this.verifiedAt = started
+    this.lostNeighbors.retain((hostname) => this.hosts.has(hostname))
   }
 
   private apply(change: LoggedChange, time: number): void {
@@ -136,7 +137,8 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
       )
       for (const { peer: named, ...condition } of group) {
         const port = condition.interface ?? ''
-        const name = named ?? neighbors.get(port) ?? this.lostNeighbors.get(`${hostname} ${port}`)
+        const name =
+          named ?? neighbors.get(port) ?? this.lostNeighbors.getNeighbors(hostname).get(port)?.peerHostname
         const peer = name === undefined ? undefined : (resolver.resolve(name) ?? truncatePrintable(name))
         this.put(peer === undefined ? condition : { ...condition, peer })
       }
@@ -145,10 +147,8 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
   }
 
   private rememberNeighbor(hostname: string, key: string): void {
-    const [port, peer] = parseLldpKey(key)
-    this.lostNeighbors.delete(`${hostname} ${port}`)
-    this.lostNeighbors.set(`${hostname} ${port}`, peer)
-    evictOldest(this.lostNeighbors, MAX_LOST_NEIGHBORS)
+    const [port = '', peerHostname = '', peerInterface = ''] = key.split(' ')
+    this.lostNeighbors.remember(hostname, port, { peerHostname, peerInterface })
   }
 
   private put(condition: AlertCondition): void {

@@ -5,7 +5,7 @@ import { CorruptChunkError } from '../../history/storage/chunk.ts'
 import { clusterViewSchema } from '../../model/cluster/cluster-view-schema.ts'
 import { REPORT_CORRUPT_CHUNK_PATH } from '../../model/protocol/history-stats.ts'
 import type { QueryRequest } from '../../model/protocol/local-api.ts'
-import { CONTINUOUS_CHECKS_QUERY, EDIT_BASELINE_QUERY, usesLiveModel } from '../../model/queries/specs.ts'
+import { CONTINUOUS_CHECKS_QUERY, EDIT_BASELINE_QUERY, hasLiveModel } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
 import { suppressionSetting } from '../../model/settings/check-suppression.ts'
 import { snapshotSetting } from '../../model/settings/named-snapshot.ts'
@@ -128,7 +128,7 @@ export class QueryExecutor {
       intent: () => this.read(readIntent),
       customChecks: () => this.read(readCustomChecks),
       ...(!isHistorical && { cacheKey: this }),
-      ...(!isHistorical && usesLiveModel(request) && { model: () => this.liveModel.update() }),
+      ...(!isHistorical && hasLiveModel(request) && { model: () => this.liveModel.update() }),
     }
     if (request.question === CONTINUOUS_CHECKS_QUERY)
       return executeContinuousQuery(this.checkMonitor, request, sources, Date.now())

@@ -4,8 +4,7 @@ import { runInNewContext } from 'node:vm'
 import type { MessagePort } from 'node:worker_threads'
 import { isUnexpectedError } from '../../http/unexpected-error.ts'
 import { ApiError, type ErrorValue } from '../../model/messages/errors.ts'
-import type { QueryRequest } from '../../model/protocol/local-api.ts'
-import { builtinQueries, usesLiveModel } from '../../model/queries/specs.ts'
+import { hasLiveModel } from '../../model/queries/specs.ts'
 import { describeUnexpectedError, errorMessage } from '../../platform/log.ts'
 import type { SerializedQueryResult } from '../core/handler.ts'
 import { type ScrapeRequest, scrapeStore } from '../metrics/scrape.ts'
@@ -50,12 +49,10 @@ export function serveWorkerQueries(port: MessagePort, location: ServerPathsAndAd
     const reply = await handleTask(task)
     // A transferred stream keeps its backpressure.
     port.postMessage(reply, 'stream' in reply ? [reply.stream!] : [])
-    releaseGarbage('scrape' in task || isRecurringQuery(task.request))
+    releaseGarbage('scrape' in task || hasLiveModel(task.request))
   })
 }
 
-const isRecurringQuery = (request: QueryRequest) =>
-  usesLiveModel(request) || request.question === builtinQueries.topology.name
 /** A thread that holds more after a query returns it at once. */
 const MAX_IDLE_HEAP_BYTES = 96 * 2 ** 20
 /**

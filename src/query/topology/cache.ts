@@ -4,14 +4,13 @@ import { SLOW_TOPOLOGY_PARTS, type SlowTopologyPart } from '../../model/protocol
 import { errorMessage } from '../../platform/log.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import type { QueryDataSources } from '../core/handler.ts'
-import { buildTopologyGraph, type FlatRow, toPortKey } from './graph.ts'
+import { buildTopologyGraph } from './graph.ts'
 import { type AssessedTopology, assessTopology } from './health.ts'
 import {
-  type LostNeighbors,
-  readBlueprintFailures,
-  readLostNeighbors,
+  listLostNeighbors,
   readTopologyState,
   readTraffic,
+  recallLostNeighbors,
   type TopologyState,
   type Traffic,
 } from './inputs.ts'
@@ -23,14 +22,11 @@ export const MAX_AGENTS_OF_SMALL_NETWORK = 100
 const LIFETIMES = {
   state: { smallMs: 1000, largeMs: 8000, maxAgeMs: 25_000 },
   history: { smallMs: 60_000, largeMs: 120_000, maxAgeMs: 240_000 },
-  blueprint: { smallMs: 5000, largeMs: 30_000, maxAgeMs: 90_000 },
   traffic: { smallMs: 5000, largeMs: 25_000, maxAgeMs: 60_000 },
 } as const
 type Lifetime = (typeof LIFETIMES)[keyof typeof LIFETIMES]
 
 const RETRY_INTERVAL_MS = 5000
-/** A neighbor that disappears is remembered until the cached history is sure to have it. */
-const NEIGHBOR_MEMORY_MS = 2 * LIFETIMES.history.maxAgeMs
 const MAX_PROBLEM_CHARS = 500
 
 /** The outcome of a read that began at `time`, in epoch milliseconds. */
@@ -90,15 +86,13 @@ export interface TopologySnapshot extends AssessedTopology {
 }
 
 /**
- * Shares the topology between queries, so that its cost does not grow with the number of open consoles. It
+ * Shares the result between queries, so that its cost does not grow with the number of open consoles. It
  * reads only when it is queried. In a large network, it reads in the background and serves what it has.
  */
 export class TopologyCache {
   private readonly state = new CachedPart<TopologyState>(LIFETIMES.state)
-  private readonly history = new CachedPart<LostNeighbors>(LIFETIMES.history)
-  private readonly blueprint = new CachedPart<FlatRow[]>(LIFETIMES.blueprint)
+  private readonly history = new CachedPart<readonly QueryWarning[]>(LIFETIMES.history)
   private readonly traffic = new CachedPart<Traffic>(LIFETIMES.traffic)
-  private readonly seenNeighbors = new Map<string, { readonly row: FlatRow; readonly time: number }>()
   private built: { readonly inputs: readonly unknown[]; readonly snapshot: TopologySnapshot } | undefined
   private readonly isShared: boolean
 
@@ -132,15 +126,14 @@ export class TopologyCache {
 
   private async refreshSlowParts(
     sources: QueryDataSources,
-    { agents }: TopologyState,
+    { agents, neighbors }: TopologyState,
     at: number,
     isLarge: boolean,
     isPast: boolean,
   ): Promise<void> {
     const hostnames = agents.map(({ hostname }) => String(hostname))
     await Promise.all([
-      this.history.refresh(at, isLarge, () => readLostNeighbors(sources, at)),
-      this.blueprint.refresh(at, isLarge, () => readBlueprintFailures(sources, at)),
+      this.history.refresh(at, isLarge, () => recallLostNeighbors(sources, neighbors, at)),
       this.traffic.refresh(at, isLarge, () => readTraffic(sources, hostnames, at, isPast)),
     ])
   }
@@ -148,12 +141,11 @@ export class TopologyCache {
   private build(state: TopologyState, time: number, at: number): TopologySnapshot {
     const parts = {
       history: this.history.get(at),
-      blueprint: this.blueprint.get(at),
       traffic: this.traffic.get(at),
     }
     const inputs = [state, ...Object.values(parts)]
     if (this.built?.inputs.every((input, i) => input === inputs[i])) return this.built.snapshot
-    const names = SLOW_TOPOLOGY_PARTS.filter((part) => part !== 'ports')
+    const names = ['history', 'traffic'] as const
     const unavailable = names.filter((part) => parts[part]?.error !== undefined)
     const explain = (part: keyof typeof parts) => {
       const { error } = parts[part]!
@@ -161,31 +153,19 @@ export class TopologyCache {
       const problem = truncatePrintable(errorMessage(error), MAX_PROBLEM_CHARS)
       return queryWarnings.create('topology-unavailable', { part, problem })
     }
-    const graph = buildTopologyGraph({
-      ...state,
-      lost: [...this.rememberNeighbors(state, time), ...(parts.history?.value?.rows ?? [])],
-      misplaced: parts.blueprint?.value ?? [],
-    })
+    const graph = buildTopologyGraph({ ...state, lost: listLostNeighbors(state, at) })
     const snapshot = {
       ...assessTopology(graph, state, parts.traffic?.value ?? new Map()),
       state,
       time,
       unavailable,
       trafficTime: parts.traffic?.value && parts.traffic.time,
-      pending: SLOW_TOPOLOGY_PARTS.filter((part) => (part === 'ports' ? state.isPartial : !parts[part])),
-      warnings: [...state.warnings, ...(parts.history?.value?.warnings ?? []), ...unavailable.map(explain)],
+      pending: SLOW_TOPOLOGY_PARTS.filter((part) =>
+        part === 'ports' || part === 'blueprint' ? state.isPartial : !parts[part],
+      ),
+      warnings: [...state.warnings, ...(parts.history?.value ?? []), ...unavailable.map(explain)],
     }
     this.built = { inputs, snapshot }
     return snapshot
-  }
-
-  /** Returns the neighbors that earlier states had, and this one lacks. */
-  private rememberNeighbors({ lldp }: TopologyState, time: number): FlatRow[] {
-    for (const row of lldp) this.seenNeighbors.set(toPortKey(row), { row, time })
-    const lost: FlatRow[] = []
-    for (const [port, seen] of this.seenNeighbors)
-      if (Math.abs(time - seen.time) > NEIGHBOR_MEMORY_MS) this.seenNeighbors.delete(port)
-      else if (seen.time !== time) lost.push(seen.row)
-    return lost
   }
 }

@@ -46,7 +46,7 @@ export interface TopologyGraph {
 export interface TopologyRows {
   readonly agents: readonly FlatRow[]
   readonly lldp: readonly FlatRow[]
-  /** LLDP rows that were recently deleted. The first one of a port counts. */
+  /** The last neighbor of each port that has none now, because LLDP drops the entry when a cable fails. */
   readonly lost: readonly FlatRow[]
   /** Interfaces that are down. */
   readonly down: readonly FlatRow[]
@@ -94,7 +94,7 @@ export function buildTopologyGraph({
   })
   const { adjacencies, truncatedHosts } = dropImplausible([
     ...lldp.map((row) => toAdjacency(row, false)),
-    ...findLostNeighbors(lldp, lost, status).map((row) => toAdjacency(row, true)),
+    ...lost.map((row) => toAdjacency(row, true)),
   ])
   const downByPort = new Map(
     down.filter(({ current }) => current !== false).map((row) => [toPortKey(row), row] as const),
@@ -119,23 +119,6 @@ export function buildTopologyGraph({
 const cablePairKey = ({ ends: [first, second] }: TopologyCable) =>
   toHostPairKey(first.hostname, second.hostname)
 export const toPortKey = (row: FlatRow) => joinKey(asText(row.hostname), asText(row.interface))
-
-/**
- * Finds the last neighbor of each port that has none now, because LLDP drops the entry when a cable fails.
- */
-function findLostNeighbors(
-  lldp: readonly FlatRow[],
-  lost: readonly FlatRow[],
-  agents: ReadonlyMap<string, unknown>,
-): FlatRow[] {
-  const known = new Set(lldp.map(toPortKey))
-  return lost.filter((row) => {
-    const port = toPortKey(row)
-    if (known.has(port) || !agents.has(asText(row.hostname))) return false
-    known.add(port)
-    return true
-  })
-}
 
 /** Drops adjacencies with an empty hostname, self-loops, and neighbors beyond MAX_NEIGHBORS. */
 function dropImplausible(items: readonly Adjacency[]) {

@@ -8,6 +8,7 @@ import {
   type TopologyNode,
   type TopologyProblem,
 } from '../../model/protocol/topology.ts'
+import { isManagementPort } from '../../network/cabling/ports.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
@@ -21,7 +22,7 @@ import {
   toPortKey,
 } from './graph.ts'
 import type { PortCounterRates, TopologyState, Traffic } from './inputs.ts'
-import { findTierOfRole, inferTiers, isManagementPort } from './tiers.ts'
+import { findTierOfRole, inferTiers } from './tiers.ts'
 
 const HIGH_UTILIZATION_PERCENT = 90
 /** Linux counts frames of unknown protocols as drops, so a healthy port has a few. */
@@ -64,7 +65,8 @@ export function assessTopology(
     for (const [port, rates] of ports)
       for (const problem of listCounterProblems(hostname, port, rates))
         placer.add({ problem, since: null, concernsPort: true }, placer.findCables(hostname, port))
-  const lossByHost = assignBlame(state.lossyProbes, groupByEndpoint(state.lossyProbes))
+  const lossyProbes = state.probes.filter(({ row }) => row.state !== 'ok')
+  const lossByHost = assignBlame(lossyProbes, groupByEndpoint(lossyProbes.length > 0 ? state.probes : []))
   for (const [hostname, probes] of lossByHost) placer.add(toLossFinding(hostname, probes), [])
 
   const tiers = inferTiers(graph)
@@ -91,7 +93,7 @@ export function assessTopology(
       return toLink(cable, placer.list(cable), findBusiest(rates))
     }),
     loosePorts: [...graph.nodes.keys()].flatMap((name) => listLoosePorts(name, placer, current.get(name))),
-    lossyPaths: listLossyPaths(state.lossyProbes),
+    lossyPaths: listLossyPaths(lossyProbes),
     omittedConditions: alerts.reduce((sum, { omitted = 0 }) => sum + omitted, 0),
     truncatedHosts: graph.truncatedHosts,
   }

@@ -5,10 +5,11 @@ import { type QueryWarning, queryWarnings } from '../../model/messages/query-war
 import { findExactIncrease } from '../../model/protocol/counter-increases.ts'
 import { computeUtilizationPercent, isSampleStale } from '../../model/protocol/samples.ts'
 import type { AlertOverview, StoreHealth } from '../../model/queries/store-reader.ts'
-import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
-import { isTableCurrent, listUnreadableTables } from '../../network/state/unreadable-tables.ts'
+import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
+import { NetworkModel } from '../../network/state/network-model.ts'
+import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import type { LatestSample } from '../../store/read/latest-samples.ts'
-import type { StoredRow } from '../../tables/core/table.ts'
+import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
 import { isBondType, linkTable } from '../../tables/link/link.ts'
@@ -18,6 +19,7 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import type { Labels } from '../../text/net/labels.ts'
 import { cablingTopologyCheck } from '../../validation/checks/topology.ts'
+import { isAnsweredProbe } from '../../validation/reachability/probe-test.ts'
 import { buildAlertingWarnings } from '../alerts/warnings.ts'
 import { buildRetentionWarnings, CHANGE_SCAN_TIMEOUT_MS } from '../changes/history-range-scan.ts'
 import { runChecks } from '../checks/run.ts'
@@ -34,21 +36,16 @@ const HOSTS_PER_SAMPLE_READ = 50
 
 const LLDP_FIELDS = ['interface', 'peerHostname', 'peerInterface']
 const TABLES = [lldpTable, linkTable, bgpTable, probeTable]
-/** Most rows are healthy, and are not worth parsing. */
-const WANTED_TEXTS: Readonly<Record<string, RegExp>> = {
-  [linkTable.name]: /"(?:down|bond|team)"/,
-  [bgpTable.name]: /"failed"/,
-  [probeTable.name]: /"(?:lossy|down)"/,
-}
 
 /** The network's state at one time. */
-export interface TopologyState extends Pick<TopologyRows, 'agents' | 'lldp' | 'down' | 'bgp'> {
+export interface TopologyState extends Omit<TopologyRows, 'lost'> {
   /** By hostname. */
   readonly labels: ReadonlyMap<string, Labels | undefined>
   readonly bonds: readonly FlatRow[]
-  /** The current probes that lose packets. */
-  readonly lossyProbes: readonly StoredRow[]
-  /** True if the ports, sessions and probes were not read. */
+  /** The current probes that have had a reply. */
+  readonly probes: readonly StoredRow[]
+  readonly neighbors: NeighborMemory
+  /** True if the ports, sessions, probes and blueprint were not read. */
   readonly isPartial: boolean
   readonly alerts: AlertOverview
   readonly areAlertsEvaluated: boolean
@@ -56,56 +53,59 @@ export interface TopologyState extends Pick<TopologyRows, 'agents' | 'lldp' | 'd
   readonly warnings: readonly QueryWarning[]
 }
 
-/** @param maxAgentsInFull with more agents, only the LLDP table is read, which has a tenth of the rows */
+/** @param maxAgentsInFull with more agents, a new model reads only LLDP, which is a tenth of the rows */
 export async function readTopologyState(
-  { store }: QueryDataSources,
+  sources: QueryDataSources,
   at: number,
   maxAgentsInFull = Number.POSITIVE_INFINITY,
 ): Promise<TopologyState> {
+  const { store } = sources
   const [{ agents, health, hostWarnings }, alerts] = await Promise.all([
     readSelectedHosts(store, { args: {} }, at),
     store.alerts(),
   ])
-  const byName = new Map(agents.map((agent) => [agent.hostname, agent]))
-  const hostnames = [...byName.keys()].sort(naturalCompare)
+  const model = (await sources.model?.()) ?? new NetworkModel()
+  const isPartial = agents.length > maxAgentsInFull && !model.holds(linkTable)
   const missing = new MissingRowTracker()
-  const rows = new Map(TABLES.map(({ name }) => [name, new Map<string, StoredRow[]>()]))
-  const isPartial = agents.length > maxAgentsInFull
-  const pages = store.scan(isPartial ? [lldpTable.name] : [...rows.keys()], hostnames, {
-    isWantedText: (text, table) => WANTED_TEXTS[table]?.test(text) ?? true,
-    onMissing: missing.record,
-    ignoresKeys: true,
-  })
-  for await (const page of pages) {
-    const byHost = rows.get(page.table)!
-    const all = [...(byHost.get(page.hostname) ?? []), ...page.rows]
-    if (all.length > MAX_ROWS_PER_HOST) missing.record(page.hostname, 'no-room')
-    byHost.set(page.hostname, all.slice(0, MAX_ROWS_PER_HOST))
-  }
-  const isCurrent = (hostname: string, table: string) =>
-    isTableCurrent(byName.get(hostname)!, getTableTitle(table), health, at)
-  const flatten = (table: string, fields: readonly string[]) =>
-    [...rows.get(table)!].flatMap(([hostname, stored]) => {
-      const current = isCurrent(hostname, table)
-      return stored.map((row) => toFlatRow(row, fields, current))
+  const tables = isPartial ? [lldpTable] : TABLES
+  const snapshot = await model.takeSnapshot(store, tables, { agents, health, at }, (hostname) =>
+    missing.record(hostname, 'no-row'),
+  )
+  const hostnames = snapshot.hostnames.toSorted(naturalCompare)
+  const select = (table: Table, isWanted: (row: Row) => boolean) =>
+    hostnames.flatMap((hostname) => {
+      const rows = snapshot.getLastKnownRows(table, hostname).filter(({ row }) => isWanted(row))
+      if (rows.length > MAX_ROWS_PER_HOST || snapshot.identifyHeldRows(table, hostname) === 'oversized')
+        missing.record(hostname, 'no-room')
+      return rows.slice(0, MAX_ROWS_PER_HOST)
     })
-  const links = flatten(linkTable.name, ['interface', 'type', 'state', 'adminState', 'members'])
+  const isCurrent = (table: Table, { hostname }: StoredRow) => !!snapshot.identifyRows(table, hostname)
+  const flatten = (table: Table, fields: readonly string[], isWanted: (row: Row) => boolean) =>
+    select(table, isWanted).map((stored) => toFlatRow(stored, fields, isCurrent(table, stored)))
+  const lldp = select(lldpTable, () => true).map((stored) => {
+    const row = {
+      ...stored.row,
+      peerHostname: snapshot.peers.resolveHost(stored.row) ?? stored.row.peerHostname!,
+    }
+    return toFlatRow({ ...stored, row }, LLDP_FIELDS, isCurrent(lldpTable, stored))
+  })
   const titles = new Set(TABLES.map(({ name }) => getTableTitle(name)))
   const unreadable = listUnreadableTables(agents).filter(({ table }) => titles.has(table))
   const alertingWarnings = buildEvaluationWarnings(alerts, at)
   return {
     labels: new Map(agents.map(({ hostname, labels }) => [hostname, labels])),
-    agents: agents.map((agent) => ({
-      hostname: agent.hostname,
-      status: evaluateLiveness(agent, health, at).status,
-    })),
-    lldp: flatten(lldpTable.name, LLDP_FIELDS),
-    down: links.filter(({ state }) => state === 'down'),
-    bonds: links.filter(({ type }) => isBondType(type)),
-    bgp: flatten(bgpTable.name, ['peerName', 'peerHostname', 'state', 'reason']),
-    lossyProbes: [...rows.get(probeTable.name)!]
-      .flatMap(([hostname, stored]) => (isCurrent(hostname, probeTable.name) ? stored : []))
-      .filter(({ row }) => row.state === 'lossy' || row.state === 'down'),
+    agents: agents.map(({ hostname }) => ({ hostname, status: snapshot.getLiveness(hostname)!.status })),
+    lldp,
+    down: flatten(linkTable, ['interface', 'adminState'], ({ state }) => state === 'down'),
+    bonds: flatten(linkTable, ['interface', 'members'], ({ type }) => isBondType(type)),
+    bgp: flatten(
+      bgpTable,
+      ['peerName', 'peerHostname', 'state', 'reason'],
+      ({ state }) => state === 'failed',
+    ),
+    probes: select(probeTable, isAnsweredProbe).filter((stored) => isCurrent(probeTable, stored)),
+    neighbors: NeighborMemory.of(snapshot),
+    misplaced: isPartial ? [] : await readBlueprintFailures({ ...sources, model: async () => model }, at),
     isPartial,
     alerts,
     areAlertsEvaluated: alerts.live !== undefined && alertingWarnings.length === 0,
@@ -131,7 +131,7 @@ function buildEvaluationWarnings(alerts: AlertOverview, at: number): QueryWarnin
 function toFlatRow(
   { hostname, row, agentTime }: StoredRow,
   fields: readonly string[],
-  current = true,
+  current: boolean,
 ): FlatRow {
   const flat: Record<string, unknown> = { hostname, lastChanged: agentTime / 1000, current }
   for (const field of fields) {
@@ -141,34 +141,51 @@ function toFlatRow(
   return flat
 }
 
-export interface LostNeighbors {
-  /** The LLDP row that each port lost last. */
-  readonly rows: readonly FlatRow[]
-  readonly warnings: readonly QueryWarning[]
+/** Lists the neighbors that the ports have lost within the last day. */
+export function listLostNeighbors({ agents, neighbors }: TopologyState, at: number): FlatRow[] {
+  const hostnames = agents.map(({ hostname }) => String(hostname)).sort(naturalCompare)
+  return hostnames.flatMap((hostname) =>
+    [...neighbors.getNeighbors(hostname)]
+      .filter(([, { lostAt }]) => lostAt !== undefined && at - lostAt <= LOST_NEIGHBOR_MS)
+      .map(([port, { peerHostname, peerInterface }]) => ({
+        hostname,
+        interface: truncatePrintable(port, MAX_FIELD_CHARS),
+        peerHostname: truncatePrintable(peerHostname, MAX_FIELD_CHARS),
+        peerInterface: truncatePrintable(peerInterface, MAX_FIELD_CHARS),
+      })),
+  )
 }
 
-export async function readLostNeighbors({ history }: QueryDataSources, at: number): Promise<LostNeighbors> {
+/** Tells the memory of the losses that its model has not seen. @returns the warnings about the history */
+export async function recallLostNeighbors(
+  { history }: QueryDataSources,
+  neighbors: NeighborMemory,
+  at: number,
+): Promise<QueryWarning[]> {
   const range = history.openRange({ from: at - LOST_NEIGHBOR_MS, to: at }, at)
-  const rows: FlatRow[] = []
-  const readHost = (hostname: string) => {
-    const byPort = new Map<unknown, FlatRow>()
+  const readHost = (hostname: string) =>
     forEachTransition(range.file, hostname, [lldpTable.name], range, (transition: RowTransition) => {
-      const lost = transition.after === undefined ? parseTransition(transition)?.before : undefined
-      if (lost && (byPort.size < MAX_ROWS_PER_HOST || byPort.has(lost.row.interface)))
-        byPort.set(lost.row.interface, toFlatRow(lost, LLDP_FIELDS))
+      const change = transition.after === undefined ? parseTransition(transition) : undefined
+      if (!change?.before) return
+      const [port, peerHostname, peerInterface] = LLDP_FIELDS.map((field) =>
+        String(change.before!.row[field]),
+      )
+      neighbors.recall(hostname, port!, {
+        peerHostname: peerHostname!,
+        peerInterface: peerInterface!,
+        lostAt: change.changed,
+      })
     })
-    rows.push(...byPort.values())
-  }
   const deadline = performance.now() + CHANGE_SCAN_TIMEOUT_MS
   if (!(await forEachHost(range.hosts.toSorted(naturalCompare), deadline, readHost)))
     throw new ApiError(apiErrors.create('many-changes'))
   // No link was lost before the history began.
   const gaps = range.warnings.filter(({ code }) => code !== 'past-begins')
-  return { rows, warnings: [...gaps, ...buildRetentionWarnings(range, [lldpTable], () => true)] }
+  return [...gaps, ...buildRetentionWarnings(range, [lldpTable], () => true)]
 }
 
 /** Returns the failures of `check topology`. Unlike its alert conditions, they name the expected port. */
-export async function readBlueprintFailures(sources: QueryDataSources, at: number): Promise<FlatRow[]> {
+async function readBlueprintFailures(sources: QueryDataSources, at: number): Promise<FlatRow[]> {
   const check = await cablingTopologyCheck.prepare!(sources)
   if (check.missingInput) return []
   const { results } = await runChecks([check], { args: {} }, sources, at)

@@ -1,11 +1,10 @@
+import { isManagementPort } from '../../network/cabling/ports.ts'
 import { buildNeighborMap } from '../../text/net/neighbor-map.ts'
 import type { CableBundle, TopologyGraph } from './graph.ts'
 
 /** Port names typical of servers (Linux and hypervisors), or a MAC address. */
 const HOST_PORT = /^(eth\d|en[opsx]|em\d|ib|vmnic|[\da-f]{2}(:[\da-f]{2}){5}$)/
 /** Names of switch management ports. */
-const MANAGEMENT_PORT = /^(eth0|mgmt\d*|ma\d|me0|fxp0|Management\d.*)$/
-export const isManagementPort = (port: string): boolean => MANAGEMENT_PORT.test(port)
 const LEAF_NAME = /leaf|(^|[^a-z])tor([^a-z]|$)/
 
 /** By tier. NetBox's roles are slugs such as `tor-switch`. */

@@ -4,7 +4,7 @@ import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import type { CheckFinding, CheckResult } from '../engine/evaluate.ts'
 import { classifyFailure, toSubject } from './classification.ts'
-import type { LinkPeerMemory } from './link-peers.ts'
+import type { FindingLocator } from './finding-locator.ts'
 
 /** The newest failures are kept, so that many old ones cannot hide a new one. */
 export const MAX_CONDITIONS_PER_TEST = 500
@@ -19,7 +19,7 @@ export function buildTestReport(
   test: string,
   { failed, unknownByTest }: CheckResult,
   snapshot: CheckSnapshot,
-  peers: LinkPeerMemory,
+  peers: FindingLocator,
 ): { report: TestReport; findings: ReadonlyMap<string, CheckFinding> } {
   const id = formatTestId(check, test)
   const getSubject = (finding: CheckFinding) =>

@@ -27,7 +27,7 @@ export const probeTest: CheckTest = {
   settleMs: NEW_ADDRESS_GRACE_MS,
   createEvaluator(snapshot) {
     const rows = snapshot.allRows(probeTable)
-    const answered = rows.filter(({ row }) => row.state === 'ok' || row.state === 'lossy' || isDown(row))
+    const answered = rows.filter(({ row }) => isAnsweredProbe(row))
     const failing = answered.filter((pair) => isFailingProbe(pair.row) && hasBothAddresses(pair, snapshot))
     const pairsByHost = groupByEndpoint(answered)
     const blamed = assignBlame(failing, pairsByHost)
@@ -46,6 +46,8 @@ export const probeTest: CheckTest = {
 }
 
 const isDown = (row: Row): boolean => row.state === 'down'
+export const isAnsweredProbe = (row: Row): boolean =>
+  row.state === 'ok' || row.state === 'lossy' || isDown(row)
 export const isFailingProbe = (row: Row): boolean =>
   isDown(row) || (row.state === 'lossy' && Number(row.lossPercent) >= FAILING_LOSS_PERCENT)
 

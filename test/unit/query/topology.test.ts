@@ -8,6 +8,7 @@ import type { QueryDataSources } from '../../../src/query/core/handler.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { MAX_AGENTS_OF_SMALL_NETWORK } from '../../../src/query/topology/cache.ts'
 import type { Row, StoredRow } from '../../../src/tables/core/table.ts'
+import { LiveModel } from '../../../src/validation/monitor/live-model.ts'
 import {
   agent,
   FakeReader,
@@ -251,7 +252,9 @@ it('summarizes 1,000 nodes in a few groups, with the troubled ones singly', asyn
 
 describe('the shared cache', () => {
   const share = (fabric: FakeFabric) => {
-    fabric.sources = { ...fabric.sources, cacheKey: {} }
+    // The log of this fake is never continuous, so each query reads the tables again.
+    const live = new LiveModel(async () => false)
+    fabric.sources = { ...fabric.sources, cacheKey: {}, model: () => live.update() }
     return fabric
   }
   const createLarge = () =>
@@ -275,7 +278,9 @@ describe('the shared cache', () => {
     expect(listCodes(first)).toEqual(['topology-pending'])
     await expect.poll(async () => (await fabric.query()).pending).toEqual([])
     expect(listTroubledLinks(await fabric.query())).toEqual(['leaf01 swp51 failing', 'leaf02 swp51 down'])
-    expect(fabric.scanCount).toBe(2)
+    const { scanCount } = fabric
+    await fabric.query()
+    expect(fabric.scanCount).toBe(scanCount)
   })
 
   it('serves the previous state with its age while it reads the next, but never an old one', async () => {

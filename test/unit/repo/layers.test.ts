@@ -29,7 +29,7 @@ const allowedImports: Record<string, readonly string[]> = {
   'src/server/backup': ['store', 'model', 'config', 'platform', 'text'],
   'src/server/health': ['http', 'store', 'model', 'tables', 'platform', 'text'],
   'src/agent': ['store', 'model', 'http', 'tables', 'config', 'platform', 'text'],
-  'src/notifier': ['store', 'model', 'tables', 'config', 'platform', 'text'],
+  'src/notifier': ['network/cabling', 'store', 'model', 'tables', 'config', 'platform', 'text'],
   'src/container': ['model', 'config', 'platform', 'text'],
   'src/support': ['store', 'config', 'platform'],
   'src/stats': ['http', 'store', 'model', 'config', 'platform', 'text'],

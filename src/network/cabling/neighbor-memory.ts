@@ -1,0 +1,75 @@
+import { lldpTable } from '../../tables/link/lldp.ts'
+import type { CheckSnapshot } from '../state/snapshot.ts'
+
+/** Bounds the memory for a host whose ports come and go, such as one that runs containers. */
+const MAX_PORTS_PER_HOST = 1024
+
+export interface KnownNeighbor {
+  readonly peerHostname: string
+  readonly peerInterface: string
+  /** In ms since the epoch. Undefined while LLDP reports the neighbor, or if only its far end ever did. */
+  readonly lostAt?: number
+}
+
+/** Remembers the neighbor at the other end of each port, because LLDP forgets it when the link goes down. */
+export class NeighborMemory {
+  /** Unlike a cache, it cannot be computed again when the model starts over. */
+  static readonly outlivesGaps = true
+  private readonly byHost = new Map<string, Map<string, KnownNeighbor>>()
+  /** By host: the identity of the LLDP rows that were learned last, and their ports. */
+  private readonly learned = new Map<string, { readonly rows: unknown; readonly ports: Set<string> }>()
+
+  /** Returns the model's memory, brought up to date. The snapshot must have the LLDP table. */
+  static of(snapshot: CheckSnapshot): NeighborMemory {
+    const memory = snapshot.keep(NeighborMemory)
+    memory.retain((hostname) => snapshot.hasAgent(hostname))
+    for (const hostname of snapshot.hostnames) memory.learn(snapshot.unobserved, hostname)
+    return memory
+  }
+
+  /** Returns the last neighbor of each port of a host. */
+  getNeighbors(hostname: string): ReadonlyMap<string, KnownNeighbor> {
+    return this.byHost.get(hostname) ?? new Map()
+  }
+
+  remember(hostname: string, port: string, neighbor: KnownNeighbor): void {
+    const ports = this.byHost.get(hostname) ?? new Map<string, KnownNeighbor>()
+    this.byHost.set(hostname, ports)
+    ports.delete(port)
+    ports.set(port, neighbor)
+    if (ports.size > MAX_PORTS_PER_HOST) ports.delete(ports.keys().next().value!)
+  }
+
+  /** Adds a loss from the history, unless the port has had a neighbor since. */
+  recall(hostname: string, port: string, neighbor: Required<KnownNeighbor>): void {
+    const isHeard = this.learned.get(hostname)?.ports.has(port) === true
+    if (!isHeard && neighbor.lostAt > (this.getNeighbors(hostname).get(port)?.lostAt ?? 0))
+      this.remember(hostname, port, neighbor)
+  }
+
+  /** Forgets the other hosts. */
+  retain(isKept: (hostname: string) => boolean): void {
+    for (const memory of [this.byHost, this.learned])
+      for (const hostname of memory.keys()) if (!isKept(hostname)) memory.delete(hostname)
+  }
+
+  private learn(snapshot: CheckSnapshot, hostname: string): void {
+    const [before, rows] = [this.learned.get(hostname), snapshot.identifyHeldRows(lldpTable, hostname)]
+    if (before?.rows === rows) return
+    const ports = new Set<string>()
+    for (const { row } of snapshot.getLastKnownRows(lldpTable, hostname)) {
+      const [port, peerInterface] = [String(row.interface), String(row.peerInterface)]
+      const peer = snapshot.peers.resolveHost(row)
+      ports.add(port)
+      this.remember(hostname, port, { peerHostname: peer ?? String(row.peerHostname), peerInterface })
+      // After a failover, the last rows of a dead switch are the only record of its cables.
+      if (peer !== undefined && !this.getNeighbors(peer).has(peerInterface))
+        this.remember(peer, peerInterface, { peerHostname: hostname, peerInterface: port })
+    }
+    for (const port of before?.ports.difference(ports) ?? []) {
+      const neighbor = this.getNeighbors(hostname).get(port)
+      if (neighbor) this.remember(hostname, port, { ...neighbor, lostAt: snapshot.at })
+    }
+    this.learned.set(hostname, { rows, ports })
+  }
+}
