@@ -8,5 +8,7 @@ import { createLog } from '../platform/log.ts'
 setFlagsFromString('--heap-growing-percent=40')
 // A worker that streams rows has a small live heap, which V8 would otherwise collect ten times per second.
 setFlagsFromString('--initial-old-space-size=64')
+// The rows of small tables are kept, from which V8 would conclude that the millions of routes are too.
+setFlagsFromString('--no-allocation-site-pretenuring')
 
 runDaemon(createLog('netqd'), (deps) => new QueryDaemon({ ...deps, env: process.env }))

@@ -208,9 +208,15 @@ export interface StoredRowText {
 export function parseStoredRowText(text: string): StoredRowText {
   const first = text.indexOf(' ')
   const second = text.indexOf(' ', first + 1)
-  return {
-    taken: Number(text.slice(0, first)),
-    changed: Number(text.slice(first + 1, second)),
-    row: text.slice(second + 1),
-  }
+  const times = text.slice(0, second)
+  // The rows of a table mostly arrived together, and parsing a time costs more than all the rest.
+  if (times !== lastTimes.text)
+    lastTimes = {
+      text: times,
+      taken: Number(text.slice(0, first)),
+      changed: Number(text.slice(first + 1, second)),
+    }
+  return { taken: lastTimes.taken, changed: lastTimes.changed, row: text.slice(second + 1) }
 }
+
+let lastTimes = { text: '', taken: 0, changed: 0 }

@@ -13,6 +13,7 @@ import { probeTable } from '../../tables/l3/probe.ts'
 import { routeTable } from '../../tables/l3/route.ts'
 import { isBondType, isUnknownTeam, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
@@ -213,7 +214,12 @@ export class NetworkTables {
 
   vnis(hostname: string): readonly VniMapping[] {
     this.snapshot.noteRead(vxlanTable, hostname)
-    const vnis = this.vniCache.get(hostname) ?? this.rows(vxlanTable, hostname).map(toVniMapping)
+    // If two rows claim one VLAN, their order must not decide.
+    const vnis =
+      this.vniCache.get(hostname) ??
+      this.rows(vxlanTable, hostname)
+        .map(toVniMapping)
+        .sort((a, b) => a.vni - b.vni || naturalCompare(a.interface, b.interface))
     this.vniCache.set(hostname, vnis)
     return vnis
   }
@@ -294,8 +300,13 @@ const toVniMapping = (row: Row): VniMapping => ({
 const toPortRef = ({ hostname, row }: StoredRow): PortRef => ({ hostname, interface: String(row.interface) })
 const listHosts = (ports: readonly PortRef[]) => [...new Set(ports.map(({ hostname }) => hostname))]
 
+const NO_ITEMS: readonly string[] = []
+/** The interfaces of all nodes are kept, so their lists are not copied. */
+const toSharedList = (value: FieldValue | undefined): readonly string[] =>
+  Array.isArray(value) && value.length > 0 ? value : NO_ITEMS
+
 function toInterface(row: Row): TraceInterface {
-  const active = toListItems(row.active)
+  const active = toSharedList(row.active)
   // Standby members of an active-backup bond are idle by design.
   const isActiveBackup = row.mode === 'active-backup' || row.mode === 'activebackup'
   return {
@@ -307,10 +318,12 @@ function toInterface(row: Row): TraceInterface {
     macAddress: stringOrNull(row.macAddress),
     master: stringOrNull(row.master),
     parent: stringOrNull(row.parent),
-    vlans: toListItems(row.vlans),
+    vlans: toSharedList(row.vlans),
     pvid: numberOrNull(row.pvid),
     tableId: numberOrNull(row.tableId),
     active,
-    idle: isActiveBackup ? [] : toListItems(row.members).filter((member) => !active.includes(member)),
+    idle: toSharedList(
+      isActiveBackup ? [] : toListItems(row.members).filter((member) => !active.includes(member)),
+    ),
   }
 }

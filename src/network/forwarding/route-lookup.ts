@@ -25,6 +25,8 @@ const findNumber = ({ dense, sparse }: ActionIndex, id: number): number =>
 /** `ip` is the first address that was found to take the route. */
 export type RouteConverter<T> = (action: RouteAction, isHostRoute: boolean, ip: string) => T | undefined
 
+export type RouteFinder = (prefix: RoutePrefix) => RouteAction | undefined
+
 /** A table with at least this share of all prefixes is stored as an array, at 4 bytes per prefix. */
 const MIN_ARRAY_DENSITY = 1 / 8
 
@@ -85,6 +87,16 @@ export class RoutingTables {
     return this.registry.actions[findNumber(this.tables.get(table) ?? EMPTY_INDEX, id)]
   }
 
+  /** Like `find`, for the first of these tables that has the prefix, and for many prefixes. */
+  createFinder(tables: readonly string[]): RouteFinder {
+    const indexes = tables.flatMap((table) => this.tables.get(table) ?? [])
+    return ({ id }) => {
+      for (const index of indexes)
+        if (findNumber(index, id) !== 0) return this.registry.actions[findNumber(index, id)]
+      return undefined
+    }
+  }
+
   /** True if the table forwards some smaller part of the prefix. It visits every route. */
   hasRouteWithin(table: string, outer: RoutePrefix): boolean {
     if (outer.isHost) return false
@@ -99,16 +111,18 @@ export class RoutingTables {
     })
   }
 
-  /** Lists the actions that any table has for these prefixes. */
-  listActions(prefixes: readonly RoutePrefix[]): RouteAction[] {
+  /** Lists the actions that any table has for these prefixes, or for any. */
+  listActions(prefixes?: readonly RoutePrefix[]): RouteAction[] {
     const numbers = new Set<number>()
     for (const index of this.tables.values()) {
       let last = 0
-      for (const { id } of prefixes) {
+      for (const { id } of prefixes ?? []) {
         const action = findNumber(index, id)
         if (action !== last) numbers.add(action)
         last = action
       }
+      if (!prefixes)
+        for (const action of [...index.dense, ...(index.sparse?.values() ?? [])]) numbers.add(action)
     }
     return [...numbers].flatMap((action) => this.registry.actions[action] ?? [])
   }

@@ -89,8 +89,14 @@ interface FoundEndpoints {
 class EndpointFinder {
   private nodes = new Map<string, NodeEndpoints>()
   private found: FoundEndpoints | undefined
+  private state: object | undefined
 
   find(snapshot: CheckSnapshot): FoundEndpoints {
+    if (snapshot.identifyState('small') === this.state) {
+      snapshot.noteReads(NODE_TABLES)
+      return this.found!
+    }
+    this.state = snapshot.identifyState('small')
     const nodes = new Map(snapshot.hostnames.map((hostname) => [hostname, readNode(snapshot, hostname)]))
     const isSame =
       nodes.size === this.nodes.size &&

@@ -4,17 +4,14 @@ import { parseRouteKeyPrefix, routeTable } from '../../tables/l3/route.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { memoizeText } from '../../text/text-cache.ts'
-import type { PortRef } from '../cabling/ports.ts'
-import type { RoutingTables } from '../forwarding/route-lookup.ts'
-import type { RoutePrefix } from '../forwarding/route-registry.ts'
-import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
-import { memoizeByHost } from '../state/host-memo.ts'
 import type { RowSelector } from '../state/network-model.ts'
 import { createRouteFilter } from '../state/route-filter.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 import { Baseline } from './baseline.ts'
 import { findEndpoints, findSubnetOwners, hasTooManyRoutes } from './endpoints.ts'
 import { viewLoadedNetwork } from './loaded-network.ts'
+import { BridgedMacLister, NextHopLister } from './next-hop-terms.ts'
+import { followsAllPrefixes } from './route-paths.ts'
 
 /** The routes that are held whole: of one node, and on average of all. Larger tables are filtered. */
 const WHOLE_ROUTES = { maxPerNode: 20_000, minPerNode: 2500, total: 2_500_000 }
@@ -50,9 +47,22 @@ function createRangeFilter(terms: Iterable<string>): (key: string) => boolean {
  * the discard routes.
  */
 export async function selectReachabilityRows(
+  snapshot: CheckSnapshot,
+  selector: RowSelector,
+  further?: FurtherDestinations,
+): Promise<CheckSnapshot> {
+  if (further) return loadSelection(snapshot, selector, further)
+  if (!selections.has(snapshot)) selections.set(snapshot, await loadSelection(snapshot, selector, {}))
+  return selections.get(snapshot)!
+}
+
+/** Several tests need the same rows. */
+const selections = new WeakMap<CheckSnapshot, CheckSnapshot>()
+
+async function loadSelection(
   withoutBaseline: CheckSnapshot,
   { loadRows, readBaseline }: RowSelector,
-  { ips: extraIps = [], prefixes: extraPrefixes = [], ranges = [] }: FurtherDestinations = {},
+  { ips: extraIps = [], prefixes: extraPrefixes = [], ranges = [] }: FurtherDestinations,
 ): Promise<CheckSnapshot> {
   const small = withoutBaseline.with({ baseline: await readBaseline() })
   const { hostnames } = small
@@ -81,12 +91,15 @@ export async function selectReachabilityRows(
     },
   })
   const network = viewLoadedNetwork(routed)
-  const nextHops = routed.keep(NextHopLister).list(network, hostnames, ips)
+  const nextHops = routed
+    .keep(NextHopLister)
+    .list(network, hostnames, followsAllPrefixes(small) ? 'all' : ips)
   const resolved = await loadRows(routed, neighborTable, hostnames, {
     terms: [...nextHops, ...ips.map((ip) => `${ip} `)],
     createFilter: createNeighborFilter,
   })
-  const macs = listBridgedMacs(resolved, network, [...ips, ...nextHops.map((hop) => hop.split(' ')[0]!)])
+  const gateways = nextHops.values().map((hop) => hop.split(' ')[0]!)
+  const macs = resolved.keep(BridgedMacLister).list(resolved, new Set([...ips, ...gateways]))
   const bridges = hostnames.filter((name) => small.findRows(linkTable, name, 'type', 'bridge').length > 0)
   if (macs.size === 0) return resolved
   return loadRows(resolved, macTable, bridges, {
@@ -95,69 +108,10 @@ export async function selectReachabilityRows(
   })
 }
 
-/** Lists the next hops toward some addresses as `<gateway> <interface>`. A direct one has no gateway. */
-class NextHopLister {
-  private prefixes: readonly RoutePrefix[] = []
-  private byTables = new WeakMap<RoutingTables, readonly string[]>()
-
-  list(network: NetworkSnapshot, hostnames: readonly string[], ips: readonly string[]): string[] {
-    const all = hostnames.flatMap((hostname) => network.getRoutes(hostname) ?? [])
-    const covering = [...ips, '0.0.0.0', '::'].flatMap((ip) => network.routes.registry.listCovering(ip))
-    const prefixes = [...new Set(covering)]
-    if (prefixes.length !== this.prefixes.length || prefixes.some((prefix, i) => prefix !== this.prefixes[i]))
-      this.byTables = new WeakMap()
-    this.prefixes = prefixes
-    return [...new Set(all.flatMap((tables) => this.listOfNode(tables)))]
-  }
-
-  private listOfNode(tables: RoutingTables): readonly string[] {
-    if (!this.byTables.has(tables)) {
-      const hops = tables.listActions(this.prefixes).flatMap(({ nextHops }) => nextHops)
-      this.byTables.set(tables, [
-        ...new Set(hops.flatMap((hop) => (hop ? `${hop.gateway ?? ''} ${hop.interface}` : []))),
-      ])
-    }
-    return this.byTables.get(tables)!
-  }
-}
-
 /** Selects the `neighbor` keys of the gateways, and of the endpoints on directly connected interfaces. */
 function createNeighborFilter(terms: ReadonlySet<string>): (key: string) => boolean {
   return memoizeText((key) => {
     const split = key.indexOf(' ')
     return terms.has(key) || (terms.has(key.slice(split)) && terms.has(key.slice(0, split + 1)))
   })
-}
-
-const listNeighbors = memoizeByHost([neighborTable], (snapshot, hostname) =>
-  (snapshot.rows(neighborTable, hostname) ?? []).map(({ row }) => ({
-    hostname,
-    interface: String(row.interface),
-    mac: String(row.macAddress),
-  })),
-)
-
-/** Lists the MAC addresses of the neighbors and owners of these addresses, except on routed links. */
-function listBridgedMacs(
-  snapshot: CheckSnapshot,
-  network: NetworkSnapshot,
-  ips: readonly string[],
-): Set<string> {
-  const isRoutedPort = (port: PortRef) => {
-    const device = network.findInterface(port)
-    return device?.master === null && device.parent === null && device.type !== 'bridge'
-  }
-  const isRoutedLink = (port: PortRef) => {
-    const peers = isRoutedPort(port) ? network.cabling.listLldpPeers(port) : []
-    return peers.length > 0 && peers.every(isRoutedPort)
-  }
-  const macs = new Set<string>()
-  for (const hostname of snapshot.hostnames)
-    for (const neighbor of listNeighbors(snapshot, hostname))
-      if (!isRoutedLink(neighbor)) macs.add(neighbor.mac)
-  for (const port of [...new Set(ips)].flatMap((ip) => network.findPortsByIp(ip))) {
-    const mac = network.findInterface(port)?.macAddress
-    if (mac && !isRoutedLink(port)) macs.add(mac)
-  }
-  return macs
 }

@@ -17,7 +17,7 @@ import { type Endpoints, type FlowEndpoint, findEndpoints } from './endpoints.ts
 import type { FlowOutcome, SolverContext } from './flow-solver.ts'
 import { type GatewayHop, HopCache } from './hop-cache.ts'
 import { viewLoadedNetwork } from './loaded-network.ts'
-import { PathSolver, TOPOLOGY_INPUT } from './path-solver.ts'
+import { PathSolver, TOPOLOGY_INPUT, toSolverInput } from './path-solver.ts'
 import { InputRecorder, TrackedCache } from './tracked-cache.ts'
 import { createTunnelUnderlay } from './tunnel-underlay.ts'
 
@@ -29,6 +29,7 @@ const toRouteInput = (ip: string) => `>${ip}`
 const toOwnerInput = (address: string) => `@${address}`
 /** Results that nothing asks for any more are not noticed, so the model starts over at this many. */
 const MAX_RESULTS = 300_000
+const MAX_IDLE_UPDATES = 20
 
 interface SeenNode {
   /** What the solver's states depend on. */
@@ -45,7 +46,7 @@ export interface NetworkPaths extends Pick<SolverContext, 'network' | 'hops'> {
 }
 
 /** Returns the paths of a snapshot to which `selectReachabilityRows` has added the rows that they need. */
-export const findPaths = (snapshot: CheckSnapshot): NetworkPaths => snapshot.keep(PathModel).update(snapshot)
+export const findPaths = (snapshot: CheckSnapshot): NetworkPaths => snapshot.keep(PathModel).find(snapshot)
 
 /**
  * Keeps the resolved gateways and the outcome for each destination, with what they read. A changed route
@@ -59,23 +60,32 @@ class PathModel {
   private readonly outcomes = new TrackedCache<FlowOutcome>(this.recorder)
   private readonly nodes = new Map<string, SeenNode>()
   private readonly routes = new Map<string, RoutingTables | undefined>()
-  private readonly solverIds = new Map<string, number>()
+  /** By list of sources. */
+  private readonly solvers = new Map<string, { readonly id: number; lastUpdate: number }>()
+  private solverCount = 0
+  private updateCount = 0
   /** The addresses whose routes a result has read. */
   private readonly routedIps = new Set<string>()
   /** For each node with `rp_filter`, the sources that it has looked up, by solver. */
   private readonly reverseLookups = new Map<string, Map<number, readonly FlowEndpoint[]>>()
   private registry: RouteRegistry | undefined
   private vtepText = ''
+  private last: { readonly state: object; readonly paths: NetworkPaths } | undefined
 
-  update(snapshot: CheckSnapshot): NetworkPaths {
+  find(snapshot: CheckSnapshot): NetworkPaths {
     // The reused results depend on all of these.
-    for (const hostname of snapshot.hostnames)
-      for (const table of [...HOST_TABLES, routeTable]) snapshot.noteRead(table, hostname)
+    snapshot.noteReads([...HOST_TABLES, routeTable])
+    const state = snapshot.identifyState('all')
+    if (this.last?.state !== state) this.last = { state, paths: this.update(snapshot) }
+    return this.last.paths
+  }
+
+  private update(snapshot: CheckSnapshot): NetworkPaths {
     const paths = this.createPaths(snapshot)
     const { network, hops, endpoints } = paths
     const changes = this.tracker.update(snapshot)
     const { registry } = network.routes
-    const isFull = this.gateways.size + this.outcomes.size + this.solverIds.size > MAX_RESULTS
+    const isFull = this.gateways.size + this.outcomes.size + this.routedIps.size > MAX_RESULTS
     if (!changes || registry !== this.registry || isFull) this.reset(registry)
     const changed = new Set<string>()
     for (const hostname of snapshot.hostnames)
@@ -85,7 +95,7 @@ class PathModel {
     const vtepText = formatSources(listVteps(endpoints))
     if (vtepText !== this.vtepText) changed.add(TOPOLOGY_INPUT)
     this.vtepText = vtepText
-    this.outcomes.invalidate(changed)
+    this.outcomes.invalidate(changed.union(this.dropIdleSolvers()))
     const leadsElsewhere = ({ hostname, nextHop, fingerprint }: GatewayHop) =>
       !snapshot.rows(linkTable, hostname) ||
       !snapshot.identifyRows(neighborTable, hostname) ||
@@ -93,11 +103,24 @@ class PathModel {
     const outdated = this.gateways.invalidate(changed)
     if (!changed.has(TOPOLOGY_INPUT) && !outdated.some(leadsElsewhere)) return paths
     this.outcomes.clear()
-    this.solverIds.clear()
+    this.solvers.clear()
     this.reverseLookups.clear()
     this.gateways.invalidate(new Set([TOPOLOGY_INPUT]))
     // The solvers of the first view may have used a gateway that was not compared yet.
     return this.createPaths(snapshot)
+  }
+
+  /** Each new address of a source makes a new solver. Returns the inputs of those that are no longer used. */
+  private dropIdleSolvers(): Set<string> {
+    const inputs = new Set<string>()
+    this.updateCount++
+    for (const [text, { id, lastUpdate }] of this.solvers) {
+      if (this.updateCount - lastUpdate <= MAX_IDLE_UPDATES) continue
+      this.solvers.delete(text)
+      for (const lookups of this.reverseLookups.values()) lookups.delete(id)
+      inputs.add(toSolverInput(id))
+    }
+    return inputs
   }
 
   private reset(registry: RouteRegistry): void {
@@ -119,10 +142,10 @@ class PathModel {
       onOwnerLookup: (address) => recorder.record(toOwnerInput(address)),
     })
     const endpoints = findEndpoints(snapshot)
-    const createSolver = (sources: readonly FlowEndpoint[], version: 4 | 6) => {
-      const text = `${version}\n${formatSources(sources)}`
-      if (!this.solverIds.has(text)) this.solverIds.set(text, this.solverIds.size)
-      const id = this.solverIds.get(text)!
+    const createSolver = (sources: readonly FlowEndpoint[], version: 4 | 6, isUnderlay = false) => {
+      const text = `${version} ${isUnderlay}\n${formatSources(sources)}`
+      const id = this.solvers.get(text)?.id ?? this.solverCount++
+      this.solvers.set(text, { id, lastUpdate: isUnderlay ? Infinity : this.updateCount })
       const onReverseLookup = (hostname: string) =>
         this.reverseLookups.set(hostname, (this.reverseLookups.get(hostname) ?? new Map()).set(id, sources))
       const context: SolverContext = { network, hops, recorder, onReverseLookup, watchRoutes }
@@ -133,6 +156,7 @@ class PathModel {
       underlays[version] ??= createSolver(
         listVteps(endpoints).filter(({ ip }) => getIpVersion(ip) === version),
         version,
+        true,
       )
       return underlays[version]
     })

@@ -5,6 +5,7 @@ import type { TrackedCache } from './tracked-cache.ts'
 
 /** The input of every outcome: how each node routes, and where each gateway leads. */
 export const TOPOLOGY_INPUT = '*topology'
+export const toSolverInput = (id: number): string => `#${id}`
 
 /** Solves the paths from a fixed list of sources, and reuses the outcomes that no change has touched. */
 export class PathSolver {
@@ -42,6 +43,7 @@ export class PathSolver {
   solve(destination: string, only?: SourceSet, udpPort?: number): FlowOutcome {
     return this.outcomes.get(`${this.id} ${destination} ${udpPort} ${only?.key}`, () => {
       this.context.recorder.record(TOPOLOGY_INPUT)
+      this.context.recorder.record(toSolverInput(this.id))
       this.context.watchRoutes(destination)
       return this.solver.solve(destination, only, udpPort)
     })

@@ -27,7 +27,7 @@ interface HeldHost {
   readonly isWhole: boolean
   readonly malformedRows: number
   /** The changes since the last read. */
-  readonly pending: Map<string, StoredRow | undefined>
+  pending: Map<string, StoredRow | undefined> | undefined
   patchChars: number
 }
 
@@ -41,6 +41,8 @@ export class HeldTable {
   private terms: ReadonlySet<string> = new Set()
   private filter: KeyFilter | undefined
   private whole: RowSelection['whole']
+  /** The hosts of the last read, if nothing has changed since. */
+  private settledHosts: readonly string[] | undefined
 
   constructor(table: Table) {
     this.table = table
@@ -55,10 +57,12 @@ export class HeldTable {
     const host = this.hosts.get(hostname)
     const isWanted = this.filter?.(key) ?? true
     if (host && (isWanted || host.isWhole)) {
+      this.settledHosts = undefined
       const parsed = parse()
       // An agent chooses its keys, which may not follow from its rows as they do here.
       const isOwnKey = parsed ? formatRowKey(this.table, parsed.row) === key : this.holds(hostname, host, key)
       const stored = isOwnKey ? parsed : null
+      host.pending ??= new Map()
       if (stored !== null) host.pending.set(copyText(key), stored)
       host.patchChars += stored ? JSON.stringify(stored.row).length : 0
       const isFull = host.pending.size > MAX_PATCH_ROWS || host.patchChars > MAX_PATCH_CHARS
@@ -69,7 +73,7 @@ export class HeldTable {
 
   private holds(hostname: string, { pending }: HeldHost, key: string): boolean {
     const [{ table }, pages] = [this, this.rows.get(hostname) ?? NO_PAGES]
-    if (pending.has(key)) return true
+    if (pending?.has(key)) return true
     if (pages === 'oversized') return false
     const field = table.index?.field
     const value = field && key.split(' ')[table.keys.indexOf(field)]
@@ -79,6 +83,7 @@ export class HeldTable {
 
   forget(hostname: string): void {
     this.hosts.delete(hostname)
+    this.settledHosts = undefined
   }
 
   reportMalformed(onMalformed: (hostname: string) => void): void {
@@ -93,24 +98,31 @@ export class HeldTable {
     selection?: RowSelection,
   ): Promise<ReadonlyMap<string, HostTable>> {
     if (selection) await this.select(store, selection)
+    const { settledHosts } = this
+    if (settledHosts?.length === hostnames.length && settledHosts.every((name, i) => name === hostnames[i])) {
+      // Identical strings are faster to compare than equal ones.
+      this.settledHosts = hostnames
+      return this.rows
+    }
+    this.settledHosts = undefined
     const wanted = new Set(hostnames)
     for (const [hostname, host] of this.hosts)
-      if (!wanted.has(hostname) || (host.pending.size > 0 && !this.patch(hostname, host)))
-        this.forget(hostname)
+      if (!wanted.has(hostname) || (host.pending && !this.patch(hostname, host))) this.forget(hostname)
     for (const hostname of this.rows.keys()) if (!this.hosts.has(hostname)) this.rows.delete(hostname)
     const { filter, whole } = this
     const listOutdated = () => hostnames.filter((hostname) => !this.hosts.has(hostname))
     if (whole) await this.load(store, listOutdated(), { maxRows: whole.maxRows })
     await this.load(store, listOutdated(), { isWanted: filter })
+    this.settledHosts = hostnames
     return this.rows
   }
 
   /** Returns false if the host has to be read again instead. */
-  private patch(hostname: string, { pending }: HeldHost): boolean {
+  private patch(hostname: string, host: HeldHost): boolean {
     const pages = this.rows.get(hostname) ?? NO_PAGES
     if (pages === 'oversized') return false
-    const patched = PatchedRows.apply(this.table, pages, pending)
-    pending.clear()
+    const patched = PatchedRows.apply(this.table, pages, host.pending!)
+    host.pending = undefined
     this.rows.set(hostname, [patched])
     return patched.patch.size <= MAX_PATCH_ROWS
   }
@@ -127,12 +139,12 @@ export class HeldTable {
     for (const hostname of hostnames) {
       const pages = loaded.get(this.table.name)!.get(hostname)
       if (pages === 'oversized' && options.maxRows !== undefined) continue
-      if (pages) this.rows.set(hostname, pages)
+      if (pages) this.rows.set(hostname, pages === 'oversized' ? pages : pages.slice())
       const malformedRows = malformed.get(hostname) ?? 0
       this.hosts.set(hostname, {
         isWhole: !options.isWanted,
         malformedRows,
-        pending: new Map(),
+        pending: undefined,
         patchChars: 0,
       })
     }

@@ -46,8 +46,12 @@ export class NetworkModel {
   /** Starts over, because changes may have been missed. */
   clear(): void {
     this.tables.clear()
-    this.memory = new Map()
+    this.memory = new Map([...this.memory].filter(([Cache]) => 'outlivesGaps' in (Cache as object)))
     this.baseline = undefined
+  }
+
+  holds(table: Table): boolean {
+    return this.tables.has(table.name)
   }
 
   /** True if only a part of the table is of interest to the results. */

@@ -27,6 +27,8 @@ export class RowPacker {
   private readonly strings = new Map<string, string>()
   /** Keyed by JSON text. */
   private readonly lists = new Map<string, readonly string[]>()
+  /** The parser of routes returns one list for equal texts. */
+  private readonly listsByIdentity = new Map<readonly string[], readonly string[]>()
   /** The size of the values that were not shared, since the start of the current page. */
   private bytes = 0
 
@@ -51,10 +53,10 @@ export class RowPacker {
       }
       return row === stored.row ? stored : { ...stored, row }
     })
-    return holdRows(shared, this.bytes)
+    return new PlainRows(shared, this.bytes)
   }
 
-  /** Stores the table's fields as dictionary-encoded columns: about 30 bytes per row instead of 300. */
+  /** Stores the table's fields as dictionary-encoded columns: about 15 bytes per row instead of 300. */
   pack({ fields }: Table, hostname: string, rows: readonly StoredRow[]): HeldRows {
     this.bytes = 0
     const columns = [
@@ -72,7 +74,11 @@ export class RowPacker {
     const lists = new Map<string, readonly string[]>()
     for (let i = 0, index = -1; i < rows.length; i++) {
       const cell = getCell(rows[i]!)
-      const previous = values[index]
+      const previous = index < 0 ? undefined : values[index]
+      if (index >= 0 && cell === previous) {
+        indexes[i] = index
+        continue
+      }
       // Comparing is cheaper than pooling, and most routes of a leaf have the same next hops.
       const value = !Array.isArray(cell)
         ? cell
@@ -86,8 +92,10 @@ export class RowPacker {
       }
       indexes[i] = index
     }
-    this.bytes += ROW_BYTES + indexes.byteLength + POINTER_BYTES * values.length
-    return { values: values.slice(), indexes }
+    const isImplied = values.length === 1 || values.length === rows.length
+    const kept = isImplied ? undefined : values.length <= 2 ** 8 ? new Uint8Array(indexes) : indexes
+    this.bytes += ROW_BYTES + (kept?.byteLength ?? 0) + POINTER_BYTES * values.length
+    return { values: values.slice(), indexes: kept }
   }
 
   private shareString(text: string): string {
@@ -96,9 +104,13 @@ export class RowPacker {
 
   /** @param inColumn the column's lists so far, including those that are too long for the pool */
   private shareList(list: readonly string[], inColumn: Map<string, readonly string[]>): readonly string[] {
+    const seen = this.listsByIdentity.get(list)
+    if (seen) return seen
     const key = JSON.stringify(list)
     const shared = inColumn.get(key) ?? this.shareValue(this.lists, key, list)
     inColumn.set(key, shared)
+    if (this.listsByIdentity.size === MAX_POOLED_VALUES) this.listsByIdentity.clear()
+    if (key.length <= MAX_POOLED_CHARS) this.listsByIdentity.set(list, shared)
     return shared
   }
 
@@ -116,11 +128,23 @@ function isSameList(list: readonly string[], other: Cell): boolean {
   return Array.isArray(other) && other.length === list.length && list.every((item, i) => item === other[i])
 }
 
-const holdRows = (rows: readonly StoredRow[], bytes: number): HeldRows => ({
-  bytes,
-  toRows: () => rows,
-  findRows: (field, value) => rows.filter(({ row }) => row[field] === value),
-})
+class PlainRows implements HeldRows {
+  readonly bytes: number
+  private readonly rows: readonly StoredRow[]
+
+  constructor(rows: readonly StoredRow[], bytes: number) {
+    this.rows = rows
+    this.bytes = bytes
+  }
+
+  toRows(): readonly StoredRow[] {
+    return this.rows
+  }
+
+  findRows(field: string, value: string): readonly StoredRow[] {
+    return this.rows.filter(({ row }) => row[field] === value)
+  }
+}
 
 function measure(value: Cell): number {
   if (typeof value === 'string') return HEADER_BYTES + value.length
@@ -130,8 +154,8 @@ function measure(value: Cell): number {
 
 interface Column {
   readonly values: readonly Cell[]
-  /** Per row, the index of its value. */
-  readonly indexes: Uint16Array | Uint32Array
+  /** Per row, the index of its value. Undefined if all rows have one value, or each has its own. */
+  readonly indexes: Uint8Array | Uint16Array | Uint32Array | undefined
 }
 
 /** A class rather than a closure, which would keep the original rows alive. */
@@ -154,6 +178,8 @@ class PackedRows implements HeldRows {
   findRows(field: string, value: string): StoredRow[] {
     const { values, indexes } = this.columns[this.fields.indexOf(field) + 2]!
     const index = values.indexOf(value)
+    if (index < 0) return []
+    if (!indexes) return values.length === 1 ? this.toRows() : [this.unpack(index)]
     const rows: StoredRow[] = []
     for (let i = indexes.indexOf(index); i >= 0; i = indexes.indexOf(index, i + 1)) rows.push(this.unpack(i))
     return rows
@@ -182,6 +208,6 @@ class PackedRows implements HeldRows {
 
   private getCell(column: number, i: number): Cell {
     const { values, indexes } = this.columns[column]!
-    return values[indexes[i]!]
+    return values[indexes ? indexes[i]! : values.length === 1 ? 0 : i]
   }
 }

@@ -8,11 +8,17 @@ export function createRowIndex<K>(toKey: (row: Row) => K) {
   const indexes = new WeakMap<readonly StoredRow[], ReadonlyMap<K, readonly StoredRow[]>>()
   return (rows: readonly StoredRow[] | undefined, key: K): readonly StoredRow[] => {
     if (!rows?.length) return []
-    if (!indexes.has(rows))
-      indexes.set(
-        rows,
-        Map.groupBy(rows, ({ row }) => toKey(row)),
-      )
+    if (!indexes.has(rows)) indexes.set(rows, indexRows(rows, toKey))
     return indexes.get(rows)!.get(key) ?? []
   }
+}
+
+/** Groups rows by a key. The groups are copied, because one that has grown has room for 16 more rows. */
+export function indexRows<K>(
+  rows: readonly StoredRow[],
+  toKey: (row: Row) => K,
+): ReadonlyMap<K, readonly StoredRow[]> {
+  const index = Map.groupBy(rows, ({ row }) => toKey(row))
+  for (const [key, group] of index) index.set(key, group.slice())
+  return index
 }

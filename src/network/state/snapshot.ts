@@ -25,9 +25,10 @@ import {
 import type { HeldRows } from './packed-rows.ts'
 import { PatchedRows } from './patched-rows.ts'
 import { type AgentPort, PeerResolver } from './peer-resolver.ts'
+import { indexRows } from './row-index.ts'
 import { listUnreadableTables, type UnreadableTable } from './unreadable-tables.ts'
 
-export type ReadListener = (table: Table, hostname: string) => void
+type ReadListener = (table: Table, hostname: string) => void
 
 /** Is told what a result depends on. */
 interface ReadObserver {
@@ -48,10 +49,19 @@ interface SnapshotData {
   /** What outlives the snapshot: see `keep`. */
   readonly memory: Map<unknown, unknown>
   readonly livenessByHost: Map<string, AgentLiveness>
+  readonly hostnames: readonly string[]
+  readonly derived: DerivedData
   readonly baseline?: BaselineRows
   readonly servers?: ClusterView
   /** The result of each test loader, keyed by the loader. */
   readonly loaded?: ReadonlyMap<unknown, unknown>
+}
+
+/** What follows from the small tables. Copies of a snapshot share it for as long as they share those. */
+interface DerivedData {
+  /** Tests look up rows about ten times per link. Keyed by table, then host. */
+  readonly tables: Map<Table, Map<string, CachedTable>>
+  hosts?: HostResolver
 }
 
 /** A row before and after a change. It lacks one of them if it was added or deleted. */
@@ -70,6 +80,7 @@ interface CachedTable {
 
 /** Keyed by the held rows, so that the snapshots of one model share the indexes of unchanged tables. */
 const cachedTables = new WeakMap<object, CachedTable>()
+const agentTexts = new WeakMap<AgentRecord, string>()
 const UNKNOWN_TABLE: CachedTable = { rows: undefined, indexes: new Map() }
 const NO_HISTORY: AgentLiveness = { status: 'Waiting', reason: 'no history for that time' }
 const NO_BASELINE: BaselineRows = new Map()
@@ -80,8 +91,6 @@ const NO_BASELINE: BaselineRows = new Map()
  */
 export class CheckSnapshot {
   private readonly data: SnapshotData
-  /** Tests look up rows about ten times per link. Keyed by table, then host. */
-  private readonly cache = new Map<Table, Map<string, CachedTable>>()
   private peerResolver: PeerResolver | undefined
   private quietCopy: CheckSnapshot | undefined
   private observer: ReadObserver | undefined
@@ -116,10 +125,15 @@ export class CheckSnapshot {
     extra: Pick<SnapshotData, 'memory' | 'matches'>,
   ): CheckSnapshot {
     const byName = new Map(agents.map((agent) => [agent.hostname, agent]))
-    return new CheckSnapshot({ agents: byName, tables, health, at, livenessByHost: new Map(), ...extra })
+    const caches = {
+      livenessByHost: new Map(),
+      hostnames: [...byName.keys()],
+      derived: { tables: new Map() },
+    }
+    return new CheckSnapshot({ agents: byName, tables, health, at, ...caches, ...extra })
   }
 
-  /** Returns a copy in which a table has these rows. */
+  /** Returns a copy in which a large table has these rows. */
   withTable({ name }: Table, byHost: ReadonlyMap<string, HostTable>): CheckSnapshot {
     return new CheckSnapshot({ ...this.data, tables: new Map(this.data.tables).set(name, byHost) })
   }
@@ -137,10 +151,10 @@ export class CheckSnapshot {
       for (const hostname of hostnames) others.delete(hostname)
       merged.set(name, new Map([...others, ...byHost]))
     }
-    return new CheckSnapshot({ ...this.data, tables: merged })
+    return new CheckSnapshot({ ...this.data, tables: merged, derived: { tables: new Map() } })
   }
 
-  /** Returns a copy with the changes made, such as those of the history. They must be ordered oldest first. */
+  /** Returns a copy with the changes made, such as those of the history. They must be oldest first. */
   apply(changes: readonly RowChange[]): CheckSnapshot {
     const tables = new Map(this.data.tables)
     for (const [table, tableChanges] of Map.groupBy(changes, (change) => change.table)) {
@@ -155,7 +169,7 @@ export class CheckSnapshot {
         if (pages !== 'oversized') byHost.set(hostname, [PatchedRows.apply(table, pages, new Map(patch))])
       }
     }
-    return new CheckSnapshot({ ...this.data, tables })
+    return new CheckSnapshot({ ...this.data, tables, derived: { tables: new Map() } })
   }
 
   /** Returns a copy with the changes undone. They must be ordered newest first. */
@@ -181,7 +195,7 @@ export class CheckSnapshot {
   /** Runs a computation, and tells the observer what it reads. */
   observe<T>(observer: ReadObserver, compute: () => T): T {
     const outer = this.observer
-    this.observer = observer
+    this.observer = outer ? combineObservers(outer, observer) : observer
     try {
       return compute()
     } finally {
@@ -199,6 +213,16 @@ export class CheckSnapshot {
   noteRead(table: Table, hostname: string): void {
     this.data.onRead?.(table, hostname)
     this.observer?.onRead(table, hostname)
+  }
+
+  /** Reports a read of these tables of all hosts. */
+  noteReads(tables: readonly Table[]): void {
+    for (const table of tables) for (const hostname of this.hostnames) this.noteRead(table, hostname)
+  }
+
+  /** Returns a key that the snapshots with the same agents, time and small or all tables share. */
+  identifyState(tables: 'small' | 'all'): object {
+    return tables === 'small' ? this.data.derived : this.data.tables
   }
 
   get baseline(): BaselineRows {
@@ -224,10 +248,6 @@ export class CheckSnapshot {
     return this.data.agents.has(hostname)
   }
 
-  getLabels(hostname: string): AgentRecord['labels'] {
-    return this.data.agents.get(hostname)?.labels
-  }
-
   /** True for the name of an agent or of a telemetry server. */
   hasHost(name: string): boolean {
     return this.data.agents.has(name) || this.servers?.servers.some(({ server }) => server === name) === true
@@ -239,7 +259,7 @@ export class CheckSnapshot {
 
   /** All hosts that have an agent. */
   get hostnames(): readonly string[] {
-    return [...this.data.agents.keys()]
+    return this.data.hostnames
   }
 
   /**
@@ -263,9 +283,11 @@ export class CheckSnapshot {
 
   /** Returns a text that changes with whatever a test can read about an agent, apart from times. */
   identifyAgent(hostname: string): string {
-    const { info, labels } = this.data.agents.get(hostname)!
-    const status = this.findLiveness(hostname)!.status
-    return JSON.stringify([status, info.protocol, info.unreadable, info.leftOut, labels])
+    const agent = this.data.agents.get(hostname)!
+    const { info, labels } = agent
+    if (!agentTexts.has(agent))
+      agentTexts.set(agent, JSON.stringify([info.protocol, info.unreadable, info.leftOut, labels]))
+    return this.findLiveness(hostname)!.status + agentTexts.get(agent)
   }
 
   /** Returns a host's rows even if they are stale. No verdict may depend on them. */
@@ -276,7 +298,8 @@ export class CheckSnapshot {
 
   private readTable(table: Table, hostname: string): CachedTable {
     this.noteRead(table, hostname)
-    const known = this.cache.get(table)?.get(hostname)
+    const { tables } = this.data.derived
+    const known = tables.get(table)?.get(hostname)
     if (known) return known
     const pages = this.findCurrentPages(table, hostname)
     const cached = pages
@@ -284,7 +307,7 @@ export class CheckSnapshot {
       : UNKNOWN_TABLE
     if (table.isLarge) return cached
     if (pages) cachedTables.set(pages, cached)
-    this.cache.set(table, (this.cache.get(table) ?? new Map()).set(hostname, cached))
+    tables.set(table, (tables.get(table) ?? new Map()).set(hostname, cached))
     return cached
   }
 
@@ -302,16 +325,12 @@ export class CheckSnapshot {
     return pages === 'oversized' ? undefined : pages
   }
 
-  private isKnown(table: Table, hostname: string): boolean {
-    return (table.isLarge ? this.identifyRows(table, hostname) : this.rows(table, hostname)) !== undefined
-  }
-
   /** Returns the rows in which a field has a value. Indexed, and so meant for small tables. */
   findRows(table: Table, hostname: string, field: string, value?: FieldValue): readonly StoredRow[] {
     const { rows = [], indexes } = this.readTable(table, hostname)
     let index = indexes.get(field)
     if (!index) {
-      index = Map.groupBy(rows, ({ row }) => row[field])
+      index = indexRows(rows, (row) => row[field])
       indexes.set(field, index)
     }
     return index.get(value) ?? []
@@ -368,7 +387,7 @@ export class CheckSnapshot {
 
   /** Explains why the first unknown table of a host is unknown; undefined if all are current. */
   explainUnknown(tables: readonly Table[], hostname: string): string | undefined {
-    const table = tables.find((candidate) => !this.isKnown(candidate, hostname))
+    const table = tables.find((candidate) => !this.identifyRows(candidate, hostname))
     if (!table) return undefined
     const liveness = this.getLiveness(hostname)
     if (!liveness) return `${hostname} has no agent`
@@ -402,12 +421,26 @@ export class CheckSnapshot {
   }
 
   get peers(): PeerResolver {
+    if (this.peerResolver) return this.peerResolver
     // This bypasses `onRead`: a result that resolves one name does not depend on every host.
     const listAdvertisedNames = () =>
       [...(this.data.tables.get(lldpTable.name)?.values() ?? [])]
         .flatMap((pages) => (pages === 'oversized' ? [] : toStoredRows(pages)))
         .map(({ row }) => String(row.peerHostname))
-    this.peerResolver ??= new PeerResolver(this, new HostResolver(this.hostnames, listAdvertisedNames))
+    const { derived } = this.data
+    derived.hosts ??= new HostResolver(this.hostnames, listAdvertisedNames)
+    this.peerResolver = new PeerResolver(this, derived.hosts)
     return this.peerResolver
   }
 }
+
+const combineObservers = (outer: ReadObserver, inner: ReadObserver): ReadObserver => ({
+  onRead(table, hostname) {
+    outer.onRead(table, hostname)
+    inner.onRead(table, hostname)
+  },
+  onClock() {
+    outer.onClock()
+    inner.onClock()
+  },
+})

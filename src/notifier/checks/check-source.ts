@@ -16,7 +16,8 @@ import { BaselineWriter } from './baseline-writer.ts'
 import { CheckConditions } from './check-conditions.ts'
 
 /** This also debounces: the changes of one interval cause one run. */
-const POLL_INTERVAL_MS = 1000
+const POLL_INTERVAL_MS = 500
+const MIN_PAUSE_MS = 1000
 /** A search for a cause may be ahead of a poll. */
 const QUERY_TIMEOUT_MS = 1000 * MAX_POLL_SECONDS + 10_000
 /** No test reports during a poll, so a longer one makes alerts miss their target. */
@@ -138,7 +139,7 @@ export class CheckSource implements ConditionSource {
       this.sequence = 0
       const wastedMs = this.startupMs + performance.now() - startedAt
       this.startupMs = 0
-      return Math.min(Math.max(POLL_INTERVAL_MS, PAUSE_PER_FAILED_WORK * wastedMs), MAX_PAUSE_MS)
+      return Math.min(Math.max(MIN_PAUSE_MS, PAUSE_PER_FAILED_WORK * wastedMs), MAX_PAUSE_MS)
     } finally {
       this.pollStartedAt = undefined
     }

@@ -2,7 +2,7 @@ import type { Row } from '../../tables/core/table.ts'
 import { findTable } from '../../tables/index.ts'
 import { routeTable } from '../../tables/l3/route.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { memoizeText } from '../../text/text-cache.ts'
+import { copyText, memoizeText } from '../../text/text-cache.ts'
 import { parseRow } from './stored-row.ts'
 
 type RowParser = (json: string) => Row | undefined
@@ -25,18 +25,33 @@ export function createRowParsers(): (table: string) => RowParser {
  * of a row and its other fields are parsed separately, each once per distinct text.
  */
 function createRouteParser(): RowParser {
-  const parseHead = memoizeText((head) => parseRow(`${head}}`))
-  const parseTail = memoizeText((tail) => parseRow(`{${tail}`))
-  let tailText: string | undefined
-  let tail: Row | undefined
+  const parseHead = memoizeText((text): RouteHead => ({ fields: parseRow(`${text}}`) }))
+  const parseTail = memoizeText((text): RouteTail => ({ text: copyText(text), fields: parseRow(`{${text}`) }))
+  let tail: RouteTail | undefined
   return (json) => {
     const split = json.indexOf(',"type":')
     // After `{` alone the comma is a syntax error, which neither half would show.
     const head = split > 0 && json[1] === '"' ? parseHead(json.slice(0, split)) : undefined
-    if (!head) return parseRow(json)
-    // Most routes of a leaf have the same next hops, and comparing is cheaper than hashing.
+    if (!head?.fields) return parseRow(json)
+    // Comparing is cheaper than hashing. An overlay route is the same on all leaves, and most underlay routes
+    // of a leaf have the same next hops.
     const text = json.slice(split + 1)
-    if (text !== tailText) [tailText, tail] = [text, parseTail(text)]
-    return tail ? { ...head, ...tail } : parseRow(json)
+    if (text === head.tail?.text) return head.row
+    if (text !== tail?.text) tail = parseTail(text)
+    head.tail = tail
+    head.row = tail.fields ? { ...head.fields, ...tail.fields } : parseRow(json)
+    return head.row
   }
+}
+
+interface RouteTail {
+  readonly text: string
+  readonly fields: Row | undefined
+}
+
+/** A VRF and a prefix, with the last row that had them. */
+interface RouteHead {
+  readonly fields: Row | undefined
+  tail?: RouteTail
+  row?: Row | undefined
 }

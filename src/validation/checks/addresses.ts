@@ -1,5 +1,6 @@
 import { checkSpecs } from '../../model/queries/check-specs.ts'
 import type { IntentRule } from '../../model/settings/intent.ts'
+import { trackByHost } from '../../network/state/result-cache.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { clagTable } from '../../tables/l2/clag.ts'
@@ -8,7 +9,7 @@ import { isBondType, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { isCabledPort } from '../engine/link-pairs.ts'
-import { createIndexedRowTest } from '../engine/row-tests.ts'
+import { evaluateRows } from '../engine/row-tests.ts'
 import { type CheckDefinition, type CheckTest, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 
 /** Strips the prefix length, which may differ between duplicates. */
@@ -75,7 +76,7 @@ function areKnownNonPeers(snapshot: CheckSnapshot, ...hostnames: [string, string
   return first !== undefined && second !== undefined && first !== second
 }
 
-type Owner = Pick<StoredRow, 'hostname' | 'row'> & { readonly anycastKey: string | undefined }
+type Owner = StoredRow & { readonly key: string; readonly anycastKey: string | undefined }
 
 /**
  * Adds an owner; calls must be grouped by host. Two entries with different anycast keys are enough per host,
@@ -119,29 +120,43 @@ function createDuplicateTest(
   isIpv6: boolean,
   isDeclaredAnycast: (row: Row) => boolean,
 ): CheckTest {
-  const where = (row: Row) => toBareAddress(row).includes(':') === isIpv6 && !isLocallyScoped(row)
-  return createIndexedRowTest(name, { table, toSubject, extraTables: [linkTable], where }, (snapshot) => {
-    const owners = new Map<string, Owner[]>()
-    for (const { hostname, row } of snapshot.allRows(table).filter(({ row }) => where(row))) {
-      const key = toKey(row)
-      const addressOwners = owners.get(key) ?? []
-      owners.set(key, addressOwners)
-      addOwner(addressOwners, { hostname, row, anycastKey: findAnycastKey(snapshot, hostname, row) })
-    }
-    return (row, hostname) => {
-      const candidates = owners.get(toKey(row)) ?? []
-      if (candidates.length > 1 && isDeclaredAnycast(row)) return undefined
-      const own = candidates.find((owner) => owner.row === row && owner.hostname === hostname)
-      const anycastKey = own ? own.anycastKey : findAnycastKey(snapshot, hostname, row)
-      const isAnycast = (owner: Owner) =>
-        anycastKey !== undefined &&
-        owner.anycastKey === anycastKey &&
-        !(anycastKey === TUNNEL && areKnownNonPeers(snapshot, hostname, owner.hostname))
-      const other = candidates.find((owner) => owner.hostname !== hostname && !isAnycast(owner))
-      return other && `duplicate address: also on ${other.hostname} ${other.row.interface}`
-    }
-  })
+  return {
+    name,
+    needs: [table, linkTable],
+    createEvaluator(snapshot) {
+      const getAddresses = trackAddresses(snapshot)
+      const listOwn = (hostname: string) => getAddresses(hostname)[isIpv6 ? 'ipv6' : 'ipv4']
+      const owners = new Map<string, Owner[]>()
+      for (const hostname of snapshot.hostnames)
+        for (const owner of listOwn(hostname))
+          addOwner(owners.get(owner.key) ?? owners.set(owner.key, []).get(owner.key)!, owner)
+      const findProblem = ({ hostname, row, key, anycastKey }: Owner) => {
+        const isAnycast = (owner: Owner) =>
+          anycastKey !== undefined &&
+          owner.anycastKey === anycastKey &&
+          !(anycastKey === TUNNEL && areKnownNonPeers(snapshot, hostname, owner.hostname))
+        const other = owners.get(key)!.find((owner) => owner.hostname !== hostname && !isAnycast(owner))
+        if (!other || isDeclaredAnycast(row)) return undefined
+        return `duplicate address: also on ${other.hostname} ${other.row.interface}`
+      }
+      return (hostname) => evaluateRows(listOwn(hostname), toSubject, findProblem)
+    },
+  }
 }
+
+const trackAddresses = trackByHost((snapshot, hostname) => {
+  const owners = (snapshot.rows(table, hostname) ?? [])
+    .filter(({ row }) => !isLocallyScoped(row))
+    .map(
+      (stored): Owner => ({
+        ...stored,
+        key: toKey(stored.row),
+        anycastKey: findAnycastKey(snapshot, hostname, stored.row),
+      }),
+    )
+  const isIpv6 = ({ row }: Owner) => String(row.address).includes(':')
+  return { ipv4: owners.filter((owner) => !isIpv6(owner)), ipv6: owners.filter(isIpv6) }
+})
 
 function createTests(rules: readonly IntentRule[]): CheckTest[] {
   const isDeclaredAnycast = createDeclaredAnycastMatcher(rules)

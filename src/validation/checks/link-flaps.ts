@@ -2,6 +2,7 @@ import { forEachHost, forEachTransition } from '../../history/read/change-scan.t
 import type { AvailableHistoryRange } from '../../history/read/history-access.ts'
 import { parseTransition } from '../../history/read/parsed-change.ts'
 import { readStateAt } from '../../history/read/point-in-time-reader.ts'
+import { memoizeByHost } from '../../network/state/host-memo.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
 import { linkTable, toLinkEvent } from '../../tables/link/link.ts'
@@ -25,6 +26,10 @@ interface LinkFlaps {
   readonly unknownReason: string | undefined
 }
 
+const listCabledPorts = memoizeByHost([linkTable], (snapshot, hostname) =>
+  (snapshot.rows(linkTable, hostname) ?? []).filter(({ row }) => isCabledPort(row)),
+)
+
 /** Finds flapping links, which the other tests miss whenever the link happens to be up. */
 export const linkFlapTest = createLinkFlapTest(3_600_000, 'hour')
 /** For alerts, which must end soon after a link is repaired. */
@@ -39,9 +44,9 @@ function createLinkFlapTest(windowMs: number, windowText: string): CheckTest {
     settleMs: USUAL_HISTORY_LAG_MS,
     load,
     createEvaluator: (snapshot) => (hostname) => {
-      const ports = (snapshot.rows(linkTable, hostname) ?? []).filter(({ row }) => isCabledPort(row))
+      const ports = listCabledPorts(snapshot, hostname)
       const { downTimes, unknownReason } = snapshot.getLoaded(load).get(hostname) ?? {}
-      const findings = ports.flatMap(({ row }): TestFinding[] => {
+      const findings = (downTimes ? ports : []).flatMap(({ row }): TestFinding[] => {
         const times = downTimes?.get(String(row.interface)) ?? []
         if (times.length < FLAP_THRESHOLD) return []
         const reason = `link flapped ${times.length} times in the last ${windowText}`
@@ -58,7 +63,7 @@ function createLinkFlapTest(windowMs: number, windowText: string): CheckTest {
 async function loadLinkFlaps(snapshot: CheckSnapshot, { history }: CheckSources, windowMs: number) {
   const [from, to] = [snapshot.at - windowMs, snapshot.at]
   const changed = snapshot.hostnames.filter((hostname) =>
-    snapshot.rows(linkTable, hostname)?.some(({ row, agentTime }) => isCabledPort(row) && agentTime > from),
+    listCabledPorts(snapshot, hostname).some(({ agentTime }) => agentTime > from),
   )
   const flapsByHost = new Map<string, LinkFlaps>()
   let unknownReason = 'the history search timed out'

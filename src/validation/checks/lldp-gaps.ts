@@ -1,7 +1,8 @@
 /** Tests of the links that LLDP sees from only one end, or not at all. */
 
+import { trackByHost } from '../../network/state/result-cache.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
-import type { Row } from '../../tables/core/table.ts'
+import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
@@ -21,6 +22,8 @@ export const oneWayLldpTest: CheckTest = {
   name: 'LLDP Symmetry',
   needs: [lldpTable],
   settleMs: DISCOVERY_MS,
+  // An outcome that needs `transmitters` has read the time, and so is not reused.
+  isLocal: true,
   createEvaluator(snapshot) {
     let transmitters: ReadonlySet<string | undefined> | undefined
     return (hostname) =>
@@ -52,29 +55,30 @@ export const unidentifiedLinkTest: CheckTest = {
   name: 'Links Without LLDP',
   needs: [lldpTable, linkTable],
   createEvaluator(snapshot) {
-    const silentHosts = snapshot.hostnames.filter(
-      (hostname) =>
-        snapshot.rows(lldpTable, hostname)?.length === 0 &&
-        snapshot.rows(linkTable, hostname)?.some(({ row }) => isLivePort(row)),
-    )
+    const getPorts = trackLivePorts(snapshot)
+    const silentHosts = snapshot.hostnames.filter((hostname) => getPorts(hostname).isSilent)
     const unknown = `no LLDP neighbor; LLDP reports nothing on ${formatShortList(silentHosts)}`
     return (hostname) => {
-      const runsLldp = snapshot.rows(lldpTable, hostname)!.length > 0
-      const isHeard = (row: Row) =>
-        hasNeighbor(snapshot, hostname, row.interface) || hasNeighbor(snapshot, hostname, row.master)
-      // A management port has no master, or is in a VRF.
-      const isSwitchPort = ({ type, master }: Row) =>
-        type === 'swp' ||
-        ['bond', 'team', 'bridge'].includes(String(snapshot.findLink(hostname, master)?.type))
-      const ports = snapshot
-        .rows(linkTable, hostname)!
-        .filter(
-          ({ row }) =>
-            runsLldp && isLivePort(row) && (isHeard(row) || (silentHosts.length > 0 && isSwitchPort(row))),
-        )
-      return evaluateRows(ports, toInterfaceSubject, ({ row }) =>
-        isHeard(row) ? undefined : { unknown, isAdvisory: true },
-      )
+      const { heard, unheard } = getPorts(hostname)
+      const listed = silentHosts.length > 0 ? unheard : []
+      const { findings } = evaluateRows(listed, toInterfaceSubject, () => ({ unknown, isAdvisory: true }))
+      return { checked: heard + listed.length, findings }
     }
   },
 }
+
+/** Counts the live ports that hear a neighbor, and lists the switch ports that do not. */
+const trackLivePorts = trackByHost((snapshot, hostname) => {
+  const ports = (snapshot.rows(linkTable, hostname) ?? []).filter(({ row }) => isLivePort(row))
+  const neighbors = snapshot.rows(lldpTable, hostname)
+  const isHeard = ({ row }: StoredRow) =>
+    hasNeighbor(snapshot, hostname, row.interface) || hasNeighbor(snapshot, hostname, row.master)
+  // A management port has no master, or is in a VRF.
+  const isSwitchPort = ({ row: { type, master } }: StoredRow) =>
+    type === 'swp' || ['bond', 'team', 'bridge'].includes(String(snapshot.findLink(hostname, master)?.type))
+  return {
+    isSilent: neighbors?.length === 0 && ports.length > 0,
+    heard: ports.filter(isHeard).length,
+    unheard: neighbors?.length ? ports.filter((port) => !isHeard(port) && isSwitchPort(port)) : [],
+  }
+})

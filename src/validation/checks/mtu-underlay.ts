@@ -1,3 +1,4 @@
+import { trackByHost } from '../../network/state/result-cache.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
@@ -34,9 +35,8 @@ export const underlayMtuTest: CheckTest = {
   name: 'VXLAN Underlay',
   needs: [linkTable],
   createEvaluator(snapshot) {
-    const loads = new Map(
-      snapshot.hostnames.map((hostname) => [hostname, findLargestLoad(snapshot, hostname)]),
-    )
+    const [getLoad, getPorts] = [trackLargestLoad(snapshot), trackUnderlayPorts(snapshot)]
+    const loads = new Map(snapshot.hostnames.map((hostname) => [hostname, getLoad(hostname)]))
     // A transit node may serve only some of the VTEPs, so it must satisfy the least demanding one.
     const [transitLoad] = [...loads]
       .flatMap(([hostname, load]) => (load && speaksEvpn(snapshot, hostname) ? load : []))
@@ -44,10 +44,7 @@ export const underlayMtuTest: CheckTest = {
     return (hostname) => {
       const load = loads.get(hostname) ?? (speaksEvpn(snapshot, hostname) ? transitLoad : undefined)
       if (!load) return { checked: 0, findings: [] }
-      const ports = [...listUnderlayPorts(snapshot, hostname)].flatMap((name) =>
-        snapshot.findRows(linkTable, hostname, 'interface', name),
-      )
-      return evaluateRows(ports, toInterfaceSubject, ({ row: { mtu } }) =>
+      return evaluateRows(getPorts(hostname), toInterfaceSubject, ({ row: { mtu } }) =>
         typeof mtu === 'number' && mtu < load.underlayMtu
           ? `MTU ${mtu} is too small for VXLAN: packets of ${load.overlayMtu} bytes need ${load.underlayMtu}`
           : undefined,
@@ -55,6 +52,13 @@ export const underlayMtuTest: CheckTest = {
     }
   },
 }
+
+const trackLargestLoad = trackByHost(findLargestLoad)
+const trackUnderlayPorts = trackByHost((snapshot, hostname) =>
+  [...listUnderlayPorts(snapshot, hostname)].flatMap((name) =>
+    snapshot.findRows(linkTable, hostname, 'interface', name),
+  ),
+)
 
 function findLargestLoad(snapshot: CheckSnapshot, hostname: string): TunnelLoad | undefined {
   const tunnels = snapshot.findRows(linkTable, hostname, 'type', 'vxlan')

@@ -1,7 +1,14 @@
+import { ResultCache } from '../../network/state/result-cache.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
-import { OutcomeCache } from './outcome-cache.ts'
 import { toUnknownOutcome } from './row-tests.ts'
-import type { CheckDefinition, CheckTest, CheckVerdict, SummaryCounter, TestFinding } from './types.ts'
+import type {
+  CheckDefinition,
+  CheckTest,
+  CheckVerdict,
+  HostTestOutcome,
+  SummaryCounter,
+  TestFinding,
+} from './types.ts'
 
 const NO_AGENT = 'no agent with this hostname'
 
@@ -77,7 +84,7 @@ export function evaluateCheck(
   const tests = check.tests.map((test, number): TestResult => {
     const counts = { judged: 0, failed: 0, unknown: 0 }
     if (!isSelected(number)) return { number, name: test.name, verdict: 'skipped', ...counts }
-    const evaluateHost = snapshot.keep(OutcomeCache).createEvaluator(test, snapshot, hostnames)
+    const evaluateHost = createCachingEvaluator(test, snapshot, hostnames)
     for (const hostname of hostnames) {
       const reason = snapshot.hasHost(hostname) ? snapshot.explainUnknown(test.needs, hostname) : NO_AGENT
       if (reason !== undefined) skippedHosts.add(hostname)
@@ -111,6 +118,22 @@ export function evaluateCheck(
   }
   const verdict = toVerdict(checked, failed.length, !unknownByTest.every(isAdvisory))
   return { verdict, hostnames, counts, failed, suppressed, unknown, unknownByTest, tests }
+}
+
+/** Like the test's own `createEvaluator`, but reuses the outcomes that no change has touched. */
+function createCachingEvaluator(
+  test: CheckTest,
+  snapshot: CheckSnapshot,
+  hostnames: readonly string[],
+): (hostname: string) => HostTestOutcome {
+  // What these tests read is not in the small tables.
+  if (test.load || test.selectRows || [...test.needs, ...(test.reads ?? [])].some(({ isLarge }) => isLarge))
+    return test.createEvaluator(snapshot, hostnames)
+  let evaluateHost: ((hostname: string) => HostTestOutcome) | undefined
+  return snapshot.keep(ResultCache).createReader(test, snapshot, (hostname) => {
+    evaluateHost ??= test.createEvaluator(snapshot)
+    return evaluateHost(hostname)
+  })
 }
 
 export const isAdvisory = (finding: TestFinding): boolean => finding.isAdvisory === true

@@ -15,16 +15,17 @@ interface RowScope {
   where?(row: Row, snapshot: CheckSnapshot, hostname: string): boolean
 }
 
-export function evaluateRows(
-  rows: readonly StoredRow[],
+export function evaluateRows<T extends StoredRow>(
+  rows: readonly T[],
   toSubject: RowScope['toSubject'],
-  findProblem: (stored: StoredRow) => RowProblem,
+  findProblem: (stored: T) => RowProblem,
 ): HostTestOutcome {
-  const findings = rows.flatMap((stored): TestFinding | [] => {
+  const findings: TestFinding[] = []
+  for (const stored of rows) {
     const problem = findProblem(stored)
-    if (problem === undefined) return []
-    return { ...toFinding(problem, toSubject(stored.row)), since: stored.agentTime }
-  })
+    if (problem !== undefined)
+      findings.push({ ...toFinding(problem, toSubject(stored.row)), since: stored.agentTime })
+  }
   return { checked: rows.length, findings }
 }
 

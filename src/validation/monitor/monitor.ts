@@ -31,7 +31,7 @@ import type { CheckSources } from '../engine/sources.ts'
 import { isSuppressionActive, SuppressionFilter } from '../engine/suppression.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
 import { BaselineWatcher } from './baseline-watcher.ts'
-import { LinkPeerMemory } from './link-peers.ts'
+import { FindingLocator } from './finding-locator.ts'
 import { type LiveModel, toSelectedInput } from './live-model.ts'
 import { buildTestReport } from './test-report.ts'
 import { type TestKind, TestSchedule } from './test-schedule.ts'
@@ -44,8 +44,8 @@ const CONTEXT_AGE_PER_AGENT_MS = 5
 const REFRESH_MS = 600_000
 /** For a SQL check, which may depend on the time or the history, and for a test that timed out. */
 const SHORT_REFRESH_MS = 60_000
-/** A failure within a time window ends without any change. */
-const FAILING_WINDOW_REFRESH_MS = 15_000
+/** A failure within a time window ends without any change, and one of a path may with a workload's route. */
+const FAILING_REFRESH_MS = 15_000
 /** The tables that locate a failure. */
 const LOCATION_TABLES = [lldpTable, linkTable, addressTable, bgpTable]
 
@@ -97,7 +97,7 @@ export class CheckMonitor {
   private readonly live: LiveModel
   private readonly clock: MonitorClock
   private baseline = new BaselineWatcher()
-  private readonly peers = new LinkPeerMemory()
+  private peers: FindingLocator | undefined
   private readonly outcomes = new Map<string, TestOutcome>()
   private readonly results = new Map<string, ContinuousCheckResult | undefined>()
   private schedule = new TestSchedule()
@@ -106,14 +106,11 @@ export class CheckMonitor {
   private context: CheckContext | undefined
   /** A slow test gets a poll of its own, so that the results of the others do not wait for it. */
   private isSlowTurn = false
-  /** The thread's CPU time that the schedule knows of. */
-  private chargedMs: number
 
   constructor(checks: readonly CheckDefinition[], live: LiveModel, clock = THREAD_CLOCK) {
     this.checks = checks
     this.live = live
     this.clock = clock
-    this.chargedMs = clock.cost()
   }
 
   /**
@@ -126,20 +123,18 @@ export class CheckMonitor {
     this.nextSequence = undefined
     const model = await this.followChanges()
     await this.refreshContext(sources, at)
-    // This includes sending the previous reply and collecting garbage after it.
-    this.schedule.recordOverhead(this.takeCost())
     const now = clock.now()
     const slowId = this.isSlowTurn ? this.schedule.findNext('slow', now) : undefined
     const reports: TestReport[] = []
     let id = slowId ?? this.schedule.findNext('quick', now)
+    let snapshot: CheckSnapshot | undefined
     if (id !== undefined) {
-      const reads = new Set<string>()
-      const snapshot = (await this.loadSnapshot(model, sources.store, at)).with({
+      const [reads, costBefore] = [new Set<string>(), clock.cost()]
+      snapshot = (await this.loadSnapshot(model, sources.store, at)).with({
         onRead: ({ name }) => reads.add(name),
       })
-      this.peers.learn(snapshot)
-      const sharedMs = this.takeCost()
-      if (this.outcomes.size > 0) this.schedule.recordSharedCost(sharedMs)
+      this.peers = new FindingLocator(snapshot)
+      if (this.outcomes.size > 0) this.schedule.recordSharedCost(clock.cost() - costBefore)
       const deadline = clock.now() + MAX_POLL_MS
       while (id !== undefined) {
         reports.push(await this.runTest(id, model, snapshot, reads, sources, now))
@@ -156,7 +151,7 @@ export class CheckMonitor {
     if (reports.some((report) => this.tests.get(report.id)!.test.selectRows)) this.baseline.markChanged()
     const loadReachability = async () =>
       selectReachabilityRows(
-        await this.loadSnapshot(model, sources.store, at),
+        snapshot ?? (await this.loadSnapshot(model, sources.store, at)),
         model.createSelector(sources.store),
       )
     const isLearning = !hasQuick && this.baseline.isDue(now, this.context!.agents.length)
@@ -184,7 +179,7 @@ export class CheckMonitor {
       return failed.length > 0 && this.schedule.mayExplain(id) ? { ...this.tests.get(id)!, failed } : []
     })
     if (failing.length === 0 || !this.schedule.maySearchCause(this.clock.now())) return undefined
-    this.schedule.recordOverhead(this.takeCost())
+    const costBefore = this.clock.cost()
     try {
       const model = await this.followChanges()
       let snapshot = await this.loadSnapshot(model, sources.store, at)
@@ -196,15 +191,8 @@ export class CheckMonitor {
       }
       return await explain(failing, snapshot)
     } finally {
-      this.schedule.recordCauseSearch(this.takeCost())
+      this.schedule.recordCauseSearch(this.clock.cost() - costBefore)
     }
-  }
-
-  /** Returns the thread's CPU time since the last call, so that all of it is charged exactly once. */
-  private takeCost(): number {
-    const before = this.chargedMs
-    this.chargedMs = this.clock.cost()
-    return this.chargedMs - before
   }
 
   private reset(): void {
@@ -302,7 +290,6 @@ export class CheckMonitor {
     const { name, check, test } = this.tests.get(id)!
     // A SQL check does its work in another process.
     const isSql = test.query !== undefined
-    this.schedule.recordOverhead(this.takeCost())
     const costBefore = this.clock.cost(isSql)
     reads.clear()
     const snapshot = await this.addTestData(test, model, small, sources)
@@ -310,8 +297,17 @@ export class CheckMonitor {
     const extraNodes = new Set(check.listExtraNodes?.((node) => snapshot.resolveHost(node) !== undefined))
     const { findSuppression } = new SuppressionFilter(this.context!.suppressions, name, snapshot.at, snapshot)
     const hostnames = [...snapshot.hostnames, ...extraNodes]
-    const result = evaluateCheck(check, snapshot, hostnames, (other) => other === number, findSuppression)
-    const { report, findings } = buildTestReport(name, test.name, result, snapshot, this.peers)
+    let readsClock = test.usesHistory === true
+    const observer = {
+      onRead() {},
+      onClock() {
+        readsClock = true
+      },
+    }
+    const result = snapshot.observe(observer, () =>
+      evaluateCheck(check, snapshot, hostnames, (other) => other === number, findSuppression),
+    )
+    const { report, findings } = buildTestReport(name, test.name, result, snapshot, this.peers!)
     const unknownKeys = result.unknown.map((finding) => `${toFindingKey(finding)}\t${finding.reason}`)
     const isUndecided = !result.unknownByTest.every(isAdvisory)
     this.outcomes.set(id, {
@@ -323,12 +319,17 @@ export class CheckMonitor {
     })
     const toInput = (table: string) => (model.isSelected(table) ? toSelectedInput(table) : table)
     const inputs = new Set(test.selectRows ? [...reads, 'baseline'].map(toInput) : reads)
-    const isInWindow = test.usesHistory && result.verdict !== 'passed'
+    const isRepeated = test.usesHistory
+      ? result.verdict !== 'passed'
+      : test.selectRows && result.failed.length > 0
     const usualRefreshMs = isSql || report.isPartial ? SHORT_REFRESH_MS : REFRESH_MS
-    const refreshMs = isInWindow ? FAILING_WINDOW_REFRESH_MS : usualRefreshMs
+    const refreshMs = isRepeated ? FAILING_REFRESH_MS : usualRefreshMs
     const costMs = this.clock.cost(isSql) - costBefore
-    this.chargedMs = this.clock.cost()
-    this.schedule.recordRun(id, { costMs, inputs, refreshMs, settleMs: test.settleMs }, now)
+    this.schedule.recordRun(
+      id,
+      { costMs, inputs, refreshMs, settleMs: readsClock ? test.settleMs : undefined },
+      now,
+    )
     return report
   }
 

@@ -9,17 +9,14 @@ const SLOW_TEST_MS = 100
 /** The search for a cause repeats a test many times. */
 const MAX_EXPLAINED_TEST_MS = 1000
 /**
- * Shares of one core for the thread. Each kind of work has its own, so that it cannot hold up the others.
- * They leave part of the target of 10% for what the thread cannot measure: Redis, the poller and V8's helpers.
+ * The limits of the incremental tests, as shares of one core. They cost what the changes cost, so only a
+ * storm of changes reaches these limits. A lower one would delay alerts in the middle of an outage.
  */
-const SHARES = { cause: 0.005, quick: 0.025, paths: 0.025, slow: 0.02 }
-const TOTAL_SHARE = Object.values(SHARES).reduce((sum, share) => sum + share)
+const INCREMENTAL_SHARES = { local: 0.1, paths: 0.2 }
+/** The shares of the work that starts over, which uses them up whenever the network keeps changing. */
+const SHARES = { cause: 0.005, quick: 0.01, slow: 0.01 }
 /** The work that a budget may save up for an outage. */
-const MAX_SAVED_MS = 4000
-/** Overhead takes at most this part of the budgets, so that a busy log cannot stop the tests. */
-const MAX_OVERHEAD_PART = 0.5
-/** More is forgiven, so that the tests do not stay slow long after a mass resync. */
-const MAX_UNPAID_OVERHEAD_MS = 10_000
+const MAX_SAVED_MS = { incremental: 10_000, other: 4000 }
 /** Added to each cost when ranking, since the cost of a very cheap test is mostly noise. */
 const MIN_COST_MS = 5
 
@@ -29,16 +26,19 @@ const isCostly = (kind: TestKind) => kind === 'paths' || kind === 'sql'
 /** A token bucket of CPU time. Work may start while the balance is positive, and may overdraw it. */
 class CpuBudget {
   private readonly share: number
-  private balanceMs = MAX_SAVED_MS
+  private readonly maxSavedMs: number
+  private balanceMs: number
 
-  constructor(share: number) {
+  constructor(share: number, maxSavedMs = MAX_SAVED_MS.other) {
     this.share = share
+    this.maxSavedMs = maxSavedMs
+    this.balanceMs = maxSavedMs
   }
 
   /** Returns the time that did not fit. */
   refill(elapsedMs: number, extraMs: number): number {
     const total = this.balanceMs + elapsedMs * this.share + extraMs
-    this.balanceMs = Math.min(total, MAX_SAVED_MS)
+    this.balanceMs = Math.min(total, this.maxSavedMs)
     return total - this.balanceMs
   }
 
@@ -79,11 +79,11 @@ interface ScheduledTest {
  */
 export class TestSchedule {
   private readonly tests = new Map<string, ScheduledTest>()
+  private readonly local = new CpuBudget(INCREMENTAL_SHARES.local, MAX_SAVED_MS.incremental)
   private readonly quick = new CpuBudget(SHARES.quick)
-  private readonly paths = new CpuBudget(SHARES.paths)
+  private readonly paths = new CpuBudget(INCREMENTAL_SHARES.paths, MAX_SAVED_MS.incremental)
   private readonly slow = new CpuBudget(SHARES.slow)
   private readonly causes = new CpuBudget(SHARES.cause)
-  private unpaidOverheadMs = 0
   private refilledAt: number | undefined
 
   setTests(tests: ReadonlyMap<string, TestKind>, now: number): void {
@@ -131,8 +131,8 @@ export class TestSchedule {
 
   private findBudget(id: string): CpuBudget {
     const { kind, costMs } = this.tests.get(id)!
-    if (kind === 'paths') return this.paths
-    return kind !== 'local' && costMs >= SLOW_TEST_MS ? this.slow : this.quick
+    if (kind === 'paths' || kind === 'local') return this[kind]
+    return costMs >= SLOW_TEST_MS ? this.slow : this.quick
   }
 
   mayExplain(id: string): boolean {
@@ -141,12 +141,7 @@ export class TestSchedule {
 
   /** Charges for work that all tests share, such as reading the changed tables. */
   recordSharedCost(costMs: number): void {
-    this.quick.spend(costMs)
-  }
-
-  /** Charges all budgets for work that goes on whether or not tests run, such as following the log. */
-  recordOverhead(costMs: number): void {
-    this.unpaidOverheadMs = Math.min(this.unpaidOverheadMs + costMs, MAX_UNPAID_OVERHEAD_MS)
+    this.local.spend(costMs)
   }
 
   maySearchCause(now: number): boolean {
@@ -158,15 +153,15 @@ export class TestSchedule {
     this.causes.spend(costMs)
   }
 
-  /** What one budget cannot save goes to the next. */
   private refill(now: number): void {
-    const passedMs = now - (this.refilledAt ?? now)
+    const elapsedMs = now - (this.refilledAt ?? now)
     this.refilledAt = now
-    const paidMs = Math.min(this.unpaidOverheadMs, passedMs * TOTAL_SHARE * MAX_OVERHEAD_PART)
-    this.unpaidOverheadMs -= paidMs
-    const elapsedMs = passedMs - paidMs / TOTAL_SHARE
-    const budgets = [this.causes, this.quick, this.paths, this.slow]
-    const unusedMs = budgets.reduce((extraMs, budget) => budget.refill(elapsedMs, extraMs), 0)
-    this.paths.refill(0, this.quick.refill(0, unusedMs))
+    for (const budget of [this.local, this.paths]) budget.refill(elapsedMs, 0)
+    // What one of the others cannot save goes to the next.
+    const budgets = [this.causes, this.quick, this.slow]
+    this.quick.refill(
+      0,
+      budgets.reduce((extraMs, budget) => budget.refill(elapsedMs, extraMs), 0),
+    )
   }
 }

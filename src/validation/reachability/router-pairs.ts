@@ -12,6 +12,12 @@ import { judgeFlow, type PairContext } from './pair-context.ts'
 /** While BGP withdraws an address, two routers can briefly point at each other. */
 export const CONVERGENCE_TIME_MS = 3000
 
+/** The outcomes in which no packet stops, with their numbers of pairs. Most outlast a change. */
+const cleanOutcomes = new WeakMap<
+  FlowOutcome,
+  Pick<PairContext, 'baseline' | 'endpoints'> & { readonly pairs: number }
+>()
+
 /**
  * Checks the paths between the loopbacks and VTEPs of one IP version. Not every loopback is meant to be
  * reachable from everywhere, so a missing route is a failure only between VTEPs that share a VNI, and for a
@@ -36,6 +42,11 @@ export function evaluateRouterPairs(context: PairContext, version: 4 | 6): void 
     const destination = owners[0]!
     if (!context.hasTimeFor(destination)) continue
     const outcome = solver.solve(ip)
+    const clean = context.observations || hasProtocolRules ? undefined : cleanOutcomes.get(outcome)
+    if (clean?.baseline === baseline && clean.endpoints === context.endpoints) {
+      tally.countPairs(destination.hostname, clean.pairs)
+      continue
+    }
     const own = solver.createSet()
     for (const { hostname } of owners) for (const i of indexesByHost.get(hostname) ?? []) own.add(i)
     const tunnelPeers = findTunnelPeers(owners).subtract(own)
@@ -60,6 +71,8 @@ export function evaluateRouterPairs(context: PairContext, version: 4 | 6): void 
     report(outcome, hasProtocolRules ? solver.createSet() : tunnelPeers, hostRouted, memory)
     const checked = collectDelivered(outcome, hostRouted).subtract(own).addAll(remembered).addAll(tunnelPeers)
     tally.countPairs(destination.hostname, checked.size)
+    if (!outcome.ends.keys().some(({ stop }) => stop))
+      cleanOutcomes.set(outcome, { baseline, endpoints: context.endpoints, pairs: checked.size })
     context.observations?.set(memory.key, {
       working: names.toNames(collectDelivered(outcome, own, true)),
       findOrigins: () => [...new Set(owners.map(({ hostname }) => hostname))],

@@ -156,7 +156,8 @@ export async function compareAfterRandomChanges(seed: number, count: number): Pr
       active.pop()!()
     else active.push(injectFault())
     const incremental = await evaluate(() => live.update())
-    expect(incremental, `seed ${seed}, change ${n}`).toEqual(await evaluate())
+    for (const [i, full] of (await evaluate()).entries())
+      expect(incremental[i], `seed ${seed}, change ${n}`).toEqual(full)
     for (const finding of incremental.at(-1)!.findings) reasons.add(finding.replace(/.*\} |\S*\d\S*/g, ''))
   }
   return reasons

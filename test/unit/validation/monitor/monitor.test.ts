@@ -231,27 +231,18 @@ test('a port that cannot be verified is counted, and its check passes as in netq
   expect(results).toContainEqual(expect.objectContaining({ check: 'mtu', verdict: 'passed', unknown: 1 }))
 })
 
-test('charges the CPU time between polls, such as that of garbage collection', async () => {
-  const countWaitSeconds = async (betweenPollsMs: number) => {
-    const rig = new Rig()
-    await rig.run()
-    await rig.run()
-    // Reading the changed host overdraws the budget.
-    const store = rig.network.reader()
-    const scan = store.scan.bind(store)
-    store.scan = (...args) => {
-      rig.costMs += 5000
-      return scan(...args)
-    }
-    rig.log('leaf01', 'ntp')
-    await rig.run(SECOND, store)
-    rig.costMs += betweenPollsMs
-    rig.log('leaf01', 'ntp')
-    let seconds = 1
-    while ((await rig.run(SECOND)).ran.length === 0) seconds++
-    return seconds
-  }
-  expect(await countWaitSeconds(500)).toBeGreaterThan(await countWaitSeconds(0))
+test('reads no row again when an agent falls silent, or when it returns', async () => {
+  const rig = new Rig(await createFabric().learn())
+  await rig.run()
+  rig.network.silent('leaf02')
+  const silent = await rig.run()
+  expect(silent.results).toContainEqual(
+    expect.objectContaining({ check: 'reachability', verdict: 'unknown' }),
+  )
+  rig.network.agents.set('leaf02', agent('leaf02'))
+  const back = await rig.run()
+  expect(back.results).toContainEqual(expect.objectContaining({ check: 'reachability', verdict: 'passed' }))
+  expect([...silent.hosts, ...back.hosts]).toEqual([])
 })
 
 test('evaluates both ends of a link again when one end changes, and keeps the failures elsewhere', async () => {

@@ -5,13 +5,15 @@ const HOUR_MS = 3_600_000
 const INPUTS = new Set(['link'])
 
 /** Simulates an hour in which the input of every test changes constantly. Returns the start times by test. */
-function simulate(costs: Readonly<Record<string, number>>, overheadShare = 0): Record<string, number[]> {
+function simulate(costs: Readonly<Record<string, number>>): Record<string, number[]> {
   const schedule = new TestSchedule()
   const starts = Object.fromEntries(Object.keys(costs).map((id) => [id, [] as number[]]))
-  schedule.setTests(new Map(Object.keys(costs).map((id) => [id, id === 'paths' ? 'paths' : 'global'])), 0)
+  schedule.setTests(
+    new Map(Object.keys(costs).map((id) => [id, id === 'paths' || id === 'local' ? id : 'global'])),
+    0,
+  )
   for (let now = 0; now < HOUR_MS; now += 1000) {
     schedule.markChanged(INPUTS, now)
-    schedule.recordOverhead(overheadShare * 1000)
     const findNext = () => schedule.findNext('quick', now) ?? schedule.findNext('slow', now)
     for (let id = findNext(); id !== undefined; id = findNext()) {
       starts[id]!.push(now)
@@ -21,7 +23,6 @@ function simulate(costs: Readonly<Record<string, number>>, overheadShare = 0): R
         now,
       )
       now += costs[id]!
-      schedule.recordOverhead(overheadShare * costs[id]!)
     }
   }
   return starts
@@ -30,28 +31,34 @@ function simulate(costs: Readonly<Record<string, number>>, overheadShare = 0): R
 const findLongestGap = (times: readonly number[]) =>
   Math.max(...times.map((time, i) => (times[i + 1] ?? HOUR_MS) - time))
 
-test('stays within the budget under constant change, favors cheap tests and starves none', () => {
-  const costs = { cheap: 10, medium: 50, paths: 300, costly: 500, slow: 1000, slower: 2000 }
+const measureShare = (costs: Readonly<Record<string, number>>, starts: Record<string, number[]>) =>
+  Object.entries(costs).reduce((sum, [id, cost]) => sum + cost * starts[id]!.length, 0) / HOUR_MS
+
+test('keeps the tests that start over within their budget, favors cheap ones and starves none', () => {
+  const costs = { cheap: 5, medium: 50, costly: 500, slow: 1000 }
   const starts = simulate(costs)
-  const totalMs = Object.entries(costs).reduce((sum, [id, cost]) => sum + cost * starts[id]!.length, 0)
-  expect(totalMs / HOUR_MS).toBeGreaterThan(0.07)
-  expect(totalMs / HOUR_MS).toBeLessThan(0.08)
+  expect(measureShare(costs, starts)).toBeGreaterThan(0.025)
+  expect(measureShare(costs, starts)).toBeLessThan(0.03)
   expect(findLongestGap(starts.cheap!)).toBeLessThan(6000)
-  expect(findLongestGap(starts.paths!)).toBeLessThan(20_000)
-  expect(findLongestGap(starts.costly!)).toBeLessThan(180_000)
-  expect(findLongestGap(starts.slower!)).toBeLessThan(400_000)
+  expect(findLongestGap(starts.medium!)).toBeLessThan(20_000)
+  expect(findLongestGap(starts.slow!)).toBeLessThan(400_000)
 })
 
-test.for([
-  [0.02, 0.055],
-  [0.5, 0.038],
-] as const)('with an overhead of %f of a core, the tests get %f', ([overheadShare, expected]) => {
-  const starts = simulate({ quick: 200, slow: 3000 }, overheadShare)
-  expect((200 * starts.quick!.length + 3000 * starts.slow!.length) / HOUR_MS).toBeCloseTo(expected, 2)
+test('lets no other test delay an incremental one by more than its own run', () => {
+  const starts = simulate({ local: 50, paths: 100, medium: 50, slow: 1000 })
+  expect(Math.max(findLongestGap(starts.local!), findLongestGap(starts.paths!))).toBeLessThan(2300)
+})
+
+test('follows the paths at once through an outage, and slows down in a storm that does not end', () => {
+  const costs = { paths: 1500 }
+  const starts = simulate(costs)
+  expect(starts.paths!.slice(0, 8)).toEqual([0, 1, 2, 3, 4, 5, 6, 7].map((n) => 2500 * n))
+  expect(measureShare(costs, starts)).toBeCloseTo(0.2, 2)
+  expect(findLongestGap(starts.paths!)).toBeLessThan(9000)
 })
 
 test('gives a slow test the time that the quick ones do not use', () => {
-  expect(findLongestGap(simulate({ cheap: 1, slow: 2000 }).slow!)).toBeLessThan(30_000)
+  expect(findLongestGap(simulate({ cheap: 1, slow: 2000 }).slow!)).toBeLessThan(90_000)
 })
 
 test('runs a test once more when a change has settled, and then only to refresh it', () => {

@@ -1,0 +1,123 @@
+import type { StoredRow, Table } from '../../tables/core/table.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { neighborTable } from '../../tables/l3/neighbor.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
+import type { PortRef } from '../cabling/ports.ts'
+import type { RouteAction, RoutePrefix, RouteRegistry } from '../forwarding/route-registry.ts'
+import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
+import { trackByHost } from '../state/result-cache.ts'
+import type { CheckSnapshot } from '../state/snapshot.ts'
+
+/** The union of the hosts' terms is built again once churn has added this many. */
+const MAX_CHURN_TERMS = 50_000
+
+/** Collects the terms of all hosts, and visits only those whose inputs changed. It keeps old terms. */
+class TermCollector {
+  private readonly inputsByHost = new Map<string, readonly unknown[]>()
+  private terms = new Set<string>()
+  private initialSize = 0
+
+  collect(
+    hostnames: readonly string[],
+    getInputs: (hostname: string) => readonly unknown[],
+    listTerms: (hostname: string) => Iterable<string>,
+  ): ReadonlySet<string> {
+    if (this.terms.size > this.initialSize + MAX_CHURN_TERMS || this.inputsByHost.size > hostnames.length) {
+      this.inputsByHost.clear()
+      this.terms = new Set()
+    }
+    const isInitial = this.inputsByHost.size === 0
+    for (const hostname of hostnames) {
+      const inputs = getInputs(hostname)
+      if (this.inputsByHost.get(hostname)?.every((input, i) => input === inputs[i])) continue
+      this.inputsByHost.set(hostname, inputs)
+      for (const term of listTerms(hostname)) this.terms.add(term)
+    }
+    if (isInitial) this.initialSize = this.terms.size
+    return this.terms
+  }
+}
+
+/** Lists the next hops toward some addresses as `<gateway> <interface>`. A direct one has no gateway. */
+export class NextHopLister {
+  private readonly collector = new TermCollector()
+  private prefixes: ReadonlySet<RoutePrefix> = new Set()
+  private registry: RouteRegistry | undefined
+
+  list(
+    network: NetworkSnapshot,
+    hostnames: readonly string[],
+    ips: readonly string[] | 'all',
+  ): ReadonlySet<string> {
+    const byHost = new Map(hostnames.map((hostname) => [hostname, network.getRoutes(hostname)]))
+    const { registry } = network.routes
+    if (registry !== this.registry) this.prefixes = new Set()
+    this.registry = registry
+    const covering = new Set(
+      (ips === 'all' ? [] : [...ips, '0.0.0.0', '::']).flatMap((ip) => registry.listCovering(ip)),
+    )
+    // Tests ask for different addresses in turn.
+    if (!covering.isSubsetOf(this.prefixes)) this.prefixes = covering.union(this.prefixes)
+    const prefixes = ips === 'all' ? undefined : [...this.prefixes]
+    return this.collector.collect(
+      hostnames,
+      (hostname) => [byHost.get(hostname), prefixes && this.prefixes],
+      (hostname) => byHost.get(hostname)?.listActions(prefixes).flatMap(listHopTerms) ?? [],
+    )
+  }
+}
+
+const hopTerms = new WeakMap<RouteAction, readonly string[]>()
+
+function listHopTerms(action: RouteAction): readonly string[] {
+  if (!hopTerms.has(action))
+    hopTerms.set(
+      action,
+      action.nextHops.flatMap((hop) => (hop ? `${hop.gateway ?? ''} ${hop.interface}` : [])),
+    )
+  return hopTerms.get(action)!
+}
+
+/** Returns the ports of a host that are cabled to routed ports only, and are routed ports themselves. */
+const trackRoutedLinks = trackByHost((snapshot, hostname): ReadonlySet<string> => {
+  const isRoutedPort = (port: PortRef) => {
+    const link = snapshot.findLink(port.hostname, port.interface)
+    return link !== undefined && !link.master && !link.parent && link.type !== 'bridge'
+  }
+  const byPort = Map.groupBy(snapshot.rows(lldpTable, hostname) ?? [], ({ row }) => String(row.interface))
+  const isRoutedLink = ([name, neighbors]: [string, StoredRow[]]) =>
+    [
+      { hostname, interface: name },
+      ...neighbors.map(({ row }) => snapshot.resolvePeerPort(row, hostname)),
+    ].every((port) => port && isRoutedPort(port))
+  return new Set([...byPort].filter(isRoutedLink).map(([name]) => name))
+})
+
+/** Lists the MAC addresses of the neighbors and the owners of some addresses, except on routed links. */
+export class BridgedMacLister {
+  private readonly collector = new TermCollector()
+  private ips: ReadonlySet<string> = new Set()
+
+  list(snapshot: CheckSnapshot, ips: ReadonlySet<string>): ReadonlySet<string> {
+    if (this.ips.size > ips.size + MAX_CHURN_TERMS) this.ips = ips
+    else if (!ips.isSubsetOf(this.ips)) this.ips = ips.union(this.ips)
+    const getRoutedLinks = trackRoutedLinks(snapshot)
+    const getInputs = (hostname: string) => [
+      ...[neighborTable, addressTable, linkTable].map((table) => snapshot.identifyRows(table, hostname)),
+      getRoutedLinks(hostname),
+      this.ips,
+    ]
+    return this.collector.collect(snapshot.hostnames, getInputs, (hostname) => {
+      const routed = getRoutedLinks(hostname)
+      const readBridged = (table: Table) =>
+        (snapshot.rows(table, hostname) ?? []).filter(({ row }) => !routed.has(String(row.interface)))
+      const owners = readBridged(addressTable)
+        .filter(({ row }) => this.ips.has(String(row.address).split('/')[0]!))
+        .map(({ row }) => snapshot.findLink(hostname, row.interface))
+      return [...readBridged(neighborTable).map(({ row }) => row), ...owners].flatMap((row) =>
+        row?.macAddress ? String(row.macAddress) : [],
+      )
+    })
+  }
+}
