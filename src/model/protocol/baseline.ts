@@ -21,7 +21,7 @@ export interface BaselineEdit {
 }
 
 /** A failure of `check reachability` that only the baseline makes one. */
-export interface AcceptedLoss {
+interface AcceptedLoss {
   readonly id: string
   readonly hostname: string
   readonly reason: string
@@ -31,6 +31,8 @@ export interface AcceptedLoss {
 export interface BaselineEditReply {
   /** Absent if nothing would change. */
   readonly edit?: BaselineEdit
+  /** Why the baseline cannot be edited. */
+  readonly problem?: string
   readonly accepted: readonly AcceptedLoss[]
   /** The size of the baseline after the edit. */
   readonly destinations: number

@@ -1,14 +1,16 @@
 import {
   type Baseline,
   type Expectation,
+  formatDestinationKey,
   getSourceHost,
+  isAddressOrigin,
   NO_SOURCES,
   parseDestinationKey,
 } from './baseline.ts'
 import { SetAlgebra } from './set-algebra.ts'
 
-/** What has worked for this long is expected. */
-export const LEARNING_TIME_MS = 120_000
+/** What has worked for this long is expected, and what has been removed for this long is forgotten. */
+const LEARNING_TIME_MS = 120_000
 
 /** What works now for one destination. */
 export interface Observation {
@@ -22,6 +24,8 @@ export interface NetworkObservation {
   hasAgent(hostname: string): boolean
   /** True if the node's addresses and routes are current. */
   isKnown(hostname: string): boolean
+  /** The keys of the hosts whose address is gone without a replacement. They are losses, not removals. */
+  readonly missingHosts: ReadonlySet<string>
 }
 
 /** Sources that have worked without a break since a time. */
@@ -45,6 +49,7 @@ export class BaselineLearner {
   /** When a step could next have another result, although the network has not changed. */
   dueAt = Infinity
 
+  /** @param learningTimeMs applies only to what works: nothing is forgotten sooner */
   constructor(learningTimeMs = LEARNING_TIME_MS) {
     this.learningTimeMs = learningTimeMs
   }
@@ -62,14 +67,14 @@ export class BaselineLearner {
     this.candidates = new Map()
     this.waiting = new Map()
     this.dueAt = Infinity
-    const hasLasted = (since: number) => {
-      const dueAt = since + this.learningTimeMs
+    const hasLasted = (since: number, durationMs = this.learningTimeMs) => {
+      const dueAt = since + durationMs
       if (dueAt > now) this.dueAt = Math.min(this.dueAt, dueAt)
       return dueAt <= now
     }
     const hasWaited = (change: string) => {
       this.waiting.set(change, waiting.get(change) ?? now)
-      return hasLasted(this.waiting.get(change)!)
+      return hasLasted(this.waiting.get(change)!, LEARNING_TIME_MS)
     }
     const next = forgetRemoved(baseline, network, hasWaited)
     for (const [key, { working, findOrigins }] of network.destinations) {
@@ -86,7 +91,8 @@ export class BaselineLearner {
         unclaimed = sets.apply('difference', unclaimed, still)
         candidates.push({ sources: still, since })
         // A discard route must be known before the prefix around it is.
-        if (key.startsWith('discard ') || hasLasted(since)) sources = sets.apply('union', sources, still)
+        if (parseDestinationKey(key).kind === 'discard' || hasLasted(since))
+          sources = sets.apply('union', sources, still)
       }
       // A candidate stays until the store has it.
       if (candidates.length > 0) this.candidates.set(key, candidates)
@@ -101,22 +107,29 @@ export class BaselineLearner {
   }
 }
 
-/** True if the nodes that a destination was on or behind have all been decommissioned. */
-export const isAbandoned = ({ origins }: Expectation, hasAgent: (hostname: string) => boolean): boolean =>
-  origins.length > 0 && !origins.some(hasAgent)
+/** True if all the origins of a destination have been decommissioned, or one end of a link. */
+export function isAbandoned(
+  key: string,
+  { origins }: Expectation,
+  hasAgent: (hostname: string) => boolean,
+): boolean {
+  const isLink = origins.length === 2 && /\.\d+\/3[01]$|\/12[67]$/.test(key)
+  return isLink ? !origins.every(hasAgent) : origins.length > 0 && !origins.some(hasAgent)
+}
 
 /** Returns the expectations without decommissioned nodes, removed addresses and removed discard routes. */
 function forgetRemoved(
   { expectations }: Baseline,
-  { destinations, hasAgent, isKnown }: NetworkObservation,
+  { destinations, hasAgent: hasAgentNow, isKnown, missingHosts }: NetworkObservation,
   hasWaited: (change: string) => boolean,
 ): Map<string, Expectation> {
+  // After a restore, a node is missing until its agent connects.
+  const hasAgent = (origin: string) => hasAgentNow(origin) || (!isAddressOrigin(origin) && !hasWaited(origin))
   const next = new Map(expectations)
-  const removedHosts = new Set<string>()
   for (const [key, expected] of expectations) {
-    const { kind, name } = parseDestinationKey(key)
+    const { kind } = parseDestinationKey(key)
     const observed = destinations.get(key)
-    if (isAbandoned(expected, hasAgent)) {
+    if (isAbandoned(key, expected, hasAgent)) {
       const sources = expected.sources.intersection(observed?.working ?? NO_SOURCES)
       next.set(key, { sources, origins: observed?.findOrigins().toSorted().slice(0, MAX_ORIGINS) ?? [] })
     } else if (kind === 'discard') {
@@ -129,17 +142,20 @@ function forgetRemoved(
     } else if (
       kind !== 'route' &&
       !observed &&
+      !missingHosts.has(key) &&
       expected.origins.filter(hasAgent).every(isKnown) &&
       hasWaited(key)
     ) {
       next.delete(key)
-      removedHosts.add(name)
     }
   }
   const kept = new Map<ReadonlySet<string>, ReadonlySet<string>>()
   for (const [key, { sources, origins }] of next) {
     if (!kept.has(sources)) {
-      const names = [...sources].filter((name) => hasAgent(getSourceHost(name)) && !removedHosts.has(name))
+      const isHost = parseDestinationKey(key).kind === 'host'
+      const names = [...sources].filter(
+        (name) => hasAgent(getSourceHost(name)) && (!isHost || next.has(formatDestinationKey('host', name))),
+      )
       kept.set(sources, names.length === sources.size ? sources : new Set(names))
     }
     if (kept.get(sources)!.size === 0) next.delete(key)

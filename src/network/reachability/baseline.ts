@@ -6,7 +6,7 @@ import { BASELINE_REVISION_KEY, type BaselineEdit, type BaselineRows } from '../
  * What a destination is, and how it and its sources are named. A source's name starts with its hostname.
  * - `router`: a loopback or VTEP address. A source is a node's main loopback, or `<hostname> vtep`.
  * - `host`: `<hostname> <interface> <subnet>`, and so is a source. The address may change.
- * - `route`: `<vrf> <prefix>`. A source is a node that has a route for it.
+ * - `route`: `<vrf> <prefix>`. A source is a node that has a route for it, or `<hostname> path`.
  * - `discard`: `<vrf> <prefix>`. A source is a node on which a discard route for it is normal.
  */
 const KINDS = ['router', 'host', 'route', 'discard'] as const
@@ -34,6 +34,10 @@ export interface Expectation {
   /** The nodes that the destination is on or behind. Decommissioning them all ends the expectation. */
   readonly origins: readonly string[]
 }
+
+/** A `host` also has its last address among its origins, which tells a move from a loss. */
+export const toAddressOrigin = (ip: string): string => `@${ip}`
+export const isAddressOrigin = (origin: string): boolean => origin.startsWith('@')
 
 /** Some sources that no longer reach a destination or, for a `discard`, that newly discard it. */
 export type Loss = readonly [destinationKey: string, sources: Iterable<string>]
@@ -108,12 +112,10 @@ export class Baseline {
    */
   planEdit(expectations: ReadonlyMap<string, Expectation>, isLearning: boolean): BaselineEdit | undefined {
     if (this.isUnreadable) return undefined
-    let rows = formatRows(expectations)
-    const chars = rows.values().reduce((sum, text) => sum + text.length, 0)
-    const isOver = expectations.size > BASELINE_LIMITS.destinations || chars > BASELINE_LIMITS.chars
-    const isFull = isLearning ? isOver : this.isFull
-    if (isLearning && isOver)
-      rows = formatRows(new Map([...this.expectations].filter(([key]) => expectations.has(key))))
+    const fitting = isLearning
+      ? this.selectFitting(expectations)
+      : { rows: formatRows(expectations), isFull: this.isFull }
+    const { rows, isFull } = fitting
     const stored = [...this.rows.keys()].filter((key) => key !== BASELINE_REVISION_KEY)
     const changes = [...new Set([...stored, ...rows.keys()])]
       .map((key) => [key, rows.get(key) ?? ''] as const)
@@ -124,7 +126,27 @@ export class Baseline {
     const revision = JSON.stringify({ version: FORMAT_VERSION, id, ...(isFull && { isFull }) })
     return { basedOn, rows: [...changes, [BASELINE_REVISION_KEY, revision]] }
   }
+
+  /** Returns the rows of all expectations, or else those of the stored and the most important new ones. */
+  private selectFitting(expectations: ReadonlyMap<string, Expectation>) {
+    const fits = (rows: ReadonlyMap<string, string>) =>
+      rows.values().reduce((sum, text) => sum + text.length, 0) <= BASELINE_LIMITS.chars
+    const all = expectations.size <= BASELINE_LIMITS.destinations ? formatRows(expectations) : undefined
+    if (all && fits(all)) return { rows: all, isFull: false }
+    const kept = [...this.expectations].filter(([key]) => expectations.has(key))
+    const added = [...expectations]
+      .filter(([key]) => !this.expectations.has(key))
+      .sort(([a], [b]) => rankDestination(a) - rankDestination(b))
+    for (let count = Math.max(0, BASELINE_LIMITS.destinations - kept.length); ; count >>= 1) {
+      const rows = formatRows(new Map([...kept, ...added.slice(0, count)]))
+      if (count === 0 || fits(rows)) return { rows, isFull: true }
+    }
+  }
 }
+
+/** Discard routes come first, because one that is left out would seem new. Default routes are next. */
+const rankDestination = (key: string) =>
+  key.endsWith('/0') ? 1 : { discard: 0, router: 2, host: 3, route: 4 }[parseDestinationKey(key).kind]
 
 export const NO_SOURCES: ReadonlySet<string> = new Set()
 

@@ -8,7 +8,8 @@ import { findExactRoute, getFirstAddress, isUsable } from './route-holdings.ts'
 /**
  * What becomes of a prefix at a node, worst first.
  * - `lost`: no route or a discard route, here or further on
- * - `default`: default routes lead it out of the monitored network, and no node on the way knows it
+ * - `default`: no node on the way knows it, and it leaves the monitored network by a default route or, if it
+ *   belongs inside, by any
  * - `unknown`: it reaches a node without current data
  * - `routed`: it reaches a node with a route for it, or leaves by a route for a larger prefix
  */
@@ -23,9 +24,12 @@ export class PrefixWalker {
   private readonly paths: NetworkPaths
   private readonly prefix: RoutePrefix
   private readonly ip: string
+  private readonly isInside: boolean
   private readonly fates = new Map<string, PrefixFate>()
 
-  constructor(paths: NetworkPaths, prefix: RoutePrefix) {
+  /** @param isInside true if a monitored node has the prefix on an interface */
+  constructor(paths: NetworkPaths, prefix: RoutePrefix, isInside: boolean) {
+    this.isInside = isInside
     this.paths = paths
     this.prefix = prefix
     this.ip = getFirstAddress(prefix)
@@ -48,7 +52,7 @@ export class PrefixWalker {
     if (isUsable(findExactRoute(tables, at.vrf, prefix)) || this.hasAllParts(tables, at.vrf)) return 'routed'
     const route = tables.lookUp(at.vrf, ip, prefix.length)
     if (!route || !isUsable(route.action)) return 'lost'
-    const leaving = route.prefix.length === 0 ? 'default' : 'routed'
+    const leaving = route.prefix.length === 0 || this.isInside ? 'default' : 'routed'
     const fates = route.action.nextHops.flatMap((nextHop) =>
       paths.hops.resolve(at, nextHop, ip).map((result): PrefixFate => {
         if (!('stop' in result)) return this.follow(result)

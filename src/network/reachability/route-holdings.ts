@@ -1,5 +1,5 @@
 import { formatIp, isLinkLocal, toNetworkAddress } from '../../text/net/ip.ts'
-import { LOCAL_TABLE, MAIN_TABLE, type RoutingTables } from '../forwarding/route-lookup.ts'
+import { LOCAL_TABLE, MAIN_TABLE, type RouteFinder, type RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RouteAction, RoutePrefix, RouteRegistry } from '../forwarding/route-registry.ts'
 import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
@@ -20,6 +20,8 @@ export interface VrfPrefix {
 }
 
 const DISCARD_TYPES: readonly string[] = ['blackhole', 'unreachable', 'prohibit']
+/** A node with more gets them from a list of bogons or of attack targets, which changes all the time. */
+const MAX_DISCARDS_PER_NODE = 1000
 /** The routes of these few holders lead to all the usual exits. */
 const SAMPLED_HOLDERS = 8
 /** Sets of holders that no prefix has any more are dropped at this many. */
@@ -42,9 +44,12 @@ export const findExactRoute = (
 
 /** Indexes the routes of all nodes by prefix. A changed route invalidates only its own prefix. */
 export class RouteHoldings {
+  private network: NetworkSnapshot | undefined
   private registry: RouteRegistry | undefined
   private hostnames: readonly string[] = []
   private tables: (RoutingTables | undefined)[] = []
+  /** By VRF, in the order of `tables`. */
+  private readonly finders = new Map<string, (RouteFinder | undefined)[]>()
   private names = new SourceNames([])
   /** By VRF: each prefix that a node has learned, and the default routes. */
   private readonly candidates = new Map<string, Set<RoutePrefix>>()
@@ -58,7 +63,8 @@ export class RouteHoldings {
   /** Returns the index of the snapshot's model, brought up to date. */
   static of(snapshot: CheckSnapshot, network: NetworkSnapshot): RouteHoldings {
     const index = snapshot.keep(RouteHoldings)
-    index.update(snapshot.hostnames.toSorted(), network)
+    if (index.network !== network) index.update(snapshot.hostnames.toSorted(), network)
+    index.network = network
     return index
   }
 
@@ -69,13 +75,15 @@ export class RouteHoldings {
       this.hostnames = hostnames
       this.tables = hostnames.map(() => undefined)
       this.names = new SourceNames(hostnames)
-      for (const memory of [this.candidates, this.holdings, this.discards, this.learners]) memory.clear()
+      for (const memory of [this.candidates, this.holdings, this.discards, this.learners, this.finders])
+        memory.clear()
     }
     if (this.names.size > MAX_HOLDER_SETS) this.names = new SourceNames(hostnames)
     for (const [i, hostname] of hostnames.entries()) {
       const [before, tables] = [this.tables[i], network.getRoutes(hostname)]
       if (tables === before) continue
       this.tables[i] = tables
+      this.finders.clear()
       if (!tables) {
         this.holdings.clear()
         this.discards.delete(hostname)
@@ -102,8 +110,14 @@ export class RouteHoldings {
     const known = byPrefix.get(prefix)
     if (known) return known
     let isLearned = false
-    const holders = SourceSet.of(this.tables, (tables) => {
-      const action = tables && findExactRoute(tables, vrf, prefix)
+    const names = vrf === MAIN_TABLE ? [LOCAL_TABLE, vrf] : [vrf]
+    if (!this.finders.has(vrf))
+      this.finders.set(
+        vrf,
+        this.tables.map((tables) => tables?.createFinder(names)),
+      )
+    const holders = SourceSet.of(this.finders.get(vrf)!, (find) => {
+      const action = find?.(prefix)
       isLearned ||= isUsable(action) && action!.isLearned
       return isUsable(action)
     })
@@ -122,7 +136,13 @@ export class RouteHoldings {
     return this.discards.get(hostname)?.values() ?? []
   }
 
-  /** Returns the nodes where the learned routes for a prefix end: those that announce it, or the last ones. */
+  /** Like `listDiscards`, but none if they come from a feed. */
+  listLastingDiscards(hostname: string): VrfPrefix[] {
+    const count = this.discards.get(hostname)?.size ?? 0
+    return count <= MAX_DISCARDS_PER_NODE ? [...this.listDiscards(hostname)] : []
+  }
+
+  /** Returns the nodes where a prefix's learned routes end: those that announce it, or the last ones. */
   findExits(network: NetworkSnapshot, { vrf, prefix }: VrfPrefix): readonly string[] {
     const holding = this.get(vrf, prefix)
     if (holding.exits) return holding.exits

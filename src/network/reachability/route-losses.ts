@@ -1,3 +1,4 @@
+import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 import {
   type Baseline,
@@ -7,9 +8,10 @@ import {
   parseRouteName,
 } from './baseline.ts'
 import { isAbandoned } from './baseline-learner.ts'
+import { findSubnetOwners } from './endpoints.ts'
 import type { NetworkPaths } from './path-model.ts'
 import { type PrefixFate, PrefixWalker } from './prefix-walker.ts'
-import { getFirstAddress, isUsable, RouteHoldings, type VrfPrefix } from './route-holdings.ts'
+import { getFirstAddress, RouteHoldings, type VrfPrefix } from './route-holdings.ts'
 import { SetAlgebra } from './set-algebra.ts'
 
 /** An expected prefix, and the nodes on which it no longer works. */
@@ -34,21 +36,25 @@ export function compareExpectedRoutes(
 ): ExpectedRoute[] {
   const { network } = paths
   const [holdings, sets] = [RouteHoldings.of(snapshot, network), new SetAlgebra()]
+  const owners = findSubnetOwners(snapshot)
   return [...baseline.expectations].flatMap(([key, expected]) => {
     const { kind, name } = parseDestinationKey(key)
     const { vrf, prefix: text } = parseRouteName(name)
     const prefix = kind === 'route' ? network.routes.registry.register(text) : undefined
-    if (!prefix || isAbandoned(expected, (hostname) => snapshot.hasAgent(hostname))) return []
+    if (!prefix || isAbandoned(key, expected, (hostname) => snapshot.hasAgent(hostname))) return []
     const others = [...sets.apply('difference', expected.sources, holdings.get(vrf, prefix).holders)]
     const known = others.filter(
       (hostname) => snapshot.hasAgent(hostname) && !network.findRoutingBlocker('', hostname),
     )
-    const walker = known.length > 0 ? new PrefixWalker(paths, prefix) : undefined
+    const walker = known.length > 0 ? new PrefixWalker(paths, prefix, owners.has(prefix.text)) : undefined
     const missing = Map.groupBy(known, (hostname) => walker!.follow({ hostname, vrf }))
     missing.delete('routed')
     return { key, vrf, prefix, ...expected, missing: missing as ExpectedRoute['missing'] }
   })
 }
+
+/** A shorter discard route takes so much that it is no aggregate, whatever is routed inside it. */
+const MIN_AGGREGATE_LENGTHS = { 4: 8, 6: 19 }
 
 /** Lists the discard routes that are not in the baseline, and that take a part from an expected prefix. */
 export function listNewDiscards(
@@ -57,19 +63,28 @@ export function listNewDiscards(
   baseline: Baseline,
 ): NewDiscard[] {
   const holdings = RouteHoldings.of(snapshot, network)
+  const { registry } = network.routes
+  // The prefix around a discard route may be lost at the moment.
+  for (const text of baseline.prefixes) registry.register(text)
   return snapshot.hostnames.flatMap((hostname) =>
-    [...holdings.listDiscards(hostname)].flatMap(({ vrf, prefix }) => {
-      const name = `${vrf} ${prefix.text}`
+    holdings.listLastingDiscards(hostname).flatMap(({ vrf, prefix }) => {
+      const isExpected = (kind: 'discard' | 'route', { text }: RoutePrefix) =>
+        baseline.getSources(kind, `${vrf} ${text}`).has(hostname)
+      const outer = registry
+        .listCovering(getFirstAddress(prefix))
+        .find(
+          (other) =>
+            other.length <= prefix.length && (isExpected('discard', other) || isExpected('route', other)),
+        )
       // A discard route for an expected prefix itself is the loss of that prefix.
-      if ((['discard', 'route'] as const).some((kind) => baseline.getSources(kind, name).has(hostname)))
-        return []
-      const tables = network.getRoutes(hostname)!
-      const outer = tables.lookUp(vrf, getFirstAddress(prefix), prefix.length - 1)
-      if (!outer || !isUsable(outer.action)) return []
-      if (!baseline.getSources('route', `${vrf} ${outer.prefix.text}`).has(hostname)) return []
+      if (!outer || outer === prefix || isExpected('discard', outer)) return []
       // A node that announces an aggregate, or a block of pod addresses, discards the unused rest of it.
-      if (outer.prefix.length === 0 && tables.hasRouteWithin(vrf, prefix)) return []
-      return { key: formatDestinationKey('discard', name), vrf, prefix, hostname, within: outer.prefix.text }
+      const isAggregate =
+        prefix.length >= MIN_AGGREGATE_LENGTHS[prefix.version] &&
+        (outer.length === 0 || holdings.get(vrf, prefix).isLearned) &&
+        network.getRoutes(hostname)!.hasRouteWithin(vrf, prefix)
+      const key = formatDestinationKey('discard', `${vrf} ${prefix.text}`)
+      return isAggregate ? [] : { key, vrf, prefix, hostname, within: outer.text }
     }),
   )
 }

@@ -1,11 +1,13 @@
+import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 import { type Baseline, formatDestinationKey } from './baseline.ts'
 import type { Observation } from './baseline-learner.ts'
 import { findSubnetOwners } from './endpoints.ts'
 import type { NetworkPaths } from './path-model.ts'
-import { RouteHoldings } from './route-holdings.ts'
+import { RouteHoldings, type VrfPrefix } from './route-holdings.ts'
 import { listNewDiscards } from './route-losses.ts'
+import { RoutePathFollower, toPathSource } from './route-paths.ts'
 import { SetAlgebra } from './set-algebra.ts'
 
 /** A VRF with more prefixes from outside has an Internet table, or a part of one. Those come and go. */
@@ -24,8 +26,21 @@ export function observeRoutes(
   const { network, endpoints } = paths
   const [holdings, sets] = [RouteHoldings.of(snapshot, network), new SetAlgebra()]
   const owners = findSubnetOwners(snapshot)
+  const follower = new RoutePathFollower(snapshot, paths)
+  const discards = snapshot.hostnames.flatMap((hostname) =>
+    holdings
+      .listLastingDiscards(hostname)
+      .map((discard) => ({ ...discard, hostname, name: `${discard.vrf} ${discard.prefix.text}` })),
+  )
+  const blocks = new Set(
+    discards.filter((one) => isPodBlock(one, network.getRoutes(one.hostname)!)).map(({ name }) => name),
+  )
   // The routes of a host follow its leases.
   const routers = endpoints.routerNames.union(holdings.learners)
+  const pathSources = new Map<ReadonlySet<string>, ReadonlySet<string>>()
+  const toPathSources = (hostnames: ReadonlySet<string>) =>
+    pathSources.get(hostnames) ??
+    pathSources.set(hostnames, new Set(hostnames.values().map(toPathSource))).get(hostnames)!
   for (const [vrf, candidates] of holdings.listCandidates()) {
     const isOutside = (prefix: RoutePrefix) => prefix.length > 0 && !prefix.isHost && !owners.has(prefix.text)
     const isLearned = (prefix: RoutePrefix) => holdings.get(vrf, prefix).isLearned
@@ -38,8 +53,12 @@ export function observeRoutes(
       const isExcluded = isOutside(prefix)
         ? isTooMany[Number(prefix.version === 6)]
         : prefix.isHost && !owners.has(prefix.text)
-      if (isExcluded || (prefix.length > 0 && !isLearned(prefix))) continue
-      const working = sets.apply('intersection', holdings.get(vrf, prefix).holders, routers)
+      if (isExcluded || blocks.has(name) || (prefix.length > 0 && !isLearned(prefix))) continue
+      const holders = sets.apply('intersection', holdings.get(vrf, prefix).holders, routers)
+      const followed = holders.size > 0 ? follower.follow({ vrf, prefix })?.working : undefined
+      const working = followed
+        ? sets.apply('union', holders, sets.apply('intersection', followed, toPathSources(holders)))
+        : holders
       const findOrigins = () => {
         const attached = (owners.get(prefix.text) ?? []).filter((hostname) => working.has(hostname))
         return attached.length > 0 ? attached : holdings.findExits(network, { vrf, prefix })
@@ -50,11 +69,18 @@ export function observeRoutes(
   const losses = new Set(
     listNewDiscards(snapshot, paths, baseline).map(({ key, hostname }) => `${key} ${hostname}`),
   )
-  const discards = snapshot.hostnames.flatMap((hostname) =>
-    [...holdings.listDiscards(hostname)]
-      .map(({ vrf, prefix }) => ({ key: formatDestinationKey('discard', `${vrf} ${prefix.text}`), hostname }))
-      .filter(({ key }) => routers.has(hostname) && !losses.has(`${key} ${hostname}`)),
-  )
-  for (const [key, nodes] of Map.groupBy(discards, (discard) => discard.key))
+  const normal = discards
+    .map(({ hostname, name }) => ({ hostname, key: formatDestinationKey('discard', name) }))
+    .filter(({ hostname, key }) => routers.has(hostname) && !losses.has(`${key} ${hostname}`))
+  for (const [key, nodes] of Map.groupBy(normal, (discard) => discard.key))
     observations.set(key, { working: new Set(nodes.map(({ hostname }) => hostname)), findOrigins: () => [] })
+}
+
+/** Calico claims and releases such blocks as pods come and go. BIRD installs the discard route of each. */
+function isPodBlock({ vrf, prefix }: VrfPrefix, tables: RoutingTables): boolean {
+  return (
+    prefix.length >= (prefix.version === 4 ? 26 : 122) &&
+    !prefix.isHost &&
+    tables.find(vrf, prefix)?.isLearned === true
+  )
 }

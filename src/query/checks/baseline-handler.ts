@@ -2,6 +2,7 @@ import { builtinQueries } from '../../model/queries/specs.ts'
 import {
   Baseline,
   getSourceHost,
+  isAddressOrigin,
   parseDestinationKey,
   parseRouteName,
 } from '../../network/reachability/baseline.ts'
@@ -105,8 +106,8 @@ function listExpected({ expectations }: Baseline, selected: ReadonlySet<string>)
         kind: KIND_TITLES[kind],
         destination: prefix,
         vrf,
-        origins,
-        sources: sources.size,
+        origins: origins.filter((origin) => !isAddressOrigin(origin)),
+        sources: kind === 'route' ? hostnames.length : sources.size,
         detail,
       }
       return hasSelected || isSelected(origins) ? record : []

@@ -11,6 +11,7 @@ import {
   type NetworkObservation,
   type Observation,
 } from '../../network/reachability/baseline-learner.ts'
+import { listMissingHosts } from '../../network/reachability/missing-hosts.ts'
 import { findPaths } from '../../network/reachability/path-model.ts'
 import { observeRoutes } from '../../network/reachability/route-observer.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
@@ -28,9 +29,11 @@ const DEFINING_TABLES = [...ROUTING_TABLES, addressTable, bgpTable, ospfTable, v
 function observeNetwork(snapshot: CheckSnapshot): NetworkObservation | undefined {
   const observations = new Map<string, Observation>()
   if (!evaluatePairs(snapshot, { observations })?.isComplete) return undefined
-  observeRoutes(snapshot, findPaths(snapshot), Baseline.of(snapshot.baseline), observations)
+  const [paths, baseline] = [findPaths(snapshot), Baseline.of(snapshot.baseline)]
+  observeRoutes(snapshot, paths, baseline, observations)
   return {
     destinations: observations,
+    missingHosts: new Set(listMissingHosts(snapshot, paths.network, baseline).map(({ key }) => key)),
     hasAgent: (hostname) => snapshot.hasAgent(hostname),
     isKnown: (hostname) => snapshot.explainUnknown(DEFINING_TABLES, hostname) === undefined,
   }
@@ -53,7 +56,10 @@ export function planLearning(
 
 /** Plans to expect everything that works now. */
 export function planImmediateLearning(snapshot: CheckSnapshot): BaselineEditReply {
-  return toReply(snapshot, planLearning(snapshot, new BaselineLearner(0), 0), [])
+  const [baseline, network] = [Baseline.of(snapshot.baseline), observeNetwork(snapshot)]
+  const edit = network && baseline.planEdit(new BaselineLearner(0).step(baseline, network, 0), true)
+  const reply = toReply(snapshot, edit, [])
+  return network ? reply : { ...reply, problem: 'the network has too many pairs to evaluate them all' }
 }
 
 /** Plans to accept the loss with this ID, or `all`. */
@@ -84,5 +90,11 @@ function toReply(
   accepted: BaselineEditReply['accepted'],
 ): BaselineEditReply {
   const rows = [...new Map([...baseline, ...(edit?.rows ?? [])])].filter(([, text]) => text !== '')
-  return { ...(edit && { edit }), accepted, destinations: Baseline.of(new Map(rows)).expectations.size }
+  const { expectations, isUnreadable } = Baseline.of(new Map(rows))
+  return {
+    ...(edit && { edit }),
+    ...(isUnreadable && { problem: 'it is corrupt, or from a later release of netq' }),
+    accepted,
+    destinations: expectations.size,
+  }
 }

@@ -10,25 +10,23 @@ import {
   listNewDiscards,
   type NewDiscard,
 } from '../../network/reachability/route-losses.ts'
+import { getExampleAddress, RoutePathFollower, toPathSource } from '../../network/reachability/route-paths.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
-import { formatIp, toNetworkAddress } from '../../text/net/ip.ts'
 import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
 import { TOO_MANY_PAIRS } from './forwarding-test.ts'
 
-/** Each of a node's first few prefixes is a finding of its own, so that an old one does not hide a new one. */
+/** A node's first few prefixes are separate findings, so that an old one does not hide a new one. */
 const MAX_LISTED_PREFIXES = 5
-/** Addresses for documentation, which only a default route covers. */
-const OUTSIDE_ADDRESSES = { 4: '198.51.100.1', 6: '2001:db8::1' }
 
 /** What is wrong with one prefix. */
 interface RouteProblem extends VrfPrefix {
   readonly key: string
-  readonly code: 'lost' | 'discarded' | 'unknown'
+  readonly code: 'lost' | 'astray' | 'discarded' | 'unknown'
   readonly culprit: string
   readonly nodes: readonly string[]
   readonly reason: string
@@ -49,8 +47,10 @@ export const expectedRoutesTest: CheckTest = {
     const paths = findPaths(snapshot)
     const routes = compareExpectedRoutes(snapshot, paths, baseline)
     const loopbacks = new Set(paths.endpoints.routers.map(({ ip, vrf }) => `${vrf} ${ip}`))
+    const follower = new RoutePathFollower(snapshot, paths)
     const problems = [
       ...routes.flatMap((route) => listProblems(route, snapshot, baseline, loopbacks)),
+      ...routes.flatMap((route) => listPathProblems(route, follower)),
       ...listNewDiscards(snapshot, paths, baseline).map((discard) => toDiscardProblem(discard, paths)),
     ]
     const findings = groupProblems(problems, new Set(hostnames))
@@ -96,7 +96,7 @@ function listProblems(
     const origin = nodes.length > 1 ? origins.find((hostname) => snapshot.hasAgent(hostname)) : undefined
     return nodes.length > 0 ? [{ key, vrf, prefix, code, nodes, reason, culprit: origin ?? nodes[0]! }] : []
   }
-  const leaves = missing.has('lost') ? '' : '; only a default route out of the monitored network remains'
+  const leaves = missing.has('lost') ? '' : '; only a shorter route out of the monitored network remains'
   return [
     ...toProblem(
       'lost',
@@ -109,6 +109,19 @@ function listProblems(
       `the route for ${describePrefix(route)} is gone, and a shorter one leads to a node without current data`,
     ),
   ]
+}
+
+function listPathProblems(route: ExpectedRoute, follower: RoutePathFollower): RouteProblem[] {
+  const { key, vrf, prefix, sources, missing } = route
+  const reported = new Set([...missing.values()].flat())
+  const failures = (follower.follow(route)?.failures ?? []).flatMap((failure) => {
+    const nodes = failure.nodes.filter((node) => sources.has(toPathSource(node)) && !reported.has(node))
+    return nodes.length > 0 ? { ...failure, nodes } : []
+  })
+  if (failures.length === 0) return []
+  const nodes = failures.flatMap((failure) => failure.nodes).sort(naturalCompare)
+  const reason = `${describePrefix(route)} no longer works from ${formatShortList(nodes)}: ${failures[0]!.reason}`
+  return [{ key, vrf, prefix, code: 'astray', nodes, reason, culprit: failures[0]!.culprit ?? nodes[0]! }]
 }
 
 function toDiscardProblem(
@@ -141,9 +154,9 @@ function groupProblems(
 }
 
 function toRouteFinding(problems: readonly RouteProblem[]): TestFinding {
-  const { code, culprit, key, vrf, prefix, nodes, reason } = problems[0]!
+  const { code, vrf, prefix, nodes, reason } = problems[0]!
   const isSingle = problems.length === 1
-  const to = prefix.length === 0 ? OUTSIDE_ADDRESSES[prefix.version] : getExampleAddress(prefix)
+  const to = getExampleAddress(prefix)
   const about = {
     prefix: isSingle ? `${prefix.text}${formatVrfSuffix(vrf)}` : `other ${code}`,
     pairs: String(problems.reduce((sum, problem) => sum + problem.nodes.length, 0)),
@@ -156,12 +169,14 @@ function toRouteFinding(problems: readonly RouteProblem[]): TestFinding {
     examplePath: { from: nodes[0]!, to, vrf },
   }
   if (code === 'unknown') return { verdict: 'unknown', about, ...finding }
-  // The ID of a group covers its members, so that it cannot accept a loss that the operator has not seen.
-  const lossId = formatLossId(isSingle ? `${culprit} ${key}` : `${problems.map((problem) => problem.key)}`)
-  const listLosses = () => problems.map((problem): Loss => [problem.key, problem.nodes])
+  // The ID covers the prefixes and nodes, so that it cannot accept a loss that the operator has not seen.
+  const lossId = formatLossId(`${code} ${problems.map((problem) => `${problem.key} ${problem.nodes}`)}`)
+  const toSources = (hostname: string) =>
+    code === 'discarded'
+      ? hostname
+      : code === 'astray'
+        ? toPathSource(hostname)
+        : [hostname, toPathSource(hostname)]
+  const listLosses = () => problems.map((problem): Loss => [problem.key, problem.nodes.flatMap(toSources)])
   return { verdict: 'failed', about: { ...about, lossId }, ...finding, listLosses }
 }
-
-/** A subnet's first address is not a host. */
-const getExampleAddress = (prefix: VrfPrefix['prefix']) =>
-  prefix.isHost ? getFirstAddress(prefix) : formatIp({ ...prefix, bits: toNetworkAddress(prefix) + 1n })

@@ -1,13 +1,14 @@
 import { toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
-import { Baseline } from '../../network/reachability/baseline.ts'
+import { Baseline, formatLossId, getSourceHost } from '../../network/reachability/baseline.ts'
 import { type FlowEndpoint, findEndpoints, hasTooManyRoutes } from '../../network/reachability/endpoints.ts'
 import { selectReachabilityRows } from '../../network/reachability/load-rows.ts'
+import { listMissingHosts, type MissingHost } from '../../network/reachability/missing-hosts.ts'
 import { findPaths } from '../../network/reachability/path-model.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { toUnknownOutcome } from '../engine/row-tests.ts'
-import type { CheckTest } from '../engine/types.ts'
+import type { CheckTest, TestFinding } from '../engine/types.ts'
 import { CulpritTally } from './culprits.ts'
 import { evaluateGateways } from './gateways.ts'
 import { evaluateHostPairs } from './host-pairs.ts'
@@ -25,8 +26,26 @@ export const forwardingTest: CheckTest = {
   selectRows: selectReachabilityRows,
   createEvaluator(snapshot, hostnames = snapshot.hostnames) {
     const tally = evaluatePairs(snapshot)
-    return tally?.createEvaluator(new Set(hostnames)) ?? (() => toUnknownOutcome(TOO_MANY_PAIRS))
+    if (!tally) return () => toUnknownOutcome(TOO_MANY_PAIRS)
+    const evaluatePaths = tally.createEvaluator(new Set(hostnames))
+    const missing = listMissingHosts(snapshot, findPaths(snapshot).network, Baseline.of(snapshot.baseline))
+    const byHost = Map.groupBy(missing, ({ hostname }) => hostname)
+    return (hostname) => {
+      const { checked, findings } = evaluatePaths(hostname)
+      return { checked, findings: [...findings, ...(byHost.get(hostname) ?? []).map(toMissingHostFinding)] }
+    }
   },
+}
+
+function toMissingHostFinding({ key, hostname, interface: port, ip, sources }: MissingHost): TestFinding {
+  const from = [...sources].map(getSourceHost).find((name) => name !== hostname) ?? hostname
+  return {
+    verdict: 'failed',
+    about: { pairs: String(sources.size - 1), example: `${from} to ${ip}`, lossId: formatLossId(key) },
+    reason: `${hostname} ${port} has lost its address ${ip}, and has no other`,
+    pathStop: { code: 'no-address', interface: port },
+    listLosses: () => [[key, sources]],
+  }
 }
 
 export const TOO_MANY_PAIRS = 'the network has too many pairs'

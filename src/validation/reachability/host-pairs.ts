@@ -1,5 +1,5 @@
 import type { PathStop } from '../../network/forwarding/path.ts'
-import { formatDestinationKey } from '../../network/reachability/baseline.ts'
+import { formatDestinationKey, toAddressOrigin } from '../../network/reachability/baseline.ts'
 import type { FlowEndpoint } from '../../network/reachability/endpoints.ts'
 import { collectDelivered } from '../../network/reachability/flow-solver.ts'
 import { SourceNames, SourceSet } from '../../network/reachability/source-set.ts'
@@ -78,7 +78,7 @@ export function evaluateHostPairs(
     context.tally.countPairs(host.hostname, checked.size)
     context.observations?.set(memory.key, {
       working: names.toNames(working),
-      findOrigins: () => [host.hostname],
+      findOrigins: () => [host.hostname, toAddressOrigin(host.ip)],
     })
   }
 }

@@ -11,7 +11,7 @@ export const readAgents = (deps: LocalStoreDeps): Promise<AgentRecord[]> =>
   new LocalStoreReader({ get: () => openLocalStore(deps) }).agents()
 
 /**
- * Checks the hostname patterns of a setting before it is stored, and describes what its label selectors select.
+ * Checks the hostname patterns of a setting before it is stored, and describes what its selectors select.
  * Throws ApiError if one is malformed, or if an older server would take it for a hostname and match nothing.
  */
 export async function checkHostPatterns(

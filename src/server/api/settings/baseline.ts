@@ -83,8 +83,8 @@ export async function editBaselineLocally(
     ).catch(errorMessage)
     if (typeof reply === 'string')
       return { problem: `netqd on the master gave no result: ${reply.slice(0, MAX_REASON_CHARS)}` }
-    const { edit, accepted, destinations } = reply
-    if (!edit && accepted.length > 0) return { problem: 'it is corrupt, or from a later release of netq' }
+    const { edit, problem, accepted, destinations } = reply
+    if (problem !== undefined) return { problem }
     if (edit && ('learn' in command || accepted.length > 0)) {
       const redis = await deps.local.redisWithLongTimeout()
       if (!(await applyBaselineEdit(redis, edit))) continue

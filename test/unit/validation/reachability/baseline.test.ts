@@ -9,6 +9,7 @@ import { type FakeNetwork, linkLocal } from '../../../support/query/fake-network
 import { agent, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
 import { leafSpine } from '../../query/trace/helpers.ts'
 
+const BLACKHOLE = { type: 'blackhole' }
 const ROUTERS = ['leaf01', 'leaf02', 'spine01', 'spine02']
 
 async function query(network: FakeNetwork, question: string, args = {}, hostname?: string) {
@@ -56,6 +57,28 @@ function decommission(network: FakeNetwork, hostname: string): FakeNetwork {
   return network
 }
 
+function startMonitor(network: FakeNetwork) {
+  let [now, sequence] = [0, 0]
+  // The log of this fake is never continuous, so each poll reads the network again.
+  const monitor = new CheckMonitor([reachabilityCheck], new LiveModel(async () => false), {
+    now: () => now,
+    cost: () => 0,
+  })
+  const none = async () => []
+  return async (seconds: number) => {
+    for (const end = now + seconds * SECOND; now < end; now += 20 * SECOND) {
+      const sources = {
+        store: network.reader(),
+        suppressions: none,
+        blueprint: none,
+        customChecks: none,
+        intent: none,
+      }
+      network.save((await monitor.poll(sequence++, sources as never, NOW)).baselineEdit)
+    }
+  }
+}
+
 describe('a prefix that has worked', () => {
   it.for([
     ['0.0.0.0/0', 'default', 'the default route 0.0.0.0/0'],
@@ -89,7 +112,7 @@ describe('a prefix that has worked', () => {
     for (const table of ['route', 'address'])
       network.drop(table, ({ row }) => (row.prefix ?? row.address) === '203.0.113.1/32')
     expect(await listFailures(await network.learn())).toEqual([
-      expect.stringMatching(/^leaf02: 203.0.113.1\/32 is no longer .* only a default route out of/),
+      expect.stringMatching(/^leaf02: 203.0.113.1\/32 is no longer .* only a shorter route out of/),
     ])
   })
 
@@ -118,6 +141,67 @@ describe('a prefix that has worked', () => {
     const network = await importPrefix(createNetwork(), '198.51.100.0/24').learn()
     replace(network.drop('route', isRoute('198.51.100.0/24')))
     expect(await getVerdict(network)).toBe('passed')
+  })
+
+  it.for<[string, (network: FakeNetwork) => unknown, RegExp]>([
+    [
+      'loops',
+      (network) =>
+        network
+          .drop('route', isRoute('0.0.0.0/0', 'leaf02'))
+          .route('leaf02', '0.0.0.0/0', [`${linkLocal('spine01', 'swp2')}: swp51`]),
+      /default route 0.0.0.0\/0 no longer works from .*leaf01.*: routing loop/,
+    ],
+    [
+      'meets a policy rule',
+      (network) => network.rules('leaf02', ['from all to 192.88.99.0/24', 'prohibit']),
+      /^leaf02: 192.88.99.0\/24 no longer works from .*: leaf02 matched the policy rule/,
+    ],
+    [
+      'falls back to the management port',
+      (network) => network.drop('route', (one) => isRoute('0.0.0.0/0')(one) && one.row.protocol === 'bgp'),
+      /no longer works from leaf01, leaf02, spine01, spine02: only the default route of the management port/,
+    ],
+  ])('fails when every router has a route that %s, unless it always did', async ([, damage, reason]) => {
+    const create = () => {
+      const network = importPrefix(importPrefix(createNetwork(), '0.0.0.0/0'), '192.88.99.0/24')
+      for (const router of ROUTERS) {
+        network.link(router, 'eth0', { type: 'eth' })
+        network.route(router, '0.0.0.0/0', ['192.168.200.1: eth0'], { protocol: 'dhcp', metric: 1024 })
+      }
+      return network
+    }
+    const [network, born] = [await create().learn(), create()]
+    for (const one of [network, born]) damage(one)
+    expect(await listFailures(await network.learn())).toEqual([expect.stringMatching(reason)])
+    expect(await getVerdict(await born.learn())).toBe('passed')
+    await network.editBaseline({ accept: 'all' })
+    expect(await getVerdict(await network.learn())).toBe('passed')
+  })
+
+  it('keeps failing for a discard route while the prefix around it flaps, or inside another', async () => {
+    const network = await importPrefix(createNetwork(), '198.51.100.0/24').learn()
+    for (const length of [25, 26]) network.route('spine01', `198.51.100.0/${length}`, [], BLACKHOLE)
+    await network.drop('route', isRoute('198.51.100.0/24')).learn()
+    await importPrefix(network, '198.51.100.0/24').drop('route', isRoute('198.51.100.0/25')).learn()
+    expect(await listFailures(network)).toEqual([expect.stringContaining('route for 198.51.100.0/26')])
+  })
+
+  it('fails when half of the Internet is discarded', async () => {
+    const network = await importPrefix(createNetwork(), '0.0.0.0/0').learn()
+    expect(await getVerdict(network.route('leaf02', '0.0.0.0/1', [], BLACKHOLE))).toBe('failed')
+  })
+
+  it("fails when a monitored subnet is left to a provider's summary", async () => {
+    const network = announce(createNetwork(), '172.16.5.0/24').address('leaf02', 'swp9', '172.16.5.1/24')
+    network.link('leaf01', 'swp9')
+    network
+      .address('leaf01', 'swp9', '192.0.2.2/24')
+      .neighbor('leaf01', 'swp9', '192.0.2.1', '02:aa:00:00:00:01')
+    await network.route('leaf01', '172.16.0.0/12', ['192.0.2.1: swp9']).learn()
+    expect(await listFailures(network.drop('route', isRoute('172.16.5.0/24', 'leaf01')))).toEqual([
+      expect.stringMatching(/^leaf01: 172.16.5.0\/24 is no longer .* only a shorter route out of/),
+    ])
   })
 
   it('is unknown, not passed, on a silent router, and fails on a silent origin', async () => {
@@ -167,6 +251,17 @@ describe('subnets', () => {
     expect(await listFailures(network)).toContain('server01: server01 has no route to 10.1.2.101')
   })
 
+  it('fail for as long as a host has no address, unless that has moved', async () => {
+    const network = (await createNetwork().learn()).drop('address', ({ hostname }) => hostname === 'server02')
+    await startMonitor(network)(300)
+    expect(await listFailures(network)).toEqual([
+      'server02: server02 eth1 has lost its address 10.1.2.101, and has no other',
+    ])
+    expect(await getVerdict(network.address('leaf02', 'swp9', '10.1.2.101/32'))).toBe('passed')
+    await network.drop('address', ({ row }) => row.interface === 'swp9').editBaseline({ accept: 'all' })
+    expect(await getVerdict(network)).toBe('passed')
+  })
+
   it('stay expected for a host whose lease changes its address', async () => {
     const network = await createNetwork().learn()
     network
@@ -199,6 +294,25 @@ describe('churn is not remembered', () => {
     },
   )
 
+  it("Calico's blocks, also under a summary", async () => {
+    const network = await importPrefix(createNetwork(), '10.0.0.0/8').learn()
+    announce(network, '10.244.1.0/26')
+      .route('leaf02', '10.244.1.0/26', [], { ...BLACKHOLE, protocol: 'bird' })
+      .route('leaf02', '10.244.1.5/32', ['swp9'])
+    expect(await listFailures(network)).toEqual([])
+    await network.learn()
+    expect(await listFailures(network.drop('route', ({ row }) => /^10.244/.test(`${row.prefix}`)))).toEqual(
+      [],
+    )
+  })
+
+  it('a feed of discard routes', async () => {
+    const network = await importPrefix(createNetwork(), '0.0.0.0/0').learn()
+    const { baseline } = network
+    for (let n = 0; n < 1001; n++) network.route('leaf02', `64.${n >> 8}.${n & 255}.0/24`, [], BLACKHOLE)
+    expect([await getVerdict(network), (await network.learn()).baseline]).toEqual(['passed', baseline])
+  })
+
   it('the discard route of a new aggregate under the default route', async () => {
     const network = await importPrefix(createNetwork(), '0.0.0.0/0').learn()
     network
@@ -220,6 +334,28 @@ describe('accepting', () => {
     expect(accepted).toEqual([{ id: first.lossId, hostname: first.hostname, reason: first.reason }])
     expect((await query(network, 'check-reachability')).failedNodes).toEqual([second])
     expect(await getVerdict(network.drop('route', isRoute('198.51.100.0/24', 'spine01')))).toBe('failed')
+  })
+
+  it.for([
+    ['0.0.0.0/0', ['leaf01', 'spine01'], '0.0.0.0/0'],
+    ['10.0.0.12/32', ['leaf01'], '10.1.2.0/24'],
+  ] as const)('the loss of %s takes nothing once more is lost', async ([prefix, hosts, next]) => {
+    const network = await importPrefix(createNetwork(), '0.0.0.0/0').learn()
+    if (prefix !== next)
+      await network.drop('route', isRoute('0.0.0.0/0', ...ROUTERS)).editBaseline({ accept: 'all' })
+    network.drop('route', isRoute(prefix, ...hosts))
+    const [{ lossId }] = (await query(network, 'check-reachability')).failedNodes
+    network.drop('route', isRoute(next, 'leaf01', 'leaf02'))
+    expect(await network.editBaseline({ accept: lossId })).toMatchObject({ accepted: [] })
+  })
+
+  it("is implied for a link's subnet when one end is decommissioned", async () => {
+    const network = createNetwork()
+      .address('leaf02', 'swp51', '10.9.1.1/30')
+      .address('spine01', 'swp2', '10.9.1.2/30')
+    await network.route('leaf01', '10.9.1.0/30', [`${linkLocal('spine01', 'swp1')}: swp51`]).learn()
+    network.drop('route', ({ row }) => /^(10.1.2|10.0.0.12|10.9.1.0)/.test(`${row.prefix}`))
+    expect(await listFailures(decommission(decommission(network, 'leaf02'), 'server02'))).toEqual([])
   })
 
   it('a lost loopback also accepts the route to it', async () => {
@@ -244,34 +380,13 @@ describe('accepting', () => {
     decommission(decommission(network, 'leaf02'), 'server02')
     const rest = ['spine01: 10.1.1.0/24 is no longer reachable from spine01']
     expect(await listFailures(network)).toEqual(rest)
-    await network.learn()
+    await startMonitor(network)(160)
     network.agents.set('leaf02', agent('leaf02'))
     expect(await listFailures(network.silent('leaf02'))).toEqual(rest)
   })
 })
 
 describe('the monitor', () => {
-  function startMonitor(network: FakeNetwork) {
-    let [now, sequence] = [0, 0]
-    // The log of this fake is never continuous, so each poll reads the network again.
-    const monitor = new CheckMonitor([reachabilityCheck], new LiveModel(async () => false), {
-      now: () => now,
-      cost: () => 0,
-    })
-    const none = async () => []
-    return async (seconds: number) => {
-      for (const end = now + seconds * SECOND; now < end; now += 20 * SECOND) {
-        const sources = {
-          store: network.reader(),
-          suppressions: none,
-          blueprint: none,
-          customChecks: none,
-          intent: none,
-        }
-        network.save((await monitor.poll(sequence++, sources as never, NOW)).baselineEdit)
-      }
-    }
-  }
   const isExpected = (network: FakeNetwork, key: string) =>
     Baseline.of(network.baseline).expectations.has(key)
 
@@ -295,12 +410,24 @@ describe('the monitor', () => {
     expect(await listFailures(network)).toEqual([expect.stringMatching(/^leaf02: 198.51.100.0\/24 is no/)])
   })
 
-  it('forgets a host whose address is gone, but not one that is silent', async () => {
+  it('forgets a host whose interface is gone, but not one that is silent', async () => {
     const network = await createNetwork().learn()
-    network.silent('server01').drop('address', ({ hostname }) => hostname === 'server02')
+    for (const table of ['address', 'link'])
+      network.silent('server01').drop(table, ({ hostname }) => hostname === 'server02')
     await startMonitor(network)(160)
     const hosts = ['server01 eth1 10.1.1.0/24', 'server02 eth1 10.1.2.0/24']
     expect(hosts.map((name) => isExpected(network, `host ${name}`))).toEqual([true, false])
+  })
+
+  it('forgets nothing about a node that is missing for a minute, or when told to learn', async () => {
+    const network = await createNetwork().learn()
+    const { baseline } = network
+    decommission(network, 'leaf02').drop('address', ({ hostname }) => hostname === 'server01')
+    await startMonitor(await network.learn())(60)
+    for (const [key, { sources }] of Baseline.of(baseline).expectations)
+      expect(sources.difference(Baseline.of(network.baseline).expectations.get(key)!.sources).size, key).toBe(
+        0,
+      )
   })
 
   it('writes nothing while the network is steady', async () => {
@@ -312,7 +439,7 @@ describe('the monitor', () => {
 })
 
 describe('the stored baseline', () => {
-  it('keeps what it has, and says so, when more would not fit', async () => {
+  it('keeps what it has, adds default routes first, and says so, when more would not fit', async () => {
     const network = await createNetwork().learn()
     const baseline = Baseline.of(network.baseline)
     const expectation = { sources: new Set(['leaf01']), origins: [] }
@@ -320,8 +447,21 @@ describe('the stored baseline', () => {
       { length: BASELINE_LIMITS.destinations },
       (_, n) => [`router ${n}`, expectation] as const,
     )
-    network.save(baseline.planEdit(new Map([...baseline.expectations, ...many]), true))
-    expect(Baseline.of(network.baseline).expectations).toEqual(baseline.expectations)
+    network.save(
+      baseline.planEdit(
+        new Map([
+          ...many,
+          ...baseline.expectations,
+          ['route red ::/0', { ...expectation, origins: ['gone'] }],
+        ]),
+        true,
+      ),
+    )
+    const { expectations } = Baseline.of(network.baseline)
+    expect(expectations.size).toBe(BASELINE_LIMITS.destinations)
+    expect(
+      [...baseline.expectations.keys(), 'route red ::/0'].filter((key) => !expectations.has(key)),
+    ).toEqual([])
     expect(
       (await show({ question: 'check-reachability', args: {} }, network.reader(), NOW)).warnings,
     ).toMatchObject([{ code: 'baseline-full' }])
@@ -334,7 +474,8 @@ describe('the stored baseline', () => {
     const network = await createNetwork().learn()
     network.baseline = new Map([...network.baseline, [key, text]])
     expect(await getVerdict(network)).toBe('unknown')
-    expect((await importPrefix(network, '0.0.0.0/0').editBaseline({ learn: true })).edit).toBeUndefined()
+    const { edit, problem } = await importPrefix(network, '0.0.0.0/0').editBaseline({ learn: true })
+    expect([edit, problem]).toEqual([undefined, expect.stringContaining('corrupt')])
   })
 
   it('is listed with its origins', async () => {

@@ -1,0 +1,37 @@
+import { addressTable } from '../../tables/l3/address.ts'
+import { isLinkLocal } from '../../text/net/ip.ts'
+import { getIpVersion } from '../forwarding/packet.ts'
+import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
+import type { CheckSnapshot } from '../state/snapshot.ts'
+import { type Baseline, isAddressOrigin, parseDestinationKey } from './baseline.ts'
+
+/** An interface of a host that has lost its address, and has no other of that IP version. */
+export interface MissingHost {
+  readonly key: string
+  readonly hostname: string
+  readonly interface: string
+  readonly ip: string
+  readonly sources: ReadonlySet<string>
+}
+
+/** Leaves out the hosts whose interface was deleted, and those whose address has moved. */
+export function listMissingHosts(
+  snapshot: CheckSnapshot,
+  network: NetworkSnapshot,
+  { expectations }: Baseline,
+): MissingHost[] {
+  return [...expectations].flatMap(([key, { sources, origins }]) => {
+    const ip = origins.find(isAddressOrigin)?.slice(1)
+    if (ip === undefined || sources.size < 2) return []
+    const [hostname = '', port = ''] = parseDestinationKey(key).name.split(' ')
+    if (!snapshot.findLink(hostname, port) || !snapshot.rows(addressTable, hostname)) return []
+    const hasAddress = snapshot
+      .findRows(addressTable, hostname, 'interface', port)
+      .some(
+        ({ row }) => getIpVersion(`${row.address}`) === getIpVersion(ip) && !isLinkLocal(`${row.address}`),
+      )
+    return hasAddress || network.findPortsByIp(ip).length > 0
+      ? []
+      : { key, hostname, interface: port, ip, sources }
+  })
+}
