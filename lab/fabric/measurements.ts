@@ -17,6 +17,7 @@ export async function prepareOutageRunner(fabric: FabricNetwork, netq: NetqRunne
   const runner = new OutageRunner(fabric, netq, DEADLINE_MS)
   await runner.waitUntilHealthy()
   await waitForProbes(fabric.topology, netq)
+  await runner.learnBaseline()
   return runner
 }
 

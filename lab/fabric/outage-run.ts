@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { expectSuccess } from '../cluster/form.ts'
 import type { CommandOutput } from '../cluster/run-cli.ts'
 import { until } from '../util/until.ts'
 import type { NetqRunner } from './compare.ts'
@@ -18,6 +19,8 @@ export interface OutageResult {
 }
 
 const POLL_INTERVAL_MS = 1000
+/** For all agents to report a withdrawn route. */
+const SETTLING_MS = 3000
 const PING_TIMEOUT_MS = 20_000
 const RECOVERY_TIMEOUT_MS = 90_000
 const EXPLAINED_ROWS = 3
@@ -48,6 +51,13 @@ export class OutageRunner {
   async run(outage: Outage): Promise<OutageResult> {
     const runOnNodes = (script: string) =>
       Promise.all(outage.nodes.map((name) => this.fabric.getNode(name).script(script)))
+    if (outage.premise) {
+      await runOnNodes(outage.premise[0])
+      const isReached = async () =>
+        (await this.traceTo(outage.target)).status === 0 && this.ping(outage.target)
+      await until(`${outage.target} is reachable`, isReached, RECOVERY_TIMEOUT_MS)
+      await this.learnBaseline()
+    }
     const startedAt = performance.now()
     try {
       await runOnNodes(outage.begin)
@@ -57,7 +67,27 @@ export class OutageRunner {
     } finally {
       await runOnNodes(outage.heal)
       await this.waitUntilHealthy()
+      if (outage.premise) {
+        await runOnNodes(outage.premise[1])
+        await this.waitUntilBroken(outage)
+        await this.acceptLosses()
+      }
     }
+  }
+
+  /** Saves the two minutes that netq takes to expect what works. */
+  async learnBaseline(): Promise<void> {
+    await expectSuccess(this.netq('config', 'ts', 'learn', 'baseline'))
+  }
+
+  private async acceptLosses(): Promise<void> {
+    const isAccepted = async () => {
+      await delay(SETTLING_MS)
+      const { out } = await this.netq('config', 'ts', 'accept', 'loss', 'all')
+      if ((await listFailedChecks(this.netq)).length > 0) throw new Error(out)
+      return true
+    }
+    await until('the losses are accepted', isAccepted, RECOVERY_TIMEOUT_MS)
   }
 
   waitUntilBroken({ name, target }: Outage): Promise<void> {

@@ -8,6 +8,8 @@ export interface Outage {
   /** Matches the row of `explain` that names the change, after the node's name. */
   readonly cause: RegExp
   readonly target: string
+  /** Makes the target reachable beforehand, and takes it away afterward. */
+  readonly premise?: Scripts
 }
 
 export const OUTAGE_SOURCE = 'server01'
@@ -285,6 +287,30 @@ const ROUTING: readonly Outage[] = [
 ]
 
 export const outages: readonly Outage[] = [...KERNEL_L3, ...KERNEL_L2, ...FILTERS, ...ROUTING]
+
+/** What is gone everywhere leaves no trace in the present state, so only the baseline can tell. */
+export const totalLosses: readonly Outage[] = [
+  {
+    ...define(
+      'default-route-lost',
+      'exit01',
+      configure(EVPN, 'no default-originate ipv4'),
+      /default-originate|0\.0\.0\.0\/0/,
+      '198.51.100.7',
+    ),
+    premise: combine(
+      addObject('route', 'local 198.51.100.0/24 dev lo'),
+      configure(EVPN, 'default-originate ipv4'),
+    ),
+  },
+  define(
+    'external-address-gone',
+    'exit01',
+    [`ip addr del ${EXTERNAL}/32 dev lo`, `ip addr add ${EXTERNAL}/32 dev lo`],
+    /203\.0\.113\.1/,
+    EXTERNAL,
+  ),
+]
 
 const setAllPorts = (state: string) =>
   `for port in /sys/class/net/swp*; do ip link set $(basename $port) ${state}; done`

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { turnProbesOn, waitForProbes } from '../../../lab/fabric/agent-probes.ts'
 import { findFabricBlocker } from '../../../lab/fabric/network.ts'
 import { OutageRunner } from '../../../lab/fabric/outage-run.ts'
-import { outages } from '../../../lab/fabric/outages.ts'
+import { type Outage, outages, totalLosses } from '../../../lab/fabric/outages.ts'
 import { withoutKernelNexthops } from '../../../lab/fabric/random-faults.ts'
 import { scenarios } from '../../../lab/fabric/scenarios.ts'
 import { DEFAULT_SIZES } from '../../../lab/fabric/topology.ts'
@@ -10,7 +10,6 @@ import { Random } from '../../../lab/faults/random.ts'
 import { skip } from '../../setup/skip.ts'
 import { MonitoredFabric } from '../../support/fabric.ts'
 import { sample } from '../../support/thorough.ts'
-import { until } from '../../support/until.ts'
 
 const SEED = 1
 /** `npm run lab -- fabric --outages 52` measures the times; this deadline only ends a hung test. */
@@ -26,18 +25,27 @@ function defineTests() {
   const runner = new OutageRunner(fabric, netq, DEADLINE_MS)
   beforeAll(async () => {
     server.extras = ['netq-history']
-    await watched.start(() => until('probes are on', () => turnProbesOn(netq).then(() => true)))
+    await watched.start()
     await runner.waitUntilHealthy()
-    await waitForProbes(fabric.topology, netq)
+    await runner.learnBaseline()
   }, 600_000)
   afterAll(() => watched.remove())
 
-  it.each(sample('outages for checks', new Random(SEED).shuffle(outages), 4, ({ name }) => name))(
-    'fails check all, is not delivered by trace, and is explained: $name',
-    { timeout: 600_000 },
-    async (outage) => {
-      const { checkFailedMs, traceStoppedMs, explainedMs, outputs } = await runner.run(outage)
-      expect([checkFailedMs, traceStoppedMs, explainedMs], outputs).not.toContain(undefined)
-    },
-  )
+  const NAME = 'fails check all, is not delivered by trace, and is explained: $name'
+  const expectNoticed = async (outage: Outage) => {
+    const { checkFailedMs, traceStoppedMs, explainedMs, outputs } = await runner.run(outage)
+    expect([checkFailedMs, traceStoppedMs, explainedMs], outputs).not.toContain(undefined)
+  }
+
+  describe('with probes off', () => it.each(totalLosses)(NAME, { timeout: 600_000 }, expectNoticed))
+
+  describe('with probes on', () => {
+    beforeAll(async () => {
+      await turnProbesOn(netq)
+      await waitForProbes(fabric.topology, netq)
+    }, 600_000)
+
+    const selected = sample('outages for checks', new Random(SEED).shuffle(outages), 4, ({ name }) => name)
+    it.each(selected)(NAME, { timeout: 600_000 }, expectNoticed)
+  })
 }
