@@ -1,21 +1,34 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
+import type { BaselineEditReply } from '../src/model/protocol/baseline.ts'
 import { batchLineEncoders, parseStoredRowText } from '../src/model/protocol/batch.ts'
+import { checkSpecs } from '../src/model/queries/check-specs.ts'
+import { EDIT_BASELINE_QUERY } from '../src/model/queries/specs.ts'
 import { CheckSource } from '../src/notifier/checks/check-source.ts'
 import { createLog } from '../src/platform/log.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
+import { applyBaselineEdit } from '../src/store/settings/baseline.ts'
 import { formatRowKey, type Row } from '../src/tables/core/table.ts'
 import { findTable } from '../src/tables/index.ts'
+import { expectHealthy, sendQuery } from './checks.ts'
 import { Clos } from './clos.ts'
 import { connectToStore, withCluster } from './clusters.ts'
 import { formatCpuUsage, readPid, readUsage, startCpuMeter, startThreadMeter } from './process-usage.ts'
 import type { Bench, BenchReport } from './report.ts'
 import { seedStore } from './seed-store.ts'
 
-/** The alert engine takes up to 10 s of the 30 s to group the conditions. */
-const TARGET_SECONDS = 20
+const TARGETS = {
+  conditionSeconds: 2,
+  firstVerdictSeconds: 15,
+  checkAllMs: 1000,
+  cpuPercent: 10,
+  memoryMib: 540,
+}
 const TIMEOUT_MS = 120_000
+const [CHECK_ALL_TRIALS, FAULT_ROUNDS] = [10, 3]
+/** A random pause keeps the measurements from falling in step with the polls and the churn. */
+const MAX_PAUSE_MS = 5000
 const IDLE_MS = 3000
 const MAX_IDLE_SHARE = 0.05
 const BASELINE_MS = 20_000
@@ -25,38 +38,75 @@ const WARM_UP_MS = 30_000
 const CHURN_TICK_MS = 100
 const TICKS_PER_PORT_CHANGE = 50
 
+/** Changes one row, or deletes it. */
+type RowEdit = readonly [hostname: string, table: string, row: Row, change: Row | undefined]
+
 interface Fault {
   readonly label: string
-  readonly check: string
-  readonly table: string
-  /** Selects the row to break. */
-  readonly key: Row
-  /** Undefined deletes the row. */
-  readonly change: Row | undefined
+  /** Recognizes its condition. */
+  readonly message: RegExp
+  /** Other conditions come before it. */
+  readonly hasEarlySymptoms?: true
+  listEdits(clos: Clos, leaf: number): readonly RowEdit[]
 }
+
+const toRouteKey = (vrf: string, prefix: string): Row => ({ vrf, prefix, type: 'unicast', metric: 20 })
 
 const FAULTS: readonly Fault[] = [
   {
     label: 'BGP session down',
-    check: 'bgp',
-    table: 'bgp',
-    key: { vrf: 'default', peerName: 'swp51' },
-    change: { state: 'not established' },
+    message: /BGP session/,
+    listEdits: ({ leaves }, leaf) => [
+      [leaves[leaf]!.name, 'bgp', { vrf: 'default', peerName: 'swp51' }, { state: 'not established' }],
+    ],
   },
-  { label: 'MTU mismatch', check: 'mtu', table: 'link', key: { interface: 'swp52' }, change: { mtu: 1500 } },
+  {
+    label: 'MTU mismatch',
+    message: /MTU/,
+    listEdits: ({ leaves }, leaf) => [[leaves[leaf]!.name, 'link', { interface: 'swp52' }, { mtu: 1500 }]],
+  },
   {
     label: 'missing route',
-    check: 'reachability',
-    table: 'route',
-    key: { vrf: 'default', prefix: '10.0.3.232/32' },
-    change: undefined,
+    message: /no route to 10.0.3.232/,
+    listEdits: ({ leaves }, leaf) => [
+      [leaves[leaf]!.name, 'route', toRouteKey('default', '10.0.3.232/32'), undefined],
+    ],
+  },
+  {
+    label: 'default route lost everywhere',
+    message: /default route/,
+    listEdits: ({ leaves }) =>
+      leaves.map(({ name }) => [name, 'route', toRouteKey('red', '0.0.0.0/0'), undefined]),
+  },
+  {
+    // Its agent is still Fresh. The condition that counts is the one for its traffic, which comes last.
+    label: 'dead switch',
+    hasEarlySymptoms: true,
+    message: /not advertised, or filtered/,
+    listEdits(clos, leaf) {
+      const { loopback, spines } = clos.describeLeaf(leaf)
+      const subnet = clos.getHostAddress(leaf).replace(/1$/, '0/24')
+      const others = (hostnames: readonly string[]) =>
+        hostnames.filter((name) => name !== clos.leaves[leaf]!.name)
+      return [
+        ...spines.flatMap(([spine, port]): RowEdit[] => [
+          [spine, 'link', { interface: port }, { state: 'down' }],
+          [spine, 'bgp', { vrf: 'default', peerName: port }, { state: 'not established' }],
+        ]),
+        ...others(clos.hostnames).map(
+          (name): RowEdit => [name, 'route', toRouteKey('default', `${loopback}/32`), undefined],
+        ),
+        ...others(clos.leaves.map(({ name }) => name)).map(
+          (name): RowEdit => [name, 'route', toRouteKey('red', subnet), undefined],
+        ),
+      ]
+    },
   },
 ]
 
 export const alerts: Bench = {
-  usage:
-    '  alerts [minutes]      the checks behind alerts at 1,000 nodes: CPU, and time from fault to condition',
-  async run({ minutes = 3 }, report) {
+  usage: '  alerts [minutes]      the model at 1,000 nodes: CPU, check all, and time from fault to condition',
+  async run({ minutes = 2 }, report) {
     await withCluster(async (cluster) => {
       const server = cluster.servers[0]!
       server.extras = ['netq-history']
@@ -68,8 +118,7 @@ export const alerts: Bench = {
       const source = new CheckSource(server.paths, createLog('notifier', 'warning'), async () => store)
       try {
         await finishStartup(server, report)
-        const leaves = clos.leaves.map(({ name }) => name)
-        await measure({ server, source, writer, leaves, report }, minutes)
+        await measure({ server, source, writer, store, clos, report }, minutes)
       } finally {
         await source.stop()
         writer.close()
@@ -82,7 +131,8 @@ interface Rig {
   readonly server: LabServer
   readonly source: CheckSource
   readonly writer: RowWriter
-  readonly leaves: readonly string[]
+  readonly clos: Clos
+  readonly store: RowWriter['store']
   readonly report: BenchReport
 }
 
@@ -126,59 +176,96 @@ async function measure(rig: Rig, minutes: number): Promise<void> {
   const churn = generateChurn(rig, () => isChurning)
   try {
     const without = await measureCpu('without the checks', BASELINE_MS)
-    const startedAt = performance.now()
-    source.start([])
-    const isReady = () => source.listResults().some(({ check }) => check === 'reachability')
-    await until('every check has run', isReady, 3 * TIMEOUT_MS)
-    report.add('first run of all checks', 's', (performance.now() - startedAt) / 1000)
+    await measureFirstVerdict(rig)
+    await learnBaseline(rig)
+    await measureCpu('while warming up', WARM_UP_MS)
+    const total = await measureCpu('with the checks', minutes * 60_000)
+    report.target('CPU of the checks', total - without, TARGETS.cpuPercent, '% of a core')
     for (const { message } of source.listActive().slice(0, 3)) report.fail(`healthy, but: ${message}`)
-    const end = performance.now() + WARM_UP_MS + minutes * 60_000
-    const [total] = await Promise.all([
-      measureCpu('while warming up', WARM_UP_MS).then(() => measureCpu('with the checks', minutes * 60_000)),
-      ...FAULTS.map((fault, i) => repeatFault(rig, fault, i, end)),
-    ])
-    report.target('CPU of the checks', total - without, 25, '% of a core')
+    await measureCheckAll(rig)
+    for (let round = 0; round < FAULT_ROUNDS; round++)
+      for (const [i, fault] of FAULTS.entries()) await measureFault(rig, fault, 1 + round * FAULTS.length + i)
   } finally {
     isChurning = false
     await churn
   }
-  report.note(`peak memory of netqd: ${Math.round(readUsage(netqd).peakResidentBytes / 2 ** 20)} MiB`)
+  report.target(
+    'peak memory of netqd',
+    readUsage(netqd).peakResidentBytes / 2 ** 20,
+    TARGETS.memoryMib,
+    'MiB',
+  )
   for (const { label } of FAULTS)
-    report.target(`${label}, worst`, report.quantile(label, 1), TARGET_SECONDS, 's')
+    report.target(`${label}, worst`, report.quantile(label, 1), TARGETS.conditionSeconds, 's')
+}
+
+async function measureFirstVerdict({ source, report }: Rig): Promise<void> {
+  const startedAt = performance.now()
+  source.start([])
+  const isComplete = () => source.listResults().length > 0 && source.listPendingChecks().length === 0
+  await until('every check has run', isComplete, 3 * TIMEOUT_MS)
+  report.target(
+    'first complete verdict',
+    (performance.now() - startedAt) / 1000,
+    TARGETS.firstVerdictSeconds,
+    's',
+  )
+}
+
+/** As `netq config ts learn baseline`, instead of a wait of two minutes. */
+async function learnBaseline({ server, store, report }: Rig): Promise<void> {
+  const reply = await sendQuery(server, { question: EDIT_BASELINE_QUERY, args: { learn: true } })
+  const { edit, destinations } = reply as unknown as BaselineEditReply
+  await applyBaselineEdit(store.redis, edit!)
+  const kilobytes = Math.round(sum(edit!.rows.map(([, text]) => text.length)) / 1000)
+  report.note(`baseline: ${destinations} destinations in ${edit!.rows.length} rows, ${kilobytes} kB`)
+}
+
+async function measureCheckAll({ server, report }: Rig): Promise<void> {
+  for (let n = 0; n < CHECK_ALL_TRIALS; n++) {
+    await delay(Math.random() * MAX_PAUSE_MS)
+    const startedAt = performance.now()
+    const { checks } = await sendQuery(server, { question: checkSpecs.all.name, args: { json: true } })
+    report.add('check all', 'ms', performance.now() - startedAt)
+    if (n === 0) expectHealthy(checks as Parameters<typeof expectHealthy>[0], report)
+  }
+  report.target('check all, median', report.quantile('check all', 0.5), TARGETS.checkAllMs, 'ms')
 }
 
 const sum = (values: Iterable<number>) => [...values].reduce((a, b) => a + b, 0)
 
-/** Breaks and repairs one leaf after another. */
-async function repeatFault(
-  { source, writer, leaves, report }: Rig,
+/** Breaks and repairs a leaf. The time counts from the write of the last row. */
+async function measureFault(
+  { source, writer, clos, report }: Rig,
   fault: Fault,
-  first: number,
-  end: number,
-) {
-  const { label, check, table, key, change } = fault
-  for (let i = first; performance.now() < end; i += FAULTS.length) {
-    const host = leaves[i]!
-    const healthy = await writer.find(host, table, key)
-    const findCondition = () => source.listActive().find((one) => one.name === check && one.hostname === host)
-    const time = async (name: string, row: Row | undefined, isDone: () => boolean) => {
-      // A random pause keeps the faults from falling in step with the runs.
-      await delay(Math.random() * 10_000)
-      await writer.write(host, table, healthy, row)
-      const startedAt = performance.now()
-      await until(name, isDone, TIMEOUT_MS)
-      report.add(name, 's', (performance.now() - startedAt) / 1000)
+  leaf: number,
+): Promise<void> {
+  const edits = await Promise.all(
+    fault.listEdits(clos, leaf).map(async ([host, table, key, change]) => {
+      const healthy = await writer.find(host, table, key)
+      return { host, table, healthy, broken: change && { ...healthy, ...change } }
+    }),
+  )
+  const findCondition = () => source.listActive().find(({ message }) => fault.message.test(message))
+  const time = async (name: string, state: 'broken' | 'healthy', isDone: () => boolean) => {
+    await delay(Math.random() * MAX_PAUSE_MS)
+    await Promise.all(edits.map((edit) => writer.write(edit.host, edit.table, edit.healthy, edit[state])))
+    const startedAt = performance.now()
+    if (state === 'broken' && fault.hasEarlySymptoms) {
+      await until(name, () => source.listActive().length > 0, TIMEOUT_MS)
+      report.add(`${name}, first condition`, 's', (performance.now() - startedAt) / 1000)
     }
-    await time(label, change && { ...healthy, ...change }, () => findCondition() !== undefined)
-    const condition = findCondition()!
-    if (performance.now() > end) return
-    // As the alert engine does.
-    await source.findCause([condition], AbortSignal.timeout(TIMEOUT_MS))
-    await time(`${label}, repaired`, healthy, () => source.isCleared(condition))
+    await until(name, isDone, TIMEOUT_MS)
+    report.add(name, 's', (performance.now() - startedAt) / 1000)
   }
+  await time(fault.label, 'broken', () => findCondition() !== undefined)
+  // As the alert engine does.
+  await source.findCause([findCondition()!], AbortSignal.timeout(TIMEOUT_MS))
+  await time(`${fault.label}, repaired`, 'healthy', () => source.listActive().length === 0)
 }
 
-async function generateChurn({ writer, leaves }: Rig, isRunning: () => boolean): Promise<void> {
+async function generateChurn({ writer, clos }: Rig, isRunning: () => boolean): Promise<void> {
+  const leaves = clos.leaves.map(({ name }) => name)
   for (let tick = 0; isRunning(); tick++) {
     const n = tick >> 1
     const host = leaves[100 + (n % (leaves.length - 100))]!
@@ -198,17 +285,18 @@ async function generateChurn({ writer, leaves }: Rig, isRunning: () => boolean):
 
 /** Changes rows and logs the changes as the store does for an agent. The seeded hosts have no agents. */
 class RowWriter {
-  private readonly store: Awaited<ReturnType<typeof connectToStore>>
+  readonly store: Awaited<ReturnType<typeof connectToStore>>
   private readonly sequences = new Map<string, number>()
 
   constructor(store: RowWriter['store']) {
     this.store = store
   }
 
+  /** @param fields the key fields */
   async find(host: string, table: string, fields: Row): Promise<Row> {
-    const texts = await this.store.redis.hvals(this.store.keys.state(table, host))
-    const rows = texts.map((text) => JSON.parse(parseStoredRowText(text).row) as Row)
-    return rows.find((row) => Object.entries(fields).every(([field, value]) => row[field] === value))!
+    const { redis, keys } = this.store
+    const text = await redis.hget(keys.state(table, host), formatRowKey(findTable(table)!, fields))
+    return JSON.parse(parseStoredRowText(text!).row) as Row
   }
 
   /** Replaces the row that has the key of `old`, or deletes it. */

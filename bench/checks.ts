@@ -53,7 +53,7 @@ export const checks: Bench = {
       }
       const status = readFileSync(`/proc/${netqd}/status`, 'utf8')
       const peak = Number(/^VmHWM:\s+(\d+)/m.exec(status)?.[1]) / 1024
-      report.target(`${ALL}, median`, report.quantile(ALL, 0.5), 10_000, 'ms')
+      report.target(`${ALL}, median`, report.quantile(ALL, 0.5), 1000, 'ms')
       report.target('peak memory of netqd', peak, 500, 'MiB')
       report.target(`${TRACE}, median`, report.quantile(TRACE, 0.5), 300, 'ms')
     })

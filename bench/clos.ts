@@ -82,6 +82,19 @@ export class Clos {
     return `${leafSubnet(this.leaves[leaf]!)}.1`
   }
 
+  /** Returns the loopback of a leaf, and the ports of the spines that lead to it. */
+  describeLeaf(leaf: number): { loopback: string; spines: (readonly [hostname: string, port: string])[] } {
+    const node = this.leaves[leaf]!
+    return {
+      loopback: loopback(node),
+      spines: [...node.cables.values()].map((end) => [end.node.name, end.port]),
+    }
+  }
+
+  get hostnames(): string[] {
+    return this.nodes.map(({ name }) => name)
+  }
+
   /** @param only the tables to generate; all by default */
   *generateTables(only?: readonly string[]): Generator<readonly [hostname: string, tables: NodeTables]> {
     for (const node of this.nodes) {
@@ -285,6 +298,12 @@ export class Clos {
           ...routers.map((one) =>
             routeRow(vrf, `${leafSubnet(one)}.0/24`, [`${loopback(one)}: vlan${L3VNI}`]),
           ),
+          // The first leaf is the border.
+          routeRow(vrf, '0.0.0.0/0', [
+            node === this.leaves[0]
+              ? `${leafSubnet(node)}.2: vlan500`
+              : `${loopback(this.leaves[0]!)}: vlan${L3VNI}`,
+          ]),
           ...Array.from({ length: externalPrefixes }, (_, i) => {
             const owner = this.leaves[i % this.leaves.length]!
             const nexthop =
