@@ -13,7 +13,7 @@ export const labelCommands: AdminCommandSpecs = {
     values: { label: 'key=value: role=leaf' },
     examples: [
       'netq config ts add label leaf01,leaf02 role=leaf rack=r1',
-      "netq config ts add label 'spine*' role=spine",
+      'netq config ts add label role=spine site=ams',
     ],
     path: '/v1/labels/add',
     body: ({ hostnames, label }) => ({ hostnames, labels: requireDistinctKeys(splitList(label)) }),

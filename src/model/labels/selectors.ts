@@ -14,7 +14,7 @@ export function requireValidSelector(pattern: string): void {
   if (problem) throw new ApiError(apiErrors.create('bad-selector', { problem: toPrintable(problem) }))
 }
 
-/** Returns the hostnames that a label selector selects. Throws ApiError if it is malformed or selects none. */
+/** Returns the hostnames that a selector selects. Throws ApiError if it is malformed or selects none. */
 export function requireSelectedHosts(selector: string, nodes: readonly LabeledNode[]): Set<string> {
   requireValidSelector(selector)
   const selected = nodes.filter(createNodeMatcher(selector)).map(({ hostname }) => hostname)

@@ -17,7 +17,7 @@ export const NO_STORED_LABELS: StoredLabels = { cli: {}, ansible: {} }
 
 /** For one key of one node, an earlier source overrides a later one. */
 export const LABEL_SOURCES = ['cli', 'ansible', 'netq.yml'] as const
-export type LabelSource = (typeof LABEL_SOURCES)[number]
+type LabelSource = (typeof LABEL_SOURCES)[number]
 
 export interface SourcedLabels {
   readonly source: LabelSource
@@ -28,7 +28,7 @@ export interface SourcedLabels {
 export type LabelAssignment = ReadonlyMap<string, readonly SourcedLabels[]>
 
 /**
- * Maps a stored name to the hostname of its agent, which may have a domain more or less. A name stays as it is
+ * Maps a stored name to its agent's hostname, which may have a domain more or less. A name stays as it is
  * if it has no agent, or if the match is ambiguous.
  */
 export function createNameResolver(byName: LabelsByName, hostnames: readonly string[]) {

@@ -29,6 +29,7 @@ const samples: Readonly<Record<string, string>> = {
   'text-time': '1h',
   'text-endtime': 'now',
   span: '2h',
+  label: 'role=leaf',
   'alert-id': '7',
   retention: '7d',
   fingerprint: '0A:1B:2C:3D:4E:5F:60:71',

@@ -103,7 +103,11 @@ describe('access', () => {
 
 describe('metrics', () => {
   it('are those of the catalog, by collector', async () => {
-    await network.setAgent('leaf02', { unreadable: { bgp: { since: 1, why: 'x' } }, leftOut: { route: 5 } })
+    await network.setAgent('leaf02', {
+      unreadable: { bgp: { since: 1, why: 'x' } },
+      leftOut: { route: 5 },
+      labels: { role: 'leaf' },
+    })
     const catalog = listNetworkMetrics()
     expect(toNames(await scrape(/./, ALL_COLLECTORS))).toEqual(catalog.map(({ name }) => name).sort())
     const defaults = catalog.filter(({ collector }) => collector !== 'details' && collector !== 'hardware')

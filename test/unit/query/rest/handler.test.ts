@@ -21,6 +21,7 @@ import { createAlert, createAlertingStatus } from '../../../support/query/sample
 import { requiredArgs } from '../../../support/required-args.ts'
 import { type RestResponse, TestQueryServer } from '../../../support/rest.ts'
 import { readAllFixtureRows } from '../../tables/shown.ts'
+import { leafSpine } from '../trace/helpers.ts'
 
 const VALID_TOKEN = `netq_${'a'.repeat(43)}`
 
@@ -69,13 +70,16 @@ const rows = Object.fromEntries(
 const reader = Object.assign(
   new FakeReader(
     [
-      agent('leaf01', {}, { stats: true }),
+      agent('leaf01', {}, { stats: true, labels: { role: 'leaf' } }),
       agent('leaf02', {}, { unreadable: { bgp: { since: NOW - 9000, why: 'vtysh hangs' } } }),
     ],
     rows,
   ),
   {
     notifications: async () => [sent],
+    baselineRows: new Map([
+      ['a 0', '{"sources":["leaf01"],"destinations":[["route default 10.0.0.0/24","leaf02"]]}'],
+    ]),
     alertOverview: {
       alerts: [createAlert('1', NOW)],
       live: { status: createAlertingStatus(NOW), areNotificationsOn: true },
@@ -83,6 +87,10 @@ const reader = Object.assign(
     scheduled: [{ name: 'peering', check: 'bgp', every: HOUR }],
   },
 )
+
+/** Only paths that work become rules, and the rows above form none. */
+const fabricReader = (await leafSpine().learn()).reader()
+const selectReader = (question: string) => (question === 'learned-intent' ? fabricReader : reader)
 
 /** History in which interfaces appear and go down, and addresses appear. */
 const history = new HistoryFixture(NOW - 2 * HOUR)
@@ -116,7 +124,7 @@ const deps: ConstructorParameters<typeof TestQueryServer>[0] = {
   async show(request) {
     received.push(request)
     if (override) return override(request)
-    const { body } = await show(request, reader, NOW, history.history)
+    const { body } = await show(request, selectReader(request.question), NOW, history.history)
     return { status: 200, type: 'application/json', body }
   },
   token: async (text) =>
@@ -155,7 +163,12 @@ describe('each REST endpoint returns the `json` output of its command', () => {
     expect(status).toBe(200)
     expect(headers['content-type']).toBe('application/json')
     expect(headers['cache-control']).toBe('no-store')
-    const cliResult = await show({ question, args: { ...args, json: true } }, reader, NOW, history.history)
+    const cliResult = await show(
+      { question, args: { ...args, json: true } },
+      selectReader(question),
+      NOW,
+      history.history,
+    )
     expect(JSON.parse(body)).toEqual(JSON.parse(cliResult.body))
     // CLI output is indented for people. REST output is compact.
     expect(cliResult.body).toMatch(/^\{\n {4}"/)

@@ -391,6 +391,7 @@ describe('the show agents command', () => {
         unreadable: null,
         asking: null,
         limit: null,
+        labels: {},
         lastChanged: (NOW - HOUR) / 1000,
       },
     ])
