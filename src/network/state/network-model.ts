@@ -72,10 +72,16 @@ export class NetworkModel {
     const hostnames = agents.map(({ hostname }) => hostname)
     const held = [...this.tables.values()].map(({ table }) => table).filter(({ isLarge }) => !isLarge)
     const byTable = new Map<string, ReadonlyMap<string, HostTable>>()
-    for (const table of new Set([...tables, ...held])) {
-      byTable.set(table.name, await this.getTable(table).read(store, hostnames))
-      if (onMalformed && tables.includes(table)) this.getTable(table).reportMalformed(onMalformed)
+    const pending = new Set([...tables, ...held]).values()
+    const readTables = async () => {
+      for (const table of pending) {
+        byTable.set(table.name, await this.getTable(table).read(store, hostnames))
+        if (onMalformed && tables.includes(table)) this.getTable(table).reportMalformed(onMalformed)
+      }
     }
+    // Redis reads one table while another is parsed. No read may outlast the call.
+    for (const result of await Promise.allSettled([readTables(), readTables(), readTables()]))
+      if (result.status === 'rejected') throw result.reason
     return CheckSnapshot.fromTables(byTable, agents, health, at, { memory: this.memory, matches: undefined })
   }
 

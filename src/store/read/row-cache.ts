@@ -25,13 +25,21 @@ export function createRowParsers(): (table: string) => RowParser {
  * of a row and its other fields are parsed separately, each once per distinct text.
  */
 function createRouteParser(): RowParser {
-  const parseHead = memoizeText((text): RouteHead => ({ fields: parseRow(`${text}}`) }))
+  const parseHead = memoizeText((text): RouteHead => ({ text: copyText(text), fields: parseRow(`${text}}`) }))
   const parseTail = memoizeText((text): RouteTail => ({ text: copyText(text), fields: parseRow(`{${text}`) }))
   let tail: RouteTail | undefined
+  let last: RouteHead | undefined
+  // Redis lists the same keys in nearly the same order for each node.
+  const findHead = (text: string) => {
+    const head = text === last?.next?.text ? last.next : parseHead(text)
+    if (last) last.next = head
+    last = head
+    return head
+  }
   return (json) => {
     const split = json.indexOf(',"type":')
     // After `{` alone the comma is a syntax error, which neither half would show.
-    const head = split > 0 && json[1] === '"' ? parseHead(json.slice(0, split)) : undefined
+    const head = split > 0 && json[1] === '"' ? findHead(json.slice(0, split)) : undefined
     if (!head?.fields) return parseRow(json)
     // Comparing is cheaper than hashing. An overlay route is the same on all leaves, and most underlay routes
     // of a leaf have the same next hops.
@@ -51,7 +59,9 @@ interface RouteTail {
 
 /** A VRF and a prefix, with the last row that had them. */
 interface RouteHead {
+  readonly text: string
   readonly fields: Row | undefined
+  next?: RouteHead
   tail?: RouteTail
   row?: Row | undefined
 }

@@ -3,8 +3,8 @@ import { BaselineLearner } from '../../network/reachability/baseline-learner.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { planLearning } from '../reachability/baseline-edits.ts'
 
-/** With 1,000 agents, a changing network is shown to the learner every 10 s. */
-const INTERVAL_PER_AGENT_MS = 10
+/** With 1,000 agents, a changing network is shown to the learner every 20 s. */
+const INTERVAL_PER_AGENT_MS = 20
 /** An edit that the store does not have yet is offered again after this long. */
 const RETRY_MS = 5000
 
