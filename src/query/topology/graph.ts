@@ -46,7 +46,7 @@ export interface TopologyGraph {
 export interface TopologyRows {
   readonly agents: readonly FlatRow[]
   readonly lldp: readonly FlatRow[]
-  /** The last neighbor of each port that has none now, because LLDP drops the entry when a cable fails. */
+  /** The neighbors that ports have lost, because LLDP drops the entry when a cable fails. */
   readonly lost: readonly FlatRow[]
   /** Interfaces that are down. */
   readonly down: readonly FlatRow[]
@@ -92,9 +92,10 @@ export function buildTopologyGraph({
     isCurrent: row.current !== false,
     isGone,
   })
+  const heardPorts = new Set(lldp.map(toPortKey))
   const { adjacencies, truncatedHosts } = dropImplausible([
     ...lldp.map((row) => toAdjacency(row, false)),
-    ...lost.map((row) => toAdjacency(row, true)),
+    ...lost.filter((row) => !heardPorts.has(toPortKey(row))).map((row) => toAdjacency(row, true)),
   ])
   const downByPort = new Map(
     down.filter(({ current }) => current !== false).map((row) => [toPortKey(row), row] as const),
