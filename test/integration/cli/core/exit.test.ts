@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import type { ServerResponse } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -57,8 +57,13 @@ type Remote = Extract<CliCommand, { handledBy: 'netqd' | 'cts-auth' }>
 const remote = buildCommands(tables).filter((command): command is Remote => 'request' in command)
 
 let root: string
+const getInventoryPath = () => join(root, 'inventory.json')
 beforeAll(() => {
   root = mkdtempSync(join(tmpdir(), 'exit-'))
+  writeFileSync(
+    getInventoryPath(),
+    JSON.stringify({ _meta: { hostvars: { leaf01: { role: 'leaf' } } }, all: { hosts: ['leaf01'] } }),
+  )
 })
 afterAll(() => rmSync(root, { recursive: true, force: true }))
 
@@ -89,7 +94,9 @@ async function netq(...words: string[]): Promise<[status: number, err: string]> 
 async function expectAll(expected: (command: Remote) => number): Promise<void> {
   const statuses: Record<string, number> = {}
   for (const command of remote) {
-    const [status] = await netq(...toShortestWords(getCommandGrammar(command).root))
+    const words = toShortestWords(getCommandGrammar(command).root)
+    // This command parses its file before it sends anything.
+    const [status] = await netq(...(words.includes('import') ? words.with(-1, getInventoryPath()) : words))
     statuses[formatUsageLines(command)[0]!] = status
   }
   expect(statuses).toEqual(

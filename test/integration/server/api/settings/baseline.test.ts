@@ -106,7 +106,7 @@ test('a command that changes nothing says why', async () => {
   await expectUnchanged('accept loss all', 0, /no loss to accept.*netq check reachability/)
   fakeNetqd.mockReturnValue(toReply(''))
   await expectUnchanged('accept loss all', 3, /kept changing/)
-  fakeNetqd.mockReturnValue({ accepted: [LOSS], destinations: 4 })
+  fakeNetqd.mockReturnValue({ problem: 'it is from a later release', accepted: [], destinations: 4 })
   await expectUnchanged('accept loss all', 3, /from a later release/)
   fakeNetqd.mockImplementation(() => {
     throw new Error('out of memory')
