@@ -109,6 +109,12 @@ describe('secrets', () => {
     ...['description {"password":"S3"}', 'description PGPASSWORD=S3', 'description accessToken: S3'],
     ...['description sharedKey=S3', 'description passcode S3', 'description RO community S3'],
     ...['neighbor swp1 description RO community S3', 'neighbor swp1 password a\rS3'],
+    ...['neighbor swp1 password route-map S3', 'neighbor PASS password S3', 'description vrf password S3'],
+    ...[
+      'neighbor interface password S3',
+      'neighbor address password vrf S3',
+      'snmp-server community S3 vrf red',
+    ],
   ])('are masked in "%s"', (line) => {
     expect(maskFrrLine(line)).not.toContain('S3')
   })
@@ -117,8 +123,25 @@ describe('secrets', () => {
     ...['set community 65000:1', 'key chain K', 'key 1', 'route-map NO-AUTH permit 10'],
     ...['ip ospf authentication message-digest', 'rpki cache 192.0.2.1 323 preference 1'],
     ...['description bypass to monkey island', 'match community C', 'bgp community alias 65000:1 A'],
+    ...['neighbor 192.0.2.1 route-map PASS in', 'neighbor auth prefix-list no-auth out', 'vrf secret'],
+    ...[
+      'neighbor KEY remote-as 65002',
+      'ip route 10.0.0.0/8 10.1.1.1 vrf token tag 5',
+      'ip rip authentication mode md5',
+    ],
+    ...[
+      'neighbor swp1 interface peer-group PASS',
+      'ip rip authentication key-chain K',
+      'match ip address PASS x',
+    ],
   ])('are not suspected in "%s"', (line) => {
     expect(maskFrrLine(line)).toBe(line)
+  })
+
+  it('are masked without merging the lines of two keys', () => {
+    expect([1, 2].map((id) => maskFrrLine(`ip ospf message-digest-key ${id} md5 S3`))).toEqual(
+      [1, 2].map((id) => `ip ospf message-digest-key ${id} md5 <masked>`),
+    )
   })
 
   // nft prints the text of a comment as it is, without escapes.
