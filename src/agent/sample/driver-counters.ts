@@ -6,16 +6,18 @@ import {
   type SampleData,
 } from '../../model/protocol/samples.ts'
 import type { ExecCommand } from '../../tables/core/source-definitions.ts'
+import { IS_PORT_FUNCTION } from '../../tables/linux/link/port.ts'
 
 /**
  * Prints the driver's own counters and the IEEE and RMON groups, which need ethtool 5.13 and a physical
  * device. A port without statistics is not an error.
  */
 const SCRIPT = `command -v ethtool >/dev/null || exit 127
+${IS_PORT_FUNCTION}
 for port; do
   echo "port $port"
   ethtool -S "$port" 2>/dev/null
-  [ -e "/sys/class/net/$port/device" ] && ethtool -S "$port" --all-groups 2>/dev/null
+  is_port "$port" && ethtool -S "$port" --all-groups 2>/dev/null
 done
 :`
 

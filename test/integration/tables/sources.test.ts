@@ -261,6 +261,26 @@ describe('samples', () => {
     },
   )
 
+  it("of optics come from a switch's virtual ports too, but not from a veth or a subinterface", () => {
+    const files = [
+      ['swp1', 5, 5],
+      ['swp1.10', 6, 5],
+      ['swp2', 7, 8],
+      ['tap0', 9, 9],
+    ].flatMap(([name, index, link]) => [
+      [`${name}/ifindex`, `${index}\n`],
+      [`${name}/iflink`, `${link}\n`],
+      [`${name}/operstate`, 'up\n'],
+      [`${name}/speed`, '100000\n'],
+    ])
+    const programs = { grep, ethtool: printing(handwritten('ethtool-m-qsfp.txt')) }
+    const outputs = runSources('port', programs, {
+      '/sys/class/net': createSysfs(Object.fromEntries(files)),
+    }).map(({ stdout }) => stdout.toString())
+    expect(getLinuxTable('port').parse(outputs)).toMatchObject([{ interface: 'swp1', speed: '100G' }])
+    expect([...parseOptics(outputs[1]!).keys()]).toEqual(['swp1'])
+  })
+
   it('of drivers skip a port without statistics, with a fake ethtool', () => {
     const ethtool = '[ $2 = swp1 ] && echo "     rx_packets: 5"'
     const { argv } = buildDriverCountersCommand(['swp1', 'swp2'])

@@ -7,13 +7,25 @@ import { dropFillerText } from '../core/placeholders.ts'
 import { parseEachEntry } from '../core/skipped-entries.ts'
 
 /**
- * Lists interfaces backed by hardware. Carrier and speed are unreadable while a port is admin down, hence
+ * Defines a shell function that succeeds for a port. A switch's front ports are virtual devices of an ASIC's
+ * driver. Unlike a veth or a subinterface of such a name, they are linked to no other device.
+ */
+export const IS_PORT_FUNCTION = `is_port() {
+  [ -e "/sys/class/net/$1/device" ] && return
+  case $1 in swp[0-9]*) ;; *) return 1 ;; esac
+  { read -r index <"/sys/class/net/$1/ifindex" && read -r link <"/sys/class/net/$1/iflink"; } 2>/dev/null &&
+    [ "$index" = "$link" ]
+}`
+
+/**
+ * Lists the ports. Carrier and speed are unreadable while a port is admin down, hence
  * `grep -s`; `operstate` is always readable and keeps the port listed.
  */
 const linkSource = defineScriptSource(
   'ports',
-  `cd /sys/class/net || exit 0
-for port in *; do [ -e "$port/device" ] && set -- "$@" "$port/operstate" "$port/carrier" "$port/speed"; done
+  `${IS_PORT_FUNCTION}
+cd /sys/class/net || exit 0
+for port in *; do is_port "$port" && set -- "$@" "$port/operstate" "$port/carrier" "$port/speed"; done
 [ $# = 0 ] || grep -sH . "$@"
 [ $? -le 2 ]`,
   { triggers: ['link'], isEventDriven: true },
@@ -28,9 +40,10 @@ for port in *; do [ -e "$port/device" ] && set -- "$@" "$port/operstate" "$port/
 export const moduleSource = defineScriptSource(
   'modules',
   `command -v ethtool >/dev/null || exit 0
+${IS_PORT_FUNCTION}
 cd /sys/class/net || exit 0
 for port in *; do
-  [ -e "$port/device" ] || continue
+  is_port "$port" || continue
   echo "port $port"
   ethtool "$port" 2>/dev/null | grep -E '^\\s*(Auto-negotiation|Port):'
   ethtool -m "$port" 2>&1 | grep -E '^\\s*(Identifier|Connector|Transceiver type|Length .*|Vendor name|Vendor PN|Vendor SN)\\s*:|: -?[0-9.]+ (mW|mA|V|degrees)|rror:|annot|not supported'
