@@ -404,6 +404,14 @@ tests:
         values: 0x9
       - series: netq_interface_up{instance="ts02", hostname="leaf01", interface="swp2"}
         values: 0x9
+      - series: netq_optics_receive_power_watts{instance="ts01", hostname="leaf01", interface="swp3", lane="1"}
+        values: 0.001x9
+      - series: netq_optics_receive_power_watts{instance="ts01", hostname="leaf01", interface="swp3", lane="2"}
+        values: 0.0000001x9
+      - series: netq_optics_receive_power_threshold_watts{instance="ts01", hostname="leaf01", interface="swp3", threshold="low_warning"}
+        values: 0.0001x9
+      - series: netq_interface_up{instance="ts01", hostname="leaf01", interface="swp3"}
+        values: 1x9
     alert_rule_test:
       - alertname: NetqOpticsReceivePowerLow
         eval_time: 7m

@@ -145,10 +145,10 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.mountpoint }} on {{ $labels.hostname }} is over 90% full."
-      # An unused port is dark, so only ports that are up count.
+      # An unused port is dark, so only ports that are up count. A dark lane of a working link is unused.
       - alert: NetqOpticsReceivePowerLow
         expr: >-
-          max without (instance, job) (min without (lane) (netq_optics_receive_power_watts))
+          max without (instance, job) (min without (lane) (netq_optics_receive_power_watts > 2e-7))
           < max without (instance, job, threshold)
           (netq_optics_receive_power_threshold_watts{threshold="low_warning"})
           and max without (instance, job) (netq_interface_up) == 1

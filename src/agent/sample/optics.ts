@@ -1,3 +1,4 @@
+import { isBlankModule } from '../../model/protocol/optics-lanes.ts'
 import type { OpticsQuantity, OpticsReading, OpticsSample, SampleData } from '../../model/protocol/samples.ts'
 
 /** The labels of `ethtool -m`. They differ between SFP modules and those with several lanes. */
@@ -23,7 +24,7 @@ export function parseOptics(output: string): SampleData['optics'] {
   for (const section of output.split(/^port /m).slice(1)) {
     const module = parseModule(section)
     // For a passive QSFP cable, ethtool prints zeros. A module without voltage could not have responded.
-    if (Object.keys(module).length > 0 && module.voltage?.values[0] !== 0)
+    if (Object.keys(module).length > 0 && module.voltage?.values[0] !== 0 && !isBlankModule(module))
       ports.set(section.split('\n', 1)[0]!, module)
   }
   return ports

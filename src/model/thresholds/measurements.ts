@@ -4,6 +4,7 @@ import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { BGP_STATE_SHUT_DOWN } from '../../tables/routing/bgp.ts'
 import { findExactIncrease, type InterfaceCounter } from '../protocol/counter-increases.ts'
+import { createLaneLister, LASER_QUANTITIES, MAX_DARK_LANE_VALUE } from '../protocol/optics-lanes.ts'
 import {
   computeUtilizationPercent,
   HARDWARE_COUNTERS,
@@ -120,21 +121,20 @@ export function measureHardware(
   })
 }
 
-/** Modules report no light or current as 0 or as their smallest steps. */
-const MAX_DARK_LANE_VALUE = 0.0002
-const LASER_QUANTITIES: readonly string[] = ['rxPower', 'txPower', 'biasCurrent'] satisfies OpticsQuantity[]
-
 /**
- * Takes the highest and the lowest lane. Low light counts only while the link is up, because a spare port is
- * dark by design, and a link that fails has its own alert. A dark lane of a working link is unused.
+ * Takes the port's highest and lowest lane. Low light counts only while the link is up, because a spare port
+ * is dark by design, and a link that fails has its own alert. A dark lane of a working link is unused.
  * @param links the rows of the link table, or none if they are unknown
  */
 export function measureOptics(ports: SampleData['optics'], links: readonly Row[]): Measurement[] {
   const linksByName = new Map(links.map((row) => [row.interface, row]))
+  const listLanes = createLaneLister(ports)
   return Array.from(ports, ([name, optics]) => {
     const link = linksByName.get(name)
     const values: Record<string, number | undefined> = {}
-    for (const [quantity, { values: lanes }] of Object.entries(optics)) {
+    for (const quantity of Object.keys(optics) as OpticsQuantity[]) {
+      const lanes = listLanes(name, quantity).map(({ value }) => value)
+      if (lanes.length === 0) continue
       values[`${quantity}:upper`] = Math.max(...lanes)
       if (!LASER_QUANTITIES.includes(quantity)) values[`${quantity}:lower`] = Math.min(...lanes)
       else if (link?.adminState !== 'down') {

@@ -5,9 +5,10 @@ import {
   splitSelectorTerms,
 } from '../../text/net/node-selector.ts'
 import { compileGlob, isGlobPattern } from '../../text/parse/glob.ts'
+import { findThresholdEvent } from './events.ts'
 import type { ThresholdRule } from './rule.ts'
 
-type Scope = Pick<ThresholdRule, 'hostname' | 'object'>
+type Scope = Pick<ThresholdRule, 'hostname' | 'object' | 'eventId'>
 
 export interface ScopeMatcher {
   /** @param hostname as stored, in lowercase */
@@ -16,8 +17,15 @@ export interface ScopeMatcher {
 }
 
 /** @param nodes those that a label selector can select */
-export function compileScope({ hostname, object }: Scope, nodes: readonly LabeledNode[] = []): ScopeMatcher {
-  return { matchesHost: bindNodeMatcher(hostname, nodes), matchesObject: compileGlob(object) }
+export function compileScope(
+  { hostname, object, eventId }: Scope,
+  nodes: readonly LabeledNode[] = [],
+): ScopeMatcher {
+  // smond capitalizes the names of sensors, and NetQ's scopes do not. Interface names are case-sensitive.
+  const isSensor = findThresholdEvent(eventId)?.object === 'sensor'
+  const fold = (name: string) => (isSensor ? name.toLowerCase() : name)
+  const matches = compileGlob(fold(object))
+  return { matchesHost: bindNodeMatcher(hostname, nodes), matchesObject: (name) => matches(fold(name)) }
 }
 
 /** Both exceed the length of any pattern. */

@@ -1,4 +1,5 @@
 import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../model/protocol/counter-increases.ts'
+import { createLaneLister, isBlankModule } from '../../model/protocol/optics-lanes.ts'
 import {
   type DiskSample,
   HARDWARE_COUNTERS,
@@ -185,12 +186,14 @@ const OPTICS_LIMITS = {
 
 type OpticsPort = Measured<OpticsSample>
 
-const opticsMetrics: MetricSet<OpticsPort & { readonly lane: number }> = {
+const opticsMetrics: MetricSet<
+  Measured<Partial<Record<OpticsQuantity, number>>> & { readonly lane: number }
+> = {
   labels: { hostname, interface: name, lane: ({ lane }) => lane + 1 },
   metrics: OPTICS_QUANTITIES.map((quantity) => {
     const [metric, unit, divisor, subject] = OPTICS_METRICS[quantity]
-    return defineGauge(`optics_${metric}_${unit}`, `The ${subject}.`, ({ value, lane }) =>
-      divide(value[quantity]?.values[lane], divisor),
+    return defineGauge(`optics_${metric}_${unit}`, `The ${subject}.`, ({ value }) =>
+      divide(value[quantity], divisor),
     )
   }),
 }
@@ -285,12 +288,16 @@ export const sampleSources: readonly { [Kind in SampleKind]: SampleSource<Kind> 
     sets: [opticsMetrics, opticsLimitMetrics],
     isPerInterface: true,
     add(ports, target) {
-      for (const port of listPorts(ports, target)) {
-        const length = Math.max(0, ...Object.values(port.value).map(({ values }) => values.length))
+      const listLanes = createLaneLister(ports)
+      for (const port of listPorts(ports, target).filter(({ value }) => !isBlankModule(value))) {
+        const byLane = new Map<number, Partial<Record<OpticsQuantity, number>>>()
+        for (const quantity of OPTICS_QUANTITIES)
+          for (const { lane, value, isUnused } of listLanes(port.name, quantity))
+            if (!isUnused) byLane.set(lane, { ...byLane.get(lane), [quantity]: value })
         const limits = Object.keys(OPTICS_LIMITS) as (keyof typeof OPTICS_LIMITS)[]
         target.exposition.add(
           opticsMetrics,
-          Array.from({ length }, (_, lane) => ({ ...port, lane })),
+          Array.from(byLane, ([lane, value]) => ({ ...port, lane, value })),
         )
         target.exposition.add(
           opticsLimitMetrics,

@@ -1,4 +1,5 @@
 import { queryWarnings } from '../../model/messages/query-warnings.ts'
+import { createLaneLister, type LaneValue } from '../../model/protocol/optics-lanes.ts'
 import { OPTICS_UNITS, type OpticsQuantity, type OpticsReading } from '../../model/protocol/samples.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
@@ -19,7 +20,7 @@ export const QUANTITY_BY_TYPE = {
 type DomType = keyof typeof QUANTITY_BY_TYPE
 export const DOM_TYPES = Object.keys(QUANTITY_BY_TYPE) as DomType[]
 
-const STATES = ['ok', 'high warning', 'low warning', 'high alarm', 'low alarm', 'unknown'] as const
+const STATES = ['ok', 'high warning', 'low warning', 'high alarm', 'low alarm', 'unknown', 'unused'] as const
 const THRESHOLDS = [
   'high_alarm_threshold',
   'low_alarm_threshold',
@@ -61,8 +62,9 @@ export const domHandler = defineSampleQuery({
   emptyWarning: queryWarnings.create('no-optics'),
   toRecords({ data }, select, args) {
     const [type, wanted] = [findType(args), getStringArgument(args, '1-32')]
+    const [quantity, listLanes] = [QUANTITY_BY_TYPE[type], createLaneLister(data)]
     return select(data)
-      .flatMap(([name, module]) => toRecords(name, type, module[QUANTITY_BY_TYPE[type]]))
+      .flatMap(([name, module]) => toRecords(name, type, module[quantity], listLanes(name, quantity)))
       .filter(({ channel }) => wanted === undefined || channel === null || channel === Number(wanted))
   },
   createView(args) {
@@ -81,18 +83,23 @@ export const domHandler = defineSampleQuery({
   },
 })
 
-function toRecords(port: string, type: DomType, reading: OpticsReading | undefined): DomRecord[] {
-  return (reading?.values ?? []).map((value, i) => ({
+function toRecords(
+  port: string,
+  type: DomType,
+  reading: OpticsReading | undefined,
+  lanes: readonly LaneValue[],
+): DomRecord[] {
+  return lanes.map(({ lane, value, isUnused }) => ({
     interface: port,
     type,
-    channel: hasChannels(type) ? i + 1 : null,
+    channel: hasChannels(type) ? lane + 1 : null,
     high_alarm_threshold: reading?.highAlarm ?? null,
     low_alarm_threshold: reading?.lowAlarm ?? null,
     high_warning_threshold: reading?.highWarning ?? null,
     low_warning_threshold: reading?.lowWarning ?? null,
     value,
     unit: OPTICS_UNITS[QUANTITY_BY_TYPE[type]],
-    state: compareWithLimits(value, reading!),
+    state: isUnused ? 'unused' : compareWithLimits(value, reading!),
   }))
 }
 

@@ -1,5 +1,6 @@
+import { createLaneLister } from '../../model/protocol/optics-lanes.ts'
 import { MAX_POINT_CHARS } from '../../model/protocol/peer.ts'
-import type { OpticsQuantity, OpticsSample } from '../../model/protocol/samples.ts'
+import type { OpticsQuantity, SampleData } from '../../model/protocol/samples.ts'
 import type { HostGaugeSample } from '../gauge-store.ts'
 import { encodeTagValue } from './line-protocol.ts'
 
@@ -35,9 +36,7 @@ export function gaugeSampleToLineProtocol(sample: HostGaugeSample): string[] {
   }
   const points =
     sample.kind === 'optics'
-      ? Array.from(sample.data, ([port, module]) =>
-          toPoint('optics', { interface: port }, toOpticsFields(module)),
-        )
+      ? listOpticsFields(sample.data).map(([port, fields]) => toPoint('optics', { interface: port }, fields))
       : [
           toPoint(
             'resource_util',
@@ -61,16 +60,18 @@ export function gaugeSampleToLineProtocol(sample: HostGaugeSample): string[] {
   return points.filter((point) => point.length <= MAX_POINT_CHARS)
 }
 
-function toOpticsFields(module: OpticsSample): Fields {
-  const fields: Record<string, number> = { lanes: 0 }
-  for (const [quantity, { name, hasLanes }] of Object.entries(OPTICS_FIELDS)) {
-    const values = module[quantity as OpticsQuantity]?.values ?? []
-    if (hasLanes) {
-      fields.lanes = Math.max(fields.lanes!, values.length)
-      for (const [i, value] of values.entries()) fields[`${name}_${i + 1}`] = value
-    } else if (values.length > 0) fields[name] = values[0]!
-  }
-  return fields
+function listOpticsFields(ports: SampleData['optics']): (readonly [port: string, fields: Fields])[] {
+  const listLanes = createLaneLister(ports)
+  return [...ports.keys()].map((port) => {
+    const fields: Record<string, number> = { lanes: 0 }
+    for (const [quantity, { name, hasLanes }] of Object.entries(OPTICS_FIELDS))
+      for (const { lane, value, isUnused } of listLanes(port, quantity as OpticsQuantity)) {
+        if (isUnused) continue
+        if (hasLanes) fields.lanes = Math.max(fields.lanes!, lane + 1)
+        fields[hasLanes ? `${name}_${lane + 1}` : name] ??= value
+      }
+    return [port, fields]
+  })
 }
 
 /** The tag values must be encoded. Fields are floats, and those without a number are left out. */

@@ -30,6 +30,7 @@ const STATE_LEVELS: Readonly<Record<string, StatusLevel>> = {
   'high warning': 'warning',
   unknown: 'unknown',
   ok: 'good',
+  unused: 'unknown',
 }
 
 /** The shortest step of `dom-series`. */
