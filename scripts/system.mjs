@@ -99,6 +99,8 @@ const neededForFabric = [
   ['fping', 'fping'],
   ['ping', 'iputils-ping'],
   ['traceroute', 'traceroute'],
+  ['wg', 'wireguard-tools'],
+  ['wireguard-go', 'wireguard-go'],
 ]
 
 /**

@@ -43,6 +43,11 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     route: `IPv4 and IPv6 routes of all VRFs. \`origin\` marks local addresses and connected networks.
       Multicast, broadcast, anycast, 127.0.0.0/8, ::1 and fe80::/10 are excluded.`,
     rule: 'IPv4 and IPv6 policy routing rules.',
+    tunnel: `GRE and IP-in-IP [tunnels](../guides/tunnels.md). \`state\` is \`up\`, \`down\` or \`shutdown\`. A null
+      \`local\` or \`remote\` means any address, and a null \`ttl\` that of the inner packet.`,
+    wireguard: `[WireGuard](../guides/tunnels.md) peers. \`keyId\` and \`peer\` are digests of the public keys; an
+      interface without peers has a row with a null \`peer\`. \`state\` is \`up\`, \`idle\` or \`down\`.
+      \`lastHandshake\` is in seconds since the epoch, and null while the state is \`up\`.`,
     forwarding: `The settings of each interface that decide whether packets pass. \`ipv4Forwarding\` and
       \`ipv6Forwarding\` apply to packets received on it. Sysctls have their effective values, with \`all\` taken
       into account. \`portState\` to \`neighborSuppression\` apply to bridge ports, and \`udpPort\`, \`ttl\` and

@@ -25,6 +25,8 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['probes', { minChars: 2 }],
   ['resource-series', { minChars: 10 }],
   ['security', { minChars: 3 }],
+  ['tunnel', { minChars: 2 }],
+  ['tunnels', { minChars: 2 }],
 ]
 
 /** @param before the preceding words of the command, with their abbreviations expanded */

@@ -18,6 +18,8 @@ import { neighborTable } from './l3/neighbor.ts'
 import { packetFilterTable } from './l3/packet-filter.ts'
 import { probeTable } from './l3/probe.ts'
 import { routeTable } from './l3/route.ts'
+import { tunnelTable } from './l3/tunnel.ts'
+import { wireguardTable } from './l3/wireguard.ts'
 import { linkTable } from './link/link.ts'
 import { lldpTable } from './link/lldp.ts'
 import { physicalPortTable } from './link/port.ts'
@@ -32,6 +34,7 @@ export const tables: readonly Table[] = [
   ...[clagTable, vlanTable, vxlanTable, lldpTable, bgpTable, bgpPrefixesTable, bgpDetailsTable, ospfTable],
   ...[bfdTable, evpnTable, servicesTable, sensorsTable, ntpTable, ...dockerTables, containerdTable],
   ...inventoryTables,
+  ...[tunnelTable, wireguardTable],
   ...[forwardingTable, packetFilterTable],
   ...[probeTable, configTable, configOrderTable],
 ]

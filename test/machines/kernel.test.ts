@@ -79,6 +79,25 @@ function defineTests() {
     )
   }, 400_000)
 
+  it('show GRE and IPIP endpoints, and find a tunnel that is routed into itself', async () => {
+    expect(await machine.script(TUNNELS, 120)).toMatchObject({ status: 0 })
+    await shows(
+      'the endpoints',
+      ['show', 'tunnels'],
+      [
+        /^ts01 +gre7 +gre +up +198\.18\.7\.1 +198\.18\.7\.2 +7 +8 +64 +under7 /m,
+        /^ts01 +ipip7 +ipip +up +198\.18\.7\.1 +198\.18\.7\.3 +- +- +- +- /m,
+      ],
+    )
+    await machine.system('ip', 'route', 'add', '198.18.7.3/32', 'dev', 'ipip7')
+    await shows(
+      'the loop',
+      ['check', 'tunnels'],
+      [/^ts01 +ipip7 +198\.18\.7\.3 +the route to 198\.18\.7\.3, /m],
+    )
+    await machine.script('ip link del gre7; ip link del ipip7; ip link del under7')
+  }, 400_000)
+
   it('detect a PVID mismatch and its repair', async () => {
     expect(await machine.script(CABLE, 120)).toMatchObject({ status: 0 })
     await shows(
@@ -191,6 +210,14 @@ route add 10.0.0.5 via 198.18.0.1
 X
 ip netns exec beyond sysctl -qw net.ipv4.ip_forward=1
 ip route add vrf blue 10.0.0.5/32 via 192.0.2.1`
+
+const TUNNELS = `
+ip -batch - <<'X'
+link add under7 up type dummy
+addr add 198.18.7.1/24 dev under7
+link add gre7 up type gre local 198.18.7.1 remote 198.18.7.2 ikey 7 okey 8 ttl 64 dev under7
+link add ipip7 up type ipip local 198.18.7.1 remote 198.18.7.3
+X`
 
 /** A link with LLDP between two VLAN-aware bridges. */
 const CABLE = `

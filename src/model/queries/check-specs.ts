@@ -19,6 +19,10 @@ export const checkSpecs = {
   mtu: check('mtu', 'Check that the MTU matches on both ends of each link and within each bridge'),
   vlan: check('vlan', 'Check that both ends of each link have the same VLANs and the same untagged network'),
   vxlan: check('vxlan', 'Check that each VNI maps to one VLAN and that VTEP flood lists are complete'),
+  tunnels: check(
+    'tunnels',
+    'Check that WireGuard, GRE and IP-in-IP tunnels have a path and a matching far end',
+  ),
   addresses: check('addresses', 'Check for IP addresses assigned to more than one node', '[vrf <vrf>] '),
   ntp: check('ntp', 'Check that every clock is synchronized'),
   sensors: check('sensors', 'Check temperatures, fans, power supplies and voltage regulators'),

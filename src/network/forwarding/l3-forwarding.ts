@@ -1,4 +1,5 @@
 import type { Nexthop } from '../../tables/l3/route.ts'
+import { followBeyondAgents } from './agentless-target.ts'
 import type { L2Stream } from './l2-forwarding.ts'
 import { NextHopSender } from './next-hop.ts'
 import { getIpVersion, type Packet, type RoutingPoint } from './packet.ts'
@@ -65,7 +66,12 @@ export class L3Forwarder {
         yield result
         continue
       }
-      const { interface: name, ...path } = result
+      const { interface: name, checkSource, ...path } = result
+      const refusal = checkSource?.(packet.source)
+      if (refusal) {
+        yield { ...path, end: refusal }
+        continue
+      }
       const { vrf } = this.network.links(getLastHop(path).hostname).get(name)!
       yield* this.route(vrf, packet, updateLastHop(path, { inRouterIf: name, inVrf: vrf }), name)
     }
@@ -91,7 +97,8 @@ export class L3Forwarder {
     // A VRF's device routes a leaked packet as if the node had sent it.
     if (out?.type === 'vrf') return this.route(out.name, packet, next)
     const bound = packet.source === UNBOUND_SOURCE ? this.bindSource(at, nextHop, packet) : packet
-    return this.receiveAll(this.sender.send(nextHop, packet.destination, next), bound)
+    const frames = this.sender.send(nextHop, packet.destination, next)
+    return this.receiveAll(followBeyondAgents(this.network, at, nextHop, bound, frames), bound)
   }
 
   private bindSource(at: RoutingPoint, nextHop: Nexthop | undefined, packet: Packet): Packet {

@@ -11,6 +11,8 @@ import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { packetFilterTable } from '../../tables/l3/packet-filter.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
 import { routeTable } from '../../tables/l3/route.ts'
+import { tunnelTable } from '../../tables/l3/tunnel.ts'
+import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { isBondType, isUnknownTeam, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
@@ -36,7 +38,9 @@ export const PER_NODE_TABLES: readonly Table[] = [
   packetFilterTable,
   probeTable,
   stpTable,
+  tunnelTable,
   vxlanTable,
+  wireguardTable,
 ]
 
 export const ROUTING_TABLES: readonly Table[] = [
@@ -235,6 +239,17 @@ export class NetworkTables {
     this.loadState.onOwnerLookup?.(mac)
     this.macOwners ??= this.indexAllRows(linkTable, (row) => row.macAddress)
     return (this.macOwners?.get(mac) ?? []).map(toPortRef)
+  }
+
+  /** True if a node has this MAC address, or had it when its agent last reported. */
+  mayOwnMac(mac: string): boolean {
+    if (this.findPortsByMac(mac).length > 0 || !this.loadState.hasTables(linkTable)) return true
+    const snapshot = this.snapshot.unobserved
+    return snapshot.hostnames
+      .filter((hostname) => !snapshot.rows(linkTable, hostname))
+      .some((hostname) =>
+        snapshot.getLastKnownRows(linkTable, hostname).some(({ row }) => row.macAddress === mac),
+      )
   }
 
   /**

@@ -2,6 +2,7 @@ import { neighborTable } from '../../tables/l3/neighbor.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
+import { IpTunnels } from './ip-tunnel.ts'
 import { type L2DeliveredPath, L2Forwarder, type L2Stream } from './l2-forwarding.ts'
 import { getLastHop, lowerLastHopMtu, type PartialPath, type PathStream, type TracePath } from './path.ts'
 import {
@@ -34,10 +35,12 @@ const ARP_IGNORE_ALL = 8
 export class NextHopSender {
   private readonly network: NetworkSnapshot
   private readonly l2: L2Forwarder
+  private readonly tunnels: IpTunnels
 
   constructor(network: NetworkSnapshot, underlay: Underlay) {
     this.network = network
     this.l2 = new L2Forwarder(network, underlay)
+    this.tunnels = new IpTunnels(network, underlay)
   }
 
   /** Sends a packet for `ip` from the last hop of a path. A next hop into another VRF is not handled here. */
@@ -50,7 +53,8 @@ export class NextHopSender {
     else if (!out || nextHop.encap !== undefined)
       yield stopAt(`${nextHop.interface} ${nextHop.encap ?? ''}`.trim())
     else if (!out.isUp) yield markDropped(path, 'interface-down', { hostname, interface: out.name })
-    else if (out.macAddress === null || out.type === 'loopback') yield stopAt(out.name)
+    else if (out.type === 'loopback') yield stopAt(out.name)
+    else if (out.macAddress === null) yield* this.tunnels.send(out, nextHop, ip, path)
     else {
       const neighbor = { hostname, interface: out.name, ip: nextHop.gateway ?? ip }
       yield* this.sendToNeighbor(neighbor, out.macAddress, lowerLastHopMtu(path, nextHop.mtu ?? null))

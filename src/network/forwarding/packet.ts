@@ -5,6 +5,8 @@ export interface Packet {
   /** Undefined if the collected data does not show which of several addresses the sender uses. */
   readonly source: string | undefined
   readonly udpPort?: number
+  /** The firewall mark that the sending socket sets. It does not leave the node. */
+  readonly mark?: number
 }
 
 /** Where a node routes a packet. */

@@ -14,6 +14,7 @@ const port = { ...node, interface: safeNameSchema }
 const rule = { ...node, rule: safeTextSchema }
 const queue = { ...port, qdisc: safeNameSchema }
 const tunnel = { ...node, vni: numberFactSchema }
+const tunnelTo = { ...port, ip: safeNameSchema }
 const filters = { ...node, filters: safeTextSchema }
 
 /** Reasons why a packet is dropped. */
@@ -103,6 +104,40 @@ export const dropReasons = defineCatalog({
     (f) =>
       `gateway ${f.ip} of ${f.hostname} ${f.interface} is unresolved and belongs to no node; other hosts in the subnet use ${f.usual}`,
   ),
+  'tunnel-mismatch': defineMessage(
+    { ...port, peerHostname: safeNameSchema, problem: safeTextSchema },
+    (f) => `tunnel ${f.interface} of ${f.hostname} leads to ${f.peerHostname}, which ${f.problem}`,
+  ),
+  'tunnel-address-missing': defineMessage(
+    tunnelTo,
+    (f) => `${f.hostname} does not have the address ${f.ip}, the source of tunnel ${f.interface}`,
+  ),
+  'tunnel-loop': defineMessage(
+    tunnelTo,
+    (f) =>
+      `the route to ${f.ip}, the endpoint of tunnel ${f.interface} of ${f.hostname}, leads into that tunnel`,
+  ),
+  'tunnel-expires': defineMessage(
+    { ...tunnelTo, ttl: numberFactSchema },
+    (f) => `tunnel ${f.interface} of ${f.hostname} has TTL ${f.ttl}, which expires before ${f.ip}`,
+  ),
+  'wireguard-no-peer': defineMessage(
+    tunnelTo,
+    (f) => `no WireGuard peer of ${f.hostname} ${f.interface} has ${f.ip} among its allowed addresses`,
+  ),
+  'wireguard-source': defineMessage(
+    { ...tunnelTo, peerHostname: safeNameSchema },
+    (f) =>
+      `WireGuard on ${f.hostname} ${f.interface} does not allow the source ${f.ip} from ${f.peerHostname}`,
+  ),
+  'wireguard-no-endpoint': defineMessage(
+    { ...port, peer: safeNameSchema },
+    (f) => `WireGuard peer ${f.peer} of ${f.hostname} ${f.interface} has no endpoint, and has not connected`,
+  ),
+  'wireguard-down': defineMessage(
+    tunnelTo,
+    (f) => `the WireGuard peer of ${f.hostname} ${f.interface} at ${f.ip} does not answer`,
+  ),
   'tunnel-ttl': defineMessage(
     { ...tunnel, ttl: numberFactSchema, ip: safeNameSchema },
     (f) => `VNI ${f.vni} on ${f.hostname} has TTL ${f.ttl}, which expires before VTEP ${f.ip}`,
@@ -164,6 +199,20 @@ export const untraceableReasons = defineCatalog({
     (f) =>
       `${f.mac} was not found beyond ${f.hostname}; it may be a container, a VM or a host without an agent`,
   ),
+  'tunnel-unmonitored': defineMessage(
+    port,
+    (f) => `no agent reports the far end of tunnel ${f.interface} of ${f.hostname}`,
+  ),
+  'tunnel-unconfirmed': defineMessage(
+    port,
+    (f) =>
+      `both ends of tunnel ${f.interface} of ${f.hostname} match, but its underlay cannot be followed, and no recent handshake shows that it works`,
+  ),
+  'source-ambiguous': defineMessage(
+    { ...port, peerHostname: safeNameSchema },
+    (f) =>
+      `WireGuard on ${f.hostname} ${f.interface} allows only some sources from ${f.peerHostname}; specify the source address`,
+  ),
   'probes-fail': defineMessage(
     { source: safeNameSchema, target: safeNameSchema },
     (f) => `the forwarding tables deliver the packet, but probes from ${f.source} to ${f.target} are lost`,
@@ -190,6 +239,29 @@ export const pathWarnings = defineCatalog({
   'tunnel-mtu': defineMessage(
     { vni: numberFactSchema, mtu: numberFactSchema },
     (f) => `path MTU is limited to ${f.mtu} by the VXLAN tunnel (VNI ${f.vni})`,
+  ),
+  'in-underlay': defineMessage(
+    tunnelTo,
+    (f) => `the path ends in the underlay of tunnel ${f.interface} of ${f.hostname}, on the way to ${f.ip}`,
+  ),
+  'tunnel-handshake': defineMessage(
+    port,
+    (f) =>
+      `the underlay of tunnel ${f.interface} of ${f.hostname} cannot be followed; a recent handshake shows that it works`,
+  ),
+  'tunnel-unproven': defineMessage(
+    port,
+    (f) => `the underlay of tunnel ${f.interface} of ${f.hostname} cannot be followed`,
+  ),
+  'provider-crossed': defineMessage(
+    { ...node, peerHostname: safeNameSchema },
+    (f) =>
+      `the network between ${f.hostname} and ${f.peerHostname} has no agent; it carries WireGuard between these addresses, but may filter other packets`,
+  ),
+  'target-without-agent': defineMessage(
+    tunnelTo,
+    (f) =>
+      `${f.ip} has no agent; it is a resolved neighbor behind ${f.hostname} ${f.interface}, and its own filters and routes are not known`,
   ),
   'no-lldp': defineMessage(
     port,

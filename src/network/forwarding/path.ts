@@ -43,7 +43,10 @@ export interface PathStop {
   readonly reason: MessageJson
 }
 
-/** A packet is delivered only if a live agent reports the destination as its own. */
+/**
+ * A packet is delivered only if a live agent reports the destination as its own, or as in
+ * `agentless-target.ts`. `interface` is then empty.
+ */
 type PathEnd = { readonly verdict: 'delivered'; readonly interface: string } | PathStop
 
 export interface TracePath extends PartialPath {

@@ -216,6 +216,7 @@ function matchSelector({ field, value, prefix }: Selector, input: RuleInput): bo
     case 'dscp':
       return value === 'default' || Number(value) === 0
     case 'fwmark':
+      if (packet.mark !== undefined && at.ingress === undefined) return matchMark(value, packet.mark)
       return input.mayMark ? undefined : Number(value.split('/')[0]) === 0
     case 'uidrange':
       // Forwarded packets count as root's.
@@ -240,6 +241,11 @@ function matchIngress(name: string, { packet, at, isReverse }: RuleInput): boole
 function matchAddress(prefix: IpPrefix | undefined, ip: string | undefined): boolean | undefined {
   const address = prefix && ip !== undefined ? parsePrefix(ip) : undefined
   return address && containsSubnet(prefix!, address)
+}
+
+function matchMark(selector: string, mark: number): boolean {
+  const [value = 0, mask = -1] = selector.split('/').map(Number)
+  return ((value ^ mark) & mask) === 0
 }
 
 function matchRange(range: string, value: number): boolean | undefined {

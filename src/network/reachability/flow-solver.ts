@@ -1,4 +1,5 @@
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
+import type { SourceCheck } from '../forwarding/ip-tunnel.ts'
 import type { Packet, RoutingPoint } from '../forwarding/packet.ts'
 import { toDrop, toUnknown } from '../forwarding/path-outcomes.ts'
 import { selectsOn } from '../forwarding/policy-rules.ts'
@@ -6,7 +7,7 @@ import type { RouteAction } from '../forwarding/route-registry.ts'
 import type { ReverseRoute, Router } from '../forwarding/router.ts'
 import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import type { FlowEndpoint } from './endpoints.ts'
-import type { FlowEnd, HopCache } from './hop-cache.ts'
+import type { FlowEnd, HopArrival, HopCache } from './hop-cache.ts'
 import { SourceSet } from './source-set.ts'
 import type { InputRecorder } from './tracked-cache.ts'
 
@@ -76,12 +77,11 @@ interface Edge {
   readonly end: FlowEnd | undefined
   /** The sources that `rp_filter` rejects on arrival, and where. */
   readonly filter: { readonly at: RoutingPoint; readonly rejected: SourceSet } | undefined
+  /** The sources that the far end of a tunnel does not accept. */
+  readonly gate?: { readonly hostname: string; readonly check: SourceCheck; readonly refused: SourceSet }
 }
 
 const toEndEdge = (end: FlowEnd): Edge => ({ to: undefined, end, filter: undefined })
-
-/** The edges of such a route do not depend on the destination. */
-const hasOnlyGateways = ({ nextHops }: RouteAction) => nextHops.every((hop) => hop?.gateway !== undefined)
 
 const ALL_SOURCES: readonly SourceClass[] = [{ sample: undefined }]
 /** No packet survives more routing decisions. */
@@ -101,6 +101,7 @@ export class FlowSolver {
   private readonly allIndexes: readonly number[]
   private readonly states = new Map<string, State>()
   private readonly reverseRoutes = new Map<string, ReadonlyMap<ReverseRoute, SourceSet>>()
+  private readonly refusedSources = new Map<SourceCheck, SourceSet>()
   private starts: readonly State[] | undefined
   private pass = 0
   isBusy = false
@@ -162,10 +163,18 @@ export class FlowSolver {
       const { arriving, branches } = order[i]!
       for (const { members, edges } of branches) {
         const leaving = members ? arriving.intersect(members) : arriving
-        for (const edge of edges) this.follow(edge, leaving, ends)
+        for (const edge of edges) this.follow(edge, this.passGate(edge, leaving, ends), ends)
       }
     }
     return true
+  }
+
+  private passGate({ gate }: Edge, sources: SourceSet, ends: Map<FlowEnd, SourceSet>): SourceSet {
+    const refused = gate && sources.intersect(gate.refused)
+    const first = refused?.findFirst()
+    if (!gate || first === undefined) return sources
+    ends.set({ hostname: gate.hostname, stop: gate.check(this.sources[first]!.ip)! }, refused!)
+    return sources.subtract(gate.refused)
   }
 
   private follow({ to, end, filter }: Edge, sources: SourceSet, ends: Map<FlowEnd, SourceSet>): void {
@@ -193,7 +202,7 @@ export class FlowSolver {
       for (const edge of branch.edges) {
         const { to, end, filter } = edge
         search.end ??= end
-        if (filter || (end && end !== search.end)) search.isUniform = false
+        if (filter || edge.gate || (end && end !== search.end)) search.isUniform = false
         if (!to || (to.pass === this.pass && !to.isOnStack)) continue
         if (!to.isOnStack && depth < MAX_TTL) {
           this.visit(to, search, owners, depth + 1)
@@ -252,10 +261,25 @@ export class FlowSolver {
       .flatMap((nextHop) => this.hops.resolve(at, nextHop, destination))
       .map(
         (result): Edge =>
-          'stop' in result ? toEndEdge(result) : this.recorder.isolate(() => this.createEdge(result)),
+          'stop' in result
+            ? toEndEdge(result)
+            : this.recorder.isolate(() => this.addGate(this.createEdge(result), result)),
       )
-    if (hasOnlyGateways(action)) edgesByAction.set(action, edges)
+    if (this.isFixed(at, action)) edgesByAction.set(action, edges)
     return edges
+  }
+
+  /** The edges of such a route do not depend on the destination. */
+  private isFixed({ hostname }: RoutingPoint, { nextHops }: RouteAction): boolean {
+    return nextHops.every((hop) => this.hops.isFixed(hostname, hop))
+  }
+
+  private addGate(edge: Edge, { hostname, checkSource: check }: HopArrival): Edge {
+    if (!check) return edge
+    const refused =
+      this.refusedSources.get(check) ?? SourceSet.of(this.sources, ({ ip }) => check(ip) !== undefined)
+    this.refusedSources.set(check, refused)
+    return { ...edge, gate: { hostname, check, refused } }
   }
 
   private createEdge(at: RoutingPoint): Edge {
@@ -298,7 +322,7 @@ export class FlowSolver {
       classes: router ? this.classifySources(router) : ALL_SOURCES,
       edgesByAction: new Map(),
       findCommonDecision: router?.createShortcut(at, this.version, (action, hasHostRoute, ip) =>
-        action.type === 'unicast' && hasOnlyGateways(action)
+        action.type === 'unicast' && this.isFixed(at, action)
           ? { hasHostRoute, branches: [{ members: undefined, edges: this.listEdges(state, action, ip) }] }
           : undefined,
       ),

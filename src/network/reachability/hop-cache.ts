@@ -1,5 +1,7 @@
 import { addressTable } from '../../tables/l3/address.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
+import { wireguardTable } from '../../tables/l3/wireguard.ts'
+import type { SourceCheck } from '../forwarding/ip-tunnel.ts'
 import { NextHopSender } from '../forwarding/next-hop.ts'
 import type { RoutingPoint } from '../forwarding/packet.ts'
 import { getLastHop, type PathStop, startPath } from '../forwarding/path.ts'
@@ -15,7 +17,11 @@ export interface FlowEnd {
 }
 
 /** One L3 hop leads to the next routing decision, or to an end. */
-export type HopResult = RoutingPoint | Required<FlowEnd>
+export type HopResult = HopArrival | Required<FlowEnd>
+
+export interface HopArrival extends RoutingPoint {
+  readonly checkSource?: SourceCheck | undefined
+}
 
 /** A node can report bridges and tunnels that multiply the paths of one hop without bound. */
 const MAX_STEPS_PER_HOP = 20_000
@@ -38,6 +44,7 @@ export class HopCache {
   private readonly sender: NextHopSender
   private readonly recorder: InputRecorder
   private readonly gateways: TrackedCache<GatewayHop>
+  private readonly wireguardInterfaces = new Map<string, ReadonlySet<unknown>>()
 
   constructor(
     network: NetworkSnapshot,
@@ -53,8 +60,25 @@ export class HopCache {
 
   resolve(at: RoutingPoint, nextHop: Nexthop | undefined, destination: string): readonly HopResult[] {
     const { hostname } = at
-    if (nextHop?.gateway === undefined) return this.follow(hostname, nextHop, destination)
-    return this.resolveGateway(hostname, nextHop).results
+    if (!this.isFixed(hostname, nextHop)) return this.follow(hostname, nextHop, destination)
+    return this.resolveGateway(hostname, nextHop!).results
+  }
+
+  /** True if a next hop leads to the same place for all destinations. WireGuard ignores the gateway. */
+  isFixed(hostname: string, nextHop: Nexthop | undefined): boolean {
+    if (nextHop?.gateway === undefined) return false
+    return !this.listWireguardInterfaces(hostname).has(nextHop.interface)
+  }
+
+  private listWireguardInterfaces(hostname: string): ReadonlySet<unknown> {
+    let names = this.wireguardInterfaces.get(hostname)
+    if (!names) {
+      // They are part of the node's routing description.
+      const rows = this.recorder.isolate(() => this.network.rowsIfKnown(wireguardTable, hostname))
+      names = new Set(rows.map((row) => row.interface))
+      this.wireguardInterfaces.set(hostname, names)
+    }
+    return names
   }
 
   resolveGateway(hostname: string, nextHop: Nexthop): GatewayHop {
@@ -101,7 +125,12 @@ export class HopCache {
       const { hostname } = getLastHop(path)
       if ('interface' in path) {
         const { vrf } = this.network.links(hostname).get(path.interface)!
-        results.set(`${hostname} ${path.interface}`, { hostname, vrf, ingress: path.interface })
+        results.set(`${hostname} ${path.interface}`, {
+          hostname,
+          vrf,
+          ingress: path.interface,
+          checkSource: path.checkSource,
+        })
       } else if (path.end.verdict !== 'delivered')
         results.set(path.end.reason.sentence, { hostname, stop: path.end })
     }

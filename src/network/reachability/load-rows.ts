@@ -1,6 +1,8 @@
 import { macTable } from '../../tables/l2/mac.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { parseRouteKeyPrefix, routeTable } from '../../tables/l3/route.ts'
+import { tunnelTable } from '../../tables/l3/tunnel.ts'
+import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { memoizeText } from '../../text/text-cache.ts'
@@ -68,7 +70,11 @@ async function loadSelection(
   const { hostnames } = small
   const endpoints = findEndpoints(small)
   if (hasTooManyRoutes(endpoints)) return small
-  const ips = [...[...endpoints.routers, ...endpoints.hosts].map(({ ip }) => ip), ...extraIps]
+  const ips = [
+    ...[...endpoints.routers, ...endpoints.hosts].map(({ ip }) => ip),
+    ...listTunnelEndpoints(small),
+    ...extraIps,
+  ]
   const prefixes = [...findSubnetOwners(small).keys(), ...Baseline.of(small.baseline).prefixes]
   const { maxPerNode, minPerNode, total } = WHOLE_ROUTES
   const routed = await loadRows(small, routeTable, hostnames, {
@@ -106,6 +112,12 @@ async function loadSelection(
     terms: macs,
     createFilter: (terms) => (key) => terms.has(key.slice(0, key.indexOf(' '))),
   })
+}
+
+function listTunnelEndpoints(snapshot: CheckSnapshot): string[] {
+  const rows = [...snapshot.allRows(tunnelTable), ...snapshot.allRows(wireguardTable)]
+  const addresses = rows.flatMap(({ row }) => [row.local, row.remote, row.endpoint])
+  return addresses.flatMap((ip) => (typeof ip === 'string' && parsePrefix(ip) ? ip : []))
 }
 
 /** Selects the `neighbor` keys of the gateways, and of the endpoints on directly connected interfaces. */

@@ -5,6 +5,7 @@ import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
 import { routeTable } from '../../tables/l3/route.ts'
+import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { PER_NODE_TABLES } from '../forwarding/network-tables.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
@@ -226,5 +227,6 @@ function describeRouting(snapshot: CheckSnapshot, network: NetworkSnapshot, host
     .findRows(linkTable, hostname, 'type', 'vrf')
     .map(({ row }) => [row.interface, row.tableId])
   const rules = snapshot.rows(ipRuleTable, hostname)!.map(({ row }) => row)
-  return JSON.stringify([vrfs, rules, network.settings.mayMarkPackets(hostname)])
+  const wireguard = new Set(snapshot.rows(wireguardTable, hostname)?.map(({ row }) => row.interface))
+  return JSON.stringify([vrfs, rules, [...wireguard].sort(), network.settings.mayMarkPackets(hostname)])
 }

@@ -20,6 +20,7 @@ const SCOPE_BY_EVENT_TYPE: Readonly<Record<string, ConditionScope>> = {
   BFD: 'session',
   EVPN: 'session',
   ClagSession: 'session',
+  Tunnel: 'session',
 }
 /** The services whose failure shows as failed links or sessions. */
 const NETWORK_SERVICES: ReadonlySet<string> = new Set([

@@ -15,6 +15,7 @@ import { ospfCheck } from '../../validation/checks/ospf.ts'
 import { reachabilityCheck } from '../../validation/checks/reachability.ts'
 import { sensorsCheck } from '../../validation/checks/sensors.ts'
 import { cablingTopologyCheck } from '../../validation/checks/topology.ts'
+import { tunnelsCheck } from '../../validation/checks/tunnels.ts'
 import { vlanCheck } from '../../validation/checks/vlan.ts'
 import { vxlanCheck } from '../../validation/checks/vxlan.ts'
 import type { CheckDefinition } from '../../validation/engine/types.ts'
@@ -32,6 +33,7 @@ export const ALL_CHECKS: readonly CheckDefinition[] = [
   mtuCheck,
   vlanCheck,
   vxlanCheck,
+  tunnelsCheck,
   addressesCheck,
   ntpCheck,
   sensorsCheck,

@@ -150,7 +150,7 @@ function toTraceRecord(result: TraceResult) {
       id: i + 1,
       verdict: path.end.verdict,
       mtu: getPathMtu(path),
-      interface: path.end.verdict === 'delivered' ? path.end.interface : null,
+      interface: path.end.verdict === 'delivered' ? path.end.interface || null : null,
       errors: path.end.verdict === 'dropped' ? [path.end.reason] : [],
       unknown: path.end.verdict === 'unknown' ? [path.end.reason] : [],
       warnings: path.warnings,
@@ -196,7 +196,8 @@ function describeRecords(): ResultSchema {
       mtu: nullableNumberSchema,
       interface: {
         ...nullableStringSchema,
-        description: 'Interface that owns the destination address; null if it was not reached',
+        description:
+          'Interface that owns the destination address; null if it was not reached, or has no agent',
       },
       errors: reasons,
       unknown: { ...reasons, description: 'Reason that the trace stopped' },

@@ -90,7 +90,7 @@ function formatPath(path: TracePath, id: number, form: 'plain' | 'pretty'): stri
 function formatPlainPath({ hops, end }: TracePath): string {
   const ports = hops.flatMap(({ hostname, outPort }) => (outPort === null ? [] : [`${hostname}:${outPort}`]))
   const { hostname } = hops.at(-1)!
-  const last = end.verdict === 'delivered' ? [`${hostname}:${end.interface}`] : []
+  const last = end.verdict === 'delivered' ? [end.interface ? `${hostname}:${end.interface}` : hostname] : []
   // Show the last node even if the packet stops there.
   const stopped = last.length === 0 && hops.length > 1 && hops.at(-1)!.outPort === null ? [hostname] : []
   return [hops[0]!.hostname, ...ports, ...last, ...stopped].join(' -- ')
@@ -100,7 +100,7 @@ function formatPlainPath({ hops, end }: TracePath): string {
 function formatPrettyPath(path: TracePath): string {
   const nodes = path.hops.map((hop) => {
     const isLast = hop === getLastHop(path)
-    const end = isLast && path.end.verdict === 'delivered' ? path.end.interface : null
+    const end = isLast && path.end.verdict === 'delivered' ? path.end.interface || null : null
     const interfaces = new Set([hop.inRouterIf, hop.outRouterIf, end])
     const routers = [...interfaces].filter((name) => ![null, hop.inPort, hop.outPort].includes(name))
     const tokens = [

@@ -1,13 +1,8 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
+import { doubtUnprovenTunnel } from '../../network/forwarding/ip-tunnel.ts'
 import { L3Forwarder } from '../../network/forwarding/l3-forwarding.ts'
 import { getIpVersion, type Packet } from '../../network/forwarding/packet.ts'
-import {
-  getLastHop,
-  type PathStream,
-  startPath,
-  type TracePath,
-  updateLastHop,
-} from '../../network/forwarding/path.ts'
+import { type PathStream, startPath, type TracePath, updateLastHop } from '../../network/forwarding/path.ts'
 import {
   addPathWarning,
   markUntraceable,
@@ -89,7 +84,7 @@ export async function traceForward(network: NetworkSnapshot, request: TraceReque
   for (const path of generatePaths(network, resolved)) {
     isTruncated = path !== undefined && paths.length === MAX_PATHS
     if (isTruncated) break
-    if (path) paths.push(path)
+    if (path) paths.push(doubtUnprovenTunnel(path))
     const now = performance.now()
     if (now - lastYieldMs < TIME_SLICE_MS) continue
     isTruncated = readThreadCpuMs() - cpuStartMs > MAX_TRACE_CPU_MS || now - startedMs > MAX_TRACE_WALL_MS
@@ -160,6 +155,10 @@ function* sendPacket(forwarder: L3Forwarder, { path, vrf, ingress }: TraceStart,
     yield* forwarder.receiveAll(forwarder.sender.inject(port, tag, mac, received), packet)
 }
 
+/** A destination without an agent replies through the node before it. */
+const getLastAgentHost = ({ hops, end }: TracePath) =>
+  hops.at(end.verdict === 'delivered' && end.interface === '' ? -2 : -1)!.hostname
+
 /** Traces the reply: from the nodes that the forward trace reached, back to its source. */
 export async function traceReturn(
   network: NetworkSnapshot,
@@ -168,7 +167,7 @@ export async function traceReturn(
   const starts = findTraceStarts(network, from, vrf)
   const [start] = 'end' in starts ? [] : starts
   const first = paths[0]?.hops[0]
-  const ends = paths.filter(({ end }) => end.verdict === 'delivered').map((path) => getLastHop(path).hostname)
+  const ends = paths.filter(({ end }) => end.verdict === 'delivered').map(getLastAgentHost)
   const hostnames = [...new Set(ends)]
   const toUnknownResult = (name: string): TraceResult => ({
     from: name,

@@ -142,6 +142,7 @@ export const EVENT_TYPES = [
   'Cluster',
   'Validation',
   'Alert',
+  'Tunnel',
 ] as const
 export type EventType = (typeof EVENT_TYPES)[number]
 

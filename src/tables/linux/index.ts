@@ -17,6 +17,8 @@ import { linuxForwardingTable } from './l3/forwarding.ts'
 import { linuxIpRuleTable } from './l3/ip-rule.ts'
 import { linuxNeighborTable } from './l3/neighbor.ts'
 import { linuxRouteTable } from './l3/route.ts'
+import { linuxTunnelTable } from './l3/tunnel.ts'
+import { createLinuxWireguardTable } from './l3/wireguard.ts'
 import { linuxLinkTable } from './link/link.ts'
 import { linuxLldpTable } from './link/lldp.ts'
 import { linuxPortTable } from './link/port.ts'
@@ -32,5 +34,6 @@ export const linuxTables: readonly LinuxTableDefinition[] = [
   ...[linuxLldpTable, linuxBgpTable, linuxBgpPrefixesTable, linuxBgpDetailsTable, linuxOspfTable],
   ...[linuxBfdTable, linuxEvpnTable, linuxServicesTable, linuxSensorsTable, linuxNtpTable],
   ...[...linuxDockerTables, linuxContainerdTable, ...linuxInventoryTables],
+  ...[linuxTunnelTable, createLinuxWireguardTable()],
   ...[linuxForwardingTable, createLinuxPacketFilterTable(), ...createLinuxConfigTables()],
 ]

@@ -28,6 +28,7 @@ const CLASS_BY_CHECK: Readonly<Record<string, ConditionClass>> = {
   clag: SESSION_ERROR,
   vlan: SESSION_ERROR,
   vxlan: SESSION_ERROR,
+  tunnels: SESSION_ERROR,
   addresses: SESSION_ERROR,
   reachability: { scope: 'path', severity: 'ERROR' },
   sensors: { scope: 'local', severity: 'ERROR' },

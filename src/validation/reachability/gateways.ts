@@ -4,6 +4,7 @@ import type { FlowEndpoint, HostEndpoint } from '../../network/reachability/endp
 import { memoizeByHost } from '../../network/state/host-memo.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { type Nexthop, parseNexthop, routeTable } from '../../tables/l3/route.ts'
+import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { containsSubnet, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
 import type { PairContext } from './pair-context.ts'
 
@@ -57,6 +58,8 @@ const listBestRoutes = memoizeByHost([routeTable], (snapshot, hostname) => {
 })
 
 function listGatewayHops({ snapshot }: PairContext, host: HostEndpoint): Nexthop[] {
+  // WireGuard ignores the gateway, and its subnet is not one segment.
+  if (snapshot.findRows(wireguardTable, host.hostname, 'interface', host.interface).length > 0) return []
   const best = listBestRoutes(snapshot, host.hostname).filter(
     ({ row }) => getIpVersion(String(row.prefix)) === host.subnet.version,
   )

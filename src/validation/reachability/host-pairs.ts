@@ -11,6 +11,7 @@ import { judgeFlow, type PairContext } from './pair-context.ts'
 const ISOLATING_CODES: readonly string[] = [
   ...['no-route', 'route-to-nowhere', 'rule-discards', 'routing-loop'],
   ...['rp-filter', 'forwarding-off', 'ports-isolated'],
+  ...['wireguard-no-peer', 'wireguard-source', 'wireguard-no-endpoint'],
 ]
 
 /** True if the routes offer a path that a port, a VLAN, a tunnel or a neighbor entry then breaks. */

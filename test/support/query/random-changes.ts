@@ -10,8 +10,10 @@ import { LiveModel } from '../../../src/validation/monitor/live-model.ts'
 import { centralGateway, leafSpine } from '../../unit/query/trace/helpers.ts'
 import { type FakeNetwork, linkLocal } from './fake-network.ts'
 import { agent, FakeReader, HOUR, NOW } from './fake-reader.ts'
+import { twoSites } from './tunnel-network.ts'
 
 const TABLES = ['route', 'link', 'address', 'neighbor', 'mac', 'lldp', 'vxlan', 'forwarding', 'rule', 'bgp']
+const TUNNEL_TABLES = ['route', 'link', 'address', 'neighbor', 'lldp', 'rule', 'tunnel', 'wireguard']
 const VALUES: Readonly<Record<string, readonly Row[string][]>> = {
   type: ['blackhole'],
   state: ['down'],
@@ -21,6 +23,8 @@ const VALUES: Readonly<Record<string, readonly Row[string][]>> = {
   ipv4Forwarding: [false],
   portState: ['disabled'],
   udpPort: [8472],
+  allowedIps: [['10.200.0.0/24'], ['0.0.0.0/0']],
+  outKey: [7],
   peerHostname: ['spine01.example.com', 'leaf02.a', 'leaf02.b', 'stranger'],
 }
 const RULES = [
@@ -61,13 +65,21 @@ function createNetwork(isOverlay: boolean): FakeNetwork {
  * with those of a model that starts from nothing.
  * @returns the distinct reasons of the findings of `check reachability`
  */
-export async function compareAfterRandomChanges(seed: number, count: number): Promise<Set<string>> {
+export async function compareAfterRandomChanges(
+  seed: number,
+  count: number,
+  hasTunnels = false,
+): Promise<Set<string>> {
   const random = new Random(seed)
-  const network = await createNetwork(seed % 2 === 0).learn()
+  const network = await (hasTunnels
+    ? twoSites(seed % 2 === 0 ? 'wireguard' : 'gre', seed % 3 > 0)
+    : createNetwork(seed % 2 === 0)
+  ).learn()
+  const tables = hasTunnels ? TUNNEL_TABLES : TABLES
   const toKey = (table: string, hostname: string, row: Row) =>
     `${hostname}\t${formatRowKey(findTable(table)!, row)}`
   const state = new Map(
-    TABLES.map((table) => [
+    tables.map((table) => [
       table,
       new Map(network.rows(table).map((one) => [toKey(table, one.hostname, one.row), one])),
     ]),
@@ -113,7 +125,7 @@ export async function compareAfterRandomChanges(seed: number, count: number): Pr
       const rule = { version: 4, priority: 100, packets: random.pick(RULES), action: 'prohibit' }
       return write('rule', node, rule, rule)
     }
-    const table = kind < 9 ? 'route' : random.pick(TABLES)
+    const table = kind < 9 ? 'route' : random.pick(tables)
     const [picked, other] = [pickRow(table), pickRow(table)]
     if (!picked) return () => {}
     const { hostname, row } = picked

@@ -5,3 +5,7 @@ import { compareAfterRandomChanges } from '../../support/query/random-changes.ts
 test.for([5, 6])('incremental and full evaluation agree after random changes, with seed %i', async (seed) => {
   expect((await compareAfterRandomChanges(seed, 60)).size).toBeGreaterThan(2)
 })
+
+test.for([1, 2, 6])('they also agree with tunnels, with seed %i', async (seed) => {
+  expect((await compareAfterRandomChanges(seed, 60, true)).size).toBeGreaterThan(2)
+})

@@ -14,6 +14,7 @@ const CHECK_BY_EVENT_TYPE: Readonly<Record<string, string>> = {
   BFD: 'bfd',
   EVPN: 'evpn',
   ClagSession: 'clag',
+  Tunnel: 'tunnels',
   NTP: 'ntp',
   Temp: 'sensors',
   Fan: 'sensors',

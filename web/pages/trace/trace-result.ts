@@ -95,6 +95,7 @@ export interface TraceFinding {
 /** These warnings describe how the path was found, and call for no action. */
 const NOTE_CODES = [
   ...['no-lldp', 'not-asked', 'flooded', 'longer'],
+  ...['in-underlay', 'tunnel-handshake', 'target-without-agent'],
   ...['rules-not-followed', 'filter-present', 'source-without-agent'],
 ]
 const ETHERNET_MTU_BYTES = 1500

@@ -61,6 +61,8 @@ const CLASSIFIERS: Readonly<Record<string, LayerClassifier>> = {
   }),
   bfd: byField('session'),
   clag: byField('session'),
+  tunnel: byField('configuration', { link: ['state'] }),
+  wireguard: byField('configuration', { session: ['state', 'lastHandshake', 'endpoint', 'endpointPort'] }),
   evpn: byField('session', {
     configuration: ['rd', 'exportRt', 'importRt', 'advertiseAll', 'advertiseGateway'],
     route: ['remoteVteps'],
