@@ -12,8 +12,8 @@ import type { NetworkSnapshot } from './snapshot.ts'
 const LEAVING_CODES: readonly string[] = ['no-agent', 'no-cable']
 
 /**
- * Continues the frames of one next hop that leave the monitored nodes, where there is evidence of what becomes
- * of them. All others stay incomplete.
+ * Continues the frames of one next hop that leave the monitored nodes, where there is evidence of what
+ * becomes of them. All others stay incomplete.
  */
 export function* followBeyondAgents(
   network: NetworkSnapshot,

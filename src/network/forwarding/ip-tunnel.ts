@@ -30,8 +30,7 @@ import type { NetworkSnapshot } from './snapshot.ts'
 import { findIpTunnelEnd, findWireguardEnd, type TunnelEnd, toPortFacts, toTunnelEnd } from './tunnel-ends.ts'
 import type { Underlay } from './vxlan-tunnel.ts'
 
-/** Returns why the far end of a tunnel does not accept a packet from this address, if so. */
-export type SourceCheck = (source: string | undefined) => PathStop | undefined
+export type SourceCheck = NonNullable<L2DeliveredPath['checkSource']>
 
 /** How a tunnel's outer packet is sent, and who receives it. */
 interface Encapsulation {

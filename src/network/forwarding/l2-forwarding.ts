@@ -5,13 +5,13 @@ import { parsePrefix } from '../../text/net/ip.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import { findEgressDrop, findFloodingDrop, findPortStateDrop } from './bridge-ports.ts'
-import type { SourceCheck } from './ip-tunnel.ts'
 import {
   appendHop,
   getLastHop,
   lowerLastHopMtu,
   markVisited,
   type PartialPath,
+  type PathStop,
   type PathStream,
   type TracePath,
   updateLastHop,
@@ -42,8 +42,8 @@ interface Frame {
 /** A path whose last hop owns the destination MAC address, on `interface`. */
 export interface L2DeliveredPath extends PartialPath {
   readonly interface: string
-  /** Set if the interface accepts only some source addresses. */
-  readonly checkSource?: SourceCheck
+  /** Set if the interface accepts only some source addresses. Returns why it refuses one. */
+  readonly checkSource?: (source: string | undefined) => PathStop | undefined
 }
 
 /**

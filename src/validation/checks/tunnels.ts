@@ -35,7 +35,7 @@ const toSubject = (row: Row) => ({ interface: `${row.interface}`, peer: `${row.p
 const isEnabled = (row: Row, snapshot: CheckSnapshot, hostname: string) =>
   snapshot.findLink(hostname, row.interface)?.adminState === 'up'
 
-/** Returns a test for the peers that ought to answer: monitored nodes, and those with a network behind them. */
+/** Selects the peers that ought to answer: monitored nodes, and those with a network behind them. */
 function createPeerFilter(snapshot: CheckSnapshot): (row: Row) => boolean {
   const monitored = new Set(snapshot.allRows(wireguardTable).map(({ row }) => row.keyId))
   return (row) => row.peer !== null && (monitored.has(row.peer) || !isSingleHostPeer(row))
