@@ -71,6 +71,8 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     bfd: `BFD sessions. \`state\` is \`up\`, \`down\`, \`init\` or \`shutdown\`. \`diagnostic\` and
       \`peerDiagnostic\` are the local and remote reasons for going down. Intervals and \`detectionTime\` are in
       milliseconds.`,
+    vrrp: `The VRRP routers of FRR's \`vrrpd\` and of \`keepalived\`. \`state\` is \`master\`, \`backup\`, \`fault\`,
+      \`stopped\` or \`shutdown\`. \`interval\` is in milliseconds. Only keepalived reports \`name\` and \`vrf\`.`,
     evpn: `EVPN layer 2 and layer 3 VNIs. \`inKernel\` is true if the kernel has an interface for the VNI.
       \`vtepIp\` is the local VTEP. \`duplicates\` lists the MAC and IP addresses flagged by duplicate address
       detection. \`state\` is \`up\` or \`down\` for a layer 3 VNI.`,

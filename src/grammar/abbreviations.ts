@@ -27,6 +27,7 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['security', { minChars: 3 }],
   ['tunnel', { minChars: 2 }],
   ['tunnels', { minChars: 2 }],
+  ['vrrp', { minChars: 2 }],
 ]
 
 /** @param before the preceding words of the command, with their abbreviations expanded */

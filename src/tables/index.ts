@@ -27,6 +27,7 @@ import { bfdTable } from './routing/bfd.ts'
 import { bgpDetailsTable, bgpPrefixesTable, bgpTable } from './routing/bgp.ts'
 import { evpnTable } from './routing/evpn.ts'
 import { ospfTable } from './routing/ospf.ts'
+import { vrrpTable } from './routing/vrrp.ts'
 
 /** All network tables. */
 export const tables: readonly Table[] = [
@@ -35,6 +36,7 @@ export const tables: readonly Table[] = [
   ...[bfdTable, evpnTable, servicesTable, sensorsTable, ntpTable, ...dockerTables, containerdTable],
   ...inventoryTables,
   ...[tunnelTable, wireguardTable],
+  vrrpTable,
   ...[forwardingTable, packetFilterTable],
   ...[probeTable, configTable, configOrderTable],
 ]

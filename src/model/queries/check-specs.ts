@@ -12,6 +12,7 @@ export const checkSpecs = {
     '[mac-consistency] ',
   ),
   clag: check('clag', 'Check that MLAG peers are alive and no bonds are held down'),
+  vrrp: check('vrrp', 'Check that each VRRP address has exactly one master, and that its routers run'),
   interfaces: check(
     'interfaces',
     'Check that both ends of each link agree on state, speed and autonegotiation',

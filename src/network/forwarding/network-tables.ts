@@ -15,6 +15,7 @@ import { tunnelTable } from '../../tables/l3/tunnel.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { isBondType, isUnknownTeam, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
+import { isStandbyVrrpLink } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
@@ -75,6 +76,7 @@ export class NetworkTables {
   private readonly rowIndexes = new Map<string, ReadonlyMap<unknown, readonly Row[]>>()
   private ipOwners: ReadonlyMap<unknown, readonly StoredRow[]> | undefined
   private macOwners: ReadonlyMap<unknown, readonly StoredRow[]> | undefined
+  private readonly activePorts = new Map<readonly StoredRow[], readonly PortRef[]>()
   readonly settings: NodeSettings
 
   constructor(snapshot: CheckSnapshot, loadState: SnapshotLoadState) {
@@ -232,13 +234,13 @@ export class NetworkTables {
   findPortsByIp(ip: string): readonly PortRef[] {
     this.loadState.onOwnerLookup?.(ip)
     this.ipOwners ??= this.indexAllRows(addressTable, (row) => String(row.address).split('/')[0])
-    return (this.ipOwners?.get(ip) ?? []).map(toPortRef)
+    return this.listActivePorts(this.ipOwners?.get(ip))
   }
 
   findPortsByMac(mac: string): readonly PortRef[] {
     this.loadState.onOwnerLookup?.(mac)
     this.macOwners ??= this.indexAllRows(linkTable, (row) => row.macAddress)
-    return (this.macOwners?.get(mac) ?? []).map(toPortRef)
+    return this.listActivePorts(this.macOwners?.get(mac))
   }
 
   /** True if a node has this MAC address, or had it when its agent last reported. */
@@ -267,6 +269,20 @@ export class NetworkTables {
           )
     const ips = rows.map(({ row }) => String(row.address ?? row.ipAddress).split('/')[0]!)
     return { hostnames: listHosts(owners), ips: [...new Set(ips)] }
+  }
+
+  /** The IP and MAC address of a virtual router belong to its master. */
+  private listActivePorts(owners: readonly StoredRow[] = []): readonly PortRef[] {
+    if (owners.length < 2) return owners.map(toPortRef)
+    if (!this.activePorts.has(owners)) {
+      // A change of a node's links counts as one of its addresses: see `PathModel`.
+      const { unobserved } = this.snapshot
+      const active = owners.filter(
+        ({ hostname, row }) => !isStandbyVrrpLink(unobserved.findLink(hostname, row.interface)),
+      )
+      this.activePorts.set(owners, (active.length > 0 ? active : owners).map(toPortRef))
+    }
+    return this.activePorts.get(owners)!
   }
 
   private indexAllRows(table: Table, toKey: (row: Row) => unknown) {

@@ -7,6 +7,7 @@ import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
+import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIp, type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
@@ -44,6 +45,8 @@ export interface Endpoints {
 interface NodeEndpoints {
   readonly hostname: string
   readonly addresses: readonly NodeAddress[]
+  /** The VRRP addresses, which move between nodes and so stand for none. */
+  readonly virtualIps: readonly string[]
   /** Best first. */
   readonly loopbacks: readonly NodeAddress[]
   readonly vteps: readonly Omit<RouterEndpoint, 'isPrimary'>[]
@@ -111,8 +114,9 @@ class EndpointFinder {
 function combineNodes(nodes: readonly NodeEndpoints[]): FoundEndpoints {
   const addresses = nodes.flatMap((node) => node.addresses)
   const byIp = Map.groupBy(addresses, ({ ip }) => ip)
+  const virtualIps = new Set(nodes.flatMap((node) => node.virtualIps))
   const isUnique = ({ ip, hostname }: FlowEndpoint) =>
-    byIp.get(ip)!.every((other) => other.hostname === hostname)
+    !virtualIps.has(ip) && byIp.get(ip)!.every((other) => other.hostname === hostname)
   const routers = nodes.flatMap((node) =>
     listRouterEndpoints(node, isUnique).slice(0, MAX_ADDRESSES_PER_NODE),
   )
@@ -139,6 +143,7 @@ const NODE_TABLES = [
   bgpTable,
   bgpDetailsTable,
   ospfTable,
+  vrrpTable,
 ]
 const LOOPBACK_TYPES: readonly unknown[] = ['loopback', 'dummy', 'vrf']
 
@@ -171,7 +176,8 @@ const readNode = memoizeByHost(NODE_TABLES, (snapshot, hostname): NodeEndpoints 
   })
   const isHost = [bgpTable, ospfTable].every((table) => readRows(table)?.length === 0) && vnis?.length === 0
   const isRouter = [bgpTable, ospfTable].some((table) => readRows(table)?.length) || vteps.length > 0
-  return { hostname, addresses, loopbacks, vteps, isHost, isRouter }
+  const virtualIps = (readRows(vrrpTable) ?? []).flatMap(({ row }) => toListItems(row.addresses))
+  return { hostname, addresses, virtualIps, loopbacks, vteps, isHost, isRouter }
 })
 
 function toAddress(

@@ -21,11 +21,12 @@ const SCOPE_BY_EVENT_TYPE: Readonly<Record<string, ConditionScope>> = {
   EVPN: 'session',
   ClagSession: 'session',
   Tunnel: 'session',
+  VRRP: 'session',
 }
 /** The services whose failure shows as failed links or sessions. */
 const NETWORK_SERVICES: ReadonlySet<string> = new Set([
   ...['frr', 'watchfrr', 'zebra', 'mgmtd', 'bgpd', 'ospfd', 'ospf6d', 'bfdd', 'staticd'],
-  ...['lldpd', 'clagd', 'switchd', 'mstpd', 'teamd'],
+  ...['lldpd', 'clagd', 'switchd', 'mstpd', 'teamd', 'vrrpd'],
 ])
 
 export const isProblem = ({ severity, recovers }: EventWithoutId): boolean => severity !== 'INFO' && !recovers

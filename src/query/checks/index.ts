@@ -17,6 +17,7 @@ import { sensorsCheck } from '../../validation/checks/sensors.ts'
 import { cablingTopologyCheck } from '../../validation/checks/topology.ts'
 import { tunnelsCheck } from '../../validation/checks/tunnels.ts'
 import { vlanCheck } from '../../validation/checks/vlan.ts'
+import { vrrpCheck } from '../../validation/checks/vrrp.ts'
 import { vxlanCheck } from '../../validation/checks/vxlan.ts'
 import type { CheckDefinition } from '../../validation/engine/types.ts'
 import { allCustomChecks } from './custom/check.ts'
@@ -29,6 +30,7 @@ export const ALL_CHECKS: readonly CheckDefinition[] = [
   bfdCheck,
   evpnCheck,
   clagCheck,
+  vrrpCheck,
   interfacesCheck,
   mtuCheck,
   vlanCheck,

@@ -3,13 +3,22 @@ import { type AssignedPair, splitAssignment, toPairKey } from '../../model/proto
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { runPipelined } from '../../store/read/table-scan.ts'
-import { formatRowKey } from '../../tables/core/table.ts'
+import { formatRowKey, type Row, toListItems } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
+import { listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { bgpTable } from '../../tables/routing/bgp.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
-import { type NodeAddress, type ProbeNode, selectEndpoints, toBareAddress } from './endpoints.ts'
+import { vrrpTable } from '../../tables/routing/vrrp.ts'
+import {
+  mayHaveHostOnlyBridge,
+  type NodeAddress,
+  type ProbeNode,
+  selectEndpoints,
+  toBareAddress,
+} from './endpoints.ts'
 import { mergePairs, pairEndpoints } from './pairing.ts'
 import { forEachInSlices } from './time-slices.ts'
 
@@ -100,17 +109,21 @@ async function readNodes({ redis, keys }: StoreHandle, reader: LocalStoreReader)
         hostname,
         addresses: [] as NodeAddress[],
         vteps: new Set<string>(),
+        virtualAddresses: new Set<string>(),
         agentAddress: agentAddresses[i] ?? undefined,
         runsRoutingProtocol: routingTableCounts[i]! > 0,
       },
     ]),
   )
-  const tables = [addressTable.name, vxlanTable.name]
+  const tables = [addressTable.name, vxlanTable.name, vrrpTable.name]
   for await (const { hostname, table, rows } of reader.scan(tables, hostnames, { ignoresKeys: true })) {
-    const { addresses, vteps } = nodes.get(hostname)!
+    const { addresses, vteps, virtualAddresses } = nodes.get(hostname)!
     for (const { row, agentTime: since } of rows) {
       if (table === vxlanTable.name) {
         if (typeof row.vtepIp === 'string' && vteps.size < MAX_ADDRESSES_PER_NODE) vteps.add(row.vtepIp)
+      } else if (table === vrrpTable.name) {
+        for (const ip of toListItems(row.addresses))
+          if (virtualAddresses.size < MAX_ADDRESSES_PER_NODE) virtualAddresses.add(ip)
       } else if (addresses.length < MAX_ADDRESSES_PER_NODE) {
         const [address, name, vrf] = [row.address, row.interface, row.vrf]
         if (typeof address === 'string' && typeof name === 'string' && typeof vrf === 'string')
@@ -118,7 +131,27 @@ async function readNodes({ redis, keys }: StoreHandle, reader: LocalStoreReader)
       }
     }
   }
-  return [...nodes.values()]
+  const bridged = [...nodes.values()].filter(mayHaveHostOnlyBridge).map(({ hostname }) => hostname)
+  const bridges = await readHostOnlyBridges(reader, bridged)
+  return [...nodes.values()].map((node) => ({
+    ...node,
+    hostOnlyBridges: bridges.get(node.hostname) ?? NO_BRIDGES,
+  }))
+}
+
+const NO_BRIDGES: ReadonlySet<string> = new Set()
+
+async function readHostOnlyBridges(
+  reader: LocalStoreReader,
+  hostnames: readonly string[],
+): Promise<Map<string, Set<string>>> {
+  const links = new Map(hostnames.map((hostname) => [hostname, [] as Row[]]))
+  for await (const { hostname, rows } of reader.scan([linkTable.name], hostnames, { ignoresKeys: true }))
+    for (const {
+      row: { interface: name = null, type = null, master = null },
+    } of rows)
+      if (type === 'bridge' || master !== null) links.get(hostname)!.push({ interface: name, type, master })
+  return new Map([...links].map(([hostname, rows]) => [hostname, listHostOnlyBridges(rows)]))
 }
 
 async function readPairStates(reader: LocalStoreReader, host: string): Promise<Map<string, unknown>> {

@@ -1,5 +1,6 @@
 import { type AssignedPair, probePairSchema } from '../../model/protocol/probe-assignment.ts'
 import { isLoopbackOrLinkLocal } from '../../tables/l3/route.ts'
+import { isPhysicalPortName } from '../../tables/link/link.ts'
 import { containsSubnet, formatIp, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { forEachInSlices } from './time-slices.ts'
 
@@ -18,6 +19,10 @@ export interface ProbeNode {
   readonly addresses: readonly NodeAddress[]
   readonly vteps: ReadonlySet<string>
   readonly runsRoutingProtocol: boolean
+  /** VRRP addresses, which may move to another node at any time. */
+  readonly virtualAddresses?: ReadonlySet<string>
+  /** Bridges without an uplink. */
+  readonly hostOnlyBridges?: ReadonlySet<string>
   /** The address from which the agent connects. Undefined for an older agent, which cannot probe. */
   readonly agentAddress: string | undefined
 }
@@ -45,6 +50,15 @@ const MANAGEMENT_VRF = /^(mgmt|management)/i
 const KIND_ORDER: readonly Endpoint['kind'][] = ['vtep', 'loopback', 'host']
 
 export const toBareAddress = ({ address }: NodeAddress): string => address.split('/')[0]!
+
+/** True if a node's bridges can decide what is probed. A router is probed on its loopbacks. */
+export function mayHaveHostOnlyBridge({ addresses, runsRoutingProtocol }: ProbeNode): boolean {
+  const names = addresses.flatMap((one) => (isLoopbackOrLinkLocal(one.address) ? [] : one.interface))
+  if (runsRoutingProtocol && names.some((name) => LOOPBACK_INTERFACE.test(name))) return false
+  return names.some(
+    (name) => !isPhysicalPortName(name) && !LOOPBACK_INTERFACE.test(name) && !HOST_LOCAL_INTERFACE.test(name),
+  )
+}
 
 /**
  * Returns the endpoints of each node, best first.
@@ -78,6 +92,8 @@ export async function selectEndpoints(
         !isLoopbackOrLinkLocal(address.address) &&
         ownerCounts.get(toKey(address)) === 1 &&
         !broadcasts.has(toKey(address)) &&
+        !node.virtualAddresses?.has(toBareAddress(address)) &&
+        !node.hostOnlyBridges?.has(address.interface) &&
         !HOST_LOCAL_INTERFACE.test(address.interface),
     )
     endpoints.set(node.hostname, selectNodeEndpoints(node, usable, serverAddresses))

@@ -138,6 +138,7 @@ export const EVENT_TYPES = [
   'BFD',
   'EVPN',
   'ClagSession',
+  'VRRP',
   'Agent',
   'Cluster',
   'Validation',

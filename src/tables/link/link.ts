@@ -8,6 +8,7 @@ import {
 } from '../core/event-builder.ts'
 import { COMMON_QUERY_USAGE, createNameFilter, getStringArgument, matchesFilter } from '../core/filters.ts'
 import type { Column, EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
+import { isStandbyVrrpLink } from '../routing/vrrp.ts'
 
 const LINK_TYPES = [
   ...['bond', 'bridge', 'dummy', 'eth', 'geneve', 'gre', 'loopback', 'macvlan', 'swp', 'veth', 'vlan'],
@@ -148,6 +149,8 @@ export function toLinkEvent(change: TableChange): EventDraft | undefined {
   const text = `state changed from up to ${state.to}`
   if (formatFieldForEvent(change.after, 'adminState') === 'down')
     return event('INFO', `${text}: administratively down`)
+  // The interface below it and the VRRP router have events of their own.
+  if (isStandbyVrrpLink(change.after)) return event('INFO', `${text}: the virtual router is not active here`)
   // A stopping guest drops the carrier just before its interface is removed.
   const isConfigured =
     CONFIGURED_TYPES.has(formatFieldForEvent(change.after, 'type') ?? '') && !GUEST_INTERFACE_NAME.test(name)

@@ -26,6 +26,7 @@ import { linuxBfdTable } from './routing/bfd.ts'
 import { linuxBgpDetailsTable, linuxBgpPrefixesTable, linuxBgpTable } from './routing/bgp.ts'
 import { linuxEvpnTable } from './routing/evpn.ts'
 import { linuxOspfTable } from './routing/ospf.ts'
+import { createLinuxVrrpTable } from './routing/vrrp.ts'
 
 /** The tables that the agent collects, in the order of `tables`. */
 export const linuxTables: readonly LinuxTableDefinition[] = [
@@ -35,5 +36,6 @@ export const linuxTables: readonly LinuxTableDefinition[] = [
   ...[linuxBfdTable, linuxEvpnTable, linuxServicesTable, linuxSensorsTable, linuxNtpTable],
   ...[...linuxDockerTables, linuxContainerdTable, ...linuxInventoryTables],
   ...[linuxTunnelTable, createLinuxWireguardTable()],
+  createLinuxVrrpTable(),
   ...[linuxForwardingTable, createLinuxPacketFilterTable(), ...createLinuxConfigTables()],
 ]

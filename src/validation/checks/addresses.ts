@@ -7,22 +7,17 @@ import { clagTable } from '../../tables/l2/clag.ts'
 import { addressTable as table } from '../../tables/l3/address.ts'
 import { isBondType, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import { type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { isCabledPort } from '../engine/link-pairs.ts'
 import { evaluateRows } from '../engine/row-tests.ts'
+import {
+  type AddressRole,
+  classifyAddress,
+  listClaimedAddresses,
+  SHARED_ADDRESS_TABLES,
+  toBareAddress,
+} from '../engine/shared-addresses.ts'
 import { type CheckDefinition, type CheckTest, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
-
-/** Strips the prefix length, which may differ between duplicates. */
-function toBareAddress(row: Row): string {
-  const text = String(row.address)
-  const slash = text.indexOf('/')
-  return slash < 0 ? text : text.slice(0, slash)
-}
-
-/** Link-local addresses, those behind Docker or libvirt NAT, and Kubernetes service addresses may repeat. */
-const isLocallyScoped = (row: Row) =>
-  isLinkLocal(String(row.address)) ||
-  /^(docker0|docker_gwbridge|kube-ipvs0|br-[\da-f]{12}|virbr\d+)$/.test(String(row.interface))
 
 const TUNNEL = 'tunnel'
 
@@ -130,12 +125,31 @@ function createDuplicateTest(
       for (const hostname of snapshot.hostnames)
         for (const owner of listOwn(hostname))
           addOwner(owners.get(owner.key) ?? owners.set(owner.key, []).get(owner.key)!, owner)
-      const findProblem = ({ hostname, row, key, anycastKey }: Owner) => {
+      const isUnique = (hostname: string, address: Row) =>
+        owners.get(toKey(address))?.every((owner) => owner.hostname === hostname) === true
+      const roles = new Map<Owner, AddressRole>()
+      const getRole = (owner: Owner) => {
+        if (owner.anycastKey === TUNNEL) return 'own'
+        if (!roles.has(owner))
+          roles.set(
+            owner,
+            classifyAddress(snapshot, owner, (address) => isUnique(owner.hostname, address)),
+          )
+        return roles.get(owner)!
+      }
+      const isByDesign = (a: Owner, b: Owner) =>
+        getRole(a) === 'hidden' ||
+        getRole(b) === 'hidden' ||
+        (getRole(a) === 'service' && getRole(b) === 'service')
+      const findProblem = (self: Owner) => {
+        const { hostname, row, key, anycastKey } = self
         const isAnycast = (owner: Owner) =>
           anycastKey !== undefined &&
           owner.anycastKey === anycastKey &&
           !(anycastKey === TUNNEL && areKnownNonPeers(snapshot, hostname, owner.hostname))
-        const other = owners.get(key)!.find((owner) => owner.hostname !== hostname && !isAnycast(owner))
+        const other = owners
+          .get(key)!
+          .find((owner) => owner.hostname !== hostname && !isAnycast(owner) && !isByDesign(self, owner))
         if (!other || isDeclaredAnycast(row)) return undefined
         return `duplicate address: also on ${other.hostname} ${other.row.interface}`
       }
@@ -145,15 +159,13 @@ function createDuplicateTest(
 }
 
 const trackAddresses = trackByHost((snapshot, hostname) => {
-  const owners = (snapshot.rows(table, hostname) ?? [])
-    .filter(({ row }) => !isLocallyScoped(row))
-    .map(
-      (stored): Owner => ({
-        ...stored,
-        key: toKey(stored.row),
-        anycastKey: findAnycastKey(snapshot, hostname, stored.row),
-      }),
-    )
+  const owners = listClaimedAddresses(snapshot, hostname).map(
+    (stored): Owner => ({
+      ...stored,
+      key: toKey(stored.row),
+      anycastKey: findAnycastKey(snapshot, hostname, stored.row),
+    }),
+  )
   const isIpv6 = ({ row }: Owner) => String(row.address).includes(':')
   return { ipv4: owners.filter((owner) => !isIpv6(owner)), ipv6: owners.filter(isIpv6) }
 })
@@ -168,7 +180,7 @@ function createTests(rules: readonly IntentRule[]): CheckTest[] {
 
 export const addressesCheck: CheckDefinition = {
   line: checkSpecs.addresses,
-  reads: [table, linkTable, clagTable, lldpTable],
+  reads: [table, linkTable, clagTable, lldpTable, ...SHARED_ADDRESS_TABLES],
   columns: { address: 'Address', vrf: 'VRF', interface: 'Interface' },
   summary: [
     ...NODE_SUMMARY_COUNTERS,

@@ -26,7 +26,11 @@ function createMatchTest(name: string, field: string, isExempt?: (local: Row, re
     table,
     spansSegment: () => true,
     matches: ({ daemon }) => !String(daemon).endsWith('ospf6d'),
-    findMismatch: (local, remote) => (isExempt?.(local, remote) ? undefined : compare(local, remote)),
+    // A passive port sends no hello, so nothing has to match it.
+    findMismatch: (local, remote) =>
+      local.passive === true || remote.passive === true || isExempt?.(local, remote)
+        ? undefined
+        : compare(local, remote),
   })
 }
 

@@ -4,7 +4,9 @@ import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
 import { Baseline } from '../../network/reachability/baseline.ts'
 import { bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
+import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
+import { announcedBridgesTest } from '../reachability/announced-bridges-test.ts'
 import { expectedRoutesTest } from '../reachability/expected-routes-test.ts'
 import { forwardingTest } from '../reachability/forwarding-test.ts'
 import { createIntentTest, unreadIntentTest } from '../reachability/intent-test.ts'
@@ -12,15 +14,18 @@ import { PROBE_TEST_TABLES, probeTest } from '../reachability/probe-test.ts'
 
 export const reachabilityCheck: CheckDefinition = {
   line: checkSpecs.reachability,
-  reads: [...PER_NODE_TABLES, ...PROBE_TEST_TABLES, bgpTable, bgpDetailsTable, ospfTable],
+  reads: [...PER_NODE_TABLES, ...PROBE_TEST_TABLES, bgpTable, bgpDetailsTable, ospfTable, vrrpTable],
   columns: { pairs: 'Pairs', example: 'Example', prefix: 'Prefix', lossId: 'Loss ID', rule: 'Rule' },
   detailColumns: ['pairs', 'example', 'lossId'],
   summary: [...NODE_SUMMARY_COUNTERS, ['Checked Pairs', 'checkedPairCount', 'checkedItems']],
   hasDisjointTests: true,
-  tests: [forwardingTest, probeTest, expectedRoutesTest, unreadIntentTest],
+  tests: [forwardingTest, probeTest, expectedRoutesTest, unreadIntentTest, announcedBridgesTest],
   async prepare({ intent }) {
     const intentTest = await intent().then(createIntentTest, () => unreadIntentTest)
-    return { ...reachabilityCheck, tests: reachabilityCheck.tests.with(-1, intentTest) }
+    return {
+      ...reachabilityCheck,
+      tests: reachabilityCheck.tests.map((test) => (test === unreadIntentTest ? intentTest : test)),
+    }
   },
   listWarnings(_, snapshot, failed) {
     const losses = failed.filter(({ about }) => about.lossId !== undefined).length

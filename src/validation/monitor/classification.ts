@@ -26,6 +26,7 @@ const CLASS_BY_CHECK: Readonly<Record<string, ConditionClass>> = {
   bfd: SESSION_ERROR,
   evpn: SESSION_ERROR,
   clag: SESSION_ERROR,
+  vrrp: SESSION_ERROR,
   vlan: SESSION_ERROR,
   vxlan: SESSION_ERROR,
   tunnels: SESSION_ERROR,

@@ -91,7 +91,11 @@ function formatMessage(check: string, { hostname, test, about, reason }: CheckFi
   if (peerInterface !== undefined)
     return `${hostname} ${port} to ${peerHostname} ${peerInterface}: ${problem}`
   const subject = Object.entries(about).flatMap(([column, value]) =>
-    value === '-' || column === 'vrf' ? [] : column === 'vni' ? `VNI ${value}` : value,
+    value === '-' || column === 'vrf'
+      ? []
+      : column === 'vni' || column === 'vrid'
+        ? `${column.toUpperCase()} ${value}`
+        : value,
   )
   return `${[hostname, ...subject].join(' ')}${inVrf}: ${problem}`
 }
@@ -101,6 +105,7 @@ const LABEL_BY_CHECK: Readonly<Record<string, string>> = {
   ospf: 'OSPF',
   bfd: 'BFD',
   clag: 'MLAG',
+  vrrp: 'VRRP',
   evpn: 'EVPN',
   vxlan: 'VXLAN',
   topology: 'blueprint',

@@ -55,6 +55,14 @@ function createNetwork(isOverlay: boolean): FakeNetwork {
       network
         .put('bgp', `${role}0${n}`, { vrf: 'default', peerName: 'swp51', state: 'established' })
         .rules(`${role}0${n}`)
+    const router = {
+      interface: 'swp1',
+      vrid: 1,
+      family: 'ipv4',
+      daemon: 'keepalived',
+      addresses: ['10.9.9.1'],
+    }
+    network.put('vrrp', `leaf0${n}`, { ...router, state: n === 1 ? 'master' : 'backup' })
     network.route(`leaf0${n}`, '0.0.0.0/0', [`${linkLocal('spine01', `swp${n}`)}: swp51`])
   }
   return network
@@ -75,7 +83,7 @@ export async function compareAfterRandomChanges(
     ? twoSites(seed % 2 === 0 ? 'wireguard' : 'gre', seed % 3 > 0)
     : createNetwork(seed % 2 === 0)
   ).learn()
-  const tables = hasTunnels ? TUNNEL_TABLES : TABLES
+  const tables = hasTunnels ? TUNNEL_TABLES : [...TABLES, 'vrrp']
   const toKey = (table: string, hostname: string, row: Row) =>
     `${hostname}\t${formatRowKey(findTable(table)!, row)}`
   const state = new Map(

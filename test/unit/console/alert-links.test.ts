@@ -42,6 +42,6 @@ test('events lead only to checks that exist, and thresholds to none', () => {
     (name) => findConditionCheck(createCondition({ source: 'event', name })) ?? [],
   )
   expect(checkNames).toEqual(expect.arrayContaining(checks))
-  expect(checks).toHaveLength(13)
+  expect(checks).toHaveLength(14)
   expect(findConditionCheck(createCondition({ source: 'threshold', name: 'BFD' }))).toBeUndefined()
 })

@@ -21,7 +21,7 @@ const STATE_LEVELS = toLevels({
   ],
   bad: [
     ...['rotten', 'failed', 'down', 'error', 'fail', 'crit', 'bad', 'missing', 'invalid', 'dead', 'dropped'],
-    ...['failing', 'firing', 'refused', 'denied', 'high alarm', 'low alarm'],
+    ...['failing', 'fault', 'firing', 'refused', 'denied', 'high alarm', 'low alarm'],
   ],
   unknown: ['unknown'],
   unused: ['shut down', 'shutdown', 'skipped', 'silenced', 'stopped', 'exited'],

@@ -25,7 +25,7 @@ const QUERIES_BY_SUBJECT: Readonly<Record<string, readonly string[]>> = {
     'address-history',
     'resolve',
   ],
-  Routing: ['bgp', 'ospf', 'bfd', 'ip-routes', 'ipv6-routes', 'ip-rules', 'ipv6-rules'],
+  Routing: ['bgp', 'ospf', 'bfd', 'vrrp', 'ip-routes', 'ipv6-routes', 'ip-rules', 'ipv6-rules'],
   Overlay: ['evpn', 'evpn-duplicates', 'vxlan', 'tunnels', 'wireguard'],
   Forwarding: ['probes', 'trace', 'baseline', 'learned-intent', 'forwarding', 'filters'],
   'Alerts and changes': [

@@ -15,6 +15,7 @@ const CHECK_BY_EVENT_TYPE: Readonly<Record<string, string>> = {
   EVPN: 'evpn',
   ClagSession: 'clag',
   Tunnel: 'tunnels',
+  VRRP: 'vrrp',
   NTP: 'ntp',
   Temp: 'sensors',
   Fan: 'sensors',

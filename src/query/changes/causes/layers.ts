@@ -63,6 +63,7 @@ const CLASSIFIERS: Readonly<Record<string, LayerClassifier>> = {
   clag: byField('session'),
   tunnel: byField('configuration', { link: ['state'] }),
   wireguard: byField('configuration', { session: ['state', 'lastHandshake', 'endpoint', 'endpointPort'] }),
+  vrrp: byField('session', { configuration: ['priority', 'addresses', 'interval'] }),
   evpn: byField('session', {
     configuration: ['rd', 'exportRt', 'importRt', 'advertiseAll', 'advertiseGateway'],
     route: ['remoteVteps'],

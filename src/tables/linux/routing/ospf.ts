@@ -29,6 +29,7 @@ const ospfSources = {
   neighbors: defineVtySource('ospfd', 'show ip ospf vrf all neighbor detail json', schedule),
   interfaces6: defineVtySource('ospf6d', 'show ipv6 ospf6 vrf all interface json', schedule),
   neighbors6: defineVtySource('ospf6d', 'show ipv6 ospf6 vrf all neighbor detail json', schedule),
+  config6: defineVtySource('ospf6d', 'write terminal', POLL_AFTER_CONFIG_CHANGE),
 }
 
 interface OspfNeighbor {
@@ -103,7 +104,12 @@ function correctOtherSubnet(item: JsonObject, neighbors: readonly OspfNeighbor[]
 }
 
 /** Returns one row per OSPFv3 interface. ospf6d reports neither VRF names nor a per-interface router ID. */
-function parseOspfv3Interfaces(interfaces: string | undefined, neighbors: string | undefined): Row[] {
+function parseOspfv3Interfaces(
+  interfaces: string | undefined,
+  neighbors: string | undefined,
+  config = '',
+): Row[] {
+  const passivePorts = parsePassiveOspfv3Ports(config)
   const parsedNeighbors = parseOspfv3Neighbors(neighbors)
   return parseOptionalFrrResponses(interfaces, ospfSources.interfaces6).flatMap((response) => {
     return getObjectValuedEntries(requireObject(response, ospfSources.interfaces6))
@@ -114,7 +120,9 @@ function parseOspfv3Interfaces(interfaces: string | undefined, neighbors: string
           area: parseAreaId(getString(item, 'areaId')),
           type: normalizeNetworkType(getString(item, 'operatingAsType') ?? getString(item, 'type')),
           up: getString(item, 'status') !== 'down',
-          passive: item.timerPassiveIface === true,
+          passive:
+            item.timerPassiveIface === true ||
+            passivePorts.has(`${response.qualifyDaemon('ospf6d')} ${name}`),
           routerId: null,
           address: getLinkLocalAddress(item),
           cost: getNumber(item, 'cost') ?? null,
@@ -124,6 +132,19 @@ function parseOspfv3Interfaces(interfaces: string | undefined, neighbors: string
         }),
       )
   })
+}
+
+/** Lists the passive interfaces as `daemon interface`. The JSON of FRR 8.4 does not mark them. */
+function parsePassiveOspfv3Ports(config: string): Set<string> {
+  const ports = new Set<string>()
+  let [daemon, port] = ['ospf6d', '']
+  for (const line of config.split('\n')) {
+    const [keyword, name = ''] = line.split(' ')
+    if (keyword === 'pathspace') daemon = `${name}/ospf6d`
+    else if (keyword === 'interface') port = name
+    else if (line.trim() === 'ipv6 ospf6 passive') ports.add(`${daemon} ${port}`)
+  }
+  return ports
 }
 
 interface OspfInterface {
@@ -251,8 +272,8 @@ function getLinkLocalAddress(item: JsonObject): string | null {
 
 export const linuxOspfTable = defineLinuxTable(ospfTable, {
   sources: Object.values(ospfSources),
-  parse: ([interfaceOutput, neighborOutput, interfaceOutput6, neighborOutput6]) => [
+  parse: ([interfaceOutput, neighborOutput, interfaceOutput6, neighborOutput6, configOutput6]) => [
     ...parseOspfv2Interfaces(interfaceOutput, neighborOutput),
-    ...parseOspfv3Interfaces(interfaceOutput6, neighborOutput6),
+    ...parseOspfv3Interfaces(interfaceOutput6, neighborOutput6, configOutput6),
   ],
 })

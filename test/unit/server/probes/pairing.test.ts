@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest'
 import { assignedPairsSchema, toPairKey } from '../../../../src/model/protocol/probe-assignment.ts'
-import { type ProbeNode, selectEndpoints } from '../../../../src/server/probes/endpoints.ts'
+import {
+  mayHaveHostOnlyBridge,
+  type ProbeNode,
+  selectEndpoints,
+} from '../../../../src/server/probes/endpoints.ts'
 import { pairEndpoints } from '../../../../src/server/probes/pairing.ts'
 
 const NOW = 1_000_000
@@ -44,6 +48,18 @@ it('skips management, shared, host-local, link-local, secondary and new addresse
     ...['docker0 172.17.0.1/16', 'lo 10.53.0.1/32', `lo 10.7.0.1/32 default ${NOW - 2000}`],
   ])
   expect(await listAddresses(node, toNode('h2', ['lo 10.53.0.1/32']))).toEqual(['10.1.0.5'])
+})
+
+it('skips VRRP addresses, and bridges without an uplink whatever their name', async () => {
+  const lines = ['eth0 10.99.0.1/24', 'eth1 10.1.0.1/32', 'guests 10.2.0.1/24', 'br0 10.3.0.1/24']
+  const node = {
+    ...toNode('h1', lines),
+    virtualAddresses: new Set(['10.1.0.1']),
+    hostOnlyBridges: new Set(['guests']),
+  }
+  expect(mayHaveHostOnlyBridge(node)).toBe(true)
+  expect(mayHaveHostOnlyBridge(toServer(1))).toBe(false)
+  expect(await listAddresses(node)).toEqual(['10.3.0.1'])
 })
 
 it('skips IPv4 link-local addresses, and the broadcast address of any subnet in the VRF', async () => {

@@ -1,0 +1,91 @@
+import { checkSpecs } from '../../model/queries/check-specs.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { vrrpTable as table, VRRP_FAULTS } from '../../tables/routing/vrrp.ts'
+import { formatShortList } from '../../text/format/short-list.ts'
+import { isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { createIndexedRowTest, createRowTest, type RowProblem } from '../engine/row-tests.ts'
+import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
+
+/** A backup takes over within 4 s at the default interval, and the agents report it one after the other. */
+const ELECTION_MS = 6000
+
+const toSubject = (row: Row) => ({
+  interface: `${row.interface}`,
+  vrid: `${row.vrid}`,
+  address: toListItems(row.addresses).find((ip) => !isLinkLocal(ip)) ?? toListItems(row.addresses)[0] ?? '-',
+})
+const ROUTERS = { table, toSubject, where: ({ state }: Row) => state !== 'shutdown' }
+
+/**
+ * Identifies the virtual addresses of a router across nodes. The VRID is left out, because routers that
+ * disagree on it are both master. A link-local address counts only without others, and only in its subnet.
+ */
+function listAddressKeys(snapshot: CheckSnapshot, { hostname, row }: StoredRow): string[] {
+  const addresses = toListItems(row.addresses)
+  const vrf = row.vrf ?? snapshot.findLink(hostname, row.interface)?.vrf ?? 'default'
+  const global = addresses.filter((ip) => !isLinkLocal(ip))
+  if (global.length > 0) return global.map((ip) => `${vrf} ${ip}`)
+  return snapshot.findRows(addressTable, hostname, 'interface', row.interface).flatMap(({ row: own }) => {
+    const subnet = isLinkLocal(`${own.address}`) ? undefined : parsePrefix(`${own.address}`)
+    return subnet ? addresses.map((ip) => `${vrf} ${ip} ${toNetworkAddress(subnet)}`) : []
+  })
+}
+
+const listHosts = (routers: readonly StoredRow[]) => [...new Set(routers.map(({ hostname }) => hostname))]
+
+/** Judges one virtual address by all its routers, including the last known ones of silent nodes. */
+function judgeElection(snapshot: CheckSnapshot, routers: readonly StoredRow[]): RowProblem {
+  const current = routers.filter(({ hostname }) => snapshot.rows(table, hostname))
+  const masters = listHosts(current.filter(({ row }) => row.state === 'master')).sort()
+  if (masters.length === 1) return undefined
+  if (masters.length === 0) {
+    const silent = routers.find((router) => !current.includes(router))
+    if (silent)
+      return { unknown: `no master is known; ${snapshot.explainUnknownPeer([table], silent.hostname)}` }
+    // vrrpd is a backup only while it hears a master. A keepalived may instead have failed a tracked script.
+    const backups = current.filter(({ row }) => row.state === 'backup')
+    if (
+      backups.some(({ row }) => row.daemon !== 'keepalived') ||
+      (backups.length > 0 && current.length === 1)
+    )
+      return { unknown: 'the master is not a monitored node', isAdvisory: true }
+  }
+  const isRecent = ({ agentTime }: StoredRow) => snapshot.at - agentTime < ELECTION_MS
+  if (current.some(isRecent)) return { unknown: 'an election is in progress' }
+  return masters.length === 0 ? 'no master' : `more than one master: ${formatShortList(masters)}`
+}
+
+const masterTest = createIndexedRowTest('Master', ROUTERS, (snapshot) => {
+  const routersByAddress = new Map<string, StoredRow[]>()
+  for (const hostname of snapshot.hostnames)
+    for (const router of snapshot.rows(table, hostname) ?? snapshot.getLastKnownRows(table, hostname))
+      for (const key of listAddressKeys(snapshot, router))
+        (routersByAddress.get(key) ?? routersByAddress.set(key, []).get(key)!).push(router)
+  const problems = new Map<Row, RowProblem>()
+  for (const routers of routersByAddress.values()) {
+    const problem = judgeElection(snapshot, routers)
+    for (const { row } of routers)
+      if (typeof problems.get(row) !== 'string') problems.set(row, problem ?? problems.get(row))
+  }
+  return (row) =>
+    problems.has(row) ? problems.get(row) : { unknown: 'no subnet identifies its peers', isAdvisory: true }
+})
+
+export const vrrpCheck: CheckDefinition = {
+  line: checkSpecs.vrrp,
+  reads: [table, linkTable, addressTable],
+  columns: { interface: 'Interface', vrid: 'VRID', address: 'Address' },
+  inventory: { table, toSubject, noun: 'VRRP router' },
+  summary: [
+    ...NODE_SUMMARY_COUNTERS,
+    ['Total Routers', 'totalRouterCount', 'checkedItems'],
+    ['Failed Routers', 'failedRouterCount', 'failedItems'],
+  ],
+  tests: [
+    createRowTest('Router State', ROUTERS, ({ state }) => VRRP_FAULTS.get(state)),
+    { ...masterTest, settleMs: ELECTION_MS },
+  ],
+}
