@@ -72,10 +72,12 @@ export const alertsHandler = defineQuery(
     if (live && !live.areNotificationsOn && alerts.some(({ state }) => state !== 'resolved'))
       warnings.push(queryWarnings.create('alerts-not-sent'))
     if (args.json === true) {
+      const areProbesOff = loaded.freshness?.health.areProbesOff
       const content = {
         ...(args.count === true ? { count: alerts.length } : { alerts: alerts.map(toAlertJson) }),
         evaluation: live?.status ? toEvaluationJson(live.status, at) : null,
         alertNotifications: live?.areNotificationsOn ?? null,
+        probesOn: areProbesOff === undefined || !live ? null : !areProbesOff,
       }
       return { json: buildResultJson(content, loaded, warnings, loaded.freshness), warnings }
     }

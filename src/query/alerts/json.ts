@@ -104,6 +104,10 @@ export const ALERTS_SCHEMA: ResultSchema = {
       ...orNull(booleanSchema),
       description: 'true if alerts are sent to the integrations; null for an earlier time',
     },
+    probesOn: {
+      ...orNull(booleanSchema),
+      description: 'false if no probes verify the checks of reachability; null for an earlier time',
+    },
   },
 }
 

@@ -154,3 +154,15 @@ test('a healthy network names the checks with unverified ports, now and at an ea
       findings: expect.arrayContaining(['1 check with unverified ports: mtu']),
     })
 })
+
+test('a verdict without probes says that it rests on the model alone', () => {
+  expect(evaluate({ alerts: pollAlerts({ probesOn: false }) })).toMatchObject({
+    level: 'good',
+    headline: 'The network is healthy, by the model alone',
+    doubts: [expect.stringContaining('Probes are off')],
+  })
+  expect(evaluate({ alerts: pollAlerts({ probesOn: true }) })).toMatchObject({
+    headline: 'The network is healthy',
+    doubts: [],
+  })
+})

@@ -52,6 +52,8 @@ export interface AlertsResponse extends ApiResponse {
     readonly checks: readonly ApiCheckResult[]
     readonly pendingChecks?: readonly string[]
   } | null
+  /** Null for an earlier time, and missing in the response of an earlier release. */
+  readonly probesOn?: boolean | null
 }
 
 /** The latest outcome of a poll. */

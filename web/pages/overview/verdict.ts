@@ -48,6 +48,8 @@ export interface NetworkVerdict {
 }
 
 const MAX_NAMES = 4
+const PROBES_OFF_DOUBT =
+  'Probes are off, so this verdict rests on the model alone: no packets verify it. To turn them on, run: netq config ts set probes on'
 
 /** Returns the results of the checks that apply to the network, or undefined if there are none to be had. */
 export function selectCheckResults({
@@ -93,7 +95,12 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
     inputs,
     warnings.filter((warning) => !gaps.includes(warning)),
   )
-  const doubts = [...blockers, ...gaps.map(({ sentence }) => sentence)]
+  const isModelOnly = alerts.data.probesOn === false
+  const doubts = [
+    ...blockers,
+    ...gaps.map(({ sentence }) => sentence),
+    ...(isModelOnly ? [PROBES_OFF_DOUBT] : []),
+  ]
   const [has, is, need] = pastChecks ? ['had', 'was', 'needed'] : ['has', 'is', 'need']
   const toVerdict = (level: NetworkVerdict['level'], headline: string) => ({
     level,
@@ -113,7 +120,7 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
   // A check passes beside ports that a healthy network can leave unverified.
   const unverified = checks.flatMap((one) => (one.unknown > 0 ? one.check : []))
   return {
-    ...toVerdict('good', `The network ${is} healthy`),
+    ...toVerdict('good', `The network ${is} healthy${isModelOnly ? ', by the model alone' : ''}`),
     findings: [
       'No alerts',
       `${pluralize(checks.length, 'check')} passed`,

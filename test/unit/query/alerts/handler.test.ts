@@ -189,6 +189,13 @@ it('has the evaluation and its check results in JSON', async () => {
   })
 })
 
+it('says in JSON whether probes are on', async () => {
+  const store = createStore(ALERTS, createAlertingStatus(NOW))
+  const health = await store.health()
+  store.health = async () => ({ ...health, areProbesOff: true })
+  expect(JSON.parse((await run('show alerts json', store)).body)).toMatchObject({ probesOn: false })
+})
+
 it('is a table in SQL', async () => {
   const sql = 'select id, conditions, acknowledgedBy from alerts where resolvedAt is null and id < 5'
   const { body } = await show({ question: 'query', args: { sql, csv: true } }, createStore(), NOW)
