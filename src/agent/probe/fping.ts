@@ -3,6 +3,7 @@ import { errorMessage } from '../../platform/log.ts'
 import { type SpawnedProcess, spawnProcess } from '../../platform/native/spawn.ts'
 import { toVrfDevice } from '../../platform/native/vrf.ts'
 import { commandEnvironment, execCommand } from '../sources/exec.ts'
+import type { SizeRequest } from './size-verifier.ts'
 
 /** Each target gets one echo request per period. */
 export const PROBE_PERIOD_MS = 2500
@@ -19,11 +20,26 @@ const NOT_INSTALLED = 'fping is not installed (apt-get install fping)'
 /** A line of the summary of `-Q`: the target, requests sent and answered, and the minimum RTT. */
 const SUMMARY_LINE = /^(\S+) +: xmt\/rcv\/%loss = (\d+)\/(\d+)\/\d+%(?:, min\/avg\/max = ([\d.]+))?/
 
+/** A reply in count mode: the target and the number of the request. */
+const REPLY_LINE = /^(\S+) +: \[(\d+)\], \d+ bytes/gm
+/** A round that takes this much longer than planned was paused, and its timeouts prove nothing. */
+const MAX_ROUND_DELAY_MS = 1500
+/** The IP and ICMP headers. */
+const HEADER_BYTES = { ipv4: 28, ipv6: 48 }
+
 /** The targets that are probed from one address. */
 export interface FpingJob {
   readonly vrf: string
   readonly source: string
   readonly targets: readonly string[]
+}
+
+/** A fixed number of requests to each target, `intervalMs` apart. */
+export interface FpingRound extends FpingJob {
+  readonly count: number
+  readonly intervalMs: number
+  /** By default, the requests are small. */
+  readonly size?: SizeRequest
 }
 
 /** `rttMs` is undefined for a request that timed out or could not be sent. */
@@ -37,17 +53,39 @@ export async function findFpingProblem(signal: AbortSignal): Promise<string | un
   return major >= MIN_MAJOR_VERSION ? undefined : `fping ${MIN_MAJOR_VERSION}.0 or later is required`
 }
 
-export function buildFpingCommand({ vrf, source, targets }: FpingJob): string[] {
+export function buildFpingCommand(job: FpingJob): string[] {
+  const intervalMs = Math.floor((SENDING_FRACTION * PROBE_PERIOD_MS) / job.targets.length)
+  return toCommand(job, ['-l', '-Q', 1, '-p', PROBE_PERIOD_MS, '-t', REPLY_TIMEOUT_MS, '-i', intervalMs])
+}
+
+function toCommand({ vrf, source, targets }: FpingJob, options: readonly (string | number)[]): string[] {
   const device = toVrfDevice(vrf)
-  const intervalMs = Math.floor((SENDING_FRACTION * PROBE_PERIOD_MS) / targets.length)
   return [
-    ...['fping', '-l', '-Q', '1', '-p', PROBE_PERIOD_MS, '-t', REPLY_TIMEOUT_MS, '-i', intervalMs].map(
-      String,
-    ),
+    ...['fping', ...options.map(String)],
     // The zone of a link-local target selects both the interface and the source address.
     ...(targets[0]!.includes('%') ? [] : ['-S', source, ...(device === undefined ? [] : ['-I', device])]),
     ...['--', ...targets],
   ]
+}
+
+/** Returns, for each target, whether each request was answered; undefined if the round did not run as planned. */
+export async function runFpingRound(
+  round: FpingRound,
+  signal: AbortSignal,
+): Promise<boolean[][] | undefined> {
+  const { source, targets, count, intervalMs, size } = round
+  const headerBytes = HEADER_BYTES[source.includes(':') ? 'ipv6' : 'ipv4']
+  const argv = toCommand(round, [
+    ...['-c', count, '-p', intervalMs, '-t', REPLY_TIMEOUT_MS, '-i', targets.length > 1 ? intervalMs : 10],
+    ...(size ? ['-b', size.bytes - headerBytes, ...(size.mayFragment ? [] : ['-M'])] : []),
+  ])
+  // fping exits with 1 if a request is lost.
+  const toEmptyOutput = (stdout: string, stderr: string) => (stderr.includes('xmt/rcv') ? stdout : undefined)
+  const timeoutMs = count * targets.length * intervalMs + REPLY_TIMEOUT_MS + MAX_ROUND_DELAY_MS
+  const result = await execCommand({ argv, toEmptyOutput }, timeoutMs, signal)
+  if (result.kind !== 'output') return undefined
+  const answered = new Set([...result.text.matchAll(REPLY_LINE)].map(([, target, i]) => `${target} ${i}`))
+  return targets.map((target) => Array.from({ length: count }, (_, i) => answered.has(`${target} ${i}`)))
 }
 
 /**

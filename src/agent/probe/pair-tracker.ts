@@ -1,6 +1,6 @@
 import type { PROBE_STATES } from '../../tables/l3/probe.ts'
 
-/** The fields of a `probe` row that describe its result. */
+/** What the regular requests of a pair show. */
 export interface PairResult {
   readonly state: (typeof PROBE_STATES)[number]
   readonly lossPercent: number | null
@@ -12,6 +12,7 @@ const MISSES_UNTIL_DOWN = 4
 /** One minute of probes. */
 const LOSS_WINDOW = 24
 const LOSS_STEPS_PERCENT = [0, 10, 25, 50, 75]
+const STEADY_REPLIES = 2
 /** The RTT is the minimum of this many replies, which removes scheduling and ARP delays. */
 const RTT_WINDOW = 12
 const RTT_STEPS_MS = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000]
@@ -40,6 +41,11 @@ export class PairTracker {
   /** True if the latest probe was answered. */
   get isAnswering(): boolean {
     return this.misses === 0 && this.rtts.length > 0
+  }
+
+  /** True if the latest probes were all answered. */
+  get isSteady(): boolean {
+    return this.isAnswering && !this.losses.slice(-STEADY_REPLIES).includes(true)
   }
 
   recordMiss(): void {

@@ -14,7 +14,9 @@ import type { ProbeAssignmentListener, RowSink, RowSource } from '../pipeline-in
 import { ThrottledLog } from '../throttled-log.ts'
 import { describeJob, type FpingJob, FpingProcess, findFpingProblem, PROBE_PERIOD_MS } from './fping.ts'
 import { type Gateway, LocalNetwork, MAX_GATEWAYS } from './local-network.ts'
-import { PairTracker } from './pair-tracker.ts'
+import { PairMonitor } from './pair-monitor.ts'
+import { type MonitoredPair, planLossRound, planSizeRound } from './round-planner.ts'
+import { RoundRunner } from './round-runner.ts'
 import { readProberState, writeProberState } from './state-file.ts'
 
 /** Times are counted in ticks of one probe period, which do not pass while the agent is paused. */
@@ -54,7 +56,9 @@ export class Prober implements RowSource, ProbeAssignmentListener {
   private gateways: readonly { readonly gateway: Gateway; readonly tick: number }[] = []
   /** The pairs whose source address the node has now. */
   private active: readonly Pair[] = []
-  private trackers = new Map<string, PairTracker>()
+  private monitors = new Map<string, PairMonitor>()
+  /** They send the extra and the large requests. */
+  private readonly runners: readonly RoundRunner[]
   /** By VRF and source address. */
   private readonly jobs = new Map<string, RunningJob>()
   private isFpingUsable = false
@@ -69,6 +73,12 @@ export class Prober implements RowSource, ProbeAssignmentListener {
     this.options = options
     this.log = new ThrottledLog(options.log)
     this.collector = options.createCollector(this.network.tap(options.sink))
+    const findLocalMtu = ({ vrf, source }: MonitoredPair) => this.network.findMtu(vrf, source)
+    const onError = (error: unknown) => this.log.warn(`cannot send extra probes: ${describeError(error)}`)
+    this.runners = [
+      (now: number) => planLossRound(this.listMonitoredPairs(), now),
+      (now: number) => planSizeRound(this.listMonitoredPairs(), findLocalMtu, now),
+    ].map((plan) => new RoundRunner(plan, this.abortController.signal, onError))
   }
 
   get probes(): ProbeAssignmentListener {
@@ -102,7 +112,7 @@ export class Prober implements RowSource, ProbeAssignmentListener {
   async stop(): Promise<void> {
     this.abortController.abort()
     clearTimeout(this.timer)
-    await Promise.all([this.collector.stop(), this.running])
+    await Promise.all([this.collector.stop(), this.running, ...this.runners.map(({ finished }) => finished)])
     await Promise.all([...this.jobs.values()].map(({ process }) => process.stop()))
   }
 
@@ -130,7 +140,7 @@ export class Prober implements RowSource, ProbeAssignmentListener {
       this.assignmentVersion = state.version
       this.assigned = state.assigned
       this.gateways = state.gateways.map((gateway) => ({ gateway, tick: 0 }))
-      this.trackers = new Map(Object.entries(state.results).map(([key, one]) => [key, new PairTracker(one)]))
+      this.monitors = new Map(Object.entries(state.results).map(([key, one]) => [key, new PairMonitor(one)]))
       this.saved = JSON.stringify(state)
     } catch (error) {
       this.log.warn(`starting without the previous probe results: ${errorMessage(error)}`)
@@ -163,14 +173,19 @@ export class Prober implements RowSource, ProbeAssignmentListener {
     const problem = this.updateJobs()
     this.publish()
     this.setProblem(problem)
+    for (const runner of this.runners) runner.wake()
+  }
+
+  private listMonitoredPairs(): MonitoredPair[] {
+    return this.active.map((pair) => ({ ...pair, monitor: this.monitors.get(toPairKey(pair))! }))
   }
 
   private updatePairs(): void {
     this.gateways = this.isOn ? this.selectGateways() : []
     const all = [...this.gateways.map(({ gateway }) => gateway), ...this.assigned]
     const pairs = new Map<string, Pair>(all.map((pair) => [toPairKey(pair), pair]))
-    this.trackers = new Map(
-      [...pairs.keys()].map((key) => [key, this.trackers.get(key) ?? new PairTracker()]),
+    this.monitors = new Map(
+      [...pairs.keys()].map((key) => [key, this.monitors.get(key) ?? new PairMonitor()]),
     )
     this.active = [...pairs.values()].filter(({ vrf, source }) => this.network.hasAddress(vrf, source))
   }
@@ -183,7 +198,7 @@ export class Prober implements RowSource, ProbeAssignmentListener {
       const isReplaced = current.some(
         (one) => one.vrf === vrf && (one.prefix === prefix || one.target === target),
       )
-      const tracker = this.trackers.get(toPairKey(gateway))
+      const tracker = this.monitors.get(toPairKey(gateway))?.tracker
       if (isReplaced || !tracker || tracker.result.state === 'unknown') return false
       if (this.tick - tick < FORMER_GATEWAY_TICKS) return true
       return !tracker.isAnswering && this.network.hasAddress(vrf, source)
@@ -225,11 +240,11 @@ export class Prober implements RowSource, ProbeAssignmentListener {
   }
 
   private recordResult({ vrf, source }: FpingJob, target: string, rttMs: number | undefined): void {
-    const tracker = this.trackers.get(toPairKey({ vrf, source, target }))
-    if (!tracker) return
+    const monitor = this.monitors.get(toPairKey({ vrf, source, target }))
+    if (!monitor) return
+    const { tracker } = monitor
     const wasDown = tracker.result.state === 'down'
-    if (rttMs === undefined) tracker.recordMiss()
-    else tracker.recordReply(rttMs)
+    monitor.record(rttMs, performance.now())
     // Other changes can wait for the next tick.
     if (wasDown !== (tracker.result.state === 'down')) this.publish()
   }
@@ -238,7 +253,7 @@ export class Prober implements RowSource, ProbeAssignmentListener {
     if (this.abortController.signal.aborted) return
     const rows = this.active.map((pair): Row => {
       const { vrf, source, target, targetHostname = null, kind = 'gateway' } = pair
-      return { vrf, source, target, targetHostname, kind, ...this.trackers.get(toPairKey(pair))!.result }
+      return { vrf, source, target, targetHostname, kind, ...this.monitors.get(toPairKey(pair))!.fields }
     })
     const text = JSON.stringify(rows)
     if (text !== this.published) this.options.sink.onRows(probeTable, rows)
@@ -251,7 +266,7 @@ export class Prober implements RowSource, ProbeAssignmentListener {
       version: this.assignmentVersion,
       assigned: this.assigned,
       gateways: this.gateways.map(({ gateway }) => gateway),
-      results: Object.fromEntries([...this.trackers].map(([key, { result }]) => [key, result])),
+      results: Object.fromEntries([...this.monitors].map(([key, { saved }]) => [key, saved])),
     }
     const text = JSON.stringify(state)
     if (text === this.saved) return

@@ -20,6 +20,9 @@ const stateSchema = z.object({
       state: z.enum(PROBE_STATES),
       lossPercent: z.int().min(0).max(100).nullable(),
       rttMs: z.int().nullable(),
+      sustainedLossPercent: z.int().min(0).max(100).optional(),
+      mtu: z.int().min(68).max(65_535).optional(),
+      losesLargePackets: z.boolean().optional(),
     }),
   ),
 })

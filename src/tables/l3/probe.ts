@@ -6,10 +6,22 @@ import type { Column, QueryArguments, StoredRow, Table } from '../core/table.ts'
 /** `unknown` is a pair that has never answered, which a firewall may be meant to block. */
 export const PROBE_STATES = ['ok', 'lossy', 'down', 'unknown'] as const
 
+/** What extra requests have confirmed: lasting `loss`, or that only `large-packets` are lost. */
+export type ProbeImpairment = 'loss' | 'large-packets'
+
+const LOSS_STEPS_PERCENT = [5, 10, 25, 50, 75]
+
+/** Rounds a confirmed loss down to a step, but not below the first. */
+export const toLossStep = (percent: number): number =>
+  LOSS_STEPS_PERCENT.findLast((step) => step <= percent) ?? LOSS_STEPS_PERCENT[0]!
+
 const lossColumn: Column = {
   header: 'Loss',
   field: 'lossPercent',
-  cell: ({ row }) => (typeof row.lossPercent === 'number' ? `${row.lossPercent}%` : '-'),
+  cell: ({ row: { lossPercent, impairment, mtu } }) =>
+    typeof lossPercent === 'number'
+      ? `${lossPercent}%${impairment === 'large-packets' ? ` at ${mtu} bytes` : ''}`
+      : '-',
 }
 const rttColumn: Column = {
   header: 'RTT',
@@ -20,12 +32,25 @@ const rttColumn: Column = {
 /**
  * The results of an agent's ICMP echo probes, one row per pair of addresses. `kind` is the role of the
  * target: `gateway`, `host`, `loopback` or `vtep`. A gateway has no `targetHostname`, and a link-local one
- * has a zone (`fe80::1%eth0`). `lossPercent` and `rttMs`, an upper bound, move in coarse steps.
+ * has a zone (`fe80::1%eth0`). `lossPercent` and `rttMs`, an upper bound, move in coarse steps. `mtu` is the
+ * largest packet that has been answered. With the `impairment` `large-packets`, the loss is that of this size.
  */
 export const probeTable: Table = {
   name: 'probe',
-  fields: ['vrf', 'source', 'target', 'targetHostname', 'kind', 'state', 'lossPercent', 'rttMs'],
-  types: { integer: ['lossPercent', 'rttMs'] },
+  fields: [
+    'vrf',
+    'source',
+    'target',
+    'targetHostname',
+    'kind',
+    'state',
+    'lossPercent',
+    'rttMs',
+    'impairment',
+    'mtu',
+  ],
+  types: { integer: ['lossPercent', 'rttMs', 'mtu'] },
+  omittedFromSql: ['impairment', 'mtu'],
   formats: { lossPercent: 'percent', rttMs: 'milliseconds-at-most' },
   keys: ['vrf', 'source', 'target'],
   shows: [

@@ -11,7 +11,7 @@ import type { CheckTest, TestFinding } from '../engine/types.ts'
 /** A check that includes `probeTest` must list these tables in its `reads`. */
 export const PROBE_TEST_TABLES: readonly Table[] = [probeTable, addressTable, lldpTable]
 
-/** One interruption that is too short for `down` stays below this loss. */
+/** One interruption that is too short for `down` stays below this loss. Less needs an `impairment`. */
 const FAILING_LOSS_PERCENT = 25
 /** An address that was removed and added again needs this long for its pairs to recover. */
 const NEW_ADDRESS_GRACE_MS = 10_000
@@ -49,7 +49,8 @@ const isDown = (row: Row): boolean => row.state === 'down'
 export const isAnsweredProbe = (row: Row): boolean =>
   row.state === 'ok' || row.state === 'lossy' || isDown(row)
 export const isFailingProbe = (row: Row): boolean =>
-  isDown(row) || (row.state === 'lossy' && Number(row.lossPercent) >= FAILING_LOSS_PERCENT)
+  isDown(row) ||
+  (row.state === 'lossy' && (Boolean(row.impairment) || Number(row.lossPercent) >= FAILING_LOSS_PERCENT))
 
 /** An agent learns that an address or a host was removed some seconds after the store does. */
 function hasBothAddresses({ hostname, row }: StoredRow, snapshot: CheckSnapshot): boolean {
@@ -134,6 +135,13 @@ function moveBlameToSwitches(
   return moved
 }
 
+function describeProblem(rows: readonly Row[]): string {
+  if (rows.some(isDown)) return 'get no reply'
+  return rows.every(({ impairment }) => impairment === 'large-packets')
+    ? 'lose only large packets'
+    : 'lose packets'
+}
+
 /** @param attached the failing hosts behind the culprit, if it is their switch */
 function toFailure(culprit: string, pairs: readonly StoredRow[], attached?: readonly string[]): TestFinding {
   const {
@@ -147,7 +155,7 @@ function toFailure(culprit: string, pairs: readonly StoredRow[], attached?: read
       ? (formatFieldForEvent(pair.row, 'targetHostname') ?? `gateway ${format(pair.row, 'target')}`)
       : pair.hostname,
   )
-  const problem = pairs.some((pair) => isDown(pair.row)) ? 'get no reply' : 'lose packets'
+  const problem = describeProblem(pairs.map((pair) => pair.row))
   return {
     verdict: 'failed',
     about: {

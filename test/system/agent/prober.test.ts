@@ -72,6 +72,15 @@ function readCommandName(pid: string): string {
   }
 }
 
+/** An fping that sends a single round may have exited. */
+function signalIfRunning(pid: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(pid, signal)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
+  }
+}
+
 const toPair = (source: string, target: string) => ({
   vrf: 'default',
   source,
@@ -123,10 +132,10 @@ it.concurrent('a paused fping and an invalid assignment change nothing', async (
   await prober.waitForStates(HEALTHY)
   prober.assign(`v2 ${JSON.stringify([toPair('192.0.2.2', '224.0.0.1')])}`)
   const paused = listFpings()
-  for (const pid of paused) process.kill(pid, 'SIGSTOP')
+  for (const pid of paused) signalIfRunning(pid, 'SIGSTOP')
   // Longer than it takes for a silent pair to be down.
   await delay(11_000)
-  for (const pid of paused) process.kill(pid, 'SIGCONT')
+  for (const pid of listFpings()) signalIfRunning(pid, 'SIGCONT')
   ip(peer, 'addr add 192.0.2.4/24 dev eth1')
   await prober.waitForStates({ ...HEALTHY, '192.0.2.4': 'ok' })
   context.expect(prober.history.filter(({ state }) => state === 'down' || state === 'lossy')).toEqual([])
@@ -140,4 +149,64 @@ it.concurrent('a missing fping is a collection problem only while probes are on'
   await until('the problem is reported', () => /fping is not installed/.test(prober.seen.problem ?? ''))
   prober.assign('off')
   await until('the problem is gone', () => prober.seen.problem === null)
+})
+
+const nft = (namespace: string, script: string) =>
+  execFileSync('ip', ['netns', 'exec', namespace, 'nft', script])
+const dropAtInput = (namespace: string, match: string) =>
+  nft(
+    namespace,
+    `add table inet t; add chain inet t c { type filter hook prerouting priority -450; }; add rule inet t c ${match} drop`,
+  )
+
+/** Leaves the node with one pair: its IPv4 gateway. */
+async function startWithOnePair(context: TestContext, prepare: (node: string, peer: string) => void) {
+  const { node, peer, startProber } = createNodes(context)
+  ip(node, 'route del ::/0')
+  prepare(node, peer)
+  const prober = startProber()
+  prober.assign('v1 []')
+  const waitForRow = (expected: Row) =>
+    until(
+      `the row has ${JSON.stringify(expected)}`,
+      () => {
+        if (Object.entries(expected).every(([field, value]) => prober.seen.rows?.[0]?.[field] === value))
+          return true
+        throw new Error(JSON.stringify(prober.seen))
+      },
+      120_000,
+    )
+  await waitForRow({ state: 'ok', mtu: 1500 })
+  return { peer, prober, waitForRow }
+}
+
+it.concurrent('a loss of 5% to a gateway outside the prefix is confirmed', {
+  timeout: 240_000,
+}, async (context) => {
+  const { peer, waitForRow } = await startWithOnePair(context, (node, peer) => {
+    ip(peer, 'addr add 203.0.113.1/32 dev eth1')
+    ip(node, 'route replace default via 203.0.113.1 dev eth1 onlink')
+  })
+  dropAtInput(peer, 'icmp type echo-request numgen inc mod 20 0')
+  await waitForRow({ target: '203.0.113.1', state: 'lossy', impairment: 'loss', lossPercent: 5 })
+})
+
+it.concurrent('a path that is smaller than the interface passes, until it loses large packets', {
+  timeout: 240_000,
+}, async (context) => {
+  const { peer, prober, waitForRow } = await startWithOnePair(context, (node) =>
+    ip(node, 'link set eth1 mtu 4000'),
+  )
+  context.expect(prober.history.filter(({ state }) => state === 'lossy')).toEqual([])
+  dropAtInput(peer, 'meta length > 1400')
+  await waitForRow({ state: 'lossy', impairment: 'large-packets', mtu: 1500 })
+})
+
+it.concurrent('large probes reach IPv6 and link-local targets', async (context) => {
+  const prober = createNodes(context).startProber()
+  prober.assign(ASSIGNMENT)
+  await until(
+    'all answering pairs have their MTU',
+    () => prober.seen.rows?.filter(({ mtu }) => mtu === 1500).length === 4,
+  )
 })

@@ -74,6 +74,19 @@ it('finds the gateways of default and static routes, each with a source address 
   expect(list()).toEqual(['red 10.0.2.2 10.0.2.1'])
 })
 
+it('probes a static gateway outside the prefix of its interface, but not the VTEP of a learned route', () => {
+  const network = new LocalNetwork()
+  const sink = network.tap(createRowSink())
+  sink.onRows(addressTable, [{ address: '192.0.2.77/32', interface: 'eth1', vrf: 'default' }])
+  const route = { vrf: 'default', prefix: '0.0.0.0/0', type: 'unicast' }
+  sink.onRows(routeTable, [
+    { ...route, metric: 0, protocol: 'boot', nexthops: ['203.0.113.1: eth1'] },
+    { ...route, metric: 20, protocol: 'bgp', nexthops: ['10.0.0.5: eth1'] },
+    { ...route, metric: 30, protocol: 'boot', nexthops: ['169.254.1.1: eth1'] },
+  ])
+  expect(network.gateways).toMatchObject([{ source: '192.0.2.77', target: '203.0.113.1' }])
+})
+
 it('binds fping to the VRF and the source address', () => {
   expect(
     buildFpingCommand({ vrf: 'red', source: '10.0.2.2', targets: ['10.0.2.1', '10.0.2.3'] }).join(' '),

@@ -99,7 +99,7 @@ it('covers every host and VTEP of a large fabric within the budget, and keeps mo
     const kind = hostname.startsWith('leaf') ? 'vtep' : 'host'
     expect(own.filter((pair) => pair.kind === kind).length).toBeGreaterThan(3)
     expect(inbound.get(hostname)!.filter((pair) => pair.kind === kind).length).toBeGreaterThan(3)
-    expect(own.length + inbound.get(hostname)!.length).toBeLessThanOrEqual(44)
+    expect(own.length + inbound.get(hostname)!.length).toBeLessThanOrEqual(42)
   }
   const after = new Set([...(await assign(buildFabric(60, 941))).values()].flat().map(toPairKey))
   expect(all.filter((pair) => !after.has(toPairKey(pair))).length).toBeLessThan(all.length / 50)

@@ -99,6 +99,17 @@ describe('the Probes test', () => {
     expect((await evaluate(rows)).findings).toMatchObject([{ about: { example: '10.0.0.3 to 10.0.0.4' } }])
   })
 
+  it('fails light loss that is confirmed, and says if only large packets are lost', async () => {
+    const { findings } = await evaluate([
+      toProbe(1, 2, 'lossy', { lossPercent: 5, impairment: 'loss' }),
+      toProbe(3, 4, 'lossy', { lossPercent: 100, impairment: 'large-packets', mtu: 1500 }),
+    ])
+    expect(findings.map(({ reason }) => reason)).toEqual([
+      'probes lose packets between this node and h2',
+      'probes lose only large packets between this node and h4',
+    ])
+  })
+
   it('ignores an address that was removed or has just returned, and a decommissioned host', async () => {
     const others = [1, 2, 4].map((n) => toAddress(n))
     expect((await evaluate(buildMesh(3), others)).findings).toEqual([])
