@@ -17,12 +17,14 @@ const dropped: Column = {
  * Everything that can drop packets regardless of the forwarding tables: the base chains of nftables and
  * iptables that can drop, tc filters, XDP programs, configured qdiscs, and default qdiscs while they drop.
  * A null `interface` means all. `dropped` is the drop counter, rounded down to a power of ten.
+ * `lossPercent` is set, in coarse steps, while a queue or a policer keeps dropping a part of its packets.
  */
 export const packetFilterTable: Table = {
   name: 'filter',
-  fields: ['kind', 'name', 'interface', 'hook', 'family', 'drops', 'dropped'],
-  types: { integer: ['dropped'] },
-  formats: { dropped: 'at-least' },
+  fields: ['kind', 'name', 'interface', 'hook', 'family', 'drops', 'dropped', 'lossPercent'],
+  types: { integer: ['dropped', 'lossPercent'] },
+  formats: { dropped: 'at-least', lossPercent: 'percent' },
+  omittedFromSql: ['lossPercent'],
   keys: ['kind', 'name', 'interface', 'hook'],
   shows: [
     {
@@ -35,7 +37,8 @@ export const packetFilterTable: Table = {
       ),
     },
   ],
-  isMeasurementChange: (change) => changesOnly(change, ['drops', 'dropped']) || isDefaultQdiscListing(change),
+  isMeasurementChange: (change) =>
+    changesOnly(change, ['drops', 'dropped', 'lossPercent']) || isDefaultQdiscListing(change),
 }
 
 /** The kinds that the kernel attaches by itself. A configured one is also a line of the `config` table. */

@@ -17,6 +17,7 @@ import { createRowTest } from '../engine/row-tests.ts'
 import type { CheckDefinition } from '../engine/types.ts'
 import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/untagged-subnets.ts'
 import { unidentifiedLinkTest } from './lldp-gaps.ts'
+import { SUBNET_TABLES, subnetMtuTest } from './mtu-subnet.ts'
 import { UNDERLAY_TABLES, underlayMtuTest } from './mtu-underlay.ts'
 
 const getMtu = (row: Row) => (typeof row.mtu === 'number' ? row.mtu : undefined)
@@ -48,7 +49,7 @@ const hasAddress = (snapshot: CheckSnapshot, hostname: string, { interface: name
 
 export const mtuCheck: CheckDefinition = {
   line: checkSpecs.mtu,
-  reads: [lldpTable, linkTable, addressTable, ...UNDERLAY_TABLES],
+  reads: [...new Set([lldpTable, linkTable, addressTable, ...UNDERLAY_TABLES, ...SUBNET_TABLES])],
   columns: LINK_FAILURE_COLUMNS,
   appliesToEveryPort: true,
   summary: LINK_SUMMARY_COUNTERS,
@@ -90,5 +91,6 @@ export const mtuCheck: CheckDefinition = {
     }),
     underlayMtuTest,
     unidentifiedLinkTest,
+    subnetMtuTest,
   ],
 }

@@ -11,6 +11,7 @@ import { expectedRoutesTest } from '../reachability/expected-routes-test.ts'
 import { forwardingTest } from '../reachability/forwarding-test.ts'
 import { createIntentTest, unreadIntentTest } from '../reachability/intent-test.ts'
 import { PROBE_TEST_TABLES, probeTest } from '../reachability/probe-test.ts'
+import { queueDropsTest } from '../reachability/queue-drops-test.ts'
 
 export const reachabilityCheck: CheckDefinition = {
   line: checkSpecs.reachability,
@@ -19,7 +20,14 @@ export const reachabilityCheck: CheckDefinition = {
   detailColumns: ['pairs', 'example', 'lossId'],
   summary: [...NODE_SUMMARY_COUNTERS, ['Checked Pairs', 'checkedPairCount', 'checkedItems']],
   hasDisjointTests: true,
-  tests: [forwardingTest, probeTest, expectedRoutesTest, unreadIntentTest, announcedBridgesTest],
+  tests: [
+    forwardingTest,
+    probeTest,
+    expectedRoutesTest,
+    unreadIntentTest,
+    announcedBridgesTest,
+    queueDropsTest,
+  ],
   async prepare({ intent }) {
     const intentTest = await intent().then(createIntentTest, () => unreadIntentTest)
     return {

@@ -3,9 +3,10 @@ import { toDrop } from '../../network/forwarding/path-outcomes.ts'
 import type { FlowEndpoint, HostEndpoint } from '../../network/reachability/endpoints.ts'
 import { memoizeByHost } from '../../network/state/host-memo.ts'
 import { toListItems } from '../../tables/core/table.ts'
+import { addressTable } from '../../tables/l3/address.ts'
 import { type Nexthop, parseNexthop, routeTable } from '../../tables/l3/route.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
-import { containsSubnet, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
+import { containsSubnet, type IpPrefix, isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
 import type { PairContext } from './pair-context.ts'
 
 /** A host endpoint whose subnet is served by the monitored network. */
@@ -66,13 +67,21 @@ function listGatewayHops({ snapshot }: PairContext, host: HostEndpoint): Nexthop
   const hops = best.flatMap(({ row }) =>
     toListItems(row.nexthops).flatMap((text) => parseNexthop(text) ?? []),
   )
+  // A gateway outside all subnets of an Ethernet interface, as with `onlink`, serves each of them.
+  const isOnLink = (gateway: IpPrefix) =>
+    gateway.version === host.subnet.version &&
+    Boolean(snapshot.findLink(host.hostname, host.interface)?.macAddress) &&
+    !snapshot.findRows(addressTable, host.hostname, 'interface', host.interface).some(({ row }) => {
+      const subnet = parsePrefix(String(row.address))
+      return subnet !== undefined && containsSubnet(subnet, gateway)
+    })
   const isOwn = ({ gateway = '', interface: name, isDead }: Nexthop) => {
     const address = parsePrefix(gateway)
     return (
       address &&
       name === host.interface &&
       !isDead &&
-      (isLinkLocal(gateway) || containsSubnet(host.subnet, address))
+      (isLinkLocal(gateway) || containsSubnet(host.subnet, address) || isOnLink(address))
     )
   }
   return [...new Map(hops.filter(isOwn).map((hop) => [hop.gateway, hop])).values()]

@@ -55,6 +55,9 @@ const DIFFERENCES: Record<string, Differences> = {
       'check all against 1h: 2 -> 0': ['host that stopped using LLDP'],
     },
     'a counter is not a difference': { 'diff 1h now: 1 -> 0': COUNTERS },
+    'a gateway outside the prefix of its host is checked, and this one has no route back': {
+      'check reachability: 0 passed -> 1 failed': ['wrong subnet'],
+    },
   },
 }
 

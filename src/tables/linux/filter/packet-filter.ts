@@ -13,6 +13,7 @@ import {
   nftablesSource,
   parseNetfilterChains,
 } from './netfilter.ts'
+import { SustainedLossMeter } from './sustained-loss.ts'
 import {
   parseQdiscs,
   parseTcFilters,
@@ -35,27 +36,51 @@ interface PacketFilter {
 /** Each definition remembers the counters of its previous poll. */
 export function createLinuxPacketFilterTable(): LinuxTableDefinition {
   const tracker = new DropTracker()
+  let meters = new Map<string, SustainedLossMeter>()
   const toKey = (row: Row) => formatRowKey(packetFilterTable, row)
   return defineLinuxTable(packetFilterTable, {
     sources: [nftablesSource, legacyIptablesSource, qdiscSource, tcFilterSource, xdpSource],
     parse: ([nftables, iptables, qdiscOutput, tcFilters, links], at = Date.now()) => {
       const qdiscs = parseQdiscs(qdiscOutput)
+      const tcLists = parseTcFilters(tcFilters)
       const filters = [
         ...[nftables, iptables].flatMap((output) => listDroppingChains(parseNetfilterChains(output))),
         ...qdiscs.filter(({ isRoot }) => isRoot).map(toQdiscFilter),
-        ...parseTcFilters(tcFilters).map((list) => toTcFilter(list, qdiscs)),
+        ...tcLists.map((list) => toTcFilter(list, qdiscs)),
         ...listXdpPrograms(links),
       ]
       const counted = filters.flatMap(({ row, counters }) =>
         counters ? [[toKey(row), counters] as const] : [],
       )
       const drops = tracker.update(new Map(counted), at)
+      meters = new Map(
+        filters.flatMap(({ row, counters }) =>
+          counters && dropsOnlyExcess(row, tcLists)
+            ? [[toKey(row), (meters.get(toKey(row)) ?? new SustainedLossMeter()).update(counters, at)]]
+            : [],
+        ),
+      )
       return filters.flatMap(({ row, isListedOnlyWhileDropping }) => {
         const fields = drops.get(toKey(row)) ?? { drops: null, dropped: null }
-        return isListedOnlyWhileDropping && fields.drops === 'none' ? [] : [{ ...row, ...fields }]
+        const lossPercent = meters.get(toKey(row))?.percent ?? null
+        return isListedOnlyWhileDropping && fields.drops === 'none'
+          ? []
+          : [{ ...row, ...fields, lossPercent }]
       })
     },
   })
+}
+
+/** True for a queue or a policer whose counter includes no packets that a filter rejects on purpose. */
+function dropsOnlyExcess({ kind, interface: name, hook }: Row, lists: readonly TcFilterList[]): boolean {
+  if (kind !== 'qdisc' && kind !== 'tc') return false
+  const sharing = lists.filter(
+    (list) => list.interface === name && list.position.startsWith('parent') === (kind === 'qdisc'),
+  )
+  const has = (pattern: RegExp) => (list: TcFilterList) => list.filters.some((text) => pattern.test(text))
+  if (sharing.some(has(/gact action drop|random type \S+ drop| bpf /))) return false
+  // Both directions have one counter, which the first policer stands for.
+  return kind === 'qdisc' || sharing.find(has(/\bpolice\b/))?.position === hook
 }
 
 const FAMILIES: Readonly<Record<string, string>> = { ip: 'ipv4', arp: 'ipv4', ip6: 'ipv6', bridge: 'bridge' }

@@ -41,3 +41,41 @@ it('a chain is listed if it reaches a drop through a verdict map, unless its tab
   expect(table.parse([ruleset('')])).toMatchObject([{ name: 'ip fw in', family: 'ipv4', drops: null }])
   expect(table.parse([ruleset('\tflags dormant\n')])).toEqual([])
 })
+
+/** Polls every 5 s while 1,000 packets are offered, of which these are dropped. Returns each `lossPercent`. */
+function measureLoss(drops: readonly number[], qdisc = 'tbf 8001: dev swp1 root', filters = '') {
+  const table = createLinuxPacketFilterTable()
+  let [offered, dropped] = [0, 0]
+  return [0, ...drops].map((count, i) => {
+    offered += 1000
+    dropped += count
+    const sent = filters ? offered : offered - dropped
+    const output = `qdisc ${qdisc} \n Sent 9 bytes ${sent} pkt (dropped ${dropped}, overlimits 0)\n`
+    return table.parse(['', '', output, filters], i * 5000)[0]!.lossPercent
+  })
+}
+const repeat = (count: number, polls: number) => Array<number>(polls).fill(count)
+
+it('a queue that keeps dropping 5% has a loss after 50 s, and none 20 s after that ends', () => {
+  const losses = measureLoss([...repeat(50, 12), ...repeat(0, 4)])
+  expect([losses.indexOf(5), losses.lastIndexOf(5), losses.at(-1)]).toEqual([10, 15, null])
+})
+
+it.each([
+  ['steady congestion', repeat(20, 60)],
+  ['a burst of 25 s', [0, ...repeat(600, 5), ...repeat(0, 20)]],
+  ['a burst every 30 s', repeat(0, 60).map((_, i) => (i % 6 === 0 ? 900 : 1))],
+])('%s is no lasting loss', (_, drops) => {
+  expect(new Set(measureLoss(drops))).toEqual(new Set([null]))
+})
+
+it('a policer has a loss, and a filter that drops on purpose has none', () => {
+  const measure = (action: string) =>
+    measureLoss(
+      repeat(300, 10),
+      'ingress ffff: dev swp1 parent ffff:fff1',
+      `on swp1 ingress\nfilter parent ffff: protocol all pref 1 matchall chain 0 handle 0x1\n\taction order 1: ${action}\n`,
+    ).at(-1)
+  expect(measure(' police 0x1 rate 1Mbit burst 10Kb mtu 2Kb action drop overhead 0b')).toBe(25)
+  expect(measure('gact action drop')).toBeNull()
+})

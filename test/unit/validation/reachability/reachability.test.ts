@@ -180,6 +180,16 @@ describe('hosts', () => {
     ])
   })
 
+  it('check the path to a gateway outside their prefix', async () => {
+    const network = leafSpine().node('cloud')
+    network.routed('cloud', 'eth1', 'leaf01', 'swp9').address('leaf01', 'swp9', '203.0.113.1/32')
+    network.address('cloud', 'eth1', '192.0.2.77/32').route('cloud', '0.0.0.0/0', ['203.0.113.1: eth1'])
+    network.route('leaf01', '192.0.2.77/32', ['swp9'])
+    expect(await check(network)).toMatchObject({ verdict: 'passed', failed: [] })
+    network.settings('cloud', 'eth1', { arp: false })
+    expect((await check(network)).failed).toEqual([expect.stringMatching(/^cloud \d: .*cloud eth1/)])
+  })
+
   it('ignore the gateway of a backup route', async () => {
     const network = leafSpine().route('server01', '0.0.0.0/0', ['10.1.1.254: eth1'], { metric: 200 })
     expect(await check(network)).toMatchObject({ verdict: 'passed', failed: [] })

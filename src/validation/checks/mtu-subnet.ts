@@ -1,0 +1,128 @@
+import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
+import { findEndpoints, hasTooManyRoutes } from '../../network/reachability/endpoints.ts'
+import { selectReachabilityRows } from '../../network/reachability/load-rows.ts'
+import { findPaths } from '../../network/reachability/path-model.ts'
+import { memoizeByHost } from '../../network/state/host-memo.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { forwardingTable } from '../../tables/l3/forwarding.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
+import { ospfTable } from '../../tables/routing/ospf.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { formatIp, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { toInterfaceSubject } from '../engine/link-pairs.ts'
+import type { CheckTest, TestFinding } from '../engine/types.ts'
+
+/** What the model needs to tell whether two interfaces share a segment. */
+export const SUBNET_TABLES = [...PER_NODE_TABLES, bgpTable, bgpDetailsTable, ospfTable]
+
+const ETHERNET_MTU = 1500
+/** Bounds the paths that are followed for one interface. */
+const MAX_COMPARED_HOSTS = 16
+
+/** An Ethernet interface with an address in a subnet. */
+interface SubnetMember {
+  readonly hostname: string
+  readonly interface: string
+  readonly vrf: string
+  readonly ip: string
+  readonly subnet: string
+  readonly mtu: number
+  /** It is known not to forward. */
+  readonly isHost: boolean
+  readonly since: number
+}
+
+/** An interface whose MTU does not fit that of these hosts. */
+interface Outlier {
+  readonly member: SubnetMember
+  readonly hosts: readonly SubnetMember[]
+}
+
+/**
+ * Nothing reports a smaller MTU within a subnet, so its hosts must agree, and a gateway must take their
+ * packets. A gateway may have a larger MTU: it only passes on what other hosts send.
+ */
+export const subnetMtuTest: CheckTest = {
+  name: 'Subnet MTU',
+  needs: [],
+  selectRows: async (snapshot, selector) =>
+    listOutliers(snapshot).length > 0 ? selectReachabilityRows(snapshot, selector) : snapshot,
+  createEvaluator(snapshot) {
+    const outliers = Map.groupBy(listOutliers(snapshot), ({ member }) => member.hostname)
+    return (hostname) => {
+      // An interface with several subnets is reported once.
+      const findings = new Map<string, TestFinding>()
+      for (const { member, hosts } of outliers.get(hostname) ?? []) {
+        if (findings.has(member.interface)) continue
+        const other = hosts.find((host) => shareSegment(snapshot, host, member))
+        if (other) findings.set(member.interface, toFailure(member, other))
+      }
+      return { checked: findings.size, findings: [...findings.values()] }
+    }
+  },
+}
+
+function toFailure(member: SubnetMember, other: SubnetMember): TestFinding {
+  const relation = member.mtu < other.mtu ? 'smaller' : 'larger'
+  return {
+    verdict: 'failed',
+    about: toInterfaceSubject({ interface: member.interface }),
+    reason: `MTU ${member.mtu} is ${relation} than that of ${other.hostname} ${other.interface} (${other.mtu}) in ${member.subnet}`,
+    since: Math.max(member.since, other.since),
+  }
+}
+
+/** Separate networks may use the same subnet. */
+function shareSegment(snapshot: CheckSnapshot, from: SubnetMember, to: SubnetMember): boolean {
+  if (from.hostname === to.hostname || hasTooManyRoutes(findEndpoints(snapshot))) return false
+  const { network, hops } = findPaths(snapshot)
+  if (network.findRoutingBlocker(to.ip, from.hostname)) return false
+  return hops
+    .resolve(from, { interface: from.interface, isDead: false, isForTos: false }, to.ip)
+    .some(
+      (result) => !('stop' in result) && result.hostname === to.hostname && result.ingress === to.interface,
+    )
+}
+
+function listOutliers(snapshot: CheckSnapshot): Outlier[] {
+  const members = snapshot.hostnames.flatMap((hostname) => listMembers(snapshot, hostname))
+  return [...Map.groupBy(members, ({ subnet }) => subnet).values()].flatMap((group) => {
+    if (group.every(({ mtu }) => mtu === group[0]!.mtu)) return []
+    const usual = findUsualHosts(group)
+    const mtu = usual[0]?.mtu ?? 0
+    const hosts = usual.sort((a, b) => naturalCompare(a.hostname, b.hostname)).slice(0, MAX_COMPARED_HOSTS)
+    return group
+      .filter((member) => (member.isHost ? member.mtu !== mtu : member.mtu < mtu))
+      .map((member) => ({ member, hosts }))
+  })
+}
+
+/** Returns the hosts with the most common MTU. A tie goes to the one nearest to that of Ethernet. */
+function findUsualHosts(members: readonly SubnetMember[]): SubnetMember[] {
+  const hosts = members.filter(({ isHost }) => isHost)
+  const toDistance = (mtu: number) => Math.abs(mtu - ETHERNET_MTU)
+  const [usual] = [...Map.groupBy(hosts, ({ mtu }) => mtu)].sort(
+    ([mtuA, a], [mtuB, b]) => b.length - a.length || toDistance(mtuA) - toDistance(mtuB) || mtuA - mtuB,
+  )
+  return usual?.[1] ?? []
+}
+
+const listMembers = memoizeByHost([addressTable, linkTable, forwardingTable], (snapshot, hostname) =>
+  (snapshot.rows(addressTable, hostname) ?? []).flatMap(({ row }): SubnetMember | [] => {
+    const [text, name] = [String(row.address), String(row.interface)]
+    const prefix = parsePrefix(text)
+    if (!prefix || prefix.length === (prefix.version === 4 ? 32 : 128) || isLinkLocal(text)) return []
+    const [link] = snapshot.findRows(linkTable, hostname, 'interface', name)
+    if (!link?.row.macAddress || link.row.state === 'down' || typeof link.row.mtu !== 'number') return []
+    const [settings] = snapshot.findRows(forwardingTable, hostname, 'interface', name)
+    return {
+      ...{ hostname, interface: name, vrf: String(row.vrf), ip: text.split('/')[0]! },
+      subnet: `${formatIp({ ...prefix, bits: toNetworkAddress(prefix) })}/${prefix.length}`,
+      mtu: link.row.mtu,
+      isHost: settings?.row[`ipv${prefix.version}Forwarding`] === false,
+      since: link.agentTime,
+    }
+  }),
+)
