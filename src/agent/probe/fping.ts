@@ -68,7 +68,7 @@ function toCommand({ vrf, source, targets }: FpingJob, options: readonly (string
   ]
 }
 
-/** Returns, for each target, whether each request was answered; undefined if the round did not run as planned. */
+/** Returns whether each request to each target was answered; undefined if the round failed or was paused. */
 export async function runFpingRound(
   round: FpingRound,
   signal: AbortSignal,

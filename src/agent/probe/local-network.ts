@@ -48,7 +48,7 @@ export class LocalNetwork {
     return this.derive().owned.has(`${vrf} ${address}`)
   }
 
-  /** Returns the MTU of the interface that has an address or, for a loopback, the largest of any interface. */
+  /** Returns the MTU of an address's interface or, for a loopback, the largest of any interface. */
   findMtu(vrf: string, address: string): number {
     const own = this.addresses?.values().find((row) => row.vrf === vrf && toBareAddress(row) === address)
     const mtu =

@@ -33,7 +33,7 @@ const rttColumn: Column = {
  * The results of an agent's ICMP echo probes, one row per pair of addresses. `kind` is the role of the
  * target: `gateway`, `host`, `loopback` or `vtep`. A gateway has no `targetHostname`, and a link-local one
  * has a zone (`fe80::1%eth0`). `lossPercent` and `rttMs`, an upper bound, move in coarse steps. `mtu` is the
- * largest packet that has been answered. With the `impairment` `large-packets`, the loss is that of this size.
+ * largest packet that has been answered. With the `impairment` `large-packets`, the loss is at this size.
  */
 export const probeTable: Table = {
   name: 'probe',

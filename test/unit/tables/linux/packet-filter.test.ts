@@ -42,7 +42,7 @@ it('a chain is listed if it reaches a drop through a verdict map, unless its tab
   expect(table.parse([ruleset('\tflags dormant\n')])).toEqual([])
 })
 
-/** Polls every 5 s while 1,000 packets are offered, of which these are dropped. Returns each `lossPercent`. */
+/** Polls every 5 s with 1,000 more packets, of which these are dropped. Returns each `lossPercent`. */
 function measureLoss(drops: readonly number[], qdisc = 'tbf 8001: dev swp1 root', filters = '') {
   const table = createLinuxPacketFilterTable()
   let [offered, dropped] = [0, 0]
