@@ -36,6 +36,15 @@ const testClientPrograms = [
 ]
 
 /**
+ * Optional: load rules and send the packets against which the evaluation of packet filters is tested.
+ * @type {typeof needed}
+ */
+const neededForFilters = [
+  ['iptables-nft-restore', 'iptables'],
+  ['python3', 'python3'],
+]
+
+/**
  * Optional: clock jumps in fault injection.
  * @type {typeof influx}
  */
@@ -237,6 +246,7 @@ export async function ensureSystem({
   await ensureExtra(tinyproxy, 'Notifications through a proxy cannot be tested.')
   await ensureExtra(ansible, 'The import of labels cannot be tested.')
   await ensureExtra(chromium, 'The console cannot be tested.')
+  for (const one of neededForFilters) await ensureExtra(one, 'Packet filters cannot be tested.')
   for (const one of neededForOneTimeCodes) await ensureExtra(one, 'One-time codes cannot be tested.')
   for (const one of neededForMonitoring) await ensureExtra(one, `The tests that use ${one[0]} will fail.`)
   for (const one of neededForFabric) await ensureExtra(one, 'The fabric tests cannot run.')

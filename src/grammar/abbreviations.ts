@@ -21,6 +21,8 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['interface-utilization', { minChars: 11 }],
   ['interface-rates', { minChars: 11 }],
   ['labels', { minChars: 2 }],
+  ['port', { minChars: 2, after: /\btrace\b/ }],
+  ['protocol', { minChars: 3, after: /\btrace\b/ }],
   ['probe', { minChars: 2 }],
   ['probes', { minChars: 2 }],
   ['resource-series', { minChars: 10 }],

@@ -13,6 +13,7 @@ const LATE_KEYWORDS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/\bshow validation/, ['type']],
   [/\bdiff /, ['aging', 'config', 'exclude', 'filter', 'forwarding', 'probe']],
   [/\bcheck /, ['exclude', 'explain']],
+  [/\btrace /, ['port', 'protocol', 'size', 'source-port']],
   [/\bquery /, ['raw']],
   [/^config ts add api-token /, ['expires', 'scope']],
   [/^config ts add notifier /, ['ca']],

@@ -111,6 +111,8 @@ const decimalType: PlaceholderType = {
   expected: 'a number without a unit, such as 80 or 0.05',
 }
 
+const IP_PROTOCOLS = ['icmp', 'tcp', 'udp']
+
 const VALUE_TYPES: Readonly<Record<string, PlaceholderType>> = {
   ip: {
     accepts: (word) => parseTypedHostIp(word) !== undefined,
@@ -193,6 +195,13 @@ const VALUE_TYPES: Readonly<Record<string, PlaceholderType>> = {
     accepts: (word) => /^\d{1,2}(-\d{1,2})?(,\d{1,2}(-\d{1,2})?)*$/.test(word),
     expected: 'a list of test numbers such as 0,2-4',
   },
+  'ip-protocol': {
+    accepts: (word) => IP_PROTOCOLS.includes(word.toLowerCase()),
+    expected: 'icmp, tcp or udp',
+  },
+  'dst-port': defineRangeType(1, 65_535),
+  'src-port': defineRangeType(1, 65_535),
+  'packet-size': defineRangeType(28, 65_535),
   'alert-id': { accepts: (word) => /^\d{1,15}$/.test(word), expected: 'the number of an alert' },
   target: { accepts: isPlainHostname, expected: 'a hostname' },
   source: {
@@ -234,6 +243,13 @@ const VALUE_HELP: Readonly<Record<string, PlaceholderHelp>> = {
     description: 'destination hostname; stands for its loopback or main address',
     completeFrom: 'hosts',
   },
+  'ip-protocol': {
+    description: 'icmp, tcp or udp (default: tcp with a port, else icmp)',
+    choices: IP_PROTOCOLS,
+  },
+  'dst-port': { description: 'destination port: 443' },
+  'src-port': { description: 'source port (default: any from 1024)' },
+  'packet-size': { description: 'size of the IP packet in bytes, with its headers: 1500' },
   'remote-interface': interfaceHelp,
   'remote-physical-interface': interfaceHelp,
   'physical-port': interfaceHelp,
@@ -287,8 +303,10 @@ export function parseRangePlaceholder(
 export function findPlaceholderType(name: string): PlaceholderType | undefined {
   const known = VALUE_TYPES[name]
   const range = known ? undefined : parseRangePlaceholder(name)
-  if (!range) return known
-  const { low, high } = range
+  return range ? defineRangeType(range.low, range.high) : known
+}
+
+function defineRangeType(low: number, high: number): PlaceholderType {
   return {
     accepts: (word) => /^\d{1,15}$/.test(word) && Number(word) >= low && Number(word) <= high,
     expected: `a number from ${low} to ${high}`,

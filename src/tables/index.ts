@@ -18,6 +18,7 @@ import { neighborTable } from './l3/neighbor.ts'
 import { packetFilterTable } from './l3/packet-filter.ts'
 import { probeTable } from './l3/probe.ts'
 import { routeTable } from './l3/route.ts'
+import { rulesetTable } from './l3/ruleset.ts'
 import { tunnelTable } from './l3/tunnel.ts'
 import { wireguardTable } from './l3/wireguard.ts'
 import { linkTable } from './link/link.ts'
@@ -37,7 +38,7 @@ export const tables: readonly Table[] = [
   ...inventoryTables,
   ...[tunnelTable, wireguardTable],
   vrrpTable,
-  ...[forwardingTable, packetFilterTable],
+  ...[forwardingTable, packetFilterTable, rulesetTable],
   ...[probeTable, configTable, configOrderTable],
 ]
 

@@ -187,6 +187,7 @@ const badRequest = {
     { ip: safeTextSchema },
     (f) => `Cannot trace: ${f.ip} is not a routable unicast address`,
   ),
+  'bad-packet': defineMessage({ problem: safeTextSchema }, (f) => `Cannot trace: ${f.problem}`),
   'no-diff-table': defineMessage(
     { table: safeTextSchema, known: textListSchema },
     (f) => `Unknown table ${f.table}. Nothing was compared. Available tables: ${f.known.join(', ')}`,

@@ -154,7 +154,7 @@ export const builtinQueries = withNames({
   },
   trace: {
     usage:
-      'trace (<mac> vlan <1-4096>|<ip>|<target>) from <source> [vrf <vrf>] [around <text-time>] [bidir] [json|detail|pretty]',
+      'trace (<mac> vlan <1-4096>|<ip>|<target>) from <source> [vrf <vrf>] [protocol <ip-protocol>] [port <dst-port>] [source-port <src-port>] [size <packet-size>] [around <text-time>] [bidir] [json|detail|pretty]',
     summary:
       'Trace the paths from a host to an address or host and locate drops; bidir adds the return paths',
     queryClass: 'compared',

@@ -109,7 +109,9 @@ export class IpTunnels {
     if (local !== undefined && !network.rows(addressTable, hostname).some(isLocal))
       return yield markDropped(path, 'tunnel-address-missing', { ...toPortFacts(near), ip: local })
     const vrf = network.links(hostname).get(String(row.underlay))?.vrf ?? 'default'
-    const packet = { source: local ?? UNBOUND_SOURCE, destination: remote }
+    // Filters cannot be told the protocol of these tunnels, and must not take it for a ping.
+    const transport = { protocol: 'any', isLongLived: true } as const
+    const packet = { source: local ?? UNBOUND_SOURCE, destination: remote, transport }
     const findFarEnd = (arrival: string | undefined) => findIpTunnelEnd(network, near, remote, arrival)
     yield* this.traverse({ near, vrf, packet, ttl: Number(row.ttl) || undefined, findFarEnd }, path)
   }

@@ -2,12 +2,31 @@ import type { Nexthop } from '../../tables/l3/route.ts'
 import { followBeyondAgents } from './agentless-target.ts'
 import type { L2Stream } from './l2-forwarding.ts'
 import { NextHopSender } from './next-hop.ts'
-import { getIpVersion, type Packet, type RoutingPoint } from './packet.ts'
+import type { FilterStep } from './node-filter.ts'
+import {
+  encapsulate,
+  getIpVersion,
+  getTransport,
+  type NodeRule,
+  type Packet,
+  type RoutingPoint,
+} from './packet.ts'
 import { getLastHop, markVisited, type PartialPath, type PathStream, updateLastHop } from './path.ts'
-import { addPathWarning, markDelivered, markDropped, markUntraceable, pathWarnings } from './path-outcomes.ts'
+import {
+  addPathWarning,
+  markDelivered,
+  markDropped,
+  markUntraceable,
+  pathWarnings,
+  untraceableReasons,
+} from './path-outcomes.ts'
 import { selectsOn, UNBOUND_SOURCE } from './policy-rules.ts'
+import { crossPorts, type FilteredPort, listFilteredPorts, markTunneledCables } from './port-filters.ts'
 import type { NetworkSnapshot } from './snapshot.ts'
 import { listSourceAddresses } from './source-address.ts'
+
+/** The hooks of the current node that a packet has yet to pass after a route lookup. */
+type FilterStage = 'send' | 'transmit' | 'done'
 
 /**
  * Follows a packet hop by hop: route lookup, next-hop MAC resolution, L2 delivery, and again on the next
@@ -19,7 +38,10 @@ export class L3Forwarder {
 
   constructor(network: NetworkSnapshot) {
     this.network = network
-    this.sender = new NextHopSender(network, (vrf, packet, path) => this.route(vrf, packet, path))
+    this.sender = new NextHopSender(
+      network,
+      markTunneledCables((vrf, packet, path) => this.route(vrf, encapsulate(packet, path.packet), path)),
+    )
   }
 
   /**
@@ -27,11 +49,20 @@ export class L3Forwarder {
    * @param ingress the L3 interface that received it; undefined if the node sends it
    */
   *route(vrf: string, packet: Packet, path: PartialPath, ingress?: string): PathStream {
+    const at = { hostname: getLastHop(path).hostname, vrf, ingress }
+    const step = ingress === undefined ? undefined : this.network.getFilter(at.hostname)?.receive(at, packet)
+    const results = applyStep(step, packet, path, (next, passed) =>
+      this.lookUp(at, next, passed, ingress === undefined ? 'send' : 'transmit'),
+    )
+    const doubt = packet.request && packet.doubts?.destination
+    yield* doubt ? doubtDrops(results, doubt) : results
+  }
+
+  private *lookUp(at: RoutingPoint, packet: Packet, path: PartialPath, stage: FilterStage): PathStream {
     yield undefined
-    const { hostname } = getLastHop(path)
+    const { hostname, vrf, ingress } = at
     const blocker = this.network.findRoutingBlocker(packet.destination, hostname)
     if (blocker) return yield markUntraceable(path, blocker)
-    const at = { hostname, vrf, ingress }
     const router = this.network.getRouter(hostname)
     const version = getIpVersion(packet.destination)
     // A packet may pass a node twice if rules send it through a firewall and back.
@@ -41,7 +72,7 @@ export class L3Forwarder {
     let next = markVisited(path, `${hostname} ${vrf} ${entry} ${tunnel} ${packet.destination}`)
     if (!next) return yield markDropped(path, 'routing-loop', { hostname, vrf })
     if (
-      packet.udpPort === undefined &&
+      getTransport(packet).protocol === 'icmp' &&
       selectsOn(router.rules[version], 'ipproto', 'sport', 'dport', 'tos', 'dscp')
     )
       next = addPathWarning(next, pathWarnings.create('rules-not-followed', { hostname }))
@@ -55,12 +86,35 @@ export class L3Forwarder {
         return yield markDropped(next, 'rp-filter', { hostname, interface: ingress!, ip: source })
     }
     const { type, nextHops } = route.action
-    if (type === 'local') return yield markDelivered(next, nextHops[0]?.interface ?? 'lo')
-    for (const nextHop of nextHops) yield* this.forward(at, route.prefix.text, nextHop, packet, next)
+    if (type === 'local') return yield* this.deliver(at, nextHops[0]?.interface ?? 'lo', packet, next, stage)
+    for (const nextHop of nextHops) yield* this.forward(at, route.prefix.text, nextHop, packet, next, stage)
   }
 
-  /** Continues routing wherever these frames arrive. */
-  *receiveAll(frames: L2Stream, packet: Packet): PathStream {
+  private deliver(
+    at: RoutingPoint,
+    name: string,
+    packet: Packet,
+    path: PartialPath,
+    stage: FilterStage,
+  ): PathStream {
+    const filter = this.network.getFilter(at.hostname)
+    // A packet to a local address also has that address as its source.
+    const bound = packet.source === UNBOUND_SOURCE ? { ...packet, source: packet.destination } : packet
+    const step = stage === 'send' ? filter?.send(at, bound, { interface: 'lo' }) : undefined
+    return applyStep(step, bound, path, (sent, passed) =>
+      sent.destination === packet.destination
+        ? applyStep(filter?.deliver(at, sent), sent, passed, function* (_, arrived) {
+            yield markDelivered(arrived, name)
+          })
+        : this.lookUp(at, sent, passed, 'transmit'),
+    )
+  }
+
+  /**
+   * Continues routing wherever these frames arrive.
+   * @param start the index of the hop that sends them
+   */
+  *receiveAll(frames: L2Stream, packet: Packet, start = 0): PathStream {
     for (const result of frames) {
       if (!result || 'end' in result) {
         yield result
@@ -73,7 +127,11 @@ export class L3Forwarder {
         continue
       }
       const { vrf } = this.network.links(getLastHop(path).hostname).get(name)!
-      yield* this.route(vrf, packet, updateLastHop(path, { inRouterIf: name, inVrf: vrf }), name)
+      const step = crossPorts(this.network, listFilteredPorts(this.network, path, start), packet)
+      const reached = step.last ? cutPath(path, step.last) : path
+      yield* applyStep(step, packet, reached, (next, passed) =>
+        this.route(vrf, next, updateLastHop(passed, { inRouterIf: name, inVrf: vrf }), name),
+      )
     }
   }
 
@@ -83,6 +141,7 @@ export class L3Forwarder {
     nextHop: Nexthop | undefined,
     packet: Packet,
     path: PartialPath,
+    stage: FilterStage,
   ): PathStream {
     const out =
       nextHop?.encap === undefined ? this.network.links(at.hostname).get(nextHop?.interface ?? '') : undefined
@@ -94,11 +153,31 @@ export class L3Forwarder {
     }
     // At a tunnel's ingress node, the hop shows the routing of the inner packet.
     const next = routing && getLastHop(path).outTunnel === null ? updateLastHop(path, routing) : path
-    // A VRF's device routes a leaked packet as if the node had sent it.
-    if (out?.type === 'vrf') return this.route(out.name, packet, next)
-    const bound = packet.source === UNBOUND_SOURCE ? this.bindSource(at, nextHop, packet) : packet
-    const frames = this.sender.send(nextHop, packet.destination, next)
-    return this.receiveAll(followBeyondAgents(this.network, at, nextHop, bound, frames), bound)
+    const isLeak = out?.type === 'vrf'
+    const bound = packet.source === UNBOUND_SOURCE && !isLeak ? this.bindSource(at, nextHop, packet) : packet
+    const filter = stage === 'done' ? undefined : this.network.getFilter(at.hostname)
+    const egress = { interface: isLeak ? undefined : nextHop?.interface, gateway: nextHop?.gateway }
+    const step = stage === 'send' ? filter?.send(at, bound, egress) : undefined
+    const isRerouted = step !== undefined && step.packet.destination !== packet.destination
+    return applyStep(step, bound, isRerouted ? path : next, (sent, passed) => {
+      if (isRerouted) return this.lookUp(at, sent, passed, 'transmit')
+      return applyStep(filter?.transmit(at, sent, egress), sent, passed, (leaving, left) =>
+        // A VRF's device routes a leaked packet as if the node had sent it.
+        isLeak
+          ? this.lookUp({ hostname: at.hostname, vrf: out.name }, leaving, left, 'done')
+          : this.receiveAll(
+              followBeyondAgents(
+                this.network,
+                at,
+                nextHop,
+                leaving,
+                this.sender.send(nextHop, leaving.destination, left),
+              ),
+              leaving,
+              left.hops.length - 1,
+            ),
+      )
+    })
   }
 
   private bindSource(at: RoutingPoint, nextHop: Nexthop | undefined, packet: Packet): Packet {
@@ -107,4 +186,31 @@ export class L3Forwarder {
     const [source, ...others] = listSourceAddresses(this.network, at, version, nextHop?.interface, target)
     return { ...packet, source: others.length === 0 ? source : undefined }
   }
+}
+
+/** Ends the path if a filter drops the packet. Otherwise it continues with what the filter made of it. */
+function* applyStep(
+  step: FilterStep | undefined,
+  before: Packet,
+  path: PartialPath,
+  proceed: (packet: Packet, path: PartialPath) => PathStream,
+): PathStream {
+  const packet = step?.packet ?? before
+  const next = { ...(step?.warnings.reduce(addPathWarning, path) ?? path), packet }
+  if (step?.stop) return yield { ...next, end: step.stop }
+  const doubt = before.doubts?.destination ? undefined : packet.doubts?.destination
+  yield* doubt ? doubtDrops(proceed(packet, next), doubt) : proceed(packet, next)
+}
+
+/** The real packet may have other addresses, so a drop proves nothing. */
+function* doubtDrops(paths: PathStream, rule: NodeRule): PathStream {
+  const reason = untraceableReasons.create('nat-unknown', rule)
+  for (const path of paths) yield path?.end.verdict === 'dropped' ? markUntraceable(path, reason) : path
+}
+
+/** Removes what follows the port that drops a frame. */
+function cutPath(path: PartialPath, { hopIndex, hook }: FilteredPort): PartialPath {
+  const tunnels = path.tunnels.filter((tunnel) => tunnel.hopIndex < hopIndex)
+  const cut = { ...path, hops: path.hops.slice(0, hopIndex + 1), tunnels }
+  return hook === 'ingress' ? updateLastHop(cut, { outPort: null, outVlan: null, outTunnel: null }) : cut
 }

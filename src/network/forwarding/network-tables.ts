@@ -11,6 +11,7 @@ import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { packetFilterTable } from '../../tables/l3/packet-filter.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
 import { routeTable } from '../../tables/l3/route.ts'
+import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { tunnelTable } from '../../tables/l3/tunnel.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { isBondType, isUnknownTeam, linkTable } from '../../tables/link/link.ts'
@@ -38,6 +39,7 @@ export const PER_NODE_TABLES: readonly Table[] = [
   ipRuleTable,
   packetFilterTable,
   probeTable,
+  rulesetTable,
   stpTable,
   tunnelTable,
   vxlanTable,

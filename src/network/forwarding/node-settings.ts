@@ -1,11 +1,14 @@
 import type { Row } from '../../tables/core/table.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { packetFilterTable } from '../../tables/l3/packet-filter.ts'
+import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
+import type { TraceHop } from './path.ts'
 import { type PathWarning, pathWarnings } from './path-outcomes.ts'
 
 const NOT_REPORTED: Row = {}
+const BRIDGED_HOOKS: readonly unknown[] = ['prerouting', 'forward', 'postrouting']
 
 /**
  * The forwarding settings and packet filters of the nodes. Older agents report neither, so a packet is
@@ -27,6 +30,7 @@ export class NodeSettings {
   mayMarkPackets(hostname: string): boolean {
     const isReported = Boolean(this.snapshot.rows(forwardingTable, hostname)?.length)
     const filters = this.snapshot.rows(packetFilterTable, hostname)
+    if (this.snapshot.rows(rulesetTable, hostname)?.length) return true
     return !isReported || !filters || filters.some(({ row }) => row.kind !== 'qdisc')
   }
 
@@ -43,11 +47,29 @@ export class NodeSettings {
     return worst && { qdisc: String(worst.name), isTotal: worst.drops === 'all' }
   }
 
-  /** Warns of the filters that a packet meets on a node: those for all interfaces, and those on `names`. */
-  findFilterWarning(hostname: string, names: readonly (string | null)[]): PathWarning | undefined {
+  /** Warns of the filters that a packet meets on a hop, and that are not evaluated. */
+  findFilterWarning({
+    hostname,
+    inPort,
+    inRouterIf,
+    outRouterIf,
+    outPort,
+  }: TraceHop): PathWarning | undefined {
+    const names = [inPort, inRouterIf, outRouterIf, outPort]
+    const chains = this.snapshot.rows(rulesetTable, hostname)
+    if (!chains && this.snapshot.isFresh(hostname))
+      return pathWarnings.create('filter-unreadable', { hostname })
+    // With br_netfilter, which agents do not report, the IP hooks also see bridged frames.
+    const isBridged = inPort !== null && outPort !== null && outRouterIf === null
+    const isEvaluated = ({ kind, name, hook }: Row) =>
+      !(isBridged && BRIDGED_HOOKS.includes(hook)) &&
+      chains?.some(
+        ({ row }) => row.hook && row.kind === kind && `${row.family} ${row.tableName} ${row.name}` === name,
+      )
     const filters = (this.snapshot.rows(packetFilterTable, hostname) ?? [])
       .map(({ row }) => row)
       .filter((row) => row.kind !== 'qdisc' && (!row.interface || names.includes(String(row.interface))))
+      .filter((row) => !isEvaluated(row))
     if (filters.length === 0) return undefined
     const dropping = filters.filter(({ drops }) => drops === 'all' || drops === 'some')
     const listed = (dropping.length > 0 ? dropping : filters).map(({ kind, name }) => `${kind} ${name}`)

@@ -15,6 +15,8 @@ const rule = { ...node, rule: safeTextSchema }
 const queue = { ...port, qdisc: safeNameSchema }
 const tunnel = { ...node, vni: numberFactSchema }
 const tunnelTo = { ...port, ip: safeNameSchema }
+const filterRule = { ...node, chain: safeTextSchema, rule: safeTextSchema }
+const formatFilterRule = (f: { readonly chain: string; readonly rule: string }) => `${f.chain}: ${f.rule}`
 const filters = { ...node, filters: safeTextSchema }
 
 /** Reasons why a packet is dropped. */
@@ -57,6 +59,10 @@ export const dropReasons = defineCatalog({
     (f) => `IPv${f.version} forwarding is disabled on ${f.hostname} ${f.interface}`,
   ),
   'rule-discards': defineMessage(rule, (f) => `${f.hostname} matched the policy rule ${f.rule}`),
+  'filter-rule': defineMessage(
+    filterRule,
+    (f) => `a packet filter on ${f.hostname} drops it (${formatFilterRule(f)})`,
+  ),
   'rp-filter': defineMessage(
     { ...port, ip: safeNameSchema },
     (f) => `rp_filter on ${f.hostname} ${f.interface} rejects the source ${f.ip}`,
@@ -190,6 +196,11 @@ export const untraceableReasons = defineCatalog({
     rule,
     (f) => `the route on ${f.hostname} depends on a policy rule that cannot be evaluated (${f.rule})`,
   ),
+  'nat-unknown': defineMessage(
+    filterRule,
+    (f) =>
+      `the path depends on a rule on ${f.hostname} that may change the addresses, and cannot be evaluated (${formatFilterRule(f)})`,
+  ),
   'not-modeled': defineMessage(
     { ...port, kind: safeNameSchema },
     (f) => `${f.hostname} ${f.interface} belongs to a device of type ${f.kind}, which cannot be traced`,
@@ -296,6 +307,19 @@ export const pathWarnings = defineCatalog({
     filters,
     (f) => `${f.hostname} has a packet filter, which the trace does not evaluate: ${f.filters}`,
   ),
+  'filter-unverified': defineMessage(
+    filterRule,
+    (f) => `${f.hostname} has a rule that cannot be evaluated (${formatFilterRule(f)})`,
+  ),
+  'filter-unreadable': defineMessage(node, (f) => `the packet filter rules of ${f.hostname} are not known`),
+  translated: defineMessage(
+    { ...filterRule, side: safeNameSchema, address: safeNameSchema },
+    (f) => `${f.hostname} translates the ${f.side} to ${f.address} (${formatFilterRule(f)})`,
+  ),
+  'exceeds-mtu': defineMessage(
+    { size: numberFactSchema, mtu: numberFactSchema },
+    (f) => `${f.size} bytes exceed the path MTU of ${f.mtu}: the packet is fragmented or dropped`,
+  ),
   'filter-drops': defineMessage(
     filters,
     (f) => `a packet filter on ${f.hostname} is dropping packets: ${f.filters}`,
@@ -313,6 +337,20 @@ export const pathWarnings = defineCatalog({
 export type UntraceableReason = CatalogValue<typeof untraceableReasons>
 export type PathWarning = CatalogValue<typeof pathWarnings>
 type DropReason = CatalogValue<typeof dropReasons>
+
+/** With one of these warnings, a delivered packet may in fact be dropped. */
+const UNVERIFIED_CODES: readonly string[] = [
+  'filter-unverified',
+  'filter-unreadable',
+  'filter-present',
+  'filter-drops',
+  'exceeds-mtu',
+]
+
+export const findUnverifiedWarning = ({ warnings }: PartialPath) =>
+  warnings.find(({ code }) => UNVERIFIED_CODES.includes(code))
+
+export const isFilterDrop = ({ reason }: PathStop): boolean => reason.code === 'filter-rule'
 
 export function markDelivered(path: PartialPath, name: string): TracePath {
   return { ...path, end: { verdict: 'delivered', interface: name } }

@@ -35,6 +35,10 @@ export interface PartialPath {
   /** Forwarding lookups already made on this path. Repeating one means a loop. */
   readonly visited: ReadonlySet<string>
   readonly tunnels: readonly PathTunnel[]
+  /** The packet as it was last routed, after any NAT. */
+  readonly packet?: Packet | undefined
+  /** The cables that the packet crosses inside a tunnel, each by the index of the hop before it. */
+  readonly tunneledCables?: readonly number[]
 }
 
 /** Why a packet goes no further, or cannot be followed. */

@@ -1,6 +1,6 @@
 import type { Row } from '../../tables/core/table.ts'
 import { containsSubnet, type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
-import { getIpVersion, type Packet, type RoutingPoint } from './packet.ts'
+import { getIpVersion, getTransport, type Packet, type RoutingPoint } from './packet.ts'
 import { LOCAL_TABLE, MAIN_TABLE, type ResolvedRoute, type RoutingTables } from './route-lookup.ts'
 
 /** The source of a packet whose sender has not chosen one yet. No `from` selector matches it. */
@@ -189,11 +189,11 @@ function matchRule({ selectors, isInverted }: PolicyRule, input: RuleInput): boo
   return isKnown ? !isInverted : undefined
 }
 
-const PROTOCOL_NAMES = { udp: ['udp', '17'], ping: ['icmp', '1', 'ipv6-icmp', '58'] }
+const PROTOCOL_NAMES = { tcp: ['tcp', '6'], udp: ['udp', '17'], icmp: ['icmp', '1', 'ipv6-icmp', '58'] }
 
 function matchSelector({ field, value, prefix }: Selector, input: RuleInput): boolean | undefined {
   const { packet, at } = input
-  const { source, udpPort } = packet
+  const { source } = packet
   switch (field) {
     case 'from':
       return source === UNBOUND_SOURCE ? false : matchAddress(prefix, source)
@@ -205,13 +205,15 @@ function matchSelector({ field, value, prefix }: Selector, input: RuleInput): bo
       return at.vrf !== 'default'
     case 'oif':
       return at.ingress === undefined && at.vrf !== 'default' && value === at.vrf
-    case 'ipproto':
-      return PROTOCOL_NAMES[udpPort === undefined ? 'ping' : 'udp'].includes(value.replace('ipproto-', ''))
+    case 'ipproto': {
+      const { protocol } = getTransport(packet)
+      return protocol === 'any' ? undefined : PROTOCOL_NAMES[protocol].includes(value.replace('ipproto-', ''))
+    }
     case 'dport':
-      return udpPort !== undefined && matchRange(value, udpPort)
-    case 'sport':
-      // A tunnel's source port is a hash of the inner flow.
-      return udpPort === undefined ? false : undefined
+    case 'sport': {
+      const { protocol, [field === 'dport' ? 'destinationPort' : 'sourcePort']: port } = getTransport(packet)
+      return protocol === 'icmp' ? false : typeof port === 'number' ? matchRange(value, port) : undefined
+    }
     case 'tos':
     case 'dscp':
       return value === 'default' || Number(value) === 0

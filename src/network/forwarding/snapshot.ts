@@ -1,7 +1,9 @@
+import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { Cabling } from '../cabling/cabling.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 import { NetworkTables } from './network-tables.ts'
+import { NodeFilter, readRuleset } from './node-filter.ts'
 import type { RoutingTables } from './route-lookup.ts'
 import { Router } from './router.ts'
 import { RoutingTableCache } from './routing-table-cache.ts'
@@ -21,6 +23,12 @@ export class NetworkSnapshot extends NetworkTables {
   /** Returns undefined if they are not known. */
   getRoutes(hostname: string): RoutingTables | undefined {
     return this.routes.get(this.snapshot, hostname)
+  }
+
+  /** Returns undefined for a node without rules, or whose rules are not known. */
+  getFilter(hostname: string): NodeFilter | undefined {
+    const rows = this.snapshot.rows(rulesetTable, hostname)
+    return rows?.length ? new NodeFilter(this, hostname, readRuleset(rows)) : undefined
   }
 
   /** Requires that `findRoutingBlocker` found nothing. */

@@ -1,8 +1,8 @@
 import { addressTable } from '../../tables/l3/address.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
+import type { NetworkTables } from './network-tables.ts'
 import type { RoutingPoint } from './packet.ts'
-import type { NetworkSnapshot } from './snapshot.ts'
 
 /**
  * Lists the addresses that a node may send from, lowest first: those of the egress interface, preferably in
@@ -10,7 +10,7 @@ import type { NetworkSnapshot } from './snapshot.ts'
  * primary.
  */
 export function listSourceAddresses(
-  network: NetworkSnapshot,
+  network: NetworkTables,
   { hostname, vrf }: Pick<RoutingPoint, 'hostname' | 'vrf'>,
   version: 4 | 6,
   out: string | null | undefined,

@@ -1,10 +1,13 @@
 import { packetFilterTable } from '../../tables/l3/packet-filter.ts'
+import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { L3Forwarder } from '../forwarding/l3-forwarding.ts'
 import { type PathStop, startPath } from '../forwarding/path.ts'
+import { findUnverifiedWarning, isFilterDrop } from '../forwarding/path-outcomes.ts'
 import type { FlowEndpoint } from '../reachability/endpoints.ts'
-import type { FlowEnd } from '../reachability/hop-cache.ts'
+import type { FlowEnd, FlowStop } from '../reachability/hop-cache.ts'
 import type { NetworkPaths } from '../reachability/path-model.ts'
 import type { PathSolver } from '../reachability/path-solver.ts'
+import { findReplyStop } from '../reachability/round-trip.ts'
 import type { SourceSet } from '../reachability/source-set.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 import type { RuleDestination, RulePlan, RuleSource } from './rule-plan.ts'
@@ -74,6 +77,7 @@ export class RuleJudge {
   private readonly paths: NetworkPaths
   private readonly groups: Readonly<Record<4 | 6, SenderGroup>>
   private readonly hasFilters: boolean
+  private readonly hasTranslations: boolean
   private readonly deadlineMs = performance.now() + MAX_DURATION_MS
   private remainingSteps = 0
 
@@ -84,7 +88,10 @@ export class RuleJudge {
       ...(rule.kind === 'reach' ? destinations.flatMap(({ owner }) => owner ?? []) : []),
     ])
     this.groups = { 4: new SenderGroup(paths, senders, 4), 6: new SenderGroup(paths, senders, 6) }
-    this.hasFilters = snapshot.allRows(packetFilterTable).some(({ row }) => row.kind !== 'qdisc')
+    this.hasTranslations = snapshot.allRows(rulesetTable).some(({ row }) => row.type === 'nat')
+    this.hasFilters =
+      snapshot.allRows(rulesetTable).length > 0 ||
+      snapshot.allRows(packetFilterTable).some(({ row }) => row.kind !== 'qdisc')
   }
 
   judge(plan: RulePlan): RuleResult {
@@ -126,9 +133,8 @@ export class RuleJudge {
             listSources: () => group.list(members),
             listDestinations: () => [destination],
           }
-          result.problems.push(
-            isNever && problem.verdict === 'failed' ? this.doubtFiltered(problem) : problem,
-          )
+          const judged = isNever && problem.verdict === 'failed' ? this.doubtFiltered(problem) : problem
+          if (judged) result.problems.push(judged)
         }
       }
       if (!isNever) this.judgeReplies(group, addressed, destinations, result)
@@ -137,11 +143,14 @@ export class RuleJudge {
     return result
   }
 
-  private judgeReach({ hostname, stop }: FlowEnd, destination: RuleDestination): Judgment | undefined {
+  private judgeReach(
+    { hostname, stop, isTranslated }: FlowEnd,
+    destination: RuleDestination,
+  ): Judgment | undefined {
     const { ip, owner, prefix, attached } = destination
     const isOutside = attached.length === 0
     if (!stop)
-      return !owner || owner.hostname === hostname
+      return !owner || owner.hostname === hostname || isTranslated
         ? undefined
         : { verdict: 'failed', culprit: hostname, reason: `delivered to ${hostname}, which also has ${ip}` }
     if (isOutside && LEAVING_CODES.includes(stop.reason.code)) return undefined
@@ -173,6 +182,8 @@ export class RuleJudge {
           reason: `delivered to the subnet on ${hostname} ${getFact(stop, 'interface')}`,
         }
       )
+    // `doubtFiltered` decides.
+    if (isFilterDrop(stop)) return { verdict: 'failed', reason: 'only pings are dropped', stop }
     return stop.verdict === 'dropped' ? undefined : toJudgment({ hostname, stop }, '')
   }
 
@@ -197,6 +208,11 @@ export class RuleJudge {
         const members = stop && ended.subtract(group.toSet(byHost.get(source.hostname) ?? []))
         const first = members?.findFirst()
         if (!stop || !members || first === undefined) continue
+        if (isFilterDrop(stop) || this.hasTranslations) {
+          const targets = group.list(members).map((owner) => nodes.get(toKey(owner))!)
+          result.problems.push(...targets.flatMap((target) => this.traceReply(source, target, result)))
+          continue
+        }
         result.problems.push({
           ...toJudgment({ hostname, stop }, 'on the return path, '),
           pairs: members.size,
@@ -208,57 +224,80 @@ export class RuleJudge {
     }
   }
 
-  /** A packet filter may be what keeps the two apart, so a violation needs a path without one. */
-  private doubtFiltered(problem: RuleProblem): RuleProblem {
-    if (!this.hasFilters) return problem
-    const { destination } = problem.example
-    let filtered: string | undefined
-    for (const source of problem.listSources()) {
-      const found = this.findFilter(source, destination.ip)
-      if (found === undefined) return { ...problem, example: { source, destination } }
-      filtered ??= found
-      if (this.remainingSteps <= 0) break
+  /** The solver sends new connections. A reply passes a stateful firewall, and NAT gives it another address. */
+  private traceReply(
+    source: RuleSource,
+    destination: RuleDestination,
+    result: { skipped: RuleDestination[] },
+  ): RuleProblem[] {
+    if (performance.now() > this.deadlineMs) {
+      result.skipped.push(destination)
+      return []
     }
-    return {
-      ...problem,
-      verdict: 'unknown',
-      reason: `${problem.reason}, unless a packet filter ${filtered} drops it`,
-    }
+    const end = findReplyStop(this.paths.network, source, destination.owner!)
+    if (!end) return []
+    const lists = { listSources: () => [source], listDestinations: () => [destination] }
+    return [
+      { ...toJudgment(end, 'on the return path, '), pairs: 1, example: { source, destination }, ...lists },
+    ]
   }
 
-  /** Says where the paths that arrive meet a filter. Returns undefined if one of them meets none. */
-  private findFilter(source: RuleSource, ip: string): string | undefined {
+  /**
+   * The solver follows a ping, and passes the rules that it cannot evaluate. A violation needs a path that is
+   * certain, and a dropped ping proves nothing about other packets. Returns undefined if the rule holds.
+   */
+  private doubtFiltered(problem: RuleProblem): RuleProblem | undefined {
+    if (!this.hasFilters) return problem
+    const { destination } = problem.example
+    const isPingDropped = problem.stop !== undefined
+    let filtered: string | undefined
+    for (const source of problem.listSources()) {
+      const found = this.findFilter(source, destination.ip, isPingDropped ? 'any' : 'icmp')
+      if (found === undefined) return { ...problem, example: { source, destination } }
+      filtered ??= found || undefined
+      if (this.remainingSteps <= 0) break
+    }
+    if (isPingDropped && filtered === undefined) return undefined
+    const reason = isPingDropped
+      ? `pings are dropped, but other packets may pass the packet filter ${filtered}`
+      : `${problem.reason}, unless a packet filter ${filtered ?? 'on the way'} drops it`
+    return { ...problem, verdict: 'unknown', reason }
+  }
+
+  /**
+   * Says where the paths that may arrive meet a filter that cannot be evaluated. Returns undefined if one
+   * arrives for certain, and '' if all are dropped.
+   */
+  private findFilter(source: RuleSource, ip: string, protocol: 'icmp' | 'any'): string | undefined {
     const { network } = this.paths
     const { hostname, vrf, interface: port } = source
-    if (network.settings.findFilterWarning(hostname, [port ?? null])) return `on ${hostname}`
-    const packet = { source: port === undefined ? undefined : source.ip, destination: ip }
-    let found: string | undefined
-    for (const path of new L3Forwarder(network).route(vrf, packet, startPath(hostname))) {
-      if (this.remainingSteps-- <= 0) break
-      if (!path || (path.end.verdict !== 'delivered' && !isOnSubnet(path.end, ip))) continue
-      const hop = path.hops.find((one) =>
-        network.settings.findFilterWarning(one.hostname, [
-          one.inPort,
-          one.inRouterIf,
-          one.outRouterIf,
-          one.outPort,
-        ]),
-      )
-      if (!hop) return undefined
-      found ??= `on ${hop.hostname}`
+    const packet = {
+      source: port === undefined ? undefined : source.ip,
+      destination: ip,
+      transport: { protocol },
     }
-    return found ?? 'on the way'
+    let found = ''
+    for (const path of new L3Forwarder(network).route(vrf, packet, startPath(hostname))) {
+      if (this.remainingSteps-- <= 0) return found || 'on the way'
+      if (!path || path.end.verdict === 'dropped') continue
+      const facts = findUnverifiedWarning(path)?.facts as { readonly hostname: string } | undefined
+      const node = facts ?? path.hops.find((hop) => network.settings.findFilterWarning(hop))
+      if (node) found ||= `on ${node.hostname}`
+      else if (path.end.verdict === 'delivered' || isOnSubnet(path.end, ip)) return undefined
+      else found ||= 'on the way'
+    }
+    return found
   }
 }
 
-function toJudgment({ hostname, stop }: Required<FlowEnd>, lead: string): Judgment {
+function toJudgment({ hostname, stop }: FlowStop, lead: string): Judgment {
   const verdict = stop.verdict === 'dropped' ? 'failed' : 'unknown'
   return { verdict, culprit: hostname, reason: `${lead}${stop.reason.sentence}`, stop }
 }
 
 /** Either the masks on one link differ, or a subnet such as Docker's hides the destination's. */
 function doubtWiderSubnet(
-  { hostname, stop }: Required<FlowEnd>,
+  { hostname, stop }: FlowStop,
   { ip, attached }: RuleDestination,
 ): Judgment | undefined {
   if (attached.length === 0 || attached.some((one) => one.hostname === hostname)) return undefined

@@ -1,5 +1,6 @@
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import type { SourceCheck } from '../forwarding/ip-tunnel.ts'
+import type { NodeFilter } from '../forwarding/node-filter.ts'
 import type { Packet, RoutingPoint } from '../forwarding/packet.ts'
 import { toDrop, toUnknown } from '../forwarding/path-outcomes.ts'
 import { selectsOn } from '../forwarding/policy-rules.ts'
@@ -7,6 +8,7 @@ import type { RouteAction } from '../forwarding/route-registry.ts'
 import type { ReverseRoute, Router } from '../forwarding/router.ts'
 import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import type { FlowEndpoint } from './endpoints.ts'
+import { FilterGuards, type Guard } from './filter-guards.ts'
 import type { FlowEnd, HopArrival, HopCache } from './hop-cache.ts'
 import { SourceSet } from './source-set.ts'
 import type { InputRecorder } from './tracked-cache.ts'
@@ -40,6 +42,9 @@ interface State {
   readonly at: RoutingPoint
   /** Undefined if the node's data is not current; `final` then says so. */
   readonly router: Router | undefined
+  /** Set if the node has rules. `guard` applies those before the route lookup. */
+  readonly filter: NodeFilter | undefined
+  readonly guard: Guard | undefined
   /** The edge to the end at this node. */
   readonly final: readonly Edge[]
   /** The sources that the node's rules tell apart, each with a sample address. */
@@ -79,9 +84,14 @@ interface Edge {
   readonly filter: { readonly at: RoutingPoint; readonly rejected: SourceSet } | undefined
   /** The sources that the far end of a tunnel does not accept. */
   readonly gate?: { readonly hostname: string; readonly check: SourceCheck; readonly refused: SourceSet }
+  /** The packet filters on the way, in order. */
+  readonly guards: readonly Guard[] | undefined
 }
 
-const toEndEdge = (end: FlowEnd): Edge => ({ to: undefined, end, filter: undefined })
+const toEndEdge = (end: FlowEnd): Edge => ({ to: undefined, end, filter: undefined, guards: undefined })
+
+const addGuard = (edge: Edge, guard: Guard | undefined): Edge =>
+  guard ? { ...edge, guards: [guard, ...(edge.guards ?? [])] } : edge
 
 const ALL_SOURCES: readonly SourceClass[] = [{ sample: undefined }]
 /** No packet survives more routing decisions. */
@@ -102,6 +112,7 @@ export class FlowSolver {
   private readonly states = new Map<string, State>()
   private readonly reverseRoutes = new Map<string, ReadonlyMap<ReverseRoute, SourceSet>>()
   private readonly refusedSources = new Map<SourceCheck, SourceSet>()
+  private readonly guards: FilterGuards
   private starts: readonly State[] | undefined
   private pass = 0
   isBusy = false
@@ -118,6 +129,7 @@ export class FlowSolver {
     this.hops = hops
     this.sources = sources
     this.version = version
+    this.guards = new FilterGuards(network, sources)
     this.allIndexes = [...sources.keys()]
   }
 
@@ -160,10 +172,11 @@ export class FlowSolver {
     for (const { arriving } of order) arriving.clear()
     for (const i of indexes) this.starts![i]!.arriving.add(i)
     for (let i = order.length - 1; i >= 0; i--) {
-      const { arriving, branches } = order[i]!
+      const { arriving, branches, guard } = order[i]!
+      const routed = guard ? guard(packet, arriving, ends) : arriving
       for (const { members, edges } of branches) {
-        const leaving = members ? arriving.intersect(members) : arriving
-        for (const edge of edges) this.follow(edge, this.passGate(edge, leaving, ends), ends)
+        const leaving = members ? routed.intersect(members) : routed
+        for (const edge of edges) this.follow(edge, packet, leaving, ends)
       }
     }
     return true
@@ -177,15 +190,19 @@ export class FlowSolver {
     return sources.subtract(gate.refused)
   }
 
-  private follow({ to, end, filter }: Edge, sources: SourceSet, ends: Map<FlowEnd, SourceSet>): void {
+  private follow(edge: Edge, packet: Packet, sources: SourceSet, ends: Map<FlowEnd, SourceSet>): void {
+    const { to, end, filter, guards } = edge
     let passing = sources
-    const rejected = filter && sources.intersect(filter.rejected)
+    if (guards) for (const guard of guards) passing = guard(packet, passing, ends)
+    // A tunnel sees the source after NAT, so translated sources are gone by now.
+    passing = this.passGate(edge, passing, ends)
+    const rejected = filter && passing.intersect(filter.rejected)
     const first = rejected?.findFirst()
     if (filter && first !== undefined) {
       const { hostname, ingress = '' } = filter.at
       const stop = toDrop('rp-filter', { hostname, interface: ingress, ip: this.sources[first]!.ip })
       ends.set({ hostname, stop }, rejected!)
-      passing = sources.subtract(filter.rejected)
+      passing = passing.subtract(filter.rejected)
     }
     if (to) to.arriving.addAll(passing)
     else ends.set(end!, (ends.get(end!) ?? this.createSet()).addAll(passing))
@@ -197,19 +214,23 @@ export class FlowSolver {
     state.pass = this.pass
     state.isOnStack = true
     state.branches = this.decide(state, search, owners)
+    if (state.guard) search.isUniform = false
     for (const branch of state.branches) {
       search.isUniform &&= branch.edges.length > 0
       for (const edge of branch.edges) {
         const { to, end, filter } = edge
         search.end ??= end
-        if (filter || edge.gate || (end && end !== search.end)) search.isUniform = false
+        if (filter || edge.gate || edge.guards || (end && end !== search.end)) search.isUniform = false
         if (!to || (to.pass === this.pass && !to.isOnStack)) continue
         if (!to.isOnStack && depth < MAX_TTL) {
           this.visit(to, search, owners, depth + 1)
           continue
         }
         const { hostname, vrf } = to.at
-        const loop = toEndEdge({ hostname, stop: toDrop('routing-loop', { hostname, vrf }) })
+        const loop = {
+          ...toEndEdge({ hostname, stop: toDrop('routing-loop', { hostname, vrf }) }),
+          guards: edge.guards,
+        }
         // Other destinations share these branches.
         state.branches = state.branches.map(({ members, edges }) => ({
           members,
@@ -254,17 +275,26 @@ export class FlowSolver {
     return ports.some((port) => this.network.findInterface(port)?.vrf === vrf)
   }
 
-  private listEdges({ at, edgesByAction }: State, action: RouteAction, destination: string): readonly Edge[] {
+  private listEdges(
+    { at, edgesByAction, filter }: State,
+    action: RouteAction,
+    destination: string,
+  ): readonly Edge[] {
     const cached = edgesByAction.get(action)
     if (cached) return cached
-    const edges = action.nextHops
-      .flatMap((nextHop) => this.hops.resolve(at, nextHop, destination))
-      .map(
-        (result): Edge =>
-          'stop' in result
-            ? toEndEdge(result)
-            : this.recorder.isolate(() => this.addGate(this.createEdge(result), result)),
-      )
+    const edges = action.nextHops.flatMap((nextHop) => {
+      const guard = filter && this.recorder.isolate(() => this.guards.guardDeparture(filter, at, nextHop))
+      return this.hops
+        .resolve(at, nextHop, destination)
+        .map((result) =>
+          addGuard(
+            'stop' in result
+              ? toEndEdge(result)
+              : this.recorder.isolate(() => this.addGate(this.createEdge(result), result)),
+            guard,
+          ),
+        )
+    })
     if (this.isFixed(at, action)) edgesByAction.set(action, edges)
     return edges
   }
@@ -282,14 +312,15 @@ export class FlowSolver {
     return { ...edge, gate: { hostname, check, refused } }
   }
 
-  private createEdge(at: RoutingPoint): Edge {
+  private createEdge(at: HopArrival): Edge {
     const to = this.getState(at)
+    const guards = at.ports && this.guards.guardPorts(at.ports)
     if (this.version === 6 || !to.router?.validatesSources(at))
-      return { to, end: undefined, filter: undefined }
+      return { to, end: undefined, filter: undefined, guards }
     const rejected = this.createSet()
     for (const [route, sources] of this.groupByReverseRoute(to.router, at))
       if (!to.router.acceptsReverseRoute(at, route)) rejected.addAll(sources)
-    return { to, end: undefined, filter: { at, rejected } }
+    return { to, end: undefined, filter: { at, rejected }, guards }
   }
 
   private groupByReverseRoute(router: Router, at: RoutingPoint): ReadonlyMap<ReverseRoute, SourceSet> {
@@ -311,14 +342,22 @@ export class FlowSolver {
     const { hostname, vrf } = point
     const blocker = this.network.findRoutingBlocker('', hostname)
     const router = blocker ? undefined : this.network.getRouter(hostname)
+    const filter = router && this.network.getFilter(hostname)
     const isSpecific =
-      router && (router.dependsOnIngress(this.version) || !router.isForwarding(point, this.version))
+      router && (filter || router.dependsOnIngress(this.version) || !router.isForwarding(point, this.version))
     const at = { hostname, vrf, ingress: isSpecific ? point.ingress : undefined }
     const key = `${hostname} ${vrf} ${at.ingress ?? ''}`
     const state: State = this.states.get(key) ?? {
       at,
       router,
-      final: [toEndEdge(blocker ? { hostname, stop: toUnknown(blocker) } : { hostname })],
+      filter,
+      guard: filter && this.guards.guardArrival(filter, at),
+      final: [
+        addGuard(
+          toEndEdge(blocker ? { hostname, stop: toUnknown(blocker) } : { hostname }),
+          filter && this.guards.guardDelivery(filter, at),
+        ),
+      ],
       classes: router ? this.classifySources(router) : ALL_SOURCES,
       edgesByAction: new Map(),
       findCommonDecision: router?.createShortcut(at, this.version, (action, hasHostRoute, ip) =>

@@ -6,6 +6,7 @@ import { NextHopSender } from '../forwarding/next-hop.ts'
 import type { RoutingPoint } from '../forwarding/packet.ts'
 import { getLastHop, type PathStop, startPath } from '../forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
+import { type FilteredPort, listFilteredPorts, markTunneledCables } from '../forwarding/port-filters.ts'
 import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import type { Underlay } from '../forwarding/vxlan-tunnel.ts'
 import type { InputRecorder, TrackedCache } from './tracked-cache.ts'
@@ -14,13 +15,19 @@ import type { InputRecorder, TrackedCache } from './tracked-cache.ts'
 export interface FlowEnd {
   readonly hostname: string
   readonly stop?: PathStop
+  /** Set if they are delivered after NAT. */
+  readonly isTranslated?: true
 }
 
+export type FlowStop = Required<Pick<FlowEnd, 'hostname' | 'stop'>>
+
 /** One L3 hop leads to the next routing decision, or to an end. */
-export type HopResult = HopArrival | Required<FlowEnd>
+export type HopResult = HopArrival | FlowStop
 
 export interface HopArrival extends RoutingPoint {
   readonly checkSource?: SourceCheck | undefined
+  /** The ports with packet filters on the way there. */
+  readonly ports?: readonly FilteredPort[]
 }
 
 /** A node can report bridges and tunnels that multiply the paths of one hop without bound. */
@@ -53,7 +60,7 @@ export class HopCache {
     gateways: TrackedCache<GatewayHop>,
   ) {
     this.network = network
-    this.sender = new NextHopSender(network, underlay)
+    this.sender = new NextHopSender(network, markTunneledCables(underlay))
     this.recorder = recorder
     this.gateways = gateways
   }
@@ -107,7 +114,7 @@ export class HopCache {
     const { ipv4Forwarding, ipv6Forwarding, rpFilter } = network.settings.get(hostname, ingress)
     const addresses = rpFilter ? network.findRows(addressTable, hostname, 'interface', ingress) : []
     const hasIpv4 = addresses.some(({ address }) => !String(address).includes(':'))
-    return `${hostname} ${vrf} ${ingress} ${ipv4Forwarding} ${ipv6Forwarding} ${rpFilter} ${hasIpv4}`
+    return `${hostname} ${vrf} ${ingress} ${ipv4Forwarding} ${ipv6Forwarding} ${rpFilter} ${hasIpv4} ${formatPorts(result.ports)}`
   }
 
   private follow(from: string, nextHop: Nexthop | undefined, destination: string): HopResult[] {
@@ -125,12 +132,15 @@ export class HopCache {
       const { hostname } = getLastHop(path)
       if ('interface' in path) {
         const { vrf } = this.network.links(hostname).get(path.interface)!
-        results.set(`${hostname} ${path.interface}`, {
+        const ports = listFilteredPorts(this.network, path, 0)
+        const arrival = {
           hostname,
           vrf,
           ingress: path.interface,
           checkSource: path.checkSource,
-        })
+          ...(ports.length > 0 && { ports }),
+        }
+        results.set(`${hostname} ${path.interface}${formatPorts(ports)}`, arrival)
       } else if (path.end.verdict !== 'delivered')
         results.set(path.end.reason.sentence, { hostname, stop: path.end })
     }
@@ -138,3 +148,6 @@ export class HopCache {
     return [...results].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, result]) => result)
   }
 }
+
+const formatPorts = (ports: readonly FilteredPort[] = []) =>
+  ports.map(({ hostname, hook, port }) => ` ${hostname} ${hook} ${port}`).join('')

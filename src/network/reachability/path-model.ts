@@ -5,6 +5,7 @@ import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
 import { routeTable } from '../../tables/l3/route.ts'
+import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { PER_NODE_TABLES } from '../forwarding/network-tables.ts'
@@ -35,6 +36,7 @@ const MAX_IDLE_UPDATES = 20
 interface SeenNode {
   /** What the solver's states depend on. */
   readonly routing: string
+  readonly rules: readonly StoredRow[]
   readonly addresses: readonly StoredRow[]
   readonly links: readonly StoredRow[]
 }
@@ -176,12 +178,15 @@ class PathModel {
     const readRows = (table: Table) => snapshot.rows(table, hostname) ?? []
     const node = {
       routing: describeRouting(snapshot, network, hostname),
+      rules: readRows(rulesetTable),
       addresses: readRows(addressTable),
       links: readRows(linkTable),
     }
     this.nodes.set(hostname, node)
     if (node.routing !== before?.routing) changed.add(TOPOLOGY_INPUT)
     if (!before) return
+    if (node.rules !== before.rules && node.rules.length + before.rules.length > 0)
+      changed.add(TOPOLOGY_INPUT)
     changed.add(hostname).add(SEARCH_INPUT)
     for (const { addresses, links } of [before, node]) {
       for (const { row } of addresses) changed.add(toOwnerInput(String(row.address).split('/')[0]!))

@@ -22,7 +22,8 @@ export function createTunnelUnderlay(
     const { source = '', destination, udpPort } = packet
     const solver = getSolver(getIpVersion(source))
     const index = solver.findSource(getLastHop(path).hostname, source)
-    if (index === undefined || ttl < AMPLE_TTL || solver.isBusy) return yield* tracer.route(vrf, packet, path)
+    if (index === undefined || packet.transport || ttl < AMPLE_TTL || solver.isBusy)
+      return yield* tracer.route(vrf, packet, path)
     for (const [{ hostname, stop }, sources] of solver.solve(destination, undefined, udpPort).ends) {
       if (!sources.has(index)) continue
       const ended = appendHop(path, { hostname, inPort: null, inVlan: null })

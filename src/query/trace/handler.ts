@@ -3,7 +3,7 @@ import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import { type QueryWarning, warningsToJson } from '../../model/messages/query-warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { EMPTY_HOP, getPathMtu, startPath, type TracePath } from '../../network/forwarding/path.ts'
-import { markUntraceable } from '../../network/forwarding/path-outcomes.ts'
+import { findUnverifiedWarning, markUntraceable } from '../../network/forwarding/path-outcomes.ts'
 import type { NetworkSnapshot } from '../../network/forwarding/snapshot.ts'
 import { selectTargetAddress } from '../../network/forwarding/target-host.ts'
 import { CheckSnapshot } from '../../network/state/snapshot.ts'
@@ -29,6 +29,7 @@ import {
 } from '../core/json-schema.ts'
 import { defineColumns, withFormat } from '../core/result-columns.ts'
 import { addLinkErrors, linkErrorsSchema } from './link-errors.ts'
+import { parseTransport } from './packet-arguments.ts'
 import { addProbeEvidence } from './probe-evidence.ts'
 import { formatTrace, summarizeTrace } from './render.ts'
 import { SnapshotLoader } from './snapshot-loader.ts'
@@ -84,7 +85,8 @@ function parseTraceRequest({ args }: QueryParams): TraceRequest {
     throw new ApiError(apiErrors.create('no-ip', { word: ip }))
   if (address && !isRoutable(address)) throw new ApiError(apiErrors.create('not-routed', { ip }))
   const to = mac === undefined ? { ip } : { mac, vlan: parseVlanArgument(args)! }
-  return { from, to, ...(vrf === undefined ? {} : { vrf }) }
+  const transport = parseTransport(args, mac !== undefined)
+  return { from, to, ...(vrf === undefined ? {} : { vrf }), ...(transport && { packet: { transport } }) }
 }
 
 const isResult = (value: TraceRequest | TraceResult): value is TraceResult => 'paths' in value
@@ -149,6 +151,7 @@ function toTraceRecord(result: TraceResult) {
     paths: paths.map((path, i) => ({
       id: i + 1,
       verdict: path.end.verdict,
+      unverified: (path.end.verdict === 'delivered' && findUnverifiedWarning(path)?.sentence) || null,
       mtu: getPathMtu(path),
       interface: path.end.verdict === 'delivered' ? path.end.interface || null : null,
       errors: path.end.verdict === 'dropped' ? [path.end.reason] : [],
@@ -193,6 +196,10 @@ function describeRecords(): ResultSchema {
     fields: {
       id: numberSchema,
       verdict: createEnumSchema(...VERDICTS),
+      unverified: {
+        ...nullableStringSchema,
+        description: 'Why a delivered packet may yet be dropped, such as a rule that cannot be evaluated',
+      },
       mtu: nullableNumberSchema,
       interface: {
         ...nullableStringSchema,

@@ -1,4 +1,5 @@
 import { getLastHop, getPathMtu, type TraceHop, type TracePath } from '../../network/forwarding/path.ts'
+import { findUnverifiedWarning } from '../../network/forwarding/path-outcomes.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { formatTable, toPrintable } from '../../text/format/table.ts'
@@ -79,11 +80,18 @@ function formatProbe({ state, source, target, lossPercent, rttMs }: ProbeEvidenc
 
 /** Formats the numbered path and, below it, why it was not delivered. */
 function formatPath(path: TracePath, id: number, form: 'plain' | 'pretty'): string {
-  const { end } = path
   const prefix = `${id}  `
   const line = `${prefix}${(form === 'plain' ? formatPlainPath : formatPrettyPath)(path)}\n`
-  if (end.verdict === 'delivered') return line
-  return `${line}${' '.repeat(prefix.length)}${END_LABELS[end.verdict]}: ${end.reason.sentence}\n`
+  const end = formatEnd(path)
+  return end ? `${line}${' '.repeat(prefix.length)}${end}\n` : line
+}
+
+/** Returns undefined for a packet that is delivered for certain. */
+function formatEnd(path: TracePath): string | undefined {
+  const { end } = path
+  if (end.verdict !== 'delivered') return `${END_LABELS[end.verdict]}: ${end.reason.sentence}`
+  const warning = findUnverifiedWarning(path)
+  return warning && `delivered, not verified: ${warning.sentence}`
 }
 
 /** `server01 -- server01:eth1 -- leaf01:swp51 -- spine01:lo` */
@@ -124,9 +132,9 @@ function formatDetailTable(paths: readonly TracePath[]): string {
   const rows = paths.flatMap(({ hops }, i) =>
     hops.map((hop, j) => [`${i + 1}`, `${j + 1}`, ...columns.map(([, field]) => String(hop[field] ?? '-'))]),
   )
-  const ends = paths.flatMap(({ end }, i) => {
-    if (end.verdict === 'delivered') return []
-    return `Path ${i + 1} is ${END_LABELS[end.verdict]}: ${end.reason.sentence}\n`
+  const ends = paths.flatMap((path, i) => {
+    const end = formatEnd(path)
+    return end ? `Path ${i + 1} is ${end}\n` : []
   })
   const table = formatTable(['Id', 'Hop', ...columns.map(([head]) => head)], rows)
   return ends.length > 0 ? `${table}\n${ends.join('')}` : table

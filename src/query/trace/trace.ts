@@ -2,7 +2,13 @@ import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { doubtUnprovenTunnel } from '../../network/forwarding/ip-tunnel.ts'
 import { L3Forwarder } from '../../network/forwarding/l3-forwarding.ts'
 import { getIpVersion, type Packet } from '../../network/forwarding/packet.ts'
-import { type PathStream, startPath, type TracePath, updateLastHop } from '../../network/forwarding/path.ts'
+import {
+  getPathMtu,
+  type PathStream,
+  startPath,
+  type TracePath,
+  updateLastHop,
+} from '../../network/forwarding/path.ts'
 import {
   addPathWarning,
   markUntraceable,
@@ -10,6 +16,7 @@ import {
   untraceableReasons,
 } from '../../network/forwarding/path-outcomes.ts'
 import { UNBOUND_SOURCE } from '../../network/forwarding/policy-rules.ts'
+import { listReplies, type PacketTemplate } from '../../network/forwarding/replies.ts'
 import type { NetworkSnapshot } from '../../network/forwarding/snapshot.ts'
 import { listSourceAddresses } from '../../network/forwarding/source-address.ts'
 import {
@@ -42,6 +49,8 @@ export interface TraceRequest {
   readonly vrf?: string
   /** Restricts the start nodes when several have the source address. */
   readonly hostnames?: readonly string[]
+  /** Defaults to a ping. */
+  readonly packet?: PacketTemplate
 }
 
 /** The latest result of real pings along a trace. */
@@ -70,6 +79,7 @@ const MAX_PATHS = 1000
 /** The search yields to the event loop this often. */
 const TIME_SLICE_MS = 10
 const VERDICT_ORDER: readonly TracePath['end']['verdict'][] = ['dropped', 'unknown', 'delivered']
+const rank = ({ end }: TracePath) => VERDICT_ORDER.indexOf(end.verdict)
 
 /** Finds all paths to the destination, within the path and time limits. */
 export async function traceForward(network: NetworkSnapshot, request: TraceRequest): Promise<TraceResult> {
@@ -92,17 +102,17 @@ export async function traceForward(network: NetworkSnapshot, request: TraceReque
     await yieldToEventLoop()
     lastYieldMs = performance.now()
   }
-  const rank = ({ end }: TracePath) => VERDICT_ORDER.indexOf(end.verdict)
   const distinct = new Map(paths.map((path) => [JSON.stringify([path.hops, path.end]), path]))
-  const annotated = warnOfUnequalLengths([...distinct.values()]).map((path) => warnOfFilters(network, path))
+  const annotated = warnOfUnequalLengths([...distinct.values()]).map((path) =>
+    warnOfFilters(network, path, request.packet?.transport?.size),
+  )
   return { ...resolved, paths: annotated.sort((a, b) => rank(a) - rank(b)), isTruncated }
 }
 
-function warnOfFilters(network: NetworkSnapshot, path: TracePath): TracePath {
-  const warnings = path.hops.flatMap(
-    ({ hostname, inPort, inRouterIf, outRouterIf, outPort }) =>
-      network.settings.findFilterWarning(hostname, [inPort, inRouterIf, outRouterIf, outPort]) ?? [],
-  )
+function warnOfFilters(network: NetworkSnapshot, path: TracePath, size = 0): TracePath {
+  const warnings = path.hops.flatMap((hop) => network.settings.findFilterWarning(hop) ?? [])
+  const mtu = getPathMtu(path) ?? Infinity
+  if (size > mtu) warnings.push(pathWarnings.create('exceeds-mtu', { size, mtu }))
   return { ...path, ...warnings.reduce(addPathWarning, path) }
 }
 
@@ -121,7 +131,10 @@ function warnOfUnequalLengths(paths: readonly TracePath[]): TracePath[] {
   })
 }
 
-function* generatePaths(network: NetworkSnapshot, { from, to, vrf, hostnames }: TraceRequest): PathStream {
+function* generatePaths(
+  network: NetworkSnapshot,
+  { from, to, vrf, hostnames, packet }: TraceRequest,
+): PathStream {
   const starts = findTraceStarts(network, from, vrf)
   if ('end' in starts) {
     yield starts
@@ -131,7 +144,7 @@ function* generatePaths(network: NetworkSnapshot, { from, to, vrf, hostnames }: 
   for (const start of starts) {
     const { path, hostname } = start
     if (hostnames && !hostnames.includes(hostname)) continue
-    if ('ip' in to) yield* sendPacket(forwarder, start, toPacket(from, to.ip))
+    if ('ip' in to) yield* sendPacket(forwarder, start, { ...packet, ...toPacket(from, to.ip) })
     else {
       const egresses = findVlanEgresses(network, hostname, to.vlan, to.mac)
       if (egresses.length === 0)
@@ -162,7 +175,7 @@ const getLastAgentHost = ({ hops, end }: TracePath) =>
 /** Traces the reply: from the nodes that the forward trace reached, back to its source. */
 export async function traceReturn(
   network: NetworkSnapshot,
-  { from, to, vrf, paths }: TraceResult,
+  { from, to, vrf, paths, packet = {} }: TraceResult,
 ): Promise<TraceResult> {
   const starts = findTraceStarts(network, from, vrf)
   const [start] = 'end' in starts ? [] : starts
@@ -184,7 +197,19 @@ export async function traceReturn(
       : start && listSourceAddresses(network, start, version, first?.outRouterIf, first?.via ?? to.ip)[0]
     const ip = parsePrefix(from) ? from : sender
     if (ip === undefined) return toUnknownResult(to.ip)
-    return traceForward(network, { from: to.ip, to: { ip }, ...(hostnames.length > 0 ? { hostnames } : {}) })
+    const results: TraceResult[] = []
+    for (const reply of listReplies(packet, paths, normalizeIp(ip))) {
+      const repliers = reply.paths.map(getLastAgentHost)
+      const request = { from: reply.from ?? to.ip, to: { ip: reply.to ?? ip }, packet: reply.packet }
+      results.push(
+        await traceForward(network, { ...request, ...(repliers.length > 0 && { hostnames: repliers }) }),
+      )
+    }
+    return {
+      ...results[0]!,
+      paths: results.flatMap((result) => result.paths).sort((a, b) => rank(a) - rank(b)),
+      isTruncated: results.some(({ isTruncated }) => isTruncated),
+    }
   }
   const out = start && first?.outPort ? network.links(start.hostname).get(first.outPort) : undefined
   const [reached] = hostnames

@@ -1,6 +1,7 @@
 import { createLinuxConfigTables } from './config/config.ts'
 import type { LinuxTableDefinition } from './core/linux-table.ts'
 import { createLinuxPacketFilterTable } from './filter/packet-filter.ts'
+import { linuxRulesetTable } from './filter/ruleset.ts'
 import { linuxContainerdTable } from './host/containerd.ts'
 import { linuxDockerTables } from './host/docker.ts'
 import { linuxInventoryTables } from './host/inventory.ts'
@@ -37,5 +38,5 @@ export const linuxTables: readonly LinuxTableDefinition[] = [
   ...[...linuxDockerTables, linuxContainerdTable, ...linuxInventoryTables],
   ...[linuxTunnelTable, createLinuxWireguardTable()],
   createLinuxVrrpTable(),
-  ...[linuxForwardingTable, createLinuxPacketFilterTable(), ...createLinuxConfigTables()],
+  ...[linuxForwardingTable, createLinuxPacketFilterTable(), linuxRulesetTable, ...createLinuxConfigTables()],
 ]

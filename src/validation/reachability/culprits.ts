@@ -2,7 +2,7 @@ import type { PathStop } from '../../network/forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
 import { formatLossId, type Loss } from '../../network/reachability/baseline.ts'
 import type { FlowEndpoint } from '../../network/reachability/endpoints.ts'
-import type { FlowEnd } from '../../network/reachability/hop-cache.ts'
+import type { FlowStop } from '../../network/reachability/hop-cache.ts'
 import { type SourceNames, SourceSet } from '../../network/reachability/source-set.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
@@ -20,7 +20,7 @@ export interface PairMemory {
 
 /** The pairs of some sources and one destination that end in the same way. */
 export interface FailedFlow {
-  readonly end: Required<FlowEnd>
+  readonly end: FlowStop
   readonly destination: FlowEndpoint
   /** `members` are positions in `sources`. */
   readonly sources: readonly FlowEndpoint[]
@@ -52,7 +52,7 @@ export class CulpritTally {
     if (flow.members.findFirst() !== undefined) this.flows.push(flow)
   }
 
-  addPair(end: Required<FlowEnd>, source: FlowEndpoint, destination: FlowEndpoint): void {
+  addPair(end: FlowStop, source: FlowEndpoint, destination: FlowEndpoint): void {
     this.add({ end, destination, sources: [source], members: SourceSet.of([source], () => true) })
   }
 
@@ -102,7 +102,7 @@ export class CulpritTally {
   }
 
   /** A reason names the faulty node, which is not always the last one on the path. */
-  private findCulprit({ hostname, stop }: Required<FlowEnd>): string {
+  private findCulprit({ hostname, stop }: FlowStop): string {
     const named = getFact(stop, 'hostname')
     return this.snapshot.hasAgent(named) ? named : hostname
   }

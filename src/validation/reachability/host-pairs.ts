@@ -1,4 +1,5 @@
 import type { PathStop } from '../../network/forwarding/path.ts'
+import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
 import { formatDestinationKey, toAddressOrigin } from '../../network/reachability/baseline.ts'
 import type { FlowEndpoint } from '../../network/reachability/endpoints.ts'
 import { collectDelivered } from '../../network/reachability/flow-solver.ts'
@@ -66,7 +67,9 @@ export function evaluateHostPairs(
     const checked = working.subtract(own).addAll(local).addAll(remembered)
     for (const [{ hostname, stop }, members] of outcome.ends) {
       if (!stop) continue
-      const required = isMalfunction(stop) ? attempted.subtract(stray).addAll(local) : local
+      const routed = isMalfunction(stop) ? attempted.subtract(stray).addAll(local) : local
+      // A firewall may also keep the hosts of one subnet apart.
+      const required = isFilterDrop(stop) ? solver.createSet() : routed
       checked.addAll(
         judgeFlow(
           context,

@@ -1,4 +1,5 @@
 import { getIpVersion, VXLAN_UDP_PORT } from '../../network/forwarding/packet.ts'
+import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
 import { formatDestinationKey } from '../../network/reachability/baseline.ts'
 import type { RouterEndpoint } from '../../network/reachability/endpoints.ts'
 import { collectDelivered, type FlowOutcome } from '../../network/reachability/flow-solver.ts'
@@ -6,6 +7,7 @@ import { SourceNames, SourceSet } from '../../network/reachability/source-set.ts
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
 import { routeTable } from '../../tables/l3/route.ts'
+import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { isMissingRoute, type PairMemory } from './culprits.ts'
 import { judgeFlow, type PairContext } from './pair-context.ts'
 
@@ -35,9 +37,9 @@ export function evaluateRouterPairs(context: PairContext, version: 4 | 6): void 
   const indexesByHost = Map.groupBy(sources.keys(), (i) => sources[i]!.hostname)
   const isConverging = createConvergenceTest(snapshot)
   const findTunnelPeers = createTunnelPeerLookup(sources)
-  const hasProtocolRules = snapshot
-    .allRows(ipRuleTable)
-    .some(({ row }) => /ipproto|port/.test(String(row.packets)))
+  const hasProtocolRules =
+    snapshot.hostnames.some((name) => snapshot.rows(rulesetTable, name)?.length) ||
+    snapshot.allRows(ipRuleTable).some(({ row }) => /ipproto|port/.test(String(row.packets)))
   for (const [ip, owners] of Map.groupBy(endpoints, (endpoint) => endpoint.ip)) {
     const destination = owners[0]!
     if (!context.hasTimeFor(destination)) continue
@@ -56,7 +58,10 @@ export function evaluateRouterPairs(context: PairContext, version: 4 | 6): void 
       for (const [{ hostname, stop }, ended] of ends) {
         if (!stop) continue
         const isWithdrawal = stop.reason.code === 'routing-loop' && isConverging(hostname, ip)
-        const required = isMissingRoute(stop) || isWithdrawal ? certain : offered.clone().addAll(certain)
+        const required =
+          isMissingRoute(stop) || isFilterDrop(stop) || isWithdrawal
+            ? certain
+            : offered.clone().addAll(certain)
         judgeFlow(
           context,
           { end: { hostname, stop }, destination, sources, members: ended },
@@ -67,7 +72,8 @@ export function evaluateRouterPairs(context: PairContext, version: 4 | 6): void 
     }
     const hostRouted = outcome.hostRouted.subtract(own)
     // Rules can treat a tunnel's packets differently from a ping.
-    if (hasProtocolRules) report(solver.solve(ip, tunnelPeers, VXLAN_UDP_PORT), tunnelPeers, tunnelPeers)
+    if (hasProtocolRules && tunnelPeers.size > 0)
+      report(solver.solve(ip, tunnelPeers, VXLAN_UDP_PORT), tunnelPeers, tunnelPeers)
     report(outcome, hasProtocolRules ? solver.createSet() : tunnelPeers, hostRouted, memory)
     const checked = collectDelivered(outcome, hostRouted).subtract(own).addAll(remembered).addAll(tunnelPeers)
     tally.countPairs(destination.hostname, checked.size)

@@ -10,10 +10,33 @@ import { LiveModel } from '../../../src/validation/monitor/live-model.ts'
 import { centralGateway, leafSpine } from '../../unit/query/trace/helpers.ts'
 import { type FakeNetwork, linkLocal } from './fake-network.ts'
 import { agent, FakeReader, HOUR, NOW } from './fake-reader.ts'
+import { toChainRow } from './fake-rulesets.ts'
 import { twoSites } from './tunnel-network.ts'
 
-const TABLES = ['route', 'link', 'address', 'neighbor', 'mac', 'lldp', 'vxlan', 'forwarding', 'rule', 'bgp']
-const TUNNEL_TABLES = ['route', 'link', 'address', 'neighbor', 'lldp', 'rule', 'tunnel', 'wireguard']
+const TABLES = [
+  'route',
+  'link',
+  'address',
+  'neighbor',
+  'mac',
+  'lldp',
+  'vxlan',
+  'forwarding',
+  'rule',
+  'ruleset',
+  'bgp',
+]
+const TUNNEL_TABLES = [
+  'route',
+  'link',
+  'address',
+  'neighbor',
+  'lldp',
+  'rule',
+  'ruleset',
+  'tunnel',
+  'wireguard',
+]
 const VALUES: Readonly<Record<string, readonly Row[string][]>> = {
   type: ['blackhole'],
   state: ['down'],
@@ -32,6 +55,14 @@ const RULES = [
   'from all to 10.0.0.12',
   'from all iif swp1',
   'from all ipproto udp dport 4789',
+]
+const CHAINS = [
+  toChainRow('forward', ['ip saddr 10.1.1.101 drop', 'udp dport 4789 drop']),
+  toChainRow('input', ['fib daddr type local iifname "swp5*" drop']),
+  toChainRow('output', ['ip daddr 10.0.0.12 drop']),
+  toChainRow('ingress', ['ip protocol icmp drop'], 'filter', ['swp1']),
+  toChainRow('postrouting', ['masquerade'], 'nat'),
+  toChainRow('prerouting', ['ip daddr 10.0.0.12 dnat ip to 10.0.0.11'], 'nat'),
 ]
 /** With more faults at once, most paths would end at the first. */
 const MAX_ACTIVE_FAULTS = 3
@@ -132,6 +163,10 @@ export async function compareAfterRandomChanges(
     if (kind === 2) {
       const rule = { version: 4, priority: 100, packets: random.pick(RULES), action: 'prohibit' }
       return write('rule', node, rule, rule)
+    }
+    if (kind === 19 || kind === 18) {
+      const chain = random.pick(CHAINS)
+      return write('ruleset', node, chain, chain)
     }
     const table = kind < 9 ? 'route' : random.pick(tables)
     const [picked, other] = [pickRow(table), pickRow(table)]

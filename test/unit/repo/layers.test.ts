@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 
 const root = resolve(import.meta.dirname, '../../..')
 
-const NETWORK_LAYERS = ['state', 'cabling', 'forwarding', 'reachability', 'intent'].map(
+const NETWORK_LAYERS = ['state', 'cabling', 'filtering', 'forwarding', 'reachability', 'intent'].map(
   (name) => `network/${name}`,
 )
 const VALIDATION_LAYERS = ['engine', 'reachability', 'checks', 'monitor'].map((name) => `validation/${name}`)
@@ -37,7 +37,15 @@ const allowedImports: Record<string, readonly string[]> = {
   // The model does no I/O, and each of its directories builds on those before it.
   'src/network/state': ['model', 'tables', 'text'],
   'src/network/cabling': ['network/state', 'model', 'tables', 'text'],
-  'src/network/forwarding': ['network/state', 'network/cabling', 'model', 'tables', 'text'],
+  'src/network/filtering': ['tables', 'text'],
+  'src/network/forwarding': [
+    'network/state',
+    'network/cabling',
+    'network/filtering',
+    'model',
+    'tables',
+    'text',
+  ],
   'src/network/reachability': [...NETWORK_LAYERS.slice(0, -1), 'model', 'tables', 'text'],
   'src/network/intent': [...NETWORK_LAYERS, 'model', 'tables', 'text'],
   'src/validation/engine': [...NETWORK_LAYERS, 'history', 'model', 'tables', 'text'],

@@ -36,6 +36,8 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/agent/sources/vtysh-wrapper.ts': { why: "SONiC's vtysh, and Docker", literals: ['*'] },
   'src/query/topology/tiers.ts': { why: 'names of ports and hosts', literals: ['*'] },
   'src/network/forwarding/router.ts': { why: 'selectors of ip rule', literals: ['from all l3mdev set'] },
+  'src/network/filtering/fields.ts': { why: 'syntax of nft and iptables', literals: ['*'] },
+  'src/network/filtering/nft-parser.ts': { why: 'syntax of nft', literals: ['*'] },
   'src/network/forwarding/route-registry.ts': { why: 'names of routing protocols', literals: ['*'] },
   'src/server/probes/endpoints.ts': { why: 'names of interfaces and VRFs', literals: ['*'] },
   'src/notifier/channels/classify-response.ts': { why: 'responses of receivers', literals: ['*'] },

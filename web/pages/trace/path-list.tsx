@@ -21,8 +21,12 @@ export function PathList({
           paths.map((path) => (
             <li key={path.id}>
               <p>
-                <StatusBadge level={path.verdict === 'delivered' ? 'good' : toStopLevel(path)}>
-                  Path {path.id}: {path.verdict}
+                <StatusBadge
+                  level={
+                    path.unverified ? 'warning' : path.verdict === 'delivered' ? 'good' : toStopLevel(path)
+                  }
+                >
+                  Path {path.id}: {path.unverified ? 'delivered, not verified' : path.verdict}
                 </StatusBadge>
                 {path.mtu !== null && <span class="muted">, MTU {path.mtu}</span>}
               </p>

@@ -46,6 +46,8 @@ interface TraceTunnel {
 export interface TracedPath {
   readonly id: number
   readonly verdict: PathVerdict
+  /** Why a delivered packet may yet be dropped. */
+  readonly unverified?: string | null
   readonly mtu: number | null
   readonly interface: string | null
   readonly errors: readonly TraceMessage[]
@@ -96,7 +98,7 @@ export interface TraceFinding {
 const NOTE_CODES = [
   ...['no-lldp', 'not-asked', 'flooded', 'longer'],
   ...['in-underlay', 'tunnel-handshake', 'target-without-agent'],
-  ...['rules-not-followed', 'filter-present', 'source-without-agent'],
+  ...['rules-not-followed', 'translated', 'source-without-agent'],
 ]
 const ETHERNET_MTU_BYTES = 1500
 
@@ -192,6 +194,9 @@ function toKey({ code, facts, sentence }: TraceMessage): string {
 /** States the verdict in a few words: `Dropped at spine01`. */
 export function formatHeadline(result: TraceJson): string {
   if (result.verdict === 'unknown') return 'Delivery unknown'
+  const all = [...result.paths, ...(result.back?.paths ?? [])]
+  if (result.verdict === 'delivered' && all.some(({ unverified }) => unverified))
+    return 'Delivered, not verified'
   if (result.verdict === 'delivered')
     return listFindings(result).length > 0 ? 'Delivered, with warnings' : 'Delivered'
   const isDropped = ({ verdict }: TracedPath) => verdict === 'dropped'

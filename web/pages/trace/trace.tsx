@@ -30,7 +30,12 @@ const FIELDS = [
   { name: 'to', label: 'Destination', hint: 'Host, IP or MAC', required: true },
   { name: 'vlan', label: 'VLAN (MAC only)', hint: '', required: false },
   { name: 'vrf', label: 'VRF', hint: 'default', required: false },
+  { name: 'protocol', label: 'Protocol', hint: 'icmp, tcp, udp', required: false },
+  { name: 'port', label: 'Port', hint: '', required: false },
+  { name: 'source-port', label: 'Source port', hint: 'any', required: false },
+  { name: 'size', label: 'Size (bytes)', hint: '', required: false },
 ] as const
+const PACKET_FIELDS = ['protocol', 'port', 'source-port', 'size']
 const ADDRESS = /^[\d./]+$|:/
 
 /** More would push the diagram off the screen. */
@@ -43,7 +48,8 @@ export function TracePage() {
   const named = ADDRESS.test(to) ? { ip: to } : { target: to }
   // Without a VLAN, 12 hex digits are a container's hostname.
   const isMac = parseTypedMac(to) !== undefined && (vlan !== '' || /\W/.test(to))
-  const params = { ...(isMac ? { mac: to, vlan } : named), from, vrf, bidir: 'true' }
+  const packet = Object.fromEntries(PACKET_FIELDS.map((name) => [name, search.get(name) ?? '']))
+  const params = { ...(isMac ? { mac: to, vlan } : named), ...packet, from, vrf, bidir: 'true' }
   const lacksVlan = isMac && vlan === ''
   const hasInput = from !== '' && to !== '' && !lacksVlan
   const { data, error, loading } = useFetch<TraceJson & ApiResponse>(
@@ -139,10 +145,12 @@ function DirectionSection({ title, trace }: { readonly title: string; readonly t
     paths.flatMap(({ warnings }) => warnings.filter(isNote).map(({ sentence }) => sentence)),
   )
   const unknown = paths.filter(({ verdict }) => verdict === 'unknown').length
+  const unverified = paths.filter((path) => path.unverified).length
   const counts = [
     [paths.length - delivered - unknown, 'dropped'],
     [unknown, 'unknown'],
-    [delivered, 'delivered'],
+    [unverified, 'delivered but not verified'],
+    [delivered - unverified, 'delivered'],
   ]
   return (
     <section class="card trace-direction" aria-label={title}>

@@ -99,7 +99,9 @@ function listDroppingChains(chains: readonly NetfilterChain[]): PacketFilter[] {
     if (chain.hook === undefined || chain.isDormant) return []
     const rules = listReachableRules(chain, byName)
     const dropRules = rules.filter((rule) => DROP_VERDICT.test(stripStrings(rule)))
-    if (dropRules.length === 0 && !chain.hasDropPolicy) return []
+    // The verdicts of a named map are among its elements, which are not listed.
+    const hasVerdictMap = rules.some((rule) => stripStrings(rule).includes(' vmap @'))
+    if (dropRules.length === 0 && !chain.hasDropPolicy && !hasVerdictMap) return []
     const counts = [
       ...dropRules.map(({ packets }) => packets),
       chain.hasDropPolicy ? chain.policyPackets : undefined,

@@ -1,0 +1,105 @@
+import { type Row, toListItems } from '../../tables/core/table.ts'
+import { parseAddresses } from './fields.ts'
+import { parseIptablesRule } from './iptables-parser.ts'
+import { parseNftRule } from './nft-parser.ts'
+import type { Rule } from './rule.ts'
+
+export interface Chain {
+  /** As in the `filter` table, e.g. `nftables inet filter input`. */
+  readonly name: string
+  readonly rules: readonly Rule[]
+  /** The chains of the same table. */
+  readonly siblings: ReadonlyMap<string, Chain>
+}
+
+export interface BaseChain extends Chain {
+  readonly family: string
+  readonly isNat: boolean
+  readonly priority: number
+  /** For the hooks `ingress` and `egress`. */
+  readonly devices: readonly string[]
+  readonly hasDropPolicy: boolean
+}
+
+/** The compiled rules of one node. */
+export interface Ruleset {
+  /** The base chains that can decide something, by hook and in order of priority. */
+  readonly hooks: ReadonlyMap<string, readonly BaseChain[]>
+  /** The names of all base chains. */
+  readonly names: ReadonlySet<string>
+  /** True if a rule exempts packets from connection tracking. */
+  readonly hasUntracked: boolean
+  /** In ascending order. No rule tells apart two addresses that lie between the same bounds. */
+  readonly addressBounds: readonly bigint[]
+  /** Equal for equal bounds. */
+  readonly addressKey: string
+}
+
+const UNREPORTED_RULES: readonly Rule[] = [
+  { text: '(too many rules to collect)', conditions: [], action: { type: 'opaque' } },
+]
+
+/** Compiles a node's rows of the `ruleset` table. */
+export function compileRuleset(rows: readonly Row[]): Ruleset {
+  const bases: (BaseChain & { readonly hook: string })[] = []
+  for (const table of Map.groupBy(rows, (row) => `${row.kind} ${row.family} ${row.tableName}`)) {
+    const [prefix, members] = table
+    const sets = new Map(members.filter(({ type }) => type === 'set').map((row) => [row.name, row.entries]))
+    const chains = members.filter(({ type }) => type !== 'set')
+    const chainNames = new Set(chains.map(({ name }) => name))
+    const findSet = (name: string) =>
+      Array.isArray(sets.get(name)) ? toListItems(sets.get(name)) : undefined
+    const parse = (text: string) =>
+      /^(-|! -)/.test(text)
+        ? parseIptablesRule(text, (name) => chainNames.has(name))
+        : parseNftRule(text, findSet)
+    const siblings = new Map<string, Chain>()
+    for (const row of chains) {
+      const rules = Array.isArray(row.entries)
+        ? omitNestedRules(toListItems(row.entries)).flatMap(parse)
+        : UNREPORTED_RULES
+      const chain = { name: `${prefix} ${row.name}`, rules, siblings }
+      siblings.set(String(row.name), chain)
+      if (typeof row.hook !== 'string') continue
+      bases.push({
+        ...chain,
+        hook: row.hook,
+        family: String(row.family),
+        isNat: row.type === 'nat',
+        priority: Number(row.priority) || 0,
+        devices: toListItems(row.devices),
+        hasDropPolicy: row.policy === 'drop',
+      })
+    }
+  }
+  const active = bases
+    .filter(({ rules, hasDropPolicy }) => rules.length > 0 || hasDropPolicy)
+    .sort((a, b) => a.priority - b.priority || (a.name < b.name ? -1 : 1))
+  const addressBounds = listAddressBounds(rows)
+  return {
+    addressBounds,
+    addressKey: addressBounds.join(),
+    hooks: Map.groupBy(active, ({ hook }) => hook),
+    names: new Set(bases.map(({ name }) => name)),
+    hasUntracked: rows.some(({ entries }) => toListItems(entries).some((text) => /notrack/i.test(text))),
+  }
+}
+
+function listAddressBounds(rows: readonly Row[]): bigint[] {
+  const words = rows.flatMap(({ entries }) => toListItems(entries).flatMap((text) => text.split(/[^\w.:/]+/)))
+  const bounds = [...new Set(words)].flatMap((word) => {
+    const range = parseAddresses(word)
+    return range ? [range[0], range[1] + 1n] : []
+  })
+  return [...new Set(bounds)].sort((a, b) => (a < b ? -1 : 1))
+}
+
+/** `jump {` opens a chain without a name, whose rules follow on lines of their own. It is not evaluated. */
+function omitNestedRules(lines: readonly string[]): string[] {
+  let depth = 0
+  return lines.filter((line) => {
+    const isOuter = depth === 0
+    depth += Number(line.endsWith('{')) - Number(depth > 0 && line.startsWith('}'))
+    return isOuter
+  })
+}

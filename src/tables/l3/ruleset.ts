@@ -1,0 +1,17 @@
+import type { Table } from '../core/table.ts'
+
+/**
+ * The netfilter rules that traces and checks evaluate: one row per chain, and per named set or map.
+ *
+ * - `kind` is `nftables`, which includes iptables-nft, or `iptables` for the legacy tables.
+ * - `type` is `filter`, `route` or `nat` for a base chain, `chain` for any other, or `set`.
+ * - `entries` has the rules as `nft` or `iptables-save` prints them, without counters, or the elements of a
+ *   set. It is null if they exceed a limit, or change without notice.
+ */
+export const rulesetTable: Table = {
+  name: 'ruleset',
+  fields: ['kind', 'family', 'tableName', 'type', 'name', 'hook', 'priority', 'devices', 'policy', 'entries'],
+  types: { integer: ['priority'], list: ['devices', 'entries'] },
+  keys: ['kind', 'family', 'tableName', 'type', 'name'],
+  shows: [],
+}

@@ -1,0 +1,137 @@
+import type { Random } from '../../lab/faults/random.ts'
+
+/** A client and a server, with a router between them whose interfaces are `left` and `right`. */
+export const ADDRESSES = {
+  4: { client: '10.1.0.2', left: '10.1.0.1', right: '10.2.0.1', server: '10.2.0.2', virtual: '10.9.0.9' },
+  6: { client: 'fd01::2', left: 'fd01::1', right: 'fd02::1', server: 'fd02::2', virtual: 'fd09::9' },
+} as const
+export const PORTS = [53, 443, 8080]
+
+const PREFIXES = {
+  4: ['10.1.0.2', '10.2.0.2', '10.2.0.1', '10.1.0.0/24', '10.2.0.0/16', '10.9.0.9', '10.0.0.0/8'],
+  6: ['fd01::2', 'fd02::2', 'fd02::1', 'fd01::/64', 'fd02::/32', 'fd09::9', 'fd00::/8'],
+}
+const RANGES = { 4: '10.1.0.2-10.2.0.1', 6: 'fd01::2-fd02::1' }
+
+const repeat = <T>(count: number, create: (i: number) => T) =>
+  Array.from({ length: count }, (_, i) => create(i))
+
+/** Returns a script for `nft -f`. */
+export function createNftRuleset(random: Random, version: 4 | 6): string {
+  const pick = <T>(...items: T[]) => random.pick(items)
+  const ip = version === 4 ? 'ip' : 'ip6'
+  const [not, address, port] = [
+    () => pick('', '', '!= '),
+    () => pick(...PREFIXES[version]),
+    () => pick(...PORTS),
+  ]
+  const [side, layer4] = [
+    () => pick('saddr', 'daddr'),
+    () => `${pick('tcp', 'udp')} ${pick('dport', 'dport', 'sport')}`,
+  ]
+  const { client, server, right, virtual } = ADDRESSES[version]
+  const match = () =>
+    pick(
+      () =>
+        `${ip} ${side()} ${not()}${pick(address(), RANGES[version], '@hosts', `{ ${client}, ${virtual} }`)}`,
+      () => `${layer4()} ${not()}${pick(`${port()}`, '1-1023', '@ports', '{ 53, 8000-9000 }')}`,
+      () => `${layer4()} ${pick('<', '>=')} ${port()}`,
+      () => `meta l4proto ${not()}${pick('tcp', 'udp', 'icmp', 'ipv6-icmp', '{ tcp, udp }')}`,
+      () => `${pick('iifname', 'oifname')} ${not()}${pick('"left"', '"right"', '"ri*"', '{ "left", "lo" }')}`,
+      () => `meta length ${pick('> 500', '<= 84', '60-200', '!= 1200')}`,
+      () => `ct state ${pick('new', 'established,related', '!= new', 'invalid', '{ new, invalid }')}`,
+      () => `${version === 4 ? 'icmp' : 'icmpv6'} type ${not()}${pick('echo-request', 'echo-reply')}`,
+      () => `${ip} daddr . tcp dport ${not()}{ ${server} . 443, ${right} . 53 }`,
+      () => `tcp flags ${pick('syn', '& (syn | ack) == syn', '& (fin | syn | rst | ack) != syn')}`,
+      () => pick('ct status dnat', 'ct direction reply', 'counter'),
+    )()
+  // nft refuses a rule that needs two protocols, and merges two matches of one field.
+  const matches = () => {
+    const [first, second] = [match(), match()]
+    const isBoth = (pattern: RegExp) => pattern.test(first) && pattern.test(second)
+    return isBoth(/tcp|udp|icmp/) || isBoth(/addr/) || random.next() < 0.3 ? first : `${first} ${second}`
+  }
+  const verdict = (level: number) =>
+    pick(
+      'accept',
+      'drop',
+      'drop',
+      'return',
+      ...repeat(2 - level, (i) => `${pick('jump', 'goto')} c${level + i + 1}`),
+    )
+  const ending = (level: number) =>
+    pick(
+      ...repeat(5, () => verdict(level)),
+      `ct state vmap { new : ${verdict(level)}, established : ${verdict(level)} }`,
+      `${ip} ${side()} vmap @verdicts`,
+    )
+  const rules = (level: number) =>
+    repeat(random.between(0, 3), () => `${matches()} ${ending(level)}`).join('\n')
+  const table = (name: string) => `table ${pick(ip, 'inet')} ${name} {
+    set hosts { type ipv${version}_addr; flags interval; elements = { ${address()} }; }
+    set ports { type inet_service; elements = { ${port()}, 22 }; }
+    map verdicts { type ipv${version}_addr : verdict; elements = { ${pick(client, server)} : ${pick('accept', 'drop')} }; }
+    chain c2 {\n${rules(2)}\n}
+    chain c1 {\n${rules(1)}\n}
+    ${repeat(random.between(1, 3), (i) => {
+      const hook = pick('prerouting', 'forward', 'forward', 'input', 'output', 'postrouting')
+      return `chain base${i} { type filter hook ${hook} priority ${pick(-150, 0, 10, 150)}; policy ${pick('accept', 'accept', 'accept', 'drop')};\n${rules(0)}\n}`
+    }).join('\n')}
+  }\n`
+  const target = version === 4 ? server : `[${server}]`
+  const nat = `table ${ip} translation {
+    chain before { type nat hook prerouting priority dstnat;
+      ${pick('', `tcp dport 443 dnat to ${target}:8080`, 'udp dport 53 redirect to :443')}
+      ${ip} daddr ${virtual} dnat to ${server}
+    }
+    chain after { type nat hook postrouting priority srcnat;
+      ${pick('', 'oifname "right" masquerade', `${ip} saddr ${address()} snat to ${right}`)}
+    }
+  }\n`
+  return table('first') + pick('', table('second')) + pick('', nat)
+}
+
+/** Returns input for `iptables-restore`. */
+export function createIptablesRuleset(random: Random, version: 4 | 6): string {
+  const pick = <T>(...items: T[]) => random.pick(items)
+  const not = () => pick('', '', '! ')
+  const { server, virtual } = ADDRESSES[version]
+  const matches = [
+    () => `${not()}${pick('-s', '-d')} ${pick(...PREFIXES[version])}`,
+    () =>
+      pick(
+        `-p ${pick('tcp', 'udp')} ${not()}${pick('--dport', '--sport')} ${pick('53', '443', '1:1023')}`,
+        `-p ${pick('tcp', 'udp')} -m multiport ${not()}${pick('--dports', '--ports')} 53,8000:9000`,
+        `-p tcp ${not()}--syn`,
+        `${not()}-p udp`,
+        version === 4 ? '-p icmp --icmp-type echo-request' : '-p icmpv6 --icmpv6-type echo-reply',
+      ),
+    () => `-m conntrack ${not()}--ctstate ${pick('NEW', 'RELATED,ESTABLISHED', 'DNAT', 'INVALID')}`,
+    () => `-m length ${not()}--length ${pick('500:65535', '0:84')}`,
+    () => `-m iprange ${not()}${pick('--src-range', '--dst-range')} ${RANGES[version]}`,
+    () => `-m addrtype ${not()}--dst-type LOCAL`,
+    () => '-m comment --comment "-j DROP"',
+  ]
+  const rules = (chain: string, targets: readonly string[]) =>
+    repeat(random.between(0, 3), () => {
+      const port =
+        chain === 'FORWARD' && random.next() < 0.3
+          ? `${not()}${pick('-i', '-o')} ${pick('left', 'ri+')} `
+          : ''
+      const chosen = random.shuffle(matches).slice(0, random.between(1, 2))
+      return `-A ${chain} ${port}${chosen.map((create) => create()).join(' ')} ${pick('-j ACCEPT', '-j DROP', '-j RETURN', ...targets)}`
+    })
+  const bases = ['INPUT', 'FORWARD', 'OUTPUT']
+  return [
+    '*filter',
+    ...bases.map((chain) => `:${chain} ${pick('ACCEPT', 'ACCEPT', 'DROP')}`),
+    ':custom -',
+    ...bases.flatMap((chain) => rules(chain, ['-j custom', '-g custom'])),
+    ...rules('custom', []),
+    'COMMIT',
+    '*nat',
+    ...pick([], [`-A PREROUTING -d ${virtual} -j DNAT --to-destination ${server}`]),
+    ...pick([], ['-A POSTROUTING -o right -j MASQUERADE']),
+    'COMMIT\n',
+  ].join('\n')
+}
