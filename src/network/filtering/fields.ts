@@ -88,7 +88,7 @@ const defineInterfaceField = (side: 'input' | 'output'): Field => ({
   equals(value) {
     const name = value.replaceAll('"', '')
     // An index stands for an interface that no longer exists, and several stars for a masked name.
-    if (/^\d+$|\\|\*./.test(value)) return UNKNOWN_CONDITION
+    if (/^\d+$/.test(value) || /\\|\*./.test(name)) return UNKNOWN_CONDITION
     const matches = (other: string) =>
       name.endsWith('*') ? other.startsWith(name.slice(0, -1)) : other === name
     return ({ [side]: names }) =>

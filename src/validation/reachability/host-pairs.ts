@@ -7,6 +7,7 @@ import { SourceNames, SourceSet } from '../../network/reachability/source-set.ts
 import { isLinkLocal } from '../../text/net/ip.ts'
 import { type AttachedHost, formatHostName } from './gateways.ts'
 import { judgeFlow, type PairContext } from './pair-context.ts'
+import { judgeUnansweredPairs, type SolvedHost } from './unanswered-pairs.ts'
 
 /** The drops with which networks are kept apart on purpose. Between default routes, that ends in a loop. */
 const ISOLATING_CODES: readonly string[] = [
@@ -53,7 +54,8 @@ export function evaluateHostPairs(
   const findOwn = groupHosts(({ hostname }) => hostname)
   const [findSubnet, findTenant] = [groupHosts(toSubnetKey), groupHosts(({ tenant }) => tenant)]
   const strays = findStraySources(context, hosts, sources.length)
-  for (const host of hosts) {
+  const solved: (SolvedHost | undefined)[] = hosts.map(() => undefined)
+  for (const [index, host] of hosts.entries()) {
     if (!context.hasTimeFor(host)) continue
     const [name, own, stray] = [formatHostName(host), findOwn(host), strays.get(host.subnetText)!]
     const local = findSubnet(host).subtract(own)
@@ -63,6 +65,7 @@ export function evaluateHostPairs(
     const related = host.tenant === undefined ? findSubnet(host) : findTenant(host)
     const attempted = related.subtract(own).addAll(local).addAll(remembered)
     const outcome = solver.solve(host.ip, attempted)
+    solved[index] = { outcome, memory, stray }
     const working = collectDelivered(outcome, own.intersect(related), true).subtract(stray)
     const checked = working.subtract(own).addAll(local).addAll(remembered)
     for (const [{ hostname, stop }, members] of outcome.ends) {
@@ -85,6 +88,7 @@ export function evaluateHostPairs(
       findOrigins: () => [host.hostname, toAddressOrigin(host.ip)],
     })
   }
+  judgeUnansweredPairs(context, sources, solved)
 }
 
 /**

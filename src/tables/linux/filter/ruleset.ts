@@ -51,7 +51,10 @@ export const linuxRulesetTable = defineLinuxTable(rulesetTable, {
     ].filter(({ family, isDormant }) => !isDormant && family !== 'arp' && family !== 'bridge')
     // Tables that do nothing, such as those that a mere `iptables -L` loads, have no rows.
     const toTable = ({ kind, family, table }: NetfilterChain) => `${kind} ${family} ${table}`
-    const used = new Set(chains.filter((one) => one.rules.length > 0 || one.hasDropPolicy).map(toTable))
+    // An emptied NAT chain stays, because checks look for lost translations only where there is one.
+    const isUsed = ({ rules, hasDropPolicy, declaration }: NetfilterChain) =>
+      rules.length > 0 || hasDropPolicy || declaration?.startsWith('type nat ')
+    const used = new Set(chains.filter(isUsed).map(toTable))
     const rows = [
       ...chains.filter((chain) => used.has(toTable(chain))).map(toChainRow),
       ...parseSets(listing, terse !== undefined),

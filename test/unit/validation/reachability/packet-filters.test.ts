@@ -56,6 +56,21 @@ describe('check reachability with packet filters', () => {
     expect(await check(network)).toEqual(['failed', expect.stringContaining('netdev fw ingress')])
   })
 
+  it('fails when a pair loses the NAT that its replies need, but not if it never had any', async () => {
+    const createNetwork = (rules: string[]) =>
+      putChain(leafSpine(), 'leaf01', 'postrouting', rules, 'nat').drop(
+        'route',
+        ({ hostname, row }) => row.prefix === '10.1.1.0/24' && /spine|leaf02/.test(hostname),
+      )
+    const translated = await createNetwork([
+      'ip saddr 10.1.1.0/24 oifname "swp5*" snat ip to 10.0.0.11',
+    ]).learn()
+    expect(await check(translated)).toEqual(['passed'])
+    expect(await check(await createNetwork([]).learn())).toEqual(['passed'])
+    const lost = Object.assign(createNetwork([]), { baseline: translated.baseline })
+    expect(await check(lost)).toEqual(['failed', expect.stringContaining('no route to 10.1.1.101')])
+  })
+
   it.each([
     ['passed', 'reach', ['ct state established accept', 'iifname "swp1" drop']],
     ['failed', 'reach', ['iifname "swp1" drop']],
