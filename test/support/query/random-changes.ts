@@ -26,17 +26,7 @@ const TABLES = [
   'ruleset',
   'bgp',
 ]
-const TUNNEL_TABLES = [
-  'route',
-  'link',
-  'address',
-  'neighbor',
-  'lldp',
-  'rule',
-  'ruleset',
-  'tunnel',
-  'wireguard',
-]
+const TUNNEL_TABLES = ['route', 'link', 'address', 'neighbor', 'lldp', 'rule', 'tunnel', 'wireguard']
 const VALUES: Readonly<Record<string, readonly Row[string][]>> = {
   type: ['blackhole'],
   state: ['down'],
@@ -164,7 +154,8 @@ export async function compareAfterRandomChanges(
       const rule = { version: 4, priority: 100, packets: random.pick(RULES), action: 'prohibit' }
       return write('rule', node, rule, rule)
     }
-    if (kind === 19 || kind === 18) {
+    // The chains name the addresses and ports of the fabric.
+    if (!hasTunnels && kind >= 18) {
       const chain = random.pick(CHAINS)
       return write('ruleset', node, chain, chain)
     }
