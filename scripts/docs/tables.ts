@@ -52,6 +52,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       \`ipv6Forwarding\` apply to packets received on it. Sysctls have their effective values, with \`all\` taken
       into account. \`portState\` to \`neighborSuppression\` apply to bridge ports, and \`udpPort\`, \`ttl\` and
       \`underlay\` to VXLAN interfaces.`,
+    ruleset: 'The netfilter chains and sets that traces evaluate. Null `entries` are not known.',
     filter: `The nftables and iptables chains, tc filters, XDP programs and qdiscs that can drop packets. A null
       \`interface\` means all. \`drops\` is \`all\`, \`some\`, \`none\`, or null without a counter. \`dropped\` is
       the counter, rounded down to a power of ten.`,

@@ -71,7 +71,9 @@ const KNOWN_EXTENSIONS = new Set(OPTIONS.keys().map((key) => key.split(' ')[0]))
 const PASSIVE_TARGETS =
   /^(N?FLOG|U?LOG|(CONN)?(SEC)?MARK|TCPMSS|TOS|DSCP|CLASSIFY|CHECKSUM|TRACE|AUDIT|SET|TTL|HL|TEE|SETCLASS)$/
 
-/** Parses a rule as `iptables-save` prints it, after `-A <chain>`. A rule that decides nothing yields none. */
+/**
+ * Parses a rule as `iptables-save` prints it, after `-A <chain>`. A rule that decides nothing yields none.
+ */
 export function parseIptablesRule(text: string, hasChain: (name: string) => boolean): Rule[] {
   const words: string[] = text.match(/"(?:\\.|[^"\\])*"|\S+/g) ?? []
   const conditions: Condition[] = []

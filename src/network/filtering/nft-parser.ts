@@ -156,7 +156,9 @@ function takeSelectors(words: string[]): Selector[] {
   return selectors
 }
 
-/** Removes an operator and its value. Returns undefined for anything else, such as a mask or an assignment. */
+/**
+ * Removes an operator and its value. Returns undefined for anything else, such as a mask or an assignment.
+ */
 function takeComparison(
   keyFields: readonly Field[],
   words: string[],

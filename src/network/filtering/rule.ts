@@ -16,7 +16,9 @@ export interface FilterPacket {
   readonly state: 'new' | 'established' | 'invalid' | undefined
   /** True if this node translates the destination of the connection. */
   readonly isDnat: Truth
-  /** The names that the interface may have at this hook: in a VRF there are two. It is '' if there is none. */
+  /**
+   * The names that the interface may have at this hook: in a VRF there are two. It is '' if there is none.
+   */
   readonly input: readonly string[] | undefined
   readonly output: readonly string[] | undefined
   isLocal(ip: string): Truth
@@ -39,7 +41,9 @@ export interface NatAction {
 export type RuleAction =
   | { readonly type: 'accept' | 'drop' | 'return' }
   | { readonly type: 'jump' | 'goto'; readonly chain: string }
-  /** Neither is modeled. An `opaque` action may drop the packet, and `rewrite` may also change its headers. */
+  /**
+   * Neither is modeled. An `opaque` action may drop the packet, and `rewrite` may also change its headers.
+   */
   | { readonly type: 'opaque' | 'rewrite' }
   | NatAction
 

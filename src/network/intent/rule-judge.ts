@@ -224,7 +224,9 @@ export class RuleJudge {
     }
   }
 
-  /** The solver sends new connections. A reply passes a stateful firewall, and NAT gives it another address. */
+  /**
+   * The solver sends new connections. A reply passes a stateful firewall, and NAT gives it another address.
+   */
   private traceReply(
     source: RuleSource,
     destination: RuleDestination,

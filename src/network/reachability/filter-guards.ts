@@ -19,7 +19,8 @@ const MAX_TRACE_STEPS = 20_000
 
 /**
  * Applies packet filters to the solver's sets of sources. Sources that no address in a node's rules tells
- * apart are evaluated once. The graph of a destination does not hold for a translated packet, so that is traced.
+ * apart are evaluated once. The graph of a destination does not hold for a translated packet, so that is
+ * traced.
  */
 export class FilterGuards {
   private readonly network: NetworkSnapshot
