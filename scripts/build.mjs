@@ -242,6 +242,7 @@ const LAB_PROGRAMS = {
   'lab/attack/main.ts': 'attack',
   'lab/attack/attacker-main.ts': 'attacker',
   'lab/fabric/main.ts': 'fabric',
+  'lab/designs/main.ts': 'designs',
   'lab/faults/main.ts': 'faults',
   'lab/faults/run.ts': 'fault-run',
   'lab/faults/testbed/agent-main.ts': 'fault-agent',

@@ -84,6 +84,7 @@ const targets = {
   ...Object.fromEntries(Object.keys(ENGINE_PACKAGES).map((name) => [`test:${name}`, engineTarget(name)])),
   lab: { needs: ['system', 'machines', 'bundles', 'packages'], run: runs('dist/machines.js') },
   'lab attack': { needs: ['system', 'bundles'], run: runs('dist/attack.js') },
+  'lab designs': { needs: ['system', 'fabric', 'bundles'], run: runs('dist/designs.js') },
   'lab fabric': { needs: ['system', 'fabric', 'bundles'], run: runs('dist/fabric.js') },
   faults: { needs: ['system', 'clocks', 'bundles'], run: runs('dist/faults.js') },
   check: { needs: [], run: () => check(root) },

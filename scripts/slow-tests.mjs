@@ -75,6 +75,7 @@ export const SLOW_TESTS_BY_SOURCE = {
   'lab/attack/': ['system/lab/attack/'],
   'lab/cluster/': FORMATION,
   'lab/demo/': ['cluster/server/demo', 'system/lab/demo'],
+  'lab/designs/': ['system/lab/designs'],
   'lab/fabric/': ['system/lab/fabric', 'system/lab/outages'],
   'lab/faults/': ['system/lab/faults/'],
   'lab/verify/': ['system/lab/faults/'],

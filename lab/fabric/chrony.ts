@@ -1,34 +1,17 @@
-import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { ensureLabCache } from '../machines/base-image.ts'
+import { errorMessage } from '../../src/platform/log.ts'
+import { unpackPackages } from '../util/unpack-packages.ts'
 
 /**
  * Unpacks Debian's chrony package and returns its directory, or undefined if the download fails. Installing
  * it would replace the host's time daemon.
  */
 export function unpackChrony(): string | undefined {
-  const folder = join(ensureLabCache(), 'chrony')
-  if (existsSync(folder)) return folder
-  const staging = `${folder}.${process.pid}`
-  mkdirSync(staging)
   try {
-    // A machine created from an image may have missing or stale package lists.
-    const script = `apt-get -q download chrony || { apt-get -q update && apt-get -q download chrony; } &&
-      dpkg-deb --extract chrony_*.deb . && rm chrony_*.deb`
-    const { status, stderr } = spawnSync('timeout', ['60', 'sh', '-c', script], {
-      cwd: staging,
-      encoding: 'utf8',
-    })
-    if (status !== 0) {
-      process.stderr.write(`${stderr}The nodes run without NTP: cannot download the chrony package.\n`)
-      return undefined
-    }
-    // A concurrent run may have created it.
-    if (!existsSync(folder)) renameSync(staging, folder)
-    return folder
-  } finally {
-    rmSync(staging, { recursive: true, force: true })
+    return unpackPackages('chrony')
+  } catch (error) {
+    process.stderr.write(`${errorMessage(error)}. The nodes run without NTP.\n`)
+    return undefined
   }
 }
 
