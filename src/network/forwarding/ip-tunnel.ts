@@ -18,6 +18,7 @@ import {
 } from './path.ts'
 import {
   addPathWarning,
+  isFilterDrop,
   markDropped,
   markUntraceable,
   pathWarnings,
@@ -144,7 +145,7 @@ export class IpTunnels {
     const facts = { ...toPortFacts(near), ip: packet.destination }
     const last = getLastHop(outer).hostname
     if (
-      end.verdict === 'dropped' ||
+      (end.verdict === 'dropped' && !this.mayPassAsReply(tunnel, end, last)) ||
       (end.verdict === 'unknown' && MISSING_DATA_CODES.includes(end.reason.code))
     )
       return { ...addPathWarning(outer, pathWarnings.create('in-underlay', facts)), end }
@@ -152,7 +153,14 @@ export class IpTunnels {
     if (ttl !== undefined && routers.length >= ttl)
       return markDropped(path, 'tunnel-expires', { ...facts, ttl })
     const arrival = end.verdict === 'delivered' && this.network.resolveHost(last) ? last : undefined
-    const far = tunnel.findFarEnd(arrival)
+    // NAT gives GRE and IP-in-IP other addresses than those that are compared.
+    const isTranslated = outer.warnings.slice(path.warnings.length).some(({ code }) => code === 'translated')
+    const far = tunnel.findFarEnd(isTranslated && !('peer' in near.row) ? undefined : arrival)
+    if (isTranslated && !('row' in far) && !('peer' in near.row))
+      return markUntraceable(
+        path,
+        untraceableReasons.create('not-followed', { hostname: near.hostname, way: near.interface }),
+      )
     const sent = updateLastHop(path, { outPort: near.interface })
     if (!('row' in far) && far.verdict === 'dropped') return { ...sent, end: far }
     const result =
@@ -167,6 +175,19 @@ export class IpTunnels {
     if ('end' in result && result.end.verdict === 'dropped') return result
     if (near.row.state === 'down' && 'peer' in near.row) return markDropped(sent, 'wireguard-down', facts)
     return result
+  }
+
+  /** A NAT router passes the packets to a peer behind it as replies, whatever it does with new ones. */
+  private mayPassAsReply(
+    { near, packet, findFarEnd }: Encapsulation,
+    stop: PathStop,
+    hostname: string,
+  ): boolean {
+    if (!isFilterDrop(stop) || !('peer' in near.row)) return false
+    if (!this.network.findPortsByIp(packet.destination).some((port) => port.hostname === hostname))
+      return false
+    const far = findFarEnd(undefined)
+    return !('row' in far) || far.hostname !== hostname
   }
 
   /** @param isFollowed true if the outer packet was followed all the way */

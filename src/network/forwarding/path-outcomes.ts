@@ -345,6 +345,8 @@ const UNVERIFIED_CODES: readonly string[] = [
   'filter-present',
   'filter-drops',
   'exceeds-mtu',
+  'provider-crossed',
+  'target-without-agent',
 ]
 
 export const findUnverifiedWarning = ({ warnings }: PartialPath) =>

@@ -120,6 +120,9 @@ export function findIpTunnelEnd(
   const other = facing.find((row) => row.remote !== null)
   if (other)
     return toMismatch(near, hostname, `expects the key ${other.inKey ?? 'none'}, not ${outKey ?? 'none'}`)
+  // The node may be the NAT router of another that has a tunnel to the sender.
+  const senders = listening.length > 0 ? [] : network.searchRows(tunnelTable, 'remote', String(local))
+  if (!senders || senders.some((one) => one.hostname !== hostname)) return toUnmonitored(near)
   // A network that is not monitored may translate the source.
   const isTranslated = (row: Row) => network.findPortsByIp(String(row.remote)).length === 0
   if (arrival === undefined && listening.some(isTranslated)) return toUnmonitored(near)

@@ -20,6 +20,7 @@ export function createTunnelUnderlay(
   const tracer = new L3Forwarder(network)
   return function* route(vrf, packet, path, ttl = AMPLE_TTL) {
     const { source = '', destination, udpPort } = packet
+    if (packet.transport?.protocol === 'any') return yield* tracer.route(vrf, packet, path)
     const solver = getSolver(getIpVersion(source))
     const index = solver.findSource(getLastHop(path).hostname, source)
     if (index === undefined || packet.transport || ttl < AMPLE_TTL || solver.isBusy)

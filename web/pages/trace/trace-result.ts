@@ -97,7 +97,7 @@ export interface TraceFinding {
 /** These warnings describe how the path was found, and call for no action. */
 const NOTE_CODES = [
   ...['no-lldp', 'not-asked', 'flooded', 'longer'],
-  ...['in-underlay', 'tunnel-handshake', 'target-without-agent'],
+  ...['in-underlay', 'tunnel-handshake'],
   ...['rules-not-followed', 'translated', 'source-without-agent'],
 ]
 const ETHERNET_MTU_BYTES = 1500

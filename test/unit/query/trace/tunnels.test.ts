@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { listFindings } from '../../../support/query/check-findings.ts'
 import { FakeNetwork } from '../../../support/query/fake-network.ts'
+import { putChain } from '../../../support/query/fake-rulesets.ts'
 import { type TunnelType, twoSites } from '../../../support/query/tunnel-network.ts'
 import { trace, traceJson } from './helpers.ts'
 
@@ -123,6 +124,33 @@ describe('a broken tunnel', () => {
   })
 })
 
+describe('a packet filter', () => {
+  it('drops the outer packet at the far end', async () => {
+    const network = putChain(twoSites('wireguard', true), 'site2', 'input', ['udp dport 51820 drop'])
+    expect(await listEnds(network)).toBe('filter-rule delivered')
+    expect(await listFindings(network, 'tunnels')).toEqual([expect.stringContaining('udp dport 51820 drop')])
+  })
+
+  it('of a NAT router does not fail a peer behind it', async () => {
+    const network = putChain(twoSites('wireguard', true, { endpoint: '192.0.1.1' }), 'isp', 'input', ['drop'])
+    expect(await listEnds(network)).toBe('delivered delivered')
+    expect(await listAllFindings(network)).toEqual([])
+  })
+
+  it('does not fail GRE that it translates', async () => {
+    const sites = twoSites('gre', true, {}, { remote: '192.0.2.1' })
+    const network = putChain(sites, 'isp', 'postrouting', ['oifname "eth2" masquerade'], 'nat')
+    expect(await listFindings(network, 'tunnels')).toEqual([])
+  })
+
+  it('gives packets a source that the far end allows', async () => {
+    const sites = twoSites('wireguard', true, {}, { allowedIps: ['10.200.0.1/32'] })
+    expect((await trace(sites, FAR, 'h1')).exit).toBe(1)
+    const network = putChain(sites, 'site1', 'postrouting', ['oifname "tun0" masquerade'], 'nat')
+    expect(await listEnds(network)).toBe('delivered delivered')
+  })
+})
+
 describe('a provider without an agent', () => {
   it.each([
     ['192.0.1.1', 'site1', 'up', 'delivered'],
@@ -155,6 +183,7 @@ describe('a container', () => {
   it('is reached through its veth, and replies through the same host', async () => {
     const { body, exit } = await trace(createHosts(), IP, 'dock1', { bidir: true })
     expect(body).toContain(`1  dock1 -- dock1:veth1 -- ${IP}\n`)
+    expect(body).toContain('not verified')
     expect(body).not.toContain('dock2')
     expect(exit).toBe(0)
   })
