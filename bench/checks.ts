@@ -11,7 +11,7 @@ import { seedStore } from './seed-store.ts'
 
 const LIMITS = { maxBytes: 2 ** 26 }
 /** Checks that do not apply to this network. */
-const NOT_APPLICABLE = ['ospf', 'bfd', 'clag', 'vrrp', 'tunnels', 'license', 'topology', 'own']
+const NOT_APPLICABLE = ['ospf', 'isis', 'rip', 'bfd', 'clag', 'vrrp', 'tunnels', 'license', 'topology', 'own']
 const [ALL, TRACE] = ['netq check all', 'netq trace, through a tunnel over five stages']
 
 export const checks: Bench = {

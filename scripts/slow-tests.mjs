@@ -67,7 +67,7 @@ export const SLOW_TESTS_BY_SOURCE = {
   'src/stats/': ['system/stats/'],
   'src/store/': ['cluster/server/enrollment', 'cluster/server/full-store', 'system/lab/faults/run'],
   'src/support/': ['cluster/server/backup/support'],
-  'src/tables/': ['system/lab/fabric', 'system/lab/ospf'],
+  'src/tables/': ['system/lab/fabric', 'system/lab/ospf', 'system/agent/routing-daemons'],
   'src/text/': [],
   'src/validation/': [...CHECKS, 'system/network/', 'cluster/notifier/check-source', 'system/lab/fabric'],
   'web/': CONSOLE,

@@ -59,7 +59,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   'Routing protocols': {
     bgp: `BGP sessions. \`state\` is \`established\`, \`shut down\` or \`failed\`, which covers Idle, Connect and
-      Active. \`reason\` is FRR's reason for the failure.`,
+      Active. \`reason\` is the daemon's reason for the failure.`,
     bgp_prefixes: 'The number of prefixes received in each BGP session. Join it to `bgp` on the key.',
     bgp_details: `The parameters and counters of each BGP session. Join it to \`bgp\` on the key. Timers are in
       seconds, and \`holdTime\` and \`keepalive\` are the negotiated values. \`lastReset\` is in seconds since
@@ -67,8 +67,14 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       \`bgp\`. \`missingPolicies\` lists where eBGP discards all routes for lack of a policy, such as
       \`ipv4Unicast in\`.`,
     ospf: `OSPF interfaces and their neighbors. \`daemon\` is \`ospfd\`, an instance such as \`ospfd-1\`, or
-      \`ospf6d\` for OSPFv3. \`state\` is the state of the neighbors, or the reason that there are none.
+      \`ospf6d\` for OSPFv3. For BIRD, it is \`bird/<protocol>/ospfd\` or \`bird/<protocol>/ospf6d\`. \`state\` is the state of the neighbors, or the reason that there are none.
       Intervals are in seconds.`,
+    isis: `IS-IS interfaces and their adjacencies. \`area\` is the tag of \`router isis\`. \`state\` is the state of
+      the adjacencies, or the reason that there are none. The four neighbor lists are parallel, and on a LAN a
+      neighbor has one entry per level.`,
+    rip: `RIP and RIPng instances. \`interfaces\` are up and send updates. \`neighbors\` are the addresses from which
+      updates arrive. Times are in seconds.`,
+    bgp_ranges: 'The prefixes from which FRR accepts BGP sessions without a configured neighbor.',
     bfd: `BFD sessions. \`state\` is \`up\`, \`down\`, \`init\` or \`shutdown\`. \`diagnostic\` and
       \`peerDiagnostic\` are the local and remote reasons for going down. Intervals and \`detectionTime\` are in
       milliseconds.`,

@@ -12,6 +12,7 @@ const LATE_KEYWORDS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/\bshow sensors /, ['regulator']],
   [/\bshow validation/, ['type']],
   [/\bdiff /, ['aging', 'config', 'exclude', 'filter', 'forwarding', 'probe']],
+  [/\b(show changes|diff) /, ['isis', 'rip']],
   [/\bcheck /, ['exclude', 'explain']],
   [/\btrace /, ['port', 'protocol', 'size', 'source-port']],
   [/\bquery /, ['raw']],

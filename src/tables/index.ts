@@ -25,15 +25,18 @@ import { linkTable } from './link/link.ts'
 import { lldpTable } from './link/lldp.ts'
 import { physicalPortTable } from './link/port.ts'
 import { bfdTable } from './routing/bfd.ts'
-import { bgpDetailsTable, bgpPrefixesTable, bgpTable } from './routing/bgp.ts'
+import { bgpDetailsTable, bgpPrefixesTable, bgpRangesTable, bgpTable } from './routing/bgp.ts'
 import { evpnTable } from './routing/evpn.ts'
+import { isisTable } from './routing/isis.ts'
 import { ospfTable } from './routing/ospf.ts'
+import { ripTable } from './routing/rip.ts'
 import { vrrpTable } from './routing/vrrp.ts'
 
 /** All network tables. */
 export const tables: readonly Table[] = [
   ...[linkTable, physicalPortTable, addressTable, routeTable, ipRuleTable, neighborTable, macTable, stpTable],
   ...[clagTable, vlanTable, vxlanTable, lldpTable, bgpTable, bgpPrefixesTable, bgpDetailsTable, ospfTable],
+  ...[isisTable, ripTable, bgpRangesTable],
   ...[bfdTable, evpnTable, servicesTable, sensorsTable, ntpTable, ...dockerTables, containerdTable],
   ...inventoryTables,
   ...[tunnelTable, wireguardTable],

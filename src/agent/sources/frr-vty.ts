@@ -30,10 +30,10 @@ export async function readVtySource(
 ): Promise<SourceReadResult> {
   try {
     const sockets = await findVtySockets(source.daemon, runDir)
-    if (!sockets) return await readViaVtysh(source, timeoutMs, signal)
+    if (!sockets && !source.isLocalOnly) return await readViaVtysh(source, timeoutMs, signal)
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])
     const responses = await Promise.all(
-      sockets.map(async ({ path, pathspace }) => {
+      (sockets ?? []).map(async ({ path, pathspace }) => {
         const response = await queryDaemon(path, source.command, deadline)
         if (response === undefined) return ''
         if (source.daemon === ALL_FRR_DAEMONS)

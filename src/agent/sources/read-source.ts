@@ -4,6 +4,7 @@ import { findExecutable } from '../../platform/native/spawn.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
 import type { ExecSource, TableSource, UnixHttpEndpoint } from '../../tables/core/source-definitions.ts'
+import { readBirdSource } from './bird-control.ts'
 import { commandEnvironment, execCommand, MAX_OUTPUT_BYTES, type SourceReadResult } from './exec.ts'
 import { readVtySource } from './frr-vty.ts'
 import { readShortFile, readSysctls } from './sysctl.ts'
@@ -47,6 +48,7 @@ export async function readTableSource(
   signal: AbortSignal,
 ): Promise<SourceReadResult> {
   if (source.kind === 'vty') return readVtySource(source, timeoutMs, signal)
+  if (source.kind === 'bird') return readBirdSource(source, timeoutMs, signal)
   if (source.kind === 'sysctl') return { kind: 'output', text: readSysctls(source.paths) }
   if (source.kind === 'exec') return readExecSource(source, timeoutMs, signal)
   if (source.kind !== 'socket') return execCommand(source, timeoutMs, signal)

@@ -5,6 +5,8 @@ export const checkSpecs = {
   agents: check('agents', 'Check that every agent is sending heartbeats'),
   bgp: check('bgp', 'Check that every BGP session is established', '[vrf <vrf>] '),
   ospf: check('ospf', 'Check OSPF adjacencies, and that both ends agree on timers, area, type and MTU'),
+  isis: check('isis', 'Check that IS-IS adjacencies are up, and that none was lost'),
+  rip: check('rip', 'Check that no RIP or RIPng neighbor was lost'),
   bfd: check('bfd', 'Check that every BFD session is up', '[vrf <vrf>] '),
   evpn: check(
     'evpn',

@@ -8,8 +8,9 @@ import { BASELINE_REVISION_KEY, type BaselineEdit, type BaselineRows } from '../
  * - `host`: `<hostname> <interface> <subnet>`, and so is a source. The address may change.
  * - `route`: `<vrf> <prefix>`. A source is a node that has a route for it, or `<hostname> path`.
  * - `discard`: `<vrf> <prefix>`. A source is a node on which a discard route for it is normal.
+ * - `adjacency`: `<protocol> <hostname> <interface> <neighbor>`. The source is that node.
  */
-const KINDS = ['router', 'host', 'route', 'discard'] as const
+const KINDS = ['router', 'host', 'route', 'discard', 'adjacency'] as const
 export type DestinationKind = (typeof KINDS)[number]
 
 export const formatDestinationKey = (kind: DestinationKind, name: string): string => `${kind} ${name}`
@@ -146,7 +147,9 @@ export class Baseline {
 
 /** Discard routes come first, because one that is left out would seem new. Default routes are next. */
 const rankDestination = (key: string) =>
-  key.endsWith('/0') ? 1 : { discard: 0, router: 2, host: 3, route: 4 }[parseDestinationKey(key).kind]
+  key.endsWith('/0')
+    ? 1
+    : { discard: 0, router: 2, host: 3, route: 4, adjacency: 5 }[parseDestinationKey(key).kind]
 
 export const NO_SOURCES: ReadonlySet<string> = new Set()
 

@@ -5,8 +5,9 @@ import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
+import { bgpDetailsTable } from '../../tables/routing/bgp.ts'
 import { ospfTable } from '../../tables/routing/ospf.ts'
+import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIp, type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
@@ -37,7 +38,7 @@ export interface HostEndpoint extends FlowEndpoint {
 export interface Endpoints {
   readonly routers: readonly RouterEndpoint[]
   readonly hosts: readonly HostEndpoint[]
-  /** The nodes that run BGP or OSPF, or terminate a tunnel of the fabric. */
+  /** The nodes that run a routing protocol, or terminate a tunnel of the fabric. */
   readonly routerNames: ReadonlySet<string>
 }
 
@@ -140,9 +141,8 @@ const NODE_TABLES = [
   linkTable,
   forwardingTable,
   vxlanTable,
-  bgpTable,
   bgpDetailsTable,
-  ospfTable,
+  ...ROUTING_PROTOCOL_TABLES,
   vrrpTable,
 ]
 const LOOPBACK_TYPES: readonly unknown[] = ['loopback', 'dummy', 'vrf']
@@ -174,8 +174,8 @@ const readNode = memoizeByHost(NODE_TABLES, (snapshot, hostname): NodeEndpoints 
       ? { hostname, vrf: typeof vrf === 'string' ? vrf : 'default', ip, vnis: numbers }
       : []
   })
-  const isHost = [bgpTable, ospfTable].every((table) => readRows(table)?.length === 0) && vnis?.length === 0
-  const isRouter = [bgpTable, ospfTable].some((table) => readRows(table)?.length) || vteps.length > 0
+  const isHost = ROUTING_PROTOCOL_TABLES.every((table) => readRows(table)?.length === 0) && vnis?.length === 0
+  const isRouter = ROUTING_PROTOCOL_TABLES.some((table) => readRows(table)?.length) || vteps.length > 0
   const virtualIps = (readRows(vrrpTable) ?? []).flatMap(({ row }) => toListItems(row.addresses))
   return { hostname, addresses, virtualIps, loopbacks, vteps, isHost, isRouter }
 })

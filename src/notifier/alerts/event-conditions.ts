@@ -26,14 +26,18 @@ const SCOPE_BY_EVENT_TYPE: Readonly<Record<string, ConditionScope>> = {
 /** The services whose failure shows as failed links or sessions. */
 const NETWORK_SERVICES: ReadonlySet<string> = new Set([
   ...['frr', 'watchfrr', 'zebra', 'mgmtd', 'bgpd', 'ospfd', 'ospf6d', 'bfdd', 'staticd'],
+  ...['isisd', 'ripd', 'ripngd', 'bird', 'bird6'],
   ...['lldpd', 'clagd', 'switchd', 'mstpd', 'teamd', 'vrrpd'],
 ])
 
 export const isProblem = ({ severity, recovers }: EventWithoutId): boolean => severity !== 'INFO' && !recovers
 
-/** A change of master or of the spanning tree's root is not a state, and has no recovery. */
+/**
+ * A change of master or of the spanning tree's root is not a state, and has no recovery. A lost IS-IS
+ * adjacency is left to its check, which knows when the loss was accepted or the peer decommissioned.
+ */
 export function isLasting({ type }: EventWithoutId, { key }: LoggedChange): boolean {
-  return type !== 'STP' && type !== 'Alert' && !(type === 'Cluster' && key === 'master')
+  return type !== 'STP' && type !== 'ISIS' && type !== 'Alert' && !(type === 'Cluster' && key === 'master')
 }
 
 /** Builds the condition that a problem event begins. Its peer is the name that the row gives, if any. */
@@ -47,7 +51,8 @@ export function toEventCondition(event: EventWithoutId, change: LoggedChange): A
   const peer = type === 'ClagSession' ? getField('peer') : getField('peerHostname')
   const text = SERVER_WRITTEN_TABLES.includes(change.table) ? change.after : change.before
   const row = (text?.length ?? 0) <= MAX_EVIDENCE_CHARS ? text : undefined
-  const isRemoval = change.after === undefined || type === 'Port'
+  // A module or an OSPF neighbor disappears from a row that stays.
+  const isRemoval = change.after === undefined || type === 'Port' || type === 'OSPF'
   return {
     key: subject,
     source: 'event',

@@ -18,7 +18,7 @@ const KEY_TABLES = tables.filter(({ name, isLarge }) => isNetworkTable(name) && 
 /** Somebody made these changes, so each of them counts. */
 const EDIT_LAYERS: readonly Layer[] = ['configuration', 'admin state']
 /** In the other layers, only these tables have rows whose coming and going is news. */
-const MEMBERSHIP_TABLES = ['services', 'lldp', 'bgp', 'ospf', 'bfd', 'clag']
+const MEMBERSHIP_TABLES = ['services', 'lldp', 'bgp', 'ospf', 'isis', 'rip', 'bfd', 'clag']
 const GROUP_WINDOW_MS = 10_000
 /** A new agent has reported all its tables by then. */
 const FIRST_REPORT_MS = 60_000

@@ -1,4 +1,5 @@
 import { builtinQueries } from '../../model/queries/specs.ts'
+import { ADJACENCY_TABLES } from '../../network/reachability/adjacencies.ts'
 import {
   Baseline,
   getSourceHost,
@@ -12,7 +13,11 @@ import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
+import { bgpLossTest } from '../../validation/checks/bgp.ts'
+import { isisLossTest } from '../../validation/checks/isis.ts'
+import { ospfLossTest } from '../../validation/checks/ospf.ts'
 import { listBaselineWarnings, reachabilityCheck } from '../../validation/checks/reachability.ts'
+import { ripLossTest } from '../../validation/checks/rip.ts'
 import { planAcceptance, planImmediateLearning } from '../../validation/reachability/baseline-edits.ts'
 import { createTally, evaluatePairs } from '../../validation/reachability/forwarding-test.ts'
 import {
@@ -26,7 +31,15 @@ import {
 import { createEnumSchema, nullableStringSchema, numberSchema, stringSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
 
-const KIND_TITLES = { router: 'loopback', host: 'host', route: 'prefix', discard: 'discard route' } as const
+const ADJACENCY_TESTS = [bgpLossTest, ospfLossTest, isisLossTest, ripLossTest]
+
+const KIND_TITLES = {
+  router: 'loopback',
+  host: 'host',
+  route: 'prefix',
+  discard: 'discard route',
+  adjacency: 'adjacency',
+} as const
 
 const SCHEMA = {
   name: 'baseline',
@@ -139,7 +152,11 @@ async function loadReachability(
 ): Promise<CheckSnapshot> {
   const [agents, health] = await Promise.all([store.agents(), store.health()])
   const model = (await getModel?.()) ?? new NetworkModel()
-  const small = await model.takeSnapshot(store, reachabilityCheck.reads, { agents, health, at })
+  const small = await model.takeSnapshot(store, [...reachabilityCheck.reads, ...ADJACENCY_TABLES], {
+    agents,
+    health,
+    at,
+  })
   return selectReachabilityRows(small, model.createSelector(store))
 }
 
@@ -150,6 +167,7 @@ export async function executeBaselineEdit(
   at: number,
 ): Promise<SerializedQueryResult> {
   const [snapshot, id] = [await loadReachability(sources, at), getStringArgument(args, 'accept')]
-  const reply = id === undefined ? planImmediateLearning(snapshot) : planAcceptance(snapshot, id)
+  const reply =
+    id === undefined ? planImmediateLearning(snapshot) : planAcceptance(snapshot, id, ADJACENCY_TESTS)
   return { type: 'json', body: `${JSON.stringify(reply)}\n`, warnings: [] }
 }

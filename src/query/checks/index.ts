@@ -6,6 +6,7 @@ import { clagCheck } from '../../validation/checks/clag.ts'
 import { clusterCheck } from '../../validation/checks/cluster.ts'
 import { evpnCheck } from '../../validation/checks/evpn.ts'
 import { interfacesCheck } from '../../validation/checks/interfaces.ts'
+import { isisCheck } from '../../validation/checks/isis.ts'
 import { licenseCheck } from '../../validation/checks/license.ts'
 import { monitoringCoverageCheck } from '../../validation/checks/monitoring-coverage.ts'
 import { mtuCheck } from '../../validation/checks/mtu.ts'
@@ -13,6 +14,7 @@ import { ntpCheck } from '../../validation/checks/ntp.ts'
 import { osVersionCheck } from '../../validation/checks/os-version.ts'
 import { ospfCheck } from '../../validation/checks/ospf.ts'
 import { reachabilityCheck } from '../../validation/checks/reachability.ts'
+import { ripCheck } from '../../validation/checks/rip.ts'
 import { sensorsCheck } from '../../validation/checks/sensors.ts'
 import { cablingTopologyCheck } from '../../validation/checks/topology.ts'
 import { tunnelsCheck } from '../../validation/checks/tunnels.ts'
@@ -27,6 +29,8 @@ export const ALL_CHECKS: readonly CheckDefinition[] = [
   agentsCheck,
   bgpCheck,
   ospfCheck,
+  isisCheck,
+  ripCheck,
   bfdCheck,
   evpnCheck,
   clagCheck,

@@ -9,8 +9,7 @@ import { addressTable } from '../../tables/l3/address.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
 import { listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { bgpTable } from '../../tables/routing/bgp.ts'
-import { ospfTable } from '../../tables/routing/ospf.ts'
+import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import {
   mayHaveHostOnlyBridge,
@@ -100,7 +99,7 @@ async function readNodes({ redis, keys }: StoreHandle, reader: LocalStoreReader)
     pipeline.hget(keys.agent(host), 'address'),
   )
   const routingTableCounts = await runPipelined<string, number>(redis, hostnames, (pipeline, host) =>
-    pipeline.exists(keys.state(bgpTable.name, host), keys.state(ospfTable.name, host)),
+    pipeline.exists(ROUTING_PROTOCOL_TABLES.map(({ name }) => keys.state(name, host))),
   )
   const nodes = new Map(
     hostnames.map((hostname, i) => [

@@ -99,6 +99,15 @@ export interface FrrVtySource extends PollSchedule {
   readonly kind: 'vty'
   readonly daemon: string
   readonly command: string
+  /** Never falls back to vtysh, which would start a process for a daemon that few nodes run. */
+  readonly isLocalOnly?: true
+}
+
+/** Commands for every BIRD on the node, sent over its control socket. The output is empty if none runs. */
+export interface BirdSource extends PollSchedule {
+  readonly kind: 'bird'
+  readonly name: string
+  readonly commands: readonly string[]
 }
 
 /** An HTTP request to a daemon. The output is empty while the daemon is stopped. */
@@ -117,7 +126,13 @@ export interface NetlinkSource extends PollSchedule, ExecCommand {
 }
 
 /** An input of a table. Tables that declare the same source share one poll of it. */
-export type TableSource = ExecSource | FrrVtySource | UnixHttpSource | NetlinkSource | SysctlSource
+export type TableSource =
+  | ExecSource
+  | FrrVtySource
+  | BirdSource
+  | UnixHttpSource
+  | NetlinkSource
+  | SysctlSource
 
 /** For data that may be 30 s old. Keeps the idle agent below 1% CPU. */
 export const POLL_EVERY_OTHER_CYCLE = { pollEvery: 2 }
@@ -162,6 +177,18 @@ export function defineVtySource(
   return { kind: 'vty', daemon, command, triggers: [], ...schedule }
 }
 
+export function defineLocalVtySource(
+  daemon: string,
+  command: string,
+  schedule: Partial<PollSchedule>,
+): FrrVtySource {
+  return { ...defineVtySource(daemon, command, schedule), isLocalOnly: true }
+}
+
+export function defineBirdSource(commands: readonly string[], schedule: Partial<PollSchedule>): BirdSource {
+  return { kind: 'bird', name: `birdc ${commands.join('; ')}`, commands, triggers: [], ...schedule }
+}
+
 export function defineSysctlSource(
   name: string,
   paths: readonly string[],
@@ -184,6 +211,7 @@ export function formatExecCommand({ argv, scriptName }: ExecCommand): string {
 
 export function formatTableSource(source: TableSource): string {
   if (source.kind === 'sysctl') return `${source.name} sysctls`
+  if (source.kind === 'bird') return source.name
   if (source.kind === 'socket') return `${source.name} ${source.path}`
   return formatExecCommand(source.kind === 'vty' ? toVtyshCommand(source) : source)
 }

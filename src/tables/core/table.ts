@@ -135,6 +135,8 @@ export const EVENT_TYPES = [
   'NTP',
   'STP',
   'OSPF',
+  'ISIS',
+  'RIP',
   'BFD',
   'EVPN',
   'ClagSession',

@@ -25,8 +25,11 @@ import { linuxLldpTable } from './link/lldp.ts'
 import { linuxPortTable } from './link/port.ts'
 import { linuxBfdTable } from './routing/bfd.ts'
 import { linuxBgpDetailsTable, linuxBgpPrefixesTable, linuxBgpTable } from './routing/bgp.ts'
+import { linuxBgpRangesTable } from './routing/bgp-ranges.ts'
 import { linuxEvpnTable } from './routing/evpn.ts'
+import { linuxIsisTable } from './routing/isis.ts'
 import { linuxOspfTable } from './routing/ospf.ts'
+import { linuxRipTable } from './routing/rip.ts'
 import { createLinuxVrrpTable } from './routing/vrrp.ts'
 
 /** The tables that the agent collects, in the order of `tables`. */
@@ -34,6 +37,7 @@ export const linuxTables: readonly LinuxTableDefinition[] = [
   ...[linuxLinkTable, linuxPortTable, linuxAddressTable, linuxRouteTable, linuxIpRuleTable],
   ...[linuxNeighborTable, linuxMacTable, linuxStpTable, linuxClagTable, linuxVlanTable, linuxVxlanTable],
   ...[linuxLldpTable, linuxBgpTable, linuxBgpPrefixesTable, linuxBgpDetailsTable, linuxOspfTable],
+  ...[linuxIsisTable, linuxRipTable, linuxBgpRangesTable],
   ...[linuxBfdTable, linuxEvpnTable, linuxServicesTable, linuxSensorsTable, linuxNtpTable],
   ...[...linuxDockerTables, linuxContainerdTable, ...linuxInventoryTables],
   ...[linuxTunnelTable, createLinuxWireguardTable()],

@@ -76,9 +76,19 @@ export const bgpPrefixesTable: Table = {
   shows: [],
 }
 
+/** The prefixes from which FRR accepts sessions without a configured neighbor: `bgp listen range`. */
+export const bgpRangesTable: Table = {
+  name: 'bgp-ranges',
+  // It is read from the running configuration, and is unreadable whenever that is.
+  title: 'config',
+  fields: ['vrf', 'prefix', 'peerGroup'],
+  keys: ['vrf', 'prefix'],
+  shows: [],
+}
+
 /**
  * BGP sessions. `state` is `established`, `shut down` (administratively) or `failed`. `failed` covers Idle,
- * Connect and Active, which a down session cycles through every few seconds. `reason` is FRR's failure
+ * Connect and Active, which a down session cycles through every few seconds. `reason` is the daemon's failure
  * reason.
  */
 export const bgpTable: Table = {

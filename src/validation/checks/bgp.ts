@@ -1,16 +1,27 @@
 import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { dynamicBgpAdjacencies } from '../../network/reachability/routing-ports.ts'
 import { createRowIndex } from '../../network/state/row-index.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
-import { BGP_STATE_SHUT_DOWN, bgpDetailsTable, bgpTable as table } from '../../tables/routing/bgp.ts'
+import {
+  BGP_STATE_SHUT_DOWN,
+  bgpDetailsTable,
+  bgpRangesTable,
+  bgpTable as table,
+} from '../../tables/routing/bgp.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { subtractList } from '../../text/parse/subtract-list.ts'
 import { createRowTest, createUniquenessTest, evaluateRows, type RowProblem } from '../engine/row-tests.ts'
 import { type CheckDefinition, type CheckTest, SESSION_SUMMARY_COUNTERS } from '../engine/types.ts'
+import {
+  createLostAdjacencyTest,
+  LOSS_ID_COLUMN,
+  listLossWarnings,
+} from '../reachability/lost-adjacency-test.ts'
 
 const toSubject = (row: Row) => ({
   vrf: String(row.vrf),
@@ -112,10 +123,19 @@ const establishmentTest: CheckTest = {
 
 const hasNoFamily = ({ activeFamilies }: Row) => Array.isArray(activeFamilies) && activeFamilies.length === 0
 
+export const bgpLossTest = createLostAdjacencyTest(dynamicBgpAdjacencies, {
+  toSubject: ({ hostname, interface: name, id, peer }, snapshot) =>
+    toSubject({
+      vrf: snapshot.findLink(hostname, name)?.vrf ?? 'default',
+      peerName: id,
+      peerHostname: peer ?? null,
+    }),
+})
+
 export const bgpCheck: CheckDefinition = {
   line: checkSpecs.bgp,
-  reads: [table, bgpDetailsTable],
-  columns: { vrf: 'VRF', peerName: 'Peer Name', peerHostname: 'Peer Hostname' },
+  reads: [table, bgpDetailsTable, bgpRangesTable, linkTable, addressTable],
+  columns: { vrf: 'VRF', peerName: 'Peer Name', peerHostname: 'Peer Hostname', ...LOSS_ID_COLUMN },
   inventory: { table, toSubject, noun: 'session' },
   summary: SESSION_SUMMARY_COUNTERS,
   tests: [
@@ -157,5 +177,7 @@ export const bgpCheck: CheckDefinition = {
       if (missing.length === 0) return undefined
       return `eBGP discards all routes for lack of a policy: ${formatShortList(missing)}`
     }),
+    bgpLossTest,
   ],
+  listWarnings: (_health, _snapshot, failed) => listLossWarnings(failed),
 }

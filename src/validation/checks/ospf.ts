@@ -1,8 +1,8 @@
 import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { ADJACENCY_TABLES } from '../../network/reachability/adjacencies.ts'
+import { ospfAdjacencies } from '../../network/reachability/routing-ports.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
-import { linkTable } from '../../tables/link/link.ts'
-import { lldpTable } from '../../tables/link/lldp.ts'
 import { ospfTable as table } from '../../tables/routing/ospf.ts'
 import {
   compareLinkEndField,
@@ -12,6 +12,11 @@ import {
 } from '../engine/link-pairs.ts'
 import { createRowTest, createUniquenessTest } from '../engine/row-tests.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
+import {
+  createLostAdjacencyTest,
+  LOSS_ID_COLUMN,
+  listLossWarnings,
+} from '../reachability/lost-adjacency-test.ts'
 
 const INTERFACES = { table, toSubject: toInterfaceSubject }
 const isActive = ({ type, passive }: Row) => type !== 'Loopback' && passive !== true
@@ -39,10 +44,19 @@ const areAdjacent = (local: Row, remote: Row) =>
   toListItems(local.neighbors).includes(String(remote.routerId)) &&
   toListItems(remote.neighbors).includes(String(local.routerId))
 
+/** `Adjacency` reports an interface that has lost all its neighbors. */
+export const ospfLossTest = createLostAdjacencyTest(ospfAdjacencies, {
+  where: isActive,
+  isReported: ({ hostname, interface: name, protocol }, snapshot) =>
+    !ospfAdjacencies
+      .listPorts(snapshot, hostname)
+      .some((port) => port.interface === name && port.protocol === protocol && port.neighbors.length > 0),
+})
+
 export const ospfCheck: CheckDefinition = {
   line: checkSpecs.ospf,
-  reads: [table, lldpTable, linkTable],
-  columns: LINK_FAILURE_COLUMNS,
+  reads: [table, ...ADJACENCY_TABLES],
+  columns: { ...LINK_FAILURE_COLUMNS, ...LOSS_ID_COLUMN },
   inventory: { ...INTERFACES, noun: 'OSPF interface' },
   summary: [
     ...NODE_SUMMARY_COUNTERS,
@@ -64,5 +78,7 @@ export const ospfCheck: CheckDefinition = {
     createMatchTest('Area', 'area', areAdjacent),
     createMatchTest('Network type', 'type'),
     createMatchTest('MTU', 'mtu'),
+    ospfLossTest,
   ],
+  listWarnings: (_health, _snapshot, failed) => listLossWarnings(failed),
 }

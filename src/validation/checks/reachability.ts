@@ -2,20 +2,21 @@ import { type QueryWarning, queryWarnings } from '../../model/messages/query-war
 import { checkSpecs } from '../../model/queries/check-specs.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
 import { Baseline } from '../../network/reachability/baseline.ts'
-import { bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
-import { ospfTable } from '../../tables/routing/ospf.ts'
+import { bgpDetailsTable } from '../../tables/routing/bgp.ts'
+import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 import { announcedBridgesTest } from '../reachability/announced-bridges-test.ts'
 import { expectedRoutesTest } from '../reachability/expected-routes-test.ts'
 import { forwardingTest } from '../reachability/forwarding-test.ts'
 import { createIntentTest, unreadIntentTest } from '../reachability/intent-test.ts'
+import { listLossWarnings } from '../reachability/lost-adjacency-test.ts'
 import { PROBE_TEST_TABLES, probeTest } from '../reachability/probe-test.ts'
 import { queueDropsTest } from '../reachability/queue-drops-test.ts'
 
 export const reachabilityCheck: CheckDefinition = {
   line: checkSpecs.reachability,
-  reads: [...PER_NODE_TABLES, ...PROBE_TEST_TABLES, bgpTable, bgpDetailsTable, ospfTable, vrrpTable],
+  reads: [...PER_NODE_TABLES, ...PROBE_TEST_TABLES, ...ROUTING_PROTOCOL_TABLES, bgpDetailsTable, vrrpTable],
   columns: { pairs: 'Pairs', example: 'Example', prefix: 'Prefix', lossId: 'Loss ID', rule: 'Rule' },
   detailColumns: ['pairs', 'example', 'lossId'],
   summary: [...NODE_SUMMARY_COUNTERS, ['Checked Pairs', 'checkedPairCount', 'checkedItems']],
@@ -36,11 +37,7 @@ export const reachabilityCheck: CheckDefinition = {
     }
   },
   listWarnings(_, snapshot, failed) {
-    const losses = failed.filter(({ about }) => about.lossId !== undefined).length
-    return [
-      ...listBaselineWarnings(Baseline.of(snapshot.baseline)),
-      ...(losses > 0 ? [queryWarnings.create('losses', { losses })] : []),
-    ]
+    return [...listBaselineWarnings(Baseline.of(snapshot.baseline)), ...listLossWarnings(failed)]
   },
 }
 

@@ -2,9 +2,8 @@ import type { AlertCondition } from '../../model/alerts/condition.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { clagTable } from '../../tables/l2/clag.ts'
 import { bfdTable } from '../../tables/routing/bfd.ts'
-import { bgpTable } from '../../tables/routing/bgp.ts'
 import { evpnTable } from '../../tables/routing/evpn.ts'
-import { ospfTable } from '../../tables/routing/ospf.ts'
+import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import type { CheckFinding } from '../engine/evaluate.ts'
 
 type ConditionClass = Pick<AlertCondition, 'scope' | 'severity' | 'isSymptom'>
@@ -23,6 +22,8 @@ const CLASS_BY_CHECK: Readonly<Record<string, ConditionClass>> = {
   topology: LINK_ERROR,
   bgp: SESSION_ERROR,
   ospf: SESSION_ERROR,
+  isis: SESSION_ERROR,
+  rip: SESSION_ERROR,
   bfd: SESSION_ERROR,
   evpn: SESSION_ERROR,
   clag: SESSION_ERROR,
@@ -50,7 +51,7 @@ export const CLASS_BY_TEST: Readonly<Record<string, Readonly<Record<string, Cond
 
 /** These tables become unreadable when a routing daemon stops, which also takes its sessions down. */
 const PROTOCOL_TABLES = new Set(
-  [bgpTable, ospfTable, bfdTable, evpnTable, clagTable].map(({ name }) => getTableTitle(name)),
+  [...ROUTING_PROTOCOL_TABLES, bfdTable, evpnTable, clagTable].map(({ name }) => getTableTitle(name)),
 )
 
 /** Returns undefined for a failure that raises no alert. */

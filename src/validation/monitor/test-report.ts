@@ -91,7 +91,7 @@ function formatMessage(check: string, { hostname, test, about, reason }: CheckFi
   if (peerInterface !== undefined)
     return `${hostname} ${port} to ${peerHostname} ${peerInterface}: ${problem}`
   const subject = Object.entries(about).flatMap(([column, value]) =>
-    value === '-' || column === 'vrf'
+    value === '-' || column === 'vrf' || (column === 'lossId' && check !== 'reachability')
       ? []
       : column === 'vni' || column === 'vrid'
         ? `${column.toUpperCase()} ${value}`
@@ -103,6 +103,8 @@ function formatMessage(check: string, { hostname, test, about, reason }: CheckFi
 /** For checks whose reasons, such as `down`, do not name what failed. */
 const LABEL_BY_CHECK: Readonly<Record<string, string>> = {
   ospf: 'OSPF',
+  isis: 'IS-IS',
+  rip: 'RIP',
   bfd: 'BFD',
   clag: 'MLAG',
   vrrp: 'VRRP',

@@ -1,5 +1,6 @@
 import type { BaselineEdit, BaselineEditReply } from '../../model/protocol/baseline.ts'
 import { ROUTING_TABLES } from '../../network/forwarding/network-tables.ts'
+import { observeAdjacencies } from '../../network/reachability/adjacencies.ts'
 import {
   Baseline,
   formatDestinationKey,
@@ -17,13 +18,13 @@ import { observeRoutes } from '../../network/reachability/route-observer.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
-import { bgpTable } from '../../tables/routing/bgp.ts'
-import { ospfTable } from '../../tables/routing/ospf.ts'
+import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
+import type { CheckTest } from '../engine/types.ts'
 import { expectedRoutesTest } from './expected-routes-test.ts'
 import { evaluatePairs, forwardingTest } from './forwarding-test.ts'
 
 /** Without one of these, a node's endpoints and routes may seem to be gone. */
-const DEFINING_TABLES = [...ROUTING_TABLES, addressTable, bgpTable, ospfTable, vxlanTable]
+const DEFINING_TABLES = [...ROUTING_TABLES, ...ROUTING_PROTOCOL_TABLES, addressTable, vxlanTable]
 
 /** Returns what works now; undefined if the network could not be evaluated in full. */
 function observeNetwork(snapshot: CheckSnapshot): NetworkObservation | undefined {
@@ -31,6 +32,7 @@ function observeNetwork(snapshot: CheckSnapshot): NetworkObservation | undefined
   if (!evaluatePairs(snapshot, { observations })?.isComplete) return undefined
   const [paths, baseline] = [findPaths(snapshot), Baseline.of(snapshot.baseline)]
   observeRoutes(snapshot, paths, baseline, observations)
+  observeAdjacencies(snapshot, baseline, observations)
   return {
     destinations: observations,
     missingHosts: new Set(listMissingHosts(snapshot, paths.network, baseline).map(({ key }) => key)),
@@ -62,9 +64,16 @@ export function planImmediateLearning(snapshot: CheckSnapshot): BaselineEditRepl
   return network ? reply : { ...reply, problem: 'the network has too many pairs to evaluate them all' }
 }
 
-/** Plans to accept the loss with this ID, or `all`. */
-export function planAcceptance(snapshot: CheckSnapshot, id: string): BaselineEditReply {
-  const findings = [forwardingTest, expectedRoutesTest].flatMap((test) => {
+/**
+ * Plans to accept the loss with this ID, or `all`.
+ * @param otherTests the tests of other checks that report losses
+ */
+export function planAcceptance(
+  snapshot: CheckSnapshot,
+  id: string,
+  otherTests: readonly CheckTest[],
+): BaselineEditReply {
+  const findings = [forwardingTest, expectedRoutesTest, ...otherTests].flatMap((test) => {
     const evaluateHost = test.createEvaluator(snapshot)
     return snapshot.hostnames.flatMap((hostname) =>
       evaluateHost(hostname).findings.map((finding) => ({ ...finding, hostname })),

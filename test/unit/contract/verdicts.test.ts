@@ -115,7 +115,7 @@ it('check all exclude reachability runs the checks of 0.1.0, and passes isolated
       .checks.map(({ check }) => check)
       .join(' '),
   ).toBe(
-    'agents bgp ospf bfd evpn clag vrrp interfaces mtu vlan vxlan tunnels addresses ntp sensors os license coverage cluster',
+    'agents bgp ospf isis rip bfd evpn clag vrrp interfaces mtu vlan vxlan tunnels addresses ntp sensors os license coverage cluster',
   )
   expect(exit).toBe(0)
 })

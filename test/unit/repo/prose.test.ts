@@ -17,6 +17,7 @@ const EXEMPT = /^src\/(model|tables|text)\//
 const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals: readonly string[] }>> = {
   'src/validation/engine/legacy-reasons.ts': { why: 'suppressions of an earlier release', literals: ['*'] },
   'src/query/sql/handler.ts': { why: 'SQLite', literals: ['/^no such /'] },
+  'src/agent/sources/bird-control.ts': { why: "BIRD's socket names", literals: ['bird'] },
   'src/grammar/abbreviations.ts': { why: 'command syntax', literals: ['*'] },
   'src/query/service/token-authenticator.ts': { why: 'HTTP', literals: ['/^Bearer +(\\S+) *$/i'] },
   'src/platform/net/unix-http-client.ts': { why: 'HTTP', literals: ['/chunked/i'] },

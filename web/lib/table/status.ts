@@ -16,7 +16,7 @@ const STATE_LEVELS = toLevels({
   ],
   warning: [
     ...['waiting', 'warning', 'lossy', 'high', 'absent', 'dormant', 'testing', 'restarting', 'partial'],
-    ...['init', 'attempt', 'exstart', 'exchange', 'loading', 'no neighbor'],
+    ...['init', 'initializing', 'attempt', 'exstart', 'exchange', 'loading', 'no neighbor'],
     ...['pending', 'acknowledged', 'high warning', 'low warning', 'degraded'],
   ],
   bad: [

@@ -44,6 +44,8 @@ const TABLE_TITLES: Readonly<Record<string, string>> = {
   lldp: 'LLDP neighbors',
   bgp: 'BGP sessions',
   ospf: 'OSPF',
+  isis: 'IS-IS',
+  rip: 'RIP',
   bfd: 'BFD',
   evpn: 'EVPN',
   ntp: 'NTP',

@@ -59,6 +59,8 @@ const CLASSIFIERS: Readonly<Record<string, LayerClassifier>> = {
   ospf: byField('session', {
     configuration: ['area', 'type', 'cost', 'helloInterval', 'deadInterval', 'passive'],
   }),
+  isis: byField('session', { configuration: ['area', 'metric', 'level', 'helloInterval', 'passive'] }),
+  rip: byField('session', { configuration: ['passiveInterfaces', 'updateInterval', 'timeout'] }),
   bfd: byField('session'),
   clag: byField('session'),
   tunnel: byField('configuration', { link: ['state'] }),

@@ -34,16 +34,12 @@ export interface FrrResponse {
  * daemon that is not running or has nothing to show contributes none. Throws on invalid JSON.
  */
 export function parseFrrResponses(output: string | undefined, source: TableSource): FrrResponse[] {
-  const [defaultText = '', ...sections] = (output ?? '').split(/^pathspace (\S+)$/m)
-  const pathspaces = sections.flatMap((pathspace, i) =>
-    i % 2 === 0 ? [{ pathspace, text: sections[i + 1] ?? '' }] : [],
-  )
-  return [{ pathspace: undefined, text: defaultText }, ...pathspaces].flatMap(({ pathspace, text }) =>
+  return splitFrrPathspaces(output).flatMap(({ text, ...names }) =>
     text
       .replace(FRR_NOTHING_CONFIGURED_PATTERN, '')
       .split(/^no \S+$|(?<=^[}\]])\s*\n(?=[{[])/m)
       .filter((document) => document.trim() !== '')
-      .map((document) => toResponse(pathspace, parseJsonOutput(document, source))),
+      .map((document) => ({ value: parseJsonOutput(document, source), ...names })),
   )
 }
 
@@ -52,11 +48,24 @@ export function parseOptionalFrrResponses(output: string | undefined, source: Ta
   return parseFrrResponses(output?.replace(FRR_UNKNOWN_COMMAND_PATTERN, ''), source)
 }
 
-function toResponse(pathspace: string | undefined, value: unknown): FrrResponse {
+/** Splits the output into the text of each pathspace, the default one first. */
+export function splitFrrPathspaces(
+  output: string | undefined,
+): (PathspaceNames & { readonly text: string })[] {
+  const [defaultText = '', ...sections] = (output ?? '').split(/^pathspace (\S+)$/m)
+  const pathspaces = sections.flatMap((pathspace, i) =>
+    i % 2 === 0 ? [{ ...toPathspaceNames(pathspace), text: sections[i + 1] ?? '' }] : [],
+  )
+  return [{ ...toPathspaceNames(undefined), text: defaultText }, ...pathspaces]
+}
+
+type PathspaceNames = Omit<FrrResponse, 'value'>
+
+function toPathspaceNames(pathspace: string | undefined): PathspaceNames {
   const qualifyVrf = (vrf: string) => {
     const name = vrf === 'Default' ? 'default' : vrf
     if (pathspace === undefined) return name
     return name === 'default' ? pathspace : `${pathspace}:${name}`
   }
-  return { value, qualifyVrf, qualifyDaemon: (daemon) => (pathspace ? `${pathspace}/${daemon}` : daemon) }
+  return { qualifyVrf, qualifyDaemon: (daemon) => (pathspace ? `${pathspace}/${daemon}` : daemon) }
 }

@@ -24,6 +24,13 @@ import {
 } from '../core/json-getters.ts'
 import { type ChangeAges, defineLinuxTable } from '../core/linux-table.ts'
 import { dropUnsetAddress } from '../core/placeholders.ts'
+import {
+  birdDetailsSource,
+  birdSessionsSource,
+  parseBirdDetails,
+  parseBirdPrefixes,
+  parseBirdSessions,
+} from './bird-bgp.ts'
 
 const schedule = { ...POLL_AFTER_BGP_CHANGE, ...POLL_AFTER_CONFIG_CHANGE }
 
@@ -182,22 +189,25 @@ const neighborsSource = defineVtySource('bgpd', 'show bgp vrf all neighbors json
 })
 
 export const linuxBgpDetailsTable = defineLinuxTable(bgpDetailsTable, {
-  sources: [neighborsSource],
-  parse: ([output], at = Date.now()) =>
-    parseFrrResponses(output, neighborsSource).flatMap((response) => {
-      const vrfs = response.value
-      if (!isJsonObject(vrfs)) throw unexpectedOutputError(neighborsSource, 'expected a JSON object of VRFs')
-      return Object.keys(vrfs).flatMap((name) => {
-        const neighbors = getObject(vrfs, name)
-        const vrf = response.qualifyVrf(name)
-        return getObjectValuedEntries(neighbors).map(([peerName, peer]) => ({
-          vrf,
-          peerName,
-          ...toDetailsRow(peer, at),
-        }))
-      })
-    }),
+  sources: [neighborsSource, birdDetailsSource],
+  parse: ([output, bird], at = Date.now()) => [...parseDetails(output, at), ...parseBirdDetails(bird)],
 })
+
+function parseDetails(output: string | undefined, at: number): Row[] {
+  return parseFrrResponses(output, neighborsSource).flatMap((response) => {
+    const vrfs = response.value
+    if (!isJsonObject(vrfs)) throw unexpectedOutputError(neighborsSource, 'expected a JSON object of VRFs')
+    return Object.keys(vrfs).flatMap((name) => {
+      const neighbors = getObject(vrfs, name)
+      const vrf = response.qualifyVrf(name)
+      return getObjectValuedEntries(neighbors).map(([peerName, peer]) => ({
+        vrf,
+        peerName,
+        ...toDetailsRow(peer, at),
+      }))
+    })
+  })
+}
 
 function toDetailsRow(peer: JsonObject, at: number): Row {
   const seconds = (field: string) => toSeconds(getNumber(peer, field))
@@ -266,9 +276,16 @@ function getFamilies(capabilities: unknown, direction: RegExp): string[] | null 
 }
 
 export const linuxBgpPrefixesTable = defineLinuxTable(bgpPrefixesTable, {
-  sources: [bgpSummarySource],
-  parse: ([output]) =>
-    parseSessions(output).map(({ vrf, peerName, pfxRx, prefixes }) => ({ vrf, peerName, pfxRx, prefixes })),
+  sources: [bgpSummarySource, birdSessionsSource],
+  parse: ([output, bird]) => [
+    ...parseSessions(output).map(({ vrf, peerName, pfxRx, prefixes }) => ({
+      vrf,
+      peerName,
+      pfxRx,
+      prefixes,
+    })),
+    ...parseBirdPrefixes(bird),
+  ],
 })
 
 /** FRR counts whole seconds, so its age can be up to this much too high. */
@@ -294,13 +311,14 @@ function createSessionDater(): (outputs: readonly (string | undefined)[]) => Cha
 }
 
 export const linuxBgpTable = defineLinuxTable(bgpTable, {
-  sources: [bgpSummarySource, failedSource],
+  sources: [bgpSummarySource, failedSource, birdSessionsSource],
   dateChanges: createSessionDater(),
-  parse: ([output, failed]) => {
+  parse: ([output, failed, bird]) => {
     const findReason = parseFailureReasons(failed)
-    return parseSessions(output).map(({ pfxRx, prefixes, uptimeMs, ...session }) => ({
+    const sessions = parseSessions(output).map(({ pfxRx, prefixes, uptimeMs, ...session }) => ({
       ...session,
       reason: session.state === 'failed' ? (findReason(session.vrf, session.peerName) ?? null) : null,
     }))
+    return [...sessions, ...parseBirdSessions(bird)]
   },
 })

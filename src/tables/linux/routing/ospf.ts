@@ -20,6 +20,8 @@ import {
 } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
 import { dropUnsetAddress } from '../core/placeholders.ts'
+import { birdOspfSource, parseBirdOspf } from './bird-ospf.ts'
+import { type OspfInterface, type OspfNeighbor, toOspfRow } from './ospf-row.ts'
 
 const schedule = { ...POLL_AFTER_LINK_CHANGE, ...POLL_AFTER_CONFIG_CHANGE }
 
@@ -30,18 +32,6 @@ const ospfSources = {
   interfaces6: defineVtySource('ospf6d', 'show ipv6 ospf6 vrf all interface json', schedule),
   neighbors6: defineVtySource('ospf6d', 'show ipv6 ospf6 vrf all neighbor detail json', schedule),
   config6: defineVtySource('ospf6d', 'write terminal', POLL_AFTER_CONFIG_CHANGE),
-}
-
-interface OspfNeighbor {
-  /** The local daemon and interface, as `daemon interface`. */
-  readonly interfaceKey: string
-  readonly id: string
-  readonly address: string | null
-  /** The adjacency state, such as `Full` or `2-Way`, without the `/DR` role suffix. */
-  readonly state: string
-  readonly area?: string | null
-  /** The local end of the adjacency, which older versions do not report. */
-  readonly localAddress?: string | undefined
 }
 
 /** Returns one row per OSPF-enabled interface of each ospfd instance. */
@@ -147,42 +137,6 @@ function parsePassiveOspfv3Ports(config: string): Set<string> {
   return ports
 }
 
-interface OspfInterface {
-  readonly vrf: string | null
-  readonly area: string | null
-  readonly type: string
-  readonly up: boolean
-  readonly passive: boolean
-  readonly routerId: string | null
-  readonly address: string | null
-  readonly cost: number | null
-  readonly mtu: number | null
-  readonly hello: number | null
-  readonly dead: number | null
-}
-
-function toOspfRow(daemon: string, name: string, allNeighbors: OspfNeighbor[], settings: OspfInterface): Row {
-  const { up, passive, hello, dead, vrf, area, type, ...rest } = settings
-  const neighbors = allNeighbors.filter(({ interfaceKey }) => interfaceKey === `${daemon} ${name}`)
-  const states = [...new Set(neighbors.map(({ state }) => state))]
-  const idleState = !up ? 'Down' : type === 'Loopback' ? type : passive ? 'Passive' : 'No neighbor'
-  return {
-    interface: name,
-    daemon,
-    vrf,
-    area,
-    type,
-    state: states.join(', ') || idleState,
-    neighbors: neighbors.map(({ id }) => id),
-    neighborStates: neighbors.map(({ state }) => state),
-    neighborAddresses: neighbors.map(({ address }) => address ?? ''),
-    ...rest,
-    helloInterval: hello,
-    deadInterval: dead,
-    passive,
-  }
-}
-
 function parseOspfv2Neighbors(output: string | undefined): OspfNeighbor[] {
   return parseVrfs(output, ospfSources.neighbors).flatMap(({ daemon, value }) => {
     // FRR before 7.5 lists neighbors directly in the VRF object, with one object each.
@@ -271,9 +225,10 @@ function getLinkLocalAddress(item: JsonObject): string | null {
 }
 
 export const linuxOspfTable = defineLinuxTable(ospfTable, {
-  sources: Object.values(ospfSources),
-  parse: ([interfaceOutput, neighborOutput, interfaceOutput6, neighborOutput6, configOutput6]) => [
+  sources: [...Object.values(ospfSources), birdOspfSource],
+  parse: ([interfaceOutput, neighborOutput, interfaceOutput6, neighborOutput6, configOutput6, bird]) => [
     ...parseOspfv2Interfaces(interfaceOutput, neighborOutput),
     ...parseOspfv3Interfaces(interfaceOutput6, neighborOutput6, configOutput6),
+    ...parseBirdOspf(bird),
   ],
 })

@@ -33,6 +33,7 @@ Router ID Test             : skipped
 Stale-path Time Test       : skipped
 Interface MTU Test         : skipped
 Policy Test                : skipped
+Lost Neighbors Test        : skipped
 
 Session Establishment Test details:
 Hostname    VRF      Peer Name    Peer Hostname    Reason           Last Changed

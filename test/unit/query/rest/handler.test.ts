@@ -327,7 +327,7 @@ describe('errors are problem documents', () => {
     ['agents?hostname=%00', 400, 'Parameter hostname must be a hostname.'],
     ['sensors', 400, 'Missing required parameter kind: all, psu, temp, fan, regulator.'],
     ['ipv6-routes?ip=10.0.0.1', 400, '10.0.0.1 is an IPv4 address; use "show ip ...".'],
-    ['isis', 404, 'Unknown query. See /api/v1/openapi.json for the list.'],
+    ['nonsense', 404, 'Unknown query. See /api/v1/openapi.json for the list.'],
     ['names', 404, 'Unknown query'],
     ['constructor', 404, 'Unknown query'],
     ['../../v1/show', 404, 'Unknown query'],

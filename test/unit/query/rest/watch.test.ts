@@ -204,7 +204,7 @@ it('limits the number of streams, and rejects history, SQL and oversized queries
   await until('a new stream is accepted', async () => (await getStatus()) === 200)
   expect(await getStatus('question=interfaces&around=1h')).toBe(400)
   expect(await getStatus('question=query&sql=select+1')).toBe(400)
-  expect(await getStatus('question=isis')).toBe(404)
+  expect(await getStatus('question=nonsense')).toBe(404)
   expect(await getStatus('')).toBe(404)
   currentResult = { interfaces: ['x'.repeat(5_000_000)] }
   expect(await getStatus('question=interfaces&state=up')).toBe(400)

@@ -208,10 +208,10 @@ describe('the show command', () => {
   })
 
   it('rejects an unknown query and an invalid argument', async () => {
-    const unknown = show(request({ question: 'isis' }), fabric(), NOW)
+    const unknown = show(request({ question: 'nonsense' }), fabric(), NOW)
     await expect(unknown).rejects.toMatchObject({ reason: { code: 'unknown-question' } })
     await expect(unknown).rejects.toThrow(
-      'This server does not support the query "isis": the netq client and netqd are different versions',
+      'This server does not support the query "nonsense": the netq client and netqd are different versions',
     )
     const wrong = request({ question: 'ip-addresses', args: { ip: '10.0.0.300' } })
     await expect(show(wrong, fabric(), NOW)).rejects.toThrow('invalid IPv4 address or prefix "10.0.0.300"')

@@ -26,14 +26,15 @@ Test    Name                   Verdict    Judged    Failed    Unknown
 4       Stale-path Time        skipped    0         0         0
 5       Interface MTU          skipped    0         0         0
 6       Policy                 skipped    0         0         0
+7       Lost Neighbors         skipped    0         0         0
 `)
   expect(exit).toBe(0)
 })
 
 it.each([
-  ['include', '0', ['failed', 'skipped', 'skipped', 'skipped', 'skipped', 'skipped', 'skipped']],
-  ['include', '0,2-3', ['failed', 'skipped', 'passed', 'failed', 'skipped', 'skipped', 'skipped']],
-  ['exclude', '0,3-5', ['skipped', 'passed', 'passed', 'skipped', 'skipped', 'skipped', 'passed']],
+  ['include', '0', ['failed', 'skipped', 'skipped', 'skipped', 'skipped', 'skipped', 'skipped', 'skipped']],
+  ['include', '0,2-3', ['failed', 'skipped', 'passed', 'failed', 'skipped', 'skipped', 'skipped', 'skipped']],
+  ['exclude', '0,3-5', ['skipped', 'passed', 'passed', 'skipped', 'skipped', 'skipped', 'passed', 'passed']],
 ])('%s %s', async (word, tests, verdicts) => {
   const { body } = await check({ [word]: true, tests, json: true })
   const found = JSON.parse(body) as { verdict: string; tests: { verdict: string }[] }
@@ -44,11 +45,11 @@ it.each([
 it.each([
   [
     'include',
-    '7',
-    { code: 'no-test', facts: { test: '7', tests: expect.arrayContaining(['0 Session Establishment']) } },
+    '8',
+    { code: 'no-test', facts: { test: '8', tests: expect.arrayContaining(['0 Session Establishment']) } },
   ],
   ['exclude', '3-1', { code: 'no-test', facts: { test: '3-1' } }],
-  ['exclude', '0-6', { code: 'no-test-left' }],
+  ['exclude', '0-7', { code: 'no-test-left' }],
 ])('rejects %s %s', async (word, tests, reason) => {
   await expect(check({ [word]: true, tests })).rejects.toMatchObject({ reason })
 })

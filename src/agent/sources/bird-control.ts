@@ -1,0 +1,81 @@
+import { readdir } from 'node:fs/promises'
+import { connect } from 'node:net'
+import { basename, join } from 'node:path'
+import { errorMessage } from '../../platform/log.ts'
+import type { BirdSource } from '../../tables/core/source-definitions.ts'
+import { formatBirdHeader } from '../../tables/linux/core/bird.ts'
+import type { SourceReadResult } from './exec.ts'
+
+/** Where Debian's and Red Hat's packages, Calico and a build from source put their control sockets. */
+const BIRD_RUN_DIRS = ['/run/bird', '/run/calico', '/usr/local/var/run']
+/** Enough for 10,000 BGP sessions. */
+const MAX_RESPONSE_BYTES = 16 << 20
+/** Every other line of a reply starts with a space, or has a hyphen after its code. */
+const LAST_LINE_PATTERN = /^\d{4} /
+
+/**
+ * Sends the commands to every BIRD on the node, through its control socket. The output is empty if none runs,
+ * and no process is started.
+ */
+export async function readBirdSource(
+  { commands }: BirdSource,
+  timeoutMs: number,
+  signal: AbortSignal,
+  runDirs = BIRD_RUN_DIRS,
+): Promise<SourceReadResult> {
+  let [text, socketPath] = ['', '']
+  try {
+    for (socketPath of (await Promise.all(runDirs.map(listControlSockets))).flat()) {
+      const deadline = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])
+      const response = await queryBird(socketPath, commands, deadline)
+      if (response !== undefined) text += formatBirdHeader(basename(socketPath, '.ctl')) + response
+    }
+    return { kind: 'output', text }
+  } catch (error) {
+    const isHung = (error as Error).name === 'AbortError'
+    const reason = isHung ? `no response within ${timeoutMs / 1000} s` : errorMessage(error)
+    return { kind: 'failed', message: `cannot query BIRD${socketPath && ` on ${socketPath}`}: ${reason}` }
+  }
+}
+
+async function listControlSockets(dir: string): Promise<string[]> {
+  const names = await readdir(dir).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return []
+    throw error
+  })
+  const isBird = (name: string) =>
+    name.endsWith('.ctl') && (basename(dir) === 'bird' || name.startsWith('bird'))
+  return names
+    .filter(isBird)
+    .sort()
+    .map((name) => join(dir, name))
+}
+
+/** Returns the replies without their codes; undefined if nothing listens. */
+async function queryBird(path: string, commands: readonly string[], signal: AbortSignal) {
+  // `restrict` makes the connection read-only. BIRD speaks first, so each reply is answered with a command.
+  const pending = ['restrict', ...commands]
+  const socket = connect({ path, signal }).setEncoding('utf8')
+  let [text, rest] = ['', '']
+  try {
+    for await (const chunk of socket) {
+      if (socket.bytesRead > MAX_RESPONSE_BYTES)
+        throw new Error(`the response exceeds ${MAX_RESPONSE_BYTES >> 20} MB`)
+      const lines = (rest + chunk).split('\n')
+      rest = lines.pop()!
+      for (const line of lines) {
+        text += `${line.replace(/^(\d{4}[ -]| )/, '')}\n`
+        if (!LAST_LINE_PATTERN.test(line)) continue
+        if (pending.length === 0) return text
+        socket.write(`${pending.shift()}\n`)
+      }
+    }
+    throw new Error('the connection closed before the response was complete')
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    if (code === 'ECONNREFUSED' || code === 'ENOENT') return undefined
+    throw error
+  } finally {
+    socket.destroy()
+  }
+}

@@ -1,0 +1,23 @@
+import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { ADJACENCY_TABLES } from '../../network/reachability/adjacencies.ts'
+import { ripAdjacencies } from '../../network/reachability/routing-ports.ts'
+import { ripTable } from '../../tables/routing/rip.ts'
+import { listOldAgentWarnings } from '../engine/old-agents.ts'
+import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
+import {
+  createLostAdjacencyTest,
+  LOSS_ID_COLUMN,
+  listLossWarnings,
+} from '../reachability/lost-adjacency-test.ts'
+
+export const ripLossTest = createLostAdjacencyTest(ripAdjacencies)
+
+/** RIP has no sessions, so only the baseline tells which neighbors there should be. */
+export const ripCheck: CheckDefinition = {
+  line: checkSpecs.rip,
+  reads: [ripTable, ...ADJACENCY_TABLES],
+  columns: { interface: 'Interface', ...LOSS_ID_COLUMN },
+  summary: [...NODE_SUMMARY_COUNTERS, ['Lost Neighbors', 'failedSessionCount', 'failedItems']],
+  tests: [ripLossTest],
+  listWarnings: (_, snapshot, failed) => [...listOldAgentWarnings(snapshot), ...listLossWarnings(failed)],
+}

@@ -1,0 +1,15 @@
+import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
+import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+
+const MAX_LISTED_HOSTS = 5
+
+/** Names the agents from before 0.3.0. The tables that they do not collect look empty. */
+export function listOldAgentWarnings(snapshot: CheckSnapshot): QueryWarning[] {
+  const old = snapshot.hostnames
+    .filter((hostname) => (snapshot.getAgentProtocol(hostname) ?? 0) < PROTOCOL_VERSIONS.baseline)
+    .map((hostname) => ({ hostname }))
+  if (old.length === 0) return []
+  const hosts = old.slice(0, MAX_LISTED_HOSTS)
+  return [queryWarnings.create('samples-unsupported', { hosts, more: old.length - hosts.length })]
+}
