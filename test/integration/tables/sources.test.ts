@@ -266,6 +266,7 @@ describe('samples', () => {
       ['swp1', 5, 5],
       ['swp1.10', 6, 5],
       ['swp2', 7, 8],
+      ['swp3', 2, 2],
       ['tap0', 9, 9],
     ].flatMap(([name, index, link]) => [
       [`${name}/ifindex`, `${index}\n`],
@@ -273,7 +274,11 @@ describe('samples', () => {
       [`${name}/operstate`, 'up\n'],
       [`${name}/speed`, '100000\n'],
     ])
-    const programs = { grep, ethtool: printing(handwritten('ethtool-m-qsfp.txt')) }
+    const programs = {
+      grep,
+      ethtool: printing(handwritten('ethtool-m-qsfp.txt')),
+      ip: printing('2: swp3@if2: <UP>\n'),
+    }
     const outputs = runSources('port', programs, {
       '/sys/class/net': createSysfs(Object.fromEntries(files)),
     }).map(({ stdout }) => stdout.toString())

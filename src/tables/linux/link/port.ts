@@ -8,13 +8,16 @@ import { parseEachEntry } from '../core/skipped-entries.ts'
 
 /**
  * Defines a shell function that succeeds for a port. A switch's front ports are virtual devices of an ASIC's
- * driver. Unlike a veth or a subinterface of such a name, they are linked to no other device.
+ * driver. Unlike a veth or a subinterface of such a name, they are linked to no other device. The two
+ * ends of a veth can have the same index in their namespaces.
  */
 export const IS_PORT_FUNCTION = `is_port() {
   [ -e "/sys/class/net/$1/device" ] && return
   case $1 in swp[0-9]*) ;; *) return 1 ;; esac
   { read -r index <"/sys/class/net/$1/ifindex" && read -r link <"/sys/class/net/$1/iflink"; } 2>/dev/null &&
-    [ "$index" = "$link" ]
+    [ "$index" = "$link" ] || return
+  [ -n "\${veths+set}" ] || veths=$(ip -o link show type veth 2>/dev/null)
+  case $veths in *": $1@"*) return 1 ;; esac
 }`
 
 /**
