@@ -42,5 +42,13 @@ export const anycast: Design = {
     answered: [`pc1 ${SERVICE}`, 'web1 10.30.3.9', 'web2 10.30.3.9'],
     proof: { r1: `test $(ip route show ${SERVICE} | grep -c via) = 2` },
   },
-  changes: [],
+  changes: [
+    {
+      name: 'one server is drained',
+      apply: { web1: `ip addr del ${SERVICE}/32 dev lo` },
+      undo: { web1: `ip addr add ${SERVICE}/32 dev lo` },
+      answered: [`pc1 ${SERVICE}`],
+      proof: { r1: `test $(ip route show ${SERVICE} | grep -c via) = 1` },
+    },
+  ],
 }

@@ -54,13 +54,16 @@ export function observeRoutes(
         ? isTooMany[Number(prefix.version === 6)]
         : prefix.isHost && !owners.has(prefix.text)
       if (isExcluded || blocks.has(name) || (prefix.length > 0 && !isLearned(prefix))) continue
-      const holders = sets.apply('intersection', holdings.get(vrf, prefix).holders, routers)
+      const all = sets.apply('intersection', holdings.get(vrf, prefix).holders, routers)
+      // A server that gives up an anycast address need not reach it.
+      const isAnycast = prefix.isHost && owners.get(prefix.text)!.length > 1
+      const holders = isAnycast ? all.difference(new Set(owners.get(prefix.text))) : all
       const followed = holders.size > 0 ? follower.follow({ vrf, prefix })?.working : undefined
       const working = followed
         ? sets.apply('union', holders, sets.apply('intersection', followed, toPathSources(holders)))
         : holders
       const findOrigins = () => {
-        const attached = (owners.get(prefix.text) ?? []).filter((hostname) => working.has(hostname))
+        const attached = (owners.get(prefix.text) ?? []).filter((hostname) => all.has(hostname))
         return attached.length > 0 ? attached : holdings.findExits(network, { vrf, prefix })
       }
       observations.set(formatDestinationKey('route', name), { working, findOrigins })

@@ -79,8 +79,11 @@ export function evaluateRouterPairs(context: PairContext, version: 4 | 6): void 
     tally.countPairs(destination.hostname, checked.size)
     if (!outcome.ends.keys().some(({ stop }) => stop))
       cleanOutcomes.set(outcome, { baseline, endpoints: context.endpoints, pairs: checked.size })
-    context.observations?.set(memory.key, {
-      working: names.toNames(collectDelivered(outcome, own, true)),
+    if (!context.observations) continue
+    const working = collectDelivered(outcome, own, true)
+    context.observations.set(memory.key, {
+      // A server that gives up an anycast address need not reach it.
+      working: names.toNames(owners.length > 1 ? working.subtract(own) : working),
       findOrigins: () => [...new Set(owners.map(({ hostname }) => hostname))],
     })
   }

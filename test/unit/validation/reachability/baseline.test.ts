@@ -306,6 +306,22 @@ describe('churn is not remembered', () => {
     )
   })
 
+  it('a server that gives up an anycast address, until the last one does', async () => {
+    const network = announce(createNetwork(), '10.53.0.1/32').drop('route', isRoute('10.53.0.1/32', 'leaf01'))
+    for (const leaf of ['leaf01', 'leaf02']) network.address(leaf, 'lo', '10.53.0.1/32')
+    await network.learn()
+    const drain = (leaf: string) => {
+      for (const table of ['route', 'address'])
+        network.drop(
+          table,
+          ({ hostname, row }) => hostname === leaf && (row.prefix ?? row.address) === '10.53.0.1/32',
+        )
+      return network
+    }
+    expect(await listFailures(drain('leaf01'))).toEqual([])
+    expect(await getVerdict(drain('leaf02').drop('route', isRoute('10.53.0.1/32')))).toBe('failed')
+  })
+
   it('a feed of discard routes', async () => {
     const network = await importPrefix(createNetwork(), '0.0.0.0/0').learn()
     const { baseline } = network
