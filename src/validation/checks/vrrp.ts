@@ -5,12 +5,16 @@ import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { vrrpTable as table, VRRP_FAULTS } from '../../tables/routing/vrrp.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
 import { isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { createIndexedRowTest, createRowTest, type RowProblem } from '../engine/row-tests.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 
 /** A backup takes over within 4 s at the default interval, and the agents report it one after the other. */
 const ELECTION_MS = 6000
+
+/** The protocol's limit for one virtual router. */
+const MAX_ADDRESSES = 255
 
 const toSubject = (row: Row) => ({
   interface: `${row.interface}`,
@@ -24,8 +28,10 @@ const ROUTERS = { table, toSubject, where: ({ state }: Row) => state !== 'shutdo
  * disagree on it are both master. A link-local address counts only without others, and only in its subnet.
  */
 function listAddressKeys(snapshot: CheckSnapshot, { hostname, row }: StoredRow): string[] {
-  const addresses = toListItems(row.addresses)
-  const vrf = row.vrf ?? snapshot.findLink(hostname, row.interface)?.vrf ?? 'default'
+  const addresses = toListItems(row.addresses).slice(0, MAX_ADDRESSES)
+  const vrf = truncatePrintable(
+    String(row.vrf ?? snapshot.findLink(hostname, row.interface)?.vrf ?? 'default'),
+  )
   const global = addresses.filter((ip) => !isLinkLocal(ip))
   if (global.length > 0) return global.map((ip) => `${vrf} ${ip}`)
   return snapshot.findRows(addressTable, hostname, 'interface', row.interface).flatMap(({ row: own }) => {
@@ -42,7 +48,7 @@ function judgeElection(snapshot: CheckSnapshot, routers: readonly StoredRow[]): 
   const masters = listHosts(current.filter(({ row }) => row.state === 'master')).sort()
   if (masters.length === 1) return undefined
   if (masters.length === 0) {
-    const silent = routers.find((router) => !current.includes(router))
+    const silent = routers.find(({ hostname }) => !snapshot.rows(table, hostname))
     if (silent)
       return { unknown: `no master is known; ${snapshot.explainUnknownPeer([table], silent.hostname)}` }
     // vrrpd is a backup only while it hears a master. A keepalived may instead have failed a tracked script.

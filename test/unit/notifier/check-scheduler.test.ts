@@ -19,7 +19,7 @@ function fakeConnections(writableSince: number, written: unknown[]): NotifierRed
 test.each([
   ['not writable yet', 0, 0],
   ['writable just now', Date.now(), 0],
-  ['writable for a day', Date.now() - 86_400_000, 20],
+  ['writable for a day', Date.now() - 86_400_000, 24],
 ])('runs built-in validations only after the master has settled: %s', async (_, since, expectedCount) => {
   const written: unknown[] = []
   await new CheckScheduler(
