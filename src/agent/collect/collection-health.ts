@@ -7,7 +7,7 @@ import { MAX_REPORTED_LABEL_BYTES } from '../../text/net/labels.ts'
 /** Budget for the unreadable tables. Older servers accept 4096 bytes for the whole heartbeat. */
 const MAX_HEARTBEAT_BYTES = 3000 - MAX_REPORTED_LABEL_BYTES
 /** Maximum reason lengths, tried in order until the list fits the budget. */
-const REASON_LENGTHS = [120, 60, 20, 0]
+const REASON_LENGTHS = [120, 60, 20, 10, 0]
 /** A larger jump of the wall clock changes the reported timestamps. */
 const CLOCK_STEP_THRESHOLD_MS = 1000
 const NOT_COLLECTED_YET = 'not collected yet since the agent started'
@@ -106,5 +106,6 @@ export function truncateToFitHeartbeat(
       truncated[name] = { ...entry, why: truncatePrintable(entry.why, length) }
     if (Buffer.byteLength(JSON.stringify(truncated)) <= MAX_HEARTBEAT_BYTES) return truncated
   }
-  return {}
+  // A table that is left out would count as current.
+  return Object.fromEntries(Object.entries(unreadable).map(([name, { since }]) => [name, { since, why: '' }]))
 }

@@ -48,3 +48,14 @@ test('the failures of all tables fit in a heartbeat, as terminal-safe single lin
   expect(Buffer.byteLength(JSON.stringify(unreadable))).toBeLessThanOrEqual(3000)
   for (const { why: reason } of Object.values(unreadable)) expect(reason).toMatch(/^\?\[2Jé+\.\.\.$/)
 })
+
+test('no table is left out of the heartbeat when all fail after they were read', () => {
+  const health = new CollectionHealth(tables, () => {})
+  const titles = Object.keys(health.unreadable)
+  for (const table of tables) {
+    health.recordSuccess(table, 0)
+    health.recordFailure(table, 1, 'broken')
+  }
+  expect(Object.keys(health.unreadable)).toEqual(titles)
+  expect(Buffer.byteLength(JSON.stringify(health.unreadable))).toBeLessThanOrEqual(2500)
+})
