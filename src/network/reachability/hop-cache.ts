@@ -130,7 +130,10 @@ export class HopCache {
         ]
       if (!path) continue
       const { hostname } = getLastHop(path)
-      if ('interface' in path) {
+      // A frame that arrives may still be refused, and then has both an interface and an end.
+      const end = 'end' in path ? path.end : undefined
+      if (end && end.verdict !== 'delivered') results.set(end.reason.sentence, { hostname, stop: end })
+      else if ('interface' in path) {
         const { vrf } = this.network.links(hostname).get(path.interface)!
         const ports = listFilteredPorts(this.network, path, 0)
         const arrival = {
@@ -141,8 +144,7 @@ export class HopCache {
           ...(ports.length > 0 && { ports }),
         }
         results.set(`${hostname} ${path.interface}${formatPorts(ports)}`, arrival)
-      } else if (path.end.verdict !== 'delivered')
-        results.set(path.end.reason.sentence, { hostname, stop: path.end })
+      }
     }
     // The order of an agent's rows must not show in the results.
     return [...results].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, result]) => result)

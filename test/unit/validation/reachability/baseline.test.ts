@@ -246,6 +246,16 @@ describe('subnets', () => {
     expect(await getVerdict(connected)).toBe('failed')
   })
 
+  it('fail when a host that is not resolved yet ignores ARP', async () => {
+    const network = (await createNetwork().learn()).drop(
+      'neighbor',
+      ({ row }) => row.ipAddress === '10.1.2.101',
+    )
+    expect(await getVerdict(network)).toBe('passed')
+    network.settings('server02', 'eth1', { arpIgnore: 8 })
+    expect(await listFailures(network)).toEqual([expect.stringContaining('ignores ARP requests')])
+  })
+
   it('fail when a host loses its default route', async () => {
     const network = (await createNetwork().learn()).drop('route', isRoute('0.0.0.0/0', 'server01'))
     expect(await listFailures(network)).toContain('server01: server01 has no route to 10.1.2.101')
