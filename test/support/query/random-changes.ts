@@ -151,7 +151,9 @@ export async function compareAfterRandomChanges(
       return () => network.agents.set(node, agent(node))
     }
     if (kind === 2) {
-      const rule = { version: 4, priority: 100, packets: random.pick(RULES), action: 'prohibit' }
+      // Redis keeps rules of equal priority in their order, which the fake store does not.
+      const packets = random.pick(RULES)
+      const rule = { version: 4, priority: 100 + RULES.indexOf(packets), packets, action: 'prohibit' }
       return write('rule', node, rule, rule)
     }
     // The chains name the addresses and ports of the fabric.
@@ -168,6 +170,7 @@ export async function compareAfterRandomChanges(
     if (random.next() < 0.15) return write(table, node, row, row)
     const field = random.pick(Object.keys(row).filter((name) => name !== 'interface'))
     const changed = { ...row, [field]: random.pick([...(VALUES[field] ?? []), other!.row[field] ?? null]) }
+    if (table === 'rule') changed.priority = 50 + active.length
     return write(table, hostname, changed, changed)
   }
 
