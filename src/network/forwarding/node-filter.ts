@@ -109,6 +109,10 @@ export class NodeFilter {
         packet = { ...packet, translations: [...(packet.translations ?? []), { ...translation, hostname }] }
       }
       if (!rewrite) continue
+      // Masquerading a node's own packet, as kube-proxy may, leaves the address of its interface.
+      const isOwn = hook === 'postrouting' && at.ingress === undefined && !translation
+      if (isOwn && this.listInterfaceAddresses(hook, at, packet, egress).includes(packet.source ?? ''))
+        continue
       const side = hook === 'postrouting' || hook === 'input' ? 'source' : 'destination'
       packet = { ...packet, doubts: { [side]: this.describe(rewrite), ...packet.doubts } }
       if (side === 'source') packet = { ...packet, source: undefined }

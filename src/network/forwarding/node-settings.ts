@@ -30,7 +30,8 @@ export class NodeSettings {
   mayMarkPackets(hostname: string): boolean {
     const isReported = Boolean(this.snapshot.rows(forwardingTable, hostname)?.length)
     const filters = this.snapshot.rows(packetFilterTable, hostname)
-    if (this.snapshot.rows(rulesetTable, hostname)?.length) return true
+    const mayMark = ({ entries }: Row) => entries === null || /mark/i.test(String(entries))
+    if (this.snapshot.rows(rulesetTable, hostname)?.some(({ row }) => mayMark(row))) return true
     return !isReported || !filters || filters.some(({ row }) => row.kind !== 'qdisc')
   }
 

@@ -43,7 +43,11 @@ function listAddressKeys(snapshot: CheckSnapshot, { hostname, row }: StoredRow):
 const listHosts = (routers: readonly StoredRow[]) => [...new Set(routers.map(({ hostname }) => hostname))]
 
 /** Judges one virtual address by all its routers, including the last known ones of silent nodes. */
-function judgeElection(snapshot: CheckSnapshot, routers: readonly StoredRow[]): RowProblem {
+function judgeElection(
+  snapshot: CheckSnapshot,
+  routers: readonly StoredRow[],
+  otherAddresses: ReadonlySet<string>,
+): RowProblem {
   const current = routers.filter(({ hostname }) => snapshot.rows(table, hostname))
   const masters = listHosts(current.filter(({ row }) => row.state === 'master')).sort()
   if (masters.length === 1) return undefined
@@ -53,7 +57,11 @@ function judgeElection(snapshot: CheckSnapshot, routers: readonly StoredRow[]): 
       return { unknown: `no master is known; ${snapshot.explainUnknownPeer([table], silent.hostname)}` }
     // vrrpd is a backup only while it hears a master. A keepalived may instead have failed a tracked script.
     const backups = current.filter(({ row }) => row.state === 'backup')
+    const isHeldElsewhere = toListItems(routers[0]!.row.addresses)
+      .slice(0, MAX_ADDRESSES)
+      .some((ip) => otherAddresses.has(ip))
     if (
+      isHeldElsewhere ||
       backups.some(({ row }) => row.daemon !== 'keepalived') ||
       (backups.length > 0 && current.length === 1)
     )
@@ -70,9 +78,18 @@ const masterTest = createIndexedRowTest('Master', ROUTERS, (snapshot) => {
     for (const router of snapshot.rows(table, hostname) ?? snapshot.getLastKnownRows(table, hostname))
       for (const key of listAddressKeys(snapshot, router))
         (routersByAddress.get(key) ?? routersByAddress.set(key, []).get(key)!).push(router)
+  // The master's agent may be of a release that does not report VRRP.
+  const others =
+    routersByAddress.size > 0 ? snapshot.hostnames.filter((name) => !snapshot.rows(table, name)?.length) : []
+  const otherAddresses = new Set(
+    others
+      .flatMap((hostname) => snapshot.rows(addressTable, hostname) ?? [])
+      .map(({ row }) => String(row.address).split('/')[0]!)
+      .filter((ip) => !isLinkLocal(ip)),
+  )
   const problems = new Map<Row, RowProblem>()
   for (const routers of routersByAddress.values()) {
-    const problem = judgeElection(snapshot, routers)
+    const problem = judgeElection(snapshot, routers, otherAddresses)
     for (const { row } of routers)
       if (typeof problems.get(row) !== 'string') problems.set(row, problem ?? problems.get(row))
   }

@@ -73,7 +73,8 @@ export function evaluateRouterPairs(context: PairContext, version: 4 | 6): void 
     const hostRouted = outcome.hostRouted.subtract(own)
     // Rules can treat a tunnel's packets differently from a ping.
     if (hasProtocolRules && tunnelPeers.size > 0)
-      report(solver.solve(ip, tunnelPeers, VXLAN_UDP_PORT), tunnelPeers, tunnelPeers)
+      for (const port of listVtepPorts(context, destination))
+        report(solver.solve(ip, tunnelPeers, port), tunnelPeers, tunnelPeers)
     report(outcome, hasProtocolRules ? solver.createSet() : tunnelPeers, hostRouted, memory)
     const checked = collectDelivered(outcome, hostRouted).subtract(own).addAll(remembered).addAll(tunnelPeers)
     tally.countPairs(destination.hostname, checked.size)
@@ -87,6 +88,14 @@ export function evaluateRouterPairs(context: PairContext, version: 4 | 6): void 
       findOrigins: () => [...new Set(owners.map(({ hostname }) => hostname))],
     })
   }
+}
+
+function listVtepPorts({ network }: PairContext, { hostname, ip }: RouterEndpoint): Set<number> {
+  const ports = network
+    .vnis(hostname)
+    .filter(({ vtepIp }) => vtepIp === ip)
+    .map((vni) => Number(network.settings.get(hostname, vni.interface).udpPort) || VXLAN_UDP_PORT)
+  return new Set(ports.length > 0 ? ports : [VXLAN_UDP_PORT])
 }
 
 /** Returns a test of whether a node's host route for an address has only just changed. */

@@ -1,6 +1,7 @@
 import type { FlowEndpoint } from '../../network/reachability/endpoints.ts'
 import type { FlowOutcome } from '../../network/reachability/flow-solver.ts'
 import type { FlowStop } from '../../network/reachability/hop-cache.ts'
+import { findReplyStop } from '../../network/reachability/round-trip.ts'
 import { SourceSet } from '../../network/reachability/source-set.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { isMissingRoute, type PairMemory } from './culprits.ts'
@@ -26,6 +27,9 @@ export function judgeUnansweredPairs(
   const { snapshot, observations } = context
   const hasNat = snapshot.allRows(rulesetTable).some(({ row }) => row.type === 'nat')
   if (!hasNat && !observations) return
+  const hasUnknownRules = snapshot.hostnames.some(
+    (name) => snapshot.isFresh(name) && !snapshot.rows(rulesetTable, name),
+  )
   const unrouted = solved.flatMap((host, index) =>
     [...(host?.outcome.ends ?? [])].flatMap(([{ hostname, stop }, members]) =>
       stop && isMissingRoute(stop)
@@ -43,6 +47,8 @@ export function judgeUnansweredPairs(
       unanswered.add(index)
       // If the opposite pair has worked, it is reported itself.
       if (!hasNat || !memory.remembered.has(index) || solved[index]!.memory.remembered.has(i)) continue
+      if (hasUnknownRules || !context.hasTimeFor(sources[i]!)) continue
+      if (findReplyStop(context.network, sources[index]!, sources[i]!)?.stop.verdict !== 'dropped') continue
       const members = SourceSet.of(sources, (_, j) => j === index)
       judgeFlow(
         context,

@@ -36,7 +36,9 @@ esac`,
     triggers: ['nftables'],
     isEventDriven: true,
     repeatAfterMs: (output) =>
-      /^\t(set|map) /m.test(output) && !/^# terse$/m.test(output) ? SET_INTERVAL_MS : undefined,
+      output.length < 2 * MAX_TOTAL_CHARS && /^\t(set|map) /m.test(output) && !/^# terse$/m.test(output)
+        ? SET_INTERVAL_MS
+        : undefined,
   },
 )
 

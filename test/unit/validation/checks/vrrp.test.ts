@@ -86,3 +86,20 @@ it('a failover is no loss to the baseline', async () => {
   network.drop('route', ({ row }) => row.prefix === `${VIRTUAL}/32`).address('gw1', 'eth1', `${VIRTUAL}/32`)
   expect(await listFindings(network, 'reachability')).toEqual([])
 })
+
+it('does not fail the backups of a master whose agent does not report VRRP', async () => {
+  const network = new FakeNetwork()
+  const backup = {
+    interface: 'eth1',
+    vrid: 7,
+    family: 'ipv4',
+    daemon: 'keepalived',
+    addresses: ['10.0.1.1'],
+    state: 'backup',
+  }
+  for (const n of [0, 1, 2]) network.node(`gw${n}`).link(`gw${n}`, 'eth1', { type: 'eth' })
+  for (const n of [1, 2]) network.put('vrrp', `gw${n}`, backup)
+  expect((await listFindings(network, 'vrrp')).join()).toContain('no master')
+  network.address('gw0', 'eth1', '10.0.1.1/32')
+  expect((await listFindings(network, 'vrrp')).join()).not.toContain('no master')
+})
