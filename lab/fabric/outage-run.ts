@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { CAUSE_WINDOW_MS } from '../../src/query/changes/causes/rank.ts'
 import { expectSuccess } from '../cluster/form.ts'
 import type { CommandOutput } from '../cluster/run-cli.ts'
 import { until } from '../util/until.ts'
@@ -56,6 +57,8 @@ export class OutageRunner {
       const isReached = async () =>
         (await this.traceTo(outage.target)).status === 0 && this.ping(outage.target)
       await until(`${outage.target} is reachable`, isReached, RECOVERY_TIMEOUT_MS)
+      // To `explain`, undoing a recent change is a return to normal. Learning usually takes longer than this.
+      await delay(CAUSE_WINDOW_MS + SETTLING_MS)
       await this.learnBaseline()
     }
     const startedAt = performance.now()

@@ -298,10 +298,7 @@ export const totalLosses: readonly Outage[] = [
       /default-originate|0\.0\.0\.0\/0/,
       '198.51.100.7',
     ),
-    premise: combine(
-      addObject('route', 'local 198.51.100.0/24 dev lo'),
-      configure(EVPN, 'default-originate ipv4'),
-    ),
+    premise: combine(addObject('addr', '198.51.100.7/32 dev lo'), configure(EVPN, 'default-originate ipv4')),
   },
   define(
     'external-address-gone',
