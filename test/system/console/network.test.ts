@@ -127,7 +127,7 @@ it('draws links that differ from the blueprint', async () => {
 it('traces the forward and return paths, and shows where packets are dropped', async () => {
   synthetic.traceNetwork = buildEcmpNetwork().reader()
   const page = await visit('/trace')
-  await page.getByLabel('Source').fill('server01')
+  await page.getByLabel(/^Source(?! port)/).fill('server01')
   await page.getByLabel('Destination').fill('10.1.2.101')
   await page.getByRole('button', { name: 'Trace' }).click()
   const forward = page.getByRole('region', { name: 'Forward path' })
