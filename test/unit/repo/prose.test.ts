@@ -40,6 +40,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/network/filtering/fields.ts': { why: 'syntax of nft and iptables', literals: ['*'] },
   'src/network/filtering/nft-parser.ts': { why: 'syntax of nft', literals: ['*'] },
   'src/network/forwarding/route-registry.ts': { why: 'names of routing protocols', literals: ['*'] },
+  'src/network/forwarding/node-settings.ts': { why: 'rules of nftables and iptables', literals: ['/mark/i'] },
   'src/server/probes/endpoints.ts': { why: 'names of interfaces and VRFs', literals: ['*'] },
   'src/notifier/channels/classify-response.ts': { why: 'responses of receivers', literals: ['*'] },
   'src/server/audit/mask-arguments.ts': { why: 'formats of secrets', literals: ['*'] },
