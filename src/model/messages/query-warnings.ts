@@ -171,6 +171,11 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `UNVERIFIED: check ${f.check} could not verify ${pluralize(f.items, 'port')}, which its verdict does not cover. For the reasons, see "Not checked" in: netq check ${f.check}`,
   ),
+  'no-links': defineMessage(
+    { checks: textListSchema },
+    (f) =>
+      `UNVERIFIED: no selected node has an LLDP neighbor, so the two ends of links were not compared, and these checks are not counted: ${f.checks.join(', ')}. To compare them, run lldpd on the nodes.`,
+  ),
   'baseline-empty': defineMessage(
     {},
     () =>

@@ -1,3 +1,5 @@
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
 import type { CheckResult } from '../../validation/engine/evaluate.ts'
 import type { CheckDefinition } from '../../validation/engine/types.ts'
 import { booleanSchema, type JsonSchema } from '../core/json-schema.ts'
@@ -19,4 +21,13 @@ export function isApplicable(check: CheckDefinition, result: CheckResult, mayHav
   if (check.target === 'servers' || check.tests.length === 0 || result.hostnames.length === 0) return true
   if (check.appliesToEveryPort && mayHavePorts) return true
   return result.tests.some(({ judged, failed, unknown }) => judged + failed + unknown > 0)
+}
+
+/** True if a check of links had nothing to evaluate, because no selected node has an LLDP neighbor. */
+export function lacksOnlyLldp(check: CheckDefinition, result: CheckResult, snapshot: CheckSnapshot): boolean {
+  return (
+    check.appliesToEveryPort === true &&
+    !isApplicable(check, result, false) &&
+    result.hostnames.every((hostname) => snapshot.rows(lldpTable, hostname)?.length === 0)
+  )
 }

@@ -7,7 +7,7 @@ import { interfacesCheck } from '../../validation/checks/interfaces.ts'
 import type { QueryHandler, QueryParams } from '../core/handler.ts'
 import { stringSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
-import { applicableSchema, isApplicable, NOT_APPLICABLE } from './applicability.ts'
+import { applicableSchema, isApplicable, lacksOnlyLldp, NOT_APPLICABLE } from './applicability.ts'
 import { checkComparisonSchema, compareWithEarlier } from './compare-with-earlier.ts'
 import { explainFailures } from './explain-failures.ts'
 import {
@@ -75,7 +75,13 @@ export const checkAllHandler: QueryHandler = {
       unknown: result.unknown.length,
       applicable: isApplicable(runnable[i]!, result, hasPorts),
     }))
-    const counted = rows.filter(({ applicable }) => applicable)
+    const used = rows.filter(({ applicable }) => applicable)
+    const linkless = rows.filter(
+      (row, i) => row.applicable && lacksOnlyLldp(runnable[i]!, results[i]!, run.snapshot),
+    )
+    if (linkless.length > 0)
+      warnings.push(queryWarnings.create('no-links', { checks: linkless.map(({ check }) => check) }))
+    const counted = used.filter((row) => !linkless.includes(row))
     const hasVerdict = (candidate: string) => counted.some((row) => row.verdict === candidate)
     const verdict =
       (['failed', 'unknown'] as const).find(hasVerdict) ?? (counted.length > 0 ? 'passed' : 'unknown')
@@ -94,7 +100,7 @@ export const checkAllHandler: QueryHandler = {
       return { json, ...outcome }
     }
     const unused = rows.filter(({ applicable }) => !applicable)
-    const cells = [...counted, ...unused].map(({ check, verdict, judged, failed, unknown, applicable }) =>
+    const cells = [...used, ...unused].map(({ check, verdict, judged, failed, unknown, applicable }) =>
       [check, applicable ? verdict : NOT_APPLICABLE, judged, failed, unknown].map(String),
     )
     const table = formatTable(toHeaders(COLUMNS), cells)

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
+import { leafSpine, overlay } from '../trace/helpers.ts'
 
 const port = {
   interface: 'swp1',
@@ -55,4 +56,27 @@ it.each([
 ])('a check stays unknown if %s', async (_, name, reader) => {
   expect((await check('all', reader)).body).toMatch(new RegExp(`^${name} +unknown `, 'm'))
   expect((await check(name, reader)).body).not.toContain('not applicable')
+})
+
+it('check all passes without any LLDP, and names the checks that it does not count', async () => {
+  const { body, exit } = await check('all', new FakeReader(agents, { link, ntp }), { json: true })
+  expect(JSON.parse(body)).toMatchObject({
+    verdict: 'passed',
+    notes: [{ code: 'no-links', facts: { checks: ['mtu', 'vlan'] } }],
+  })
+  expect(exit).toBe(0)
+})
+
+it.each([leafSpine, overlay])('check all passes a fabric without any LLDP: %o', async (create) => {
+  const fabric = create().drop('lldp', () => true)
+  const { body, exit } = await check('all', fabric.reader(), { checks: 'ntp' })
+  expect(exit, body).toBe(0)
+})
+
+it('check all does not take unreadable LLDP for none', async () => {
+  const broken = agent('leaf02', {}, { unreadable: { lldp: { since: 1, why: 'timeout' } } })
+  const reader = new FakeReader([agent('leaf01'), broken], { link, ntp })
+  const { body, exit } = await check('all', reader, { json: true })
+  expect(body).not.toContain('no-links')
+  expect(exit).toBe(1)
 })

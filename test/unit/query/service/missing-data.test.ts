@@ -139,5 +139,5 @@ it('a network without OSPF can still pass all checks', async () => {
   expect(await all(agent('leaf01'))).toBe(0)
   expect(await all()).not.toBe(0)
   const withoutLldp = new FakeReader([agent('leaf01')], { ntp, link: [stored('leaf01', port())] })
-  expect((await show({ question: 'check-all', hostname: '*', args: {} }, withoutLldp, NOW)).exit).toBe(2)
+  expect((await show({ question: 'check-all', hostname: '*', args: {} }, withoutLldp, NOW)).exit).toBe(0)
 })
