@@ -12,6 +12,9 @@ const POLL_INTERVAL_MS = 5000
 /**
  * Prints the daemon's status, the hostname, the interfaces on one line, and the configuration without
  * passwords. keepalived reports its own state only on a signal, into a /tmp that the agent does not share.
+ *
+ * A daemon with another pid file is found by name, in the agent's network and PID namespaces. The links in
+ * /proc/<pid>/ns would need CAP_SYS_PTRACE. One with another configuration does not replace one that crashed.
  */
 export const keepalivedSource: ExecSource = {
   ...defineScriptSource(
@@ -28,14 +31,27 @@ export const keepalivedSource: ExecSource = {
     esac
   done < "\${1##*/}"
 }
+find_config() {
+  given=$(tr '\\0' ' ' < "$1/cmdline" | sed -nE 's/.* (-[a-zA-Z]*f ?|--use-file[= ])(\\/[^ ]+).*/\\2/p')
+  given=\${given:-$file}
+}
 file=${CONFIG_FILE} status=unused pid= comm=
 [ ! -L /etc/systemd/system/multi-user.target.wants/keepalived.service ] || status=stopped
 [ ! -e ${PID_FILE} ] || { status=stopped; read -r pid < ${PID_FILE}; }
 read -r comm 2>/dev/null < "/proc/$pid/comm"
 if [ "$comm" = keepalived ]; then
-  status=running
-  given=$(tr '\\0' ' ' < "/proc/$pid/cmdline" | sed -nE 's/.* (-f ?|--use-file[= ])(\\/[^ ]+).*/\\2/p')
-  file=\${given:-$file}
+  find_config "/proc/$pid"
+  status=running file=$given
+else
+  for process in $(grep -lsx keepalived /proc/[0-9]*/comm); do
+    process=\${process%/comm}
+    [ $process/net/dev -ef /proc/self/net/dev ] || continue
+    ! grep -qsE '^NSpid:.[0-9]+[[:space:]][0-9]' $process/status || continue
+    find_config $process
+    [ -z "$pid" ] || [ "$given" = "$file" ] || continue
+    status=running file=$given
+    break
+  done
 fi
 [ -f "$file" ] || exit 0
 read -r host < /proc/sys/kernel/hostname
