@@ -15,10 +15,18 @@ const matchList =
       field,
       toList(list).map((value) => value.replace(':', '-')),
     )
+/** The kernel compares only the routed interface. Cumulus Linux also compares the port beneath it. */
 const matchName =
-  (field: Field): OptionParser =>
-  ([name = '']) =>
-    field.equals(`"${name.replace(/\+$/, '*')}"`)
+  (side: 'input' | 'output'): OptionParser =>
+  ([name = '']) => {
+    const condition = fields[side].equals(`"${name.replace(/\+$/, '*')}"`)
+    return (packet) => {
+      const truth = condition(packet)
+      if (truth !== false) return truth
+      const ports = packet.listSwitchPorts(packet[side]?.[0] ?? '')
+      return ports.length === 0 || condition({ ...packet, [side]: ports }) === false ? false : undefined
+    }
+  }
 const matchEither =
   (...parsers: readonly OptionParser[]): OptionParser =>
   (values) => {
@@ -42,8 +50,8 @@ const [matchSourcePort, matchDestinationPort] = [
 const OPTIONS = new Map<string, OptionParser>([
   ['-s', matchValue(fields.source)],
   ['-d', matchValue(fields.destination)],
-  ['-i', matchName(fields.input)],
-  ['-o', matchName(fields.output)],
+  ['-i', matchName('input')],
+  ['-o', matchName('output')],
   ['-p', matchValue(fields.protocol)],
   ...['tcp', 'udp'].flatMap((name) => [
     [`${name} --sport`, matchSourcePort] as const,

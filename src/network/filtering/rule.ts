@@ -22,6 +22,8 @@ export interface FilterPacket {
   readonly input: readonly string[] | undefined
   readonly output: readonly string[] | undefined
   isLocal(ip: string): Truth
+  /** Lists the switch ports and their bonds beneath an interface, such as an SVI. */
+  listSwitchPorts(name: string): readonly string[]
 }
 
 /** An `ephemeral` port is any from 1024 up. */

@@ -150,6 +150,7 @@ export class NodeFilter {
       input: hook === 'postrouting' && at.ingress ? [at.ingress, '', at.vrf] : toNames(at.ingress ?? ''),
       output: output === undefined ? undefined : toNames(output),
       isLocal: (ip) => (at.vrf === 'default' ? this.isLocal(ip) : undefined),
+      listSwitchPorts: (name) => this.network.settings.listSwitchPorts(hostname, name),
     }
   }
 

@@ -2,6 +2,7 @@ import type { Row } from '../../tables/core/table.ts'
 import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { packetFilterTable } from '../../tables/l3/packet-filter.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 import type { TraceHop } from './path.ts'
@@ -9,6 +10,8 @@ import { type PathWarning, pathWarnings } from './path-outcomes.ts'
 
 const NOT_REPORTED: Row = {}
 const BRIDGED_HOOKS: readonly unknown[] = ['prerouting', 'forward', 'postrouting']
+/** A macvlan on an SVI on a bridge with a subinterface of a bond of ports. */
+const MAX_STACKED_LINKS = 5
 
 /**
  * The forwarding settings and packet filters of the nodes. Older agents report neither, so a packet is
@@ -24,6 +27,22 @@ export class NodeSettings {
   /** Returns an interface's row in the `forwarding` table, or an empty one. */
   get(hostname: string, name: string): Row {
     return this.snapshot.findRows(forwardingTable, hostname, 'interface', name)[0]?.row ?? NOT_REPORTED
+  }
+
+  /** Lists the `swp` ports beneath an interface, with the bonds and subinterfaces in between. */
+  listSwitchPorts(hostname: string, name: string): string[] {
+    const find = (field: string, value: Row[string] | undefined) =>
+      value ? this.snapshot.findRows(linkTable, hostname, field, value).map(({ row }) => row) : []
+    if (find('type', 'swp').length === 0) return []
+    const listBelow = (link: Row, depth: number): string[] => {
+      if (link.type === 'swp' || link.type === 'vrf' || depth === MAX_STACKED_LINKS) return []
+      return [...find('interface', link.parent), ...find('master', link.interface)].flatMap((lower) => {
+        const ports = listBelow(lower, depth + 1)
+        const isPort = lower.type === 'swp' || (ports.length > 0 && lower.type !== 'bridge')
+        return isPort ? [String(lower.interface), ...ports] : ports
+      })
+    }
+    return find('interface', name).flatMap((link) => listBelow(link, 0))
   }
 
   /** Filters set the marks that policy rules can match. */
@@ -58,16 +77,17 @@ export class NodeSettings {
   }: TraceHop): PathWarning | undefined {
     const names = [inPort, inRouterIf, outRouterIf, outPort]
     const chains = this.snapshot.rows(rulesetTable, hostname)
-    if (!chains && this.snapshot.isFresh(hostname))
+    const listing = this.snapshot.rows(packetFilterTable, hostname)
+    if (!(chains && listing) && this.snapshot.isFresh(hostname))
       return pathWarnings.create('filter-unreadable', { hostname })
-    // With br_netfilter, which agents do not report, the IP hooks also see bridged frames.
-    const isBridged = inPort !== null && outPort !== null && outRouterIf === null
+    // In an ASIC, and with br_netfilter, the IP hooks also see bridged frames, even on their way to a tunnel.
+    const isBridged = inPort !== null && outPort !== null && (inRouterIf === null || outRouterIf === null)
     const isEvaluated = ({ kind, name, hook }: Row) =>
       !(isBridged && BRIDGED_HOOKS.includes(hook)) &&
       chains?.some(
         ({ row }) => row.hook && row.kind === kind && `${row.family} ${row.tableName} ${row.name}` === name,
       )
-    const filters = (this.snapshot.rows(packetFilterTable, hostname) ?? [])
+    const filters = (listing ?? [])
       .map(({ row }) => row)
       .filter((row) => row.kind !== 'qdisc' && (!row.interface || names.includes(String(row.interface))))
       .filter((row) => !isEvaluated(row))

@@ -50,7 +50,7 @@ export interface NetfilterRule {
 }
 
 export interface NetfilterChain {
-  readonly kind: 'nftables' | 'iptables'
+  readonly kind: 'nftables' | 'iptables' | 'ebtables'
   /** An nftables family: ip, ip6, inet, arp, bridge or netdev. */
   readonly family: string
   readonly table: string

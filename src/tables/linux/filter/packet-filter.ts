@@ -5,6 +5,7 @@ import { parseJsonObjects } from '../core/json.ts'
 import { getObject, getString } from '../core/json-getters.ts'
 import { defineLinuxTable, type LinuxTableDefinition } from '../core/linux-table.ts'
 import { type DropCounters, DropTracker } from './drop-tracker.ts'
+import { legacyEbtablesSource, parseEbtablesChains } from './ebtables.ts'
 import {
   formatChainName,
   legacyIptablesSource,
@@ -39,12 +40,20 @@ export function createLinuxPacketFilterTable(): LinuxTableDefinition {
   let meters = new Map<string, SustainedLossMeter>()
   const toKey = (row: Row) => formatRowKey(packetFilterTable, row)
   return defineLinuxTable(packetFilterTable, {
-    sources: [nftablesSource, legacyIptablesSource, qdiscSource, tcFilterSource, xdpSource],
-    parse: ([nftables, iptables, qdiscOutput, tcFilters, links], at = Date.now()) => {
+    sources: [
+      nftablesSource,
+      legacyIptablesSource,
+      qdiscSource,
+      tcFilterSource,
+      xdpSource,
+      legacyEbtablesSource,
+    ],
+    parse: ([nftables, iptables, qdiscOutput, tcFilters, links, ebtables], at = Date.now()) => {
       const qdiscs = parseQdiscs(qdiscOutput)
       const tcLists = parseTcFilters(tcFilters)
       const filters = [
         ...[nftables, iptables].flatMap((output) => listDroppingChains(parseNetfilterChains(output))),
+        ...listDroppingChains(parseEbtablesChains(ebtables)),
         ...qdiscs.filter(({ isRoot }) => isRoot).map(toQdiscFilter),
         ...tcLists.map((list) => toTcFilter(list, qdiscs)),
         ...listXdpPrograms(links),
@@ -87,6 +96,8 @@ const FAMILIES: Readonly<Record<string, string>> = { ip: 'ipv4', arp: 'ipv4', ip
 /** Verdicts that end a packet's path, or leave the decision to a program. */
 const DROP_VERDICT =
   /(^| )(drop|reject|queue)\b(?![-_.])|(-j|xt target) "?(DROP|REJECT|NFQUEUE|QUEUE|TARPIT)\b/
+/** The policers of Cumulus Linux. Those of the input hook guard the CPU of every such switch. */
+const POLICE_TARGET = /-j (tricolor)?police\b/i
 const JUMP_VERDICT = /(?:^| )(?:jump|goto|-j|-g) ([^\s,]+)/g
 
 /** Removes comments and log prefixes, whose words are not verdicts. */
@@ -101,7 +112,8 @@ function listDroppingChains(chains: readonly NetfilterChain[]): PacketFilter[] {
     const dropRules = rules.filter((rule) => DROP_VERDICT.test(stripStrings(rule)))
     // The verdicts of a named map are among its elements, which are not listed.
     const hasVerdictMap = rules.some((rule) => stripStrings(rule).includes(' vmap @'))
-    if (dropRules.length === 0 && !chain.hasDropPolicy && !hasVerdictMap) return []
+    const hasPolicer = chain.hook !== 'input' && rules.some((rule) => POLICE_TARGET.test(stripStrings(rule)))
+    if (dropRules.length === 0 && !chain.hasDropPolicy && !hasVerdictMap && !hasPolicer) return []
     const counts = [
       ...dropRules.map(({ packets }) => packets),
       chain.hasDropPolicy ? chain.policyPackets : undefined,
