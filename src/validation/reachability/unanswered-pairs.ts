@@ -1,3 +1,4 @@
+import type { TracePath } from '../../network/forwarding/path.ts'
 import type { FlowEndpoint } from '../../network/reachability/endpoints.ts'
 import type { FlowOutcome } from '../../network/reachability/flow-solver.ts'
 import type { FlowStop } from '../../network/reachability/hop-cache.ts'
@@ -27,9 +28,9 @@ export function judgeUnansweredPairs(
   const { snapshot, observations } = context
   const hasNat = snapshot.allRows(rulesetTable).some(({ row }) => row.type === 'nat')
   if (!hasNat && !observations) return
-  const hasUnknownRules = snapshot.hostnames.some(
-    (name) => snapshot.isFresh(name) && !snapshot.rows(rulesetTable, name),
-  )
+  // Only a node that routes the request on can translate its source.
+  const hasKnownRules = ({ hops }: TracePath) =>
+    hops.every(({ hostname, outRouterIf }) => outRouterIf === null || snapshot.rows(rulesetTable, hostname))
   const unrouted = solved.flatMap((host, index) =>
     [...(host?.outcome.ends ?? [])].flatMap(([{ hostname, stop }, members]) =>
       stop && isMissingRoute(stop)
@@ -47,8 +48,9 @@ export function judgeUnansweredPairs(
       unanswered.add(index)
       // If the opposite pair has worked, it is reported itself.
       if (!hasNat || !memory.remembered.has(index) || solved[index]!.memory.remembered.has(i)) continue
-      if (hasUnknownRules || !context.hasTimeFor(sources[i]!)) continue
-      if (findReplyStop(context.network, sources[index]!, sources[i]!)?.stop.verdict !== 'dropped') continue
+      if (!context.hasTimeFor(sources[i]!)) continue
+      const reply = findReplyStop(context.network, sources[index]!, sources[i]!, hasKnownRules)
+      if (reply?.stop.verdict !== 'dropped') continue
       const members = SourceSet.of(sources, (_, j) => j === index)
       judgeFlow(
         context,

@@ -48,6 +48,11 @@ it('fails a lost NAT rule, but not one that is unreadable or follows a rule with
     await listFailures(create(snat).silent('leaf01', { ruleset: { since: 1, why: 'timeout' } })),
   ).toEqual([])
   expect(await listFailures(create())).toHaveLength(1)
+  // Neither can be what translates the requests that cross spine01.
+  for (const other of ['spine02', 'server02'])
+    expect(
+      await listFailures(create().silent(other, { ruleset: { since: 1, why: 'timeout' } })),
+    ).toHaveLength(1)
 })
 
 it('does not suspect a rule set without marks of setting one', async () => {
