@@ -4,6 +4,7 @@ import {
   formatDestinationKey,
   getSourceHost,
   isAddressOrigin,
+  type Loss,
   NO_SOURCES,
   parseDestinationKey,
 } from './baseline.ts'
@@ -26,6 +27,11 @@ export interface NetworkObservation {
   isKnown(hostname: string): boolean
   /** The keys of the hosts whose address is gone without a replacement. They are losses, not removals. */
   readonly missingHosts: ReadonlySet<string>
+  /** The nodes whose agents are too old to report rules. */
+  readonly oldAgents: ReadonlySet<string>
+  hasKnownRules(hostname: string): boolean
+  /** The pairs that were learned only because the rules that drop them were not reported. */
+  readonly mislearned: readonly Loss[]
 }
 
 /** Sources that have worked without a break since a time. */
@@ -61,8 +67,12 @@ export class BaselineLearner {
     this.dueAt = Infinity
   }
 
-  /** Returns the expectations that should be stored. */
-  step(baseline: Baseline, network: NetworkObservation, now: number): Map<string, Expectation> {
+  /** Returns what should be stored. */
+  step(
+    baseline: Baseline,
+    network: NetworkObservation,
+    now: number,
+  ): Pick<Baseline, 'expectations' | 'oldAgents'> {
     const [earlier, waiting, sets] = [this.candidates, this.waiting, new SetAlgebra()]
     this.candidates = new Map()
     this.waiting = new Map()
@@ -76,7 +86,7 @@ export class BaselineLearner {
       this.waiting.set(change, waiting.get(change) ?? now)
       return hasLasted(this.waiting.get(change)!, LEARNING_TIME_MS)
     }
-    const next = forgetRemoved(baseline, network, hasWaited)
+    const next = forgetRemoved(baseline.accept(network.mislearned), network, hasWaited)
     for (const [key, { working, findOrigins }] of network.destinations) {
       const expected = next.get(key)
       let sources = expected?.sources ?? NO_SOURCES
@@ -103,7 +113,11 @@ export class BaselineLearner {
       const isMoved = `${found}` !== `${expected?.origins}` && (!expected || hasWaited(`${key}\t${found}`))
       next.set(key, { sources, origins: isMoved ? found : expected!.origins })
     }
-    return next
+    // An upgraded agent's first heartbeat can arrive before its rules.
+    const isSettled = (hostname: string) =>
+      (network.hasKnownRules(hostname) || !network.hasAgent(hostname)) && hasWaited(`rules\t${hostname}`)
+    const upgrading = [...baseline.oldAgents.difference(network.oldAgents)].filter((name) => !isSettled(name))
+    return { expectations: next, oldAgents: new Set([...network.oldAgents, ...upgrading]) }
   }
 }
 
@@ -119,7 +133,7 @@ export function isAbandoned(
 
 /** Returns the expectations without decommissioned nodes, removed addresses and removed discard routes. */
 function forgetRemoved(
-  { expectations }: Baseline,
+  expectations: Baseline['expectations'],
   { destinations, hasAgent: hasAgentNow, isKnown, missingHosts }: NetworkObservation,
   hasWaited: (change: string) => boolean,
 ): Map<string, Expectation> {

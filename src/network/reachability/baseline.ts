@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
 import { BASELINE_REVISION_KEY, type BaselineEdit, type BaselineRows } from '../../model/protocol/baseline.ts'
+import { SetAlgebra } from './set-algebra.ts'
 
 /**
  * What a destination is, and how it and its sources are named. A source's name starts with its hostname.
@@ -47,6 +48,8 @@ const FORMAT_VERSION = 1
 /** The bounds on what is remembered: the destinations, and the size of the stored rows. */
 export const BASELINE_LIMITS = { destinations: 50_000, chars: 8 * 2 ** 20 }
 const MAX_DESTINATIONS_PER_ROW = 1000
+/** A row without destinations, whose sources are `Baseline.oldAgents`. */
+const OLD_AGENTS_KEY = 'old-agents'
 
 /** A row holds destinations that have the same sources, each as its key followed by its origins. */
 const rowSchema = z.object({
@@ -63,6 +66,8 @@ export class Baseline {
   readonly expectations: ReadonlyMap<string, Expectation>
   /** The prefixes of the expected routes. */
   readonly prefixes: readonly string[]
+  /** The nodes whose agents reported no rules during learning. Their filters are not reflected. */
+  readonly oldAgents: ReadonlySet<string>
   /** True if something that works was left out for lack of room. */
   readonly isFull: boolean
   /** True if a row is damaged, or from a later release. Such a baseline is never edited. */
@@ -82,6 +87,7 @@ export class Baseline {
     this.expectations = expectations
     const routes = [...expectations.keys()].map(parseDestinationKey).filter(({ kind }) => kind === 'route')
     this.prefixes = routes.map(({ name }) => parseRouteName(name).prefix)
+    this.oldAgents = new Set(parseJson(rowSchema, rows.get(OLD_AGENTS_KEY) ?? '{}')?.sources)
     this.isFull = revision?.isFull === true
     this.isUnreadable = revision?.version !== FORMAT_VERSION || groups.includes(undefined)
   }
@@ -111,12 +117,18 @@ export class Baseline {
    * already expected has priority.
    * @param isLearning false for an acceptance, which must take effect whatever its size
    */
-  planEdit(expectations: ReadonlyMap<string, Expectation>, isLearning: boolean): BaselineEdit | undefined {
+  planEdit(
+    expectations: ReadonlyMap<string, Expectation>,
+    isLearning: boolean,
+    oldAgents = this.oldAgents,
+  ): BaselineEdit | undefined {
     if (this.isUnreadable) return undefined
     const fitting = isLearning
       ? this.selectFitting(expectations)
       : { rows: formatRows(expectations), isFull: this.isFull }
     const { rows, isFull } = fitting
+    if (rows.size > 0 && oldAgents.size > 0)
+      rows.set(OLD_AGENTS_KEY, JSON.stringify({ sources: [...oldAgents].sort(), destinations: [] }))
     const stored = [...this.rows.keys()].filter((key) => key !== BASELINE_REVISION_KEY)
     const changes = [...new Set([...stored, ...rows.keys()])]
       .map((key) => [key, rows.get(key) ?? ''] as const)
@@ -134,7 +146,11 @@ export class Baseline {
       rows.values().reduce((sum, text) => sum + text.length, 0) <= BASELINE_LIMITS.chars
     const all = expectations.size <= BASELINE_LIMITS.destinations ? formatRows(expectations) : undefined
     if (all && fits(all)) return { rows: all, isFull: false }
-    const kept = [...this.expectations].filter(([key]) => expectations.has(key))
+    const sets = new SetAlgebra()
+    const kept = [...this.expectations].flatMap(([key, { sources, origins }]) => {
+      const next = expectations.get(key)?.sources
+      return next ? [[key, { sources: sets.apply('intersection', sources, next), origins }] as const] : []
+    })
     const added = [...expectations]
       .filter(([key]) => !this.expectations.has(key))
       .sort(([a], [b]) => rankDestination(a) - rankDestination(b))

@@ -18,7 +18,9 @@ import { observeRoutes } from '../../network/reachability/route-observer.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
+import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
+import { hasOldAgent } from '../engine/old-agents.ts'
 import type { CheckTest } from '../engine/types.ts'
 import { expectedRoutesTest } from './expected-routes-test.ts'
 import { evaluatePairs, forwardingTest } from './forwarding-test.ts'
@@ -29,13 +31,17 @@ const DEFINING_TABLES = [...ROUTING_TABLES, ...ROUTING_PROTOCOL_TABLES, addressT
 /** Returns what works now; undefined if the network could not be evaluated in full. */
 function observeNetwork(snapshot: CheckSnapshot): NetworkObservation | undefined {
   const observations = new Map<string, Observation>()
-  if (!evaluatePairs(snapshot, { observations })?.isComplete) return undefined
+  const mislearned: Loss[] = []
+  if (!evaluatePairs(snapshot, { observations, mislearned })?.isComplete) return undefined
   const [paths, baseline] = [findPaths(snapshot), Baseline.of(snapshot.baseline)]
   observeRoutes(snapshot, paths, baseline, observations)
   observeAdjacencies(snapshot, baseline, observations)
   return {
     destinations: observations,
     missingHosts: new Set(listMissingHosts(snapshot, paths.network, baseline).map(({ key }) => key)),
+    mislearned,
+    oldAgents: new Set(snapshot.hostnames.filter((hostname) => hasOldAgent(snapshot, hostname))),
+    hasKnownRules: (hostname) => snapshot.rows(rulesetTable, hostname) !== undefined,
     hasAgent: (hostname) => snapshot.hasAgent(hostname),
     isKnown: (hostname) => snapshot.explainUnknown(DEFINING_TABLES, hostname) === undefined,
   }
@@ -51,7 +57,8 @@ export function planLearning(
   now: number,
 ): BaselineEdit | undefined {
   const [baseline, network] = [Baseline.of(snapshot.baseline), observeNetwork(snapshot)]
-  if (network) return baseline.planEdit(learner.step(baseline, network, now), true)
+  const next = network && learner.step(baseline, network, now)
+  if (next) return baseline.planEdit(next.expectations, true, next.oldAgents)
   learner.interrupt()
   return undefined
 }
@@ -59,7 +66,8 @@ export function planLearning(
 /** Plans to expect everything that works now. */
 export function planImmediateLearning(snapshot: CheckSnapshot): BaselineEditReply {
   const [baseline, network] = [Baseline.of(snapshot.baseline), observeNetwork(snapshot)]
-  const edit = network && baseline.planEdit(new BaselineLearner(0).step(baseline, network, 0), true)
+  const next = network && new BaselineLearner(0).step(baseline, network, 0)
+  const edit = next && baseline.planEdit(next.expectations, true, next.oldAgents)
   const reply = toReply(snapshot, edit, [])
   return network ? reply : { ...reply, problem: 'the network has too many pairs to evaluate them all' }
 }

@@ -59,7 +59,7 @@ export const createTally = (snapshot: CheckSnapshot): CulpritTally =>
 /** Returns undefined if the network is too large. */
 export function evaluatePairs(
   snapshot: CheckSnapshot,
-  outputs: Pick<PairContext, 'observations' | 'neverWorked'> = {},
+  outputs: Pick<PairContext, 'observations' | 'neverWorked' | 'mislearned'> = {},
 ): CulpritTally | undefined {
   const deadlineMs = performance.now() + MAX_DURATION_MS
   if (hasTooManyRoutes(findEndpoints(snapshot))) return undefined

@@ -1,9 +1,11 @@
-import type { Baseline } from '../../network/reachability/baseline.ts'
+import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
+import type { Baseline, Loss } from '../../network/reachability/baseline.ts'
 import type { Observation } from '../../network/reachability/baseline-learner.ts'
 import type { FlowEndpoint } from '../../network/reachability/endpoints.ts'
 import type { NetworkPaths } from '../../network/reachability/path-model.ts'
 import type { SourceSet } from '../../network/reachability/source-set.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { hasOldAgent } from '../engine/old-agents.ts'
 import type { CulpritTally, FailedFlow, PairMemory } from './culprits.ts'
 
 /** What the checking of router pairs and of host pairs share. */
@@ -15,6 +17,8 @@ export interface PairContext extends NetworkPaths {
   readonly observations?: Map<string, Observation> | undefined
   /** If set, it receives the dropped pairs that are no failure. */
   readonly neverWorked?: CulpritTally | undefined
+  /** If set, it receives the pairs of the baseline that the first rules of an upgraded agent drop. */
+  readonly mislearned?: Loss[] | undefined
   /** Returns false, and reports the destination as not checked, once the check has used up its time. */
   hasTimeFor(destination: FlowEndpoint): boolean
 }
@@ -24,16 +28,23 @@ export interface PairContext extends NetworkPaths {
  * @returns the reported sources
  */
 export function judgeFlow(
-  { tally, neverWorked }: PairContext,
+  { snapshot, baseline, tally, neverWorked, mislearned }: PairContext,
   flow: FailedFlow,
   required: SourceSet,
   memory?: PairMemory,
 ): SourceSet {
-  const members = flow.members.intersect(memory ? memory.remembered.clone().addAll(required) : required)
+  const { hostname, stop } = flow.end
+  const isRevealed =
+    isFilterDrop(stop) && baseline.oldAgents.has(hostname) && !hasOldAgent(snapshot, hostname)
+  const wrong = memory && isRevealed ? flow.members.intersect(memory.remembered) : undefined
+  if (memory && wrong?.size) mislearned?.push([memory.key, memory.names.toNames(wrong)])
+  const members = flow.members.intersect(
+    memory && !isRevealed ? memory.remembered.clone().addAll(required) : required,
+  )
   const remembered = members.subtract(required)
   const isLoss = memory !== undefined && remembered.findFirst() !== undefined
   tally.add({ ...flow, members, ...(isLoss && { memory: { ...memory, remembered } }) })
-  if (memory && flow.end.stop.verdict === 'dropped')
+  if (memory && stop.verdict === 'dropped')
     neverWorked?.add({ ...flow, members: flow.members.subtract(members) })
   return members
 }

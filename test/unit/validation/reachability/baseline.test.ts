@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { PROTOCOL_VERSIONS } from '../../../../src/model/protocol/version.ts'
 import { BASELINE_LIMITS, Baseline } from '../../../../src/network/reachability/baseline.ts'
 import { MAX_OUTSIDE_PREFIXES } from '../../../../src/network/reachability/route-observer.ts'
 import type { StoredRow } from '../../../../src/tables/core/table.ts'
@@ -7,6 +8,7 @@ import { LiveModel } from '../../../../src/validation/monitor/live-model.ts'
 import { CheckMonitor } from '../../../../src/validation/monitor/monitor.ts'
 import { type FakeNetwork, linkLocal } from '../../../support/query/fake-network.ts'
 import { agent, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
+import { putChain } from '../../../support/query/fake-rulesets.ts'
 import { leafSpine } from '../../query/trace/helpers.ts'
 
 const BLACKHOLE = { type: 'blackhole' }
@@ -514,5 +516,39 @@ describe('the stored baseline', () => {
       sources: 4,
       detail: ROUTERS.join(', '),
     })
+  })
+})
+
+describe.each(['server02', 'leaf02'])('after the upgrade of the agent on %s', (hostname) => {
+  const dropPings = (network: FakeNetwork, node = hostname) =>
+    putChain(network, node, 'input', ['ip protocol icmp drop'])
+  async function upgrade() {
+    const network = createNetwork()
+    const install = (node: string, protocol: number) =>
+      network.agents.set(node, agent(node, {}, { protocol }))
+    for (const node of network.agents.keys()) install(node, PROTOCOL_VERSIONS.baseline)
+    install(hostname, PROTOCOL_VERSIONS.alerts)
+    const run = startMonitor(network)
+    await run(200)
+    install(hostname, PROTOCOL_VERSIONS.baseline)
+    await run(40)
+    return { network, run }
+  }
+
+  it('its first rules are no loss, but new rules elsewhere are', async () => {
+    const { network, run } = await upgrade()
+    expect(await listFailures(dropPings(network))).toEqual([])
+    await run(200)
+    expect(Baseline.of(network.baseline).oldAgents.size).toBe(0)
+    expect(await listFailures(network)).toEqual([])
+    expect(await listFailures(dropPings(network, 'server01'))).toEqual([
+      expect.stringContaining('filter on server01'),
+    ])
+  })
+
+  it('a later rule is a loss', async () => {
+    const { network, run } = await upgrade()
+    await run(200)
+    expect(await listFailures(dropPings(network))).toEqual([expect.stringContaining(`filter on ${hostname}`)])
   })
 })
