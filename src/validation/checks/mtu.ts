@@ -17,6 +17,7 @@ import { createRowTest } from '../engine/row-tests.ts'
 import type { CheckDefinition } from '../engine/types.ts'
 import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/untagged-subnets.ts'
 import { unidentifiedLinkTest } from './lldp-gaps.ts'
+import { learnedHostMtuTest } from './mtu-learned-host.ts'
 import { SUBNET_TABLES, subnetMtuTest } from './mtu-subnet.ts'
 import { UNDERLAY_TABLES, underlayMtuTest } from './mtu-underlay.ts'
 
@@ -92,5 +93,6 @@ export const mtuCheck: CheckDefinition = {
     underlayMtuTest,
     unidentifiedLinkTest,
     subnetMtuTest,
+    learnedHostMtuTest,
   ],
 }

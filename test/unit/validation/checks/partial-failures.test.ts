@@ -41,6 +41,28 @@ describe('Subnet MTU', () => {
   })
 })
 
+describe('Host Port MTU', () => {
+  const build = (hostMtu: number, portMtu: number) =>
+    overlay()
+      .drop('lldp', ({ hostname, row }) => hostname === 'server01' || row.peerHostname === 'server01')
+      .change('server01', 'eth1', { mtu: hostMtu })
+      .change('leaf01', 'swp1', { mtu: portMtu })
+  const check = async (network: FakeNetwork) =>
+    (await listFindings(network, 'mtu')).filter((finding) => finding.includes('has learned'))
+
+  it('fails a port that is too small for a host without LLDP', async () => {
+    expect(await check(build(9216, 9000))).toEqual([
+      'leaf01: MTU 9000 is smaller than that of server01 eth1 (9216), whose MAC address this port has learned',
+    ])
+  })
+
+  it('passes a port that is large enough, or that leads elsewhere', async () => {
+    expect(await check(build(9000, 9000))).toEqual([])
+    expect(await check(build(1500, 9216))).toEqual([])
+    expect(await check(build(9216, 9000).drop('mac', ({ row }) => row.egressPort === 'swp1'))).toEqual([])
+  })
+})
+
 describe('Queue Drops', () => {
   const QUEUE = { kind: 'qdisc', name: 'tbf', hook: 'egress', family: 'any', drops: 'some', lossPercent: 10 }
   const check = (network: FakeNetwork, port: string, fields: Row = {}) =>
