@@ -128,6 +128,8 @@ it('traces the forward and return paths, and shows where packets are dropped', a
   synthetic.traceNetwork = buildEcmpNetwork().reader()
   const page = await visit('/trace')
   await page.getByLabel(/^Source(?! port)/).fill('server01')
+  // The diagram's style for ports must not reach the field of that name.
+  expect(await page.locator('.trace-form .trace-port').count()).toBe(0)
   await page.getByLabel('Destination').fill('10.1.2.101')
   await page.getByRole('button', { name: 'Trace' }).click()
   const forward = page.getByRole('region', { name: 'Forward path' })

@@ -240,3 +240,13 @@ it('names the nodes that only one direction uses', async () => {
   expect(describeAsymmetry(symmetric, symmetric.back!)).toBeUndefined()
   expect(describeAsymmetry(wide, wide.back!)).toBe('Asymmetric routing: only the forward path uses spine03')
 })
+
+it('draws a path as good only if it is verified', async () => {
+  const draw = async (network: FakeNetwork) => {
+    const { stages, links } = buildPathGraph(await runTrace(network), 5)
+    return [stages.at(-1)![0]!.isUnverified, ...new Set(links.map(({ state }) => state))]
+  }
+  const program = { kind: 'xdp', name: 'guard', interface: 'swp1', hook: 'ingress', family: 'any' }
+  expect(await draw(leafSpine())).toEqual([false, 'delivered'])
+  expect(await draw(leafSpine().put('filter', 'leaf01', program))).toEqual([true, 'used'])
+})

@@ -2,11 +2,11 @@ const toSpellings = (words: string) => words.split(' ').map((word) => [word.toLo
 
 /** The words that are not simply capitalized. */
 const SPELLINGS = new Map<string, string>([
-  ...toSpellings('VRID VRRP'),
+  ...toSpellings('RIP VRID VRRP WireGuard'),
   ...toSpellings('ARP ASIC ASN BFD BGP CLAG CPU DB DOM EVPN FRR ID IP IPv4 IPv6 LACP LLDP MAC MACs MLAG MTU'),
-  ...toSpellings('ISIS RIP'),
   ...toSpellings('NTP OS OSPF PID PVID RD RP RT RTT RX SQL STP SVI SVIs TCA TTL TX UDP VLAN VLANs VNI VRF'),
   ...toSpellings('VTEP VTEPs VXLAN containerd iptables nftables sysctl tc as at by in of per'),
+  ['isis', 'IS-IS'],
   ['errs', 'Errors'],
   ['colls', 'Collisions'],
   ['fifo', 'FIFO'],

@@ -66,6 +66,8 @@ export function findLevel(row: ApiRow, field: string): CellLevel | undefined {
   if (row.dbState === 'Del') return undefined
   if (!levels) return Array.isArray(value) && value.length > 0 ? LEVEL_BY_LIST_FIELD.get(field) : undefined
   if (field === 'severity' && (row.state === 'resolved' || 'thresholdType' in row)) return undefined
+  // Unlike a stopped service, a stopped VRRP router always fails its check.
+  if (value === 'stopped' && 'vrid' in row) return 'bad'
   // An OSPF interface lists the states of all its neighbors.
   const found = String(value)
     .toLowerCase()

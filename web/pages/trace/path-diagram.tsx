@@ -126,7 +126,7 @@ function HopCard({ node }: { readonly node: HopNode }) {
     <li class={`trace-hop ${level ?? ''}`}>
       <PortList side="in" ports={node.inPorts} hostname={hostname} />
       <p class="trace-name">
-        {isDestination && <StatusIcon level="good" />}
+        {isDestination && <StatusIcon level={node.isUnverified ? 'warning' : 'good'} />}
         {hostname === undefined ? name : <PageLink to={buildUrl('/node', { hostname })}>{name}</PageLink>}
       </p>
       <div class="trace-details">

@@ -33,6 +33,8 @@ export interface HopNode {
   /** The best outcome of the paths through the node: it is `bad` only if the node drops them all. */
   readonly level: Level
   readonly isDestination: boolean
+  /** A path through the node is delivered, but not verified. */
+  readonly isUnverified: boolean
   readonly inPorts: readonly GraphPort[]
   readonly outPorts: readonly GraphPort[]
   /** Routes, VRFs, VLANs and VTEPs. */
@@ -43,7 +45,7 @@ export interface HopNode {
 export interface GraphLink {
   readonly from: string
   readonly to: string
-  /** `used` carries only packets that stop later; the link itself is not at fault. */
+  /** `used` carries only packets that stop later, or may; the link itself is not at fault. */
   readonly state: ProblemLevel | 'delivered' | 'used'
 }
 
@@ -285,6 +287,7 @@ function toNode(id: string, visits: readonly Visit[], inEnds: LinkEnd[], outEnds
     isDestination: visits.some(
       ({ path, stage }) => path.verdict === 'delivered' && stage === path.hops.length - 1,
     ),
+    isUnverified: visits.some(({ path }) => path.unverified),
     inPorts: toPorts(inEnds),
     outPorts: toPorts(outEnds),
     details: hostnames.length > 1 ? [] : listDistinct(visits.flatMap(({ details }) => details)),
@@ -318,7 +321,9 @@ function toLink(crossings: readonly { readonly from: LinkEnd; readonly to: LinkE
     return { ...ids, state: pickWorst(visits.map(({ stop }) => stop))! }
   if (crossings.some(({ to }) => findMismatchedMtu(to.visit, to.port) !== undefined))
     return { ...ids, state: 'warning' }
-  if (visits.some(({ path }) => path.verdict === 'delivered')) return { ...ids, state: 'delivered' }
+  const delivered = visits.filter(({ path }) => path.verdict === 'delivered')
+  if (delivered.length > 0)
+    return { ...ids, state: delivered.every(({ path }) => path.unverified) ? 'used' : 'delivered' }
   const isUnlocated = visits.every(({ path }) => getStopReason(path)!.facts.hostname === undefined)
   return { ...ids, state: isUnlocated ? 'unknown' : 'used' }
 }

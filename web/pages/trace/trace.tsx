@@ -71,7 +71,7 @@ export function TracePage() {
         }}
       >
         {FIELDS.map(({ name, label, hint, required }) => (
-          <label key={name} class={`trace-${name}`}>
+          <label key={name} class={required ? 'trace-endpoint' : undefined}>
             {label}
             <input
               name={name}
