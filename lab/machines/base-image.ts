@@ -45,7 +45,7 @@ const SYSTEMS = {
 export type SystemName = keyof typeof SYSTEMS
 /** Extra packages for User-mode Linux machines and their device and routing tests. */
 const KERNEL_PACKAGES = [
-  ...['udev', 'kmod', 'frr', 'frr-pythontools', 'ethtool', 'lldpd', 'curl'],
+  ...['udev', 'kmod', 'frr', 'frr-pythontools', 'ethtool', 'lldpd', 'curl', 'iputils-ping'],
   // libedit2 is for chrony, which conflicts with ntpsec and is only unpacked.
   ...['libteam-utils', 'ntpsec', 'libedit2'],
 ]
