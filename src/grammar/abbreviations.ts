@@ -8,6 +8,7 @@ interface AbbreviationLimit {
 const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] = [
   ['aging', { minChars: 2 }],
   ['alert', { minChars: 2 }],
+  ['alert-severity', { minChars: 2 }],
   ['alerts', { minChars: 2 }],
   ['audit', { minChars: 2 }],
   ['audit-syslog', { minChars: 2 }],

@@ -80,6 +80,8 @@ export class Notifier {
       findCause: (conditions, signal) => checks.findCause(conditions, signal),
       listCheckResults: () => checks.listResults(),
       listPendingChecks: () => checks.listPendingChecks(),
+      getWiring: () => checks.getWiring(),
+      areChecksBusy: () => checks.isBusy(),
       connect: () => this.local.connectForAlerts(),
       getSettings: () => this.settings,
       getLabels: (hostname) => this.labelsByHost.get(hostname),

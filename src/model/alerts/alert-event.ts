@@ -25,7 +25,7 @@ export function toAlertEvent(
       ? undefined
       : toFiringEvent(after, time, 'recipients')
   const duration = formatAge(Math.max(0, (after.resolvedAt ?? time) - after.since))
-  const message = `ALERT ${after.id}: resolved after ${duration}: ${after.summary}`
+  const message = `ALERT ${after.id}: resolved after ${duration}${after.isAccepted ? ', as accepted' : ''}: ${after.summary}`
   return { ...toFiringEvent(after, time, 'informed'), severity: 'INFO', message, recovers: true }
 }
 
@@ -38,6 +38,7 @@ export function toFiringEvent(
   const details = { ...toAlertDetails(alert), routes: notification?.[audience] ?? {} }
   const message = [
     `ALERT ${id}: ${notification?.escalatedFrom ? `now ${details.severity}: ` : ''}${summary}`,
+    ...(notification?.update === undefined ? [] : [notification.update]),
     ...(details.cause === undefined ? [] : [`probable cause: ${details.cause}`]),
     `for details: netq show alerts ${id}`,
   ].join('; ')
@@ -54,7 +55,8 @@ export function toFiringEvent(
 }
 
 function toAlertDetails(alert: StoredAlert): AlertDetails {
-  const { id, since, summary, cause, labels, conditions, notification } = alert
+  const { id, since, summary, cause, labels, conditions, notification, omitted = 0 } = alert
+  const rows = conditions.flatMap(({ isDetail, message, title = message }) => (isDetail ? [] : title))
   return {
     id,
     severity: notification?.severity ?? alert.severity,
@@ -63,7 +65,12 @@ function toAlertDetails(alert: StoredAlert): AlertDetails {
     ...(cause && { cause: `${cause.hostname} ${cause.text}` }),
     ...(labels && { labels }),
     conditions: conditions.slice(0, MAX_NOTIFIED_CONDITIONS).map(({ message }) => message),
-    conditionCount: conditions.length + (alert.omitted ?? 0),
+    conditionCount: conditions.length + omitted,
+    // The details come last, so no row was omitted if one of them is listed.
+    folded: {
+      conditions: rows.slice(0, MAX_NOTIFIED_CONDITIONS),
+      conditionCount: rows.length + (rows.length < conditions.length ? 0 : omitted),
+    },
     ...(notification?.escalatedFrom && { escalatedFrom: notification.escalatedFrom }),
     ...(notification?.silenced && { silenced: true }),
   }

@@ -16,6 +16,18 @@ export type AlertState = (typeof ALERT_STATES)[number]
 
 export interface StoredCondition extends AlertCondition {
   readonly clearedAt?: number
+  /** Names the failed object, if the message has only one end's view of it. */
+  readonly title?: string
+  /** Set if another condition stands for it: the other end of a link, or a session over a dead one. */
+  readonly isDetail?: true
+}
+
+/** How often the fault of an alert has come back. */
+export interface Recurrence {
+  /** Identifies the fault. */
+  readonly objects: readonly string[]
+  readonly returns: number
+  readonly longestPauseMs: number
 }
 
 /** The change that most likely caused an alert, as `check all explain` ranks it. */
@@ -33,6 +45,8 @@ export interface AlertNotification {
   readonly severity: Severity
   /** The severity before an escalation. */
   readonly escalatedFrom?: Severity
+  /** What has become worse since the last one. */
+  readonly update?: string
   /** Set if a silence matched it. The alert is sent again when the silence ends. */
   readonly silenced?: true
   readonly recipients: AlertRoutes
@@ -46,16 +60,23 @@ export interface StoredAlert {
   readonly id: string
   readonly state: Exclude<AlertState, 'acknowledged'>
   readonly severity: Severity
-  /** The node at the center of the fault. It is fixed once the alert has notified. */
+  /** The node of the failed object. It is fixed once the alert fires. */
   readonly hostname: string
   /** The labels of that node, which are fixed with it. */
   readonly labels?: Labels
-  /** One line: `leaf01 is down (4 links, 6 sessions, 12 paths)`. */
+  /** One line, as it was paged: `leaf01 swp1 is shut down; affects server01`. */
   readonly summary: string
   readonly cause?: ProbableCause
   readonly since: number
   readonly firedAt?: number
+  /** When its own fault ended. It stays open while effects remain, or the fault is flapping. */
+  readonly clearedAt?: number
   readonly resolvedAt?: number
+  /** Set if it was resolved because an operator accepted the state. */
+  readonly isAccepted?: true
+  readonly recurrence?: Recurrence
+  /** The number of nodes with lost paths that its notifications stand for. */
+  readonly lostNodeCount?: number
   /** The most significant first. */
   readonly conditions: readonly StoredCondition[]
   /** The number of further conditions that did not fit. */
@@ -68,6 +89,8 @@ export interface AlertAcknowledgment {
   readonly user: string
   readonly time: number
   readonly comment?: string
+  /** Set if the operator accepts the present state, which resolves the alert. */
+  readonly isAcceptance?: true
 }
 
 export interface Alert extends Omit<StoredAlert, 'state'> {

@@ -1,10 +1,11 @@
 import type { Severity } from '../events/notifications.ts'
+import type { Diagnosis } from './diagnosis.ts'
 
 export const CONDITION_SOURCES = ['event', 'check', 'threshold'] as const
 type ConditionSourceName = (typeof CONDITION_SOURCES)[number]
 
 /**
- * What a condition affects, which decides how it is grouped.
+ * What a condition affects.
  *
  * | scope | meaning | examples |
  * |---|---|---|
@@ -47,8 +48,10 @@ export interface AlertCondition {
   readonly channels?: readonly string[]
   /** Set for an operator's own rule, which notifies even if alert notifications are off. */
   readonly alwaysNotify?: true
-  /** Set if it shows that traffic is lost, but not why. */
-  readonly isSymptom?: true
+  /** The Loss ID of its finding, which other conditions may share. */
+  readonly lossId?: string
+  /** Without it, the condition is grouped by its scope and location. */
+  readonly diagnosis?: Diagnosis
   /** Set if the receivers get the event itself, as for a failed server. The alert is then only listed. */
   readonly isSentAsEvent?: true
   /** The row whose change raised the event. */
@@ -76,7 +79,7 @@ export interface ConditionSource {
   start(stored: readonly AlertCondition[], pendingKeys: ReadonlySet<string>): void
   /** Stops evaluating and forgets all state. `start` may follow. */
   stop(): Promise<void>
-  /** Returns the conditions that held in the latest evaluation. Called every second. */
+  /** Returns the conditions that held in the latest evaluation. Called in every step. */
   listActive(): readonly AlertCondition[]
   /** Returns true if current data shows that the condition has ended, or its rule or object is gone. */
   isCleared(condition: AlertCondition): boolean

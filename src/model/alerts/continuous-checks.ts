@@ -3,6 +3,7 @@
 import type { BaselineEdit } from '../protocol/baseline.ts'
 import type { ContinuousCheckResult, ProbableCause } from './alert.ts'
 import type { AlertCondition } from './condition.ts'
+import type { Wiring } from './diagnosis.ts'
 
 /** The limit for one poll. A canceled one loses all rows, which a busy server needs over a minute to read. */
 export const MAX_POLL_SECONDS = 240
@@ -29,6 +30,8 @@ export interface CheckProgress {
   readonly results: readonly ContinuousCheckResult[]
   /** What the monitor has learned. It is offered again until the store has it. */
   readonly baselineEdit?: BaselineEdit
+  /** Only in the first reply, and after a change. */
+  readonly wiring?: Wiring
   /** True if further tests are due, so that the caller should not pause. */
   readonly hasMore: boolean
 }

@@ -2,6 +2,7 @@
 
 export const SEVERITIES = ['INFO', 'WARNING', 'ERROR', 'CRITICAL'] as const
 export type Severity = (typeof SEVERITIES)[number]
+export const getSeverityRank = (severity: Severity): number => SEVERITIES.indexOf(severity)
 
 /** The event fields that a rule can match. `ifname` is the affected object on the host, such as swp1. */
 export const FILTER_RULE_KEYS = ['hostname', 'type', 'severity', 'ifname', 'message'] as const
@@ -42,6 +43,8 @@ export interface AlertDetails {
   readonly conditions: readonly string[]
   /** The number of all conditions. */
   readonly conditionCount: number
+  /** The same for people, with one line per failed object. */
+  readonly folded?: Pick<AlertDetails, 'conditions' | 'conditionCount'>
   /** The receivers of this event. */
   readonly routes?: AlertRoutes
   /** See `AlertNotification` for these. */

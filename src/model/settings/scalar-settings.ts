@@ -107,12 +107,27 @@ export const alertNotificationsSetting = defineScalarSetting({
   },
 })
 
+export const alertSeveritySetting = defineScalarSetting({
+  name: 'alert-severity',
+  values: ['impact', 'fixed'],
+  // The filters and receivers of an upgraded cluster were written for the fixed severities.
+  default: 'fixed',
+  initial: 'impact',
+  commands: {
+    set: 'Set whether the severity of an alert follows its impact, or is fixed for each kind of fault',
+    show: 'Show how the severity of an alert is chosen',
+    example: 'impact',
+  },
+  guide: 'guides/alerts.md',
+})
+
 const settings = [
   clearTextSetting,
   readAccessSetting,
   probesSetting,
   enrollmentSetting,
   alertNotificationsSetting,
+  alertSeveritySetting,
 ]
 
 export type ScalarSettingName = (typeof settings)[number]['name']

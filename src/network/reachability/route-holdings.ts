@@ -19,7 +19,7 @@ export interface VrfPrefix {
   readonly prefix: RoutePrefix
 }
 
-const DISCARD_TYPES: readonly string[] = ['blackhole', 'unreachable', 'prohibit']
+export const DISCARD_TYPES: readonly string[] = ['blackhole', 'unreachable', 'prohibit']
 /** A node with more gets them from a list of bogons or of attack targets, which changes all the time. */
 const MAX_DISCARDS_PER_NODE = 1000
 /** The routes of these few holders lead to all the usual exits. */

@@ -3,6 +3,7 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIp, isLinkLocal, toNetworkAddress } from '../../text/net/ip.ts'
 import { isManagementPort } from '../cabling/ports.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
+import type { PathStop } from '../forwarding/path.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
@@ -36,6 +37,7 @@ export function getExampleAddress(prefix: RoutePrefix): string {
 interface PathFailure {
   readonly reason: string
   readonly culprit: string | undefined
+  readonly stop: PathStop | undefined
   readonly nodes: readonly string[]
 }
 
@@ -58,9 +60,9 @@ export class RoutePathFollower {
     const { sources } = solver
     const failures: PathFailure[] = []
     let working = SourceSet.of(sources, () => true)
-    const fail = (members: SourceSet, reason: string, culprit?: string) => {
+    const fail = (members: SourceSet, reason: string, culprit?: string, stop?: PathStop) => {
       const nodes = sources.flatMap(({ hostname }, i) => (members.has(i) && working.has(i) ? hostname : []))
-      if (nodes.length > 0) failures.push({ reason, culprit, nodes })
+      if (nodes.length > 0) failures.push({ reason, culprit, stop, nodes })
       working = working.subtract(members)
     }
     if (prefix.length === 0)
@@ -69,12 +71,12 @@ export class RoutePathFollower {
         'only the default route of the management port remains',
       )
     const stops = [...solver.solve(getExampleAddress(prefix)).ends].flatMap(
-      ([{ hostname, stop }, members]) => (stop ? { hostname, members, ...stop.reason } : []),
+      ([{ hostname, stop }, members]) => (stop ? { hostname, members, stop, ...stop.reason } : []),
     )
-    for (const { hostname, members, code, sentence } of stops.sort((a, b) =>
+    for (const { hostname, members, stop, code, sentence } of stops.sort((a, b) =>
       naturalCompare(a.sentence, b.sentence),
     ))
-      if (FAILING_CODES.includes(code)) fail(members, sentence, hostname)
+      if (FAILING_CODES.includes(code)) fail(members, sentence, hostname, stop)
     // A silent node may hide a failure that has always been there.
     for (const { members, code } of stops) if (code === 'not-current') working = working.subtract(members)
     return { working: names.toNames(working), failures }

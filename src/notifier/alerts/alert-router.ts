@@ -1,16 +1,35 @@
 import type { AlertNotification, StoredAlert } from '../../model/alerts/alert.ts'
 import type { AlertCondition } from '../../model/alerts/condition.ts'
-import type { AlertRoutes, Event, Severity } from '../../model/events/notifications.ts'
+import {
+  type AlertRoutes,
+  type Event,
+  getSeverityRank,
+  type Severity,
+} from '../../model/events/notifications.ts'
 import type { NotifierSettings } from '../config/parse.ts'
 import { findSilence, listFilterReceivers, routeEvent } from '../dispatch/routing.ts'
-import { formatHostPair, isRemoteEffect } from './grouping.ts'
-import { getSeverityRank } from './summary.ts'
+import { getDiagnosis } from './tracked-condition.ts'
 
-/** Matching is repeated every second for every open condition, so its results are kept. */
+/** Matching is repeated in every step for every open condition, so its results are kept. */
 const MAX_CACHED_RESULTS = 100_000
 
 /** The part of a condition that a filter or a silence can match. */
 type Location = Pick<AlertCondition, 'hostname' | 'interface' | 'message' | 'channels'>
+
+/** The views of each of an alert's own faults. */
+type Faults = readonly (readonly AlertCondition[])[]
+
+export interface NotificationRequest {
+  /** The conditions that have not cleared and may be notified. */
+  readonly open: readonly AlertCondition[]
+  readonly faults: Faults
+  /** The highest severity of a condition. */
+  readonly fixedSeverity: Severity
+  /** Set if the alert has gained lost traffic. */
+  readonly update: string | undefined
+  readonly isAcknowledged: boolean
+  readonly time: number
+}
 
 /**
  * Decides who is told about an alert: everyone whom the filters select for any of its conditions, as they did
@@ -36,67 +55,76 @@ export class AlertRouter {
 
   /**
    * Returns the next notification, if one is due: for receivers that do not know the alert yet, or for all if
-   * its severity has risen.
-   * @param open the conditions that have not cleared and may be notified
+   * it has become worse.
    */
-  findNotification(
-    alert: StoredAlert,
-    open: readonly AlertCondition[],
-    isAcknowledged: boolean,
-    time: number,
-  ): AlertNotification | undefined {
+  findNotification(alert: StoredAlert, request: NotificationRequest): AlertNotification | undefined {
+    const { open, faults, fixedSeverity, update, time } = request
     const last = alert.notification
     const sent = last?.silenced ? undefined : last
     const isEscalation =
       sent !== undefined && getSeverityRank(alert.severity) > getSeverityRank(sent.severity)
-    if (open.length === 0 || (isAcknowledged && !isEscalation)) return undefined
+    const isWorse = isEscalation || (sent !== undefined && update !== undefined)
+    if (open.length === 0 || (request.isAcknowledged && !isWorse)) return undefined
     const severity = sent && !isEscalation ? sent.severity : alert.severity
-    const faults = open.some((condition) => !isRemoteEffect(condition))
-      ? open.filter((condition) => !isRemoteEffect(condition))
-      : open
-    const audible = this.dropSilenced(faults)
-    const silenced = audible.length === 0
+    const silenced = this.isCovered(faults, fixedSeverity)
     if (silenced && last) return undefined
-    const locations = listLocations(alert, silenced ? faults : audible)
-    const routes = Object.fromEntries(locations.flatMap((at) => Object.entries(this.route(at, severity))))
+    const own = faults.filter((views) => silenced || !this.isCovered([views], fixedSeverity)).flat()
+    const effects = open.filter((condition) => condition.scope !== 'path' && !this.isSilenced(condition))
+    const locations = [...own, ...effects, ...own.flatMap(listShutPort)]
+    // A filter for exactly ERROR must still match an alert that its impact has made CRITICAL.
+    const levels = severity === 'CRITICAL' ? [fixedSeverity, severity] : [severity]
+    const routes = Object.fromEntries(
+      levels.flatMap((level) => locations.flatMap((at) => Object.entries(this.route(at, level)))),
+    )
     const informed = { ...routes, ...sent?.informed }
     const uninformed = Object.entries(routes).filter(([name]) => !Object.hasOwn(sent?.informed ?? {}, name))
-    if (!isEscalation && uninformed.length === 0) return undefined
+    if (!isWorse && uninformed.length === 0) return undefined
     return {
       count: (last?.count ?? 0) + 1,
       time,
       severity,
       informed,
-      recipients: isEscalation ? informed : Object.fromEntries(uninformed),
+      recipients: isWorse ? informed : Object.fromEntries(uninformed),
       ...(isEscalation && { escalatedFrom: sent.severity }),
+      ...(isWorse && update !== undefined && { update }),
       ...(silenced && { silenced }),
     }
   }
 
-  /** A silence at one end of a cable also covers what the other end reports about it. */
-  private dropSilenced(conditions: readonly AlertCondition[]): readonly AlertCondition[] {
-    if (this.settings.silences.length === 0) return conditions
-    const toCable = (condition: AlertCondition) =>
-      condition.peer === undefined
-        ? `${condition.hostname}\t${condition.interface ?? condition.key}`
-        : formatHostPair(condition)
-    const silenced = new Set(conditions.filter((condition) => this.isSilenced(condition)).map(toCable))
-    return conditions.filter((condition) => !silenced.has(toCable(condition)))
+  /**
+   * Returns true if silences cover all faults of an alert, and so their effects.
+   * @param severity that of the worst effect: a silence for warnings does not cover the outage that one causes
+   */
+  isCovered(faults: Faults, severity?: Severity): boolean {
+    const covers = (view: AlertCondition) =>
+      this.isSilenced(view) &&
+      (!severity || severity === view.severity || this.isSilenced({ ...view, severity }))
+    return faults.every((views) => views.some(covers))
   }
 
-  private isSilenced(condition: AlertCondition): boolean {
+  isSilenced(condition: AlertCondition): boolean {
     if (this.settings.silences.length === 0) return false
-    let isSilenced = this.cachedSilences.get(condition)
-    if (isSilenced !== undefined) return isSilenced
+    if (!this.cachedSilences.has(condition)) this.cachedSilences.set(condition, this.matchSilences(condition))
+    return this.cachedSilences.get(condition)!
+  }
+
+  private matchSilences(condition: AlertCondition): boolean {
     const { source, name, peer, message, severity } = condition
-    const events = [
-      toEvent(condition, severity),
-      ...(source === 'event' ? [toEvent(condition, severity, name)] : []),
-      ...(peer === undefined ? [] : [toEvent({ hostname: peer, message }, severity)]),
-    ]
-    isSilenced = events.some((event) => findSilence(event, this.settings) !== undefined)
-    this.cachedSilences.set(condition, isSilenced)
-    return isSilenced
+    const { kind, gap, peerInterface = '', remoteNodes = [] } = getDiagnosis(condition)
+    const matches = (location: Location, type?: string) =>
+      findSilence(toEvent(location, severity, type), this.settings) !== undefined
+    const matchesAll = (nodes: readonly string[]) =>
+      nodes.length > 0 && nodes.every((hostname) => matches({ hostname, message }))
+    // The node blamed for a missing route may be only one of those that lack it.
+    if (gap) return matchesAll(gap.origins) || matchesAll(gap.nodes)
+    // A silence at one end of a cable or a session also covers what the other end reports about it.
+    const far =
+      peer === undefined || kind === 'drop' ? [] : [{ hostname: peer, interface: peerInterface, message }]
+    return (
+      [condition, ...listShutPort(condition), ...far].some((location) => matches(location)) ||
+      matchesAll(remoteNodes) ||
+      (source === 'event' && matches(condition, name))
+    )
   }
 
   private route(location: Location, severity: Severity): AlertRoutes {
@@ -119,13 +147,9 @@ export class AlertRouter {
   }
 }
 
-/** A dead switch reports nothing itself, and its owners must hear of it too. */
-function listLocations(
-  { hostname, summary }: StoredAlert,
-  conditions: readonly AlertCondition[],
-): readonly Location[] {
-  const neighbors = new Set(conditions.filter(({ peer }) => peer === hostname).map((entry) => entry.hostname))
-  return neighbors.size > 1 ? [...conditions, { hostname, message: summary }] : conditions
+/** A port that was shut down reports no failure itself, and its owners must hear of it too. */
+function listShutPort({ diagnosis, message }: AlertCondition): Location[] {
+  return diagnosis?.shutPort ? [{ ...diagnosis.shutPort, message }] : []
 }
 
 function toEvent(

@@ -1,10 +1,18 @@
-import { ACKNOWLEDGMENT_KEY_PREFIX, ALERT_KEY_PREFIX, type AlertingStatus } from '../../model/alerts/alert.ts'
+import {
+  ACKNOWLEDGMENT_KEY_PREFIX,
+  ALERT_KEY_PREFIX,
+  type AlertAcknowledgment,
+  type AlertingStatus,
+} from '../../model/alerts/alert.ts'
 import { SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
 import { type ChangeLogEntry, parseStoredRowText } from '../../model/protocol/batch.ts'
+import { alertSeveritySetting } from '../../model/settings/scalar-settings.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { scanHash } from '../../store/client/paging.ts'
 import { formatClusterField, parseStoredAlerts } from '../../store/read/alerts.ts'
+import { readScalarSetting } from '../../store/settings/scalar.ts'
 import { NotifierStore } from '../store/notifier-store.ts'
+import type { PastFault } from './flap-damping.ts'
 import type { TrackedCondition } from './tracked-condition.ts'
 import type { TrackerState } from './tracker.ts'
 
@@ -16,6 +24,9 @@ export interface AlertCheckpoint {
   readonly cursor: string
   readonly state: TrackerState
 }
+
+/** The rows of the `cluster` table that hold a `PastFault`. */
+const PAST_FAULT_KEY_PREFIX = 'past-fault '
 
 interface RowAddress {
   readonly hostname: string
@@ -43,7 +54,12 @@ export class AlertStore {
       'next-id',
       'cursor',
     )
-    const alerts = parseStoredAlerts(await this.notifier.readObservations())
+    const observed = await this.notifier.readObservations()
+    const alerts = parseStoredAlerts(observed)
+    const prefix = formatClusterField(PAST_FAULT_KEY_PREFIX)
+    const pastFaults = new Map<string, PastFault>()
+    for (const [field, text] of Object.entries(observed))
+      if (field.startsWith(prefix)) pastFaults.set(field.slice(prefix.length), JSON.parse(text) as PastFault)
     const conditions = new Map<string, TrackedCondition>()
     for await (const [id, text] of scanHash(this.redis, this.keys.alertConditions))
       conditions.set(id, JSON.parse(text) as TrackedCondition)
@@ -54,6 +70,7 @@ export class AlertStore {
         nextId: Number(nextId ?? 1),
         alerts: new Map(alerts.map((alert) => [alert.id, alert])),
         conditions,
+        pastFaults,
       },
     }
   }
@@ -69,6 +86,8 @@ export class AlertStore {
       ...['cluster', 'cluster', `${ALERT_KEY_PREFIX}${id}`, text],
       ...(text === '' ? ['cluster', 'cluster', `${ACKNOWLEDGMENT_KEY_PREFIX}${id}`, ''] : []),
     ])
+    for (const [id, text] of listChanges(previous.state.pastFaults, next.state.pastFaults))
+      rows.push('cluster', 'cluster', `${PAST_FAULT_KEY_PREFIX}${id}`, text)
     const header = [previous.revision, next.revision, next.state.nextId, next.cursor, JSON.stringify(status)]
     await this.redis.call('FCALL', [
       'netq_alerts',
@@ -80,12 +99,18 @@ export class AlertStore {
     ])
   }
 
-  /** Returns those of the alerts that an operator has acknowledged. */
-  async readAcknowledged(ids: readonly string[]): Promise<Set<string>> {
-    if (ids.length === 0) return new Set()
+  /** Returns the acknowledgments of these alerts, by ID. */
+  async readAcknowledged(ids: readonly string[]): Promise<Map<string, AlertAcknowledgment>> {
+    if (ids.length === 0) return new Map()
     const fields = ids.map((id) => formatClusterField(`${ACKNOWLEDGMENT_KEY_PREFIX}${id}`))
     const rows = await this.redis.hmget(this.keys.observed, ...fields)
-    return new Set(ids.filter((_, i) => rows[i] !== null))
+    return new Map(rows.flatMap((text, i) => (text === null ? [] : [[ids[i]!, JSON.parse(text)] as const])))
+  }
+
+  async isSeverityByImpact(): Promise<boolean> {
+    return (
+      (await readScalarSetting({ redis: this.redis, keys: this.keys }, alertSeveritySetting)) === 'impact'
+    )
   }
 
   readLog(after: string, count: number): Promise<ChangeLogEntry[]> {
@@ -128,5 +153,7 @@ function listChanges<T>(before: ReadonlyMap<string, T>, after: ReadonlyMap<strin
 export function isSameState(a: TrackerState, b: TrackerState): boolean {
   const isSame = <T>(before: ReadonlyMap<string, T>, after: ReadonlyMap<string, T>) =>
     before.size === after.size && [...after].every(([id, value]) => before.get(id) === value)
-  return isSame(a.alerts, b.alerts) && isSame(a.conditions, b.conditions)
+  return (
+    isSame(a.alerts, b.alerts) && isSame(a.conditions, b.conditions) && isSame(a.pastFaults, b.pastFaults)
+  )
 }

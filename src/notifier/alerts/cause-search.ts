@@ -1,11 +1,13 @@
-import type { ProbableCause, StoredAlert } from '../../model/alerts/alert.ts'
+import type { ProbableCause } from '../../model/alerts/alert.ts'
 import type { AlertCondition } from '../../model/alerts/condition.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
+import { isOpen } from './tracked-condition.ts'
+import type { TrackerState } from './tracker.ts'
 
-/** The search starts when most effects of a fault have arrived, and usually ends before the alert fires. */
-const SEARCH_DELAY_MS = 6000
+/** The first search usually ends before the alert fires. The second sees the tables that agents poll. */
+const SEARCH_DELAYS_MS = [2000, 20_000]
 /** The longest that an alert waits for its cause. A later answer is still stored. */
-const MAX_WAIT_MS = 4000
+const MAX_WAIT_MS = 2000
 /** An older alert is not explained, because the search would cover too many changes. */
 const MAX_ALERT_AGE_MS = 5 * 60_000
 
@@ -14,12 +16,15 @@ export type CauseFinder = (
   signal: AbortSignal,
 ) => Promise<ProbableCause | undefined>
 
-/** Looks for the probable cause of each new alert that has failed checks, once and one at a time. */
+/** Looks for the probable cause of each new alert that has failed checks, one at a time. */
 export class CauseSearch {
   private readonly findCause: CauseFinder
   private readonly log: Logger
   private readonly abortController = new AbortController()
-  private readonly results = new Map<string, ProbableCause | undefined>()
+  private readonly results = new Map<
+    string,
+    { readonly cause: ProbableCause | undefined; readonly ageMs: number }
+  >()
   private running: { readonly id: string; readonly since: number } | undefined
 
   constructor(findCause: CauseFinder, log: Logger) {
@@ -27,22 +32,26 @@ export class CauseSearch {
     this.log = log
   }
 
-  startNext(alerts: ReadonlyMap<string, StoredAlert>, now: number): void {
+  startNext({ alerts, conditions }: TrackerState, now: number): void {
     for (const id of this.results.keys()) if (!alerts.has(id)) this.results.delete(id)
     if (this.running) return
-    for (const { id, state, since, cause, conditions } of alerts.values()) {
-      const ageMs = now - since
-      if (state === 'resolved' || cause || this.results.has(id)) continue
-      const failures = conditions.filter(({ source, clearedAt }) => source === 'check' && !clearedAt)
-      if (ageMs < SEARCH_DELAY_MS || ageMs > MAX_ALERT_AGE_MS || failures.length === 0) continue
+    for (const { id, state, since } of alerts.values()) {
+      const [ageMs, searchedAtMs] = [now - since, this.results.get(id)?.ageMs ?? 0]
+      const isDue = SEARCH_DELAYS_MS.some((delayMs) => searchedAtMs < delayMs && delayMs <= ageMs)
+      if (state === 'resolved' || !isDue || ageMs > MAX_ALERT_AGE_MS) continue
+      // The effects would lead to changes on other nodes.
+      const failures = [...conditions.values()]
+        .filter((member) => member.alertId === id && member.isOriginal && isOpen(member))
+        .flatMap(({ condition }) => (condition.source === 'check' ? condition : []))
+      if (failures.length === 0) continue
       this.running = { id, since: now }
-      void this.search(id, failures)
+      void this.search(id, failures, ageMs)
       return
     }
   }
 
   getCause(id: string): ProbableCause | undefined {
-    return this.results.get(id)
+    return this.results.get(id)?.cause
   }
 
   isImminent(id: string, now: number): boolean {
@@ -53,12 +62,12 @@ export class CauseSearch {
     this.abortController.abort()
   }
 
-  private async search(id: string, failures: readonly AlertCondition[]): Promise<void> {
+  private async search(id: string, failures: readonly AlertCondition[], ageMs: number): Promise<void> {
     const cause = await this.findCause(failures, this.abortController.signal).catch((error: unknown) => {
       this.log.debug(`found no cause for alert ${id}: ${errorMessage(error)}`)
       return undefined
     })
-    this.results.set(id, cause)
+    this.results.set(id, { cause, ageMs })
     this.running = undefined
   }
 }

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { AlertingStatus, ContinuousCheckResult } from '../../model/alerts/alert.ts'
 import type { ConditionSource } from '../../model/alerts/condition.ts'
+import { NO_WIRING, type Wiring } from '../../model/alerts/diagnosis.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import type { Labels } from '../../text/net/labels.ts'
@@ -8,10 +9,14 @@ import type { NotifierSettings } from '../config/parse.ts'
 import { AlertRouter } from './alert-router.ts'
 import { type AlertCheckpoint, AlertStore, isSameState } from './alert-store.ts'
 import { type CauseFinder, CauseSearch } from './cause-search.ts'
+import { MAX_CONDITIONS } from './condition-table.ts'
 import { EventSource } from './event-source.ts'
-import { AlertTracker, MAX_CONDITIONS } from './tracker.ts'
+import { NetworkGraph } from './network-graph.ts'
+import { isOpen, listReported } from './tracked-condition.ts'
+import { AlertTracker } from './tracker.ts'
 
-const STEP_INTERVAL_MS = 1000
+const STEP_INTERVAL_MS = 500
+const STANDBY_INTERVAL_MS = 1000
 /** The status is rewritten at least this often, to show that alerts are being evaluated. */
 const STATUS_INTERVAL_MS = 5000
 
@@ -22,6 +27,9 @@ export interface AlertEngineDeps {
   readonly findCause: CauseFinder
   listCheckResults(): readonly ContinuousCheckResult[]
   listPendingChecks(): readonly string[]
+  getWiring?(): Wiring
+  /** Returns true while the checks are working through a change. */
+  areChecksBusy?(): boolean
   /** Rejects if the local Redis is unreachable. */
   connect(): Promise<StoreHandle>
   /** Returns undefined until the settings have been read. */
@@ -50,6 +58,7 @@ export class AlertEngine {
   private readonly deps: AlertEngineDeps
   private term: Term | undefined
   private router: AlertRouter | undefined
+  private graph = new NetworkGraph(NO_WIRING)
 
   constructor(deps: AlertEngineDeps) {
     this.deps = deps
@@ -61,7 +70,7 @@ export class AlertEngine {
     const store = new AlertStore(await this.deps.connect())
     if (!settings || !(await store.notifier.isMaster())) {
       await this.stop()
-      return STEP_INTERVAL_MS
+      return STANDBY_INTERVAL_MS
     }
     const term = await this.resumeTerm(store)
     term.unsaved ??= await this.evaluate(term, store, settings)
@@ -96,17 +105,17 @@ export class AlertEngine {
     if (this.term?.saved.revision === revision) return this.term
     await this.stop()
     const saved = await store.load()
-    const open = [...saved.state.conditions.values()].filter(({ clearedAt }) => clearedAt === undefined)
-    const listStored = (name: string) =>
-      open.map(({ condition }) => condition).filter(({ source }) => source === name)
-    const pending = open.filter(({ alertId }) => saved.state.alerts.get(alertId)?.state !== 'firing')
+    const open = [...saved.state.conditions.values()].filter(isOpen)
+    const pending = open.filter(
+      ({ alertId, isAccepted }) => !isAccepted && saved.state.alerts.get(alertId)?.state !== 'firing',
+    )
     for (const source of this.deps.sources) {
       const own = pending.filter(({ condition }) => condition.source === source.name)
-      source.start(listStored(source.name), new Set(own.map(({ condition }) => condition.key)))
+      source.start(listReported(open, source.name), new Set(own.map(({ condition }) => condition.key)))
     }
     this.term = {
       tracker: new AlertTracker(saved.state, this.deps.getTime()),
-      events: new EventSource(saved.cursor, listStored('event')),
+      events: new EventSource(saved.cursor, listReported(open, 'event')),
       causes: new CauseSearch(this.deps.findCause, this.deps.log),
       saved,
       savedAt: 0,
@@ -124,22 +133,28 @@ export class AlertEngine {
     const firing = [...saved.state.alerts.values()].filter(({ state }) => state === 'firing')
     const acknowledged = await store.readAcknowledged(firing.map(({ id }) => id))
     const areNotificationsOn = await store.notifier.hasAlertNotifications()
+    const isSeverityByImpact = await store.isSeverityByImpact()
     for (const { alertId, condition } of saved.state.conditions.values())
       if (condition.source === 'event' && acknowledged.has(alertId)) events.dismissRemoval(condition)
     const now = this.deps.getTime()
     const router = new AlertRouter(settings, now)
     // The router in use has cached its results.
     if (router.signature !== this.router?.signature) this.router = router
-    causes.startNext(saved.state.alerts, now)
+    const wiring = this.deps.getWiring?.() ?? NO_WIRING
+    if (wiring !== this.graph.wiring) this.graph = new NetworkGraph(wiring)
+    causes.startNext(saved.state, now)
     tracker.step([events, ...this.deps.sources], {
       now,
       areNotificationsOn,
+      isSeverityByImpact,
+      graph: this.graph,
       router: this.router,
       hasAgent: (hostname) => events.hasAgent(hostname),
       getLabels: (hostname) => this.deps.getLabels?.(hostname),
       isAcknowledged: (id) => acknowledged.has(id),
       findCause: (id) => causes.getCause(id),
-      isAwaitingCause: (id) => causes.isImminent(id, now),
+      isAccepted: (id) => acknowledged.get(id)?.isAcceptance === true,
+      isAwaitingNews: (id) => causes.isImminent(id, now) || this.deps.areChecksBusy?.() === true,
     })
     // A new master must read the events of the conditions that are not stored yet.
     const cursor = tracker.untrackedCount > 0 ? saved.cursor : events.cursor

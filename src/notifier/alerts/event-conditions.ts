@@ -1,5 +1,6 @@
 import { isCoveredByAlerts } from '../../model/alerts/alert-event.ts'
 import type { AlertCondition, ConditionScope } from '../../model/alerts/condition.ts'
+import { type Diagnosis, formatBgpObject } from '../../model/alerts/diagnosis.ts'
 import {
   changeToEvent,
   type EventWithoutId,
@@ -8,6 +9,8 @@ import {
 } from '../../model/events/events.ts'
 import { SERVER_WRITTEN_TABLES, UNREADABLE_TABLE_KEY_PREFIX } from '../../model/events/system-events.ts'
 import { formatFieldForEvent } from '../../tables/core/event-builder.ts'
+import { type Row, toListItems } from '../../tables/core/table.ts'
+import { getTableTitle } from '../../tables/index.ts'
 
 /** Rows are stored with their condition. A larger one is left out, and only a recovery event clears it. */
 const MAX_EVIDENCE_CHARS = 2000
@@ -53,6 +56,7 @@ export function toEventCondition(event: EventWithoutId, change: LoggedChange): A
   const row = (text?.length ?? 0) <= MAX_EVIDENCE_CHARS ? text : undefined
   // A module or an OSPF neighbor disappears from a row that stays.
   const isRemoval = change.after === undefined || type === 'Port' || type === 'OSPF'
+  const scope = getScope(event, change, getField('service'))
   return {
     key: subject,
     source: 'event',
@@ -61,11 +65,54 @@ export function toEventCondition(event: EventWithoutId, change: LoggedChange): A
     hostname,
     message,
     since: time,
-    scope: getScope(event, change, getField('service')),
+    scope,
+    diagnosis: diagnoseEvent(type, scope, change, after ?? before ?? {}),
     ...(name !== undefined && { interface: name }),
     ...(peer !== undefined && { peer }),
     ...(!isCoveredByAlerts(event) && { isSentAsEvent: true }),
     evidence: { table: change.table, key: change.key, ...(row && { row }), isRemoval },
+  }
+}
+
+function diagnoseEvent(
+  type: string,
+  scope: ConditionScope,
+  { key, after }: LoggedChange,
+  row: Row,
+): Diagnosis {
+  const getField = (field: string) => formatFieldForEvent(row, field)
+  if (scope === 'node') return { kind: 'silent' }
+  if (scope === 'local') return { kind: 'other' }
+  switch (type) {
+    case 'Link': {
+      const carriers = [getField('parent') ?? [], toListItems(row.members)].flat()
+      const linkState = after === undefined ? 'is gone' : row.state === 'up' ? 'has lost LACP' : undefined
+      const vni = getField('vni')
+      return {
+        kind: 'link-down',
+        ...(carriers.length > 0 && { carriers }),
+        ...(linkState && { linkState }),
+        ...(vni && { vnis: [vni] }),
+      }
+    }
+    case 'Port':
+      return { kind: 'link-down', linkState: 'has lost its module' }
+    case 'BgpSession': {
+      const object = formatBgpObject(getField('vrf') ?? 'default', getField('peerName')!)
+      return { kind: 'session-down', protocol: 'BGP', object, ...(after === undefined && { isShut: true }) }
+    }
+    case 'EVPN':
+      return { kind: 'overlay', vnis: [getField('vni') ?? ''] }
+    case 'ClagSession':
+      return { kind: 'redundancy' }
+    case 'VRRP':
+      return { kind: 'redundancy', signatures: [`VRID ${getField('vrid')}`] }
+    case 'Services':
+      return { kind: 'daemon', object: key }
+    case 'Agent':
+      return { kind: 'daemon', object: getTableTitle(key.slice(UNREADABLE_TABLE_KEY_PREFIX.length)) }
+    default:
+      return { kind: 'session-down', protocol: type === 'Tunnel' ? 'WireGuard' : type }
   }
 }
 

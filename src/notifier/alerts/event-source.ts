@@ -1,9 +1,11 @@
 import type { AlertCondition, ConditionSource } from '../../model/alerts/condition.ts'
-import { changeToEvent, type LoggedChange } from '../../model/events/events.ts'
+import { changeToEvent, type LoggedChange, parseLoggedRow } from '../../model/events/events.ts'
 import { SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
-import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
+import { type KnownNeighbor, NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import { AdaptivePageSize } from '../../store/client/paging.ts'
+import { listHostOnlyBridges } from '../../tables/link/host-bridges.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { HostResolver } from '../../text/net/neighbor-identity.ts'
@@ -85,6 +87,7 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
     const isVerifyDue = started - this.verifiedAt >= VERIFY_INTERVAL_MS
     if (isVerifyDue || this.unlocated.size > 0) this.hosts = new Set(await store.readHosts())
     await this.verify(store, isVerifyDue && Math.abs(now - (await store.readRestoreTime())) > RESTORE_WAIT_MS)
+    await this.dropIdleBridges(store)
     await this.locatePeers(store)
     if (!isVerifyDue) return
     this.verifiedAt = started
@@ -126,6 +129,24 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
     this.changedRows.clear()
   }
 
+  /**
+   * A bridge loses its carrier with its last container or VM. Its own row does not show what its ports are.
+   */
+  private async dropIdleBridges(store: EventSourceStore): Promise<void> {
+    for (const key of this.unlocated) {
+      const { hostname = '', evidence, diagnosis } = this.active.get(key) ?? {}
+      const bridge = evidence?.table === linkTable.name ? parseLoggedRow(evidence.row) : undefined
+      if (bridge?.type !== 'bridge') continue
+      const ports = (diagnosis?.carriers ?? []).map((name) => ({
+        hostname,
+        table: linkTable.name,
+        key: name,
+      }))
+      const rows = (await store.readRows(ports)).map(parseLoggedRow).filter((row) => row !== undefined)
+      if (listHostOnlyBridges([bridge, ...rows]).size > 0) this.delete(key)
+    }
+  }
+
   /** Sets the peer of each new condition to an agent's hostname, from its row or from LLDP. */
   private async locatePeers(store: EventSourceStore): Promise<void> {
     const conditions = [...this.unlocated].flatMap((key) => this.active.get(key) ?? [])
@@ -137,18 +158,18 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
       )
       for (const { peer: named, ...condition } of group) {
         const port = condition.interface ?? ''
-        const name =
-          named ?? neighbors.get(port) ?? this.lostNeighbors.getNeighbors(hostname).get(port)?.peerHostname
+        const cable = neighbors.get(port) ?? this.lostNeighbors.getNeighbors(hostname).get(port)
+        const name = named ?? cable?.peerHostname
         const peer = name === undefined ? undefined : (resolver.resolve(name) ?? truncatePrintable(name))
-        this.put(peer === undefined ? condition : { ...condition, peer })
+        const diagnosis = { ...condition.diagnosis!, ...(cable && { peerInterface: cable.peerInterface }) }
+        this.put(peer === undefined ? condition : { ...condition, peer, diagnosis })
       }
     }
     this.unlocated.clear()
   }
 
   private rememberNeighbor(hostname: string, key: string): void {
-    const [port = '', peerHostname = '', peerInterface = ''] = key.split(' ')
-    this.lostNeighbors.remember(hostname, port, { peerHostname, peerInterface })
+    this.lostNeighbors.remember(hostname, ...parseLldpKey(key))
   }
 
   private put(condition: AlertCondition): void {
@@ -167,8 +188,7 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
   }
 }
 
-/** The key of an LLDP row starts with the interface and the neighbor's name. */
-function parseLldpKey(key: string): [port: string, peer: string] {
-  const [port = '', peer = ''] = key.split(' ')
-  return [port, peer]
+function parseLldpKey(key: string): [port: string, neighbor: KnownNeighbor] {
+  const [port = '', peerHostname = '', peerInterface = ''] = key.split(' ')
+  return [port, { peerHostname, peerInterface: truncatePrintable(peerInterface) }]
 }

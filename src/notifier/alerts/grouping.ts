@@ -1,169 +1,298 @@
 import type { AlertCondition } from '../../model/alerts/condition.ts'
-import { getDueTime, type TrackedCondition } from './tracked-condition.ts'
+import type { FaultKind, TrafficLoss } from '../../model/alerts/diagnosis.ts'
+import { connect } from './connected-sets.ts'
+import type { CutFinder } from './cuts.ts'
+import { listObjects, type Relations, relate } from './relations.ts'
+import {
+  CONVERGENCE_MS,
+  getCausalRank,
+  getDiagnosis,
+  getDueTime,
+  getKind,
+  isOpen,
+  type TrackedCondition,
+} from './tracked-condition.ts'
 
-/*
- * Conditions share a cause if they are close in topology and in time. A condition that joins a firing alert
- * is not notified, so each window is as short as its protocol allows: a duplicate beats a missed page.
- */
-
-/** After an alert fires, any related condition joins it for this long. */
-const JOIN_WINDOW_MS = 30_000
-/** An agent is rotten after 90 s, and reachability is checked less often on a large network. */
-const SLOW_DETECTION_WINDOW_MS = 150_000
-/** A BGP session notices a dead cable after its hold time, 180 s by default. */
-const HOLD_TIME_WINDOW_MS = 200_000
+/** Conditions begin together if they are at most one poll of an agent apart. */
+const POLL_DELAY_MS = 20_000
+/** These kinds show a fault later: after a hold time, a minute of lost probes, or three failed polls. */
+const DETECTION_DELAYS_MS: Partial<Record<FaultKind, number>> = {
+  'session-down': 200_000,
+  daemon: 90_000,
+  probe: 60_000,
+}
 /** A node that has just come back reports its own links, sessions and clock as down. */
-const BOOT_WINDOW_MS = 60_000
+const BOOT_MS = 60_000
+/** The tests of one change report at different times, and a better explanation may still arrive. */
+const DOUBT_MS = 2000
 
-/** The checks that report the same faults as these event types. */
-const CHECK_BY_EVENT_TYPE: Readonly<Record<string, string>> = {
-  NTP: 'ntp',
-  Temp: 'sensors',
-  Fan: 'sensors',
-  PSU: 'sensors',
+export interface GroupingContext {
+  readonly now: number
+  readonly cuts: CutFinder
+  isSilenced(condition: AlertCondition): boolean
+  /** Returns true if a firing alert is silenced, or was accepted. */
+  isQuiet(alertId: string): boolean
+  /** Returns equal text for conditions that the filters and silences would treat alike. */
+  getRoutingKey(condition: AlertCondition): string
 }
 
-/** Returns equal text for conditions that the filters and silences would treat alike. */
-export type RoutingKeyGetter = (condition: AlertCondition) => string
-
-const isNetworkFault = ({ scope }: AlertCondition) => scope !== 'local'
-
-/** A path, or a check's finding about the whole fabric, such as a VNI, may be far from its cause. */
-export const isRemoteEffect = ({ scope, source, peer, interface: name }: AlertCondition) =>
-  scope === 'path' || (scope === 'session' && source === 'check' && peer === undefined && name === undefined)
-
-const listHosts = ({ hostname, peer }: AlertCondition) => (peer === undefined ? [hostname] : [hostname, peer])
-
-export const formatHostPair = (condition: AlertCondition): string => listHosts(condition).sort().join(' ')
-
-/** Conditions that have a key in common are related. */
-function listRelationKeys(condition: AlertCondition, getRoutingKey: RoutingKeyGetter): string[] {
-  const { scope, source, name, peer } = condition
-  if (condition.isSentAsEvent) return []
-  if (scope === 'local') {
-    const family = source === 'event' ? (CHECK_BY_EVENT_TYPE[name] ?? name) : name
-    return [`local ${source === 'threshold'} ${family} ${getRoutingKey(condition)}`]
-  }
-  const keys = listHosts(condition).map((hostname) => `host ${hostname}`)
-  // Nodes that go silent, lose a daemon or claim an address at once are one alert, even if far apart.
-  if (scope === 'node') keys.push('node')
-  else if (scope === 'session' && peer === undefined) keys.push(`name ${name}`)
-  return keys
+/** A firing alert, or a new one. */
+interface Group {
+  readonly alertId?: string
+  readonly isQuiet: boolean
+  /** Only those that this grouping has added. */
+  readonly members: TrackedCondition[]
+  /** The new groups that are the same mistake. */
+  readonly twins: Group[]
 }
 
-/** Decides whether a new condition belongs to one firing alert. */
-export class AlertNeighborhood {
-  private readonly ageMs: number
-  private readonly now: number
-  private readonly getRoutingKey: RoutingKeyGetter
-  private readonly keys = new Set<string>()
-  private readonly ports = new Set<string>()
-  private readonly pairs = new Set<string>()
-  /** `<reporting host> <peer>` of each failed link. */
-  private readonly linkReports = new Set<string>()
-  private readonly bootingHosts = new Set<string>()
-  private hasNetworkFault = false
+interface Placed {
+  readonly member: TrackedCondition
+  readonly group: Group
+  /** The objects of the alert's fault that this member shows, or is an effect of. */
+  readonly causes: readonly string[]
+}
 
-  constructor(firedAt: number, now: number, getRoutingKey: RoutingKeyGetter) {
-    // After a clock step the age is unknown, and the windows are closed.
-    this.ageMs = now < firedAt ? Number.POSITIVE_INFINITY : now - firedAt
-    this.now = now
-    this.getRoutingKey = getRoutingKey
-  }
+/** The conditions that show one failed object. */
+interface Fault {
+  readonly members: readonly TrackedCondition[]
+  readonly kind: FaultKind
+  readonly rank: number
+  readonly detectedAt: number
+  readonly isSilenced: boolean
+  listKeys(role: Role): string[]
+}
 
-  add({ condition, clearedAt }: TrackedCondition): void {
-    const { scope, hostname, peer } = condition
-    if (clearedAt !== undefined) {
-      if (scope === 'node' && this.now - clearedAt <= BOOT_WINDOW_MS) this.bootingHosts.add(hostname)
-      return
+type Role = Exclude<keyof Relations, 'minBurst'> | 'objects'
+
+export const splitIntoFaults = (members: readonly TrackedCondition[]): TrackedCondition[][] =>
+  connect(members, ({ condition }) => listObjects(condition))
+
+/**
+ * Puts each condition with the fault that explains it, by the rules of relations.ts. What nothing explains is
+ * a fault of its own: a duplicate page is better than a missed one.
+ */
+export class CauseGrouper {
+  private readonly context: GroupingContext
+  private readonly relations = new Map<AlertCondition, Relations>()
+  private readonly index = new Map<string, Placed[]>()
+
+  /** @param members of the firing alerts, and the accepted conditions */
+  constructor(members: readonly TrackedCondition[], context: GroupingContext) {
+    this.context = context
+    for (const [alertId, own] of Map.groupBy(members, (member) => member.alertId)) {
+      const group = { alertId, isQuiet: context.isQuiet(alertId), members: [], twins: [] }
+      for (const member of own)
+        this.add({ member, group, causes: member.causes ?? listObjects(member.condition) })
     }
-    if (this.ageMs > HOLD_TIME_WINDOW_MS || condition.isSentAsEvent) return
-    for (const key of listRelationKeys(condition, this.getRoutingKey)) this.keys.add(key)
-    if (!isNetworkFault(condition)) return
-    this.hasNetworkFault = true
-    if (scope === 'path') return
-    if (condition.interface !== undefined) this.ports.add(`${hostname} ${condition.interface}`)
-    if (peer !== undefined) this.pairs.add(formatHostPair(condition))
-    if (scope === 'link') this.linkReports.add(`${hostname} ${peer}`)
   }
 
-  isBootEffect(condition: AlertCondition): boolean {
-    if (condition.isSentAsEvent || condition.source === 'threshold') return false
-    return listHosts(condition).some((host) => this.bootingHosts.has(host))
-  }
-
-  includes(condition: AlertCondition): boolean {
-    const { scope } = condition
-    if (condition.isSentAsEvent) return false
-    if (this.ageMs > HOLD_TIME_WINDOW_MS) return false
-    if (this.ageMs <= JOIN_WINDOW_MS) {
-      if (this.hasNetworkFault && isRemoteEffect(condition)) return true
-      if (listRelationKeys(condition, this.getRoutingKey).some((key) => this.keys.has(key))) return true
+  /** Returns the members that join a firing alert, and those of each new alert, oldest first. */
+  group(loose: readonly TrackedCondition[]): { joined: TrackedCondition[]; groups: TrackedCondition[][] } {
+    const faults = splitIntoFaults(loose).map((members) => this.toFault(members))
+    const groups = new Map<Group, Fault>()
+    for (const fault of faults.sort((a, b) => a.rank - b.rank || a.detectedAt - b.detectedAt)) {
+      const group = this.place(fault)
+      if (!groups.has(group)) groups.set(group, fault)
     }
-    if (scope === 'local') return false
-    if (scope === 'node' || isRemoteEffect(condition)) {
-      const sharesHost = listHosts(condition).some((host) => this.keys.has(`host ${host}`))
-      return this.ageMs <= SLOW_DETECTION_WINDOW_MS && sharesHost
+    const created = [...groups].filter(([{ alertId }]) => alertId === undefined)
+    return {
+      joined: [...groups.keys()].flatMap(({ alertId, members }) => (alertId === undefined ? [] : members)),
+      groups: this.mergeNewGroups(created.sort(([, a], [, b]) => a.detectedAt - b.detectedAt)),
     }
-    return this.isOnFailedCable(condition)
   }
 
-  /** A second link that a host reports toward the same peer is a parallel cable, and a new fault. */
-  private isOnFailedCable(condition: AlertCondition): boolean {
-    const { scope, hostname, peer } = condition
-    if (this.ports.has(`${hostname} ${condition.interface}`)) return true
-    if (peer === undefined || !this.pairs.has(formatHostPair(condition))) return false
-    return scope !== 'link' || !this.linkReports.has(`${hostname} ${peer}`)
+  /** Moves an effect whose fault has ended to another alert, whose fault goes on and explains it too. */
+  adopt(member: TrackedCondition): TrackedCondition | undefined {
+    const fault = this.toFault([member])
+    const doubtful = this.find('impairs', fault.listKeys('suspects')).filter(({ group }) => !group.isQuiet)
+    const cause = [...this.listCertainCauses(fault), ...doubtful].find(
+      (other) =>
+        other.member.alertId !== member.alertId &&
+        precedes(other, fault) &&
+        isOpen(other.member) &&
+        this.find('objects', other.causes).some((root) => isOpen(root.member)),
+    )
+    return cause && toMember(member, cause.group, cause.causes)
+  }
+
+  private place(fault: Fault): Group {
+    const [same] = this.find('objects', fault.listKeys('objects'))
+    if (same) return this.join(fault, same.group, same.member.isOriginal ? undefined : same.causes)
+    const cause = choose(this.listCertainCauses(fault)) ?? choose(this.listLikelyCauses(fault))
+    if (cause) return this.join(fault, cause.group, cause.causes)
+    const twins = this.find('twins', fault.listKeys('twins')).filter(
+      (other) => other.group.isQuiet === fault.isSilenced && this.beginsWith(fault, other),
+    )
+    // A polled table can show a fault after its effects have paged.
+    const effects = this.find('suspects', fault.listKeys('impairs')).concat(this.listSymptoms(fault))
+    const firing = [...twins, ...effects.filter((other) => this.isLateCause(fault, other))].find(
+      ({ group }) => group.alertId !== undefined,
+    )
+    if (firing) return this.join(fault, firing.group, firing.member.isOriginal ? undefined : firing.causes)
+    return this.join(fault, {
+      isQuiet: fault.isSilenced,
+      members: [],
+      twins: twins.map(({ group }) => group),
+    })
+  }
+
+  private listCertainCauses(fault: Fault): Placed[] {
+    const broken = this.find('breaks', fault.listKeys('needs'))
+    const loss = isSymptom(fault.kind) ? getLoss(fault.members[0]!) : undefined
+    const predicted = loss ? this.find('losses', [loss.from[0]!, loss.to[0]!]) : []
+    const covering = predicted.filter(({ member }) => coversLoss(getLoss(member)!, loss!, fault.kind))
+    const isBoot = ({ member }: Placed) => getKind(member) === 'silent'
+    return [
+      ...broken.filter((other) => getCausalRank(other.member.condition) <= fault.rank || isBoot(other)),
+      ...(broken.length > 0 ? [] : covering.filter((other) => precedes(other, fault))),
+    ]
+  }
+
+  /** A guess must not put a lost path under a silence that does not cover it. */
+  private listLikelyCauses(fault: Fault): Placed[] {
+    const isGap = getDiagnosis(fault.members[0]!.condition).gap !== undefined
+    return this.find('impairs', fault.listKeys('suspects')).filter(
+      (other) =>
+        precedes(other, fault) &&
+        this.beginsWith(fault, other) &&
+        !(isGap && other.group.isQuiet && !fault.isSilenced),
+    )
+  }
+
+  private listSymptoms({ members }: Fault): Placed[] {
+    return members
+      .flatMap((member) => getLoss(member) ?? [])
+      .flatMap((loss) =>
+        this.find('symptoms', ['']).filter(({ member }) =>
+          coversLoss(loss, getLoss(member)!, getKind(member)),
+        ),
+      )
+  }
+
+  private isLateCause(fault: Fault, effect: Placed): boolean {
+    const { member, group } = effect
+    // These are seen at once, and so cannot be the cause of something earlier.
+    if (fault.kind === 'node-down' || fault.kind === 'link-down' || (group.isQuiet && !fault.isSilenced))
+      return false
+    return isOpen(member) && getCausalRank(member.condition) > fault.rank && this.beginsWith(fault, effect)
+  }
+
+  /** A repair counts too, because the network converges again. */
+  private beginsWith({ kind, detectedAt }: Fault, { member, group }: Placed): boolean {
+    if (group.alertId !== undefined && this.context.now - detectedAt < DOUBT_MS) return false
+    const delayMs = DETECTION_DELAYS_MS[kind] ?? POLL_DELAY_MS
+    return detectedAt - (member.clearedAt ?? member.detectedAt) <= delayMs
+  }
+
+  /** @param causes undefined if the fault is the group's own */
+  private join(fault: Fault, group: Group, causes?: readonly string[]): Group {
+    for (const loose of fault.members) {
+      const member = toMember(loose, group, causes)
+      group.members.push(member)
+      this.add({ member, group, causes: causes ?? fault.listKeys('objects') })
+    }
+    return group
+  }
+
+  private mergeNewGroups(created: readonly (readonly [Group, Fault])[]): TrackedCondition[][] {
+    const mistakes = connect(created, ([group]) => [group, ...group.twins]).map((parts) => {
+      const { condition } = parts[0]![1].members[0]!
+      const audience =
+        condition.scope === 'local' ? this.context.getRoutingKey(condition) : parts[0]![0].isQuiet
+      const keys = new Set(parts.flatMap(([, fault]) => fault.listKeys('bursts')))
+      const views = parts[0]![1].members.map((member) => this.relate(member.condition).minBurst ?? 2)
+      return {
+        members: parts.flatMap(([group]) => group.members),
+        keys: [...keys].map((key) => `${key} ${audience}`),
+        minBurst: Math.min(...views),
+      }
+    })
+    const sizes = Map.groupBy(
+      mistakes.flatMap(({ keys }) => keys),
+      (key) => key,
+    )
+    return connect(mistakes, ({ keys, minBurst }) =>
+      keys.filter((key) => sizes.get(key)!.length >= minBurst),
+    ).map((parts) => parts.flatMap(({ members }) => members))
+  }
+
+  private toFault(members: readonly TrackedCondition[]): Fault {
+    const lead = members.reduce((a, b) => (getCausalRank(b.condition) < getCausalRank(a.condition) ? b : a))
+    const alike = members.filter((member) => getKind(member) === getKind(lead))
+    return {
+      members,
+      kind: getKind(lead),
+      rank: Math.max(...alike.map(({ condition }) => getCausalRank(condition))),
+      detectedAt: Math.min(...members.map(getDueTime)),
+      isSilenced: members.some(({ condition }) => this.context.isSilenced(condition)),
+      listKeys: (role) => [
+        ...new Set(
+          members.flatMap(({ condition }) =>
+            role === 'objects' ? listObjects(condition) : (this.relate(condition)[role] ?? []),
+          ),
+        ),
+      ],
+    }
+  }
+
+  private add(placed: Placed): void {
+    const { member } = placed
+    const { condition, clearedAt = this.context.now, isOriginal } = member
+    const put = (role: string, keys: readonly string[] = []) => {
+      for (const key of keys)
+        this.index.get(`${role} ${key}`)?.push(placed) ?? this.index.set(`${role} ${key}`, [placed])
+    }
+    if (isOriginal || isOpen(member)) put('objects', listObjects(condition))
+    if (this.context.now - clearedAt > (condition.scope === 'node' ? BOOT_MS : CONVERGENCE_MS)) return
+    const { breaks, impairs, suspects, twins } = this.relate(condition)
+    put('breaks', getKind(member) === 'silent' && !isOpen(member) ? [`boot ${condition.hostname}`] : breaks)
+    put('impairs', impairs)
+    if (getKind(member) !== 'probe') put('losses', getLoss(member)?.to)
+    if (!isOriginal) return
+    put('twins', twins)
+    put('suspects', suspects)
+    if (isSymptom(getKind(member))) put('symptoms', [''])
+  }
+
+  private find(role: Role | 'losses' | 'symptoms', keys: readonly string[]): Placed[] {
+    return keys.flatMap((key) => this.index.get(`${role} ${key}`) ?? [])
+  }
+
+  private relate(condition: AlertCondition): Relations {
+    if (!this.relations.has(condition)) this.relations.set(condition, relate(condition, this.context.cuts))
+    return this.relations.get(condition)!
   }
 }
 
-/** Partitions the conditions that belong to no firing alert into groups with one cause each. */
-export function groupByCause(
-  members: readonly TrackedCondition[],
-  getRoutingKey: RoutingKeyGetter,
-): TrackedCondition[][] {
-  const effects = members.filter(({ condition }) => isRemoteEffect(condition))
-  const faults = members.filter(({ condition }) => !isRemoteEffect(condition))
-  const groups = connect(faults, ({ condition }) => listRelationKeys(condition, getRoutingKey))
-  // Effects are attached afterward, or a path across the fabric would merge unrelated faults.
-  const groupByHost = new Map<string, TrackedCondition[]>()
-  let oldest: TrackedCondition[] | undefined
-  for (const group of groups) {
-    if (!isNetworkFault(group[0]!.condition)) continue
-    oldest ??= group
-    for (const { condition } of group) for (const host of listHosts(condition)) groupByHost.set(host, group)
-  }
-  const unexplained: TrackedCondition[] = []
-  for (const effect of effects) {
-    const nearest = listHosts(effect.condition).map((host) => groupByHost.get(host))
-    const group = nearest.find(Boolean) ?? oldest ?? unexplained
-    group.push(effect)
-  }
-  return unexplained.length > 0 ? [...groups, unexplained] : groups
+const precedes = ({ member }: Placed, { rank }: Fault) => getCausalRank(member.condition) < rank
+const getLoss = ({ condition }: TrackedCondition) => getDiagnosis(condition).loss
+/** These show that a pair fails, which another condition may have predicted. */
+const isSymptom = (kind: FaultKind) => kind === 'probe' || kind === 'host-gap'
+
+/** A probe needs both directions. One without a monitored target is for a gateway. */
+function coversLoss(outer: TrafficLoss, { from, to }: TrafficLoss, kind: FaultKind): boolean {
+  const covers = (sources: readonly string[], targets: readonly string[]) =>
+    sources.every((node) => outer.from.includes(node)) && targets.every((node) => outer.to.includes(node))
+  return covers(from, to) || (kind === 'probe' && covers(to, from))
 }
 
-/** Returns the connected components of members that share a key, oldest first. */
-function connect(
-  members: readonly TrackedCondition[],
-  listKeys: (member: TrackedCondition) => readonly string[],
-): TrackedCondition[][] {
-  const sorted = members.toSorted((a, b) => getDueTime(a) - getDueTime(b))
-  const parents = sorted.map((_, index) => index)
-  const findRoot = (index: number): number => {
-    let root = index
-    while (parents[root] !== root) {
-      parents[root] = parents[parents[root]!]!
-      root = parents[root]!
-    }
-    return root
-  }
-  const firstByKey = new Map<string, number>()
-  sorted.forEach((member, index) => {
-    for (const key of listKeys(member)) {
-      const first = firstByKey.get(key)
-      if (first === undefined) firstByKey.set(key, index)
-      else parents[findRoot(index)] = findRoot(first)
-    }
-  })
-  return [...Map.groupBy(sorted, (_, index) => findRoot(index)).values()]
+/** Prefers a fault that goes on, then the deepest, then the latest. */
+function choose(candidates: readonly Placed[]): Placed | undefined {
+  const compare = ({ member: a }: Placed, { member: b }: Placed) =>
+    Number(isOpen(b)) - Number(isOpen(a)) ||
+    getCausalRank(a.condition) - getCausalRank(b.condition) ||
+    b.detectedAt - a.detectedAt
+  return candidates.reduce<Placed | undefined>(
+    (best, next) => (!best || compare(next, best) < 0 ? next : best),
+    undefined,
+  )
+}
+
+function toMember(
+  { isOriginal: _, causes: __, ...member }: TrackedCondition,
+  { alertId = member.alertId }: Group,
+  causes: readonly string[] | undefined,
+): TrackedCondition {
+  return { ...member, alertId, ...(causes ? { causes } : { isOriginal: true }) }
 }

@@ -1,22 +1,64 @@
-import type { AlertCondition } from '../../model/alerts/condition.ts'
+import type { AlertCondition, ConditionScope } from '../../model/alerts/condition.ts'
+import { type Diagnosis, FAULT_KINDS, type FaultKind } from '../../model/alerts/diagnosis.ts'
 
-/** A condition as a member of an open alert. Times are in epoch milliseconds. */
+/** A condition as a member of an alert. Times are in epoch milliseconds. */
 export interface TrackedCondition {
   readonly condition: AlertCondition
   /** Empty until the condition has been grouped. */
   readonly alertId: string
   readonly detectedAt: number
   readonly clearedAt?: number
-  /** Set if the condition was a member when its alert fired. */
+  /** Set if it shows the alert's own fault. The other members are effects. */
   readonly isOriginal?: true
-  /** Set if it joined only because its node was booting. It leaves again if it lasts. */
-  readonly isBootEffect?: true
+  /** For an effect: the failed objects that explain it. */
+  readonly causes?: readonly string[]
+  /** Set while packets no longer get as far as this fault, so that nothing shows whether it has ended. */
+  readonly isMasked?: true
+  /** Set if an operator has accepted it. It outlives its alert, and raises no other until it has cleared. */
+  readonly isAccepted?: true
 }
 
 /** Identifies a condition across all sources. */
 export const formatConditionId = ({ source, key }: AlertCondition): string => `${source} ${key}`
 
+export const isOpen = ({ clearedAt }: TrackedCondition): boolean => clearedAt === undefined
+
 /** Returns the time from which a condition counts: its detection, or else the end of its duration. */
 export function getDueTime({ condition: { since, forMs }, detectedAt }: TrackedCondition): number {
   return forMs ? Math.max(detectedAt, Math.min(since, detectedAt) + forMs) : detectedAt
+}
+
+/** A check's `since` is the last change of a row, which may long precede the failure. */
+export function getStartTime({ condition, detectedAt }: TrackedCondition): number {
+  return condition.source === 'check' ? detectedAt : Math.min(condition.since, detectedAt)
+}
+
+/** For thresholds, and for the conditions that release 0.2.0 stored. */
+const DIAGNOSIS_BY_SCOPE: Readonly<Record<ConditionScope, Diagnosis>> = {
+  node: { kind: 'silent' },
+  link: { kind: 'link-down' },
+  session: { kind: 'session-down' },
+  path: { kind: 'drop' },
+  local: { kind: 'other' },
+}
+
+export const getDiagnosis = ({ diagnosis, scope }: AlertCondition): Diagnosis =>
+  diagnosis ?? DIAGNOSIS_BY_SCOPE[scope]
+
+export const getKind = ({ condition }: TrackedCondition): FaultKind => getDiagnosis(condition).kind
+
+/** Causes rank lower than their effects. An interface ranks above those that it runs over. */
+export function getCausalRank(condition: AlertCondition): number {
+  const { kind, carriers = [] } = getDiagnosis(condition)
+  return FAULT_KINDS.indexOf(kind) + carriers.length / (carriers.length + 1)
+}
+
+/** After a repair, sessions and routes take this long to return, and their lack is still its effect. */
+export const CONVERGENCE_MS = 30_000
+
+/** Lists the open conditions of one source, under the keys by which it knows them. */
+export function listReported(members: Iterable<TrackedCondition>, source: string): AlertCondition[] {
+  return [...members]
+    .filter((member) => isOpen(member) && member.condition.source === source)
+    .map(({ condition }) => ({ ...condition, key: condition.diagnosis?.partOf ?? condition.key }))
 }

@@ -1,33 +1,29 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { ProbableCause, StoredAlert, StoredCondition } from '../../model/alerts/alert.ts'
-import type { AlertCondition, ConditionSource } from '../../model/alerts/condition.ts'
-import type { AlertRouter } from './alert-router.ts'
-import { AlertNeighborhood, groupByCause } from './grouping.ts'
-import { compareConditions, describeAlert, getSeverityRank } from './summary.ts'
-import { formatConditionId, getDueTime, type TrackedCondition } from './tracked-condition.ts'
+import type { StoredAlert } from '../../model/alerts/alert.ts'
+import { describeAlert, identifyFault, listOwnFaults, type RowContext } from './alert-row.ts'
+import { ConditionTable, type PolledSource } from './condition-table.ts'
+import type { CutFinder } from './cuts.ts'
+import { addReturn, FaultMemory, getResolveWaitMs, type PastFault, RESOLVE_WAIT_MS } from './flap-damping.ts'
+import { CauseGrouper } from './grouping.ts'
+import { listConditions } from './listing.ts'
+import { getPageTime } from './pending-times.ts'
+import { listObjects } from './relations.ts'
+import { getDueTime, getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
 
-/** An alert is pending for this long, so that the effects of one fault arrive and transients pass. */
-const GROUP_WAIT_MS = 10_000
-/** A warning often precedes the errors of the same fault. */
-const WARNING_GROUP_WAIT_MS = 15_000
-/** An alert resolves this long after its last condition, so that a bouncing link is one alert. */
-const RESOLVE_WAIT_MS = 10_000
-/** A cleared condition counts in the summary for this long. */
-const RECENTLY_CLEARED_MS = 30_000
-/** Conditions that outlive everything that was notified by this long have a cause of their own. */
+/** An effect that outlives its fault by this long has a cause of its own. BGP reconnects every 120 s. */
 const LEFTOVER_WAIT_MS = 120_000
+/** The longest that a due alert waits for the checks or the search for its cause. */
+const MAX_EXTRA_WAIT_MS = 3000
+/** A fault that spreads from node to node, such as the loss of an NTP server, pages at most this often. */
+const SPREAD_INTERVAL_MS = 30_000
 /** A new master waits this long for a source to confirm a pending condition, and then fires anyway. */
-const CONFIRMATION_WAIT_MS = 15_000
+const CONFIRMATION_WAIT_MS = 5000
 const RESOLVED_RETENTION_MS = 15 * 60_000
 const MAX_RESOLVED_ALERTS = 100
-/** Beyond this number, all new conditions form one alert. */
+/** Beyond this number, all new conditions form one alert, which collects them for longer. */
 const MAX_OPEN_ALERTS = 500
-export const MAX_CONDITIONS = 20_000
-/** Bounds the size of one write to the store. */
-const MAX_NEW_CONDITIONS_PER_STEP = 2000
-const MAX_LISTED_CONDITIONS = 100
-/** The cleared conditions that an alert remembers, besides those that it fired with. */
-const MAX_CLEARED_JOINERS = 200
+const FLOOD_WAIT_MS = 6000
+const MAX_CLEARED_EFFECTS = 200
 /** Each write logs the whole row, so a flapping member updates the listing only this often. */
 const LISTING_INTERVAL_MS = 30_000
 /** An alert changes quickly at its start and at its end, so this many writes in a row are not delayed. */
@@ -36,133 +32,155 @@ const LISTING_BURST = 10
 export interface TrackerState {
   readonly nextId: number
   readonly alerts: ReadonlyMap<string, StoredAlert>
-  /** The members of the open alerts, by `formatConditionId`. */
+  /** The members of the open alerts, and the accepted conditions, by `formatConditionId`. */
   readonly conditions: ReadonlyMap<string, TrackedCondition>
+  readonly pastFaults: ReadonlyMap<string, PastFault>
 }
 
 /** Everything that a step depends on, other than the conditions. */
-export interface TrackerContext {
-  readonly now: number
-  readonly areNotificationsOn: boolean
-  readonly router: Pick<AlertRouter, 'getRoutingKey' | 'findNotification'>
-  hasAgent(hostname: string): boolean
-  getLabels?(hostname: string): StoredAlert['labels']
-  isAcknowledged(id: string): boolean
-  findCause(id: string): ProbableCause | undefined
-  /** Returns true if the alert's probable cause is about to be known. */
-  isAwaitingCause(id: string): boolean
+export interface TrackerContext extends RowContext {
+  isAccepted(id: string): boolean
+  /** Returns true if the alert's probable cause, or the result of a check, is about to be known. */
+  isAwaitingNews(id: string): boolean
 }
 
-type PolledSource = Pick<ConditionSource, 'name' | 'listActive' | 'isCleared'>
-
 /**
- * The state machine of the alerts. It does no I/O. A value that has not changed keeps its identity, so the
- * caller finds what to store by comparing two states.
+ * The state machine of the alerts. Conditions that no firing alert explains are grouped again in every step,
+ * into pending alerts. A pending alert fires once a condition has lasted, and from then on keeps its subject.
+ * It resolves when its own fault and the effects have ended, or an operator accepts them. An effect that
+ * outlives the fault moves to another alert.
+ *
+ * It does no I/O. A value that has not changed keeps its identity, so the caller finds what to store by
+ * comparing two states.
  */
 export class AlertTracker {
   private nextId: number
   private readonly alerts: Map<string, StoredAlert>
-  private readonly conditions: Map<string, TrackedCondition>
+  private readonly conditions: ConditionTable
+  private readonly pastFaults: FaultMemory
   private loadedAt: number
+  private steppedAt: number
   /** For each firing alert, the time by which its recent writes are paid off. */
   private readonly writeDebts = new Map<string, number>()
-  /** The conditions that a source reported in the current step. */
-  private active = new Map<string, AlertCondition>()
-  /** The number of active conditions that exceeded a limit in the last step. */
-  untrackedCount = 0
 
   constructor(state: TrackerState, now: number) {
     this.nextId = state.nextId
     this.alerts = new Map(state.alerts)
-    this.conditions = new Map(state.conditions)
-    this.loadedAt = now
+    this.conditions = new ConditionTable(state.conditions)
+    this.pastFaults = new FaultMemory(state.pastFaults)
+    this.loadedAt = this.steppedAt = now
+  }
+
+  /** The number of active conditions that exceeded a limit in the last step. */
+  get untrackedCount(): number {
+    return this.conditions.untrackedCount
   }
 
   getState(): TrackerState {
-    return { nextId: this.nextId, alerts: new Map(this.alerts), conditions: new Map(this.conditions) }
+    const { nextId, alerts, conditions, pastFaults } = this
+    return {
+      nextId,
+      alerts: new Map(alerts),
+      conditions: new Map(conditions.members),
+      pastFaults: new Map(pastFaults),
+    }
   }
 
   step(sources: readonly PolledSource[], context: TrackerContext): void {
-    this.followClockStep(context.now)
-    this.updateConditions(sources, context.now)
-    this.joinFiringAlerts(context)
-    this.regroupPendingAlerts(context)
-    const members = Map.groupBy(this.conditions.values(), ({ alertId }) => alertId)
+    const { now, router } = context
+    this.followClockStep(now)
+    const cuts = this.conditions.update(sources, {
+      ...context,
+      isPlaced: (member) => this.isPlaced(member),
+      isQuiet: (member) =>
+        router.isSilenced(member.condition) || (this.isPlaced(member) && this.isQuiet(member.alertId)),
+    })
+    this.regroup(cuts, context)
+    const members = Map.groupBy(this.conditions.list(), ({ alertId }) => alertId)
     for (const alert of this.alerts.values()) {
       if (alert.state === 'pending') this.advancePending(alert, members.get(alert.id) ?? [], context)
       else if (alert.state === 'firing') this.advanceFiring(alert, members.get(alert.id) ?? [], context)
     }
-    this.expireResolvedAlerts(context.now)
+    this.expireResolvedAlerts(now)
+    this.pastFaults.expire(now)
   }
 
-  /** A time in the future, after the clock was set back, would prolong every wait by the step. */
+  /** After the clock was set back, every wait would be longer, and old faults would seem to begin now. */
   private followClockStep(now: number): void {
-    if (this.loadedAt > now) this.writeDebts.clear()
-    this.loadedAt = Math.min(this.loadedAt, now)
-    for (const [id, member] of this.conditions) {
-      const { detectedAt, clearedAt = now } = member
-      if (detectedAt > now) this.conditions.set(id, { ...member, detectedAt: now })
-      else if (clearedAt > now) this.conditions.set(id, { ...member, clearedAt: now })
+    const stepMs = Math.max(0, this.steppedAt - now)
+    const correct = (time: number) => Math.min(time - stepMs, now)
+    if (stepMs > 0) this.writeDebts.clear()
+    this.steppedAt = now
+    this.loadedAt = correct(this.loadedAt)
+    for (const member of this.conditions.list()) {
+      const { detectedAt, clearedAt } = member
+      if (stepMs === 0 && (clearedAt ?? detectedAt) <= now) continue
+      const cleared = clearedAt !== undefined && { clearedAt: correct(clearedAt) }
+      this.conditions.put({ ...member, detectedAt: correct(detectedAt), ...cleared })
     }
   }
 
-  private updateConditions(sources: readonly PolledSource[], now: number): void {
-    const reported = sources.flatMap((source) => source.listActive())
-    this.active = new Map(reported.map((condition) => [formatConditionId(condition), condition]))
-    for (const [id, member] of this.conditions) {
-      const { clearedAt, ...open } = member
-      const condition = this.active.get(id)
-      if (!condition) {
-        const source = sources.find(({ name }) => name === member.condition.source)
-        if (clearedAt !== undefined || !source?.isCleared(member.condition)) continue
-        if (this.isFiring(member)) this.conditions.set(id, { ...member, clearedAt: now })
-        else this.conditions.delete(id)
-      } else if (clearedAt !== undefined && (condition.forMs || now - clearedAt > LEFTOVER_WAIT_MS))
-        this.conditions.delete(id)
-      else if (member.isBootEffect && now - member.detectedAt > LEFTOVER_WAIT_MS) this.conditions.delete(id)
-      else if (clearedAt !== undefined || !isSameCondition(condition, member.condition))
-        this.conditions.set(id, { ...open, condition })
-    }
-    const added = [...this.active].filter(([id]) => !this.conditions.has(id))
-    const room = Math.max(0, Math.min(MAX_NEW_CONDITIONS_PER_STEP, MAX_CONDITIONS - this.conditions.size))
-    if (added.length > room) added.sort(([, a], [, b]) => compareConditions(a, b))
-    for (const [id, condition] of added.slice(0, room))
-      this.conditions.set(id, { condition, alertId: '', detectedAt: now })
-    this.untrackedCount = Math.max(0, added.length - room)
+  private regroup(cuts: CutFinder, context: TrackerContext): void {
+    const { now, router } = context
+    const firing = this.conditions.list().filter(({ alertId }) => this.isFiring(alertId))
+    const byAlert = [...Map.groupBy(firing, ({ alertId }) => alertId)]
+    const covered = new Set(
+      byAlert.flatMap(([id, members]) => (router.isCovered(listOwnFaults(members)) ? id : [])),
+    )
+    // What is still broken at the end of a silence pages under its own name, not that of a fault that is
+    // over.
+    const isUnsilenced = (id: string) => this.isFiring(id) && this.isQuiet(id) && !covered.has(id)
+    const orphans = byAlert.flatMap(([id, members]) =>
+      this.releaseLeftovers(members, isUnsilenced(id) ? 0 : LEFTOVER_WAIT_MS, now),
+    )
+    const byPlacement = Map.groupBy(this.conditions.list(), (member) => this.isPlaced(member))
+    const [placed = [], loose = []] = [byPlacement.get(true), byPlacement.get(false)]
+    if (loose.length + orphans.length === 0) return
+    const explaining = placed.filter((member) => isOpen(member) || !isUnsilenced(member.alertId))
+    const grouper = new CauseGrouper(explaining, {
+      now,
+      cuts,
+      isSilenced: (condition) => router.isSilenced(condition),
+      isQuiet: (id) => !this.isFiring(id) || covered.has(id),
+      getRoutingKey: (condition) => router.getRoutingKey(condition),
+    })
+    const adopted = orphans.flatMap((member) => grouper.adopt(member) ?? [])
+    const { joined, groups } = grouper.group(loose)
+    for (const member of [...adopted, ...joined])
+      this.conditions.put(this.isFiring(member.alertId) ? member : { ...member, isAccepted: true })
+    this.assignPendingAlerts(groups, now)
   }
 
-  private joinFiringAlerts({ now, router }: TrackerContext): void {
-    let loose = this.listLoose().filter((member) => this.isDue(member, now))
-    if (loose.length === 0) return
-    const members = Map.groupBy(this.conditions.values(), ({ alertId }) => alertId)
-    const firing = [...this.alerts.values()].filter(({ state }) => state === 'firing')
-    for (const alert of firing.sort((a, b) => b.firedAt! - a.firedAt!)) {
-      const neighborhood = new AlertNeighborhood(alert.firedAt!, now, (condition) =>
-        router.getRoutingKey(condition),
-      )
-      for (const member of members.get(alert.id) ?? []) neighborhood.add(member)
-      loose = loose.filter((member) => {
-        if (neighborhood.includes(member.condition)) this.assign(member, alert.id)
-        else if (neighborhood.isBootEffect(member.condition))
-          this.assign({ ...member, isBootEffect: true }, alert.id)
-        else return true
-        return false
-      })
+  /** Takes the effects that have long outlived their fault out of its alert. Returns the more recent ones. */
+  private releaseLeftovers(
+    members: readonly TrackedCondition[],
+    waitMs: number,
+    now: number,
+  ): TrackedCondition[] {
+    const endByObject = new Map<string, number>()
+    for (const { condition, isOriginal, clearedAt = Infinity } of members)
+      for (const name of isOriginal ? listObjects(condition) : [])
+        endByObject.set(name, Math.max(clearedAt, endByObject.get(name) ?? 0))
+    const recent: TrackedCondition[] = []
+    for (const member of members.filter((one) => isOpen(one) && !one.isOriginal)) {
+      const { condition, causes = [...endByObject.keys()] } = member
+      const endedAt = Math.max(0, ...causes.map((name) => endByObject.get(name) ?? 0))
+      if (now - endedAt >= waitMs) this.conditions.put({ condition, alertId: '', detectedAt: now })
+      else if (endedAt !== Infinity) recent.push(member)
     }
+    return recent
   }
 
   /** Pending alerts merge as conditions connect them. A group keeps the lowest ID among its members. */
-  private regroupPendingAlerts({ now, router }: TrackerContext): void {
-    const loose = this.listLoose()
-    const groups = groupByCause(loose, (condition) => router.getRoutingKey(condition))
-    const firingCount = [...this.alerts.values()].filter(({ state }) => state === 'firing').length
+  private assignPendingAlerts(groups: TrackedCondition[][], now: number): void {
+    const firingCount = [...this.alerts.keys()].filter((id) => this.isFiring(id)).length
     const overflow = groups.splice(Math.max(0, MAX_OPEN_ALERTS - firingCount - 1)).flat()
     const taken = new Set<string>()
     for (const group of overflow.length > 0 ? [...groups, overflow] : groups) {
       const ids = group.map(({ alertId }) => alertId).filter((id) => id !== '' && !taken.has(id))
       const id = ids.sort((a, b) => Number(a) - Number(b))[0] ?? String(this.nextId++)
       taken.add(id)
-      for (const member of group) this.assign(member, id)
+      for (const member of group) this.conditions.put({ ...member, alertId: id })
       if (this.alerts.has(id)) continue
       const { severity, hostname } = group[0]!.condition
       this.alerts.set(id, {
@@ -179,50 +197,56 @@ export class AlertTracker {
 
   private advancePending(alert: StoredAlert, members: readonly TrackedCondition[], context: TrackerContext) {
     if (members.length === 0) return void this.alerts.delete(alert.id)
-    const { now } = context
+    const { now, router } = context
     const due = members.filter((member) => this.isDue(member, now))
-    const hasError = due.some(
-      ({ condition }) => getSeverityRank(condition.severity) >= getSeverityRank('ERROR'),
-    )
-    const waitMs = hasError ? GROUP_WAIT_MS : WARNING_GROUP_WAIT_MS
-    if (!due.some((member) => now - getDueTime(member) >= waitMs) || context.isAwaitingCause(alert.id))
-      return this.put(this.describe(alert, members, context))
+    const overdueMs = now - Math.min(...due.map(getPageTime))
+    const isFlooded = this.alerts.size > MAX_OPEN_ALERTS
+    const isWaiting =
+      overdueMs < (isFlooded ? FLOOD_WAIT_MS : context.isAwaitingNews(alert.id) ? MAX_EXTRA_WAIT_MS : 0)
+    if (isWaiting || (overdueMs < SPREAD_INTERVAL_MS && this.isSpreading(due[0]!, now)))
+      return this.put(describeAlert(alert, members, context))
     // A condition whose duration has not passed yet stays pending, in another alert.
-    for (const member of members) this.assign(member, '')
-    for (const member of due)
-      this.conditions.set(formatConditionId(member.condition), { ...member, isOriginal: true })
-    const firing = this.describe({ ...alert, state: 'firing', firedAt: now }, due, context)
-    this.put(withNotification(firing, due, context))
+    const byReadiness = Map.groupBy(members, (member) => !member.condition.forMs || this.isDue(member, now))
+    for (const member of byReadiness.get(false) ?? []) this.conditions.put({ ...member, alertId: '' })
+    const own = byReadiness.get(true)!
+    // Planned work is no flapping.
+    const recurrence = router.isCovered(listOwnFaults(own))
+      ? undefined
+      : this.pastFaults.recall(identifyFault(own, context.findCause(alert.id)), now)
+    this.put(
+      describeAlert(
+        { ...alert, state: 'firing', firedAt: now, ...(recurrence && { recurrence }) },
+        own,
+        context,
+      ),
+    )
   }
 
-  private advanceFiring(alert: StoredAlert, members: readonly TrackedCondition[], context: TrackerContext) {
+  /** Returns true if the same fault outside the forwarding path has just paged for several other nodes. */
+  private isSpreading(member: TrackedCondition, now: number): boolean {
+    const { scope, name } = member.condition
+    if (scope !== 'local' && getKind(member) !== 'silent') return false
+    return this.alerts.values().some(({ firedAt = now, conditions }) => {
+      if (firedAt >= now || now - firedAt >= SPREAD_INTERVAL_MS) return false
+      return new Set(conditions.flatMap((other) => (other.name === name ? other.hostname : []))).size > 1
+    })
+  }
+
+  private advanceFiring(stored: StoredAlert, members: readonly TrackedCondition[], context: TrackerContext) {
     const { now } = context
-    const isClearedFor = (ms: number) => (member: TrackedCondition) =>
-      member.clearedAt !== undefined && now - member.clearedAt >= ms
-    const originals = members.filter(({ isOriginal }) => isOriginal)
-    if (members.every(isClearedFor(RESOLVE_WAIT_MS)) || originals.every(isClearedFor(LEFTOVER_WAIT_MS))) {
-      for (const member of members) {
-        const { condition, clearedAt } = member
-        const id = formatConditionId(condition)
-        if (clearedAt === undefined) this.conditions.set(id, { condition, alertId: '', detectedAt: now })
-        else this.conditions.delete(id)
-      }
-      const cleared = members.filter(({ clearedAt }) => clearedAt !== undefined)
-      const listed = cleared.length > 0 ? listConditions(cleared) : {}
-      const { omitted: _, ...rest } = alert
-      this.writeDebts.delete(alert.id)
-      return this.put({ ...rest, ...listed, state: 'resolved', resolvedAt: now })
-    }
-    const clearedJoiners = members.filter(
-      ({ clearedAt, isOriginal }) => clearedAt !== undefined && !isOriginal,
-    )
-    for (const { condition } of clearedJoiners.slice(0, -MAX_CLEARED_JOINERS))
-      this.conditions.delete(formatConditionId(condition))
-    const open = members.filter(({ clearedAt }) => clearedAt === undefined)
-    const updated = withNotification(this.describe(alert, members, context), open, context)
-    if (isDeepStrictEqual(updated, alert)) return
+    const alert = followRecurrence(stored, members, now)
+    const isOver =
+      members.every(({ clearedAt = now }) => now - clearedAt >= RESOLVE_WAIT_MS) &&
+      now - alert.clearedAt! >= getResolveWaitMs(alert.recurrence)
+    if (isOver || context.isAccepted(alert.id)) return this.resolve(alert, members, context)
+    const clearedEffects = members.filter((member) => !isOpen(member) && !member.isOriginal)
+    for (const member of clearedEffects.slice(0, -MAX_CLEARED_EFFECTS)) this.conditions.delete(member)
+    const updated = describeAlert(alert, members, context)
+    if (isDeepStrictEqual(updated, stored)) return
     const paidOffAt = Math.max(now, this.writeDebts.get(alert.id) ?? now)
-    const isUrgent = updated.notification !== alert.notification || updated.severity !== alert.severity
+    const isUrgent = (['notification', 'severity', 'clearedAt', 'lostNodeCount'] as const).some(
+      (field) => updated[field] !== stored[field],
+    )
     if (!isUrgent && paidOffAt - now >= LISTING_BURST * LISTING_INTERVAL_MS) return
     this.writeDebts.set(
       alert.id,
@@ -231,28 +255,24 @@ export class AlertTracker {
     this.alerts.set(alert.id, updated)
   }
 
-  private describe(
-    { omitted: _, ...alert }: StoredAlert,
-    members: readonly TrackedCondition[],
-    { now, hasAgent, findCause, getLabels }: TrackerContext,
-  ): StoredAlert {
-    const current = members
-      .filter(({ clearedAt }) => clearedAt === undefined || now - clearedAt <= RECENTLY_CLEARED_MS)
-      .map(({ condition }) => condition)
-      .sort(compareConditions)
-    if (current.length === 0) return { ...alert, ...listConditions(members) }
-    const { cause = findCause(alert.id), labels: notifiedLabels, ...rest } = alert
-    const { hostname, ...description } = describeAlert(current, cause, hasAgent)
-    const labels = alert.notification ? notifiedLabels : getLabels?.(hostname)
-    return {
-      ...rest,
-      ...description,
-      // Receivers identify an incident by its host, and Alertmanager also by its labels.
-      ...(alert.notification ? {} : { hostname }),
-      ...(labels && { labels }),
-      since: members.reduce((since, member) => Math.min(since, getStartTime(member)), alert.since),
-      ...listConditions(members),
+  private resolve(alert: StoredAlert, members: readonly TrackedCondition[], context: TrackerContext): void {
+    const { id, recurrence, clearedAt } = alert
+    const isAccepted = context.isAccepted(id)
+    for (const member of members) {
+      if (isOpen(member)) this.conditions.put({ ...member, isAccepted: true })
+      else this.conditions.delete(member)
     }
+    if (recurrence && !isAccepted) this.pastFaults.set(id, { ...recurrence, clearedAt: clearedAt! })
+    const { omitted: _, ...rest } = alert
+    const listed = members.length > 0 ? listConditions(members, context.graph) : {}
+    this.writeDebts.delete(id)
+    this.put({
+      ...rest,
+      ...listed,
+      state: 'resolved',
+      resolvedAt: context.now,
+      ...(isAccepted && { isAccepted }),
+    })
   }
 
   private expireResolvedAlerts(now: number): void {
@@ -268,21 +288,21 @@ export class AlertTracker {
   /** A duration must be seen to pass. Another condition that turned unknown was last seen failing. */
   private isDue(member: TrackedCondition, now: number): boolean {
     if (getDueTime(member) > now) return false
-    if (this.active.has(formatConditionId(member.condition))) return true
+    if (this.conditions.isActive(member)) return true
     return !member.condition.forMs && now - this.loadedAt >= CONFIRMATION_WAIT_MS
   }
 
-  private isFiring({ alertId }: TrackedCondition): boolean {
-    return this.alerts.get(alertId)?.state === 'firing'
+  private isFiring(id: string): boolean {
+    return this.alerts.get(id)?.state === 'firing'
   }
 
-  private listLoose(): TrackedCondition[] {
-    return [...this.conditions.values()].filter((member) => !this.isFiring(member))
+  private isPlaced({ alertId, isAccepted }: TrackedCondition): boolean {
+    return isAccepted === true || this.isFiring(alertId)
   }
 
-  private assign(member: TrackedCondition, alertId: string): void {
-    if (member.alertId !== alertId)
-      this.conditions.set(formatConditionId(member.condition), { ...member, alertId })
+  /** Returns true if a silence has held the alert back, or an operator has accepted it. */
+  private isQuiet(id: string): boolean {
+    return !this.isFiring(id) || this.alerts.get(id)!.notification?.silenced === true
   }
 
   private put(alert: StoredAlert): void {
@@ -290,39 +310,16 @@ export class AlertTracker {
   }
 }
 
-/** A check's `since` is the last change of a row, which may long precede the failure. */
-function getStartTime({ condition, detectedAt }: TrackedCondition): number {
-  return condition.source === 'check' ? detectedAt : Math.min(condition.since, detectedAt)
-}
-
-/** A source may build a new object, with a new `since`, for a condition that has not changed. */
-function isSameCondition(a: AlertCondition, b: AlertCondition): boolean {
-  return a === b || isDeepStrictEqual(a.forMs ? a : { ...a, since: b.since }, b)
-}
-
-function listConditions(members: readonly TrackedCondition[]): Pick<StoredAlert, 'conditions' | 'omitted'> {
-  const isCleared = ({ clearedAt }: TrackedCondition) => Number(clearedAt !== undefined)
-  const conditions = members
-    .toSorted((a, b) => isCleared(a) - isCleared(b) || compareConditions(a.condition, b.condition))
-    .slice(0, MAX_LISTED_CONDITIONS)
-    .map((member): StoredCondition => {
-      const { evidence: _, ...condition } = { ...member.condition, since: getStartTime(member) }
-      const { clearedAt } = member
-      return clearedAt === undefined ? condition : { ...condition, clearedAt }
-    })
-  const omitted = members.length - conditions.length
-  return omitted > 0 ? { conditions, omitted } : { conditions }
-}
-
-/** @param open the members that have not cleared */
-function withNotification(
+/** Notes when the alert's own fault has ended, and counts its returns. A brief bounce is neither. */
+function followRecurrence(
   alert: StoredAlert,
-  open: readonly TrackedCondition[],
-  { now, areNotificationsOn, router, isAcknowledged }: TrackerContext,
+  members: readonly TrackedCondition[],
+  now: number,
 ): StoredAlert {
-  const wanted = open
-    .map(({ condition }) => condition)
-    .filter(({ isSentAsEvent, alwaysNotify }) => !isSentAsEvent && (areNotificationsOn || alwaysNotify))
-  const notification = router.findNotification(alert, wanted, isAcknowledged(alert.id), now)
-  return notification ? { ...alert, notification } : alert
+  const ends = members.flatMap(({ isOriginal, clearedAt = now }) => (isOriginal ? clearedAt : []))
+  const endedAt = Math.max(0, ...ends)
+  if (now - endedAt >= RESOLVE_WAIT_MS) return { ...alert, clearedAt: endedAt }
+  const { clearedAt, recurrence, ...rest } = alert
+  if (clearedAt === undefined) return alert
+  return { ...rest, ...(recurrence && { recurrence: addReturn(recurrence, now - clearedAt) }) }
 }

@@ -56,7 +56,7 @@ export function formatAlertDetails(
   maxConditions = MAX_LISTED_CONDITIONS,
 ): string[] {
   if (!alert || recovers) return []
-  const { summary, conditions, conditionCount } = alert
+  const { summary, conditions, conditionCount } = { ...alert, ...alert.folded }
   if (conditionCount === 1 && conditions.every((condition) => summary.includes(condition))) return []
   const listed = conditions.slice(0, maxConditions)
   const lines = listed.map(

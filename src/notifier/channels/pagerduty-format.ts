@@ -37,7 +37,8 @@ export function toPagerDutyEvent({ event, filter }: Notification) {
 
 export const toPagerDutyResolve = (key: string) => ({ event_action: 'resolve', dedup_key: key })
 
-function toAlertFields({ id, since, cause, labels, conditions, conditionCount }: AlertDetails) {
+function toAlertFields(alert: AlertDetails) {
+  const { id, since, cause, labels, conditions, conditionCount } = { ...alert, ...alert.folded }
   const listed = conditions.slice(0, MAX_LISTED_CONDITIONS).map(formatSummary)
   const omitted = conditionCount - listed.length
   return {

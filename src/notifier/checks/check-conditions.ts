@@ -99,9 +99,20 @@ export class CheckConditions {
   }
 }
 
-/** Keeps the start of a condition whose rows change again, and a peer that a new master never saw. */
+/** Keeps the start of a condition whose rows change again, and a cable that a new master never saw. */
 function continueCondition(current: AlertCondition, earlier: AlertCondition | undefined): AlertCondition {
   if (!earlier) return current
-  const peer = current.peer ?? (current.interface === earlier.interface ? earlier.peer : undefined)
-  return { ...current, since: earlier.since, ...(peer !== undefined && { peer }) }
+  const continued = { ...current, since: earlier.since }
+  if (current.interface !== earlier.interface || earlier.peer === undefined) return continued
+  const { diagnosis, peer = earlier.peer } = current
+  const { peerInterface, isSpare, isSeenByPeer, shutPort } = earlier.diagnosis ?? {}
+  if (!diagnosis || diagnosis.peerInterface !== undefined || peerInterface === undefined)
+    return { ...continued, peer }
+  const cable = {
+    peerInterface,
+    ...(isSpare && { isSpare }),
+    ...(isSeenByPeer && { isSeenByPeer }),
+    ...(shutPort && { shutPort }),
+  }
+  return { ...continued, peer, diagnosis: { ...cable, ...diagnosis } }
 }

@@ -6,6 +6,7 @@ import {
   digestConditionKey,
   MAX_POLL_SECONDS,
 } from '../../model/alerts/continuous-checks.ts'
+import { NO_WIRING, type Wiring } from '../../model/alerts/diagnosis.ts'
 import { CONTINUOUS_CHECKS_QUERY } from '../../model/queries/specs.ts'
 import { BackgroundLoop, untilAborted } from '../../platform/daemon/background-loop.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
@@ -41,6 +42,7 @@ export class CheckSource implements ConditionSource {
   private loop: BackgroundLoop | undefined
   private conditions = new CheckConditions([])
   private results: readonly ContinuousCheckResult[] = []
+  private wiring = NO_WIRING
   private problem: string | undefined
   /** Starting at 0 makes every test run. */
   private sequence = 0
@@ -90,6 +92,16 @@ export class CheckSource implements ConditionSource {
     return [...this.results]
   }
 
+  getWiring(): Wiring {
+    return this.wiring
+  }
+
+  /** Returns true if tests have been running for longer than a poll usually takes. */
+  isBusy(): boolean {
+    const runningMs = this.pollStartedAt === undefined ? 0 : performance.now() - this.pollStartedAt
+    return this.startupMs + runningMs > POLL_INTERVAL_MS
+  }
+
   listPendingChecks(): string[] {
     return this.conditions.listPendingChecks()
   }
@@ -103,7 +115,7 @@ export class CheckSource implements ConditionSource {
       .filter(({ source }) => source === this.name)
       .slice(0, MAX_EXPLAINED_CONDITIONS)
     if (failures.length === 0) return undefined
-    const causeOf = failures.map(({ key }) => digestConditionKey(key)).join()
+    const causeOf = failures.map(({ key, diagnosis }) => digestConditionKey(diagnosis?.partOf ?? key)).join()
     // One at a time, so that a poll never waits for more than one search.
     const search = this.causeSearch
       .then(() => (signal.aborted ? undefined : this.query<CauseReply>({ causeOf })))
@@ -124,6 +136,7 @@ export class CheckSource implements ConditionSource {
       if (!progress) return 0
       this.conditions.update(progress)
       this.results = progress.results
+      this.wiring = progress.wiring ?? this.wiring
       await this.baseline.save(progress.baselineEdit)
       this.startupMs = progress.hasMore ? this.startupMs + performance.now() - startedAt : 0
       if (progress.hasMore) return 0

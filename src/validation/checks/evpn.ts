@@ -100,7 +100,8 @@ export const evpnCheck: CheckDefinition = {
     // The routes stay installed, but the kernel cannot address the inner frame.
     createRowTest('Router MACs', L3_VNIS, ({ missingRouterMacs }) => {
       const vteps = toListItems(missingRouterMacs)
-      return vteps.length === 0 ? undefined : `no router MAC for remote VTEP ${formatShortList(vteps)}`
+      if (vteps.length === 0) return undefined
+      return { reason: `no router MAC for remote VTEP ${formatShortList(vteps)}`, remoteVteps: vteps }
     }),
   ],
 }

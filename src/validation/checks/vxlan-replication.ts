@@ -27,7 +27,8 @@ export function requireFullReplication(snapshot: CheckSnapshot, l3Vnis: Readonly
     const { vteps, culprits } = replication
     if (culprits.has(String(row.vtepIp))) return culprits.get(String(row.vtepIp))
     const missing = listMissing(row, vteps).filter((vtep) => !culprits.has(vtep))
-    return missing.length === 0 ? undefined : `replication list is missing VTEP ${formatShortList(missing)}`
+    if (missing.length === 0) return undefined
+    return { reason: `replication list is missing VTEP ${formatShortList(missing)}`, remoteVteps: missing }
   }
 }
 

@@ -4,7 +4,11 @@ import { formatShortList } from '../../text/format/short-list.ts'
 import type { CheckTest, HostTestOutcome, TestFinding } from './types.ts'
 
 /** A string is the reason for a failure; undefined means that the row passes. */
-export type RowProblem = string | { readonly unknown: string; readonly isAdvisory?: true } | undefined
+export type RowProblem =
+  | string
+  | Required<Pick<TestFinding, 'reason' | 'remoteVteps'>>
+  | { readonly unknown: string; readonly isAdvisory?: true }
+  | undefined
 
 /** The rows that a test evaluates on each node. */
 interface RowScope {
@@ -31,6 +35,7 @@ export function evaluateRows<T extends StoredRow>(
 
 export function toFinding(problem: NonNullable<RowProblem>, about: TestFinding['about'] = {}): TestFinding {
   if (typeof problem === 'string') return { verdict: 'failed', about, reason: problem }
+  if ('reason' in problem) return { verdict: 'failed', about, ...problem }
   return {
     verdict: 'unknown',
     about,

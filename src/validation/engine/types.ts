@@ -4,6 +4,7 @@
  */
 
 import type { ExamplePath } from '../../model/alerts/condition.ts'
+import type { Diagnosis } from '../../model/alerts/diagnosis.ts'
 import type { QueryWarning } from '../../model/messages/query-warnings.ts'
 import type { StoreHealth } from '../../model/queries/store-reader.ts'
 import type { Loss } from '../../network/reachability/baseline.ts'
@@ -29,11 +30,28 @@ export interface TestFinding {
   readonly reason: string
   /** When the underlying data last changed, in ms since the epoch. */
   readonly since?: number
-  /** For a path: the code of the reason that it ends, and the interface on this host at which it does. */
-  readonly pathStop?: { readonly code: string; readonly interface?: string }
+  /** For a path: the code of the reason that it ends. */
+  readonly pathStop?: { readonly code: string }
   readonly examplePath?: ExamplePath
   /** What has to leave the baseline for the finding to end. `about.lossId` then identifies it. */
   listLosses?(): readonly Loss[]
+  /** The addresses of the other VTEPs that the finding is about. */
+  readonly remoteVteps?: readonly string[]
+  /**
+   * Splits a failure that sums up several objects, so that an old one does not hide a new one from alerts.
+   */
+  listParts?(): readonly FindingPart[]
+}
+
+/** One failed object of a finding. It becomes a condition. */
+export interface FindingPart {
+  /** Identifies it within its test and its host. A gap or a probe has no host, because its blame can move. */
+  readonly subject: string
+  /** These default to those of the finding. */
+  readonly hostname?: string
+  readonly finding?: TestFinding
+  readonly interface?: string
+  readonly diagnosis: Diagnosis
 }
 
 /** The outcome of one test on one node. */

@@ -1,4 +1,5 @@
 import type { AlertCondition } from '../../model/alerts/condition.ts'
+import type { FaultKind } from '../../model/alerts/diagnosis.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { clagTable } from '../../tables/l2/clag.ts'
 import { bfdTable } from '../../tables/routing/bfd.ts'
@@ -6,7 +7,7 @@ import { evpnTable } from '../../tables/routing/evpn.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import type { CheckFinding } from '../engine/evaluate.ts'
 
-type ConditionClass = Pick<AlertCondition, 'scope' | 'severity' | 'isSymptom'>
+type ConditionClass = Pick<AlertCondition, 'scope' | 'severity'>
 
 const LINK_ERROR: ConditionClass = { scope: 'link', severity: 'ERROR' }
 const LINK_WARNING: ConditionClass = { scope: 'link', severity: 'WARNING' }
@@ -41,7 +42,6 @@ export const CLASS_BY_TEST: Readonly<Record<string, Readonly<Record<string, Cond
   bgp: { 'Hold Time': SESSION_WARNING, 'Stale-path Time': SESSION_WARNING },
   clag: { 'Backup IP': SESSION_WARNING, Release: LOCAL_WARNING },
   interfaces: { Autoneg: LINK_WARNING, Flaps: LINK_WARNING },
-  reachability: { Probes: { scope: 'path', severity: 'ERROR', isSymptom: true } },
   coverage: {
     // `agents` reports a Rotten agent, and a Waiting one is not at fault.
     'Agents Heard': null,
@@ -62,6 +62,60 @@ export function classifyFailure(check: string, { test, about }: CheckFinding): C
   return CLASS_BY_CHECK[check] ?? LOCAL_WARNING
 }
 
+/** By check: the kind of most of its tests, and the exceptions. */
+export const KINDS_BY_CHECK: Readonly<
+  Record<string, readonly [FaultKind, Readonly<Record<string, FaultKind>>?]>
+> = {
+  agents: ['silent'],
+  interfaces: [
+    'link-setting',
+    {
+      'Admin State': 'link-down',
+      'Oper State': 'link-down',
+      Carrier: 'link-down',
+      LACP: 'link-down',
+      Flaps: 'link-flaps',
+    },
+  ],
+  mtu: ['link-setting'],
+  topology: ['link-setting'],
+  vlan: ['link-setting'],
+  bgp: [
+    'session-setting',
+    {
+      'Session Establishment': 'session-down',
+      'Lost Neighbors': 'session-down',
+      'Router ID': 'duplicate',
+      'Interface MTU': 'link-setting',
+    },
+  ],
+  ospf: [
+    'session-setting',
+    {
+      Adjacency: 'session-down',
+      'Lost Neighbors': 'session-down',
+      'Router ID': 'duplicate',
+      MTU: 'link-setting',
+    },
+  ],
+  isis: ['session-down'],
+  rip: ['session-down'],
+  bfd: ['session-down'],
+  tunnels: ['session-setting', { Handshakes: 'session-down' }],
+  evpn: ['overlay', { 'EVPN BGP Session': 'overlay-gap', 'Router MACs': 'overlay-gap' }],
+  vxlan: ['overlay', { 'BUM Replication': 'overlay-gap' }],
+  clag: ['redundancy'],
+  vrrp: ['redundancy'],
+  addresses: ['duplicate'],
+  reachability: ['other', { 'Announced Bridges': 'duplicate' }],
+}
+
+export function classifyKind(check: string, { test, about }: CheckFinding): FaultKind {
+  if (check === 'coverage' && about.table !== undefined) return 'daemon'
+  const [usual = 'other', exceptions] = KINDS_BY_CHECK[check] ?? []
+  return exceptions?.[test] ?? usual
+}
+
 /** The columns that can change while a failure lasts. FRR forgets the name of a peer, for example. */
 const VOLATILE_COLUMNS: Readonly<Record<string, readonly string[]>> = {
   agents: ['status'],
@@ -74,4 +128,19 @@ export function toSubject(check: string, { about, detailColumns }: CheckFinding)
   return Object.entries(about)
     .flatMap(([column, value]) => (ignored.includes(column) ? [] : value))
     .join(' ')
+}
+
+/** For checks whose reasons, such as `down`, do not name what failed. */
+export const LABEL_BY_CHECK: Readonly<Record<string, string>> = {
+  ospf: 'OSPF',
+  isis: 'IS-IS',
+  rip: 'RIP',
+  bfd: 'BFD',
+  clag: 'MLAG',
+  vrrp: 'VRRP',
+  evpn: 'EVPN',
+  vxlan: 'VXLAN',
+  topology: 'blueprint',
+  license: 'license',
+  sensors: 'sensor',
 }

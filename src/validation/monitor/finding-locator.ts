@@ -1,3 +1,5 @@
+import type { Diagnosis } from '../../model/alerts/diagnosis.ts'
+import { LinkMemory } from '../../network/cabling/link-memory.ts'
 import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { addressTable } from '../../tables/l3/address.ts'
@@ -5,22 +7,34 @@ import { linkTable } from '../../tables/link/link.ts'
 import { bgpTable } from '../../tables/routing/bgp.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import type { CheckFinding } from '../engine/evaluate.ts'
+import { diagnosePort } from './finding-diagnosis.ts'
 
 /** Finds the link that a finding concerns, also after it has failed. */
 export class FindingLocator {
   private readonly neighbors: NeighborMemory
+  private readonly links: LinkMemory
 
   constructor(snapshot: CheckSnapshot) {
     this.neighbors = NeighborMemory.of(snapshot)
+    this.links = LinkMemory.of(snapshot)
+  }
+
+  /** Returns false for a port that was never seen up or with a neighbor. */
+  hasHadLink({ hostname, about: { interface: port = '' } }: CheckFinding): boolean {
+    return this.links.hasBeenUp(hostname, port) || this.neighbors.getNeighbors(hostname).has(port)
   }
 
   /** Returns the interface that a finding concerns and the node behind it, as far as they are known. */
-  locate(finding: CheckFinding, snapshot: CheckSnapshot): { interface?: string; peer?: string } {
+  locate(
+    finding: CheckFinding,
+    partInterface: string | undefined,
+    snapshot: CheckSnapshot,
+  ): { interface?: string; peer?: string; facts?: Partial<Diagnosis> } {
     const { hostname, about } = finding
     const remote = about.peerName ?? about.peer
     const port =
       omitBlank(about.interface) ??
-      finding.pathStop?.interface ??
+      partInterface ??
       (remote === undefined ? undefined : findPortFacing(snapshot, hostname, remote))
     const named = omitBlank(about.peerHostname)
     const cabled = port === undefined ? undefined : this.findPeer(snapshot, hostname, port)
@@ -30,7 +44,10 @@ export class FindingLocator {
       named ??
       // The peer's agent may have joined after the cable was learned.
       (cabled && (snapshot.resolveHost(cabled) ?? cabled))
-    return { ...(port !== undefined && { interface: port }), ...(peer !== undefined && { peer }) }
+    const node = peer === undefined ? {} : { peer }
+    if (port === undefined) return node
+    const facts = diagnosePort({ hostname, interface: port }, snapshot, this.neighbors)
+    return { ...node, interface: port, facts }
   }
 
   private findPeer(snapshot: CheckSnapshot, hostname: string, port: string): string | undefined {

@@ -8,14 +8,11 @@ import {
 import { toCheckName } from '../../model/queries/check-specs.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
 import type { CheckSuppression } from '../../model/settings/check-suppression.ts'
+import { WIRING_TABLES } from '../../network/cabling/wiring.ts'
 import { selectReachabilityRows } from '../../network/reachability/load-rows.ts'
 import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
 import type { NetworkModel } from '../../network/state/network-model.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
-import { addressTable } from '../../tables/l3/address.ts'
-import { linkTable } from '../../tables/link/link.ts'
-import { lldpTable } from '../../tables/link/lldp.ts'
-import { bgpTable } from '../../tables/routing/bgp.ts'
 import { interfacesCheck } from '../checks/interfaces.ts'
 import { linkFlapTest, recentLinkFlapTest } from '../checks/link-flaps.ts'
 import {
@@ -35,6 +32,7 @@ import { FindingLocator } from './finding-locator.ts'
 import { type LiveModel, toSelectedInput } from './live-model.ts'
 import { buildTestReport } from './test-report.ts'
 import { type TestKind, TestSchedule } from './test-schedule.ts'
+import { WiringWatcher } from './wiring-watcher.ts'
 
 /** A poll returns its results after this long, and leaves the remaining tests to the next one. */
 const MAX_POLL_MS = 300
@@ -46,8 +44,6 @@ const REFRESH_MS = 600_000
 const SHORT_REFRESH_MS = 60_000
 /** A failure within a time window ends without any change, and one of a path may with a workload's route. */
 const FAILING_REFRESH_MS = 15_000
-/** The tables that locate a failure. */
-const LOCATION_TABLES = [lldpTable, linkTable, addressTable, bgpTable]
 
 /** Both in milliseconds. */
 export interface MonitorClock {
@@ -97,6 +93,7 @@ export class CheckMonitor {
   private readonly live: LiveModel
   private readonly clock: MonitorClock
   private baseline = new BaselineWatcher()
+  private wiring = new WiringWatcher()
   private peers: FindingLocator | undefined
   private readonly outcomes = new Map<string, TestOutcome>()
   private readonly results = new Map<string, ContinuousCheckResult | undefined>()
@@ -149,11 +146,11 @@ export class CheckMonitor {
     this.isSlowTurn = hasSlow && !hasQuick && slowId === undefined
     const hasMore = hasQuick || hasSlow || slowId !== undefined
     if (reports.some((report) => this.tests.get(report.id)!.test.selectRows)) this.baseline.markChanged()
+    const getSnapshot = async () => (snapshot ??= await this.loadSnapshot(model, sources.store, at))
+    const isRewired = this.wiring.isDue(now, this.context!.agents.length)
+    const wiring = isRewired ? this.wiring.describe(await getSnapshot(), now) : undefined
     const loadReachability = async () =>
-      selectReachabilityRows(
-        snapshot ?? (await this.loadSnapshot(model, sources.store, at)),
-        model.createSelector(sources.store),
-      )
+      selectReachabilityRows(await getSnapshot(), model.createSelector(sources.store))
     const isLearning = !hasQuick && this.baseline.isDue(now, this.context!.agents.length)
     const baselineEdit = isLearning ? this.baseline.learn(await loadReachability(), now) : undefined
     this.nextSequence = sequence + 1
@@ -163,6 +160,7 @@ export class CheckMonitor {
       reports,
       results,
       ...(baselineEdit && { baselineEdit }),
+      ...(wiring && { wiring }),
       hasMore,
     }
   }
@@ -175,7 +173,8 @@ export class CheckMonitor {
     explain: (failing: readonly FailedCheck[], snapshot: CheckSnapshot) => Promise<ProbableCause | undefined>,
   ): Promise<ProbableCause | undefined> {
     const failing = [...this.outcomes].flatMap(([id, { findings }]) => {
-      const failed = [...findings].flatMap(([key, f]) => (keyDigests.has(digestConditionKey(key)) ? f : []))
+      const parts = [...findings].flatMap(([key, f]) => (keyDigests.has(digestConditionKey(key)) ? f : []))
+      const failed = [...new Set(parts)]
       return failed.length > 0 && this.schedule.mayExplain(id) ? { ...this.tests.get(id)!, failed } : []
     })
     if (failing.length === 0 || !this.schedule.maySearchCause(this.clock.now())) return undefined
@@ -198,6 +197,7 @@ export class CheckMonitor {
   private reset(): void {
     this.schedule = new TestSchedule()
     this.baseline = new BaselineWatcher()
+    this.wiring = new WiringWatcher()
     this.outcomes.clear()
     this.results.clear()
     this.context = undefined
@@ -206,7 +206,9 @@ export class CheckMonitor {
 
   private async followChanges(): Promise<NetworkModel> {
     const model = await this.live.update()
-    this.schedule.markChanged(this.live.takeChanges(), this.clock.now())
+    const changes = this.live.takeChanges()
+    this.schedule.markChanged(changes, this.clock.now())
+    this.wiring.markChanged(changes)
     return model
   }
 
@@ -221,6 +223,7 @@ export class CheckMonitor {
     const describeAgent = ({ hostname, info, labels }: AgentRecord) => [
       hostname,
       labels,
+      info.protocol,
       Object.keys(info.unreadable ?? {}),
       Object.keys(info.leftOut ?? {}),
     ]
@@ -256,7 +259,7 @@ export class CheckMonitor {
     // The agents may be seconds old. If that affects a status, the next ones must renew the results.
     if (listStatuses(agents, health, at) !== this.context!.statuses)
       this.context = { ...this.context!, signature: '' }
-    const tables = [...LOCATION_TABLES, ...needed].filter(({ isLarge }) => !isLarge)
+    const tables = [...WIRING_TABLES, ...needed].filter(({ isLarge }) => !isLarge)
     return model.takeSnapshot(store, tables, { agents, health, at })
   }
 

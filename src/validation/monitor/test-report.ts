@@ -1,9 +1,13 @@
 import type { AlertCondition, ExamplePath } from '../../model/alerts/condition.ts'
 import { formatConditionKey, formatTestId, type TestReport } from '../../model/alerts/continuous-checks.ts'
+import type { Diagnosis } from '../../model/alerts/diagnosis.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import type { CheckFinding, CheckResult } from '../engine/evaluate.ts'
-import { classifyFailure, toSubject } from './classification.ts'
+import type { FindingPart } from '../engine/types.ts'
+import { listDistinct } from '../reachability/stop-diagnosis.ts'
+import { classifyFailure, LABEL_BY_CHECK, toSubject } from './classification.ts'
+import { diagnoseFinding } from './finding-diagnosis.ts'
 import type { FindingLocator } from './finding-locator.ts'
 
 /** The newest failures are kept, so that many old ones cannot hide a new one. */
@@ -12,6 +16,11 @@ export const MAX_CONDITIONS_PER_TEST = 500
 const MAX_UNDECIDED_ITEMS = 100_000
 const MAX_SUBJECT_CHARS = 200
 const MAX_MESSAGE_CHARS = 300
+
+interface Item {
+  readonly hostname: string
+  readonly subject: string
+}
 
 /** Converts the result of one test. Also returns the finding behind each condition, by key. */
 export function buildTestReport(
@@ -22,40 +31,49 @@ export function buildTestReport(
   peers: FindingLocator,
 ): { report: TestReport; findings: ReadonlyMap<string, CheckFinding> } {
   const id = formatTestId(check, test)
-  const getSubject = (finding: CheckFinding) =>
-    truncatePrintable(toSubject(check, finding), MAX_SUBJECT_CHARS)
+  const toItem = (finding: CheckFinding): Item => ({
+    hostname: finding.hostname,
+    subject: truncatePrintable(toSubject(check, finding), MAX_SUBJECT_CHARS),
+  })
   const findings = new Map<string, CheckFinding>()
-  const conditions: AlertCondition[] = []
-  const undecided: CheckFinding[] = []
+  const conditions = new Map<string, AlertCondition>()
+  const undecided: Item[] = []
   for (const finding of failed.toSorted((a, b) => (b.since ?? 0) - (a.since ?? 0))) {
-    const { hostname, since = snapshot.at } = finding
     const classification = classifyFailure(check, finding)
-    const key = formatConditionKey(id, hostname, getSubject(finding))
-    if (!classification || findings.has(key)) continue
-    if (conditions.length === MAX_CONDITIONS_PER_TEST) {
-      undecided.push(finding)
+    if (!classification) continue
+    // The history of a port may be older than this model, so its silence clears nothing.
+    const isUnused = check === 'interfaces' && test === 'Carrier' && !peers.hasHadLink(finding)
+    if (isUnused || (conditions.size === MAX_CONDITIONS_PER_TEST && !finding.listParts)) {
+      undecided.push(toItem(finding))
       continue
     }
-    findings.set(key, finding)
-    const location = Object.entries(peers.locate(finding, snapshot))
-    conditions.push({
-      key,
-      source: 'check',
-      name: check,
-      hostname,
-      ...classification,
-      ...Object.fromEntries(location.map(([field, name]) => [field, truncatePrintable(name)])),
-      ...(finding.examplePath && { examplePath: toPrintablePath(finding.examplePath) }),
-      message: truncatePrintable(formatMessage(check, finding), MAX_MESSAGE_CHARS),
-      since: Math.min(since, snapshot.at),
-    })
+    const parts = finding.listParts?.() ?? [
+      { ...toItem(finding), diagnosis: diagnoseFinding(check, finding, snapshot) },
+    ]
+    for (const part of parts) {
+      const { gap, kind } = part.diagnosis
+      const hostname = gap || kind === 'probe' ? '' : (part.hostname ?? finding.hostname)
+      const subject = truncatePrintable(part.subject, MAX_SUBJECT_CHARS)
+      const key = formatConditionKey(id, hostname, subject)
+      const known = conditions.get(key)
+      if (known) conditions.set(key, { ...known, diagnosis: mergeLosses(known.diagnosis!, part.diagnosis) })
+      else if (conditions.size === MAX_CONDITIONS_PER_TEST) undecided.push({ hostname, subject })
+      else {
+        findings.set(key, finding)
+        conditions.set(key, {
+          key,
+          ...classification,
+          ...describePart(check, finding, part, snapshot, peers),
+        })
+      }
+    }
   }
   // Some tests have no finding for a silent host, although they see none of its rows.
   const unknownHosts = new Set(snapshot.hostnames.filter((name) => !snapshot.isFresh(name)))
   for (const finding of unknownByTest) {
     if (Object.keys(finding.about).length === 0) unknownHosts.add(finding.hostname)
     // A path that cannot be traced, such as one to a node without an agent, says nothing about the others.
-    else if (!finding.pathStop) undecided.push(finding)
+    else if (!finding.pathStop) undecided.push(toItem(finding))
   }
   const isPartial =
     undecided.length > MAX_UNDECIDED_ITEMS ||
@@ -63,12 +81,51 @@ export function buildTestReport(
   const byHost = Map.groupBy(isPartial ? [] : undecided, ({ hostname }) => hostname)
   const report = {
     id,
-    conditions,
+    conditions: [...conditions.values()],
     isPartial,
     unknownHosts: [...unknownHosts].filter((name) => snapshot.hasAgent(name)),
-    undecided: [...byHost].map(([hostname, items]) => [hostname, items.map(getSubject)] as const),
+    undecided: [...byHost].map(
+      ([hostname, items]) => [hostname, items.map(({ subject }) => subject)] as const,
+    ),
   }
   return { report, findings }
+}
+
+function describePart(
+  check: string,
+  whole: CheckFinding,
+  part: FindingPart,
+  snapshot: CheckSnapshot,
+  peers: FindingLocator,
+): Omit<AlertCondition, 'key' | 'scope' | 'severity'> {
+  const finding = { ...whole, ...part.finding, hostname: part.hostname ?? whole.hostname }
+  const { hostname, examplePath, since = snapshot.at } = finding
+  const { facts, ...location } = peers.locate(finding, part.interface, snapshot)
+  const { lossId } = whole.about
+  return {
+    source: 'check',
+    name: check,
+    hostname,
+    ...Object.fromEntries(Object.entries(location).map(([field, name]) => [field, truncatePrintable(name)])),
+    ...(examplePath && { examplePath: toPrintablePath(examplePath) }),
+    ...(lossId !== undefined && { lossId }),
+    message: truncatePrintable(formatMessage(check, finding), MAX_MESSAGE_CHARS),
+    since: Math.min(since, snapshot.at),
+    diagnosis: { ...facts, ...part.diagnosis },
+  }
+}
+
+/** Several findings can have a part of one gap, or of the packets that one rule drops. */
+function mergeLosses(a: Diagnosis, b: Diagnosis): Diagnosis {
+  const unite = (...lists: (readonly string[])[]) => listDistinct(lists.flat())
+  return {
+    ...a,
+    ...(a.loss &&
+      b.loss && {
+        loss: { ...a.loss, from: unite(a.loss.from, b.loss.from), to: unite(a.loss.to, b.loss.to) },
+      }),
+    ...(a.gap && b.gap && { gap: { ...a.gap, nodes: unite(a.gap.nodes, b.gap.nodes) } }),
+  }
 }
 
 const toPrintablePath = ({ from, to, vrf }: ExamplePath): ExamplePath => ({
@@ -85,7 +142,7 @@ function formatMessage(check: string, { hostname, test, about, reason }: CheckFi
   if (check === 'bgp')
     return `${hostname} ${peerName}${inVrf}: BGP session${peerHostname === '-' ? '' : ` to ${peerHostname}`}: ${reason}`
   if (check === 'reachability' && pairs !== undefined)
-    return `${hostname}: ${reason} (${pairs === '1' ? '' : `${pairs} pairs, such as `}${example})`
+    return `${reason.startsWith(`${hostname} `) ? '' : `${hostname}: `}${reason} (${pairs === '1' ? '' : `${pairs} pairs, such as `}${example})`
   const label = check === 'own' ? test : LABEL_BY_CHECK[check]
   const problem = label === undefined ? reason : `${label}: ${reason}`
   if (peerInterface !== undefined)
@@ -98,19 +155,4 @@ function formatMessage(check: string, { hostname, test, about, reason }: CheckFi
         : value,
   )
   return `${[hostname, ...subject].join(' ')}${inVrf}: ${problem}`
-}
-
-/** For checks whose reasons, such as `down`, do not name what failed. */
-const LABEL_BY_CHECK: Readonly<Record<string, string>> = {
-  ospf: 'OSPF',
-  isis: 'IS-IS',
-  rip: 'RIP',
-  bfd: 'BFD',
-  clag: 'MLAG',
-  vrrp: 'VRRP',
-  evpn: 'EVPN',
-  vxlan: 'VXLAN',
-  topology: 'blueprint',
-  license: 'license',
-  sensors: 'sensor',
 }

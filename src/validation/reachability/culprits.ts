@@ -9,7 +9,15 @@ import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
-import type { HostTestOutcome, TestFinding } from '../engine/types.ts'
+import type { FindingPart, HostTestOutcome, TestFinding } from '../engine/types.ts'
+import {
+  diagnoseDrop,
+  getFact,
+  groupIntoParts,
+  isGap,
+  isMissingRoute,
+  listDistinct,
+} from './stop-diagnosis.ts'
 
 /** The sources that the baseline has for a destination. */
 export interface PairMemory {
@@ -70,9 +78,17 @@ export class CulpritTally {
     const findings = [...groups].flatMap(([key, flows]) => {
       const [culprit = '', code] = key.split('\t')
       const hostname = selected.has(culprit) ? culprit : findAffectedHost(flows, selected)
-      const reason =
-        code === 'unadvertised' ? this.describeWithdrawal(flows) : describeStops(flows, this.snapshot)
-      return hostname === undefined ? [] : { hostname, finding: toFinding(flows, reason, hostname, key) }
+      if (hostname === undefined) return []
+      const describe = (some: readonly FailedFlow[]) => {
+        const reason =
+          code === 'unadvertised' ? this.describeWithdrawal(some) : describeStops(some, this.snapshot)
+        return toFinding(some, reason, key)
+      }
+      const listParts = () =>
+        groupIntoParts(flows, (flow) => this.identifyPart(flow), `other ${culprit} ${code}`).map(
+          ([subject, some]) => ({ ...this.diagnose(some), subject, finding: describe(some) }),
+        )
+      return { hostname, finding: { ...describe(flows), listParts } }
     })
     const byHost = Map.groupBy(findings, ({ hostname }) => hostname)
     return (hostname) => ({
@@ -86,9 +102,38 @@ export class CulpritTally {
     const groups = Map.groupBy(this.flows, ({ destination }) => `${destination.vrf} ${destination.ip}`)
     return [...groups].map(([key, flows]) => ({
       destination: flows[0]!.destination,
-      finding: toFinding(flows, describeStops(flows, this.snapshot), '', key),
+      finding: toFinding(flows, describeStops(flows, this.snapshot), key),
       nodes: [...new Set(flows.map(({ end }) => end.hostname))],
     }))
+  }
+
+  private identifyPart(flow: FailedFlow): string {
+    const { stop } = flow.end
+    const { ip, vrf } = this.findUnrouted(flow)
+    return isGap(stop, this.snapshot) ? `${ip}${formatVrfSuffix(vrf)}` : diagnoseDrop(stop).subject
+  }
+
+  private diagnose(flows: readonly FailedFlow[]): Pick<FindingPart, 'interface' | 'diagnosis'> {
+    const first = flows[0]!
+    const { stop } = first.end
+    const loss = {
+      from: listSourceHosts(flows),
+      to: listDistinct(flows.map((flow) => flow.destination.hostname)),
+    }
+    if (!isGap(stop, this.snapshot)) {
+      const drop = diagnoseDrop(stop)
+      return { ...drop, diagnosis: { ...drop.diagnosis, loss } }
+    }
+    const gap = {
+      target: this.identifyPart(first),
+      nodes: listDistinct(flows.map(({ end }) => end.hostname)),
+      origins: listDistinct(flows.map((flow) => this.findUnrouted(flow).hostname)),
+    }
+    const kind = 'vnis' in this.findUnrouted(first) ? 'loopback-gap' : 'host-gap'
+    const isLoop = stop.reason.code === 'routing-loop'
+    return {
+      diagnosis: { kind, loss, gap, ...(isLoop && { title: `${stop.reason.sentence} for ${gap.target}` }) },
+    }
   }
 
   /** Returns the address that has no route: the destination, or the VTEP of a tunnel on the way. */
@@ -123,13 +168,14 @@ export class CulpritTally {
   }
 }
 
-/** VRFs usually end in an unreachable default route. */
-export const isMissingRoute = (stop: PathStop): boolean =>
-  stop.reason.code === 'no-route' ||
-  (stop.reason.code === 'route-to-nowhere' && getFact(stop, 'prefix').endsWith('/0'))
-
-const getFact = ({ reason }: PathStop, name: string) =>
-  String((reason.facts as Record<string, unknown>)[name] ?? '')
+/** The source of the first flow comes first. */
+function listSourceHosts(flows: readonly FailedFlow[]): string[] {
+  const all = [...Map.groupBy(flows, ({ sources }) => sources)].flatMap(([sources, [first, ...others]]) => {
+    const members = others.reduce((union, flow) => union.addAll(flow.members), first!.members.clone())
+    return [sources[first!.members.findFirst()!]!, ...sources.filter((_, i) => members.has(i))]
+  })
+  return listDistinct(all.map(({ hostname }) => hostname))
+}
 
 const listSorted = (items: readonly string[]) => formatShortList([...new Set(items)].sort(naturalCompare))
 
@@ -148,7 +194,7 @@ function describeStops(flows: readonly FailedFlow[], snapshot: CheckSnapshot): s
   return others.length > 0 ? `${first} (and similar)` : first!
 }
 
-function toFinding(flows: readonly FailedFlow[], reason: string, hostname: string, key: string): TestFinding {
+function toFinding(flows: readonly FailedFlow[], reason: string, key: string): TestFinding {
   let pairs = 0
   // With ECMP, one pair can die at several ports of the same node.
   for (const bySources of Map.groupBy(flows, ({ sources }) => sources).values())
@@ -158,13 +204,7 @@ function toFinding(flows: readonly FailedFlow[], reason: string, hostname: strin
   const source = sources[members.findFirst()!]!
   const example = `${source.hostname} to ${destination.ip}${formatVrfSuffix(source.vrf)}`
   const verdict = end.stop.verdict === 'dropped' ? 'failed' : 'unknown'
-  const ports = new Set(
-    flows.map(({ end: { stop } }) =>
-      getFact(stop, 'hostname') === hostname ? getFact(stop, 'interface') : '',
-    ),
-  )
-  const [port] = ports
-  const pathStop = { code: end.stop.reason.code, ...(port && ports.size === 1 && { interface: port }) }
+  const pathStop = { code: end.stop.reason.code }
   const examplePath = { from: source.hostname, to: destination.ip, vrf: source.vrf }
   const about = { pairs: String(pairs), example }
   // Missing data is not a loss. Accepting it would forget pairs that may well work.

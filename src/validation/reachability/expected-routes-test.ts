@@ -19,18 +19,10 @@ import { formatShortList } from '../../text/format/short-list.ts'
 import { toFinding, toUnknownOutcome } from '../engine/row-tests.ts'
 import type { CheckTest, TestFinding } from '../engine/types.ts'
 import { TOO_MANY_PAIRS } from './forwarding-test.ts'
+import { type RouteProblem, toRouteParts } from './route-parts.ts'
 
 /** A node's first few prefixes are separate findings, so that an old one does not hide a new one. */
 const MAX_LISTED_PREFIXES = 5
-
-/** What is wrong with one prefix. */
-interface RouteProblem extends VrfPrefix {
-  readonly key: string
-  readonly code: 'lost' | 'astray' | 'discarded' | 'unknown'
-  readonly culprit: string
-  readonly nodes: readonly string[]
-  readonly reason: string
-}
 
 /** Checks that the routers still forward the prefixes in the baseline. */
 export const expectedRoutesTest: CheckTest = {
@@ -53,7 +45,7 @@ export const expectedRoutesTest: CheckTest = {
       ...routes.flatMap((route) => listPathProblems(route, follower)),
       ...listNewDiscards(snapshot, paths, baseline).map((discard) => toDiscardProblem(discard, paths)),
     ]
-    const findings = groupProblems(problems, new Set(hostnames))
+    const findings = groupProblems(problems, new Set(hostnames), snapshot)
     const groups = [...Map.groupBy(routes, ({ sources }) => sources)]
     return (hostname) => {
       const checked = groups.reduce(
@@ -94,7 +86,9 @@ function listProblems(
   const toProblem = (code: RouteProblem['code'], nodes: readonly string[], reason: string) => {
     // A prefix that several nodes lack is not getting out.
     const origin = nodes.length > 1 ? origins.find((hostname) => snapshot.hasAgent(hostname)) : undefined
-    return nodes.length > 0 ? [{ key, vrf, prefix, code, nodes, reason, culprit: origin ?? nodes[0]! }] : []
+    return nodes.length > 0
+      ? [{ key, vrf, prefix, code, nodes, reason, origins, culprit: origin ?? nodes[0]! }]
+      : []
   }
   const leaves = missing.has('lost') ? '' : '; only a shorter route out of the monitored network remains'
   return [
@@ -112,7 +106,7 @@ function listProblems(
 }
 
 function listPathProblems(route: ExpectedRoute, follower: RoutePathFollower): RouteProblem[] {
-  const { key, vrf, prefix, sources, missing } = route
+  const { key, vrf, prefix, sources, missing, origins } = route
   const reported = new Set([...missing.values()].flat())
   const failures = (follower.follow(route)?.failures ?? []).flatMap((failure) => {
     const nodes = failure.nodes.filter((node) => sources.has(toPathSource(node)) && !reported.has(node))
@@ -121,7 +115,8 @@ function listPathProblems(route: ExpectedRoute, follower: RoutePathFollower): Ro
   if (failures.length === 0) return []
   const nodes = failures.flatMap((failure) => failure.nodes).sort(naturalCompare)
   const reason = `${describePrefix(route)} no longer works from ${formatShortList(nodes)}: ${failures[0]!.reason}`
-  return [{ key, vrf, prefix, code: 'astray', nodes, reason, culprit: failures[0]!.culprit ?? nodes[0]! }]
+  const { culprit = nodes[0]!, stop } = failures[0]!
+  return [{ key, vrf, prefix, code: 'astray', nodes, reason, origins, culprit, stop }]
 }
 
 function toDiscardProblem(
@@ -130,13 +125,14 @@ function toDiscardProblem(
 ): RouteProblem {
   const { type } = network.getRoutes(hostname)!.find(discard.vrf, discard.prefix)!
   const reason = `a new ${type} route for ${describePrefix(discard)} on ${hostname} discards a part of ${within}`
-  return { ...discard, code: 'discarded', culprit: hostname, nodes: [hostname], reason }
+  return { ...discard, code: 'discarded', culprit: hostname, nodes: [hostname], reason, origins: [] }
 }
 
 /** @param selected the checked hosts. A problem elsewhere is reported on one that it affects. */
 function groupProblems(
   problems: readonly RouteProblem[],
   selected: ReadonlySet<string>,
+  snapshot: CheckSnapshot,
 ): ReadonlyMap<string | undefined, TestFinding[]> {
   const findHost = ({ culprit, nodes }: RouteProblem) =>
     [culprit, ...nodes].find((name) => selected.has(name))
@@ -148,7 +144,12 @@ function groupProblems(
     [...Map.groupBy(all, ({ code }) => code).values()].flatMap((group) => {
       const listed = group.length > MAX_LISTED_PREFIXES + 1 ? MAX_LISTED_PREFIXES : group.length
       const parts = [...group.slice(0, listed).map((problem) => [problem]), group.slice(listed)]
-      return parts.filter(({ length }) => length > 0).map(toRouteFinding)
+      return parts
+        .filter(({ length }) => length > 0)
+        .map((some) => ({
+          ...toRouteFinding(some),
+          listParts: () => toRouteParts(some, toRouteFinding, snapshot),
+        }))
     })
   return new Map([...Map.groupBy(sorted, findHost)].map(([hostname, all]) => [hostname, toFindings(all)]))
 }

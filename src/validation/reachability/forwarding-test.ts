@@ -38,13 +38,17 @@ export const forwardingTest: CheckTest = {
 }
 
 function toMissingHostFinding({ key, hostname, interface: port, ip, sources }: MissingHost): TestFinding {
-  const from = [...sources].map(getSourceHost).find((name) => name !== hostname) ?? hostname
+  const others = [...sources].map(getSourceHost).filter((name) => name !== hostname)
+  const [from = hostname] = others
+  const title = `${hostname} ${port} has lost its address ${ip}`
+  const diagnosis = { kind: 'drop', title, loss: { from: others, to: [hostname] } } as const
   return {
     verdict: 'failed',
     about: { pairs: String(sources.size - 1), example: `${from} to ${ip}`, lossId: formatLossId(key) },
-    reason: `${hostname} ${port} has lost its address ${ip}, and has no other`,
-    pathStop: { code: 'no-address', interface: port },
+    reason: `${title}, and has no other`,
+    pathStop: { code: 'no-address' },
     listLosses: () => [[key, sources]],
+    listParts: () => [{ subject: key, interface: port, diagnosis }],
   }
 }
 

@@ -11,8 +11,9 @@ import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import { toUnknownOutcome } from '../engine/row-tests.ts'
-import type { CheckTest, TestFinding } from '../engine/types.ts'
+import type { CheckTest, FindingPart, TestFinding } from '../engine/types.ts'
 import { TOO_MANY_PAIRS } from './forwarding-test.ts'
+import { diagnoseDrop, isGap, listDistinct } from './stop-diagnosis.ts'
 
 /** A rule that fails on more nodes has one finding for the rest, so that it cannot crowd out other rules. */
 const MAX_FINDINGS_PER_RULE = 5
@@ -53,6 +54,7 @@ export function createIntentTest(declared: readonly IntentRule[]): CheckTest {
           judged,
           selected,
           anchor ?? (isAll ? [...selected].sort(naturalCompare)[0] : undefined),
+          snapshot,
         )
       })
       const byHost = Map.groupBy(findings, ([hostname]) => hostname)
@@ -113,6 +115,7 @@ function listFindings(
   judged: JudgedRule,
   selected: ReadonlySet<string>,
   anchor: string | undefined,
+  snapshot: CheckSnapshot,
 ): HostFinding[] {
   const { rule, gaps, skipped, pairs, problems } = judged
   const findHost = ({ culprit = '', example, listSources, listDestinations }: RuleProblem) =>
@@ -130,6 +133,7 @@ function listFindings(
         toRuleFinding(
           rule,
           covered.flatMap((name) => byHost.get(name)!),
+          snapshot,
         ),
       ]
     })
@@ -153,7 +157,12 @@ function listFindings(
   ]
 }
 
-function toRuleFinding({ name, kind }: IntentRule, problems: readonly RuleProblem[]): TestFinding {
+function toRuleFinding(
+  rule: IntentRule,
+  problems: readonly RuleProblem[],
+  snapshot: CheckSnapshot,
+): TestFinding {
+  const { name, kind } = rule
   const { verdict, reason, stop, example } = problems[0]!
   const { source, destination } = example
   // With ECMP, the same pairs can end in several places.
@@ -174,5 +183,25 @@ function toRuleFinding({ name, kind }: IntentRule, problems: readonly RuleProble
     examplePath: { from: source.hostname, to: destination.ip, vrf: source.vrf },
     // Without it, an unknown finding keeps the rule's condition open.
     ...(stop && verdict === 'failed' && { pathStop: { code: stop.reason.code } }),
+    listParts: () => problems.map((problem) => toRulePart(rule, problem, snapshot)),
   }
+}
+
+function toRulePart(rule: IntentRule, problem: RuleProblem, snapshot: CheckSnapshot): FindingPart {
+  const { stop, example, culprit: hostname = example.source.hostname } = problem
+  const { target } = example.destination
+  const part = {
+    hostname,
+    subject: `${rule.name} ${target}`,
+    finding: toRuleFinding(rule, [problem], snapshot),
+  }
+  if (rule.kind === 'never' || !stop)
+    return { ...part, diagnosis: { kind: 'other', signatures: [rule.name] } }
+  const to = listDistinct(problem.listDestinations().flatMap(({ owner }) => owner?.hostname ?? []))
+  const from = listDistinct(problem.listSources().map((source) => source.hostname))
+  const loss = { from, to, ...(to.length === 0 && { prefix: target }) }
+  if (isGap(stop, snapshot))
+    return { ...part, diagnosis: { kind: 'host-gap', loss, gap: { target, nodes: [hostname], origins: to } } }
+  const drop = diagnoseDrop(stop)
+  return { ...part, ...drop, subject: `${rule.name} ${drop.subject}`, diagnosis: { ...drop.diagnosis, loss } }
 }

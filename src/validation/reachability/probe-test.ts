@@ -1,6 +1,6 @@
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { formatFieldForEvent, formatVrfSuffix } from '../../tables/core/event-builder.ts'
-import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
+import { formatRowKey, type Row, type StoredRow, type Table } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
@@ -171,5 +171,14 @@ function toFailure(culprit: string, pairs: readonly StoredRow[], attached?: read
       ? `probes ${problem} for all hosts behind this node: ${formatShortList(attached)}`
       : `probes ${problem} between this node and ${formatShortList([...new Set(peers)].sort())}`,
     since,
+    listParts: () =>
+      pairs.map((pair) => ({
+        subject: `${pair.hostname} ${formatRowKey(probeTable, pair.row)}`,
+        diagnosis: {
+          kind: 'probe',
+          title: `probes ${attached ? 'through' : 'of'} ${culprit} ${problem}`,
+          loss: { from: [pair.hostname], to: listEndpoints(pair).slice(1) },
+        },
+      })),
   }
 }

@@ -37,8 +37,16 @@ export const queueDropsTest: CheckTest = {
         verdict: 'failed',
         about: { example: row.hook === 'ingress' ? `${peer} to ${hostname}` : `${hostname} to ${peer}` },
         reason: `the ${culprit} of ${hostname} ${port} keeps dropping about ${row.lossPercent}% of its packets`,
-        pathStop: { code: 'queue-drops', interface: port },
+        pathStop: { code: 'queue-drops' },
         since,
+        listParts() {
+          const [subject, title] = [
+            `queue-drops ${port}`,
+            `the ${culprit} of ${hostname} ${port} drops packets`,
+          ]
+          const loss = { from: [hostname], to: [peer] }
+          return [{ subject, interface: port, diagnosis: { kind: 'drop', object: subject, title, loss } }]
+        },
       }
     })
     return { checked: findings.length, findings }

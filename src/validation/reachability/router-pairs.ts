@@ -8,8 +8,9 @@ import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { ipRuleTable } from '../../tables/l3/ip-rule.ts'
 import { routeTable } from '../../tables/l3/route.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
-import { isMissingRoute, type PairMemory } from './culprits.ts'
+import type { PairMemory } from './culprits.ts'
 import { judgeFlow, type PairContext } from './pair-context.ts'
+import { isMissingRoute } from './stop-diagnosis.ts'
 
 /** While BGP withdraws an address, two routers can briefly point at each other. */
 export const CONVERGENCE_TIME_MS = 3000

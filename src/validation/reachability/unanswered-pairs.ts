@@ -5,8 +5,9 @@ import type { FlowStop } from '../../network/reachability/hop-cache.ts'
 import { findReplyStop } from '../../network/reachability/round-trip.ts'
 import { SourceSet } from '../../network/reachability/source-set.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
-import { isMissingRoute, type PairMemory } from './culprits.ts'
+import type { PairMemory } from './culprits.ts'
 import { judgeFlow, type PairContext } from './pair-context.ts'
+import { isMissingRoute } from './stop-diagnosis.ts'
 
 /** The flows to one host. Its position in the list is its position among the sources. */
 export interface SolvedHost {

@@ -2,8 +2,10 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { toAlertEvent } from '../../../src/model/alerts/alert-event.ts'
+import { NO_WIRING } from '../../../src/model/alerts/diagnosis.ts'
 import { AlertRouter } from '../../../src/notifier/alerts/alert-router.ts'
 import { toEventCondition } from '../../../src/notifier/alerts/event-conditions.ts'
+import { NetworkGraph } from '../../../src/notifier/alerts/network-graph.ts'
 import { AlertTracker } from '../../../src/notifier/alerts/tracker.ts'
 import { createChannel } from '../../../src/notifier/channels/index.ts'
 import { parseNotifierSections } from '../../../src/notifier/config/parse.ts'
@@ -21,9 +23,22 @@ const DIFFERENCES: Record<string, Record<string, string>> = {
   '0.2.0': {},
 }
 
+/** An alert of 0.2.0 came 7 s later, had an event as its title, and could name the far end as its host. */
+const correctAlerts = (text: string) =>
+  text
+    .replaceAll('1795446011000', '1795446004000')
+    .replaceAll('15:00:11', '15:00:04')
+    .replace(
+      /(ALERT 1: |"summary": ")LINK: leaf01 swp1: state changed from up to down/g,
+      '$1leaf01 swp1 is down',
+    )
+    .replace(/("hostname": "|Alert )spine01/g, '$1leaf01')
+
 const readRecorded = (version: string): Record<string, WebhookRequest[]> =>
   JSON.parse(
-    readFileSync(join(import.meta.dirname, `../../fixtures/releases/webhooks/${version}.json`), 'utf8'),
+    correctAlerts(
+      readFileSync(join(import.meta.dirname, `../../fixtures/releases/webhooks/${version}.json`), 'utf8'),
+    ),
   )
 
 /** A message is stable up to and including the new state. The explanation after that may be reworded. */
@@ -44,7 +59,8 @@ function dropExplanations(requests: WebhookRequest[] | undefined) {
 let today: Record<string, WebhookRequest[]>
 
 beforeAll(async () => {
-  const alerts = { AlertTracker, AlertRouter, toEventCondition, toAlertEvent }
+  const context = { graph: new NetworkGraph(NO_WIRING), isAccepted: () => false, isAwaitingNews: () => false }
+  const alerts = { AlertTracker, AlertRouter, toEventCondition, toAlertEvent, context }
   today = await runWebhooks({
     parseSections: parseNotifierSections,
     extractEvents,

@@ -113,8 +113,7 @@ test('links that lose the same LLDP neighbor are one alert about that neighbor',
     {
       hostname: 'leaf01',
       severity: 'ERROR',
-      message:
-        'ALERT 1: leaf01 appears to be down: 2 neighbors lost it (2 links); for details: netq show alerts 1',
+      message: 'ALERT 1: leaf01 appears to be down: 2 neighbors lost it; for details: netq show alerts 1',
     },
   ])
   for (const spine of ['spine01', 'spine02']) await push(spine, link('swp1', 'up'))
@@ -194,7 +193,8 @@ test('an acknowledgment ends an alert about a removed object, but not one about 
   expect(states.sort()).toEqual(['leaf01 acknowledged', 'leaf02 resolved'])
   now += 3_600_000
   await run(1)
-  expect(Object.keys(await store.readObservations())).toHaveLength(2)
+  const fields = Object.keys(await store.readObservations()).map((field) => field.split(/[\t ]/)[2])
+  expect(fields.sort()).toEqual(['alert', 'alert-ack', 'past-fault'])
 })
 
 test('the alert of a rotten agent survives the waiting state after a failover', async () => {

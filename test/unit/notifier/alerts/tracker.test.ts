@@ -1,7 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { toAlertEvent } from '../../../../src/model/alerts/alert-event.ts'
+import { NO_WIRING } from '../../../../src/model/alerts/diagnosis.ts'
 import { AlertRouter } from '../../../../src/notifier/alerts/alert-router.ts'
-import { AlertTracker, MAX_CONDITIONS } from '../../../../src/notifier/alerts/tracker.ts'
+import { MAX_CONDITIONS } from '../../../../src/notifier/alerts/condition-table.ts'
+import { NetworkGraph } from '../../../../src/notifier/alerts/network-graph.ts'
+import { AlertTracker } from '../../../../src/notifier/alerts/tracker.ts'
 import { parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
 
 const START = 1_800_000_000_000
@@ -20,8 +23,23 @@ const condition = (scope, hostname, fields = {}) => {
     ...fields,
   }
 }
-const link = (hostname, name, peer) => condition('link', hostname, { interface: name, peer })
-const session = (hostname, name, peer) => condition('session', hostname, { interface: name, peer })
+/** The two ends of the cables that most tests use. */
+const FAR_PORTS = { 'leaf01 swp51': 'swp1', 'spine01 swp1': 'swp51', 'spine02 swp1': 'swp52' }
+const onCable = (scope, diagnosis) => (hostname, name, peer) => {
+  const peerInterface = FAR_PORTS[`${hostname} ${name}`]
+  return condition(scope, hostname, {
+    interface: name,
+    peer,
+    diagnosis: { ...diagnosis, ...(peerInterface && { peerInterface }) },
+  })
+}
+const link = onCable('link', { kind: 'link-down' })
+const session = onCable('session', { kind: 'session-down', protocol: 'BGP' })
+const lostPath = (kind, hostname, from, to) => {
+  const gap = kind === 'loopback-gap' && { gap: { target: to, nodes: [hostname], origins: [to] } }
+  return condition('path', hostname, { diagnosis: { kind, loss: { from: [from], to: [to] }, ...gap } })
+}
+const missingRoute = (hostname, origin) => lostPath('loopback-gap', hostname, hostname, origin)
 const disk = (hostname, fields = {}) =>
   condition('local', hostname, { source: 'threshold', name: 'disk', ...fields })
 
@@ -88,7 +106,10 @@ class Simulation {
         hasAgent: (hostname) => hostname !== 'isp',
         isAcknowledged: () => false,
         findCause: () => undefined,
-        isAwaitingCause: () => false,
+        isAwaitingNews: () => false,
+        isAccepted: () => false,
+        isSeverityByImpact: true,
+        graph: new NetworkGraph(NO_WIRING),
         ...this.context,
       })
       for (const [id, alert] of this.tracker.getState().alerts) {
@@ -119,7 +140,7 @@ describe('the life of an alert', () => {
   const down = link('leaf01', 'swp51', 'spine01')
 
   test('goes from pending through firing to resolved, with one event each way, and is then deleted', () => {
-    const simulation = new Simulation().raise(down).run(10)
+    const simulation = new Simulation().raise(down).run(3)
     expect(simulation.alerts).toMatchObject([{ id: '1', state: 'pending' }])
     expect(simulation.run(1).alerts).toMatchObject([{ state: 'firing' }])
     expect(simulation.run(600).clear().run(11).alerts).toMatchObject([{ state: 'resolved' }])
@@ -134,7 +155,7 @@ describe('the life of an alert', () => {
   })
 
   test('a transient never fires', () => {
-    const simulation = new Simulation().raise(down).run(8).clear().run(30)
+    const simulation = new Simulation().raise(down).run(3).clear().run(30)
     expect([simulation.alerts, simulation.events]).toEqual([[], []])
   })
 
@@ -162,7 +183,7 @@ describe('the life of an alert', () => {
     expect(alert.conditions).toMatchObject([{ since: alert.since }])
   })
 
-  test.each([3, 10, 11, 40])('a failover after %i s neither repeats nor loses it', (seconds) => {
+  test.each([1, 3, 4, 40])('a failover after %i s neither repeats nor loses it', (seconds) => {
     const simulation = new Simulation().raise(down).run(seconds).failOver().run(300)
     expect(simulation.outline).toEqual(['firing 1'])
     simulation.unknown.clear()
@@ -258,7 +279,7 @@ describe('receivers', () => {
 
   test('a condition that joins later reaches its own receivers only, and the resolution reaches all', async () => {
     const simulation = await run(withFilters(...BY_TEAM), cable[0])
-    simulation.raise(link('spine01', 'swp9', 'exit01')).run(5)
+    simulation.raise(cable[1]).run(5)
     simulation.settings = await withFilters('output: [None]')
     expect(simulation.clear().run(11).audiences).toEqual(['chat syslog', 'pager', 'chat pager syslog'])
   })
@@ -275,6 +296,36 @@ describe('receivers', () => {
     expect(simulation.clear().run(11).audiences).toEqual(['chat syslog', 'chat syslog'])
   })
 
+  test('a filter for exactly ERROR still gets an alert that lost traffic makes CRITICAL', async () => {
+    const simulation = await run(
+      withFilters('rule: {severity: (ERROR)}, output: [pager]'),
+      missingRoute('leaf01', 'leaf02'),
+    )
+    expect([simulation.events[0].severity, simulation.audiences]).toEqual(['CRITICAL', ['pager syslog']])
+  })
+
+  test.each([
+    [true, 'chat syslog'],
+    [false, 'chat pager syslog'],
+  ])('with severity by impact %s, a spare port goes to %s', (isSeverityByImpact, audience) => {
+    const simulation = new Simulation().raise({
+      ...cable[0],
+      diagnosis: { kind: 'link-down', isSpare: true },
+    })
+    simulation.context = { isSeverityByImpact }
+    expect(simulation.run(16).audiences).toEqual([audience])
+  })
+
+  test('with fixed severities, an alert that gains lost traffic is sent again', () => {
+    const simulation = new Simulation().raise(...cable)
+    simulation.context = { isSeverityByImpact: false }
+    simulation.run(600).raise(missingRoute('spine01', 'leaf01')).run(5)
+    expect(simulation.events).toMatchObject([
+      {},
+      { severity: 'ERROR', message: expect.stringContaining('now affects leaf01') },
+    ])
+  })
+
   test('a rule whose channels are gone follows the filters', async () => {
     const simulation = await run(withFilters('output: [pager]'), disk('leaf01', { channels: ['deleted'] }))
     expect(simulation.audiences).toEqual(['pager syslog'])
@@ -284,7 +335,7 @@ describe('receivers', () => {
     [
       'a node',
       'hostname: leaf01',
-      [cable[1], link('spine02', 'swp1', 'leaf01'), condition('path', 'leaf09')],
+      [cable[1], link('spine02', 'swp1', 'leaf01'), missingRoute('spine01', 'leaf01')],
     ],
     ['a port', 'hostname: leaf01, ifname: swp51', cable],
     ['an event type', 'type: Link', [{ ...cable[0], key: 'event', source: 'event', name: 'Link' }, ...cable]],
@@ -293,18 +344,18 @@ describe('receivers', () => {
     expect(simulation.clear().run(11).audiences).toEqual(['silenced', 'silenced'])
   })
 
-  test('a silence does not hide another node of the same alert', async () => {
+  test('a silence does not hide another node that fails at the same time', async () => {
     const simulation = await run(
       withSilence('hostname: leaf01'),
       condition('node', 'leaf01'),
       condition('node', 'leaf07'),
     )
-    expect(simulation.audiences).toEqual(['chat pager syslog'])
+    expect(simulation.audiences).toEqual(['silenced', 'chat pager syslog'])
   })
 
-  test('a silence does not hide a fault that joins its alert', async () => {
+  test('a silence does not hide a second fault of the far end', async () => {
     const simulation = await run(withSilence('hostname: leaf01'), ...cable)
-    expect(simulation.raise(link('spine01', 'swp9', 'leaf09')).run(2).audiences).toEqual([
+    expect(simulation.raise(link('spine01', 'swp9', 'leaf09')).run(4).audiences).toEqual([
       'silenced',
       'chat pager syslog',
     ])
@@ -331,17 +382,57 @@ describe('unusual sequences', () => {
     expect(simulation.outline).toEqual(['firing 1', 'firing 2'])
   })
 
+  test('an alert that release 0.2.0 stored keeps its title, pages no more, and resolves', () => {
+    const members = [down, session('leaf01', 'swp51', 'spine01')]
+    const stored = members.map(({ diagnosis: _, ...old }) => old)
+    const informed = { chat: 'default', pager: 'default', syslog: 'default' }
+    const notification = { count: 1, time: START, severity: 'ERROR', informed, recipients: informed }
+    const alert = {
+      id: '7',
+      state: 'firing',
+      severity: 'ERROR',
+      hostname: 'spine01',
+      summary: 'old',
+      since: START,
+      firedAt: START,
+      conditions: stored,
+      notification,
+    }
+    const conditions = stored.map((old, i) => [
+      `check ${old.key}`,
+      { condition: old, alertId: '7', detectedAt: START, ...(i === 0 && { isOriginal: true }) },
+    ])
+    const simulation = new Simulation().raise(...members)
+    simulation.tracker = new AlertTracker(
+      { nextId: 8, alerts: new Map([['7', alert]]), conditions: new Map(conditions) },
+      START,
+    )
+    simulation.failOver().run(20).unknown.clear()
+    expect(simulation.run(300).clear().run(11).events).toMatchObject([
+      { recovers: true, hostname: 'spine01', alert: { id: '7', summary: 'old' } },
+    ])
+  })
+
+  test('a fault that spreads over the nodes for a minute pages three times, and leaves none out', () => {
+    const simulation = new Simulation()
+    for (let i = 0; i < 60; i++) simulation.raise(condition('node', `leaf${i}`)).run(1)
+    expect(simulation.run(30).events.map(({ alert }) => alert.conditionCount)).toEqual([11, 30, 19])
+  })
+
   test('a clock that is set back delays no alert and reopens no window', () => {
     const simulation = new Simulation().raise(down).run(300).raise(disk('leaf05')).run(2)
     simulation.now -= 600_000
     simulation.raise(link('spine01', 'swp9', 'leaf09')).run(12)
-    expect(simulation.outline).toEqual(['firing 1', 'firing 2', 'firing 3'])
+    expect(simulation.outline).toEqual(['firing 1', 'firing 3', 'firing 2'])
   })
 
   test('conditions that come and go do not pile up in an open alert', () => {
     const simulation = new Simulation().raise(down).run(11)
     for (let second = 0; second < 5; second++) {
-      const churn = Array.from({ length: 500 }, (_, i) => link('leaf01', `veth${second}-${i}`))
+      const churn = Array.from({ length: 500 }, (_, i) => ({
+        ...session('leaf01', 'swp51'),
+        key: `${second}-${i}`,
+      }))
       simulation
         .raise(...churn)
         .run(1)
@@ -351,7 +442,7 @@ describe('unusual sequences', () => {
   })
 
   test('a flapping member rewrites its alert about twice a minute', () => {
-    const flapping = link('leaf01', 'swp52', 'spine02')
+    const flapping = session('leaf01', 'swp51', 'spine01')
     const simulation = new Simulation().raise(down, flapping).run(11)
     for (let i = 0; i < 300; i++) simulation.clear(flapping).run(1).raise(flapping).run(1)
     expect(simulation.writes).toBeLessThan(35)
@@ -362,19 +453,19 @@ describe('grouping', () => {
   const neighbors = ['spine01', 'spine02', 'server01']
   const lostLinks = neighbors.map((host) => link(host, 'swp1', 'leaf01'))
   const lostSessions = neighbors.slice(0, 2).map((host) => session(host, 'swp1', 'leaf01'))
-  const paths = ['leaf02', 'leaf03'].map((host) => condition('path', host))
+  const paths = ['spine01', 'spine02'].map((host) => missingRoute(host, 'leaf01'))
   const silent = condition('node', 'leaf01')
 
   test('a dead switch is one alert, from its first link to the end of its boot', () => {
     const simulation = new Simulation()
       .raise(...lostLinks)
       .run(2)
-      .raise(...lostSessions)
+      .raise(...lostSessions, paths[0])
       .run(12)
     expect(simulation.events).toMatchObject([
       {
         hostname: 'leaf01',
-        alert: { summary: 'leaf01 appears to be down: 3 neighbors lost it (3 links, 2 sessions)' },
+        alert: { summary: 'leaf01 appears to be down: 3 neighbors lost it' },
       },
     ])
     simulation
@@ -382,7 +473,7 @@ describe('grouping', () => {
       .run(80)
       .raise(silent)
       .run(3600)
-    expect(simulation.alerts).toMatchObject([{ summary: 'leaf01 is down (3 links, 2 sessions, 2 paths)' }])
+    expect(simulation.alerts).toMatchObject([{ summary: 'leaf01 appears to be down: 3 neighbors lost it' }])
     const booting = [session('leaf01', 'swp51', 'spine01'), condition('local', 'leaf01', { name: 'ntp' })]
     simulation
       .clear(silent, ...lostLinks)
@@ -408,24 +499,28 @@ describe('grouping', () => {
     )
     expect(simulation.run(11).alerts).toMatchObject([
       {
-        summary: 'down',
+        summary: 'leaf01 swp51 to spine01 swp1 is down',
       },
     ])
   })
 
   test('the summary names the node that drops, rather than one whose probes are lost', () => {
     const simulation = new Simulation().raise(
-      condition('path', 'exit01', { isSymptom: true }),
-      condition('path', 'spine01'),
+      lostPath('probe', 'exit01', 'exit01', 'leaf03'),
+      lostPath('drop', 'spine01', 'exit01', 'leaf03'),
     )
     expect(simulation.run(11).alerts).toMatchObject([
-      { hostname: 'spine01', summary: 'path spine01 failed (2 paths)' },
+      { hostname: 'spine01', summary: 'path spine01 failed; affects leaf03' },
     ])
   })
 
   test('the nodes that claim one address are one alert', () => {
     const claims = ['leaf03', 'spine01'].map((host) =>
-      condition('session', host, { name: 'addresses', interface: 'lo' }),
+      condition('session', host, {
+        name: 'addresses',
+        interface: 'lo',
+        diagnosis: { kind: 'duplicate', signatures: ['10.0.0.5'] },
+      }),
     )
     expect(new Simulation().raise(...claims).run(11).outline).toEqual(['firing 1'])
   })
@@ -447,10 +542,10 @@ describe('grouping', () => {
   })
 
   test('simultaneous faults in two places are two alerts, although a path connects them', () => {
-    const across = condition('path', 'leaf01', { peer: 'leaf11' })
+    const across = missingRoute('leaf01', 'leaf11')
     const simulation = new Simulation().raise(
       link('leaf01', 'swp51', 'spine01'),
-      link('leaf11', 'swp51', 'spine11'),
+      link('spine01', 'swp11', 'leaf11'),
       across,
     )
     expect(simulation.run(11).outline).toEqual(['firing 1', 'firing 2'])
@@ -458,19 +553,24 @@ describe('grouping', () => {
 
   test('a path that fails first merges with its cause', () => {
     const simulation = new Simulation().raise(paths[0]).run(3).raise(lostLinks[0]).run(60)
-    expect(simulation.outline).toEqual(['firing 1'])
-    expect(simulation.alerts).toHaveLength(1)
+    expect(simulation.outline).toHaveLength(1)
+    expect(simulation.alerts).toMatchObject([{ summary: 'spine01 swp1 to leaf01 swp51 is down' }])
   })
 
   test.each([
     ['another link of the node', link('leaf01', 'swp52', 'spine02'), 60],
     ['a parallel cable', link('leaf01', 'swp53', 'spine01'), 60],
     ['a path elsewhere', condition('path', 'leaf11'), 60],
-    ['the same cable, much later', session('leaf01', 'swp51', 'spine01'), 600],
+    ['another link of the node, at once', link('leaf01', 'swp52', 'spine02'), 1],
+    ['a path elsewhere, at once', condition('path', 'leaf11'), 1],
     ['the node itself, much later', silent, 600],
     ['its disk, at once', disk('leaf01'), 12],
   ])('an open alert does not hide a fault of %s', (_, second, seconds) => {
     const simulation = new Simulation()
+    simulation.context = {
+      graph: new NetworkGraph({ ...NO_WIRING, links: [['leaf01', 'swp52', 'spine02', 'swp1']] }),
+    }
+    simulation
       .raise(link('leaf01', 'swp51', 'spine01'))
       .run(seconds)
       .raise(second)
@@ -488,7 +588,7 @@ describe('grouping', () => {
     const simulation = new Simulation()
       .raise(first)
       .run(20)
-      .raise(link('leaf01', 'swp52', 'spine02'))
+      .raise(session('leaf01', 'swp51', 'spine01'))
       .run(60)
     expect(simulation.clear(first).run(135).outline).toEqual(['firing 1', 'resolved 1', 'firing 2'])
   })

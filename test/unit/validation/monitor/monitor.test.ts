@@ -9,7 +9,7 @@ import type { QueryDataSources } from '../../../../src/query/core/handler.ts'
 import { LocalHistory } from '../../../../src/query/core/time-range.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import type { ExpectedCable } from '../../../../src/text/net/expected-cable.ts'
-import { CLASS_BY_TEST } from '../../../../src/validation/monitor/classification.ts'
+import { CLASS_BY_TEST, KINDS_BY_CHECK } from '../../../../src/validation/monitor/classification.ts'
 import { LiveModel } from '../../../../src/validation/monitor/live-model.ts'
 import { CheckMonitor } from '../../../../src/validation/monitor/monitor.ts'
 import { MAX_CONDITIONS_PER_TEST } from '../../../../src/validation/monitor/test-report.ts'
@@ -432,7 +432,10 @@ test.for([
 )
 
 test('every test with a class of its own exists', () => {
-  for (const [name, classes] of Object.entries(CLASS_BY_TEST)) {
+  const kinds = Object.entries(KINDS_BY_CHECK).map(
+    ([name, [, exceptions = {}]]) => [name, exceptions] as const,
+  )
+  for (const [name, classes] of [...Object.entries(CLASS_BY_TEST), ...kinds]) {
     const { tests } = ALL_CHECKS.find(({ line }) => line.name === `check-${name}`)!
     expect(tests.map((one) => one.name)).toEqual(expect.arrayContaining(Object.keys(classes)))
   }

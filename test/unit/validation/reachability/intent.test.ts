@@ -208,7 +208,7 @@ it('the monitor has a condition for each rule, and follows the intent and the la
     for (const end = now + 10_000; now < end; now += 2000)
       reports.push(...(await monitor.poll(sequence++, sources as never, NOW)).reports)
     const report = reports.findLast(({ id }) => id.endsWith('Intent'))
-    return report?.conditions.map(({ key }) => key.split('\t').slice(2).join(' '))
+    return report?.conditions.map(({ hostname, key }) => `${hostname} ${key.split('\t')[3].split(' ')[0]}`)
   }
   const [a, b] = ['a: {from: server01, reach: server02}', 'b: {from: role=web, reach: server02}']
   expect(await listRules('')).toEqual([])

@@ -60,6 +60,7 @@ describe('the Probes test', () => {
         hostname: 'h3',
         verdict: 'failed',
         since: NOW - HOUR,
+        listParts: expect.any(Function),
         examplePath: { from: 'h1', to: '10.0.0.3', vrf: 'default' },
         about: { pairs: '6', example: '10.0.0.1 to 10.0.0.3' },
         reason: 'probes get no reply between this node and h1, h2, h4',

@@ -1,0 +1,102 @@
+/** What the network model knows about a condition. The notifier groups conditions by these facts. */
+
+/** From cause to effect: a condition can be explained only by one of an earlier kind. */
+export const FAULT_KINDS = [
+  /** Its neighbors have lost it, and it has not reported that. */
+  'node-down',
+  /** A daemon of the network has stopped, or cannot be read. */
+  'daemon',
+  'link-down',
+  'link-flaps',
+  'link-setting',
+  'duplicate',
+  /** A rule, a discard route or a setting drops packets. */
+  'drop',
+  'session-setting',
+  'session-down',
+  /** A gap is a route or a MAC address that is missing, for a reason that the path does not show. */
+  'loopback-gap',
+  /** A VNI of this node is misconfigured. */
+  'overlay',
+  'prefix-gap',
+  'host-gap',
+  /** A VTEP lacks what EVPN should have brought. */
+  'overlay-gap',
+  /** MLAG or VRRP. */
+  'redundancy',
+  'probe',
+  'silent',
+  'other',
+] as const
+export type FaultKind = (typeof FAULT_KINDS)[number]
+
+export interface PortName {
+  readonly hostname: string
+  readonly interface: string
+}
+
+/** The nodes whose packets are lost. The first of each list form a lost pair. */
+export interface TrafficLoss {
+  readonly from: readonly string[]
+  /** For a prefix: the nodes that it is on or behind. */
+  readonly to: readonly string[]
+  /** Set if the packets are for what lies behind those nodes. */
+  readonly prefix?: string
+}
+
+export interface RouteGap {
+  /** The address or prefix, as a title names it. */
+  readonly target: string
+  /** The nodes that lack it, and those that should announce it. */
+  readonly nodes: readonly string[]
+  readonly origins: readonly string[]
+}
+
+export interface Diagnosis {
+  readonly kind: FaultKind
+  /** Names the failed object on its node. An event and a check of one fault agree on it. */
+  readonly object?: string
+  /** Equal for the same mistake on several nodes, or in several objects of one node. */
+  readonly signatures?: readonly string[]
+  /** What failed, if the message says more than that. */
+  readonly title?: string
+  /** How an interface has failed, unless it `is down`. */
+  readonly linkState?: string
+  /** Such as `BGP`. */
+  readonly protocol?: string
+  readonly peerInterface?: string
+  /** The interfaces of the node that are down, and that this one runs over. */
+  readonly carriers?: readonly string[]
+  /** The interface that was shut down, at either end or below. */
+  readonly shutPort?: PortName
+  /** Set at the end of a session that was shut down or removed. */
+  readonly isShut?: true
+  /** Set if one end of the cable has nothing configured. */
+  readonly isSpare?: true
+  /** Set if the peer has reported its own end as down, and so is running. */
+  readonly isSeenByPeer?: true
+  readonly vnis?: readonly string[]
+  /** The other nodes that the finding is about. */
+  readonly remoteNodes?: readonly string[]
+  readonly loss?: TrafficLoss
+  readonly gap?: RouteGap
+  /** For a part of a gap: the key of the whole. */
+  readonly partOf?: string
+  /** For a part of a gap: the edge of the graph whose failure cut it off. */
+  readonly cutBy?: string
+}
+
+/** The graph of the network, without management ports and spare cables. */
+export interface Wiring {
+  /** A shared subnet without LLDP is a node whose name has a slash. */
+  readonly links: readonly (readonly [hostname: string, port: string, peer: string, peerPort: string])[]
+  readonly routers: readonly string[]
+  /** The routers that only connect other routers, such as spines. No user depends on their own addresses. */
+  readonly transitRouters: readonly string[]
+  /** The nodes that pass no traffic from one of their links to another. */
+  readonly endHosts: readonly string[]
+}
+
+export const NO_WIRING: Wiring = { links: [], routers: [], transitRouters: [], endHosts: [] }
+
+export const formatBgpObject = (vrf: string, peerName: string): string => `${vrf} ${peerName}`

@@ -1,0 +1,28 @@
+import { linkTable } from '../../tables/link/link.ts'
+import type { CheckSnapshot } from '../state/snapshot.ts'
+
+/** Remembers which interfaces have been up, because a row does not tell a cut cable from an empty socket. */
+export class LinkMemory {
+  static readonly outlivesGaps = true
+  private readonly byHost = new Map<string, { readonly rows: unknown; readonly ports: Set<unknown> }>()
+
+  /** Returns the model's memory, brought up to date. The snapshot must have the link table. */
+  static of(observed: CheckSnapshot): LinkMemory {
+    const [memory, snapshot] = [observed.keep(LinkMemory), observed.unobserved]
+    for (const hostname of memory.byHost.keys())
+      if (!snapshot.hasAgent(hostname)) memory.byHost.delete(hostname)
+    for (const hostname of snapshot.hostnames) {
+      const [before, rows] = [memory.byHost.get(hostname), snapshot.identifyHeldRows(linkTable, hostname)]
+      if (before?.rows === rows) continue
+      const links = snapshot
+        .getLastKnownRows(linkTable, hostname)
+        .filter(({ row }) => row.state === 'up' || before?.ports.has(row.interface))
+      memory.byHost.set(hostname, { rows, ports: new Set(links.map(({ row }) => row.interface)) })
+    }
+    return memory
+  }
+
+  hasBeenUp(hostname: string, port: string): boolean {
+    return this.byHost.get(hostname)?.ports.has(port) === true
+  }
+}

@@ -1,0 +1,113 @@
+import type { PortName, Wiring } from '../../model/alerts/diagnosis.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { isBondType, linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
+import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
+import { formatIp, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { memoizeByHost } from '../state/host-memo.ts'
+import type { CheckSnapshot } from '../state/snapshot.ts'
+import { NeighborMemory } from './neighbor-memory.ts'
+import { isManagementPort } from './ports.ts'
+
+export const WIRING_TABLES = [linkTable, lldpTable, addressTable, ...ROUTING_PROTOCOL_TABLES]
+
+/** The interfaces whose subnet shows who is at the other end. A bridge's is often an anycast gateway. */
+const ROUTED_TYPES: readonly unknown[] = ['eth', 'swp', 'bond', 'team', 'wireguard', 'gre', 'ipip', 'tun']
+
+interface DataPort {
+  readonly isUp: boolean
+  /** Its bond, or the port itself. */
+  readonly bundle: string
+  readonly subnet: string | undefined
+  /** False without an address, a master, a subinterface and a routing protocol. */
+  readonly isUsed: boolean
+}
+
+const describeNode = memoizeByHost(WIRING_TABLES, (snapshot, hostname) => {
+  const [links = [], , addresses = [], ...protocols] = WIRING_TABLES.map((table) =>
+    snapshot.getLastKnownRows(table, hostname).map(({ row }) => row),
+  )
+  const subnets = new Map<unknown, string>()
+  for (const { address, interface: name } of addresses) {
+    const prefix = isLinkLocal(String(address)) ? undefined : parsePrefix(String(address))
+    if (prefix && (prefix.version === 4 || !subnets.has(name)))
+      subnets.set(name, `${formatIp({ ...prefix, bits: toNetworkAddress(prefix) })}/${prefix.length}`)
+  }
+  const routed = protocols.flat().flatMap((row) => [row.interface, row.peerName, row.interfaces].flat())
+  const used = new Set([...subnets.keys(), ...routed, ...links.map(({ parent }) => parent)])
+  const bonds = new Set<unknown>(links.flatMap((link) => (isBondType(link.type) ? link.interface : [])))
+  const all = links.filter(({ type, vrf }) => ROUTED_TYPES.includes(type) && vrf !== 'mgmt')
+  const isUsed = (link: (typeof links)[number]) => link.master != null || used.has(link.interface)
+  const data = all.filter((link) => !isManagementPort(String(link.interface)) || bonds.has(link.master))
+  const ports = (data.some(isUsed) ? data : all).map((link): [string, DataPort] => [
+    String(link.interface),
+    {
+      isUp: link.state === 'up',
+      bundle: String(bonds.has(link.master) ? link.master : link.interface),
+      subnet: subnets.get(link.interface),
+      isUsed: isUsed(link),
+    },
+  ])
+  const hasSegments = links.some(({ type }) => type === 'vxlan' || type === 'bridge')
+  return { ports: new Map(ports), isRouter: routed.length > 0, hasSegments }
+})
+
+/** True for a host's port that has nothing configured, while another of its cables is in use. */
+export function isSparePort(snapshot: CheckSnapshot, neighbors: NeighborMemory, port: PortName): boolean {
+  if (!snapshot.hasAgent(port.hostname)) return false
+  const { ports } = describeNode(snapshot, port.hostname)
+  const cabled = neighbors.getNeighbors(port.hostname).keys()
+  return ports.get(port.interface)?.isUsed === false && cabled.some((name) => ports.get(name)?.isUsed)
+}
+
+/**
+ * Derives the graph from LLDP and, where a port has none, from its subnet. Cables that are down are left out.
+ */
+export function describeWiring(snapshot: CheckSnapshot): Wiring {
+  const neighbors = NeighborMemory.of(snapshot)
+  const nodes = new Map(snapshot.hostnames.map((hostname) => [hostname, describeNode(snapshot, hostname)]))
+  const links: Wiring['links'][number][] = []
+  const uncabled: (PortName & { readonly subnet: string })[] = []
+  const peersByBundle = new Map<string, readonly string[]>()
+  for (const [hostname, { ports }] of nodes) {
+    for (const [name, { peerHostname, peerInterface }] of neighbors.getNeighbors(hostname)) {
+      const [port, peer] = [ports.get(name), snapshot.resolveHost(peerHostname)]
+      if (!port || peer === undefined) continue
+      peersByBundle.set(`${hostname} ${port.bundle}`, [peer])
+      const ends = [
+        { hostname, interface: name },
+        { hostname: peer, interface: peerInterface },
+      ]
+      const isUp = port.isUp && nodes.get(peer)?.ports.get(peerInterface)?.isUp
+      if (isUp && hostname < peer && !ends.some((end) => isSparePort(snapshot, neighbors, end)))
+        links.push([hostname, name, peer, peerInterface])
+    }
+    for (const [name, { subnet }] of ports)
+      if (subnet !== undefined && !peersByBundle.has(`${hostname} ${name}`))
+        uncabled.push({ hostname, interface: name, subnet })
+  }
+  for (const [subnet, members] of Map.groupBy(uncabled, (port) => port.subnet)) {
+    const [a, b, c] = members
+    if (!a || !b) continue
+    const hostnames = members.map(({ hostname }) => hostname)
+    for (const { hostname, interface: name } of members) {
+      peersByBundle.set(`${hostname} ${name}`, hostnames)
+      if (c) links.push([hostname, name, subnet, hostname])
+    }
+    if (!c) links.push([a.hostname, a.interface, b.hostname, b.interface])
+  }
+  const isRouter = (hostname: string) => nodes.get(hostname)?.isRouter === true
+  const listUsed = (hostname: string) =>
+    [...nodes.get(hostname)!.ports.values()].filter((port) => port.isUsed)
+  const isTransit = (hostname: string) =>
+    !nodes.get(hostname)!.hasSegments &&
+    listUsed(hostname).length > 1 &&
+    listUsed(hostname).every(
+      ({ bundle, isUp }) => peersByBundle.get(`${hostname} ${bundle}`)?.every(isRouter) ?? !isUp,
+    )
+  const routers = snapshot.hostnames.filter(isRouter)
+  const endHosts = snapshot.hostnames.filter(
+    (hostname) => !isRouter(hostname) && new Set(listUsed(hostname).map(({ bundle }) => bundle)).size === 1,
+  )
+  return { links, routers, transitRouters: routers.filter(isTransit), endHosts }
+}

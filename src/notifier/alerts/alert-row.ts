@@ -1,0 +1,137 @@
+import type { ProbableCause, StoredAlert } from '../../model/alerts/alert.ts'
+import type { FaultKind } from '../../model/alerts/diagnosis.ts'
+import type { AlertRouter } from './alert-router.ts'
+import { isFlapping } from './flap-damping.ts'
+import { splitIntoFaults } from './grouping.ts'
+import { assessImpact, type Impact } from './impact.ts'
+import { listConditions } from './listing.ts'
+import type { NetworkGraph } from './network-graph.ts'
+import { OUTAGE_WAIT_MS } from './pending-times.ts'
+import { listObjects } from './relations.ts'
+import { compareConditions, describeSubject, formatNames, formatTitle } from './titles.ts'
+import {
+  CONVERGENCE_MS,
+  getDiagnosis,
+  getStartTime,
+  isOpen,
+  type TrackedCondition,
+} from './tracked-condition.ts'
+
+/** The effects of one fault keep arriving for this long, and its loss grows without being news. */
+const ONSET_MS = 60_000
+/** After that, a loss is notified again when it has spread to this many times the nodes. */
+const GROWTH_FACTOR = 1.5
+/** A flapping fault that loses traffic again after such a pause is notified again. */
+const NEW_OUTAGE_PAUSE_MS = 3_600_000
+const MAX_REMEMBERED_OBJECTS = 8
+/** Many faults look like one of these, so a return must also have the same probable cause. */
+const AMBIGUOUS_KINDS: readonly FaultKind[] = [
+  'loopback-gap',
+  'prefix-gap',
+  'host-gap',
+  'overlay-gap',
+  'probe',
+]
+
+export interface RowContext {
+  readonly now: number
+  readonly graph: NetworkGraph
+  readonly areNotificationsOn: boolean
+  /** False with `alert-severity fixed`. */
+  readonly isSeverityByImpact: boolean
+  readonly router: AlertRouter
+  hasAgent(hostname: string): boolean
+  getLabels?(hostname: string): StoredAlert['labels']
+  isAcknowledged(id: string): boolean
+  findCause(id: string): ProbableCause | undefined
+}
+
+/** Returns the views of each of the alert's own faults that goes on, or else of those that have ended. */
+export function listOwnFaults(members: readonly TrackedCondition[]) {
+  const own = members.filter(({ isOriginal }) => isOriginal)
+  const faults = splitIntoFaults(
+    (own.length > 0 ? own : members).toSorted((a, b) => compareConditions(a.condition, b.condition)),
+  )
+  const lasting = faults.filter((views) => views.some(isOpen))
+  return (lasting.length > 0 ? lasting : faults).map((views) => views.map(({ condition }) => condition))
+}
+
+/** Names the fault of an alert, for recognizing its return. */
+export function identifyFault(
+  members: readonly TrackedCondition[],
+  cause: ProbableCause | undefined,
+): string[] {
+  const views = listOwnFaults(members)[0]!
+  const suffix = cause && AMBIGUOUS_KINDS.includes(getDiagnosis(views[0]!).kind) ? ` ${cause.text}` : ''
+  return [...new Set(views.flatMap(listObjects))]
+    .slice(0, MAX_REMEMBERED_OBJECTS)
+    .map((name) => name + suffix)
+}
+
+/** Brings the row of an open alert up to date. Its subject is fixed once it fires. */
+export function describeAlert(
+  { omitted: _, ...alert }: StoredAlert,
+  members: readonly TrackedCondition[],
+  context: RowContext,
+): StoredAlert {
+  const { now, graph } = context
+  const isNew = alert.state === 'pending' || alert.firedAt === now
+  // A loss that passes while routing converges does not raise the severity.
+  const current = members.filter(
+    ({ detectedAt, clearedAt = now, condition }) =>
+      now - clearedAt <= CONVERGENCE_MS &&
+      (isNew ||
+        !getDiagnosis(condition).loss ||
+        detectedAt <= alert.firedAt! ||
+        clearedAt - detectedAt >= OUTAGE_WAIT_MS),
+  )
+  const listed = { ...alert, ...listConditions(members, graph) }
+  if (current.length === 0)
+    return now - (alert.clearedAt ?? now) >= NEW_OUTAGE_PAUSE_MS ? { ...listed, lostNodeCount: 0 } : listed
+  const [impact, faults] = [assessImpact(current, graph), listOwnFaults(members)]
+  const { cause: known, labels: fixedLabels, ...rest } = listed
+  const cause = context.findCause(alert.id) ?? known
+  const subject = describeSubject(faults, cause, context.hasAgent)
+  const hostname = isNew ? subject.hostname : alert.hostname
+  const labels = isNew || !alert.notification ? context.getLabels?.(hostname) : fixedLabels
+  // A dead node reports no change, so the best one that `explain` finds is an effect on a neighbor.
+  const isPlausible = cause && (faults[0]![0]!.scope !== 'node' || cause.hostname === hostname)
+  const isUnsent = alert.notification?.silenced && !context.router.isCovered(faults, impact.fixedSeverity)
+  const described = {
+    ...rest,
+    hostname,
+    severity: context.isSeverityByImpact ? impact.severity : impact.fixedSeverity,
+    ...((isNew || isUnsent) && {
+      summary: formatTitle(subject.title, impact.affected, isFlapping(alert.recurrence)),
+    }),
+    ...(isPlausible && { cause }),
+    ...(labels && { labels }),
+    since: members.reduce((since, member) => Math.min(since, getStartTime(member)), alert.since),
+  }
+  return alert.state === 'firing' ? withNotification(described, members, impact, context) : described
+}
+
+function withNotification(
+  alert: StoredAlert,
+  members: readonly TrackedCondition[],
+  { endCount, affected, fixedSeverity }: Impact,
+  { now, areNotificationsOn, router, isAcknowledged }: RowContext,
+): StoredAlert {
+  const open = members
+    .filter(isOpen)
+    .map(({ condition }) => condition)
+    .filter(({ isSentAsEvent, alwaysNotify }) => !isSentAsEvent && (areNotificationsOn || alwaysNotify))
+  const { lostNodeCount: known = endCount } = alert
+  const isOnset = now - alert.firedAt! <= ONSET_MS
+  const hasSpread = endCount > GROWTH_FACTOR * known && (known === 0 || !isOnset)
+  const notification = router.findNotification(alert, {
+    open,
+    faults: listOwnFaults(members),
+    fixedSeverity,
+    update: hasSpread ? `now affects ${formatNames(affected, 3)}` : undefined,
+    isAcknowledged: isAcknowledged(alert.id),
+    time: now,
+  })
+  const lostNodeCount = isOnset || hasSpread ? Math.max(known, endCount) : known
+  return { ...alert, lostNodeCount, ...(notification && { notification }) }
+}

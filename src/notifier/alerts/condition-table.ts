@@ -1,0 +1,210 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { AlertCondition, ConditionSource } from '../../model/alerts/condition.ts'
+import { getSeverityRank } from '../../model/events/notifications.ts'
+import { CutFinder, listFailedEdges } from './cuts.ts'
+import { inferDeadNodes } from './dead-nodes.ts'
+import { RESOLVE_WAIT_MS } from './flap-damping.ts'
+import { splitGap } from './gap-parts.ts'
+import type { NetworkGraph } from './network-graph.ts'
+import { compareConditions } from './titles.ts'
+import {
+  formatConditionId,
+  getDiagnosis,
+  getKind,
+  isOpen,
+  type TrackedCondition,
+} from './tracked-condition.ts'
+
+export const MAX_CONDITIONS = 20_000
+/** Bounds the size of one write to the store. */
+const MAX_NEW_CONDITIONS_PER_STEP = 2000
+/** Two tests report the same change at most this far apart. */
+const TAKEOVER_MS = 5000
+
+export type PolledSource = Pick<ConditionSource, 'name' | 'listActive' | 'isCleared'>
+
+export interface TableContext {
+  readonly now: number
+  readonly graph: NetworkGraph
+  hasAgent(hostname: string): boolean
+  /** Returns true for a member of a firing alert, and for an accepted one. */
+  isPlaced(member: TrackedCondition): boolean
+  isQuiet(member: TrackedCondition): boolean
+}
+
+/** Follows what the sources report, and adds the conditions that follow from it. */
+export class ConditionTable {
+  /** By `formatConditionId`. */
+  readonly members: Map<string, TrackedCondition>
+  /** The number of active conditions that exceeded a limit in the last update. */
+  untrackedCount = 0
+  private readonly activeIds = new Set<string>()
+  private addedCount = 0
+  private cuts: CutFinder | undefined
+  /** Valid for `cuts`. */
+  private partsByGap = new WeakMap<AlertCondition, readonly AlertCondition[]>()
+
+  constructor(members: ReadonlyMap<string, TrackedCondition>) {
+    this.members = new Map(members)
+  }
+
+  list(): TrackedCondition[] {
+    return [...this.members.values()]
+  }
+
+  /** A member that has not changed keeps its identity. */
+  put(member: TrackedCondition): void {
+    const id = formatConditionId(member.condition)
+    if (!isDeepStrictEqual(member, this.members.get(id))) this.members.set(id, member)
+  }
+
+  delete({ condition }: TrackedCondition): void {
+    this.members.delete(formatConditionId(condition))
+  }
+
+  /** Returns true if a source reported the condition in the last update. */
+  isActive({ condition }: TrackedCondition): boolean {
+    return this.activeIds.has(formatConditionId(condition))
+  }
+
+  /** Returns the graph with the links and sessions that have failed. */
+  update(sources: readonly PolledSource[], context: TableContext): CutFinder {
+    const { graph, now } = context
+    this.activeIds.clear()
+    this.addedCount = this.untrackedCount = 0
+    const reported = sources.flatMap((source) => source.listActive())
+    const isCleared = (condition: AlertCondition) =>
+      sources.find(({ name }) => name === condition.source)?.isCleared(condition) === true
+    const direct = reported
+      .filter((condition) => !isDerived(condition))
+      .map((condition) => graph.locate(condition))
+    this.follow(direct, (condition) => !isDerived(condition) && isCleared(condition), context)
+
+    const edges = listFailedEdges(this.members.values(), graph, context.isQuiet, now)
+    if (this.cuts?.graph !== graph || !isDeepStrictEqual(edges, this.cuts.edges)) {
+      this.cuts = new CutFinder(graph, edges)
+      this.partsByGap = new WeakMap()
+    }
+    const open = this.list().flatMap((member) => (isOpen(member) && !member.isMasked ? member.condition : []))
+    const gaps = new Map(reported.filter(isDerived).map((gap) => [gap.key, gap]))
+    const hasEnded = (condition: AlertCondition) => {
+      const key = getDiagnosis(condition).partOf
+      return key === undefined ? isDerived(condition) : gaps.has(key) || isCleared({ ...condition, key })
+    }
+    const derived = [
+      ...inferDeadNodes(open, graph, context.hasAgent),
+      ...this.splitGaps([...gaps.values()], open),
+    ]
+    this.follow(derived, hasEnded, context)
+    this.holdMaskedFaults(this.cuts, now)
+    return this.cuts
+  }
+
+  private splitGaps(gaps: readonly AlertCondition[], open: readonly AlertCondition[]): AlertCondition[] {
+    const previous = Map.groupBy(open, (condition) => getDiagnosis(condition).partOf)
+    for (const gap of gaps)
+      if (!this.partsByGap.has(gap))
+        this.partsByGap.set(gap, splitGap(gap, previous.get(gap.key) ?? [], this.cuts!))
+    return gaps.flatMap((gap) => this.partsByGap.get(gap)!)
+  }
+
+  private follow(
+    reported: readonly AlertCondition[],
+    isCleared: (condition: AlertCondition) => boolean,
+    { now, isPlaced }: TableContext,
+  ): void {
+    const active = new Map(reported.map((condition) => [formatConditionId(condition), condition]))
+    for (const [id, member] of this.members) {
+      const condition = active.get(id)
+      if (condition) this.renew(id, member, condition, now)
+      else if (isOpen(member) && !member.isMasked && isCleared(member.condition)) {
+        if (isPlaced(member)) this.members.set(id, { ...member, clearedAt: now })
+        else this.members.delete(id)
+      } else if (member.isAccepted && now - (member.clearedAt ?? now) >= RESOLVE_WAIT_MS)
+        this.members.delete(id)
+    }
+    for (const id of active.keys()) this.activeIds.add(id)
+    const added = [...active].filter(([id]) => !this.members.has(id))
+    const room = Math.max(
+      0,
+      Math.min(MAX_NEW_CONDITIONS_PER_STEP - this.addedCount, MAX_CONDITIONS - this.members.size),
+    )
+    if (added.length > room) added.sort(([, a], [, b]) => compareConditions(a, b))
+    for (const [id, condition] of added.slice(0, room))
+      this.members.set(id, { condition, alertId: '', detectedAt: now })
+    this.addedCount += Math.min(room, added.length)
+    this.untrackedCount += Math.max(0, added.length - room)
+  }
+
+  /** An effect that returns may have another cause now, so it is deleted, to be grouped again. */
+  private renew(id: string, member: TrackedCondition, condition: AlertCondition, now: number): void {
+    const { clearedAt, isMasked, ...open } = member
+    const hasReturned = clearedAt !== undefined
+    if (hasReturned && !member.isOriginal && !member.isAccepted) this.members.delete(id)
+    else if (hasReturned && condition.forMs && now - condition.since < condition.forMs) return
+    else if (member.isAccepted && isWorse(condition, member.condition)) this.members.delete(id)
+    else if (hasReturned || isMasked) this.members.set(id, { ...open, condition, detectedAt: now })
+    else if (!isSameCondition(condition, member.condition)) this.members.set(id, { ...open, condition })
+  }
+
+  /** A fault that vanishes because its packets are now lost earlier has not been seen to end. */
+  private holdMaskedFaults(cuts: CutFinder, now: number): void {
+    const paths = this.list().filter(
+      (member) => getDiagnosis(member.condition).loss && getKind(member) !== 'probe',
+    )
+    for (const member of paths) {
+      const { clearedAt, isMasked, ...open } = member
+      const isCandidate =
+        isMasked || (member.isOriginal && clearedAt !== undefined && now - clearedAt <= TAKEOVER_MS)
+      if (!isCandidate) continue
+      const successors = paths.filter(
+        (other) =>
+          isOpen(other) &&
+          !other.isMasked &&
+          other.alertId !== member.alertId &&
+          (isMasked || clearedAt! - other.detectedAt <= TAKEOVER_MS),
+      )
+      if (
+        isMaskedBy(
+          member.condition,
+          successors.map(({ condition }) => condition),
+          cuts,
+        )
+      )
+        this.put({ ...open, isMasked: true })
+      else if (isMasked) this.put({ ...open, clearedAt: now })
+    }
+  }
+}
+
+function isMaskedBy(fault: AlertCondition, others: readonly AlertCondition[], cuts: CutFinder): boolean {
+  const { loss, gap } = getDiagnosis(fault)
+  const parts = others.flatMap(({ diagnosis }) =>
+    gap && diagnosis?.gap?.target === gap.target ? diagnosis.gap.nodes : [],
+  )
+  if (gap && parts.length > 0) return new Set(gap.nodes).isSubsetOf(new Set(parts))
+  const [source = '', target = ''] = [loss!.from[0], loss!.to[0]]
+  const countHops = ({ hostname, diagnosis }: AlertCondition) =>
+    Math.min(...(diagnosis?.gap?.nodes ?? [hostname]).map((node) => cuts.countHops(source, node) ?? Infinity))
+  return others.some((other) => {
+    const { from, to } = getDiagnosis(other).loss!
+    return from.includes(source) && to.includes(target) && countHops(other) <= countHops(fault)
+  })
+}
+
+function isDerived(condition: AlertCondition): boolean {
+  const { kind, gap } = getDiagnosis(condition)
+  return kind === 'node-down' || gap !== undefined
+}
+
+/** An operator accepts what the alert showed, and no more. */
+function isWorse(current: AlertCondition, accepted: AlertCondition): boolean {
+  if (getSeverityRank(current.severity) > getSeverityRank(accepted.severity)) return true
+  const [now, then] = [getDiagnosis(current), getDiagnosis(accepted)]
+  return now.kind === 'drop' && (now.loss?.to.length ?? 0) > (then.loss?.to.length ?? 0)
+}
+
+/** A source may build a new object, with a new `since`, for a condition that has not changed. */
+function isSameCondition(a: AlertCondition, b: AlertCondition): boolean {
+  return a === b || isDeepStrictEqual(a.forMs ? a : { ...a, since: b.since }, b)
+}

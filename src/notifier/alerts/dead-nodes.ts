@@ -1,0 +1,47 @@
+import type { AlertCondition } from '../../model/alerts/condition.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import type { NetworkGraph } from './network-graph.ts'
+import { getDiagnosis } from './tracked-condition.ts'
+
+/** One cable that only one end reports may be a slow agent. */
+const MIN_LOST_CABLES = 2
+
+/**
+ * Infers the nodes that are down, before their agents count as silent: most of their cables have lost the
+ * carrier at the far end, and they have not said so themselves.
+ */
+export function inferDeadNodes(
+  open: readonly AlertCondition[],
+  graph: NetworkGraph,
+  hasAgent: (hostname: string) => boolean,
+): AlertCondition[] {
+  const links = open.filter((condition) => getDiagnosis(condition).kind === 'link-down' && condition.peer)
+  // A check also compares the ends from the side of a dead node's stale rows, and finds the far end down.
+  const claims = new Set(
+    links.map(({ hostname, peer, source }) => source === 'event' && `${hostname} ${peer}`),
+  )
+  const isUnreported = (condition: AlertCondition) => {
+    const { isSeenByPeer, carriers, shutPort } = getDiagnosis(condition)
+    return !isSeenByPeer && !carriers && !shutPort && !claims.has(`${condition.peer} ${condition.hostname}`)
+  }
+  return [...Map.groupBy(links, ({ peer }) => peer!)].flatMap(([hostname, toward]): AlertCondition | [] => {
+    const cables = Map.groupBy(toward, (condition) => `${condition.hostname} ${condition.interface}`)
+    const lost = [...cables.values()].flatMap((views) => (views.every(isUnreported) ? views[0]! : []))
+    const live = [...graph.getPorts(hostname).values()].filter(
+      (end) => !cables.has(`${end.peer} ${end.peerInterface}`),
+    )
+    if (!hasAgent(hostname) || lost.length < Math.max(MIN_LOST_CABLES, live.length)) return []
+    const neighbors = new Set(lost.map((condition) => condition.hostname)).size
+    return {
+      key: `Node ${hostname}`,
+      source: 'check',
+      name: 'interfaces',
+      scope: 'node',
+      severity: 'ERROR',
+      hostname,
+      message: `${hostname} appears to be down: ${pluralize(neighbors, 'neighbor')} lost it`,
+      since: Math.max(...lost.map(({ since }) => since)),
+      diagnosis: { kind: 'node-down' },
+    }
+  })
+}

@@ -1,0 +1,75 @@
+import type { AlertCondition } from '../../model/alerts/condition.ts'
+import type { Diagnosis, RouteGap } from '../../model/alerts/diagnosis.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import type { Cut, CutFinder } from './cuts.ts'
+import { formatNames } from './titles.ts'
+
+/** Bounds the searches for a gap between two large sets of nodes. */
+const MAX_SEARCHED_ORIGINS = 16
+
+/**
+ * Splits a missing route by the link or session that cut each node off from it. The nodes for which none did
+ * are a part of their own, so that a failed link hides no other loss of the same route.
+ * @param previous the open parts of this gap. A node stays with its edge after that is no longer fresh.
+ */
+export function splitGap(
+  whole: AlertCondition,
+  previous: readonly AlertCondition[],
+  cuts: CutFinder,
+): AlertCondition[] {
+  const { gap, loss, kind } = whole.diagnosis as Required<Diagnosis>
+  const earlier = new Map(
+    previous.flatMap(({ diagnosis }) =>
+      diagnosis!.gap!.nodes.map((node) => [node, diagnosis!.cutBy] as const),
+    ),
+  )
+  const isLostAtOrigin = kind === 'prefix-gap' && gap.origins.some((origin) => gap.nodes.includes(origin))
+  const atOrigins = isLostAtOrigin ? cuts.findAtOrigins(gap.origins) : undefined
+  const byEdge = Map.groupBy(gap.nodes, (node) => {
+    for (const { edges, explainsNewLoss } of [
+      ...listCuts(node, gap, cuts),
+      ...(atOrigins ? [atOrigins] : []),
+    ]) {
+      const [best, kept] = [edges[0]!, edges.find(({ id }) => id === earlier.get(node))]
+      if (kept) return kept.id
+      if (explainsNewLoss || earlier.get(node) !== undefined) return best.id
+    }
+    return undefined
+  })
+  return [...byEdge].map(([cutBy, nodes]) => {
+    const others = new Set(gap.nodes).difference(new Set(nodes))
+    const from = loss.from.filter((source) => !others.has(source))
+    const part = { ...gap, nodes }
+    const single = nodes.length === 1 ? nodes[0] : undefined
+    return {
+      ...whole,
+      key: `${whole.key}\t${cutBy ?? single ?? ''}`,
+      hostname: single ?? (gap.origins.length === 1 ? gap.origins[0]! : whole.hostname),
+      ...(others.size > 0 && { message: describeGap(part, kind) }),
+      diagnosis: {
+        title: describeGap(part, kind),
+        ...whole.diagnosis!,
+        gap: part,
+        loss: { ...loss, from: from.length > 0 ? from : nodes },
+        partOf: whole.key,
+        ...(cutBy !== undefined && { cutBy }),
+      },
+    }
+  })
+}
+
+function listCuts(node: string, { nodes, origins }: RouteGap, cuts: CutFinder): Cut[] {
+  return origins
+    .slice(0, MAX_SEARCHED_ORIGINS)
+    .flatMap(
+      (origin) => (nodes.length < origins.length ? cuts.find(node, origin) : cuts.find(origin, node)) ?? [],
+    )
+}
+
+function describeGap({ target, nodes, origins }: RouteGap, kind: Diagnosis['kind']): string {
+  const where = formatNames(nodes.toSorted(naturalCompare), 2)
+  const owner = origins.length > 0 ? ` (${formatNames(origins, 2)})` : ''
+  const name = /^(0\.0\.0\.0|::)\/0/.test(target) ? `the default route ${target}` : `the route to ${target}`
+  if (kind === 'host-gap') return `${target}${owner} is unreachable from ${where}`
+  return `${name}${owner} is missing on ${where}`
+}

@@ -1,0 +1,58 @@
+import type { TrafficLoss } from '../../model/alerts/diagnosis.ts'
+import { SEVERITIES, type Severity } from '../../model/events/notifications.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import type { NetworkGraph } from './network-graph.ts'
+import { getDiagnosis, getKind, type TrackedCondition } from './tracked-condition.ts'
+
+/** What the conditions of an alert mean for users. */
+export interface Impact {
+  readonly severity: Severity
+  /** The highest severity of a condition, which is the alert's own with `alert-severity fixed`. */
+  readonly fixedSeverity: Severity
+  /** The nodes that are cut off, end hosts first. */
+  readonly affected: readonly string[]
+  /** The number of nodes at either end of a lost path. */
+  readonly endCount: number
+}
+
+/** A spine that loses a link also loses its own path to that leaf, which no user notices. */
+export function findUserLoss(member: TrackedCondition, graph: NetworkGraph): TrafficLoss | undefined {
+  const { loss } = getDiagnosis(member.condition)
+  const isByLink = !member.isOriginal || getKind(member) === 'link-down'
+  return loss && !(isByLink && graph.isIncidental(loss)) ? loss : undefined
+}
+
+/** @param members at least one */
+export function assessImpact(members: readonly TrackedCondition[], graph: NetworkGraph): Impact {
+  const fixedSeverity = SEVERITIES.findLast((level) =>
+    members.some(({ condition }) => condition.severity === level),
+  )!
+  const losses = members.flatMap((member) => findUserLoss(member, graph) ?? [])
+  const spare = members.flatMap(({ condition }) => (getDiagnosis(condition).isSpare ? condition : []))
+  const isOnSpareCable = ({ condition: { scope, hostname, interface: port } }: TrackedCondition) =>
+    scope === 'link' && spare.some((other) => other.hostname === hostname && other.interface === port)
+  return {
+    severity: losses.length > 0 ? 'CRITICAL' : members.every(isOnSpareCable) ? 'INFO' : fixedSeverity,
+    fixedSeverity,
+    affected: listAffected(losses).sort(
+      (a, b) => Number(graph.endHosts.has(b)) - Number(graph.endHosts.has(a)) || naturalCompare(a, b),
+    ),
+    endCount: new Set(losses.flatMap(({ from, to }) => [...from, ...to])).size,
+  }
+}
+
+/** Of the two ends of each loss, names the one whose nodes have lost more paths each. */
+function listAffected(losses: readonly TrafficLoss[]): string[] {
+  const paths = new Map<string, number>()
+  for (const { from, to } of losses) {
+    for (const node of from) paths.set(node, (paths.get(node) ?? 0) + to.length)
+    for (const node of to) paths.set(node, (paths.get(node) ?? 0) + from.length)
+  }
+  const average = (nodes: readonly string[]) =>
+    nodes.reduce((sum, node) => sum + paths.get(node)!, 0) / nodes.length
+  return [
+    ...new Set(
+      losses.flatMap(({ from, to }) => (to.length === 0 || average(from) > average(to) ? from : to)),
+    ),
+  ]
+}

@@ -1,0 +1,86 @@
+import type { AlertCondition } from '../../model/alerts/condition.ts'
+import type { TrafficLoss, Wiring } from '../../model/alerts/diagnosis.ts'
+import { getDiagnosis } from './tracked-condition.ts'
+
+export interface LinkEnd {
+  readonly peer: string
+  readonly peerInterface: string
+}
+
+export const formatEdge = (a: string, b: string): string => (a < b ? `edge ${a} ${b}` : `edge ${b} ${a}`)
+
+/** An index of the wiring that netqd has described. */
+export class NetworkGraph {
+  readonly wiring: Wiring
+  readonly routers: ReadonlySet<string>
+  readonly endHosts: ReadonlySet<string>
+  private readonly transitRouters: ReadonlySet<string>
+  private readonly ports = new Map<string, Map<string, LinkEnd>>()
+
+  constructor(wiring: Wiring) {
+    this.wiring = wiring
+    this.routers = new Set(wiring.routers)
+    this.endHosts = new Set(wiring.endHosts)
+    this.transitRouters = new Set(wiring.transitRouters)
+    const add = (hostname: string, port: string, end: LinkEnd) =>
+      this.ports.set(hostname, (this.ports.get(hostname) ?? new Map()).set(port, end))
+    for (const [hostname, port, peer, peerInterface] of wiring.links) {
+      add(hostname, port, { peer, peerInterface })
+      add(peer, peerInterface, { peer: hostname, peerInterface: port })
+    }
+  }
+
+  getPorts(hostname: string): ReadonlyMap<string, LinkEnd> {
+    return this.ports.get(hostname) ?? new Map()
+  }
+
+  listNeighbors(hostname: string): string[] {
+    return [...this.getPorts(hostname).values()].map(({ peer }) => peer)
+  }
+
+  /** Returns a node and, for an end host, the nodes through which it is attached. */
+  listAttachments(hostname: string): string[] {
+    if (!this.endHosts.has(hostname)) return [hostname]
+    const listRouters = (subnet: string) =>
+      this.listNeighbors(subnet).filter((name) => !this.endHosts.has(name))
+    return [
+      hostname,
+      ...this.listNeighbors(hostname).flatMap((name) => (isSubnet(name) ? listRouters(name) : name)),
+    ]
+  }
+
+  /** Adds the far end of a condition's port, if its source did not know it. */
+  locate(condition: AlertCondition): AlertCondition {
+    const diagnosis = getDiagnosis(condition)
+    if (condition.scope === 'local' || diagnosis.peerInterface !== undefined) return condition
+    const end = this.ports.get(condition.hostname)?.get(condition.interface ?? '')
+    if (!end || isSubnet(end.peer) || (condition.peer ?? end.peer) !== end.peer) return condition
+    return { ...condition, peer: end.peer, diagnosis: { ...diagnosis, peerInterface: end.peerInterface } }
+  }
+
+  /** Returns the node at the other end of the edge that a condition takes out of the graph, if any. */
+  findCutPeer(condition: AlertCondition): string | undefined {
+    const { hostname, interface: port, peer } = condition
+    const { kind, isSpare, peerInterface } = getDiagnosis(condition)
+    if (isSpare || (kind !== 'link-down' && kind !== 'session-down')) return undefined
+    const outside = `${hostname}:${port ?? ''}`
+    if (kind === 'link-down') return peer ?? this.getPorts(hostname).get(port ?? '')?.peer ?? outside
+    if (peer === undefined || (!this.routers.has(peer) && peerInterface === undefined)) return outside
+    // A session across other nodes, or across a LAN, is no edge.
+    return peerInterface !== undefined || this.listNeighbors(hostname).includes(peer) ? peer : undefined
+  }
+
+  /** True if only a spine's own packets, or the subnet of a link between routers, are lost. */
+  isIncidental({ from, to, prefix }: TrafficLoss): boolean {
+    const areTransit = (nodes: readonly string[]) =>
+      nodes.length > 0 && nodes.every((node) => this.transitRouters.has(node))
+    if (areTransit(from)) return true
+    if (prefix === undefined) return areTransit(to)
+    return (
+      to.length === 2 &&
+      (/\.\d+\/3[01]$|\/12[67]$/.test(prefix) || (prefix.endsWith('/64') && areTransit(to)))
+    )
+  }
+}
+
+const isSubnet = (node: string): boolean => node.includes('/')

@@ -1,0 +1,30 @@
+import type { FaultKind } from '../../model/alerts/diagnosis.ts'
+import { getSeverityRank } from '../../model/events/notifications.ts'
+import { getDiagnosis, getDueTime, type TrackedCondition } from './tracked-condition.ts'
+
+/** Long enough for routing to converge, and for the other end and the model to report. */
+export const OUTAGE_WAIT_MS = 3000
+/** For what a restart or a rollout causes briefly, such as a VNI that only some VTEPs have yet. */
+const ERROR_WAIT_MS = 10_000
+/** A warning often precedes the errors of the same fault. */
+const WARNING_WAIT_MS = 15_000
+
+const OUTAGE_KINDS: readonly FaultKind[] = [
+  'node-down',
+  'link-down',
+  'link-setting',
+  'drop',
+  'loopback-gap',
+  'prefix-gap',
+  'host-gap',
+]
+
+/** Returns the time at which a condition has lasted long enough to page. */
+export function getPageTime(member: TrackedCondition): number {
+  const { severity, source, lossId } = member.condition
+  const { kind } = getDiagnosis(member.condition)
+  if (getSeverityRank(severity) < getSeverityRank('ERROR')) return getDueTime(member) + WARNING_WAIT_MS
+  // Only an event or the baseline shows that a session was up. Any other may be waiting for its second end.
+  const isLostSession = kind === 'session-down' && (source === 'event' || lossId !== undefined)
+  return getDueTime(member) + (OUTAGE_KINDS.includes(kind) || isLostSession ? OUTAGE_WAIT_MS : ERROR_WAIT_MS)
+}

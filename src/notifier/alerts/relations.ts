@@ -1,0 +1,267 @@
+import type { AlertCondition } from '../../model/alerts/condition.ts'
+import type { Diagnosis, FaultKind } from '../../model/alerts/diagnosis.ts'
+import type { CutFinder } from './cuts.ts'
+import { formatEdge } from './network-graph.ts'
+import { getDiagnosis } from './tracked-condition.ts'
+
+/** The rules by which one condition explains another. Conditions relate if they have a key in common. */
+export interface Relations {
+  /** What depends on an object that another condition `breaks` is its effect, whenever it begins. */
+  readonly breaks?: readonly string[]
+  readonly needs?: readonly string[]
+  /** The model cannot show that a fault took a route or a session away. The two must also begin together. */
+  readonly impairs?: readonly string[]
+  readonly suspects?: readonly string[]
+  /** Faults that begin together are one mistake, such as the same route on both spines. */
+  readonly twins?: readonly string[]
+  /** Faults that are pending together share a page, if there are at least `minBurst` of them. */
+  readonly bursts?: readonly string[]
+  readonly minBurst?: number
+}
+
+type Facts = AlertCondition & Diagnosis
+
+const toKeys = (noun: string, names: readonly (string | undefined)[]) =>
+  names.flatMap((name) => (name === undefined ? [] : `${noun} ${name}`))
+
+const listEnds = ({ hostname, peer }: Facts) => (peer === undefined ? [hostname] : [hostname, peer].sort())
+
+const listPorts = ({ hostname, interface: port, peer, peerInterface }: Facts) => [
+  ...(port === undefined ? [] : [`${hostname} ${port}`]),
+  ...(peer === undefined || peerInterface === undefined ? [] : [`${peer} ${peerInterface}`]),
+]
+
+/** For the table and for the service, whose key also has a VRF. */
+const isLldp = (daemon = '') => daemon.split(' ').some((word) => word === 'lldp' || word === 'lldpd')
+
+const listVnis = ({ hostname, vnis = [] }: Facts) => vnis.map((vni) => `vni ${hostname} ${vni}`)
+
+/** The ports and nodes without which a cable or a session cannot work. */
+const listSupports = (facts: Facts) => [
+  ...toKeys('port', listPorts(facts)),
+  ...toKeys('node', listEnds(facts)),
+]
+
+const objectsByCondition = new WeakMap<AlertCondition, readonly string[]>()
+
+/** Names what has failed. Conditions that have an object in common are views of one fault. */
+export function listObjects(condition: AlertCondition): readonly string[] {
+  if (!objectsByCondition.has(condition)) {
+    const objects = nameObjects({ ...condition, ...getDiagnosis(condition) })
+    objectsByCondition.set(condition, objects.length > 0 ? objects : [`${condition.source} ${condition.key}`])
+  }
+  return objectsByCondition.get(condition)!
+}
+
+function nameObjects(facts: Facts): string[] {
+  const { kind, hostname, name, object, protocol = name, shutPort, gap, cutBy } = facts
+  const ports = listPorts(facts)
+  if (gap) return [`gap ${gap.target} ${cutBy ?? (gap.nodes.length === 1 ? gap.nodes[0] : '')}`]
+  switch (kind) {
+    case 'node-down':
+    case 'silent':
+      return [`${kind} ${hostname}`]
+    case 'link-down':
+    case 'link-flaps':
+      return toKeys('port', [...ports, shutPort && `${shutPort.hostname} ${shutPort.interface}`])
+    case 'session-down': {
+      // One cable can carry a BGP session per VRF and IP version.
+      const variant = object === undefined ? '' : `${object.split(' ')[0]} ${object.includes(':')}`
+      const cable = ports.length === 2 ? `${ports.toSorted()} ${variant}` : undefined
+      const isPortWide = object === undefined && protocol === 'OSPF' && facts.lossId === undefined
+      return toKeys(protocol, [object && `${hostname} ${object}`, cable, isPortWide ? ports[0] : undefined])
+    }
+    default:
+      return toKeys(kind, [object && `${hostname} ${object}`])
+  }
+}
+
+function listCutEdge(facts: Facts, { graph }: CutFinder): string[] {
+  const peer = graph.findCutPeer(facts)
+  return peer === undefined ? [] : [formatEdge(facts.hostname, peer)]
+}
+
+function listEdgesBetween(a: string, others: readonly string[], cuts: CutFinder): string[] {
+  const found = others.map((other) => cuts.find(other, a))
+  return found.every((cut) => cut?.explainsNewLoss) ? found.map((cut) => cut!.edges[0]!.id) : []
+}
+
+function relateGap(facts: Facts, { graph }: CutFinder): Relations {
+  const { kind, hostname, gap, loss, cutBy } = facts
+  const { origins, nodes } = gap!
+  // A route that many nodes lack is not getting out. Otherwise the fault may be at either end.
+  const ends = [...origins, ...(nodes.length <= 2 ? nodes : [])].flatMap((node) =>
+    graph.listAttachments(node),
+  )
+  const isHarmless = cutBy !== undefined && graph.isIncidental(loss!)
+  return {
+    needs: cutBy === undefined ? toKeys('node', [hostname]) : [cutBy],
+    impairs: isHarmless ? [] : toKeys('overlay', graph.listAttachments(hostname)),
+    suspects: [...toKeys('routing', ends), ...(kind === 'loopback-gap' ? [] : toKeys('overlay', ends))],
+    twins: [
+      `gap ${gap!.target}`,
+      ...(kind === 'host-gap' ? toKeys('hosts', graph.listAttachments(hostname)) : []),
+    ],
+    bursts: [`routes ${hostname}`, `routes ${nodes.toSorted()}`],
+  }
+}
+
+/** The checks that report the same faults as these event types. */
+const CHECK_BY_EVENT_TYPE: Readonly<Record<string, string>> = {
+  NTP: 'ntp',
+  Temp: 'sensors',
+  Fan: 'sensors',
+  PSU: 'sensors',
+}
+
+const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relations>> = {
+  'node-down': ({ hostname }) => ({
+    breaks: [`node ${hostname}`, `boot ${hostname}`],
+    impairs: [`routing ${hostname}`, `overlay ${hostname}`],
+    bursts: ['node-down'],
+    minBurst: 3,
+  }),
+  daemon: ({ hostname, scope, object }) => ({
+    needs: [`boot ${hostname}`],
+    impairs:
+      isLldp(object) || scope === 'local'
+        ? []
+        : ['daemon', 'routing', 'overlay'].map((noun) => `${noun} ${hostname}`),
+    twins: [`daemon ${hostname} ${isLldp(object)}`],
+    bursts: [`daemon ${object}`],
+    minBurst: 3,
+  }),
+  'link-down': (facts, cuts) => ({
+    breaks: [...toKeys('port', listPorts(facts)), ...listCutEdge(facts, cuts)],
+    needs: [...toKeys('node', listEnds(facts)), ...toKeys(`port ${facts.hostname}`, facts.carriers ?? [])],
+    impairs: [
+      ...(facts.isSpare ? [] : toKeys('links', listEnds(facts))),
+      ...(facts.vnis ? [...listVnis(facts), `overlay ${facts.hostname}`] : []),
+    ],
+    bursts: toKeys('links', listEnds(facts)),
+    minBurst: facts.shutPort ? 2 : 3,
+  }),
+  'link-flaps': (facts) => ({ needs: toKeys('node', listEnds(facts)) }),
+  'link-setting': (facts) => {
+    const isMtu = facts.name === 'mtu'
+    return {
+      needs: listSupports(facts),
+      impairs: [...toKeys('cable', listPorts(facts)), ...toKeys('links', listEnds(facts))],
+      // One small MTU also fails the tunnels and subnets that cross the port.
+      twins: [...toKeys('cable', listPorts(facts)), ...listVnis(facts)],
+      bursts: toKeys(facts.name, listEnds(facts)),
+      minBurst: isMtu ? 2 : 3,
+    }
+  },
+  duplicate: ({ hostname, signatures = [] }) => ({
+    impairs: [`routing ${hostname}`, `overlay ${hostname}`, `daemon ${hostname}`],
+    twins: signatures,
+    bursts: [`duplicate ${hostname}`],
+  }),
+  drop: (facts) => {
+    const { hostname, signatures = [], loss, vnis } = facts
+    const victims = [loss?.to ?? [], loss?.from ?? []].sort((a, b) => a.length - b.length)[0]!
+    return {
+      needs: toKeys('port', listPorts(facts)),
+      impairs: [
+        ...toKeys('cable', listPorts(facts)),
+        ...toKeys('overlay', vnis ? [hostname] : victims),
+        ...toKeys('transport', loss?.to ?? []),
+      ],
+      twins: [...signatures, ...toKeys('cable', listPorts(facts)), ...listVnis(facts)],
+      bursts: [`drop ${hostname}`],
+      minBurst: 3,
+    }
+  },
+  'session-setting': (facts) => ({
+    needs: listSupports(facts),
+    impairs:
+      facts.severity === 'WARNING'
+        ? []
+        : [...toKeys('cable', listPorts(facts)), ...toKeys('routing', listEnds(facts))],
+    twins: [`session ${listEnds(facts)}`, ...toKeys('cable', listPorts(facts))],
+    bursts: toKeys('sessions', listEnds(facts)),
+  }),
+  'session-down': (facts, cuts) => {
+    const { hostname, peer, interface: port } = facts
+    const [edge, ends] = [listCutEdge(facts, cuts), listEnds(facts)]
+    const isRouted = port === undefined || edge.length === 0
+    return {
+      breaks: edge,
+      needs: [
+        ...listSupports(facts),
+        ...toKeys('boot', ends),
+        ...(isRouted && peer !== undefined ? listEdgesBetween(hostname, [peer], cuts) : []),
+      ],
+      impairs: [
+        ...toKeys('sessions', ends),
+        ...(isRouted || peer === undefined ? toKeys('routing', ends) : []),
+      ],
+      suspects: [
+        ...toKeys('daemon', ends),
+        ...toKeys('cable', listPorts(facts)),
+        ...(isRouted ? toKeys('transport', ends) : []),
+      ],
+      twins: [...(peer === undefined ? [] : [`session ${ends}`]), ...toKeys('cable', listPorts(facts))],
+      bursts: toKeys('sessions', ends),
+    }
+  },
+  'loopback-gap': relateGap,
+  overlay: (facts) => ({
+    needs: [`boot ${facts.hostname}`],
+    impairs: [`overlay ${facts.hostname}`],
+    suspects: [...listVnis(facts), `daemon ${facts.hostname}`],
+    twins: [...listVnis(facts), ...(facts.signatures ?? [])],
+    bursts: toKeys('vni', facts.vnis ?? []),
+  }),
+  'prefix-gap': relateGap,
+  'host-gap': relateGap,
+  'overlay-gap': ({ hostname, remoteNodes = [] }, cuts) => {
+    const nodes = [hostname, ...remoteNodes]
+    return {
+      needs: [...toKeys('boot', nodes), ...listEdgesBetween(hostname, remoteNodes, cuts)],
+      impairs: toKeys('overlay', nodes),
+      suspects: ['overlay', 'routing', 'sessions'].flatMap((noun) => toKeys(noun, nodes)),
+      twins: toKeys('vtep', nodes),
+    }
+  },
+  redundancy: (facts) => ({
+    needs: [...listSupports(facts), ...toKeys('boot', listEnds(facts))],
+    suspects: ['links', 'daemon'].flatMap((noun) => toKeys(noun, listEnds(facts))),
+    twins: [...toKeys('redundancy', listEnds(facts)), ...(facts.signatures ?? [])],
+  }),
+  probe: ({ loss }, cuts) => {
+    const { from, to } = loss!
+    const ends = [...from, ...to]
+    const nodes = ends.flatMap((node) => cuts.graph.listAttachments(node))
+    return {
+      needs: [
+        ...toKeys('node', ends),
+        ...listEdgesBetween(from[0]!, to, cuts),
+        ...cuts.listIsolating(from[0]!).map(({ id }) => id),
+      ],
+      suspects: ['overlay', 'routing'].flatMap((noun) => toKeys(noun, nodes)),
+      twins: toKeys('probes', ends),
+      bursts: ['probes'],
+    }
+  },
+  silent: ({ hostname }, cuts) => ({
+    needs: [`node ${hostname}`, ...cuts.listIsolating(hostname).map(({ id }) => id)],
+    bursts: ['silent'],
+  }),
+  other: ({ source, name, hostname, signatures = [], isSentAsEvent }) => {
+    if (isSentAsEvent) return { bursts: [`cluster ${name}`] }
+    const family = source === 'threshold' ? `threshold ${name}` : (CHECK_BY_EVENT_TYPE[name] ?? name)
+    return {
+      needs: source === 'threshold' ? [] : [`boot ${hostname}`],
+      twins: signatures,
+      bursts: [family],
+    }
+  },
+}
+
+export function relate(condition: AlertCondition, cuts: CutFinder): Relations {
+  const diagnosis = getDiagnosis(condition)
+  // A later release may have stored a kind that this one does not know.
+  return (RULES[diagnosis.kind] ?? RULES.other)({ ...condition, ...diagnosis }, cuts)
+}

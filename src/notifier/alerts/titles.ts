@@ -1,0 +1,142 @@
+import type { ProbableCause } from '../../model/alerts/alert.ts'
+import type { AlertCondition } from '../../model/alerts/condition.ts'
+import { getSeverityRank } from '../../model/events/notifications.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
+import { getCausalRank, getDiagnosis } from './tracked-condition.ts'
+
+/** The names of the affected nodes give way to their number in a longer title. */
+const TITLE_CHARS = 110
+
+export interface AlertSubject {
+  readonly hostname: string
+  readonly title: string
+}
+
+/** The conditions that show one failed object, ordered by `compareConditions`. */
+type Views = readonly AlertCondition[]
+
+/** Orders conditions by significance. An event comes before the check that found the same fault. */
+export function compareConditions(a: AlertCondition, b: AlertCondition): number {
+  return (
+    getCausalRank(a) - getCausalRank(b) ||
+    getSeverityRank(b.severity) - getSeverityRank(a.severity) ||
+    Number(b.source === 'event') - Number(a.source === 'event') ||
+    Number(a.scope === 'path') - Number(b.scope === 'path') ||
+    naturalCompare(a.hostname, b.hostname) ||
+    (a.key < b.key ? -1 : 1)
+  )
+}
+
+/** Formats `a, b and 7 other nodes`. */
+export function formatNames(names: readonly string[], maxNamed: number, noun = 'other node'): string {
+  const named = names.slice(0, names.length === maxNamed + 1 ? undefined : maxNamed)
+  const last = names.length > named.length ? pluralize(names.length - named.length, noun) : named.pop()
+  return named.length > 0 ? `${named.join(', ')} and ${last}` : (last ?? '')
+}
+
+/**
+ * Words one failed object.
+ * @param changedHost decides between the two ends of a cable or a session
+ */
+export function describeFault(views: Views, changedHost?: string): AlertSubject {
+  const { kind } = getDiagnosis(views[0]!)
+  const alike = views.filter((view) => getDiagnosis(view).kind === kind)
+  const lead =
+    alike.find((view) => getDiagnosis(view).isShut) ??
+    alike.find((view) => view.hostname === changedHost) ??
+    alike[0]!
+  const { hostname, message, diagnosis } = lead
+  if (kind === 'silent') return { hostname, title: `${hostname} is not responding` }
+  if (diagnosis?.kind === 'link-down') return describeLink(lead, views)
+  if (diagnosis?.kind !== 'session-down') return { hostname, title: diagnosis?.title ?? message }
+  const own = views.filter((view) => view.hostname === hostname)
+  const [port, peer] = [own.find((view) => view.interface)?.interface, own.find((view) => view.peer)?.peer]
+  const [vrf = 'default', neighbor] = diagnosis.object?.split(' ') ?? []
+  const remote = peer ?? (neighbor === port ? undefined : neighbor)
+  const state = !diagnosis.isShut ? 'is down' : lead.source === 'event' ? 'is gone' : 'is shut down'
+  const words = [
+    `${[hostname, port].filter(Boolean).join(' ')}:`,
+    diagnosis.protocol,
+    'session',
+    remote && `to ${remote}`,
+    vrf !== 'default' && `in VRF ${vrf}`,
+    state,
+  ]
+  return { hostname, title: words.filter(Boolean).join(' ') }
+}
+
+function describeLink(lead: AlertCondition, views: Views): AlertSubject {
+  const diagnoses = views.map(getDiagnosis)
+  const shutPort = diagnoses.find((diagnosis) => diagnosis.shutPort)?.shutPort
+  const { hostname, interface: port } = shutPort ?? lead
+  const cabled = views.find((view) => getDiagnosis(view).peerInterface) ?? views.find((view) => view.peer)
+  const ends = cabled
+    ? [
+        [cabled.hostname, cabled.interface],
+        [cabled.peer, getDiagnosis(cabled).peerInterface],
+      ]
+    : []
+  const far = ends
+    .find(([name]) => name !== hostname)
+    ?.filter(Boolean)
+    .join(' ')
+  const state = shutPort ? 'is shut down' : (getDiagnosis(lead).linkState ?? 'is down')
+  const spare = diagnoses.some(({ isSpare }) => isSpare) ? ' (spare port)' : ''
+  return { hostname, title: `${hostname} ${port}${far ? ` to ${far}` : ''} ${state}${spare}` }
+}
+
+/** Names the object of an alert, or the node that its objects have in common. */
+export function describeSubject(
+  faults: readonly Views[],
+  cause: ProbableCause | undefined,
+  hasAgent: (hostname: string) => boolean,
+): AlertSubject {
+  const { kind, protocol } = getDiagnosis(faults[0]![0]!)
+  const alike = faults.filter(([lead]) => getDiagnosis(lead!).kind === kind)
+  const subjects = alike.map((views) => describeFault(views, cause?.hostname))
+  const first = subjects.find(({ hostname }) => hostname === cause?.hostname) ?? subjects[0]!
+  if (alike.length === 1) return first
+  const hostnames = [...new Set([first, ...subjects].map(({ hostname }) => hostname))]
+  if (kind === 'silent' || kind === 'node-down')
+    return {
+      ...first,
+      title: `${formatNames(hostnames, 3)} ${kind === 'silent' ? 'are not responding' : 'appear to be down'}`,
+    }
+  const ends = alike.map(
+    (views) => new Set(views.flatMap(({ hostname, peer }) => [hostname, peer ?? hostname])),
+  )
+  const common = ends.reduce((all, next) => all.intersection(next))
+  const hub = common.has(first.hostname) ? first.hostname : [...common].find(hasAgent)
+  const peers = [...new Set(ends.flatMap((names) => [...names]))].filter((name) => name !== hub)
+  if (hub !== undefined && (kind === 'link-down' || (kind === 'session-down' && common.size === 1))) {
+    const noun = kind === 'link-down' ? `${alike.length} links` : `its ${protocol ?? 'routing'} sessions`
+    const ports = alike.flatMap((views) => views.find(({ hostname }) => hostname === hub)?.interface ?? [])
+    const where =
+      peers.length > 0
+        ? ` to ${formatNames(peers, 2)}`
+        : ports.length > 0
+          ? ` on ${formatNames(ports, 2, 'other port')}`
+          : ''
+    return { hostname: hub, title: `${hub} lost ${noun}${where}` }
+  }
+  const subject = subjects.find(({ hostname }) => hostname === hub) ?? first
+  const others = hostnames.filter((name) => name !== subject.hostname && !subject.title.includes(name))
+  if (others.length > 0) return { ...subject, title: `${subject.title}, also on ${formatNames(others, 1)}` }
+  const more =
+    new Set(subjects.flatMap(({ hostname, title }) => (hostname === subject.hostname ? title : []))).size - 1
+  return more > 0 && common.size < 2 ? { ...subject, title: `${subject.title}, and ${more} more` } : subject
+}
+
+/** Adds whom a fault affects, unless the title names them already. */
+export function formatTitle(title: string, affected: readonly string[], isFlapping: boolean): string {
+  const words = new Set(title.split(/[\s,:()]+/))
+  const unnamed = affected.filter((name) => !words.has(name))
+  const text = `${truncatePrintable(title, TITLE_CHARS)}${isFlapping ? ' (flapping)' : ''}`
+  if (unnamed.length === 0) return text
+  const full = `${text}; affects ${formatNames(unnamed, 2)}`
+  return full.length <= TITLE_CHARS || unnamed.length === 1
+    ? full
+    : `${text}; affects ${pluralize(affected.length, 'node')}`
+}

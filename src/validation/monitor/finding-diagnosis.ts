@@ -1,0 +1,81 @@
+import { type Diagnosis, formatBgpObject, type PortName } from '../../model/alerts/diagnosis.ts'
+import type { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
+import { isSparePort } from '../../network/cabling/wiring.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { type Row, toListItems } from '../../tables/core/table.ts'
+import { vxlanTable } from '../../tables/l2/vxlan.ts'
+import { BGP_STATE_SHUT_DOWN, bgpTable } from '../../tables/routing/bgp.ts'
+import type { CheckFinding } from '../engine/evaluate.ts'
+import { classifyKind, LABEL_BY_CHECK, toSubject } from './classification.ts'
+
+/** A macvlan on a VLAN on a bridge on a bond is four interfaces above its port. */
+const MAX_STACK_DEPTH = 4
+const MAX_REMOTE_NODES = 20
+
+/** Diagnoses a finding that does not describe its own parts. */
+export function diagnoseFinding(check: string, finding: CheckFinding, snapshot: CheckSnapshot): Diagnosis {
+  const { hostname, test, about, remoteVteps } = finding
+  const kind = classifyKind(check, finding)
+  if (kind === 'session-down' && check === 'bgp') {
+    const isShut = snapshot
+      .findRows(bgpTable, hostname, 'peerName', about.peerName)
+      .some(({ row }) => row.vrf === about.vrf && row.state === BGP_STATE_SHUT_DOWN)
+    const object = formatBgpObject(about.vrf!, about.peerName!)
+    return { kind, object, protocol: 'BGP', ...(isShut && { isShut }) }
+  }
+  if (kind === 'session-down') return { kind, protocol: LABEL_BY_CHECK[check] ?? 'WireGuard' }
+  if (kind === 'link-down' && test === 'LACP') return { kind, linkState: 'has lost LACP' }
+  if (about.vrid !== undefined) return { kind, signatures: [`VRID ${about.vrid}`] }
+  if (kind === 'daemon') return { kind, object: about.table! }
+  if (kind === 'duplicate') return { kind, signatures: [`${test} ${about.address?.split('/')[0] ?? ''}`] }
+  const vteps = new Set<unknown>(remoteVteps?.slice(0, MAX_REMOTE_NODES))
+  const hasVtep = (name: string) =>
+    snapshot.getLastKnownRows(vxlanTable, name).some(({ row }) => vteps.has(row.vtepIp))
+  return {
+    kind,
+    object: `${test} ${toSubject(check, finding)}`,
+    ...(about.vni !== undefined && { vnis: [about.vni], signatures: [`${test} ${hostname}`] }),
+    ...(vteps.size > 0 && { remoteNodes: snapshot.hostnames.filter(hasVtep) }),
+  }
+}
+
+/** Describes the cable of an interface, and what is down beneath it. */
+export function diagnosePort(
+  port: PortName,
+  snapshot: CheckSnapshot,
+  neighbors: NeighborMemory,
+): Partial<Diagnosis> {
+  const { hostname } = port
+  const link = snapshot.findLink(hostname, port.interface)
+  const neighbor = neighbors.getNeighbors(hostname).get(port.interface)
+  const peer = neighbor && snapshot.resolveHost(neighbor.peerHostname)
+  const ends = peer ? [port, { hostname: peer, interface: neighbor.peerInterface }] : [port]
+  const below = listLinksBelow(link, hostname, snapshot)
+  const carriers = link?.state === 'up' ? [] : below.filter(isDown).map((row) => String(row.interface))
+  const shutPort = [...ends, ...carriers.map((name) => ({ hostname, interface: name }))].find(
+    (end) => snapshot.findLink(end.hostname, end.interface)?.adminState === 'down',
+  )
+  const vnis = [link, ...below].flatMap((row) => (row?.vni == null ? [] : String(row.vni)))
+  const isSpare = ends.length === 2 && ends.some((end) => isSparePort(snapshot, neighbors, end))
+  const isSeenByPeer = peer !== undefined && isDown(snapshot.findLink(peer, neighbor?.peerInterface))
+  return {
+    ...(neighbor && { peerInterface: neighbor.peerInterface }),
+    ...(carriers.length > 0 && { carriers }),
+    ...(shutPort && { shutPort }),
+    ...(vnis.length > 0 && { vnis }),
+    ...(isSpare && { isSpare }),
+    ...(isSeenByPeer && { isSeenByPeer }),
+  }
+}
+
+const isDown = (link: Row | undefined): boolean => link?.state === 'down'
+
+function listLinksBelow(top: Row | undefined, hostname: string, snapshot: CheckSnapshot): Row[] {
+  const found = new Set<Row>()
+  for (let depth = 0, level = top ? [top] : []; depth < MAX_STACK_DEPTH; depth++) {
+    const names = new Set(level.flatMap(({ parent, members }) => [parent ?? [], toListItems(members)].flat()))
+    level = [...names].map((name) => snapshot.findLink(hostname, name)).filter((link) => link !== undefined)
+    for (const link of level) found.add(link)
+  }
+  return [...found]
+}

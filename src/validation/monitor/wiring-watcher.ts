@@ -1,0 +1,33 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { Wiring } from '../../model/alerts/diagnosis.ts'
+import { describeWiring, WIRING_TABLES } from '../../network/cabling/wiring.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+
+/**
+ * With 1,000 agents, a changing network is described every 20 s. The conditions show what has failed since.
+ */
+const INTERVAL_PER_AGENT_MS = 20
+
+/** Decides when the notifier gets the wiring. Times are in milliseconds on a monotonic clock. */
+export class WiringWatcher {
+  private sent: Wiring | undefined
+  private isChanged = true
+  private describedAt = -Infinity
+
+  markChanged(inputs: ReadonlySet<string> | 'all'): void {
+    this.isChanged ||= inputs === 'all' || WIRING_TABLES.some(({ name }) => inputs.has(name))
+  }
+
+  isDue(now: number, agentCount: number): boolean {
+    return this.isChanged && now - this.describedAt >= INTERVAL_PER_AGENT_MS * agentCount
+  }
+
+  /** Returns undefined if the notifier has this wiring already. */
+  describe(snapshot: CheckSnapshot, now: number): Wiring | undefined {
+    const [previous, wiring] = [this.sent, describeWiring(snapshot)]
+    this.sent = wiring
+    this.isChanged = false
+    this.describedAt = now
+    return isDeepStrictEqual(wiring, previous) ? undefined : wiring
+  }
+}

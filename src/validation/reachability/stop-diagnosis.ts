@@ -1,0 +1,74 @@
+import type { Diagnosis } from '../../model/alerts/diagnosis.ts'
+import type { PathStop } from '../../network/forwarding/path.ts'
+import { Baseline } from '../../network/reachability/baseline.ts'
+import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { FindingPart } from '../engine/types.ts'
+
+/** Beyond this number, the rest of a finding is one part. A cut-off leaf lacks a route to every other. */
+const MAX_PARTS = 20
+
+/** The drops that show that something is missing, but not why. Routers also loop while they converge. */
+const GAP_CODES: readonly string[] = ['mac-nowhere', 'routing-loop']
+/** The facts that name the object that drops. The others describe one packet. */
+const OBJECT_FACTS = ['vrf', 'prefix', 'chain', 'rule', 'version', 'vni', 'vlan', 'ports', 'bridge']
+
+export const getFact = ({ reason }: PathStop, name: string): string =>
+  String((reason.facts as Record<string, unknown>)[name] ?? '')
+
+/** VRFs usually end in an unreachable default route. */
+export const isMissingRoute = (stop: PathStop): boolean =>
+  stop.reason.code === 'no-route' ||
+  (stop.reason.code === 'route-to-nowhere' && getFact(stop, 'prefix').endsWith('/0'))
+
+/** The discard route of an aggregate is normal, and is matched only once a longer route is gone. */
+export function isGap(stop: PathStop, { baseline }: CheckSnapshot): boolean {
+  if (isMissingRoute(stop) || GAP_CODES.includes(stop.reason.code)) return true
+  const name = `${getFact(stop, 'vrf')} ${getFact(stop, 'prefix')}`
+  return Baseline.of(baseline).getSources('discard', name).has(getFact(stop, 'hostname'))
+}
+
+/** Names the rule, route, setting or interface that drops a packet. */
+export function diagnoseDrop(stop: PathStop): Pick<FindingPart, 'subject' | 'interface' | 'diagnosis'> {
+  const { code, sentence } = stop.reason
+  const [port, vni] = [getFact(stop, 'interface'), getFact(stop, 'vni')]
+  const signature = [code, ...OBJECT_FACTS.map((name) => getFact(stop, name))].filter(Boolean).join(' ')
+  const subject = `${signature} ${port}`.trimEnd()
+  const diagnosis: Diagnosis = {
+    kind: code === 'interface-down' ? 'link-down' : 'drop',
+    object: subject,
+    signatures: [signature === code ? `${code} ${getFact(stop, 'hostname')}` : signature],
+    title: formatDropTitle(stop) ?? sentence,
+    ...(vni && { vnis: [vni] }),
+  }
+  return { subject, ...(port && { interface: port }), diagnosis }
+}
+
+/** A trace speaks of one packet, and a title of the object. */
+function formatDropTitle(stop: PathStop): string | undefined {
+  const [hostname, vrf, type, prefix, rule] = ['hostname', 'vrf', 'type', 'prefix', 'rule'].map((name) =>
+    getFact(stop, name),
+  )
+  switch (stop.reason.code) {
+    case 'route-to-nowhere':
+      return `${hostname} drops ${prefix}${vrf === 'default' ? '' : ` in VRF ${vrf}`} (${type} route)`
+    case 'rule-discards':
+      return `a policy rule on ${hostname} drops traffic (${rule})`
+    case 'filter-rule':
+      return `a packet filter on ${hostname} drops traffic (${rule})`
+    default:
+      return undefined
+  }
+}
+
+/** Groups the items of a finding by the subject of their part. */
+export function groupIntoParts<T>(
+  items: readonly T[],
+  toSubject: (item: T) => string,
+  restSubject: string,
+): (readonly [subject: string, items: readonly T[]])[] {
+  const groups = [...Map.groupBy(items, toSubject)]
+  const rest = groups.splice(MAX_PARTS).flatMap(([, members]) => members)
+  return rest.length > 0 ? [...groups, [restSubject, rest]] : groups
+}
+
+export const listDistinct = <T>(items: readonly T[]): T[] => [...new Set(items)]

@@ -1,0 +1,191 @@
+import { toAlertEvent } from '../../../src/model/alerts/alert-event.ts'
+import { NO_WIRING } from '../../../src/model/alerts/diagnosis.ts'
+import { AlertRouter } from '../../../src/notifier/alerts/alert-router.ts'
+import { EventSource } from '../../../src/notifier/alerts/event-source.ts'
+import { NetworkGraph } from '../../../src/notifier/alerts/network-graph.ts'
+import { listReported } from '../../../src/notifier/alerts/tracked-condition.ts'
+import { AlertTracker } from '../../../src/notifier/alerts/tracker.ts'
+import { CheckConditions } from '../../../src/notifier/checks/check-conditions.ts'
+import { parseNotifierSections } from '../../../src/notifier/config/parse.ts'
+import { ALL_CHECKS } from '../../../src/query/checks/index.ts'
+import { LocalHistory } from '../../../src/query/core/time-range.ts'
+import { formatRowKey } from '../../../src/tables/core/table.ts'
+import { findTable } from '../../../src/tables/index.ts'
+import { LiveModel } from '../../../src/validation/monitor/live-model.ts'
+import { CheckMonitor } from '../../../src/validation/monitor/monitor.ts'
+import type { FakeNetwork } from '../query/fake-network.ts'
+import { agent, HOUR, NOW } from '../query/fake-reader.ts'
+
+const TABLES = ['link', 'lldp', 'address', 'bgp', 'route', 'probe']
+const CHECKS = ALL_CHECKS.filter(({ line }) => /agents|interfaces|bgp|reachability/.test(line.name))
+const { settings: SETTINGS } = await parseNotifierSections('', 'netq.yml')
+const ROTTEN_AFTER_MS = 90_000
+
+/** The real model, checks, event source and tracker, over a fake store, change log and clock. */
+export class AlertPipeline {
+  now = NOW
+  readonly network: FakeNetwork
+  readonly events = []
+  readonly silenced = new Set<string>()
+  readonly accepted = new Set<string>()
+  tracker = new AlertTracker(
+    { nextId: 1, alerts: new Map(), conditions: new Map(), pastFaults: new Map() },
+    NOW,
+  )
+  private readonly deadSince = new Map<string, number>()
+  private readonly log = []
+  private readonly inFlight = new Map<string, { at: number; send(): void }>()
+  private eventSource = new EventSource('0-0', [])
+  private checks: CheckConditions
+  private monitor: CheckMonitor
+  private graph: NetworkGraph
+  private router: AlertRouter | undefined
+  private sequence = 0
+  private isChanged = true
+
+  constructor(network: FakeNetwork) {
+    this.network = network
+    this.failOver()
+  }
+
+  get alerts() {
+    return [...this.tracker.getState().alerts.values()]
+  }
+
+  /** The notifications that reached a person. */
+  get pages(): string[] {
+    return this.events.flatMap(({ recovers, alert }) =>
+      recovers || alert.silenced ? [] : `${alert.severity} ${alert.summary}`,
+    )
+  }
+
+  /** Has the living agents report the rows of `next`, each table after its own delay. */
+  report(next: FakeNetwork, dead: readonly string[] = [], getDelayMs = (_table: string) => 0): this {
+    for (const host of this.network.agents.keys()) {
+      if (dead.includes(host)) {
+        this.deadSince.set(host, this.deadSince.get(host) ?? this.now)
+        continue
+      }
+      this.deadSince.delete(host)
+      for (const table of TABLES) {
+        const at = this.inFlight.get(`${host} ${table}`)?.at ?? this.now + getDelayMs(table)
+        this.inFlight.set(`${host} ${table}`, { at, send: () => this.push(next, host, table) })
+      }
+    }
+    return this
+  }
+
+  /** A new master has only what was stored. */
+  failOver(): this {
+    const { nextId, ...maps } = this.tracker.getState()
+    const copies = Object.entries(maps).map(([name, map]) => [
+      name,
+      new Map(JSON.parse(JSON.stringify([...map]))),
+    ])
+    this.tracker = new AlertTracker({ nextId, ...Object.fromEntries(copies) }, this.now)
+    const { conditions } = this.tracker.getState()
+    this.eventSource = new EventSource(this.eventSource.cursor, listReported(conditions.values(), 'event'))
+    this.checks = new CheckConditions(listReported(conditions.values(), 'check'))
+    let position = this.log.length
+    const live = new LiveModel(async (onEntry) => {
+      while (position < this.log.length) onEntry(this.log[position++])
+      return true
+    })
+    this.monitor = new CheckMonitor(CHECKS, live, { now: () => this.now, cost: () => 0 })
+    this.graph = new NetworkGraph(NO_WIRING)
+    this.isChanged = true
+    return this
+  }
+
+  async run(seconds: number, afterStep = () => {}): Promise<this> {
+    for (let i = 0; i < seconds; i++) {
+      this.now += 1000
+      for (const [key, { at, send }] of this.inFlight) if (at <= this.now && this.inFlight.delete(key)) send()
+      for (const [host, { seen }] of this.network.agents) {
+        const isRotten = this.now - (this.deadSince.get(host) ?? this.now) >= ROTTEN_AFTER_MS
+        const record = agent(host, isRotten ? { seen: NOW - HOUR } : {})
+        this.isChanged ||= record.seen !== seen
+        this.network.agents.set(host, record)
+      }
+      if (this.isChanged) await this.pollSources()
+      this.stepTracker()
+      afterStep()
+    }
+    return this
+  }
+
+  private push(next: FakeNetwork, host: string, table: string): void {
+    const [old, rows] = [readTexts(this.network, host, table), readTexts(next, host, table)]
+    for (const key of new Set([...old.keys(), ...rows.keys()])) {
+      if (old.get(key) === rows.get(key)) continue
+      const text = rows.has(key) ? `P\t${table}\t${key}\t${rows.get(key)}` : `D\t${table}\t${key}`
+      const id = `${this.now}-${this.log.length + 1}`
+      this.log.push({ id, host, prev: 1, seq: 2, changed: NOW - HOUR, text, before: [old.get(key)] })
+      this.isChanged = true
+    }
+    this.network.drop(table, ({ hostname }) => hostname === host)
+    for (const text of rows.values()) this.network.put(table, host, JSON.parse(text))
+  }
+
+  private async pollSources(): Promise<void> {
+    const { network } = this
+    const store = {
+      readLog: async (after, count) => this.log.slice(Number(after.split('-')[1])).slice(0, count),
+      readHosts: async () => [...network.agents.keys()],
+      readRows: async (rows) =>
+        rows.map(({ hostname, table, key }) => readTexts(network, hostname, table).get(key)),
+      readRowKeys: async (table, host) => [...readTexts(network, host, table).keys()],
+      readRestoreTime: async () => 0,
+    }
+    do await this.eventSource.poll(store, this.now)
+    while (this.eventSource.cursor !== (this.log.at(-1)?.id ?? '0-0'))
+    const none = async () => []
+    const history = new LocalHistory('/nowhere', 'ts01')
+    const settings = {
+      suppressions: none,
+      intent: none,
+      customChecks: none,
+      blueprint: async () => undefined,
+    }
+    while (this.isChanged) {
+      const progress = await this.monitor.poll(
+        this.sequence++,
+        { store: network.reader(), history, ...settings },
+        NOW,
+      )
+      this.checks.update(progress)
+      if (progress.wiring) this.graph = new NetworkGraph(progress.wiring)
+      this.isChanged = progress.hasMore
+    }
+  }
+
+  private stepTracker(): void {
+    const { now, checks } = this
+    const silences = [...this.silenced].map((hostname) => ({
+      name: hostname,
+      rule: { hostname },
+      until: Infinity,
+    }))
+    const router = new AlertRouter({ ...SETTINGS, silences }, now)
+    if (router.signature !== this.router?.signature) this.router = router
+    const before = this.tracker.getState().alerts
+    this.tracker.step([this.eventSource, Object.assign(checks, { name: 'check' })], {
+      now,
+      graph: this.graph,
+      router: this.router,
+      areNotificationsOn: true,
+      isSeverityByImpact: true,
+      hasAgent: (hostname) => this.network.agents.has(hostname),
+      isAcknowledged: (id) => this.accepted.has(id),
+      isAccepted: (id) => this.accepted.has(id),
+      findCause: () => undefined,
+      isAwaitingNews: () => false,
+    })
+    this.events.push(...this.alerts.flatMap((alert) => toAlertEvent(before.get(alert.id), alert, now) ?? []))
+  }
+}
+
+function readTexts(network: FakeNetwork, host: string, table: string): Map<string, string> {
+  const rows = network.rows(table).filter(({ hostname }) => hostname === host)
+  return new Map(rows.map(({ row }) => [formatRowKey(findTable(table)!, row), JSON.stringify(row)]))
+}

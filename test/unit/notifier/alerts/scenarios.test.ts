@@ -1,0 +1,185 @@
+import { describe, expect, test } from 'vitest'
+import { AlertPipeline } from '../../../support/notifier/alert-pipeline.ts'
+import { FakeFabric } from '../../../support/notifier/fake-fabric.ts'
+
+const { baseline } = await new FakeFabric([]).toNetwork().learn()
+
+/** Adds a server with a cable in use and a spare one, an empty socket, and a bridge with a container. */
+function addServer(network, down = []) {
+  const state = (port) => (down.includes(port) ? 'down' : 'up')
+  network.node('server01').address('server01', 'eth1', '172.16.0.2/24')
+  for (const n of [1, 2]) {
+    network.link('server01', `eth${n}`, { type: 'eth', state: state(`eth${n}`) })
+    network.link(`leaf0${n}`, 'swp1', { master: 'bridge', state: state(`eth${n}`) })
+    if (state(`eth${n}`) === 'up') network.cable('server01', `eth${n}`, `leaf0${n}`, 'swp1')
+  }
+  network.link('server01', 'eth3', { type: 'eth', state: 'down' })
+  network.link('server01', 'apps', { type: 'bridge', state: state('web'), members: ['web'] })
+  network.link('server01', 'web', { type: 'veth', kind: 'veth', master: 'apps', state: state('web') })
+  return network
+}
+
+class Scenario extends AlertPipeline {
+  static start(network = new FakeFabric([]).toNetwork()) {
+    return new Scenario(Object.assign(network, { baseline })).run(1)
+  }
+
+  /** Keeps exactly these faults, such as `cut leaf01 spine01`, for some seconds. */
+  keep(seconds, ...texts) {
+    const faults = texts.map((text) => text.split(' ')).map(([kind, node, other]) => ({ kind, node, other }))
+    const dead = faults.flatMap(({ kind, node }) => (kind === 'dead' ? node : []))
+    return this.report(new FakeFabric(faults).toNetwork(), dead).run(seconds)
+  }
+
+  get open() {
+    return this.alerts.filter(({ state }) => state !== 'resolved')
+  }
+}
+
+const UPLINK = 'cut leaf01 spine01'
+const UPLINK_PAGE = 'ERROR leaf01 swp51 to spine01 swp1 is down'
+const BLACKHOLES = ['blackhole spine01 leaf03', 'blackhole spine02 leaf03']
+const BLACKHOLE_PAGE = 'CRITICAL spine01 drops 10.0.0.5/32 (blackhole route), also on spine02; affects leaf03'
+
+describe('one fault', () => {
+  test.each([
+    [[UPLINK], UPLINK_PAGE],
+    [['shut spine01 leaf01'], 'ERROR spine01 swp1 to leaf01 swp51 is shut down'],
+    [['session spine02 leaf01'], 'ERROR spine02 swp1: BGP session to leaf01 is shut down'],
+    [
+      ['session leaf03 spine01', 'session leaf03 spine02'],
+      'CRITICAL leaf03 lost its BGP sessions to spine01 and spine02',
+    ],
+    [['dead spine01'], 'ERROR spine01 appears to be down: 4 neighbors lost it'],
+    [['dead leaf03'], 'CRITICAL leaf03 appears to be down: 2 neighbors lost it'],
+    [BLACKHOLES, BLACKHOLE_PAGE],
+    [['filter leaf01 leaf03'], 'CRITICAL the route to 10.0.0.5 (leaf03) is missing on leaf01'],
+    [
+      ['withdraw leaf03'],
+      'CRITICAL the route to 10.0.0.5 (leaf03) is missing on leaf01, leaf02 and 3 other nodes',
+    ],
+  ])('%j pages once, also through a failover, and resolves', async (faults, page) => {
+    const scenario = await Scenario.start()
+    expect((await scenario.keep(4, ...faults)).pages).toEqual([page])
+    await scenario.run(200)
+    expect((await scenario.failOver().run(200)).open).toHaveLength(1)
+    expect(await scenario.keep(12)).toMatchObject({ pages: [page], open: [] })
+  })
+
+  test('a dead link is one row, and its other conditions are details', async () => {
+    const { events, alerts } = await (await Scenario.start()).keep(5, UPLINK)
+    expect(events[0].alert.folded).toMatchObject({
+      conditions: ['leaf01 swp51 to spine01 swp1 is down'],
+      conditionCount: 1,
+    })
+    expect(new Set(alerts[0].conditions.map(({ name }) => name))).toEqual(
+      new Set(['Link', 'interfaces', 'BgpSession', 'bgp', 'reachability']),
+    )
+  })
+})
+
+describe('overlapping faults', () => {
+  test.each([0, 9, 15])('a blackhole %i s after a silenced link pages', async (seconds) => {
+    const scenario = await Scenario.start()
+    scenario.silenced.add('leaf01')
+    await scenario.keep(seconds, 'shut leaf01 spine01')
+    expect((await scenario.keep(5, 'shut leaf01 spine01', ...BLACKHOLES)).pages).toEqual([BLACKHOLE_PAGE])
+  })
+
+  test.each([
+    ['blackhole spine01 leaf03', 'blackhole spine01 leaf04'],
+    ['filter leaf01 leaf03', 'filter leaf01 leaf04'],
+    [UPLINK, 'withdraw leaf01'],
+    [UPLINK, 'cut leaf01 spine02'],
+  ])('%s does not hide %s, and each alert ends with its own fault', async (first, second) => {
+    const scenario = await (await Scenario.start()).keep(6, first)
+    const [earlier, later] = (await scenario.keep(6, first, second)).open
+    expect(scenario.pages).toEqual([expect.stringContaining(earlier.summary), `CRITICAL ${later.summary}`])
+    expect((await scenario.keep(60, first)).open).toMatchObject([{ id: earlier.id }])
+    expect(scenario.pages).toHaveLength(2)
+  })
+
+  test('a silence for one of the nodes that lack a route does not cover the others', async () => {
+    const scenario = await Scenario.start()
+    scenario.silenced.add('leaf02')
+    await scenario.keep(5, 'filter leaf02 leaf01', 'filter leaf02 leaf04', 'filter spine01 leaf04')
+    expect(scenario.pages).toEqual([expect.stringContaining('(leaf04) is missing on leaf02 and spine01')])
+  })
+
+  test('maintenance that meets an old fault, and so cuts a leaf off, pages', async () => {
+    const scenario = await (await Scenario.start()).keep(600, UPLINK)
+    scenario.silenced.add('spine02')
+    await scenario.keep(5, UPLINK, 'dead spine02')
+    expect(scenario.pages).toEqual([UPLINK_PAGE, UPLINK_PAGE.replace('ERROR', 'CRITICAL')])
+    expect(scenario.events.map(({ message }) => message).join()).toContain('now affects leaf01')
+  })
+
+  test('a fault that another one masks stays open, and does not page again', async () => {
+    const scenario = await (await Scenario.start()).keep(60, 'withdraw leaf03')
+    expect((await scenario.keep(60, 'withdraw leaf03', 'dead leaf03')).open).toHaveLength(2)
+    expect((await scenario.keep(60, 'withdraw leaf03')).open).toMatchObject([{ id: '1' }])
+    expect(scenario.pages).toHaveLength(2)
+  })
+})
+
+describe('planned work', () => {
+  test('a reboot is quiet, and what it leaves broken pages under its own name when the window ends', async () => {
+    const scenario = await Scenario.start()
+    scenario.silenced.add('leaf01')
+    await scenario.keep(300, 'dead leaf01')
+    expect((await scenario.keep(20, UPLINK)).pages).toEqual([])
+    scenario.silenced.clear()
+    expect((await scenario.run(200)).pages).toEqual([UPLINK_PAGE])
+  })
+
+  test('an accepted fault stays closed through a failover, and pages if it is repaired and fails again', async () => {
+    const scenario = await (await Scenario.start()).keep(5, UPLINK)
+    scenario.accepted.add('1')
+    expect((await scenario.run(1)).events.at(-1).message).toMatch(/resolved after .*, as accepted/)
+    expect((await scenario.failOver().run(1000)).alerts).toEqual([])
+    await scenario.keep(20)
+    expect((await scenario.keep(5, UPLINK)).pages).toEqual([UPLINK_PAGE, UPLINK_PAGE])
+  })
+
+  test('an accepted fault hides no later one', async () => {
+    const scenario = await (await Scenario.start()).keep(5, UPLINK)
+    scenario.accepted.add('1')
+    await scenario.run(5)
+    await scenario.keep(5, UPLINK, 'cut leaf01 spine02')
+    expect(scenario.pages).toEqual([UPLINK_PAGE, 'CRITICAL leaf01 swp52 to spine02 swp1 is down'])
+  })
+
+  test('the agent of a node that was accepted as dead may fall silent', async () => {
+    const scenario = await (await Scenario.start()).keep(5, 'dead leaf03')
+    scenario.accepted.add('1')
+    expect(await scenario.run(300)).toMatchObject({ pages: { length: 1 }, open: [] })
+  })
+
+  test.each([
+    ['a port that never had a link', [], []],
+    ['a bridge whose last container stopped', ['web'], []],
+    ['a spare cable', ['eth2'], ['INFO leaf02 swp1 to server01 eth2 is down (spare port)']],
+    ['a cable in use', ['web', 'eth1'], ['ERROR leaf01 swp1 to server01 eth1 is down']],
+  ])('%s', async (_, down, pages) => {
+    const scenario = await Scenario.start(addServer(new FakeFabric([]).toNetwork()))
+    await scenario.report(addServer(new FakeFabric([]).toNetwork(), down)).run(60)
+    expect(scenario.pages).toEqual(pages)
+  })
+})
+
+test.each([20, 600, 40_000])(
+  'a link that fails every %i s pages three times, and ends once it stays up',
+  async (seconds) => {
+    const scenario = await Scenario.start()
+    for (let i = 0; i < 8; i++) {
+      await scenario.keep(15, UPLINK)
+      await scenario.keep(19)
+      scenario.now += (seconds - 20) * 1000
+      await scenario.failOver().run(1)
+    }
+    expect(scenario.pages).toEqual([UPLINK_PAGE, UPLINK_PAGE, `${UPLINK_PAGE} (flapping)`])
+    expect(scenario.open).toMatchObject([{ recurrence: { returns: 7 } }])
+    scenario.now += seconds * 1000
+    expect((await scenario.run(90)).open).toEqual([])
+  },
+)
