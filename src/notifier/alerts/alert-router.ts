@@ -93,7 +93,7 @@ export class AlertRouter {
 
   /**
    * Returns true if silences cover all faults of an alert, and so their effects.
-   * @param severity that of the worst effect: a silence for warnings does not cover the outage that one causes
+   * @param severity that of the worst effect: a silence for warnings does not cover their outage
    */
   isCovered(faults: Faults, severity?: Severity): boolean {
     const covers = (view: AlertCondition) =>
