@@ -55,9 +55,9 @@ export const QUERY_SECTIONS: readonly Section[] = [
   },
   {
     title: 'Alerts',
-    pattern: /^(show alerts|(ack|unack) alert)/,
+    pattern: /^(show alerts|(accept|ack|unack) alert)/,
     intro: `\`show alerts\` lists the open alerts. \`severity\` is a minimum, a hostname matches any host or peer
-      of an alert, and \`between\` lists the alerts that were open during a time range. \`ack\` and \`unack\` run
+      of an alert, and \`between\` lists the alerts that were open during a time range. The other commands run
       on a telemetry server, as root or a member of the netq group.`,
   },
   {

@@ -66,7 +66,7 @@ const LISTENER_CODES: Readonly<Record<string, readonly [listener: string, meanin
   'only-post-or-delete': ['REST API', 'An acknowledgment accepts only POST and DELETE.'],
   'only-get': ['REST API, console', 'The resource is read-only.'],
   'too-many': ['REST API, console', 'Too many requests with this token, or too many login attempts.'],
-  'only-post': ['netqd', 'The endpoint of the CLI accepts only POST.'],
+  'only-post': ['netqd', 'The endpoint of the CLI, and the acceptance of an alert, take only POST.'],
   'no-question': ['netqd', 'The path is unknown.'],
   malformed: ['netqd', 'The query cannot be parsed.'],
   'told-of-no-server': ['netqd on a node', 'No telemetry server is configured on this node.'],

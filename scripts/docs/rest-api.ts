@@ -1,6 +1,9 @@
 import type { CliCommand } from '../../src/cli/core/command.ts'
 import { QUERY_HTTPS_PORT } from '../../src/model/protocol/local-api.ts'
-import { ACKNOWLEDGMENT_PATH_TEMPLATE } from '../../src/query/rest/acknowledgment.ts'
+import {
+  ACCEPTANCE_PATH_TEMPLATE,
+  ACKNOWLEDGMENT_PATH_TEMPLATE,
+} from '../../src/query/rest/acknowledgment.ts'
 import { buildOpenApiDocument, WATCH_STREAM_ROUTE } from '../../src/query/rest/openapi.ts'
 import { REST_PATH_PREFIX } from '../../src/query/rest/routes.ts'
 import { getBareUsage, getCommandName, listDocumentedCommands, QUERY_SECTIONS } from './cli.ts'
@@ -74,10 +77,11 @@ export function renderRestApiPage(): string {
     return operation ? [{ operation, command }] : []
   })
   const queries = [...Map.groupBy(endpoints, ({ operation }) => operation).values()].map(([first]) => first!)
-  if (queries.length + 2 !== Object.keys(paths).length)
+  if (queries.length + 3 !== Object.keys(paths).length)
     throw new Error('An endpoint has no command. Describe it in scripts/docs/rest-api.ts.')
   const sections = assignToSections(QUERY_SECTIONS, queries, ({ command }) => getBareUsage(command))
   const stream = paths[REST_PATH_PREFIX + WATCH_STREAM_ROUTE]!.get!
+  const acceptance = paths[ACCEPTANCE_PATH_TEMPLATE]!.post!
   const acknowledgment = paths[ACKNOWLEDGMENT_PATH_TEMPLATE]!
   const members = getResultMembers(queries[0]!.operation)
   return page(
@@ -128,6 +132,9 @@ export function renderRestApiPage(): string {
     `### DELETE ${ACKNOWLEDGMENT_PATH_TEMPLATE}`,
     prose(`${toSentence(acknowledgment.delete!.summary)} Command: \`netq unack alert\`.
       ${acknowledgment.delete!.description}`),
+    `### POST ${ACCEPTANCE_PATH_TEMPLATE}`,
+    prose(`${toSentence(acceptance.summary)} Command: \`netq accept alert\`. The body and the result are those
+      of an acknowledgment, and \`results\` says what was accepted. ${acceptance.description}`),
     '## Streaming',
     `### GET ${REST_PATH_PREFIX}${WATCH_STREAM_ROUTE}`,
     prose(`${toSentence(stream.summary)} ${stream.description} The required parameter \`question\` is the last

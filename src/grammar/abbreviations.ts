@@ -6,6 +6,7 @@ interface AbbreviationLimit {
 
 /** Keywords whose shorter abbreviations stand for an older keyword: `show p` is `show past`. */
 const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] = [
+  ['accept', { minChars: 3, after: /^$/ }],
   ['aging', { minChars: 2 }],
   ['alert', { minChars: 2 }],
   ['alert-severity', { minChars: 2 }],
@@ -13,6 +14,7 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['audit', { minChars: 2 }],
   ['audit-syslog', { minChars: 2 }],
   ['certificate', { minChars: 2 }],
+  ['close', { minChars: 3 }],
   ['config', { minChars: 4, after: /\b(changes|retention|diff)\b/ }],
   ['del', { minChars: 3, after: /^(?!config\b)/ }],
   ['dom', { minChars: 3 }],

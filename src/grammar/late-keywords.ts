@@ -6,6 +6,7 @@
 /** Each pattern selects usage lines. */
 const LATE_KEYWORDS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^\[<hostname>\] /, ['ack', 'add', 'del', 'unack']],
+  [/^\[<hostname>\] /, ['accept', 'close']],
   [/\bshow bgp /, ['state', 'established', 'failed', 'shutdown']],
   [/\bshow changes /, ['config', 'filter', 'forwarding', 'probe']],
   [/\bshow events /, ['absolute', 'alert', 'severity']],

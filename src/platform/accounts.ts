@@ -92,7 +92,7 @@ export function readOwner(user: string, group: string, paths: InstallPaths): Fil
 /** Falls back to `uid 1000` if the passwd file has no entry. */
 export function readUserName(uid: number, paths: InstallPaths): string {
   const line = readLines(paths.users).find((entry) => entry.split(':')[2] === String(uid))
-  return line?.split(':')[0] ?? `uid ${uid}`
+  return line?.split(':')[0] ?? (uid === 0 ? 'root' : `uid ${uid}`)
 }
 
 /** Returns true if this machine's own passwd file has the account, as opposed to a directory. */

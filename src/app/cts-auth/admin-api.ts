@@ -134,7 +134,7 @@ function registerSettingsRoutes(
   registerLimitRoutes(api, settingsDeps)
   registerScalarSettingRoutes(api, settingsDeps)
   const resolvePerson = callers.resolvePerson.bind(callers)
-  registerAcknowledgmentRoutes(api, { ...settingsDeps, audit, resolvePerson })
+  registerAcknowledgmentRoutes(api, { ...settingsDeps, paths, log, audit, resolvePerson })
   registerBaselineRoutes(api, { ...settingsDeps, paths, log })
   registerAuditSyslogRoutes(api, settingsDeps)
   return { tokenUse, customChecks }

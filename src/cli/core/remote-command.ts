@@ -270,6 +270,7 @@ function formatDemoHint(target: CliTarget | undefined): string {
 /** The command that shows whether a change was applied, where findVerifyCommand cannot derive it. */
 const VERIFY_COMMANDS: Readonly<Record<string, string>> = {
   decommission: 'show agents',
+  'accept alert': 'show alerts',
   'ack alert': 'show alerts',
   'unack alert': 'show alerts',
   'add tca event_id': 'show tca',

@@ -41,6 +41,8 @@ const MAX_USAGE_LINES = 6
 
 /** Matches words (without `netq`) to a command. Exact keywords take precedence over abbreviations. */
 export function findCommand(commands: Commands, words: Words): CommandMatch {
+  // `resolve` looks up addresses, and no address is named `alert`.
+  if (words[0] === 'resolve' && /^alerts?$/.test(words[1] ?? '')) return suggestAcceptance(words[2])
   const found = matchCommand(commands, words)
   if (found && 'command' in found) return found
   return (
@@ -50,6 +52,11 @@ export function findCommand(commands: Commands, words: Words): CommandMatch {
     diagnoseUnknown(selectSpelling(commands, words), words)
   )
 }
+
+const suggestAcceptance = (id = ''): UsageProblem => ({
+  problem: 'an alert resolves when its fault ends. To close it by accepting the present state, run:',
+  usage: [`netq accept alert ${/^\d+$/.test(id) ? id : '<alert-id>'}`],
+})
 
 /** Matches a name that became a keyword in a later release, such as the host in `add show bgp`. */
 function matchLateKeywordAsName(commands: Commands, words: Words): CommandMatch | undefined {

@@ -22,6 +22,14 @@ export interface StoredCondition extends AlertCondition {
   readonly isDetail?: true
 }
 
+/** What other processes read of the notifier's record of a condition. */
+export interface AlertMember {
+  readonly condition: AlertCondition
+  readonly alertId: string
+  readonly clearedAt?: number
+  readonly isAccepted?: true
+}
+
 /** How often the fault of an alert has come back. */
 export interface Recurrence {
   /** Identifies the fault. */
@@ -103,6 +111,18 @@ export function withAcknowledgment(alert: StoredAlert, acknowledgment?: AlertAck
   return { ...alert, state: alert.state === 'firing' ? 'acknowledged' : alert.state, acknowledgment }
 }
 
+/** Returns one condition per failed object, and the number of further ones that did not fit. */
+export function foldConditions({ conditions, omitted = 0 }: Pick<StoredAlert, 'conditions' | 'omitted'>): {
+  readonly rows: readonly StoredCondition[]
+  readonly omitted: number
+} {
+  const rows = conditions.flatMap((one) =>
+    one.isDetail ? [] : { ...one, message: one.title ?? one.message },
+  )
+  // The details come last, so no row was omitted if one of them is listed.
+  return { rows, omitted: rows.length < conditions.length ? 0 : omitted }
+}
+
 export const MAX_COMMENT_CHARS = 500
 
 export const toAcknowledgmentJson = ({ user, time, comment }: AlertAcknowledgment) => ({
@@ -120,6 +140,8 @@ export function involvesHost(alert: Alert, matches: (hostname: string) => boolea
 /** The latest result of a continuously evaluated check. */
 export interface ContinuousCheckResult
   extends Pick<ValidationResult, 'check' | 'verdict' | 'judged' | 'failed' | 'unknown'> {
+  /** The failures that operators have accepted, which `failed` does not count. */
+  readonly accepted?: number
   /** When the check last ran. It runs again when its tables change. */
   readonly time: number
 }

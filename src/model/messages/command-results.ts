@@ -101,6 +101,31 @@ export const commandResults = defineCatalog({
     { id: safeTextSchema, user: safeTextSchema },
     (f) => `Alert ${f.id} is acknowledged by ${f.user}. It stays open until its conditions clear.`,
   ),
+  'alert-accepted': defineMessage(
+    { id: safeNameSchema, user: safeTextSchema },
+    (f) =>
+      `Alert ${f.id} is closed: ${f.user} accepted the present state. What works again and then fails raises a new alert.`,
+  ),
+  'alert-closing': defineMessage(
+    { id: safeNameSchema },
+    (f) =>
+      `Alert ${f.id} is accepted, but the master's notifier has yet to close it. To check, run: netq show alerts ${f.id}`,
+  ),
+  'condition-accepted': defineMessage({ condition: safeTextSchema }, (f) => `Accepted: ${f.condition}`),
+  'more-conditions-accepted': defineMessage(
+    { id: safeNameSchema, count: numberFactSchema },
+    (f) => `Accepted ${pluralize(f.count, 'more condition')}. For details, run: netq show alerts ${f.id}`,
+  ),
+  'alert-losses-kept': defineMessage(
+    { problem: safeTextSchema },
+    (f) =>
+      `The baseline may still expect what was lost (${f.problem}). If a check lists a Loss ID as accepted, run: netq config ts accept loss <id>`,
+  ),
+  'accepted-node-kept': defineMessage(
+    { hostname: safeTextSchema },
+    (f) =>
+      `The data of ${f.hostname} is kept, and checks list the node as not checked. If it is gone for good, run: netq decommission ${f.hostname}`,
+  ),
   'alert-unacknowledged': defineMessage(
     { id: safeTextSchema },
     (f) => `Alert ${f.id} is firing, without an acknowledgment.`,

@@ -303,6 +303,9 @@ const forbidden = {
     (f) =>
       `${f.command} requires root or membership in the netq group; run it again with sudo. Nothing was changed.`,
   ),
+  'token-cannot-accept': fixedMessage(
+    'This needs a valid API token with the scope accept. Nothing was changed.',
+  ),
   'token-cannot-acknowledge': fixedMessage(
     'This needs a valid API token with the scope acknowledge. Nothing was changed.',
   ),
@@ -416,7 +419,8 @@ const notFound = {
 const conflicts = {
   'alert-pending': defineMessage(
     { id: safeNameSchema },
-    (f) => `Alert ${f.id} is pending, and can be acknowledged once it fires. Nothing was changed.`,
+    (f) =>
+      `Alert ${f.id} is pending, and can be acknowledged or accepted once it fires. Nothing was changed.`,
   ),
   'alert-resolved': defineMessage(
     { id: safeNameSchema },

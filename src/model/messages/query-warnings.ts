@@ -197,6 +197,11 @@ export const queryWarnings = defineCatalog({
   ),
 
   // Suppressions.
+  accepted: defineMessage(
+    { check: safeTextSchema, failures: numberFactSchema },
+    (f) =>
+      `ACCEPTED: check ${toPrintable(f.check)} ignores ${pluralize(f.failures, 'failure')} that an operator accepted.`,
+  ),
   suppressed: defineMessage(
     { name: safeTextSchema, failures: numberFactSchema },
     (f) => `SUPPRESSED: ${pluralize(f.failures, 'failure')} ignored by suppression ${toPrintable(f.name)}.`,

@@ -12,7 +12,12 @@ export const commentSchema = z.string().max(MAX_COMMENT_CHARS).transform(toPrint
 export const acknowledgmentEditSchema = z.object({
   id: alertIdSchema,
   acknowledgment: z.exactOptional(
-    z.object({ user: z.string().max(200), time: z.int(), comment: z.exactOptional(commentSchema) }),
+    z.object({
+      user: z.string().max(200),
+      time: z.int(),
+      comment: z.exactOptional(commentSchema),
+      isAcceptance: z.exactOptional(z.literal(true)),
+    }),
   ),
 })
 
@@ -23,7 +28,7 @@ export const acknowledgmentOutcomeSchema = z.enum(['OK', 'UNKNOWN', 'PENDING', '
 export const tokenAcknowledgmentSchema = z.object({
   token: z.string().max(200),
   address: z.string().max(100),
-  do: z.enum(['ack', 'unack']),
+  do: z.enum(['ack', 'unack', 'accept']),
   id: z.string().max(100),
   comment: z.unknown().optional(),
 })

@@ -2,6 +2,7 @@
 
 import { z } from 'zod'
 import { safeTextSchema } from '../schemas.ts'
+import { alertIdSchema } from './alert-acknowledgment.ts'
 
 export const BASELINE_PEER_PATH = '/v1/baseline'
 /** The time that the master waits for its netqd, which may first have to load the network. */
@@ -16,6 +17,7 @@ export const lossSelectorSchema = z.string().regex(/^([0-9a-f]{6}|all)$/)
 /** These are also the arguments of `EDIT_BASELINE_QUERY`. */
 export const baselineCommandSchema = z.union([
   z.object({ accept: lossSelectorSchema }),
+  z.object({ alert: alertIdSchema }),
   z.object({ learn: z.literal(true) }),
 ])
 export type BaselineCommand = z.infer<typeof baselineCommandSchema>

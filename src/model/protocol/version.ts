@@ -31,10 +31,12 @@ export const PROTOCOL_VERSIONS = {
   baseline: 8,
   /** Release 0.3.0. Labels (`/v1/labels`), and label selectors in settings. */
   labels: 9,
+  /** Release 0.3.0. Maintenance windows, and accepting an alert. */
+  maintenance: 10,
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.labels
+export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.maintenance
 
 /**
  * Returns the protocol version of a server, a store or an agent.

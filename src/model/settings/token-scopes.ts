@@ -1,7 +1,7 @@
 import type { QueryRequest } from '../protocol/local-api.ts'
 import { classifyQuery } from '../queries/specs.ts'
 
-/** The kinds of request that an API token can be limited to. Only `acknowledge` changes anything. */
+/** The kinds of request that an API token can be limited to. Only the last two change anything. */
 export const TOKEN_SCOPES = [
   'show',
   'check',
@@ -11,12 +11,13 @@ export const TOKEN_SCOPES = [
   'metrics',
   'audit',
   'acknowledge',
+  'accept',
 ] as const
 export type TokenScope = (typeof TOKEN_SCOPES)[number]
 
 /** The scopes of a token that was created without any: reading all telemetry, but not the audit log. */
 export const DEFAULT_TOKEN_SCOPES: readonly TokenScope[] = TOKEN_SCOPES.filter(
-  (scope) => scope !== 'audit' && scope !== 'acknowledge',
+  (scope) => scope !== 'audit' && scope !== 'acknowledge' && scope !== 'accept',
 )
 
 /** `history` only extends these scopes to earlier times. */

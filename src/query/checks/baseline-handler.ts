@@ -1,3 +1,4 @@
+import { toCheckName } from '../../model/queries/check-specs.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { ADJACENCY_TABLES } from '../../network/reachability/adjacencies.ts'
 import {
@@ -18,7 +19,13 @@ import { isisLossTest } from '../../validation/checks/isis.ts'
 import { ospfLossTest } from '../../validation/checks/ospf.ts'
 import { listBaselineWarnings, reachabilityCheck } from '../../validation/checks/reachability.ts'
 import { ripLossTest } from '../../validation/checks/rip.ts'
-import { planAcceptance, planImmediateLearning } from '../../validation/reachability/baseline-edits.ts'
+import { toCheckFinding } from '../../validation/engine/evaluate.ts'
+import { selectAlertLosses } from '../../validation/monitor/accepted-failures.ts'
+import {
+  type LossSelector,
+  planAcceptance,
+  planImmediateLearning,
+} from '../../validation/reachability/baseline-edits.ts'
 import { createTally, evaluatePairs } from '../../validation/reachability/forwarding-test.ts'
 import {
   defineQuery,
@@ -30,6 +37,7 @@ import {
 } from '../core/handler.ts'
 import { createEnumSchema, nullableStringSchema, numberSchema, stringSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
+import { ALL_CHECKS } from './index.ts'
 
 const ADJACENCY_TESTS = [bgpLossTest, ospfLossTest, isisLossTest, ripLossTest]
 
@@ -166,8 +174,23 @@ export async function executeBaselineEdit(
   sources: QueryDataSources,
   at: number,
 ): Promise<SerializedQueryResult> {
-  const [snapshot, id] = [await loadReachability(sources, at), getStringArgument(args, 'accept')]
-  const reply =
-    id === undefined ? planImmediateLearning(snapshot) : planAcceptance(snapshot, id, ADJACENCY_TESTS)
+  const [snapshot, isChosen] = [await loadReachability(sources, at), await selectLosses(args, sources)]
+  const reply = isChosen
+    ? planAcceptance(snapshot, isChosen, ADJACENCY_TESTS)
+    : planImmediateLearning(snapshot)
   return { type: 'json', body: `${JSON.stringify(reply)}\n`, warnings: [] }
+}
+
+async function selectLosses(
+  args: QueryParams['args'],
+  sources: QueryDataSources,
+): Promise<LossSelector | undefined> {
+  const [lossId, alertId] = [getStringArgument(args, 'accept'), getStringArgument(args, 'alert')]
+  if (lossId !== undefined) return ({ about }) => lossId === 'all' || about.lossId === lossId
+  if (alertId === undefined) return undefined
+  const isOfAlert = selectAlertLosses(alertId, (await sources.alertMembers?.('all')) ?? [])
+  return (finding, hostname, test) => {
+    const check = ALL_CHECKS.find(({ tests }) => tests.includes(test))!
+    return isOfAlert(toCheckName(check.line), toCheckFinding(check, test, hostname, finding))
+  }
 }

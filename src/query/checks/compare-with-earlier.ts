@@ -71,7 +71,12 @@ export async function compareWithEarlier(
 ): Promise<CheckComparison> {
   const earlierMs = parseAgainstTime(params, at)
   const store = sources.history.openAt(earlierMs, at)
-  const before = await runChecks(checks, params, { ...sources, store }, earlierMs)
+  const before = await runChecks(
+    checks,
+    params,
+    { ...sources, store, alertMembers: async () => [] },
+    earlierMs,
+  )
   const changes = checks.flatMap((definition, i) => {
     const check = toCheckName(definition.line)
     const vanished = listVanished(definition, before.snapshot, snapshot, results[i]!)
@@ -97,9 +102,9 @@ export async function compareWithEarlier(
  * tests could not evaluate.
  */
 function classifyChanges(before: CheckResult, after: CheckResult, snapshot: CheckSnapshot): FindingChange[] {
-  // A suppressed failure has not healed, and is not new when the suppression ends.
+  // A suppressed or accepted failure has not healed, and is not new when the suppression ends.
   const failedBefore = createFindingMatcher([...before.failed, ...before.suppressed])
-  const failsNow = createFindingMatcher([...after.failed, ...after.suppressed])
+  const failsNow = createFindingMatcher([...after.failed, ...after.suppressed, ...after.accepted])
   const wasUnknown = createFindingMatcher(before.unknownByTest)
   const isUnknown = createFindingMatcher(after.unknownByTest)
   const classifyFailure = (finding: CheckFinding): ChangeKind => {

@@ -5,7 +5,7 @@ import type { ResultColumn } from '../../model/protocol/column-annotations.ts'
 import { EPOCH_SECONDS_DESCRIPTION } from '../../model/protocol/console-api.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatTable } from '../../text/format/table.ts'
-import type { CheckFinding, SuppressedFailure } from '../../validation/engine/evaluate.ts'
+import type { AcceptedFailure, CheckFinding, SuppressedFailure } from '../../validation/engine/evaluate.ts'
 import type { CheckDefinition, CheckVerdict } from '../../validation/engine/types.ts'
 import type { QueryContent, QueryHandler, QueryParams } from '../core/handler.ts'
 import {
@@ -16,7 +16,7 @@ import {
   type ResultSchema,
   stringSchema,
 } from '../core/json-schema.ts'
-import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
+import { createListSchema, defineColumns, toHeaders, withFormat } from '../core/result-columns.ts'
 import { applicableSchema, isApplicable, NOT_APPLICABLE } from './applicability.ts'
 import { type CheckComparison, checkComparisonSchema, compareWithEarlier } from './compare-with-earlier.ts'
 import { explainFailures, type FailureExplanation } from './explain-failures.ts'
@@ -95,7 +95,7 @@ function renderReport(report: CheckReport, warnings: QueryWarning[], { args }: Q
 }
 
 function formatReport({ check, result, explanation, snapshot: { at } }: CheckReport): string {
-  const { counts, failed, suppressed, unknown, verdict, tests } = result
+  const { counts, failed, suppressed, accepted, unknown, verdict, tests } = result
   const lastChanged = createLastChangedColumn(at)
   const failureAge = explanation ? createFailingForColumn(explanation, at) : lastChanged
   const summary = check.summary.map(([label, , counter]) => `${label}: ${counts[counter]}`).join(', ')
@@ -106,6 +106,7 @@ function formatReport({ check, result, explanation, snapshot: { at } }: CheckRep
   if (explanation) sections.push(formatRankedChanges(explanation, at))
   if (suppressed.length > 0)
     sections.push(`Suppressed:\n${formatFindings(check, suppressed, SUPPRESSED_BY_COLUMN)}`)
+  if (accepted.length > 0) sections.push(`Accepted:\n${formatFindings(check, accepted, ALERT_COLUMN)}`)
   if (unknown.length > 0) sections.push(`Not checked:\n${formatFindings(check, unknown, lastChanged)}`)
   const unknownLabel = isApplicable(check, result) ? 'unknown' : NOT_APPLICABLE
   const cells = tests.map((test) =>
@@ -131,6 +132,11 @@ const createLastChangedColumn = (at: number): LastColumn => ({
 const SUPPRESSED_BY_COLUMN: LastColumn<SuppressedFailure> = {
   column: { title: 'Suppressed By', field: 'suppressedBy' },
   cell: ({ suppressedBy }) => suppressedBy,
+}
+
+const ALERT_COLUMN: LastColumn<AcceptedFailure> = {
+  column: { title: 'Alert', field: 'alertId' },
+  cell: ({ alertId }) => alertId,
 }
 
 function createFailingForColumn({ onsets, searchedFrom }: FailureExplanation, at: number): LastColumn {
@@ -170,6 +176,7 @@ function toReportJson({ check, result, explanation, comparison }: CheckReport): 
     return { ...toRecord(finding), ...(explanation && { failingSince: onset ? onset.changed / 1000 : null }) }
   }
   const suppressedNodes = result.suppressed.map((f) => ({ ...toRecord(f), suppressedBy: f.suppressedBy }))
+  const acceptedNodes = result.accepted.map((f) => ({ ...toRecord(f), alertId: f.alertId }))
   return {
     verdict: result.verdict,
     applicable: isApplicable(check, result),
@@ -178,6 +185,7 @@ function toReportJson({ check, result, explanation, comparison }: CheckReport): 
     ...(explanation && toExplanationJson(explanation)),
     ...(comparison && { against: comparison.records }),
     ...(suppressedNodes.length > 0 && { suppressedNodes }),
+    ...(acceptedNodes.length > 0 && { acceptedNodes }),
     unknownNodes: result.unknown.map(toRecord),
     summary: Object.fromEntries(check.summary.map(([, key, counter]) => [key, result.counts[counter]])),
     tests: result.tests,
@@ -213,6 +221,13 @@ function describeRecords(check: CheckDefinition): ResultSchema {
           listFindingColumns(check.columns, SUPPRESSED_BY_COLUMN.column),
         ),
         description: 'Suppressed failures; absent if none',
+      },
+      acceptedNodes: {
+        ...createListSchema(
+          { ...fields, alertId: withFormat(stringSchema, 'alert-id') },
+          listFindingColumns(check.columns, ALERT_COLUMN.column),
+        ),
+        description: 'Failures whose alert was accepted; absent if none',
       },
       unknownNodes: createListSchema(fields, listFindingColumns(check.columns, LAST_CHANGED)),
       summary: { type: 'object', properties: counters },

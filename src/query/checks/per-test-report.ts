@@ -77,7 +77,7 @@ export function toPerTestJson(report: PerTestReportInput): object {
       errors: filterByTest(name, result.failed).map(toNumberedRecord),
       warnings: [],
       unverified: filterByTest(name, result.unknownByTest).map(toNumberedRecord),
-      suppressed_errors: filterByTest(name, result.suppressed).map(toNumberedRecord),
+      suppressed_errors: filterByTest(name, [...result.suppressed, ...result.accepted]).map(toNumberedRecord),
       suppressed_warnings: [],
       suppressed_unverified: [],
     },

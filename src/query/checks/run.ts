@@ -10,6 +10,7 @@ import { lldpTable } from '../../tables/link/lldp.ts'
 import { type CheckResult, evaluateCheck, isAdvisory } from '../../validation/engine/evaluate.ts'
 import { SuppressionFilter } from '../../validation/engine/suppression.ts'
 import type { CheckDefinition } from '../../validation/engine/types.ts'
+import { AcceptedFailures } from '../../validation/monitor/accepted-failures.ts'
 import { MissingRowTracker } from '../core/collection-warnings.ts'
 import {
   buildUnknownHostWarnings,
@@ -37,11 +38,12 @@ export async function runChecks(
   const { store, suppressions, servers } = sources
   const needsServers = checks.some(isServerCheck)
   const extraWarnings: QueryWarning[] = []
-  const [agents, health, suppressed, view] = await Promise.all([
+  const [agents, health, suppressed, members, view] = await Promise.all([
     store.agents(),
     store.health(),
     // History can be checked while the store is down. No failures are suppressed then.
     suppressions().catch(() => []),
+    sources.alertMembers?.('accepted').catch(() => []),
     needsServers
       ? servers().catch((error: unknown) => {
           extraWarnings.push(queryWarnings.create('servers-unknown', { why: (error as Error).message }))
@@ -100,9 +102,17 @@ export async function runChecks(
   const addresses = (view?.servers ?? []).map(({ server }) => server).filter(matches)
   const matchingAgents = agents.filter(({ hostname }) => matches(hostname))
   const filters = checks.map(({ line }) => new SuppressionFilter(suppressed, toCheckName(line), at, snapshot))
+  const accepted = new AcceptedFailures(members)
   const results = checks.map((check, i) => {
     const hosts = isServerCheck(check) ? addresses : [...nodes, ...listExtraNodes(check, params, snapshot)]
-    return evaluateCheck(check, snapshot, hosts, selectors[i]!, filters[i]!.findSuppression)
+    return evaluateCheck(
+      check,
+      snapshot,
+      hosts,
+      selectors[i]!,
+      filters[i]!.findSuppression,
+      (failure) => accepted.listAlerts(toCheckName(check.line), failure)[0],
+    )
   })
   const nodeWarnings = [
     ...buildReplicaWarnings(health, at),
@@ -114,7 +124,7 @@ export async function runChecks(
     // Server checks do not read the local replica, so its staleness is irrelevant to them.
     ...(checks.every(isServerCheck) ? [] : nodeWarnings),
     ...extraWarnings,
-    ...checks.flatMap((check, i) => buildUnverifiedWarnings(check, results[i]!)),
+    ...checks.flatMap((check, i) => buildUncountedWarnings(check, results[i]!)),
     ...(checks.length === 1 ? (checks[0]!.listWarnings?.(health, snapshot, results[0]!.failed) ?? []) : []),
     ...filters.flatMap((filter, i) => filter.buildWarnings(isUnscoped(params) ? results[i] : undefined)),
   ]
@@ -122,9 +132,16 @@ export async function runChecks(
 }
 
 /** Keeps a pass from being read as covering the items that do not count toward the verdict. */
-function buildUnverifiedWarnings({ line }: CheckDefinition, { unknown }: CheckResult): QueryWarning[] {
+function buildUncountedWarnings(
+  { line }: CheckDefinition,
+  { unknown, accepted }: CheckResult,
+): QueryWarning[] {
   const items = unknown.filter(isAdvisory).length
-  return items === 0 ? [] : [queryWarnings.create('unverified', { check: toCheckName(line), items })]
+  const [check, failures] = [toCheckName(line), accepted.length]
+  return [
+    ...(items > 0 ? [queryWarnings.create('unverified', { check, items })] : []),
+    ...(failures > 0 ? [queryWarnings.create('accepted', { check, failures })] : []),
+  ]
 }
 
 /** Returns the nodes without an agent that a check covers, unless the query selects hosts. */

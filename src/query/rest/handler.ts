@@ -22,7 +22,7 @@ import {
   type TokenAuthenticatorDeps,
   type TokenGrant,
 } from '../service/token-authenticator.ts'
-import { forwardAcknowledgment, parseAcknowledgmentPath } from './acknowledgment.ts'
+import { forwardAcknowledgment, parseAlertEdit } from './acknowledgment.ts'
 import { buildOpenApiDocument, WATCH_STREAM_ROUTE } from './openapi.ts'
 import { getRestRoutes, parseRestParams, REST_PATH_PREFIX } from './routes.ts'
 import type { QueryWatchManager } from './watch.ts'
@@ -97,15 +97,12 @@ class RestHandler {
 
   private async route(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     const url = URL.parse(incoming.url ?? '', 'https://netq') ?? undefined
-    const alertId = parseAcknowledgmentPath(url?.pathname ?? '')
     const { ctsAuthSocket } = this.deps
-    if (alertId !== undefined && ctsAuthSocket !== undefined) {
-      if (incoming.method !== 'POST' && incoming.method !== 'DELETE')
-        throw new HttpError(405, 'only-post-or-delete', 'An acknowledgment accepts only POST and DELETE.', {
-          allow: 'POST, DELETE',
-        })
-      this.tokens.requireScopes(incoming, await this.admit(incoming), ['acknowledge'])
-      return sendReply(response, withNoStore(await forwardAcknowledgment(ctsAuthSocket, incoming, alertId)))
+    const edit = ctsAuthSocket && parseAlertEdit(incoming.method, url?.pathname ?? '')
+    if (edit) {
+      const scope = edit.do === 'accept' ? 'accept' : 'acknowledge'
+      this.tokens.requireScopes(incoming, await this.admit(incoming), [scope])
+      return sendReply(response, withNoStore(await forwardAcknowledgment(ctsAuthSocket, incoming, edit)))
     }
     if (incoming.method !== 'GET')
       throw new HttpError(405, 'only-get', 'This resource is read-only and accepts only GET.', {

@@ -20,7 +20,7 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { describeTableFields } from '../core/row-schema.ts'
-import { ACKNOWLEDGMENT_PATH_TEMPLATE } from './acknowledgment.ts'
+import { ACCEPTANCE_PATH_TEMPLATE, ACKNOWLEDGMENT_PATH_TEMPLATE } from './acknowledgment.ts'
 import { DEFAULT_PAGE_ROWS, getRestRoutes, REST_PATH_PREFIX, type RestRoute } from './routes.ts'
 
 /** Error responses that all endpoints share, by status. */
@@ -60,7 +60,7 @@ export function buildOpenApiDocument(): object {
       ...Object.fromEntries(
         routes.map((route) => [REST_PATH_PREFIX + route.line.name, { get: buildOperation(route) }]),
       ),
-      [ACKNOWLEDGMENT_PATH_TEMPLATE]: buildAcknowledgmentOperations(),
+      ...buildAlertPaths(),
       [REST_PATH_PREFIX + WATCH_STREAM_ROUTE]: {
         get: buildStreamOperation(routes.map(({ line }) => line.name)),
       },
@@ -110,32 +110,47 @@ function buildStreamOperation(names: readonly string[]): object {
   }
 }
 
-function buildAcknowledgmentOperations(): object {
-  const result = createObjectSchema({
-    id: stringSchema,
-    state: createEnumSchema('firing', 'acknowledged'),
-    acknowledgment: acknowledgmentSchema,
-  })
-  const shared = {
-    description: 'Needs an API token with the scope `acknowledge`. Repeating the request is harmless.',
-    parameters: [{ name: 'id', in: 'path', required: true, schema: stringSchema }],
-    responses: {
-      200: { description: 'The change is replicated.', content: { 'application/json': { schema: result } } },
-      ...problemResponseRefs,
-      404: buildProblemResponse('Unknown alert.'),
-      409: buildProblemResponse('The alert is pending or resolved, or a server runs an older release.'),
-      413: buildProblemResponse('The body is too large.'),
-    },
+function buildAlertPaths(): object {
+  const describe = (scope: string, remark: string, fields: Parameters<typeof createObjectSchema>[0]) => {
+    const schema = createObjectSchema({ id: stringSchema, ...fields, acknowledgment: acknowledgmentSchema })
+    return {
+      description: `Needs an API token with the scope \`${scope}\`. ${remark}`,
+      parameters: [{ name: 'id', in: 'path', required: true, schema: stringSchema }],
+      responses: {
+        200: { description: 'The change is replicated.', content: { 'application/json': { schema } } },
+        ...problemResponseRefs,
+        404: buildProblemResponse('Unknown alert.'),
+        409: buildProblemResponse('The alert is pending or resolved, or a server runs an older release.'),
+        413: buildProblemResponse('The body is too large.'),
+      },
+    }
   }
+  const shared = describe('acknowledge', 'Repeating the request is harmless.', {
+    state: createEnumSchema('firing', 'acknowledged'),
+  })
   const body = createObjectSchema({ comment: { ...stringSchema, maxLength: MAX_COMMENT_CHARS } })
+  const requestBody = { required: false, content: { 'application/json': { schema: body } } }
+  const message = createObjectSchema({
+    code: stringSchema,
+    facts: { type: 'object' },
+    sentence: stringSchema,
+  })
   return {
-    post: {
-      operationId: 'ack-alert',
-      summary: 'Acknowledge a firing alert',
-      ...shared,
-      requestBody: { required: false, content: { 'application/json': { schema: body } } },
+    [ACKNOWLEDGMENT_PATH_TEMPLATE]: {
+      post: { operationId: 'ack-alert', summary: 'Acknowledge a firing alert', ...shared, requestBody },
+      delete: { operationId: 'unack-alert', summary: 'Remove the acknowledgment of an alert', ...shared },
     },
-    delete: { operationId: 'unack-alert', summary: 'Remove the acknowledgment of an alert', ...shared },
+    [ACCEPTANCE_PATH_TEMPLATE]: {
+      post: {
+        operationId: 'accept-alert',
+        summary: 'Close a firing alert by accepting the present state',
+        ...describe('accept', 'It cannot be undone.', {
+          state: createEnumSchema('resolved', 'acknowledged'),
+          results: { type: 'array', items: message },
+        }),
+        requestBody,
+      },
+    },
   }
 }
 

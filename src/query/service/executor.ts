@@ -19,6 +19,7 @@ import {
   type LocalRedisConnection,
   type StoreHandle,
 } from '../../store/client/local-connection.ts'
+import { readCheckMembers } from '../../store/read/alerts.ts'
 import { readAuditLog } from '../../store/read/audit-log.ts'
 import type { KeyIndex } from '../../store/read/key-index.ts'
 import { readStoredLabels } from '../../store/read/labels.ts'
@@ -127,7 +128,10 @@ export class QueryExecutor {
       blueprint: () => this.read(readBlueprint),
       intent: () => this.read(readIntent),
       customChecks: () => this.read(readCustomChecks),
-      ...(!isHistorical && { cacheKey: this }),
+      ...(!isHistorical && {
+        cacheKey: this,
+        alertMembers: (selection) => this.read((handle) => readCheckMembers(handle, selection)),
+      }),
       ...(!isHistorical && hasLiveModel(request) && { model: () => this.liveModel.update() }),
     }
     if (request.question === CONTINUOUS_CHECKS_QUERY)

@@ -54,6 +54,7 @@ export const INTERNAL_SERVICE_ROUTES: readonly string[] = [
 
 /** Names under which privileged routes appear in the audit log. */
 export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
+  '/v1/alerts/accept': 'netq accept alert',
   '/v1/alerts/ack': 'netq ack alert',
   '/v1/alerts/unack': 'netq unack alert',
   [TOKEN_ACKNOWLEDGMENT_PATH]: 'acknowledgment by API token',
@@ -190,4 +191,4 @@ function mayChangeState({ body, is404 }: FastifyRequest, path: string): boolean 
 }
 
 const describePeer = (peer: PeerCredentials | undefined) =>
-  peer ? `uid ${peer.uid} (pid ${peer.pid})` : 'unknown user'
+  peer ? `${peer.uid === 0 ? 'root' : `uid ${peer.uid}`} (pid ${peer.pid})` : 'unknown user'

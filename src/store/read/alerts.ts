@@ -3,11 +3,13 @@ import {
   ALERT_KEY_PREFIX,
   type Alert,
   type AlertingStatus,
+  type AlertMember,
   type StoredAlert,
   withAcknowledgment,
 } from '../../model/alerts/alert.ts'
 import { alertNotificationsSetting } from '../../model/settings/scalar-settings.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
+import { scanHash } from '../client/paging.ts'
 import { readScalarSetting } from '../settings/scalar.ts'
 
 /** Large enough that one call, and so one state of the store, covers a few thousand nodes. */
@@ -48,6 +50,20 @@ export async function readAlerts({ redis, keys }: StoreHandle): Promise<Alert[]>
     cursor = next
   } while (cursor !== '0')
   return parseAlerts(observed)
+}
+
+/** Reads the conditions of the checks that have not cleared. An alert's row lists only the first ones. */
+export async function readCheckMembers(
+  { redis, keys }: StoreHandle,
+  selection: 'all' | 'accepted',
+): Promise<AlertMember[]> {
+  const members: AlertMember[] = []
+  for await (const [id, text] of scanHash(redis, keys.alertConditions)) {
+    // An outage has thousands, which need not be parsed for every check.
+    if (id.startsWith('check ') && (selection === 'all' || text.includes('"isAccepted":true')))
+      members.push(JSON.parse(text) as AlertMember)
+  }
+  return members.filter(({ clearedAt }) => clearedAt === undefined)
 }
 
 /** Resolves to undefined if alerts were never evaluated. */

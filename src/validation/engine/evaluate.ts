@@ -49,6 +49,10 @@ export interface SuppressedFailure extends CheckFinding {
   readonly suppressedBy: string
 }
 
+export interface AcceptedFailure extends CheckFinding {
+  readonly alertId: string
+}
+
 export interface CheckResult {
   readonly verdict: CheckVerdict
   /** All selected nodes, including those that could not be checked. */
@@ -57,6 +61,7 @@ export interface CheckResult {
   readonly failed: readonly CheckFinding[]
   /** Failures that do not count toward the verdict. */
   readonly suppressed: readonly SuppressedFailure[]
+  readonly accepted: readonly AcceptedFailure[]
   readonly unknown: readonly CheckFinding[]
   /** Like `unknown`, but with one entry per test instead of deduplicated. */
   readonly unknownByTest: readonly CheckFinding[]
@@ -69,16 +74,21 @@ export type TestSelector = (number: number) => boolean
 /** Returns the name of the suppression that covers a failure, if any. */
 export type SuppressionLookup = (failure: CheckFinding, test: number) => string | undefined
 
-/** Evaluates the selected tests of a check on the given hosts. */
+/**
+ * Evaluates the selected tests of a check on the given hosts.
+ * @param findAcceptance returns the ID of the alert with which a failure was accepted, if any
+ */
 export function evaluateCheck(
   check: CheckDefinition,
   snapshot: CheckSnapshot,
   hostnames: readonly string[],
   isSelected: TestSelector,
   findSuppression: SuppressionLookup,
+  findAcceptance?: (failure: CheckFinding) => string | undefined,
 ): CheckResult {
   const failed: CheckFinding[] = []
   const suppressed: SuppressedFailure[] = []
+  const accepted: AcceptedFailure[] = []
   const unknownByTest: CheckFinding[] = []
   const skippedHosts = new Set<string>()
   const tests = check.tests.map((test, number): TestResult => {
@@ -94,10 +104,12 @@ export function evaluateCheck(
         const finding = toCheckFinding(check, test, hostname, testFinding)
         const isFailure = finding.verdict === 'failed'
         const suppressedBy = isFailure ? findSuppression(finding, number) : undefined
+        const alertId = isFailure ? findAcceptance?.(finding) : undefined
         if (suppressedBy !== undefined) suppressed.push({ ...finding, suppressedBy })
+        else if (alertId !== undefined) accepted.push({ ...finding, alertId })
         else if (isFailure) failed.push(finding)
         else unknownByTest.push(finding)
-        if (suppressedBy === undefined) counts[finding.verdict]++
+        if (suppressedBy === undefined && alertId === undefined) counts[finding.verdict]++
       }
     }
     const verdict = toVerdict(counts.judged, counts.failed, counts.unknown > 0)
@@ -117,7 +129,7 @@ export function evaluateCheck(
     unknownItems: countSubjects(unknown.filter(({ about }) => Object.keys(about).length > 0)),
   }
   const verdict = toVerdict(checked, failed.length, !unknownByTest.every(isAdvisory))
-  return { verdict, hostnames, counts, failed, suppressed, unknown, unknownByTest, tests }
+  return { verdict, hostnames, counts, failed, suppressed, accepted, unknown, unknownByTest, tests }
 }
 
 /** Like the test's own `createEvaluator`, but reuses the outcomes that no change has touched. */

@@ -1,4 +1,5 @@
 import type { HistoryAccess } from '../../history/read/history-access.ts'
+import type { AlertMember } from '../../model/alerts/alert.ts'
 import type { StoreReader } from '../../model/queries/store-reader.ts'
 import type { CheckSuppression } from '../../model/settings/check-suppression.ts'
 import type { CustomCheck } from '../../model/settings/custom-check.ts'
@@ -11,6 +12,8 @@ export interface CheckSources {
   readonly history: HistoryAccess
   /** Rules for failures that checks should ignore. */
   suppressions(): Promise<readonly CheckSuppression[]>
+  /** The checks' current conditions. Absent for an earlier time, because the history lacks them. */
+  alertMembers?(selection: 'all' | 'accepted'): Promise<readonly AlertMember[]>
   /** The expected topology, or undefined if none is configured. */
   blueprint(): Promise<readonly ExpectedCable[] | undefined>
   /** The rules that operators have declared; empty if there are none. */

@@ -27,6 +27,7 @@ import {
 import type { CheckSources } from '../engine/sources.ts'
 import { isSuppressionActive, SuppressionFilter } from '../engine/suppression.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
+import { AcceptedFailures } from './accepted-failures.ts'
 import { BaselineWatcher } from './baseline-watcher.ts'
 import { FindingLocator } from './finding-locator.ts'
 import { type LiveModel, toSelectedInput } from './live-model.ts'
@@ -70,6 +71,8 @@ interface MonitoredTest {
 interface TestOutcome {
   readonly time: number
   readonly counts: CheckResult['tests'][number]
+  /** The failures in `counts` that are accepted. They remain conditions, or their acceptance would end. */
+  readonly accepted: number
   /** Identifies the unknown findings, which several tests of a check may share. */
   readonly unknownKeys: readonly string[]
   /** True if an unknown finding counts toward the verdict. */
@@ -83,6 +86,7 @@ interface CheckContext {
   readonly agents: readonly AgentRecord[]
   readonly statuses: string
   readonly suppressions: readonly CheckSuppression[]
+  readonly accepted: AcceptedFailures
   /** Changes whenever a result may. */
   readonly signature: string
 }
@@ -219,6 +223,7 @@ export class CheckMonitor {
       ...([sources.store.agents(), sources.store.health()] as const),
       ...([sources.suppressions(), sources.blueprint(), sources.customChecks(), sources.intent()] as const),
     ])
+    const accepted = new AcceptedFailures(await sources.alertMembers?.('accepted'))
     const statuses = listStatuses(agents, health, at)
     const describeAgent = ({ hostname, info, labels }: AgentRecord) => [
       hostname,
@@ -232,11 +237,12 @@ export class CheckMonitor {
       statuses,
       agents.map(describeAgent),
       active,
+      accepted.signature,
       blueprint,
       customChecks,
       intent,
     ])
-    this.context = { readAt: now, agents, statuses, suppressions, signature }
+    this.context = { readAt: now, agents, statuses, suppressions, accepted, signature }
     if (signature === previous?.signature) return
     this.tests = await listTests(this.checks, {
       ...sources,
@@ -316,6 +322,7 @@ export class CheckMonitor {
     this.outcomes.set(id, {
       time: snapshot.at,
       counts: result.tests[number]!,
+      accepted: result.failed.filter((one) => this.context!.accepted.listAlerts(name, one).length > 0).length,
       unknownKeys,
       isUndecided,
       findings,
@@ -344,7 +351,8 @@ export class CheckMonitor {
     const sum = (counts: readonly number[]) => counts.reduce((total, count) => total + count, 0)
     const judgedByTest = outcomes.map(({ counts }) => counts.judged)
     const judged = tests[0]![1].check.hasDisjointTests ? sum(judgedByTest) : Math.max(...judgedByTest)
-    const failed = sum(outcomes.map(({ counts }) => counts.failed))
+    const accepted = sum(outcomes.map((outcome) => outcome.accepted))
+    const failed = sum(outcomes.map(({ counts }) => counts.failed)) - accepted
     const unknown = new Set(outcomes.flatMap(({ unknownKeys }) => unknownKeys)).size
     if (judged + failed + unknown === 0) return undefined
     const verdict = toVerdict(
@@ -357,6 +365,7 @@ export class CheckMonitor {
       verdict,
       judged,
       failed,
+      ...(accepted > 0 && { accepted }),
       unknown,
       time: Math.max(...outcomes.map(({ time }) => time)),
     }

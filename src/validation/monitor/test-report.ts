@@ -31,10 +31,7 @@ export function buildTestReport(
   peers: FindingLocator,
 ): { report: TestReport; findings: ReadonlyMap<string, CheckFinding> } {
   const id = formatTestId(check, test)
-  const toItem = (finding: CheckFinding): Item => ({
-    hostname: finding.hostname,
-    subject: truncatePrintable(toSubject(check, finding), MAX_SUBJECT_CHARS),
-  })
+  const toItem = (finding: CheckFinding) => identifyItem(check, finding)
   const findings = new Map<string, CheckFinding>()
   const conditions = new Map<string, AlertCondition>()
   const undecided: Item[] = []
@@ -51,9 +48,7 @@ export function buildTestReport(
       { ...toItem(finding), diagnosis: diagnoseFinding(check, finding, snapshot) },
     ]
     for (const part of parts) {
-      const { gap, kind } = part.diagnosis
-      const hostname = gap || kind === 'probe' ? '' : (part.hostname ?? finding.hostname)
-      const subject = truncatePrintable(part.subject, MAX_SUBJECT_CHARS)
+      const { hostname, subject } = identifyItem(check, finding, part)
       const key = formatConditionKey(id, hostname, subject)
       const known = conditions.get(key)
       if (known) conditions.set(key, { ...known, diagnosis: mergeLosses(known.diagnosis!, part.diagnosis) })
@@ -89,6 +84,15 @@ export function buildTestReport(
     ),
   }
   return { report, findings }
+}
+
+/** Returns what the key of a condition has besides its test. */
+export function identifyItem(check: string, finding: CheckFinding, part?: FindingPart): Item {
+  const hasNoHost = part?.diagnosis.gap || part?.diagnosis.kind === 'probe'
+  return {
+    hostname: hasNoHost ? '' : (part?.hostname ?? finding.hostname),
+    subject: truncatePrintable(part?.subject ?? toSubject(check, finding), MAX_SUBJECT_CHARS),
+  }
 }
 
 function describePart(

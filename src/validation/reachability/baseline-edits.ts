@@ -21,7 +21,7 @@ import { addressTable } from '../../tables/l3/address.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { hasOldAgent } from '../engine/old-agents.ts'
-import type { CheckTest } from '../engine/types.ts'
+import type { CheckTest, TestFinding } from '../engine/types.ts'
 import { expectedRoutesTest } from './expected-routes-test.ts'
 import { evaluatePairs, forwardingTest } from './forwarding-test.ts'
 
@@ -72,22 +72,25 @@ export function planImmediateLearning(snapshot: CheckSnapshot): BaselineEditRepl
   return network ? reply : { ...reply, problem: 'the network has too many pairs to evaluate them all' }
 }
 
+export type LossSelector = (finding: TestFinding, hostname: string, test: CheckTest) => boolean
+
 /**
- * Plans to accept the loss with this ID, or `all`.
+ * Plans to accept the losses of the chosen findings.
  * @param otherTests the tests of other checks that report losses
  */
 export function planAcceptance(
   snapshot: CheckSnapshot,
-  id: string,
+  isChosen: LossSelector,
   otherTests: readonly CheckTest[],
 ): BaselineEditReply {
-  const findings = [forwardingTest, expectedRoutesTest, ...otherTests].flatMap((test) => {
+  const chosen = [forwardingTest, expectedRoutesTest, ...otherTests].flatMap((test) => {
     const evaluateHost = test.createEvaluator(snapshot)
     return snapshot.hostnames.flatMap((hostname) =>
-      evaluateHost(hostname).findings.map((finding) => ({ ...finding, hostname })),
+      evaluateHost(hostname)
+        .findings.filter((finding) => finding.about.lossId && isChosen(finding, hostname, test))
+        .map((finding) => ({ ...finding, hostname })),
     )
   })
-  const chosen = findings.filter(({ about: { lossId } }) => lossId && (id === 'all' || lossId === id))
   const baseline = Baseline.of(snapshot.baseline)
   const losses = chosen.flatMap((finding) => finding.listLosses!())
   // A node that does not reach a loopback has usually lost the route to it as well.

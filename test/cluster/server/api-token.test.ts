@@ -100,12 +100,12 @@ it('a token created on any server works on all, survives a failover, and can be 
   expect(out).toMatch(/^Name +Made +By +Scope +Expires +Last Used\n/)
   expect(out).toMatch(
     new RegExp(
-      `\nbackup-script +\\d+s ago +uid 0 on ${cluster.getServer('ts01').address} +show,check,trace,history,sql,metrics +never +never\n`,
+      `\nbackup-script +\\d+s ago +root on ${cluster.getServer('ts01').address} +show,check,trace,history,sql,metrics +never +never\n`,
     ),
   )
   expect(out).toMatch(
     new RegExp(
-      `\ndashboard +[\\dms:]+ ago +uid 0 on ${cluster.getServer('ts02').address} +\\S+ +never +.+\n$`,
+      `\ndashboard +[\\dms:]+ ago +root on ${cluster.getServer('ts02').address} +\\S+ +never +.+\n$`,
     ),
   )
   const typed = ['--on', 'ts03', 'config', 'ts', 'del', 'api-token', 'd']

@@ -27,8 +27,10 @@ import {
   writeSetting,
 } from '../core/forward-to-master.ts'
 import { requireProtocol } from '../core/require-protocol.ts'
+import { completeAcceptance } from './alert-acceptance.ts'
+import type { BaselineRouteDeps } from './baseline.ts'
 
-export interface AcknowledgmentDeps extends MasterForwardDeps {
+export interface AcknowledgmentDeps extends MasterForwardDeps, BaselineRouteDeps {
   readonly audit: Pick<AuditRecorder, 'begin'>
   /** Returns the person behind a request: the console's user, or the account that ran sudo. */
   resolvePerson(request: IncomingMessage): string
@@ -41,14 +43,16 @@ interface AcknowledgmentRequest {
 
 const REFUSAL_CODES = { UNKNOWN: 'no-alert', PENDING: 'alert-pending', RESOLVED: 'alert-resolved' } as const
 
-/** Registers the routes of `netq ack|unack alert`, and of their counterparts in the REST API. */
+/** Registers the routes of `netq ack|unack|accept alert`, and of their counterparts in the REST API. */
 export function registerAcknowledgmentRoutes(server: FastifyInstance, deps: AcknowledgmentDeps): void {
-  for (const verb of ['ack', 'unack'] as const) {
+  for (const verb of ['ack', 'unack', 'accept'] as const) {
     server.post<{ Body: JsonFlagRequest & AcknowledgmentRequest }>(
       `/v1/alerts/${verb}`,
       async ({ raw, body }, reply) => {
         const user = deps.resolvePerson(raw)
         const { id } = await editAcknowledgment(deps, verb, body ?? {}, user)
+        if (verb === 'accept')
+          return replyWithCommandResults(reply, body, ...(await completeAcceptance(deps, id, user)).results)
         const result =
           verb === 'ack'
             ? commandResults.create('alert-acknowledged', { id, user })
@@ -61,8 +65,11 @@ export function registerAcknowledgmentRoutes(server: FastifyInstance, deps: Ackn
     const parsed = validateRequest(tokenAcknowledgmentSchema, body, 'invalid acknowledgment')
     const { token: text, address, do: verb, ...request } = parsed
     const token = await readApiToken(await openLocalStore(deps), text)
-    if (!token?.scopes?.includes('acknowledge') || isExpiredToken(token, Date.now()))
-      throw new ApiError(apiErrors.create('token-cannot-acknowledge'))
+    const scope = verb === 'accept' ? 'accept' : 'acknowledge'
+    if (!token?.scopes?.includes(scope) || isExpiredToken(token, Date.now()))
+      throw new ApiError(
+        apiErrors.create(verb === 'accept' ? 'token-cannot-accept' : 'token-cannot-acknowledge'),
+      )
     const finishAudit = await deps.audit.begin({
       user: token.name,
       source: 'api',
@@ -73,6 +80,15 @@ export function registerAcknowledgmentRoutes(server: FastifyInstance, deps: Ackn
     try {
       const { id, acknowledgment } = await editAcknowledgment(deps, verb, request, `token ${token.name}`)
       await finishAudit({ result: 'succeeded' })
+      if (acknowledgment?.isAcceptance) {
+        const { isResolved, results } = await completeAcceptance(deps, id, acknowledgment.user)
+        return {
+          id,
+          state: isResolved ? 'resolved' : 'acknowledged',
+          acknowledgment: toAcknowledgmentJson(acknowledgment),
+          results: results.map(commandResults.toMessage),
+        }
+      }
       return acknowledgment
         ? { id, state: 'acknowledged', acknowledgment: toAcknowledgmentJson(acknowledgment) }
         : { id, state: 'firing', acknowledgment: null }
@@ -88,7 +104,7 @@ export function registerAcknowledgmentRoutes(server: FastifyInstance, deps: Ackn
 /** Resolves once a replica has the change. If it throws ApiError, nothing was changed. */
 async function editAcknowledgment(
   deps: MasterForwardDeps,
-  verb: 'ack' | 'unack',
+  verb: 'ack' | 'unack' | 'accept',
   request: AcknowledgmentRequest,
   user: string,
 ): Promise<{ readonly id: string; readonly acknowledgment?: AlertAcknowledgment }> {
@@ -97,9 +113,14 @@ async function editAcknowledgment(
   const comment = commentSchema.safeParse(request.comment ?? '').data
   if (comment === undefined)
     throw new ApiError(apiErrors.create('bad-alert-comment', { maxChars: MAX_COMMENT_CHARS }))
-  await requireProtocol(deps, PROTOCOL_VERSIONS.alerts)
-  const acknowledgment = { user, time: Date.now(), ...(comment !== '' && { comment }) }
-  const edit = { id, ...(verb === 'ack' && { acknowledgment }) }
+  await requireProtocol(deps, verb === 'accept' ? PROTOCOL_VERSIONS.maintenance : PROTOCOL_VERSIONS.alerts)
+  const acknowledgment: AlertAcknowledgment = {
+    user,
+    time: Date.now(),
+    ...(comment !== '' && { comment }),
+    ...(verb === 'accept' && { isAcceptance: true }),
+  }
+  const edit = { id, ...(verb !== 'unack' && { acknowledgment }) }
   const { outcome } = await writeSetting(deps, 'alertAcknowledgment', edit)
   if (outcome !== 'OK') throw new ApiError(apiErrors.create(REFUSAL_CODES[outcome], { id }))
   return edit

@@ -32,7 +32,7 @@ interface BaselineEditorDeps extends MasterWriteDeps {
   readonly log: Pick<Logger, 'info'>
 }
 
-type BaselineRouteDeps = BaselineEditorDeps & Pick<AdminCommandDeps, 'self' | 'peers'>
+export type BaselineRouteDeps = BaselineEditorDeps & Pick<AdminCommandDeps, 'self' | 'peers'>
 
 /** Registers the routes of `netq config ts accept loss` and `netq config ts learn baseline`. */
 export function registerBaselineRoutes(server: FastifyInstance, deps: BaselineRouteDeps): void {
@@ -56,7 +56,7 @@ export function registerBaselineRoutes(server: FastifyInstance, deps: BaselineRo
 }
 
 /** Runs a command on the master. If it throws ApiError, nothing was changed. */
-async function editBaseline(deps: BaselineRouteDeps, command: BaselineCommand) {
+export async function editBaseline(deps: BaselineRouteDeps, command: BaselineCommand) {
   const master = findWritableServer(await pollCluster(deps))
   if (!master) throw new ApiError(apiErrors.create('nobody-to-keep-it'))
   if (master.protocol < PROTOCOL_VERSIONS.baseline)
