@@ -132,7 +132,7 @@ function buildAlertPaths(): object {
   const requestBody = { required: false, content: { 'application/json': { schema: body } } }
   const message = createObjectSchema({
     code: stringSchema,
-    facts: { type: 'object' },
+    facts: openObjectSchema,
     sentence: stringSchema,
   })
   return {

@@ -58,12 +58,12 @@ export async function readCheckMembers(
   selection: 'all' | 'accepted',
 ): Promise<AlertMember[]> {
   const members: AlertMember[] = []
-  for await (const [id, text] of scanHash(redis, keys.alertConditions)) {
+  for await (const [, text] of scanHash(redis, keys.alertConditions)) {
     // An outage has thousands, which need not be parsed for every check.
-    if (id.startsWith('check ') && (selection === 'all' || text.includes('"isAccepted":true')))
+    if (selection === 'all' || text.includes('"isAccepted":true'))
       members.push(JSON.parse(text) as AlertMember)
   }
-  return members.filter(({ clearedAt }) => clearedAt === undefined)
+  return members.filter(({ condition, clearedAt }) => condition.source === 'check' && clearedAt === undefined)
 }
 
 /** Resolves to undefined if alerts were never evaluated. */

@@ -1,6 +1,7 @@
 import type { AlertMember } from '../../model/alerts/alert.ts'
 import { formatConditionKey, formatTestId, parseConditionKey } from '../../model/alerts/continuous-checks.ts'
 import type { CheckFinding } from '../engine/evaluate.ts'
+import { classifyFailure } from './classification.ts'
 import { identifyItem } from './test-report.ts'
 
 /** Recognizes the failures of checks whose conditions operators have accepted. */
@@ -23,8 +24,8 @@ export class AcceptedFailures {
 
   /** Returns the IDs of the alerts that cover a failure; none unless they cover all of it. */
   listAlerts(check: string, finding: CheckFinding): string[] {
-    // This test has no conditions, because it repeats `check agents`.
-    if (check === 'coverage' && finding.test === 'Agents Heard')
+    // The test of silent agents has no conditions, because it repeats `check agents`.
+    if (check === 'coverage' && !classifyFailure(check, finding))
       return this.silentAgents.flatMap(({ condition, alertId }) =>
         condition.hostname === finding.hostname ? alertId : [],
       )

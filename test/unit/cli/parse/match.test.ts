@@ -174,6 +174,7 @@ describe('completion', () => {
     [
       '',
       [
+        'accept',
         'ack',
         'add',
         'check',
