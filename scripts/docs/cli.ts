@@ -47,7 +47,7 @@ export const QUERY_SECTIONS: readonly Section[] = [
   {
     title: 'Network state',
     pattern:
-      /^(show (?!alerts|audit|changes|events|\S+-history|storage|retention|notifications|validation|trace|tca)|resolve )/,
+      /^(show (?!alerts|audit|changes|events|\S+-history|storage|retention|notifications|silences|validation|trace|tca)|resolve )/,
     intro: `These commands show what the agents have reported. \`around\` shows the state at an earlier time,
       \`changes\` lists the changes in a time range, and \`count\` prints only the number of records. See the
       [show guide](../guides/show.md).`,
@@ -59,6 +59,12 @@ export const QUERY_SECTIONS: readonly Section[] = [
     intro: `\`show alerts\` lists the open alerts. \`severity\` is a minimum, a hostname matches any host or peer
       of an alert, and \`between\` lists the alerts that were open during a time range. The other commands run
       on a telemetry server, as root or a member of the netq group.`,
+  },
+  {
+    title: 'Maintenance',
+    pattern: /^(show silences|(un)?silence )/,
+    intro: `\`silence\` and \`unsilence\` run on a telemetry server, as root or a member of the netq group. See the
+      [maintenance guide](../guides/maintenance.md).`,
   },
   {
     title: 'History and events',

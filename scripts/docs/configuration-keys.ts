@@ -374,7 +374,10 @@ notifier-filters:
     keys: {
       name: { meaning: 'A unique name of up to 64 printable characters.' },
       rule: RULE,
+      from: { type: 'ISO 8601 time', fallback: 'at once', meaning: 'The start of the silence.' },
       until: { type: 'ISO 8601 time', meaning: 'The end of the silence. The default time zone is UTC.' },
+      comment: { fallback: 'none', meaning: 'The reason, shown by `netq show silences`.' },
+      by: { fallback: 'none', meaning: 'Who added it. `netq silence` sets this.' },
     },
     example: `
 notifier-silences:

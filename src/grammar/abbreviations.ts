@@ -21,6 +21,7 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['dom-series', { minChars: 4 }],
   ['exclude', { minChars: 2, after: /^diff\b/ }],
   ['exclude', { minChars: 3, after: /\bcheck all\b/ }],
+  ['from', { minChars: 2, after: /^config ts add notifier silence\b/ }],
   ['interface-utilization', { minChars: 11 }],
   ['interface-rates', { minChars: 11 }],
   ['isis', { minChars: 2 }],
@@ -32,8 +33,10 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['resource-series', { minChars: 10 }],
   ['rip', { minChars: 2 }],
   ['security', { minChars: 3 }],
+  ['silence', { minChars: 2, after: /^(?!config\b)/ }],
   ['tunnel', { minChars: 2 }],
   ['tunnels', { minChars: 2 }],
+  ['unsilence', { minChars: 3 }],
   ['vrrp', { minChars: 2 }],
 ]
 

@@ -6,7 +6,7 @@
 /** Each pattern selects usage lines. */
 const LATE_KEYWORDS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^\[<hostname>\] /, ['ack', 'add', 'del', 'unack']],
-  [/^\[<hostname>\] /, ['accept', 'close']],
+  [/^\[<hostname>\] /, ['accept', 'close', 'silence', 'unsilence']],
   [/\bshow bgp /, ['state', 'established', 'failed', 'shutdown']],
   [/\bshow changes /, ['config', 'filter', 'forwarding', 'probe']],
   [/\bshow events /, ['absolute', 'alert', 'severity']],

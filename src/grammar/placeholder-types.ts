@@ -18,6 +18,7 @@ import {
   isSnapshotName,
   parseDuration,
   parseEndTime,
+  parseStartTime,
   parseTime,
   readTime,
   readTimeWords,
@@ -44,6 +45,7 @@ export interface PlaceholderHelp {
     | 'asking'
     | 'integrations'
     | 'filter'
+    | 'silence'
     | 'chosen'
   /** The value is a comma-separated list. */
   readonly isList?: true
@@ -137,6 +139,11 @@ const VALUE_TYPES: Readonly<Record<string, PlaceholderType>> = {
   time: timeType,
   'text-time': timeOrSnapshotType,
   'text-endtime': timeOrSnapshotType,
+  start: {
+    ...timeType,
+    accepts: (word) => parseStartTime(word, Date.now()) !== undefined,
+    expected: 'a start time such as 22:00 or 2026-11-23T22:00:00Z',
+  },
   end: {
     ...timeType,
     accepts: (word) => parseEndTime(word, Date.now()) !== undefined,

@@ -1,7 +1,6 @@
 import { hostname } from 'node:os'
 import type { FastifyInstance } from 'fastify'
 import { ConfigError } from '../config/yaml-validation.ts'
-import { describeSelectors, requireValidSelector } from '../model/labels/selectors.ts'
 import {
   type CommandResult,
   commandResults,
@@ -25,16 +24,20 @@ import type { ServiceSupervisor } from '../platform/daemon/supervisor.ts'
 import type { Logger } from '../platform/log.ts'
 import type { InstallPaths } from '../platform/paths.ts'
 import { EVENT_TYPES } from '../tables/core/table.ts'
-import { toPrintable } from '../text/format/table.ts'
-import { findSelectorProblem, isLabelSelector } from '../text/net/node-selector.ts'
 import { createChannel, listReceivers } from './channels/index.ts'
 import { listProxyWarnings } from './channels/proxy.ts'
 import { type Event, SEVERITIES } from './channels/types.ts'
 import { applyNotifierEdit, type RawNotifierSections } from './config/edits.ts'
 import { type NotifierSections, type NotifierSettings, parseNotifierSections } from './config/parse.ts'
+import {
+  describeFilterOrder,
+  describeRule,
+  listIdleRuleWarnings,
+  vetRuleValue,
+} from './config/rule-report.ts'
 import { formatNotifierOverview, toRedactedOverview } from './config-overview.ts'
 import { explainRouting } from './dispatch/routing.ts'
-import { listRuleSelectors, withSelectedHosts } from './dispatch/rule-selectors.ts'
+import { withSelectedHosts } from './dispatch/rule-selectors.ts'
 import { readProxyEnvironment } from './proxy-environment.ts'
 import { readNotifierStatus } from './status-file.ts'
 import {
@@ -64,7 +67,7 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
   const { paths, services, local, log } = deps
   const text = 'text/plain'
   server.post<JsonRoute<NotifierConfigEdit>>('/v1/notifier/edit', async (request, reply) => {
-    return reply.type(text).send(formatCommandResults(request.body, await editSettings(deps, request.body)))
+    return reply.type(text).send(formatCommandResults(request.body, await runEdit(deps, request.body)))
   })
   server.post<{ Body: JsonFlagRequest }>('/v1/notifier/show', async (request, reply) => {
     const store = await local.store()
@@ -91,7 +94,7 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
       warnings: [
         ...deps.settingsSync.warnings,
         ...readProxyWarnings(paths),
-        ...(await listSelectorWarnings(settings, local)),
+        ...listIdleRuleWarnings(settings, await local.reader().agents(), Date.now()),
       ],
       alertNotifications: await store.hasAlertNotifications(),
     }
@@ -160,25 +163,27 @@ export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierAp
 
 const readProxyWarnings = (paths: InstallPaths) => listProxyWarnings(readProxyEnvironment(paths) ?? {})
 
-async function listSelectorWarnings(
-  settings: NotifierSettings,
-  local: NotifierRedisConnections,
-): Promise<string[]> {
-  const { selectedHosts } = await withSelectedHosts(settings, () => local.reader().agents())
-  return listRuleSelectors(settings, Date.now())
-    .filter((selector) => selectedHosts![selector]!.length === 0)
-    .map((selector) =>
-      toPrintable(findSelectorProblem(selector) ?? `no node matches the rule hostname ${selector}`),
-    )
+async function runEdit(deps: NotifierApiDeps, change: NotifierConfigEdit): Promise<CommandResult[]> {
+  const value = 'rule' in change ? change.rule : undefined
+  const reader = deps.local.reader()
+  const nodes = value ? await reader.agents() : []
+  const notes = value ? vetRuleValue(value, nodes) : []
+  const { result, settings, view } = await editSettings(deps, (sections) =>
+    applyNotifierEdit(sections, change, Date.now()),
+  )
+  const filter = settings.filters.find(({ name }) => change.do === 'add-filter' && name === change.name)
+  if (value) notes.push(...(await describeRule(filter?.rule ?? Object.fromEntries([value]), nodes, reader)))
+  if (filter) notes.push(...describeFilterOrder(filter, settings.filters))
+  if (view.formed) notes.push(commandResults.create('used-by-all', { servers: view.servers.length }))
+  return [result, ...notes]
 }
 
 /** Applies an edit to the cluster-wide settings, after syncing any manual change to the local netq.yml. */
-async function editSettings(deps: NotifierApiDeps, change: NotifierConfigEdit): Promise<CommandResult[]> {
+export async function editSettings<Result>(
+  deps: NotifierApiDeps,
+  apply: (sections: RawNotifierSections, previous: string) => Result,
+): Promise<{ result: Result; settings: NotifierSettings; view: ClusterView }> {
   const { settingsSync } = deps
-  const [key, pattern = ''] = ('rule' in change && change.rule) || []
-  const hasSelector = key === 'hostname' && isLabelSelector(pattern)
-  if (hasSelector) requireValidSelector(pattern)
-  const selections = hasSelector ? describeSelectors([pattern], await deps.local.reader().agents()) : []
   for (;;) {
     const store = await deps.local.store()
     const view = await deps.view()
@@ -189,11 +194,10 @@ async function editSettings(deps: NotifierApiDeps, change: NotifierConfigEdit): 
       const master = await deps.master(view)
       const { version, text } = await master.settings()
       const sections = (text === '' ? {} : JSON.parse(text)) as RawNotifierSections
-      const result = applyNotifierEdit(sections, change, Date.now())
-      const published = await validateSections(sections)
-      await master.publish(version, published)
-      if (!view.formed) return [result, ...selections]
-      return [result, ...selections, commandResults.create('used-by-all', { servers: view.servers.length })]
+      const result = apply(sections, text)
+      const { sections: valid, settings } = await validateSections(sections)
+      await master.publish(version, serializeSections(valid))
+      return { result, settings, view }
     } catch (error) {
       // On a concurrent change, retry from the new version.
       if (!(error instanceof VersionConflictError)) throw error
@@ -201,11 +205,10 @@ async function editSettings(deps: NotifierApiDeps, change: NotifierConfigEdit): 
   }
 }
 
-/** Validates and serializes the sections. Errors have no file or line, because the input is a command. */
-async function validateSections(sections: RawNotifierSections): Promise<string> {
+/** Errors have no file or line, because the input is a command. */
+async function validateSections(sections: RawNotifierSections): ReturnType<typeof parseNotifierSections> {
   try {
-    const parsed = await parseNotifierSections(serializeSections(sections as NotifierSections), 'command')
-    return serializeSections(parsed.sections)
+    return await parseNotifierSections(serializeSections(sections as NotifierSections), 'command')
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
     throw new ApiError(apiErrors.create('mistakes', { mistakes: error.issues.map(({ message }) => message) }))

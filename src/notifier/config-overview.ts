@@ -1,10 +1,10 @@
+import { formatRule } from '../model/events/notifications.ts'
 import { formatAge } from '../text/format/duration.ts'
 import { convertTimesToSeconds } from '../text/format/json.ts'
 import { formatTable } from '../text/format/table.ts'
 import { listReceivers, type Receiver, redactIntegration } from './channels/index.ts'
 import { formatSyslogUrl } from './channels/syslog.ts'
 import type { NotifierSettings } from './config/parse.ts'
-import type { FilterRule } from './config/schema.ts'
 import type { ReceiverStatus } from './dispatch/receiver-queue.ts'
 import type { NotifierStatus } from './status-file.ts'
 
@@ -40,7 +40,7 @@ export function toRedactedOverview({ settings, ...rest }: NotifierOverview): obj
     status: rest.status && { ...rest.status, mistakes: rest.mistakes },
     settings: { ...settings, integrations: settings.integrations.map(redactIntegration) },
   }
-  return convertTimesToSeconds(overview, ['updated', 'lastSent', 'since', 'time', 'until']) as object
+  return convertTimesToSeconds(overview, ['updated', 'lastSent', 'since', 'time', 'from', 'until']) as object
 }
 
 /** Builds the output of `netq config ts show notifier`. */
@@ -75,8 +75,13 @@ export function formatNotifierOverview(overview: NotifierOverview, logFile: stri
   ]
   const active = silences.filter(({ until }) => until > now)
   if (active.length > 0) {
-    const rows = active.map(({ name, rule, until }) => [name, formatRule(rule), formatAge(until - now)])
-    sections.push(`\n${formatTable(['Silence', 'Rule', 'Ends In'], rows)}`)
+    const rows = active.map(({ name, rule, from = now, until }) => [
+      name,
+      formatRule(rule),
+      formatAge(until - now),
+      from > now ? formatAge(from - now) : '-',
+    ])
+    sections.push(`\n${formatTable(['Silence', 'Rule', 'Ends In', 'Starts In'], rows)}`)
   }
   return sections.join('')
 }
@@ -116,9 +121,4 @@ function formatLag(behindMs: number | undefined, isMasterSending: boolean): stri
   if (behindMs === undefined) return '-'
   if (behindMs < MAX_NORMAL_LAG_MS) return isMasterSending ? 'sent by the master' : 'not sending'
   return `${formatAge(behindMs)} behind${isMasterSending ? '; check the notifier on the master' : ''}`
-}
-
-function formatRule(rule: FilterRule): string {
-  const conditions = Object.entries(rule).map(([key, value]) => `${key}: ${value}`)
-  return conditions.join(', ') || '(everything)'
 }

@@ -9,18 +9,16 @@ import type { InstallPaths } from '../platform/paths.ts'
 import { AlertEngine } from './alerts/engine.ts'
 import { CheckScheduler } from './check-scheduler.ts'
 import { CheckSource } from './checks/check-source.ts'
-import type { NotifierSettings } from './config/parse.ts'
 import { DeliveryRecordBuffer } from './dispatch/delivery-record-buffer.ts'
 import { NotificationDispatcher } from './dispatch/dispatcher.ts'
-import { withSelectedHosts } from './dispatch/rule-selectors.ts'
 import {
   type AgentStatusGetter,
   StatusChangeObserver,
   type UnreadableTableLister,
 } from './status-change-observer.ts'
 import type { NotifierStatus } from './status-file.ts'
-import { NotifierRedisConnections } from './store/notifier-store.ts'
-import { readNotifierSettings } from './store/settings-sync.ts'
+import { NotifierRedisConnections, type NotifierStore } from './store/notifier-store.ts'
+import { SettingsCache } from './store/settings-cache.ts'
 import { ThresholdSource } from './thresholds/threshold-source.ts'
 import {
   findLiveMaster,
@@ -58,7 +56,7 @@ export class Notifier {
   private readonly dispatcher: NotificationDispatcher
   private readonly pendingRecords: DeliveryRecordBuffer
   private readonly alerts: AlertEngine
-  private settings: NotifierSettings | undefined
+  private readonly settings = new SettingsCache()
   private labelsByHost: ReadonlyMap<string, AgentRecord['labels']> = new Map()
   private loops: readonly BackgroundLoop[] = []
   /** The time of the latest master heartbeat seen here, in milliseconds since the epoch. */
@@ -69,9 +67,13 @@ export class Notifier {
     this.local = new NotifierRedisConnections(deps.paths)
     this.observer = new StatusChangeObserver(deps.getAgentStatus, deps.listUnreadableTables)
     this.pendingRecords = new DeliveryRecordBuffer(deps.paths.notifierUnrecorded, deps.log)
+    const refreshSettings = (store: NotifierStore) =>
+      this.settings.refresh(store, () => this.local.reader().agents())
     this.dispatcher = new NotificationDispatcher(this.local, deps.log, deps.paths.notifierLog, {
       record: (records) => this.pendingRecords.add(records),
       flushStore: () => this.flushStore(),
+      refreshSettings,
+      getSettings: () => this.settings.current!,
     })
     const checks = new CheckSource(deps.paths, deps.log, () => this.local.connectForAlerts())
     this.alerts = new AlertEngine({
@@ -83,7 +85,8 @@ export class Notifier {
       getWiring: () => checks.getWiring(),
       areChecksBusy: () => checks.isBusy(),
       connect: () => this.local.connectForAlerts(),
-      getSettings: () => this.settings,
+      refreshSettings,
+      getSettings: () => this.settings.current,
       getLabels: (hostname) => this.labelsByHost.get(hostname),
       getTime: Date.now,
     })
@@ -126,11 +129,10 @@ export class Notifier {
     let agents: Promise<AgentRecord[]> | undefined
     const readAgents = () => (agents ??= reader.agents())
     // Also on a replica, whose first events as the master must not pass a silence.
-    const settings = await withSelectedHosts(await readNotifierSettings(store), readAgents)
+    const settings = await this.settings.load(store, readAgents)
     if (master)
       this.labelsByHost = new Map((await readAgents()).map(({ hostname, labels }) => [hostname, labels]))
     this.deps.logLevel(settings.logLevel)
-    this.settings = settings
     // If nothing evaluates alerts, the events are better than silence.
     const prefersAlerts =
       (await store.hasAlertNotifications()) &&

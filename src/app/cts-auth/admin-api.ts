@@ -70,8 +70,8 @@ export async function serveAdminApi(
   const { audit, httpsCertificates, limits, notifier } = subsystems
   const { sessions, monitor } = subsystems.consoleSessions
   const api = createClusterApi(deps, subsystems)
-  notifier.registerRoutes(api)
   const callers = new CallerResolver({ paths, sessions, log, peerOf: await loadPeerCredentialsReader() })
+  notifier.registerRoutes(api, callers.resolvePerson.bind(callers))
   const resolveAddress = callers.resolveClientAddress.bind(callers)
   registerLoginRoutes(api, { paths, sessions, monitor, resolveAddress, audit })
   const workers = registerSettingsRoutes(api, deps, subsystems, callers)

@@ -1,13 +1,17 @@
 import type { FastifyInstance } from 'fastify'
 import type { ClusterView } from '../../model/protocol/local-api.ts'
+import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
 import { registerNotifierRoutes } from '../../notifier/api.ts'
 import { requireMasterAddress } from '../../notifier/notifier.ts'
+import { registerSilenceRoutes, type SilenceApiDeps } from '../../notifier/silence-api.ts'
 import { readNotifierSilenceSeconds } from '../../notifier/status-file.ts'
 import { createLocalMasterStore, createRemoteMasterStore } from '../../notifier/store/master-proxy.ts'
 import { type MasterStoreOperations, NotifierRedisConnections } from '../../notifier/store/notifier-store.ts'
 import { guardSettingsProtocol } from '../../notifier/store/protocol-guard.ts'
 import { NotifierSettingsSync } from '../../notifier/store/settings-sync.ts'
-import { requireProtocol } from '../../server/api/core/require-protocol.ts'
+import { pollCluster } from '../../server/api/core/cluster-poll.ts'
+import { listOlderServers, requireProtocol } from '../../server/api/core/require-protocol.ts'
+import { runTokenChange } from '../../server/api/core/token-change.ts'
 import { fetchClusterView } from '../../server/api/status/cluster-view.ts'
 import type { AuditRecorder } from '../../server/audit/recorder.ts'
 import type { ControlLoop } from './control-loop.ts'
@@ -20,7 +24,7 @@ const SETTINGS_SYNC_INTERVAL_MS = 1000
 export interface NotifierSettings {
   /** Opens the settings of this server, which must be the master. */
   openLocalStore(): Promise<MasterStoreOperations>
-  registerRoutes(api: FastifyInstance): void
+  registerRoutes(api: FastifyInstance, resolvePerson: SilenceApiDeps['resolvePerson']): void
   /** @returns the delay until the next sync, in milliseconds */
   sync(): Promise<number>
 }
@@ -54,8 +58,22 @@ export function createNotifierSettings(
   }
   return {
     openLocalStore,
-    registerRoutes: (api) =>
-      registerNotifierRoutes(api, { paths, local: notifierStore, services, log, settingsSync, view, master }),
+    registerRoutes(api, resolvePerson) {
+      const deps = { paths, local: notifierStore, services, log, settingsSync, view, master }
+      registerNotifierRoutes(api, deps)
+      registerSilenceRoutes(api, {
+        ...deps,
+        resolvePerson,
+        async canStoreAuthor() {
+          const [{ reports }, { servers }] = await Promise.all([pollCluster({ controller }), view()])
+          return (
+            reports.length >= servers.length &&
+            listOlderServers(reports, PROTOCOL_VERSIONS.maintenance).length === 0
+          )
+        },
+        runWithToken: (call, change) => runTokenChange({ controller, local, audit }, 'silence', call, change),
+      })
+    },
     async sync() {
       // While Redis is down there is nothing to compare, and the control loop reports the outage.
       const store = await notifierStore.store().catch(() => undefined)

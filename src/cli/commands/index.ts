@@ -21,6 +21,7 @@ import { settingCommands } from './cluster-settings.ts'
 import { labelCommands } from './labels.ts'
 import { notifierCommands } from './notifier.ts'
 import { toScalarSettingCommands } from './scalar-settings.ts'
+import { silenceCommands } from './silences.ts'
 import { thresholdCommands } from './thresholds.ts'
 
 /** Builds the list of all commands, in help order. */
@@ -61,6 +62,7 @@ const buildDaemonCommands = (tables: readonly Table[]) => [
     certificateCommands,
     backupEncryptionCommands,
     notifierCommands,
+    silenceCommands,
     ...SCALAR_SETTINGS.map(toScalarSettingCommands),
     alertCommands,
     baselineCommands,

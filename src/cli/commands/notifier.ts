@@ -30,7 +30,7 @@ const INTEGRATION_HELP = {
     choices: SEVERITIES,
   },
 }
-const RULE_HELP = {
+export const RULE_HELP = {
   key: { description: FILTER_RULE_KEYS.join(', '), choices: FILTER_RULE_KEYS },
   value: `regular expression that matches the whole value: leaf-.*; for hostname also labels: role=leaf; event types are ${EVENT_TYPES.join(', ')}`,
 }

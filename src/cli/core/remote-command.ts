@@ -273,6 +273,8 @@ const VERIFY_COMMANDS: Readonly<Record<string, string>> = {
   'accept alert': 'show alerts',
   'ack alert': 'show alerts',
   'unack alert': 'show alerts',
+  silence: 'show silences',
+  unsilence: 'show silences',
   'add tca event_id': 'show tca',
   'add tca tca_id': 'show tca',
   'del tca tca_id': 'show tca',

@@ -50,7 +50,7 @@ export function resolveRejectedTimes(
 
 /** Warns if a time has no zone and this host is not on UTC, as its logs probably show local time. */
 export function formatZoneWarning(args: QueryArguments, now: number): string | undefined {
-  for (const text of [args['text-time'], args['text-endtime'], args.time, args.end]) {
+  for (const text of [args['text-time'], args['text-endtime'], args.time, args.start, args.end]) {
     const reading = typeof text === 'string' && /\d/.test(text) ? readTime(text, now) : undefined
     if (reading?.ms === undefined || !reading.assumesUtc) continue
     const offset = /GMT([+-]\d{4})/.exec(new Date(reading.ms).toString())?.[1]

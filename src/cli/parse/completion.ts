@@ -122,7 +122,7 @@ function planLookup(
   // Snapshot names are valid wherever a time is, including on nodes, which have no cts-auth.
   if (list === 'moments') return toNetqdLookup({ prefix: typed, argument: SNAPSHOT_COMPLETION_ARGUMENT })
   if (list === 'chosen') return { daemon: 'cts-auth', path: '/v1/notifier/names', list: before.at(-1)! }
-  if (list === 'integrations' || list === 'filter')
+  if (list === 'integrations' || list === 'filter' || list === 'silence')
     return { daemon: 'cts-auth', path: '/v1/notifier/names', list }
   if (list) return { daemon: 'cts-auth', path: '/v1/names', list }
   if (!('queryName' in command) || command.queryName === undefined) return undefined

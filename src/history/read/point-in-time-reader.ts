@@ -114,6 +114,10 @@ export class PointInTimeReader implements StoreReader {
   }
 
   /** The notification log is not recorded. */
+  async silences(): Promise<[]> {
+    return []
+  }
+
   async notifications(): Promise<[]> {
     return []
   }

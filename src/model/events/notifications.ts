@@ -8,6 +8,14 @@ export const getSeverityRank = (severity: Severity): number => SEVERITIES.indexO
 export const FILTER_RULE_KEYS = ['hostname', 'type', 'severity', 'ifname', 'message'] as const
 export type FilterRuleKey = (typeof FILTER_RULE_KEYS)[number]
 
+/** Regular expressions by event field, all of which must match. An empty rule matches every event. */
+export type FilterRule = { readonly [Key in FilterRuleKey]?: string }
+
+export function formatRule(rule: FilterRule): string {
+  const conditions = Object.entries(rule).map(([key, value]) => `${key}: ${value}`)
+  return conditions.join(', ') || '(everything)'
+}
+
 /** An event as it is delivered to operators. */
 export interface Event {
   /** The same on every server and across failovers. */

@@ -294,6 +294,26 @@ export const commandResults = defineCatalog({
     (f) =>
       `Added silence ${f.name}: events with ${f.key} ${f.value} are not sent until ${f.until}. To list silenced events: netq show notifications`,
   ),
+  'silence-started': defineMessage(
+    { name: safeTextSchema, target: safeTextSchema, until: safeTextSchema },
+    (f) => `Silenced ${f.target} until ${f.until}. To end it earlier: netq unsilence ${f.name}`,
+  ),
+  'silence-scheduled': defineMessage(
+    { name: safeTextSchema, target: safeTextSchema, from: safeTextSchema, until: safeTextSchema },
+    (f) =>
+      `Scheduled a silence of ${f.target} from ${f.from} until ${f.until}. To cancel it: netq unsilence ${f.name}`,
+  ),
+  'silence-remains': defineMessage(
+    { name: safeTextSchema, rule: safeTextSchema },
+    (f) =>
+      `The silence ${f.name} (${f.rule}) remains for some of the same nodes. To list the silences: netq show silences`,
+  ),
+  'rule-matches': defineMessage(
+    { what: safeNameSchema, count: numberFactSchema, examples: textListSchema },
+    (f) =>
+      `It now matches ${pluralize(f.count, f.what)}: ${f.examples.join(', ')}${f.count > f.examples.length ? ', ...' : '.'}`,
+  ),
+  'rule-doubtful': defineMessage({ warning: safeTextSchema }, (f) => `Warning: ${f.warning}`),
   'log-level-set': defineMessage(
     { level: safeTextSchema },
     (f) => `Set the notifier log level to ${f.level}.`,

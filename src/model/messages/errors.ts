@@ -121,6 +121,11 @@ const badRequest = {
     (f) => `Unknown event type ${f.type}. Valid types: ${f.known.join(', ')}`,
   ),
   'silence-past': fixedMessage('The silence end time must be in the future. Nothing was changed'),
+  'bad-silence': defineMessage({ problem: safeTextSchema }, (f) => `${f.problem}. Nothing was changed.`),
+  'rule-never-matches': defineMessage(
+    { problem: safeTextSchema },
+    (f) => `Nothing was changed: ${f.problem}`,
+  ),
   'silence-long': fixedMessage(
     'A silence can last at most one year. Nothing was changed. To drop events permanently, add a filter with output None',
   ),
@@ -309,6 +314,9 @@ const forbidden = {
   'token-cannot-acknowledge': fixedMessage(
     'This needs a valid API token with the scope acknowledge. Nothing was changed.',
   ),
+  'token-cannot-silence': fixedMessage(
+    'This needs a valid API token with the scope silence. Nothing was changed.',
+  ),
   // Web console.
   'not-logged-in': fixedMessage('Your session has ended. Log in again. Nothing was changed.'),
   'may-only-look': defineMessage(
@@ -361,6 +369,11 @@ const notFound = {
   'no-filter': defineMessage(
     { name: safeTextSchema, known: textListSchema },
     (f) => `Unknown filter ${f.name}. Nothing was changed. Configured filters: ${f.known.join(', ')}`,
+  ),
+  'no-silence': defineMessage(
+    { name: safeTextSchema },
+    (f) =>
+      `No silence has the name or exactly the pattern ${f.name}. Nothing was changed. To list the silences: netq show silences`,
   ),
   'nothing-called': defineMessage(
     { what: safeTextSchema, name: safeTextSchema, known: textListSchema },

@@ -71,6 +71,10 @@ export const builtinQueries = withNames({
     usage: 'show notifications [count] [json]',
     summary: 'Show the notification delivery log',
   },
+  silences: {
+    usage: 'show silences [count] [json]',
+    summary: 'Show the active and scheduled silences, and the nodes that each one matches',
+  },
   audit: {
     usage: 'show audit [user <account>] [between <text-time> and <text-endtime>] [count] [json]',
     summary: 'Show who changed what, logins and token use, newest first (default: last day)',

@@ -1,6 +1,7 @@
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import type { Alert, AlertingStatus } from '../alerts/alert.ts'
 import type { DeliveryRecord } from '../events/notifications.ts'
+import type { Silence } from '../events/silence.ts'
 import type { DeferredNewHostStats, QuotaViolation } from '../messages/quota-reasons.ts'
 import type { BaselineRows } from '../protocol/baseline.ts'
 import type { PendingAgent } from '../settings/enrollment.ts'
@@ -162,6 +163,8 @@ export interface StoreReader {
   health(): Promise<StoreHealth>
   /** Returns up to 1,000 delivery records, newest first. */
   notifications(): Promise<DeliveryRecord[]>
+  /** Some may have ended. The history has none. */
+  silences(): Promise<readonly Silence[]>
   /** Returns the time of the newest statistics entry in epoch milliseconds, or undefined if there is none. */
   statsEnd(): Promise<number | undefined>
   /** Returns the scheduled checks with their latest results. */

@@ -50,7 +50,8 @@ export const apiTokenSetting: NamedSettingDefinition<ApiToken> = {
   readAccess: 'everyone',
   hasToken: true,
   requiredProtocol: (token) => {
-    if (token.scopes?.includes('accept')) return PROTOCOL_VERSIONS.maintenance
+    if (token.scopes?.some((scope) => scope === 'accept' || scope === 'silence'))
+      return PROTOCOL_VERSIONS.maintenance
     if (token.scopes?.some((scope) => scope === 'acknowledge' || scope === 'metrics'))
       return PROTOCOL_VERSIONS.alerts
     return isRestrictedToken(token) ? PROTOCOL_VERSIONS.accessControl : PROTOCOL_VERSIONS.initial

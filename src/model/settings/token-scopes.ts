@@ -1,7 +1,7 @@
 import type { QueryRequest } from '../protocol/local-api.ts'
 import { classifyQuery } from '../queries/specs.ts'
 
-/** The kinds of request that an API token can be limited to. Only the last two change anything. */
+/** The kinds of request that an API token can be limited to. Only the last three change anything. */
 export const TOKEN_SCOPES = [
   'show',
   'check',
@@ -12,12 +12,13 @@ export const TOKEN_SCOPES = [
   'audit',
   'acknowledge',
   'accept',
+  'silence',
 ] as const
 export type TokenScope = (typeof TOKEN_SCOPES)[number]
 
 /** The scopes of a token that was created without any: reading all telemetry, but not the audit log. */
 export const DEFAULT_TOKEN_SCOPES: readonly TokenScope[] = TOKEN_SCOPES.filter(
-  (scope) => scope !== 'audit' && scope !== 'acknowledge' && scope !== 'accept',
+  (scope) => scope !== 'audit' && scope !== 'acknowledge' && scope !== 'accept' && scope !== 'silence',
 )
 
 /** `history` only extends these scopes to earlier times. */

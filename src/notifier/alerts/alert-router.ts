@@ -6,6 +6,7 @@ import {
   getSeverityRank,
   type Severity,
 } from '../../model/events/notifications.ts'
+import { isSilenceActive } from '../../model/events/silence.ts'
 import type { NotifierSettings } from '../config/parse.ts'
 import { findSilence, listFilterReceivers, routeEvent } from '../dispatch/routing.ts'
 import { getDiagnosis } from './tracked-condition.ts'
@@ -36,14 +37,16 @@ export interface NotificationRequest {
  * for the events of those conditions. Valid for one version of the settings.
  */
 export class AlertRouter {
-  /** Equal for settings that route alike. A silence that has expired is no longer a part of it. */
+  /** Equal for settings that route alike. Only the silences in effect are a part of it. */
   readonly signature: string
   private readonly settings: NotifierSettings
   private readonly cachedRoutes = new Map<string, AlertRoutes>()
   private readonly cachedSilences = new WeakMap<AlertCondition, boolean>()
 
   constructor(settings: NotifierSettings, now: number) {
-    this.settings = { ...settings, silences: settings.silences.filter(({ until }) => until > now) }
+    const active = settings.silences.filter((silence) => isSilenceActive(silence, now))
+    // Conditions are matched as events of time 0.
+    this.settings = { ...settings, silences: active.map((silence) => ({ ...silence, from: 0 })) }
     this.signature = JSON.stringify(this.settings)
   }
 

@@ -34,6 +34,7 @@ export interface AlertEngineDeps {
   connect(): Promise<StoreHandle>
   /** Returns undefined until the settings have been read. */
   getSettings(): NotifierSettings | undefined
+  refreshSettings?(store: AlertStore['notifier']): Promise<void>
   getLabels?(hostname: string): Labels | undefined
   getTime(): number
 }
@@ -66,8 +67,9 @@ export class AlertEngine {
 
   /** Runs one step, and returns the delay until the next one in milliseconds. */
   async step(): Promise<number> {
-    const settings = this.deps.getSettings()
     const store = new AlertStore(await this.deps.connect())
+    await this.deps.refreshSettings?.(store.notifier)
+    const settings = this.deps.getSettings()
     if (!settings || !(await store.notifier.isMaster())) {
       await this.stop()
       return STANDBY_INTERVAL_MS

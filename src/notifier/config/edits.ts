@@ -1,6 +1,8 @@
+import type { Silence, SilenceEntry } from '../../model/events/silence.ts'
 import { type CommandResult, commandResults } from '../../model/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import type { NotifierConfigEdit } from '../../model/protocol/local-api.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
 
 /** The notifier's sections of netq.yml as plain, unvalidated values. */
 export interface RawNotifierSections {
@@ -122,18 +124,27 @@ const MAX_SILENCE_MS = 366 * 24 * 3600 * 1000
 function addSilence(sections: RawNotifierSections, edit: Edit<'add-silence'>, now: number): CommandResult {
   const { until: end, forMs = 0 } = edit
   const [key, value] = edit.rule
-  const at = end ?? now + forMs
-  if (at <= now) throw new ApiError(apiErrors.create('silence-past'))
-  if (at - now > MAX_SILENCE_MS) throw new ApiError(apiErrors.create('silence-long'))
-  const until = new Date(at).toISOString().replace(/\.\d+Z$/, 'Z')
+  const { name, until } = appendSilence(sections, { rule: { [key]: value }, until: end ?? now + forMs }, now)
+  return commandResults.create('silence-added', { name, key, value, until })
+}
+
+/** Adds a silence under the first free name, and drops those that have ended. */
+export function appendSilence(
+  sections: RawNotifierSections,
+  silence: Omit<Silence, 'name'>,
+  now: number,
+): SilenceEntry {
+  const { from = now, until, ...rest } = silence
+  if (until <= now) throw new ApiError(apiErrors.create('silence-past'))
+  if (until - Math.max(from, now) > MAX_SILENCE_MS) throw new ApiError(apiErrors.create('silence-long'))
   const items = (sections['notifier-silences'] ?? []).filter((item) => Date.parse(String(item.until)) > now)
   const used = new Set(items.map(({ name }) => name))
   let n = 1
   while (used.has(`silence-${n}`)) n += 1
-  const name = `silence-${n}`
-  items.push({ name, rule: { [key]: value }, until })
-  sections['notifier-silences'] = items
-  return commandResults.create('silence-added', { name, key, value, until })
+  const times = { ...(from > now && { from: formatIsoSeconds(from) }), until: formatIsoSeconds(until) }
+  const entry = { name: `silence-${n}`, ...rest, ...times }
+  sections['notifier-silences'] = [...items, entry]
+  return entry
 }
 
 function remove(sections: RawNotifierSections, { what, name }: Edit<'del'>): CommandResult {

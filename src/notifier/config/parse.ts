@@ -10,11 +10,14 @@ import {
   parseYamlFile,
   toConfigIssues,
 } from '../../config/yaml-validation.ts'
+import type { FilterRule } from '../../model/events/notifications.ts'
+import { type Silence, toSilence } from '../../model/events/silence.ts'
 import type { LogLevel } from '../../platform/log.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'
 import { applyDefaultProxy, type Integration } from '../channels/index.ts'
 import type { SyslogServer } from '../channels/syslog.ts'
-import type { FilterRule, NotifierConfigFile } from './schema.ts'
+import { findRuleProblem } from './rule-problems.ts'
+import type { NotifierConfigFile } from './schema.ts'
 
 /** The notifier's sections of netq.yml, validated and with defaults applied. JSON-serializable. */
 export interface NotifierSettings {
@@ -35,14 +38,6 @@ export interface NotifierFilter {
   readonly output: readonly string[] | 'ALL' | 'None'
   /** If true, a matching event is not evaluated against later filters. */
   readonly terminateOnMatch: boolean
-}
-
-/** Suppresses matching events that occur before `until`. They are still recorded. */
-interface Silence {
-  readonly name: string
-  readonly rule: FilterRule
-  /** In milliseconds since the epoch. */
-  readonly until: number
 }
 
 /** The notifier's sections as written in netq.yml. This form is stored and synced to every server. */
@@ -66,7 +61,7 @@ export async function parseNotifierSections(
   return {
     sections: toStoredSections(file),
     settings: toSettings(result.data),
-    warnings: file.warnings.map(formatIssue),
+    warnings: [...file.warnings, ...listRuleIssues(file)].map(formatIssue),
   }
 }
 
@@ -128,7 +123,7 @@ function toSettings(file: NotifierConfigFile): NotifierSettings {
     ...(notifier?.syslog_server ? { syslogServer: notifier.syslog_server } : {}),
     integrations: integrations.map((entry) => applyDefaultProxy(entry, notifier?.proxy)),
     filters: filters.length > 0 ? filters.map(toFilter) : [DEFAULT_FILTER],
-    silences: silences.map(({ name, rule, until }) => ({ name, rule: (rule ?? {}) as FilterRule, until })),
+    silences: silences.map(toSilence),
   }
 }
 
@@ -171,6 +166,19 @@ function validateNames(file: ParsedYamlFile): ConfigIssue[] {
     }
   }
   return errors
+}
+
+/** These are only warnings, because earlier releases loaded such files. */
+function listRuleIssues(file: ParsedYamlFile): ConfigIssue[] {
+  return ['notifier-filters', 'notifier-silences'].flatMap((section) =>
+    getEntries(file, section).flatMap(([index, { rule, until }]) => {
+      if (typeof until === 'string' && parseIsoTime(until)! <= Date.now()) return []
+      return Object.entries((rule ?? {}) as FilterRule).flatMap(([key, pattern]) => {
+        const problem = findRuleProblem(key, pattern)
+        return problem ? [createConfigIssue(file, [section, index, 'rule', key], problem.text)] : []
+      })
+    }),
+  )
 }
 
 function validateOutput(name: unknown, output: unknown[], integrations: Set<unknown>): string | undefined {

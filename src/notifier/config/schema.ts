@@ -1,6 +1,7 @@
 import type { z } from 'zod'
 import { configFileSchema, strictMappingSchema } from '../../config/yaml-validation.ts'
-import { FILTER_RULE_KEYS, type FilterRuleKey } from '../../model/events/notifications.ts'
+import { MAX_COMMENT_CHARS } from '../../model/alerts/alert.ts'
+import { FILTER_RULE_KEYS, type FilterRule, type FilterRuleKey } from '../../model/events/notifications.ts'
 import { isLabelSelector, isNodePattern } from '../../text/net/node-selector.ts'
 import { validateRegex } from '../../text/parse/regex.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'
@@ -8,9 +9,6 @@ import { integrationSchema } from '../channels/index.ts'
 import { proxySchema } from '../channels/proxy.ts'
 import { syslogServerSchema } from '../channels/syslog.ts'
 import { SEVERITIES } from '../channels/types.ts'
-
-/** Regular expressions by event field, all of which must match. An empty rule matches every event. */
-export type FilterRule = { readonly [Key in FilterRuleKey]?: string }
 
 /** The schema of the notifier's sections of netq.yml. Checks that span entries are in parse.ts. */
 export function notifierFileSchema(zod: typeof z) {
@@ -39,9 +37,19 @@ export function notifierFileSchema(zod: typeof z) {
   )
   const silence = strictMappingSchema(
     zod,
-    { name: nameSchema(zod, 'a silence'), rule: ruleSchema(zod).nullish(), until: untilSchema(zod) },
+    {
+      name: nameSchema(zod, 'a silence'),
+      rule: ruleSchema(zod).nullish(),
+      from: timeSchema(zod, 'from').nullish(),
+      until: timeSchema(zod, 'until'),
+      comment: noteSchema(zod, 'comment').nullish(),
+      by: noteSchema(zod, 'by').nullish(),
+    },
     'a silence must be a mapping with the keys `name`, `rule` and `until`',
-  )
+  ).refine(({ from, until }) => (parseIsoTime(from ?? '') ?? -Infinity) < (parseIsoTime(until) ?? Infinity), {
+    path: ['until'],
+    message: '`until` must be later than `from`',
+  })
   const list = <Entry extends z.ZodType>(name: string, entry: Entry) =>
     array(entry, `\`${name}\` must be a list`).nullish()
   return configFileSchema(zod, {
@@ -85,12 +93,12 @@ function nameSchema({ string }: typeof z, subject: string) {
   return string(message).regex(/^[^\0-\x1f\x7f]{1,64}$/, message)
 }
 
-/** Parses ISO 8601 into milliseconds since the epoch. */
-function untilSchema({ string }: typeof z) {
-  const message = '`until` must be a time such as 2026-11-23T18:00:00Z'
-  return string(message).transform((text, context): number => {
-    const time = parseIsoTime(text)
-    if (time === undefined) context.addIssue({ code: 'custom', message })
-    return time ?? 0
-  })
+function timeSchema({ string }: typeof z, key: string) {
+  const message = `\`${key}\` must be a time such as 2026-11-23T18:00:00Z`
+  return string(message).refine((text) => parseIsoTime(text) !== undefined, message)
+}
+
+function noteSchema({ string }: typeof z, key: string) {
+  const message = `\`${key}\` must be text of at most ${MAX_COMMENT_CHARS} characters`
+  return string(message).max(MAX_COMMENT_CHARS, message)
 }

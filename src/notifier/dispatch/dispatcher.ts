@@ -11,7 +11,9 @@ import { routeEvent } from './routing.ts'
 /** The delay before an idle queue reads the log again. */
 const IDLE_POLL_MS = 200
 
-type QueueHooks = Pick<ReceiverQueueDeps, 'record' | 'flushStore'>
+type QueueHooks = Pick<ReceiverQueueDeps, 'record' | 'flushStore' | 'refreshSettings'> & {
+  getSettings(): NotifierSettings
+}
 
 interface RunningQueue {
   readonly queue: ReceiverQueue
@@ -26,7 +28,6 @@ export class NotificationDispatcher {
   private readonly log: Logger
   private readonly logFile: string
   private readonly running = new Map<string, RunningQueue>()
-  private settings: NotifierSettings | undefined
   private prefersAlerts = false
   private readonly hooks: QueueHooks
 
@@ -42,7 +43,6 @@ export class NotificationDispatcher {
    * @param prefersAlerts see `routeEvent`
    */
   async applySettings(settings: NotifierSettings, prefersAlerts = false): Promise<void> {
-    this.settings = settings
     this.prefersAlerts = prefersAlerts
     const wanted = new Map(listReceivers(settings).map((receiver) => [receiver.name, receiver]))
     for (const [name, { settingsJson, stop }] of this.running) {
@@ -74,7 +74,7 @@ export class NotificationDispatcher {
     const queue = new ReceiverQueue({
       integration: receiver.name,
       channel,
-      route: (event) => routeEvent(event, this.settings!, this.prefersAlerts).get(receiver.name),
+      route: (event) => routeEvent(event, this.hooks.getSettings(), this.prefersAlerts).get(receiver.name),
       log,
       ...this.hooks,
     })

@@ -44,6 +44,8 @@ export interface ReceiverQueueDeps {
   readonly channel: Channel
   /** Called for every event, because the settings can change. */
   readonly route: EventRouter
+  /** Called between reading events and routing them, so that `route` knows every silence before them. */
+  refreshSettings?(store: NotifierStore): Promise<void>
   readonly log: Logger
   /** Receives the records of direct events, which the queue cannot store itself. */
   record(records: readonly DeliveryRecord[]): void
@@ -249,6 +251,7 @@ export class ReceiverQueue {
       (count) => store.entriesAfter(cursor.entry, count),
       ({ text, before }) => text.length + before.join('').length,
     )
+    if (entries.length > 0) await this.deps.refreshSettings?.(store)
     const events = partialEntry
       ? this.selectEvents(extractEvents(partialEntry).filter(({ line }) => line > cursor.line))
       : []

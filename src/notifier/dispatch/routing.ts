@@ -1,10 +1,10 @@
 import { isCoveredByAlerts } from '../../model/alerts/alert-event.ts'
-import type { FilterRuleKey } from '../../model/events/notifications.ts'
+import type { FilterRule, FilterRuleKey } from '../../model/events/notifications.ts'
+import { isSilenceActive } from '../../model/events/silence.ts'
 import { isFullRegexMatch } from '../../text/parse/regex.ts'
 import { meetsMinSeverity } from '../channels/index.ts'
 import { type Event, SEVERITIES, type Severity } from '../channels/types.ts'
 import type { NotifierFilter, NotifierSettings } from '../config/parse.ts'
-import type { FilterRule } from '../config/schema.ts'
 
 /** The route of an event to one receiver, with the name of the first filter that selected it. */
 export interface ReceiverRoute {
@@ -67,7 +67,8 @@ function needsCoveredEvent({ recovers }: Event, name: string, { integrations }: 
 /** Returns the name of the first silence that covers the event. */
 export function findSilence(event: Event, settings: NotifierSettings): string | undefined {
   return settings.silences.find(
-    ({ rule, until }) => event.time < until && findMismatches(rule, event, settings).length === 0,
+    (silence) =>
+      isSilenceActive(silence, event.time) && findMismatches(silence.rule, event, settings).length === 0,
   )?.name
 }
 

@@ -1,3 +1,4 @@
+import { listSilenceEntries } from '../../model/events/silence.ts'
 import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
 import { listRuleSelectors } from '../dispatch/rule-selectors.ts'
 import type { MasterStoreOperations } from './notifier-store.ts'
@@ -26,6 +27,9 @@ export function guardSettingsProtocol(
 
 async function findRequiredProtocol(text: string): Promise<number> {
   const settings = await parseStoredSettings(text)
+  // An older server rejects these keys, even if they are empty or the silence has ended.
+  if (listSilenceEntries(text).some((entry) => 'from' in entry || 'comment' in entry || 'by' in entry))
+    return PROTOCOL_VERSIONS.maintenance
   // An older master would take a label selector for a regular expression that matches no host.
   if (listRuleSelectors(settings, Date.now()).length > 0) return PROTOCOL_VERSIONS.labels
   const { integrations } = settings

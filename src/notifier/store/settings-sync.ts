@@ -58,7 +58,7 @@ export class NotifierSettingsSync {
   private idleFingerprint: string | undefined
   /** The problems with the file, one line each. The stored settings stay in effect meanwhile. */
   errors: readonly string[] = []
-  /** The YAML tags in the file that are ignored, one line each. */
+  /** The ignored YAML tags and the doubtful rules in the file, one line each. */
   warnings: readonly string[] = []
 
   /** @param onFilePublished called with the new version when an edit of the file has taken effect */
@@ -103,6 +103,7 @@ export class NotifierSettingsSync {
     if (fingerprint === this.idleFingerprint) return
     this.idleFingerprint = undefined
     const { sections, warnings } = await parseNotifierSections(localState.file, this.paths.netqConfig)
+    for (const warning of warnings) if (!this.warnings.includes(warning)) this.log.warning(warning)
     this.warnings = warnings
     const file = serializeSections(sections)
     // A missing or empty file counts as lost (e.g. to a full disk), not as a deletion of the settings.

@@ -37,6 +37,7 @@ import { labelsHandler } from '../show/labels.ts'
 import { notificationLogHandler } from '../show/notifications.ts'
 import { resolveAddressHandler } from '../show/resolve-addresses.ts'
 import { historyStorageHandler, retentionHandler } from '../show/retention.ts'
+import { silencesHandler } from '../show/silences.ts'
 import { createTableHandler } from '../show/table-handler.ts'
 import { thresholdRulesHandler } from '../show/thresholds.ts'
 import { validationHistoryHandler, validationStatusHandler } from '../show/validations.ts'
@@ -55,6 +56,7 @@ const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler
   'learned-intent': learnedIntentHandler,
   audit: auditLogHandler,
   notifications: notificationLogHandler,
+  silences: silencesHandler,
   validation: validationStatusHandler,
   'validation-history': validationHistoryHandler,
   tca: thresholdRulesHandler,

@@ -3,6 +3,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { AuditActor } from '../../model/events/audit.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { TOKEN_ACKNOWLEDGMENT_PATH } from '../../model/protocol/alert-acknowledgment.ts'
+import { TOKEN_SILENCE_PATH } from '../../model/protocol/silences.ts'
 import { NAMED_SETTINGS } from '../../model/settings/registry.ts'
 import { decodeScalarValue, nameSetCommand } from '../../model/settings/scalar-setting.ts'
 import { SCALAR_SETTINGS } from '../../model/settings/scalar-settings.ts'
@@ -44,12 +45,13 @@ const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
 /**
  * Routes for netq's own services, not for users: the notifier flushes the store and records deliveries, the
  * console authenticates users, netq-history and netq-stats-pushd backfill from peers (up to 100 MB through
- * cts-auth), listeners report throttled clients, and netqd passes on acknowledgments.
+ * cts-auth), listeners report throttled clients, and netqd passes on acknowledgments and silences.
  */
 export const INTERNAL_SERVICE_ROUTES: readonly string[] = [
   ...['/v1/notifier/record', '/v1/log-in', '/v1/log-in/session', '/v1/log-in/end'],
   ...['/v1/past/ask', '/v1/stats/ask', '/v1/crowded', '/v1/notifier/flush', '/v1/tokens/used'],
   TOKEN_ACKNOWLEDGMENT_PATH,
+  TOKEN_SILENCE_PATH,
 ]
 
 /** Names under which privileged routes appear in the audit log. */
@@ -95,6 +97,9 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   '/v1/restore': 'netq config ts restore',
   '/v1/servers': 'netq config ts add server',
   '/v1/servers/delete': 'netq config ts del server',
+  '/v1/silences/add': 'netq silence',
+  '/v1/silences/delete': 'netq unsilence',
+  [TOKEN_SILENCE_PATH]: 'silence by API token',
   '/v1/thresholds/add': 'netq add tca',
   '/v1/thresholds/delete': 'netq del tca',
   '/v1/step-down': 'netq config ts step-down',

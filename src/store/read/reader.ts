@@ -1,4 +1,5 @@
 import type { DeliveryRecord } from '../../model/events/notifications.ts'
+import { listSilenceEntries, type Silence, toSilence } from '../../model/events/silence.ts'
 import { listLabelSources, mergeLabels, parseReportedLabels } from '../../model/labels/stored-labels.ts'
 import { parseQuotaReason } from '../../model/messages/quota-reasons.ts'
 import { BASELINE_REVISION_KEY, type BaselineRows } from '../../model/protocol/baseline.ts'
@@ -132,6 +133,11 @@ export class LocalStoreReader implements StoreReader {
       areProbesOff: probes !== 'on',
       ...(late ? { late: { refused: Number(refused), last: Number(late.split(' ')[1]) } } : {}),
     }
+  }
+
+  async silences(): Promise<Silence[]> {
+    const { redis, keys } = await this.getHandle()
+    return listSilenceEntries((await redis.hget(keys.settings, 'text')) ?? '').map(toSilence)
   }
 
   async notifications(): Promise<DeliveryRecord[]> {

@@ -13,6 +13,17 @@ export function compileGlob(pattern: string): (name: string) => boolean {
   return (name) => matchTokens(tokens, name)
 }
 
+/** Returns the source of a regular expression that, matched against a whole name, equals the glob. */
+export function convertGlobToRegex(pattern: string): string {
+  return pattern.replace(
+    /\[(!|(?!!))(.[^\]]*)\]|\*+|[?.+^$(){}|[\]\\]/g,
+    (text, negation: string, set?: string) => {
+      if (set !== undefined) return `[${negation && '^'}${set.replace(/[[\]\\^]/g, '\\$&')}]`
+      return text === '?' ? '.' : text.startsWith('*') ? '.*' : `\\${text}`
+    },
+  )
+}
+
 function tokenize(pattern: string): GlobToken[] {
   const tokens: GlobToken[] = []
   for (let i = 0; i < pattern.length; i++) {

@@ -91,12 +91,16 @@ export function parseIsoTime(text: string): number | undefined {
   return ms === parseTime(text, MAX_DURATION_MS) ? ms : undefined
 }
 
-/** Parses the end of a period that starts now. An omitted date or year is the next one that fits. */
-export function parseEndTime(text: string, now: number): number | undefined {
+/** Parses the end of a period. An omitted date or year is the first one that fits after `start`. */
+export function parseEndTime(text: string, now: number, start: number = now): number | undefined {
   const reading = parseAge(text) === undefined ? readTime(text, now) : undefined
   if (reading?.ms === undefined || !reading.omits) return reading?.ms
-  return parseTime(text, now + (reading.omits === 'date' ? 1 : 363) * UNIT_MS.d!)
+  return parseTime(text, start + (reading.omits === 'date' ? 1 : 363) * UNIT_MS.d!)
 }
+
+/** Parses the start of a planned period. `22:00` is the next one, unless the last was within the hour. */
+export const parseStartTime = (text: string, now: number): number | undefined =>
+  parseAge(text) === 0 ? now : parseEndTime(text, now, now - UNIT_MS.h!)
 
 /** Returns true for a time without a date, such as `14:05`. */
 function isTimeOfDay(text: string, now: number): boolean {

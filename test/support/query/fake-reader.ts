@@ -158,6 +158,10 @@ export class FakeReader implements StoreReader {
     return this.storeHealth
   }
 
+  async silences() {
+    return []
+  }
+
   async notifications() {
     return []
   }

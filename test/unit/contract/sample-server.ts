@@ -7,6 +7,7 @@ import { MASTER_CHANGE_CAUSES } from '../../../src/model/messages/failover-cause
 import { unreachableReasons } from '../../../src/model/messages/unreachable-reasons.ts'
 import type { AgentStatusFile } from '../../../src/model/protocol/local-api.ts'
 import { registerNotifierRoutes } from '../../../src/notifier/api.ts'
+import { registerSilenceRoutes } from '../../../src/notifier/silence-api.ts'
 import type { NotifierStatus } from '../../../src/notifier/status-file.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import type { InstallPaths } from '../../../src/platform/paths.ts'
@@ -79,7 +80,11 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
       pollPeers: async () => peers,
       statusAges: { update: (lines: unknown) => lines },
     },
-    local: { redis: async () => store, store: async () => createNotifierStore(now) },
+    local: {
+      redis: async () => store,
+      store: async () => createNotifierStore(now),
+      reader: () => ({ agents: async () => [] }),
+    },
     services: { running: async () => ({ pid: 7 }) },
     settingsSync: { errors: MISTAKES, warnings: MISTAKES },
     agents: async () => undefined,
@@ -90,6 +95,7 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
   const modules = [registerNotifierRoutes, registerNamedSettingRoutes, registerEnrollmentRoutes]
   for (const addRoutes of [
     ...modules,
+    registerSilenceRoutes,
     registerIntentRoutes,
     registerLimitRoutes,
     registerScalarSettingRoutes,

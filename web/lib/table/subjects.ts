@@ -50,6 +50,7 @@ const QUERIES_BY_SUBJECT: Readonly<Record<string, readonly string[]>> = {
       'validation-history',
       'tca',
       'notifications',
+      'silences',
     ],
   ],
   Inventory: ['brief', 'os', 'board', 'asic', 'cpu', 'memory', 'disk', 'license'].map(

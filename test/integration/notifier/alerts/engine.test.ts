@@ -239,6 +239,22 @@ test('a silence on a port covers its alert', async () => {
   ])
 })
 
+test('a scheduled silence covers only its window, and what is still broken pages at its end', async () => {
+  const [from, until] = [20, 50].map((seconds) => new Date(now + 1000 * seconds).toISOString())
+  await configure(
+    `notifier-silences: [{name: work, rule: {hostname: leaf.*}, from: ${from}, until: ${until}}]`,
+  )
+  const listPaged = async () =>
+    (await listNotifications()).filter(({ alert }) => !alert.silenced).map(({ hostname }) => hostname)
+  await failLink()
+  await run(25)
+  await push('leaf02', link('swp5', 'up'), link('swp5', 'down'))
+  await run(20)
+  expect(await listPaged()).toEqual(['leaf01'])
+  await run(15)
+  expect(await listPaged()).toEqual(['leaf01', 'leaf02'])
+})
+
 test('the status shows that alerts are evaluated, also when nothing changes', async () => {
   await run(60)
   expect(now - (await readAlertingStatus(handle)).time).toBeLessThan(5000)

@@ -1,0 +1,136 @@
+import type { IncomingMessage } from 'node:http'
+import type { FastifyInstance } from 'fastify'
+import type { ZodType } from 'zod'
+import { formatRule } from '../model/events/notifications.ts'
+import { selectRuleHosts } from '../model/events/rule-hosts.ts'
+import { listSilenceEntries, type SilenceJson, toSilence, toSilenceJson } from '../model/events/silence.ts'
+import {
+  type CommandResult,
+  commandResults,
+  formatCommandResults,
+} from '../model/messages/command-results.ts'
+import { validateRequest } from '../model/messages/error-http.ts'
+import type { JsonFlagRequest } from '../model/protocol/local-api.ts'
+import {
+  nodeSilenceSchema,
+  ruleSilenceSchema,
+  type SilenceRequest,
+  TOKEN_SILENCE_PATH,
+  tokenSilenceSchema,
+  unsilenceSchema,
+} from '../model/protocol/silences.ts'
+import { toPrintable } from '../text/format/table.ts'
+import { editSettings, type NotifierApiDeps } from './api.ts'
+import { appendSilence, applyNotifierEdit } from './config/edits.ts'
+import { describeRule, vetRuleValue } from './config/rule-report.ts'
+import {
+  buildNodeRule,
+  createRefusal,
+  resolveWindow,
+  selectSilencesToEnd,
+} from './config/silence-requests.ts'
+
+/** All silences travel in one message between the servers, and are matched against every event. */
+const MAX_SILENCES = 200
+
+export interface SilenceApiDeps extends NotifierApiDeps {
+  resolvePerson(request: IncomingMessage): string
+  /** Returns true if every server answers, and can read the author of a silence. */
+  canStoreAuthor(): Promise<boolean>
+  /** Runs an audited change if the token has the scope `silence`. Throws ApiError otherwise. */
+  runWithToken(
+    call: { token: string; address: string; action: string; request: object },
+    change: (user: string) => Promise<object>,
+  ): Promise<object>
+}
+
+interface SilenceOutcome {
+  readonly silences: readonly SilenceJson[]
+  readonly results: readonly CommandResult[]
+}
+
+/** Registers the routes of `netq silence|unsilence`, and of their counterparts in the REST API. */
+export function registerSilenceRoutes(server: FastifyInstance, deps: SilenceApiDeps): void {
+  for (const [verb, change] of Object.entries({ add: addSilence, delete: endSilences })) {
+    server.post<{ Body: JsonFlagRequest }>(`/v1/silences/${verb}`, async ({ raw, body }, reply) => {
+      const { json: _, ...request } = body ?? {}
+      const { results } = await change(deps, request, deps.resolvePerson(raw))
+      return reply.type('text/plain').send(formatCommandResults(body, results))
+    })
+  }
+  server.post(TOKEN_SILENCE_PATH, ({ body }) => {
+    const { do: verb, ...call } = validateRequest(tokenSilenceSchema, body, 'invalid silence')
+    return deps.runWithToken({ ...call, action: `netq ${verb}` }, async (user) => {
+      const { silences, results } = await (verb === 'silence' ? addSilence : endSilences)(
+        deps,
+        call.request,
+        user,
+      )
+      return { silences, results: results.map(commandResults.toMessage) }
+    })
+  })
+}
+
+async function addSilence(deps: SilenceApiDeps, body: object, by: string): Promise<SilenceOutcome> {
+  const request = parseRequest<SilenceRequest>('rule' in body ? ruleSilenceSchema : nodeSilenceSchema, body)
+  const reader = deps.local.reader()
+  const nodes = await reader.agents()
+  const warnings = 'rule' in request ? vetRuleValue(request.rule, nodes) : []
+  const rule =
+    'rule' in request
+      ? Object.fromEntries([request.rule])
+      : buildNodeRule(request.hostnames, request.interface, nodes)
+  const now = Date.now()
+  const window = resolveWindow(request, now)
+  const { comment } = request
+  // A plain silence must work during an upgrade. The audit log has its author in any case.
+  const hasAuthor = Boolean(comment) || window.from > now || (await deps.canStoreAuthor())
+  const silence = { rule, ...window, ...(comment && { comment }), ...(hasAuthor && { by }) }
+  const { result: entry } = await editSettings(deps, (sections) => {
+    const added = appendSilence(sections, silence, now)
+    if (sections['notifier-silences']!.length <= MAX_SILENCES) return added
+    throw createRefusal(
+      `There can be at most ${MAX_SILENCES} silences. Cover several nodes with a pattern or a label`,
+    )
+  })
+  const words = 'rule' in request ? request.rule : [request.hostnames, request.interface]
+  const facts = { name: entry.name, target: toPrintable(words.join(' ').trim()), until: entry.until }
+  const result = entry.from
+    ? commandResults.create('silence-scheduled', { ...facts, from: entry.from })
+    : commandResults.create('silence-started', facts)
+  return {
+    silences: [toSilenceJson(toSilence(entry), selectRuleHosts(rule, nodes), now)],
+    results: [result, ...warnings, ...(await describeRule(rule, nodes, reader))],
+  }
+}
+
+async function endSilences(deps: SilenceApiDeps, body: object): Promise<SilenceOutcome> {
+  const request = parseRequest(unsilenceSchema, body)
+  const nodes = await deps.local.reader().agents()
+  const now = Date.now()
+  const { result: ended, settings } = await editSettings(deps, (sections, previous) => {
+    const selected = selectSilencesToEnd(listSilenceEntries(previous).map(toSilence), request, now)
+    for (const { name } of selected) applyNotifierEdit(sections, { do: 'del', what: 'silence', name }, now)
+    return selected
+  })
+  const silences = ended.map((silence) => toSilenceJson(silence, selectRuleHosts(silence.rule, nodes), now))
+  const hosts = new Set(silences.flatMap(({ hostnames }) => hostnames))
+  const remaining = settings.silences.filter(
+    ({ rule, until }) => until > now && selectRuleHosts(rule, nodes).some((host) => hosts.has(host)),
+  )
+  const results = [
+    ...ended.map(({ name }) => commandResults.create('item-deleted', { what: 'silence', name })),
+    ...remaining.map(({ name, rule }) =>
+      commandResults.create('silence-remains', { name, rule: toPrintable(formatRule(rule)) }),
+    ),
+  ]
+  return { silences, results }
+}
+
+function parseRequest<Request>(schema: ZodType<Request>, body: object): Request {
+  const { data, error } = schema.safeParse(body)
+  if (!error) return data
+  throw createRefusal(
+    error.issues.map(({ path, message }) => [...path, message.slice(0, 200)].join(': ')).join('. '),
+  )
+}

@@ -1,0 +1,37 @@
+import type { LabeledNode } from '../../text/net/node-selector.ts'
+import type { NotifierSettings } from '../config/parse.ts'
+import { withSelectedHosts } from '../dispatch/rule-selectors.ts'
+import type { NotifierStore } from './notifier-store.ts'
+import { parseStoredSettings } from './settings-sync.ts'
+
+type SettingsSource = Pick<NotifierStore, 'settings'>
+type NodeReader = () => Promise<readonly LabeledNode[]>
+
+/** Holds the parsed settings, with their label selectors resolved. */
+export class SettingsCache {
+  private latest:
+    | { readonly text: string; readonly settings: NotifierSettings; readonly turn: number }
+    | undefined
+  private turns = 0
+
+  get current(): NotifierSettings | undefined {
+    return this.latest?.settings
+  }
+
+  /** Loads the settings even if they are unchanged, because the labels may have changed. */
+  async load(store: SettingsSource, readNodes: NodeReader): Promise<NotifierSettings> {
+    const { text } = await store.settings()
+    const turn = ++this.turns
+    const settings = await withSelectedHosts(await parseStoredSettings(text), readNodes)
+    // A slow load must not undo a later one.
+    if (!this.latest || turn > this.latest.turn) this.latest = { text, settings, turn }
+    return this.latest.settings
+  }
+
+  /** Picks up a change before a routing decision, so that a silence holds as soon as it is confirmed. */
+  async refresh(store: SettingsSource, readNodes: NodeReader): Promise<void> {
+    if (!this.latest || (await store.settings()).text === this.latest.text) return
+    // Notifications go on under the previous settings, and the notifier's poll reports the error.
+    await this.load(store, readNodes).catch(() => {})
+  }
+}

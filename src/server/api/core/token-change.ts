@@ -1,0 +1,45 @@
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { isExpiredToken } from '../../../model/settings/api-token.ts'
+import { readApiToken } from '../../../store/settings/tokens.ts'
+import { maskArguments } from '../../audit/mask-arguments.ts'
+import type { AuditRecorder } from '../../audit/recorder.ts'
+import { openLocalStore } from './forward-to-master.ts'
+
+interface TokenCall {
+  readonly token: string
+  readonly address: string
+  /** The name and the arguments of the change in the audit log. */
+  readonly action: string
+  readonly request: object
+}
+
+/** Runs and audits a change that netqd has passed on. Throws ApiError unless the token has the scope. */
+export async function runTokenChange<Result>(
+  deps: Parameters<typeof openLocalStore>[0] & { readonly audit: Pick<AuditRecorder, 'begin'> },
+  scope: 'acknowledge' | 'silence',
+  { token: text, address, action, request }: TokenCall,
+  change: (user: string) => Promise<Result>,
+): Promise<Result> {
+  const token = await readApiToken(await openLocalStore(deps), text)
+  if (!token?.scopes?.includes(scope) || isExpiredToken(token, Date.now()))
+    throw new ApiError(
+      apiErrors.create(scope === 'silence' ? 'token-cannot-silence' : 'token-cannot-acknowledge'),
+    )
+  const finishAudit = await deps.audit.begin({
+    user: token.name,
+    source: 'api',
+    address,
+    action,
+    arguments: maskArguments(request),
+  })
+  try {
+    const result = await change(`token ${token.name}`)
+    await finishAudit({ result: 'succeeded' })
+    return result
+  } catch (error) {
+    await finishAudit(
+      error instanceof ApiError ? { result: 'failed', code: error.reason.code } : { result: 'unknown' },
+    )
+    throw error
+  }
+}
