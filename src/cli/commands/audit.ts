@@ -1,5 +1,5 @@
 import type { AdminCommandSpecs } from '../core/command.ts'
-import { readUserFile } from './cluster-settings.ts'
+import { readCaFile } from '../core/pem-files.ts'
 
 const PROTOCOLS = ['udp', 'tcp', 'tls'] as const
 const DEFAULT_PORTS = { udp: 514, tcp: 514, tls: 6514 }
@@ -23,7 +23,7 @@ export const auditCommands: AdminCommandSpecs = {
         const { ip, file, name } = args
         const protocol = PROTOCOLS.find((word) => args[word] === true) ?? (file ? 'tls' : 'tcp')
         const port = Number(args['1-65535'] ?? DEFAULT_PORTS[protocol])
-        return { host: ip, port, protocol, file, ca: file && readUserFile(String(file)), serverName: name }
+        return { host: ip, port, protocol, file, ca: file && readCaFile(String(file)), serverName: name }
       },
     },
   'config ts show audit-syslog': {

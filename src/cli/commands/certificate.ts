@@ -1,5 +1,5 @@
 import type { AdminCommandSpecs } from '../core/command.ts'
-import { readKeyFile } from '../core/key-files.ts'
+import { readPemFiles } from '../core/pem-files.ts'
 
 /** Commands for the certificate of the console and the REST API. Each affects only the server it runs on. */
 export const certificateCommands: AdminCommandSpecs = {
@@ -12,10 +12,13 @@ export const certificateCommands: AdminCommandSpecs = {
     examples: ['netq config ts add certificate fullchain.pem key privkey.pem'],
     readsFile: true,
     path: '/v1/certificate/add',
-    body: (args) => ({
-      certificate: readKeyFile(String(args.file)),
-      privateKey: readKeyFile(String(args['key-file'])),
-    }),
+    body: (args) => {
+      const [certificate, privateKey] = readPemFiles(
+        [String(args.file), 'certificate'],
+        [String(args['key-file']), 'key'],
+      )
+      return { certificate, privateKey }
+    },
   },
   'config ts show certificate': {
     summary: "Show the certificate of this server's console and REST API, with its names and expiry",

@@ -1,10 +1,11 @@
 import { FILTER_RULE_KEYS, SEVERITIES } from '../../model/events/notifications.ts'
+import { UserError } from '../../model/messages/exit-status.ts'
 import type { NotifierConfigEdit } from '../../model/protocol/local-api.ts'
 import { EVENT_TYPES, type QueryArguments } from '../../tables/core/table.ts'
-import { formatEndpoint } from '../../text/net/endpoint.ts'
+import { formatEndpoint, parseEndpoint } from '../../text/net/endpoint.ts'
 import { parseDuration, parseEndTime } from '../../text/parse/time.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
-import { readUserFile } from './cluster-settings.ts'
+import { readCaFile } from '../core/pem-files.ts'
 
 const ADD = 'config ts add notifier'
 const SEVERITY = '[severity <severity>]'
@@ -52,7 +53,7 @@ const addIntegration = (type: IntegrationType, toKeys: (args: QueryArguments) =>
     const keys = {
       ...toKeys(args),
       severity: args.severity,
-      ca: args.file && readUserFile(String(args.file)),
+      ca: args.file && readCaFile(String(args.file)),
     }
     return { do: 'add-integration', type, name: String(args.name), keys } as NotifierConfigEdit
   }),
@@ -60,9 +61,12 @@ const addIntegration = (type: IntegrationType, toKeys: (args: QueryArguments) =>
 
 /** Parses `mail.example.net`, `mail.example.net:587` or `[2001:db8::25]:587` into netq.yml keys. */
 function parseMailServer(word: string): { server: string; port?: number } {
-  const [, bracketed, host, port] = /^(?:\[(.+)\]|([^:]+))(?::(\d{1,5}))?$/.exec(word) ?? []
-  const server = bracketed ?? host ?? word
-  return port === undefined ? { server } : { server, port: Number(port) }
+  const { host: server, port } = parseEndpoint(word) ?? {}
+  if (server === undefined)
+    throw new UserError(
+      'the mail server must be a hostname or address with an optional port from 1 to 65535, such as mail.example.net:587. Nothing was changed.',
+    )
+  return port === undefined ? { server } : { server, port }
 }
 
 /** Formats the arguments as netq.yml expects them: `udp://10.0.0.9:514`. */

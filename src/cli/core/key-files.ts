@@ -10,7 +10,7 @@ import { containsPrivateKey } from '../../text/parse/age-keys.ts'
  * Reads a key or a certificate with the user's own rights, so that cts-auth, which is root, never opens it.
  * The file may be a pipe.
  */
-export function readKeyFile(path: string): string {
+export function readKeyBytes(path: string): Buffer {
   // The errors below would repeat it.
   if (containsPrivateKey(path))
     throw new UserError('give the path of the key file, not the key itself. Nothing was changed.')
@@ -21,7 +21,7 @@ export function readKeyFile(path: string): string {
       for (let count = -1; count !== 0 && length < buffer.length; length += count)
         count = readSync(fd, buffer, length, buffer.length - length, null)
     })
-    if (length <= MAX_KEY_FILE_BYTES) return decodeUserText(buffer.subarray(0, length))
+    if (length <= MAX_KEY_FILE_BYTES) return buffer.subarray(0, length)
   } catch (error) {
     throw new UserError(`cannot read ${path} (${errorMessage(error)}). Nothing was changed.`)
   }
@@ -29,3 +29,5 @@ export function readKeyFile(path: string): string {
     `${path} exceeds ${MAX_KEY_FILE_BYTES / 1000} kB, so it is not a key or a certificate. Nothing was changed.`,
   )
 }
+
+export const readKeyFile = (path: string): string => decodeUserText(readKeyBytes(path))

@@ -12,6 +12,10 @@ export function caSchema({ string }: typeof z) {
   const message = '`ca` must contain valid certificates in PEM format, from -----BEGIN CERTIFICATE----- on'
   return string(message)
     .max(MAX_CA_CHARS, { error: `\`ca\` must be at most ${MAX_CA_CHARS} characters`, abort: true })
+    .refine((text) => !/^\S+\.(pem|crt|cer)$/.test(text), {
+      error: `${message}, not a path. Paste the file, or give it to: netq config ts add notifier ... ca <file>`,
+      abort: true,
+    })
     .refine((text) => !text.includes('PRIVATE KEY-----'), {
       error: '`ca` must not contain a private key',
       abort: true,

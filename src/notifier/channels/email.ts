@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { readFile } from 'node:fs/promises'
 import { isIP } from 'node:net'
 import { domainToASCII } from 'node:url'
 import type { z } from 'zod'
@@ -20,6 +21,7 @@ import {
   integrationEntrySchema,
   singleLineTextSchema,
 } from './integration-type.ts'
+import { chooseGreetingName } from './mail-greeting.ts'
 import { classifySmtpError, isPermanentSmtpError, type SmtpError } from './smtp-errors.ts'
 import type { Notification } from './types.ts'
 
@@ -95,7 +97,7 @@ class Mailer implements MailSender {
     const timeout = AbortSignal.timeout(timeoutMs)
     try {
       if (this.settings.security !== 'none' && this.settings.ca === undefined) trustSystemCas()
-      this.transport ??= connect(this.settings, timeoutMs)
+      this.transport ??= connect(this.settings, this.context)
       const transport = await this.transport
       const { rejectedErrors = [] } = await transport.sendMail({
         from: { name: `netq on ${this.context.server}`, address: from },
@@ -146,9 +148,11 @@ class Mailer implements MailSender {
 }
 
 /** Loads nodemailer on first use. It takes 100 ms, which other programs that read netq.yml should not pay. */
-async function connect({ server, port, security, user, password, ca }: EmailSettings, timeoutMs: number) {
+async function connect(settings: EmailSettings, { server: hostname, timeoutMs }: ChannelContext) {
+  const { server, port, security, user, password, ca, from } = settings
   const { createTransport } = await import('nodemailer')
   return createTransport({
+    name: chooseGreetingName(hostname, from, await readFile('/etc/hosts', 'utf8').catch(() => '')),
     pool: true,
     maxConnections: 1,
     // The notifier does its own retrying and recording.

@@ -16,6 +16,7 @@ import type { LogLevel } from '../../platform/log.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'
 import { applyDefaultProxy, type Integration } from '../channels/index.ts'
 import type { SyslogServer } from '../channels/syslog.ts'
+import { normalizeChannelSpellings } from './channel-spellings.ts'
 import { findRuleProblem } from './rule-problems.ts'
 import type { NotifierConfigFile } from './schema.ts'
 
@@ -70,7 +71,8 @@ async function parseNotifierFile(path: string, text: string) {
   const schema = notifierFileSchema(z)
   const file = await parseYamlFile(path, text, schema)
   normalizeSpellings(file)
-  return { file, schema }
+  const warnings = [...file.warnings, ...normalizeChannelSpellings(file)]
+  return { file: { ...file, warnings }, schema }
 }
 
 const STRICT_ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/

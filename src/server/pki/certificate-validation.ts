@@ -91,9 +91,7 @@ export function describeCertificate(pem: string): CertificateDetails {
 function parseChain(text: string): [X509Certificate, ...X509Certificate[]] {
   const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? []
   if (!text.includes('-----BEGIN CERTIFICATE-----'))
-    reject(
-      'the certificate file contains no PEM certificate. To convert a DER file: openssl x509 -inform der -in <file>',
-    )
+    reject('the certificate file contains no PEM certificate, which starts with -----BEGIN CERTIFICATE-----')
   const lastLine = text.trimEnd().split('\n').at(-1)!
   const isCutInBlock = text.split('-----BEGIN CERTIFICATE-----').length - 1 !== blocks.length
   if (isCutInBlock || '-----BEGIN CERTIFICATE-----'.startsWith(lastLine))

@@ -1,9 +1,10 @@
-import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { classifyCertificate } from '../../model/cluster/installed-certificate.ts'
 import { MAX_KEY_FILE_BYTES } from '../../model/protocol/local-api.ts'
 import { readFileIfExists, readIfRegularFile, replaceFile, syncDirectory } from '../../platform/files.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
+import { adviseOnFormat, type PemContent } from '../../platform/net/certificate-formats.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import {
@@ -108,6 +109,8 @@ export class InstalledCertificate {
     if (sources + copy !== this.settledState && (certificate ?? key ?? copy) !== undefined) {
       if (certificate === undefined) throw new Error(`${operatorCertificate} is missing`)
       if (key === undefined) throw new Error(`${operatorKey} is missing`)
+      requirePemFormat(operatorCertificate, 'certificate')
+      requirePemFormat(operatorKey, 'key')
       const pem = combinePemFiles({ certificate, key })
       if (pem !== copy) {
         requireCurrentChain(pem, now)
@@ -135,6 +138,11 @@ function readSource(path: string): string | undefined {
   if ((statSync(path, { throwIfNoEntry: false })?.size ?? 0) > MAX_KEY_FILE_BYTES)
     throw new Error(`${path} exceeds ${MAX_KEY_FILE_BYTES / 1000} kB`)
   return readFileIfExists(path)
+}
+
+function requirePemFormat(path: string, wanted: PemContent): void {
+  const advice = adviseOnFormat(path, readFileSync(path), wanted)
+  if (advice) throw new Error(advice)
 }
 
 function describeIfValid(pem: string): CertificateDetails | undefined {

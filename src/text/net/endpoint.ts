@@ -7,3 +7,13 @@ export const formatEndpoint = (host: string, port: number | string): string =>
 
 /** Removes the brackets of `[2001:db8::5]`. Returns any other text unchanged. */
 export const stripBrackets = (host: string): string => host.replace(/^\[(.*:.*)\]$/, '$1')
+
+/** Parses a hostname or an address with an optional port: `mail.example.net:587`, `[2001:db8::25]:587`. */
+export function parseEndpoint(text: string): { readonly host: string; readonly port?: number } | undefined {
+  if (/^[\da-f]*:[\da-f]*:[\da-f:.]*(%[\w.-]+)?$/i.test(text)) return { host: text }
+  const [, bracketed, plain, digits] =
+    /^(?:\[([^\s/\]]+)\]|([^\s:/@,;[\]]+))(?::(\d{1,5}))?$/.exec(text) ?? []
+  const [host, port] = [bracketed ?? plain, Number(digits)]
+  if (host === undefined || port < 1 || port > 65535) return undefined
+  return digits === undefined ? { host } : { host, port }
+}

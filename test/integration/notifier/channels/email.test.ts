@@ -3,6 +3,7 @@ import { createServer } from 'node:net'
 import { SMTPServer, type SMTPServerOptions } from 'smtp-server'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { createChannel, type Integration } from '../../../../src/notifier/channels/index.ts'
+import { chooseGreetingName } from '../../../../src/notifier/channels/mail-greeting.ts'
 import type { Channel } from '../../../../src/notifier/channels/types.ts'
 import { createSelfSigned, installSystemCas } from '../../../support/notifier/certificate.ts'
 import {
@@ -321,5 +322,28 @@ describe('email channel', () => {
     const sending = mailTo(port).send(notifications(1), stop.signal)
     stop.abort()
     expect(await sending).toEqual({ accepted: 0, problem: 'sending mail through 127.0.0.1 was canceled' })
+  })
+})
+
+describe('the greeting', () => {
+  it('reaches the server as a qualified name', async () => {
+    const names: string[] = []
+    const { port } = await smtp({
+      onMailFrom(_address, session, done) {
+        names.push(session.hostNameAppearsAs)
+        done()
+      },
+    })
+    await mailTo(port, {}, { ...createChannelContext(), server: 'ts07' }).send(notifications(1), neverAborted)
+    expect(names).toEqual(['ts07.example.net'])
+  })
+
+  it.each([
+    ['TS01.dc.example.org', 'ts01.dc.example.org'],
+    ['ts02', 'ts02.example.org'],
+    ['ts_03', 'ts-03.example.net'],
+    ['localhost.localdomain', 'netq.example.net'],
+  ])('of %s is %s', (hostname, name) => {
+    expect(chooseGreetingName(hostname, 'a@example.net', '127.0.1.1 ts02.example.org ts02\n')).toBe(name)
   })
 })

@@ -124,9 +124,6 @@ describe('CLI arguments to edits', () => {
     ['[2001:db8::25]', { server: '2001:db8::25' }],
     // Without brackets, an IPv6 address has no port.
     ['2001:db8::25', { server: '2001:db8::25' }],
-    // An invalid port is left for the schema to reject.
-    ['mail.example.net:smtp', { server: 'mail.example.net:smtp' }],
-    ['mail.example.net:70000', { server: 'mail.example.net', port: 70_000 }],
   ])('parses mail server %s', (word, keys) => {
     const typed = edit('email', {
       name: 'noc',
@@ -141,6 +138,10 @@ describe('CLI arguments to edits', () => {
       name: 'noc',
       keys: { ...keys, security: 'tls', from: 's@x', to: ['a@x', 'b@x'] },
     })
+  })
+
+  test.each(['mail.example.net:smtp', 'mail.example.net:70000'])('refuses mail server %s', (word) => {
+    expect(() => edit('email', { 'mail-server': word })).toThrow('port from 1 to 65535')
   })
 
   test('passes the mail credentials', () => {

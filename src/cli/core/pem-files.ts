@@ -1,0 +1,14 @@
+import { decodeUserText } from '../../config/text-decoding.ts'
+import { UserError } from '../../model/messages/exit-status.ts'
+import { adviseOnFormat, type PemContent } from '../../platform/net/certificate-formats.ts'
+import { readKeyBytes } from './key-files.ts'
+
+/** Throws UserError with the advice for each file that has another format. The server validates the rest. */
+export function readPemFiles(...files: (readonly [path: string, wanted: PemContent])[]): string[] {
+  const contents = files.map(([path]) => readKeyBytes(path))
+  const advice = files.flatMap(([path, wanted], i) => adviseOnFormat(path, contents[i]!, wanted) ?? [])
+  if (advice.length > 0) throw new UserError(`${advice.join('.\n')}. Nothing was changed.`)
+  return contents.map(decodeUserText)
+}
+
+export const readCaFile = (path: string): string => readPemFiles([path, 'certificate'])[0]!
