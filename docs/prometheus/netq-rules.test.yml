@@ -321,6 +321,61 @@ tests:
           - exp_labels: { severity: warning, hostname: leaf01, mountpoint: /var }
             exp_annotations:
               summary: /var on leaf01 is over 90% full.
+  - name: a read-only image is quiet, unlike used-up inodes, a failed disk and low memory
+    interval: 1m
+    input_series:
+      - series: netq_disk_usage_ratio{instance="ts01", hostname="leaf01", mountpoint="/usr"}
+        values: 1x12
+      - series: netq_disk_inode_usage_ratio{instance="ts01", hostname="leaf01", mountpoint="/usr"}
+        values: 1x12
+      - series: netq_disk_read_only{instance="ts01", hostname="leaf01", mountpoint="/usr"}
+        values: 1x12
+      - series: netq_disk_failed{instance="ts01", hostname="leaf01", mountpoint="/usr"}
+        values: 0x12
+      - series: netq_disk_inode_usage_ratio{instance="ts01", hostname="leaf01", mountpoint="/var"}
+        values: 1x12
+      - series: netq_disk_read_only{instance="ts01", hostname="leaf01", mountpoint="/var"}
+        values: 0x12
+      - series: netq_disk_failed{instance="ts01", hostname="leaf01", mountpoint="/srv"}
+        values: 0 1x11
+      - series: netq_host_memory_usage_ratio{instance="ts01", hostname="leaf01"}
+        values: 0.97x12
+    alert_rule_test:
+      - alertname: NetqDiskFull
+        eval_time: 7m
+        exp_alerts: []
+      - alertname: NetqDiskInodesLow
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { severity: warning, hostname: leaf01, mountpoint: /var }
+            exp_annotations:
+              summary: /var on leaf01 has used over 90% of its inodes.
+      - alertname: NetqDiskReadOnly
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: warning, hostname: leaf01, mountpoint: /srv }
+            exp_annotations:
+              summary: /srv on leaf01 has turned read-only.
+      - alertname: NetqMemoryLow
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { severity: warning, hostname: leaf01 }
+            exp_annotations:
+              summary: leaf01 uses over 95% of its memory.
+  - name: a counter that reads zero once is quiet
+    interval: 1m
+    input_series:
+      - series: netq_interface_receive_errors_total{instance="ts01", hostname="leaf01", interface="swp1"}
+        values: 90000x5 0 90000x10
+      - series: netq_interface_transmit_errors_total{instance="ts01", hostname="leaf01", interface="swp1"}
+        values: 0x17
+    alert_rule_test:
+      - alertname: NetqInterfaceErrors
+        eval_time: 11m
+        exp_alerts: []
+      - alertname: NetqInterfaceErrors
+        eval_time: 12m
+        exp_alerts: []
   - name: the rates of two servers are not added, which would put swp2 over both limits
     interval: 1m
     input_series:

@@ -138,13 +138,39 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.hostname }} {{ $labels.interface }} sends at over 90% of its speed."
+      # A read-only image is full by design.
       - alert: NetqDiskFull
-        expr: max without (instance, job) (netq_disk_usage_ratio) > 0.9
+        expr: >-
+          max without (instance, job) (netq_disk_usage_ratio) > 0.9
+          unless max without (instance, job) (netq_disk_read_only) == 1
         for: 5m
         labels:
           severity: warning
         annotations:
           summary: "{{ $labels.mountpoint }} on {{ $labels.hostname }} is over 90% full."
+      - alert: NetqDiskInodesLow
+        expr: >-
+          max without (instance, job) (netq_disk_inode_usage_ratio) > 0.9
+          unless max without (instance, job) (netq_disk_read_only) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.mountpoint }} on {{ $labels.hostname }} has used over 90% of its inodes."
+      - alert: NetqDiskReadOnly
+        expr: max without (instance, job) (netq_disk_failed) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.mountpoint }} on {{ $labels.hostname }} has turned read-only."
+      - alert: NetqMemoryLow
+        expr: max without (instance, job) (netq_host_memory_usage_ratio) > 0.95
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.hostname }} uses over 95% of its memory."
       # An unused port is dark, so only ports that are up count. A dark lane of a working link is unused.
       - alert: NetqOpticsReceivePowerLow
         expr: >-

@@ -57,7 +57,8 @@ export class AgentDaemon extends Daemon<AgentDaemonDeps> {
         labels: config.labels,
         log,
         createSource,
-        createSampler: (sink) => new HostSampler({ sink, log, hasStats: config.stats }),
+        createSampler: (sink) =>
+          new HostSampler({ sink, log, hasStats: config.stats, mountsFile: paths.agentMounts }),
         // Polls feed systemd's watchdog, at least every 15 s. An unreachable server must not cause a restart.
         observer: { collected: () => systemd.alive() },
         ...(config.stats ? { sample: new InterfaceCounterSampler() } : {}),

@@ -101,6 +101,8 @@ export function resolvePaths(root: string) {
     agentProbes: under('var/lib/netq/agent/probes.json'),
     /** Status of the running agent, for `netq config show server`. */
     agentStatus: under('run/netq/netq-agent.json'),
+    /** Which filesystems were writable when the agent first saw them. */
+    agentMounts: under('run/netq/netq-agent-mounts.json'),
     /** Status of the running notifier, for `netq config ts show notifier`. */
     notifierStatus: under('run/netq/netq-notifier.json'),
     /** The proxy variables of the running notifier, for `netq config ts notifier test`. */

@@ -45,9 +45,20 @@ const DOCUMENTS = {
   hardware: { ports: { swp1: Object.fromEntries(HARDWARE_COUNTERS.map((counter) => [counter, 3])) } },
   resources: {
     cpuPercent: 25,
+    memoryPercent: 25,
     memoryTotalBytes: 4000,
     memoryUsedBytes: 1000,
-    disks: [{ name: '/dev/sda1', mountPoint: '/', totalBytes: 100, usedBytes: 90, percent: 95 }],
+    disks: [
+      {
+        name: '/dev/sda1',
+        mountPoint: '/',
+        totalBytes: 100,
+        usedBytes: 90,
+        percent: 95,
+        inodePercent: 10,
+        hasFailed: false,
+      },
+    ],
     services: [{ name: 'frr', cpuPercent: 150, memoryBytes: 500 }],
   },
   sensors: {

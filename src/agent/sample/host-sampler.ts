@@ -15,19 +15,22 @@ interface HostSamplerOptions {
   readonly log: Logger
   /** Enables the driver's counters. */
   readonly hasStats: boolean
+  /** Where to remember which filesystems were writable. */
+  readonly mountsFile?: string
 }
 
 /** Takes the samples that no table's poll provides. */
 export class HostSampler implements Sampler {
   private readonly options: HostSamplerOptions
   private readonly log: ThrottledLog
-  private readonly meter = new ResourceMeter()
+  private readonly meter: ResourceMeter
   private readonly abortController = new AbortController()
   private readonly timers: NodeJS.Timeout[] = []
   private running: Promise<void> | undefined
 
   constructor(options: HostSamplerOptions) {
     this.options = options
+    this.meter = new ResourceMeter('', options.mountsFile)
     this.log = new ThrottledLog(options.log)
   }
 

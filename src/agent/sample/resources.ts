@@ -1,12 +1,10 @@
-import { readdirSync, readFileSync, statfsSync } from 'node:fs'
-import type { DiskSample, ResourceSample, ServiceSample } from '../../model/protocol/samples.ts'
+import { readdirSync } from 'node:fs'
+import type { ResourceSample, ServiceSample } from '../../model/protocol/samples.ts'
+import { DiskMeter } from './disks.ts'
+import { attempt, readOrEmpty, toPercent } from './readings.ts'
 
-/** These keep a sample within the store's size limit. */
-const MAX_DISKS = 32
+/** Keeps a sample within the store's size limit. */
 const MAX_SERVICES = 100
-
-/** Images are always full. A network or FUSE filesystem could block the agent in statfs. */
-const SKIPPED_FILESYSTEM = /^(squashfs|erofs|iso9660|udf|cramfs|romfs|nfs|cifs|smb|ceph|9p|fuse)/
 
 interface CpuTimes {
   readonly busy: number
@@ -16,22 +14,24 @@ interface CpuTimes {
 /** Measures CPU, memory, filesystems and systemd services from /proc and /sys, without starting a process. */
 export class ResourceMeter {
   private readonly root: string
+  private readonly disks: DiskMeter
   private cpu: CpuTimes | undefined
   private serviceCpuUs = new Map<string, number>()
   private measuredAt = 0
 
   /** @param root the directory that contains proc and sys */
-  constructor(root = '') {
+  constructor(root = '', mountsFile?: string) {
+    this.disks = new DiskMeter(root, mountsFile)
     this.root = root
   }
 
   /** CPU use is relative to the previous call, so the first sample lacks it. */
   measure(now = performance.now()): ResourceSample {
-    const memory = parseMemory(this.read('/proc/meminfo'))
+    const memory = parseMemory(this.read('/proc/meminfo'), this.read('/proc/spl/kstat/zfs/arcstats'))
     const sample = {
       cpuPercent: this.measureCpu(),
       ...memory,
-      disks: listFilesystems(this.read('/proc/self/mountinfo')).flatMap(measureDisk).slice(0, MAX_DISKS),
+      ...this.disks.measure(),
       services: this.measureServices(now - this.measuredAt, memory.memoryTotalBytes),
     }
     this.measuredAt = now
@@ -79,7 +79,7 @@ export class ResourceMeter {
   }
 
   private read(path: string): string {
-    return attempt(() => readFileSync(this.root + path, 'utf8'), '')
+    return readOrEmpty(this.root + path)
   }
 }
 
@@ -92,15 +92,31 @@ function parseCpuTimes(procStat: string): CpuTimes | undefined {
   return { busy: total - idle - iowait, total }
 }
 
-function parseMemory(meminfo: string): Omit<ResourceSample, 'disks' | 'services'> {
+/**
+ * MemAvailable lacks the ZFS cache, which shrinks on demand, and the pool of huge pages. The pool is neither
+ * used nor available: counting it as available would hide that ordinary programs have run out.
+ */
+function parseMemory(meminfo: string, arcstats: string): Omit<ResourceSample, 'disks' | 'services'> {
   const totalKib = findNumber(meminfo, /^MemTotal: +(\d+)/m)
   const availableKib = findNumber(meminfo, /^MemAvailable: +(\d+)/m)
   if (!totalKib || availableKib === undefined) return {}
-  const usedKib = Math.max(0, totalKib - availableKib)
+  // Older kernels lack the sum over all page sizes.
+  const hugeKib =
+    findNumber(meminfo, /^Hugetlb: +(\d+)/m) ??
+    (findNumber(meminfo, /^HugePages_Total: +(\d+)/m) ?? 0) *
+      (findNumber(meminfo, /^Hugepagesize: +(\d+)/m) ?? 0)
+  const cacheBytes =
+    (findNumber(arcstats, /^size +\d+ +(\d+)/m) ?? 0) - (findNumber(arcstats, /^c_min +\d+ +(\d+)/m) ?? 0)
+  const unavailableBytes = Math.max(0, totalKib - availableKib) * 1024
+  // A container with a memory limit sees its own totals beside the host's pool and cache.
+  const hugeBytes = hugeKib < totalKib && hugeKib * 1024 <= unavailableBytes ? hugeKib * 1024 : 0
+  const reclaimableBytes = cacheBytes > 0 && cacheBytes < totalKib * 1024 ? cacheBytes : 0
+  const usedBytes = Math.max(0, unavailableBytes - hugeBytes - reclaimableBytes)
   return {
-    memoryPercent: toPercent(usedKib, totalKib),
+    memoryPercent: toPercent(usedBytes, totalKib * 1024 - hugeBytes),
     memoryTotalBytes: totalKib * 1024,
-    memoryUsedBytes: usedKib * 1024,
+    memoryUsedBytes: usedBytes,
+    ...(hugeBytes > 0 && { hugePagesBytes: hugeBytes }),
   }
 }
 
@@ -110,56 +126,7 @@ function parseServiceMemory(memoryStat: string): number | undefined {
   return anonymous === undefined ? undefined : anonymous + (findNumber(memoryStat, /^shmem (\d+)/m) ?? 0)
 }
 
-type Filesystem = Pick<DiskSample, 'name' | 'mountPoint' | 'isReadOnly'>
-
-/**
- * Lists the root filesystem and those on local disks, each once. Only the superblock's `ro` counts, because
- * systemd makes every mount read-only for the agent.
- */
-export function listFilesystems(mountinfo: string): Filesystem[] {
-  const byMountPoint = new Map<
-    string,
-    { readonly name: string; readonly type: string; readonly ro: string | undefined }
-  >()
-  // A later mount hides an earlier one.
-  for (const [, mountPoint, type, name, ro] of mountinfo.matchAll(
-    /^(?:\S+ ){4}(\S+) .*? - (\S+) (\S+)( ro\b)?/gm,
-  ))
-    byMountPoint.set(decodeOctalEscapes(mountPoint!), { name: decodeOctalEscapes(name!), type: type!, ro })
-  const byName = new Map<string, Filesystem>()
-  for (const [mountPoint, { name, type, ro }] of [...byMountPoint].sort(([a], [b]) => a.length - b.length)) {
-    const isDisk = mountPoint === '/' || name.startsWith('/dev/') || type === 'zfs' || type === 'ubifs'
-    if (isDisk && !SKIPPED_FILESYSTEM.test(type) && !byName.has(name))
-      byName.set(name, { name, mountPoint, ...(ro && { isReadOnly: true }) })
-  }
-  return [...byName.values()]
-}
-
-function measureDisk(filesystem: Filesystem): DiskSample[] {
-  const stats = attempt(() => statfsSync(filesystem.mountPoint), undefined)
-  if (!stats) return []
-  const { bsize, blocks, bfree, bavail } = stats
-  const used = blocks - bfree
-  if (used + bavail <= 0) return []
-  const percent = toPercent(used, used + bavail)
-  return [{ ...filesystem, totalBytes: blocks * bsize, usedBytes: used * bsize, percent }]
-}
-
-const decodeOctalEscapes = (text: string): string =>
-  text.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)))
-
-const toPercent = (part: number, whole: number): number => Math.round((1000 * part) / whole) / 10
-
 function findNumber(text: string, pattern: RegExp): number | undefined {
   const digits = pattern.exec(text)?.[1]
   return digits === undefined ? undefined : Number(digits)
-}
-
-/** Services and mounts can vanish at any time, and not every kernel has every file. */
-function attempt<T, Fallback>(read: () => T, fallback: Fallback): T | Fallback {
-  try {
-    return read()
-  } catch {
-    return fallback
-  }
 }

@@ -6,6 +6,7 @@ import { readAdminGroupId } from '../../platform/accounts.ts'
 import { takeActivationSockets } from '../../platform/daemon/sd-notify.ts'
 import { loadPeerCredentialsReader } from '../../platform/native/ffi.ts'
 import { listenOnGroupSocket, listenOnPublicSocket } from '../../platform/net/unix-listen.ts'
+import { readCheckCoverage } from '../../query/checks/custom/coverage.ts'
 import { CustomCheckLoader } from '../../query/checks/custom/loader.ts'
 import { writeSetting } from '../../server/api/core/forward-to-master.ts'
 import { createAdminApi } from '../../server/api/routes.ts'
@@ -127,7 +128,7 @@ function registerSettingsRoutes(
   tokenUse.registerRoute(api)
   shutdownHooks.add('token use', () => tokenUse.flush())
   const checkLoader = new CustomCheckLoader(paths.checks, () => selectCheckFiles(paths))
-  const customChecks = new CustomCheckPublisher(settingsDeps, checkLoader, log)
+  const customChecks = new CustomCheckPublisher(settingsDeps, checkLoader, readCheckCoverage, log)
   registerCheckInputRoutes(api, settingsDeps, customChecks)
   registerIntentRoutes(api, settingsDeps)
   registerEnrollmentRoutes(api, settingsDeps)

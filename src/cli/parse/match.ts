@@ -5,6 +5,7 @@ import { normalizeArguments } from '../../grammar/normalize-arguments.ts'
 import { findPlaceholderType } from '../../grammar/placeholder-types.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { toPrintable } from '../../text/format/table.ts'
+import { findNearestWord } from '../../text/parse/edit-distance.ts'
 import {
   type CliCommand,
   type CommandPrefixTest,
@@ -14,7 +15,7 @@ import {
   mayMatchCommand,
 } from '../core/command.ts'
 import { containsAlias, spellWithAliases, toCanonicalArgs, toCanonicalCommand } from './aliases.ts'
-import { findNearestWord, measureCommandEditDistance, suggestOmittedWords, suggestWord } from './suggest.ts'
+import { measureCommandEditDistance, suggestOmittedWords, suggestWord } from './suggest.ts'
 import { listVendorReadings } from './vendor-spellings.ts'
 
 type Commands = readonly CliCommand[]

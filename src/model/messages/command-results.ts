@@ -195,8 +195,14 @@ export const commandResults = defineCatalog({
   'tca-routing': defineMessage(
     { name: safeTextSchema, channels: textListSchema, severity: safeTextSchema },
     (f) =>
-      `${f.channels.length > 0 ? `${f.name} notifies ${f.channels.join(', ')}` : `${f.name} has no channel, so the notifier's filters route its alerts`}, with severity ${f.severity}. To see what it matches: netq show tca tca_id ${f.name}`,
+      `${f.channels.length > 0 ? `${f.name} notifies ${f.channels.join(', ')}` : `${f.name} has no channel, so the notifier's filters route its alerts`}, with severity ${f.severity}.`,
   ),
+  'tca-matches': defineMessage(
+    { count: numberFactSchema, noun: safeTextSchema, examples: textListSchema },
+    (f) =>
+      `It now matches ${pluralize(f.count, f.noun)}: ${f.examples.join(', ')}${f.count > f.examples.length ? ' and others' : ''}.`,
+  ),
+  'tca-warning': defineMessage({ warning: safeTextSchema }, (f) => f.warning),
   'tca-inactive': defineMessage(named, (f) => `${f.name} is not active and raises no alerts.`),
   'tca-reset': defineMessage(
     named,

@@ -364,6 +364,16 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `UNKNOWN: there is no threshold rule named ${truncatePrintable(f.name)}. To list the rules: netq show tca`,
   ),
+  'disks-unwritable': defineMessage(
+    { count: numberFactSchema, items: textListSchema },
+    (f) =>
+      `WARNING: writes can fail despite free space on ${f.items.join(', ')}${f.count > f.items.length ? ' and others' : ''}.`,
+  ),
+  'disks-unwatched': defineMessage(
+    { count: numberFactSchema, items: textListSchema },
+    (f) =>
+      `NO DATA: these filesystems are not measured and raise no alerts: ${f.items.join(', ')}${f.count > f.items.length ? ' and others' : ''}.`,
+  ),
   'tca-without-data': defineMessage(
     { name: safeTextSchema, reason: safeTextSchema },
     (f) => `NO DATA: ${f.name} cannot fire: ${f.reason}.`,

@@ -54,7 +54,7 @@ export function findExactIncrease(
   if (!before) return undefined
   const increase = computeCounterIncrease(before, after)
   const wasReset = INTERFACE_COUNTERS.some(
-    (name) => after[name] < before[name] && increase[name] === after[name],
+    (name) => after[name] < before[name] && (after[name] === 0 || increase[name] === after[name]),
   )
   return wasReset ? undefined : increase
 }

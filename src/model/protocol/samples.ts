@@ -39,7 +39,7 @@ export type HardwareCounter = (typeof HARDWARE_COUNTERS)[number]
 export type HardwareSample = Readonly<Partial<Record<HardwareCounter, number>>>
 
 export interface DiskSample {
-  /** The device, such as `/dev/sda1`. */
+  /** The device, such as `/dev/sda1`, or a name such as `tmpfs:/var/log`. */
   readonly name: string
   readonly mountPoint: string
   readonly totalBytes: number
@@ -48,6 +48,19 @@ export interface DiskSample {
   readonly percent: number
   /** True if the filesystem itself is read-only, so that it cannot fill up. */
   readonly isReadOnly?: boolean
+  /** Undefined if the filesystem has no fixed number of inodes. */
+  readonly inodePercent?: number | undefined
+  /** True if it is read-only but should be writable. Agents of older releases cannot tell. */
+  readonly hasFailed?: boolean
+}
+
+export const MAX_UNWATCHED_MOUNTS = 10
+
+/** A filesystem that can fill up, but that the agent does not measure. */
+export interface UnwatchedMount {
+  /** The mount point. */
+  readonly name: string
+  readonly reason: string
 }
 
 export interface ServiceSample {
@@ -64,11 +77,13 @@ export interface ServiceSample {
 export interface ResourceSample {
   /** Of all cores, since the previous sample. */
   readonly cpuPercent?: number | undefined
-  /** The memory that is not available to new programs. */
+  /** The memory that is not available to new programs, of that outside the pool of huge pages. */
   readonly memoryPercent?: number | undefined
   readonly memoryTotalBytes?: number | undefined
   readonly memoryUsedBytes?: number | undefined
+  readonly hugePagesBytes?: number | undefined
   readonly disks: readonly DiskSample[]
+  readonly unwatched?: readonly UnwatchedMount[]
   readonly services: readonly ServiceSample[]
 }
 
@@ -265,7 +280,16 @@ const DOCUMENT_PARSERS: { readonly [Kind in DocumentKind]: (document: Fields) =>
     })
   },
   resources: (document) => ({
-    ...pickFields(document, ['cpuPercent', 'memoryPercent', 'memoryTotalBytes', 'memoryUsedBytes'], toAmount),
+    ...pickFields(
+      document,
+      ['cpuPercent', 'memoryPercent', 'memoryTotalBytes', 'memoryUsedBytes', 'hugePagesBytes'],
+      toAmount,
+    ),
+    ...(Array.isArray(document.unwatched) && {
+      unwatched: parseNamedItems(document.unwatched.slice(0, MAX_UNWATCHED_MOUNTS), (name, { reason }) =>
+        isName(reason) ? { name, reason } : undefined,
+      ),
+    }),
     disks: parseNamedItems(document.disks, (name, disk) => {
       const [totalBytes, usedBytes, percent] = [disk.totalBytes, disk.usedBytes, disk.percent].map(toAmount)
       if (totalBytes === undefined || usedBytes === undefined || percent === undefined) return undefined
@@ -277,6 +301,8 @@ const DOCUMENT_PARSERS: { readonly [Kind in DocumentKind]: (document: Fields) =>
             usedBytes,
             percent,
             ...(disk.isReadOnly === true && { isReadOnly: true }),
+            ...pickFields(disk, ['inodePercent'], toAmount),
+            ...(typeof disk.hasFailed === 'boolean' && { hasFailed: disk.hasFailed }),
           }
         : undefined
     }),

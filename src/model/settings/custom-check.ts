@@ -27,3 +27,14 @@ export interface CustomTableCheck extends CustomCheckBase {
   /** The minimum number of selected rows on each host. */
   readonly atLeast: number
 }
+
+/** What a table check selects at present. */
+export interface CustomCheckCoverage {
+  readonly name: string
+  readonly hosts: number
+  readonly rows: number
+  /** False if the table was too large to read, so that `rows` is a lower bound. */
+  readonly complete: boolean
+  /** The parts of the check that match nothing. */
+  readonly problems: readonly string[]
+}

@@ -26,6 +26,7 @@ function defineDefault(
 /** Faults on any network. High CPU, traffic and drops are normal on some, so they have no default. */
 const DEFAULT_RULES: readonly ThresholdRule[] = [
   defineDefault('TCA_DISK_UTILIZATION_UPPER', 5, { threshold: 95, recovery: 90 }),
+  defineDefault('TCA_DISK_READ_ONLY', 0, { threshold: 0 }),
   defineDefault('TCA_MEMORY_UTILIZATION_UPPER', 10, { threshold: 95, recovery: 90 }),
   defineDefault('TCA_RX_ERRORS_UPPER', 5, { threshold: 60, recovery: 6 }),
   defineDefault('TCA_TX_ERRORS_UPPER', 5, { threshold: 60, recovery: 6 }),

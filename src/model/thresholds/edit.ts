@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { isNodePattern } from '../../text/net/node-selector.ts'
+import { approximateRegex } from '../../text/parse/glob-suggestions.ts'
 import { SEVERITIES } from '../events/notifications.ts'
 import { ApiError, apiErrors } from '../messages/errors.ts'
 import { type NamedSettingRecord, SETTING_NAME_PATTERN } from '../settings/named-setting.ts'
@@ -10,6 +11,7 @@ import {
   formatQuantity,
   listSimilarEventIds,
   OBJECT_KINDS,
+  type ObjectKind,
   type ThresholdEvent,
 } from './events.ts'
 import { MAX_RULE_CHANNELS, MAX_SCOPE_PATTERN_CHARS, type ThresholdRule } from './rule.ts'
@@ -113,6 +115,9 @@ function parseScope(scope: string, { object: kind, id }: ThresholdEvent) {
   const patterns = splitScope(scope)
   const [hostname = '', object = '*'] = patterns
   const { noun, example } = OBJECT_KINDS[kind]
+  const glob = approximateRegex(hostname)
+  if (!isNodePattern(hostname) && isNodePattern(glob)) rejectRegex(hostname)
+  requirePossibleObject(object, kind)
   const isValid =
     patterns.length <= (kind === 'host' ? 1 : 2) &&
     patterns.every((pattern) => pattern.length <= MAX_SCOPE_PATTERN_CHARS) &&
@@ -121,6 +126,24 @@ function parseScope(scope: string, { object: kind, id }: ThresholdEvent) {
   if (isValid) return { hostname, object }
   const form = kind === 'host' ? '<hostname>' : `<hostname>,<${noun}>`
   return rejectRule(`The scope of ${id} is ${form}, with names or patterns, such as '${example}'`)
+}
+
+function rejectRegex(pattern: string): never {
+  const [written, glob] = [pattern, approximateRegex(pattern)].map((text) => truncatePrintable(text))
+  return rejectRule(
+    `${written} can never match: a scope takes a pattern such as '${glob}', not a regular expression`,
+  )
+}
+
+/** An object that merely does not exist yet is allowed. The name of a sensor is free text. */
+function requirePossibleObject(object: string, kind: ObjectKind): void {
+  if (/^\^|\$$|\\[dw]|[.\]]\+$/.test(object) || (kind !== 'sensor' && /[|({]/.test(object)))
+    rejectRegex(object)
+  const written = truncatePrintable(object)
+  if (kind === 'service' && object.endsWith('.service'))
+    rejectRule(`${written} can never match: write '${written.replace(/\.service$/, '')}'`)
+  if (kind === 'interface' && /[ /:;]/.test(object))
+    rejectRule(`${written} can never match: give one Linux interface name or pattern, such as 'swp[1-4]'`)
 }
 
 function changeChannels(rule: ThresholdRule, { channels, dropChannels = [] }: ThresholdRequest): string[] {

@@ -111,6 +111,7 @@ const THRESHOLD_EVENTS: readonly ThresholdEvent[] = [
   host('CPU_UTILIZATION_UPPER', 'cpu', 'CPU utilization', PERCENT),
   host('MEMORY_UTILIZATION_UPPER', 'memory', 'memory utilization', PERCENT),
   disk('DISK_UTILIZATION_UPPER', 'disk', 'disk utilization', PERCENT),
+  disk('DISK_READ_ONLY', 'readOnly', 'filesystem', { unit: 'state', fixedThreshold: 0 }),
   // Of one core, so it can exceed 100.
   service('SERVICE_CPU_UTILIZATION_UPPER', 'serviceCpu', 'CPU utilization', { unit: '%' }),
   service('SERVICE_MEMORY_UTILIZATION_UPPER', 'serviceMemory', 'memory utilization', PERCENT),

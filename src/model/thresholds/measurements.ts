@@ -3,10 +3,12 @@
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { BGP_STATE_SHUT_DOWN } from '../../tables/routing/bgp.ts'
-import { findExactIncrease, type InterfaceCounter } from '../protocol/counter-increases.ts'
+import { INTERFACE_COUNTERS, type InterfaceCounter } from '../protocol/counter-increases.ts'
+import { findInterfaceIncrease, type MisreadDetector } from '../protocol/misread-counters.ts'
 import { createLaneLister, LASER_QUANTITIES, MAX_DARK_LANE_VALUE } from '../protocol/optics-lanes.ts'
 import {
   computeUtilizationPercent,
+  type DiskSample,
   HARDWARE_COUNTERS,
   isSampleStale,
   type OpticsQuantity,
@@ -22,11 +24,15 @@ import type { ThresholdEvent } from './events.ts'
 export interface Measurement {
   /** The name that a scope matches. It is empty for the host itself. */
   readonly name: string
+  /** Another name that a scope can give in full: a disk's mount point. */
+  readonly alias?: string
   /** Unique among the host's objects that have the same metrics. Messages show it. */
   readonly label: string
   /** By metric. A missing key means that the object has no such value, and undefined that it is unknown. */
   readonly values: Readonly<Record<string, number | undefined>>
-  /** The state that a value stands for. */
+  /** By metric: what the value measures, if not the quantity of its event. */
+  readonly quantities?: Readonly<Record<string, string>>
+  /** The state that the value of an event without a threshold stands for. */
   readonly state?: string
   readonly optics?: OpticsSample
 }
@@ -44,18 +50,30 @@ export interface HostMeasurements {
 export function measureResources(sample: SampleData['resources']): Measurement[] {
   return [
     { name: '', label: '', values: { cpu: sample.cpuPercent, memory: sample.memoryPercent } },
-    ...sample.disks.map(({ name, mountPoint, percent, isReadOnly }) => ({
-      name,
-      label: `${name} (${mountPoint})`,
-      // An image is full by design. A full disk that turned read-only after errors has not recovered.
-      values: { disk: isReadOnly ? undefined : percent },
-    })),
+    ...sample.disks.map(measureDisk),
     ...sample.services.map(({ name, cpuPercent, memoryPercent }) => ({
       name,
       label: name,
       values: { serviceCpu: cpuPercent, serviceMemory: memoryPercent },
     })),
   ]
+}
+
+/** A filesystem is full when either its blocks or its inodes run out. */
+function measureDisk(disk: DiskSample): Measurement {
+  const { name, mountPoint, percent, inodePercent = 0, isReadOnly, hasFailed } = disk
+  return {
+    name,
+    alias: mountPoint,
+    label: name.endsWith(`:${mountPoint}`) ? name : `${name} (${mountPoint})`,
+    values: {
+      // An image is full by design. A full disk that turned read-only after errors has not recovered.
+      disk: isReadOnly ? undefined : Math.max(percent, inodePercent),
+      readOnly: hasFailed === undefined ? undefined : Number(hasFailed),
+    },
+    ...(inodePercent > percent && { quantities: { disk: 'inode utilization' } }),
+    ...(hasFailed && { state: 'read-only' }),
+  }
 }
 
 export const measureSensors = (sensors: SampleData['sensors']): Measurement[] =>
@@ -76,10 +94,13 @@ const toPerMinute = (perSecond: number | undefined) => perSecond && Math.round(p
 export function measureInterfaces(
   { time, data }: Sample<'interfaces'>,
   previous: Sample<'interfaces'> | undefined,
+  misreads: MisreadDetector,
 ): Measurement[] {
   const seconds = getRateSeconds('interfaces', time, previous?.time)
   return Array.from(data, ([name, sample]) => {
-    const increase = seconds === undefined ? undefined : findExactIncrease(previous!.data.get(name), sample)
+    const found = seconds === undefined ? undefined : findInterfaceIncrease({ time, data }, previous, name)
+    const isMisread = misreads.isMisread(name, INTERFACE_COUNTERS, previous?.data.get(name) ?? {}, sample)
+    const increase = misreads.isSpike(name, found, seconds ?? 0, sample) || isMisread ? undefined : found
     const rate = (counter: InterfaceCounter) => increase && increase[counter] / seconds!
     // A link that went down has no speed, but its utilization is known.
     const toPercent = (bytes: number | undefined) =>
@@ -103,18 +124,20 @@ export function measureInterfaces(
 export function measureHardware(
   { time, data }: Sample<'hardware'>,
   previous: Sample<'hardware'> | undefined,
+  misreads: MisreadDetector,
 ): Measurement[] {
   const seconds = getRateSeconds('hardware', time, previous?.time)
   return Array.from(data, ([name, sample]) => {
     const before = previous?.data.get(name) ?? {}
-    const wasReset = HARDWARE_COUNTERS.some(
-      (counter) => (sample[counter] ?? Infinity) < (before[counter] ?? 0),
-    )
+    const hasNoRate =
+      misreads.isMisread(name, HARDWARE_COUNTERS, before, sample) ||
+      HARDWARE_COUNTERS.some((counter) => (sample[counter] ?? Infinity) < (before[counter] ?? 0))
     const values: Record<string, number | undefined> = {}
     for (const counter of HARDWARE_COUNTERS) {
       const [from, to] = [before[counter], sample[counter]]
       if (to === undefined) continue
-      const rate = wasReset || from === undefined || seconds === undefined ? undefined : (to - from) / seconds
+      const rate =
+        hasNoRate || from === undefined || seconds === undefined ? undefined : (to - from) / seconds
       values[counter] = counter.endsWith('_errors') ? toPerMinute(rate) : rate
     }
     return { name, label: name, values }

@@ -6,6 +6,7 @@ import {
 } from '../../text/net/node-selector.ts'
 import { compileGlob, isGlobPattern } from '../../text/parse/glob.ts'
 import { findThresholdEvent } from './events.ts'
+import type { Measurement } from './measurements.ts'
 import type { ThresholdRule } from './rule.ts'
 
 type Scope = Pick<ThresholdRule, 'hostname' | 'object' | 'eventId'>
@@ -13,7 +14,7 @@ type Scope = Pick<ThresholdRule, 'hostname' | 'object' | 'eventId'>
 export interface ScopeMatcher {
   /** @param hostname as stored, in lowercase */
   matchesHost(hostname: string): boolean
-  matchesObject(name: string): boolean
+  matchesObject(object: Pick<Measurement, 'name' | 'alias'>): boolean
 }
 
 /** @param nodes those that a label selector can select */
@@ -25,7 +26,10 @@ export function compileScope(
   const isSensor = findThresholdEvent(eventId)?.object === 'sensor'
   const fold = (name: string) => (isSensor ? name.toLowerCase() : name)
   const matches = compileGlob(fold(object))
-  return { matchesHost: bindNodeMatcher(hostname, nodes), matchesObject: (name) => matches(fold(name)) }
+  return {
+    matchesHost: bindNodeMatcher(hostname, nodes),
+    matchesObject: ({ name, alias }) => alias === object || matches(fold(name)),
+  }
 }
 
 /** Both exceed the length of any pattern. */

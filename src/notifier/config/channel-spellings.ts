@@ -47,7 +47,7 @@ function splitMailServer(entry: Mapping): string | undefined {
   return isConflict ? `\`port\` is ignored, because \`server\` has the port ${port}` : undefined
 }
 
-/** Completes `10.0.0.9`, `tcp://10.0.0.9` or `10.0.0.9 port 601 protocol tcp`. The schema refuses the rest. */
+/** Completes `10.0.0.9`, `tcp://10.0.0.9` or `10.0.0.9 port 601 protocol tcp`. */
 function toSyslogUrl(text: string): string {
   const [, scheme, address = '', port, protocol] =
     /^(?:(udp|tcp):\/\/)?(\S+)(?: port (\d+))?(?: protocol (udp|tcp))?$/i.exec(text) ?? []

@@ -56,12 +56,13 @@ function roundValue(value: number, threshold: number): number {
 export function describeBreach(
   { rule, event }: CompiledRule,
   hostname: string,
-  { label, state }: Measurement,
+  { label, state, quantities }: Measurement,
   value: number,
   threshold: number,
 ): string {
-  const subject = `${hostname}${label && ` ${truncatePrintable(label)}`}: ${event.quantity}`
-  if (state !== undefined) return `${subject} became ${truncatePrintable(state)}`
+  const subject = `${hostname}${label && ` ${truncatePrintable(label)}`}: ${quantities?.[event.metric] ?? event.quantity}`
+  if (state !== undefined && event.fixedThreshold !== undefined)
+    return `${subject} became ${truncatePrintable(state)}`
   const [verb, side] = event.bound === 'upper' ? ['rose', 'above'] : ['fell', 'below']
   const limit = rule.threshold === undefined ? "the module's limit" : 'the threshold'
   const shown = formatQuantity(roundValue(value, threshold), event)

@@ -8,6 +8,8 @@ export class CountWindow {
   private startTime: number
   private time: number
   private total: number
+  /** The last sample before the total fell to zero. */
+  private beforeZero: { readonly time: number; readonly total: number } | undefined
   /** Each is dated at the start of its interval, so that the sum never overstates the window. */
   private increases: { readonly time: number; readonly amount: number }[] = []
 
@@ -19,6 +21,10 @@ export class CountWindow {
 
   /** Adds a sample, and returns the increase within the window. A reset of the total adds nothing. */
   add(time: number, total: number): number {
+    if (total === 0 && this.total > 0) this.beforeZero = { time: this.time, total: this.total }
+    const old = this.total === 0 ? this.beforeZero : undefined
+    // A total that soon resumes was misread, not reset.
+    if (old && total >= old.total && time - old.time <= MAX_INTERVAL_MS) this.total = old.total
     if (total > this.total) this.increases.push({ time: this.time, amount: total - this.total })
     if (total !== this.total && time - this.time > MAX_INTERVAL_MS) this.startTime = time
     this.time = time

@@ -93,7 +93,7 @@ function evaluateRule(rule: CompiledRule, host: HostMeasurements, state: HostSta
     if (!(rule.event.metric in object.values)) continue
     const breach = before?.get(object.label)
     missing.delete(object.label)
-    if (!rule.matchesObject(object.name)) continue
+    if (!rule.matchesObject(object)) continue
     if (breach) breach.missingSince = undefined
     const reading = takeReading(rule, host, object, windows?.get(object.label))
     if (breach) {

@@ -124,8 +124,13 @@ const resourceMetrics: MetricSet<{ readonly hostname: string; readonly value: Re
     defineGauge('host_memory_size_bytes', 'Memory of the host.', ({ value }) => value.memoryTotalBytes),
     defineGauge(
       'host_memory_used_bytes',
-      'Memory that is not available to new programs.',
+      'Memory in use, without huge pages and caches that shrink on demand.',
       ({ value }) => value.memoryUsedBytes,
+    ),
+    defineGauge(
+      'host_memory_usage_ratio',
+      'Used share of the memory outside the pool of huge pages.',
+      ({ value }) => divide(value.memoryPercent, 100),
     ),
   ],
 }
@@ -139,6 +144,21 @@ const diskMetrics: MetricSet<Measured<DiskSample>> = {
       'disk_usage_ratio',
       'Used share of the space that unprivileged users can fill, as in df.',
       ({ value }) => value.percent / 100,
+    ),
+    defineGauge(
+      'disk_inode_usage_ratio',
+      'Used share of the inodes, if their number is fixed.',
+      ({ value }) => divide(value.inodePercent, 100),
+    ),
+    defineGauge(
+      'disk_read_only',
+      'Whether the file system is read-only, for any reason.',
+      ({ value }) => value.isReadOnly === true,
+    ),
+    defineGauge(
+      'disk_failed',
+      'Whether the file system is read-only but should be writable.',
+      ({ value }) => value.hasFailed,
     ),
   ],
 }

@@ -1,5 +1,6 @@
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { type CounterValues, findExactIncrease } from '../../model/protocol/counter-increases.ts'
+import type { CounterValues } from '../../model/protocol/counter-increases.ts'
+import { findInterfaceIncrease } from '../../model/protocol/misread-counters.ts'
 import { computeUtilizationPercent } from '../../model/protocol/samples.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
@@ -60,7 +61,7 @@ export const interfaceUtilizationHandler = defineSampleQuery({
   selector: { argument: 'interface', label: 'physical interface' },
   toRecords: ({ time, data, previous }, select, args) =>
     select(data).map(([name, counters]): UtilizationRecord => {
-      const increase = findExactIncrease(previous?.data.get(name), counters)
+      const increase = findInterfaceIncrease({ time, data }, previous, name)
       const period = previous && increase && { increase, seconds: (time - previous.time) / 1000 }
       const traffic = selectDirections(args).map((direction) =>
         toTrafficFields(direction, period, counters.speed_mbps),

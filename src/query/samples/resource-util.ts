@@ -13,6 +13,7 @@ import {
   formatPercent,
   type ItemSelector,
   type SampleColumn,
+  type SampleRemark,
 } from './sample-query.ts'
 
 /** A record has the fields of the resources that the command selects. Null is unknown. */
@@ -22,11 +23,14 @@ interface ResourceRecord {
   readonly memoryUtilization?: number | null
   readonly memoryTotalBytes?: number | null
   readonly memoryUsedBytes?: number | null
+  readonly hugePagesBytes?: number
   readonly diskName?: string | null
   readonly mountPoint?: string | null
   readonly totalBytes?: number | null
   readonly usedBytes?: number | null
   readonly diskUtilization?: number | null
+  readonly inodeUtilization?: number | null
+  readonly diskState?: string | null
 }
 
 type Column = SampleColumn<ResourceRecord>
@@ -59,10 +63,17 @@ function selectColumns(args: QueryArguments): readonly Column[] {
       MEMORY_COLUMN,
       ['Total', 'memoryTotalBytes', (r) => formatKnown(r.memoryTotalBytes, formatBytes)],
       MEMORY_USED_COLUMN,
+      ['Huge Pages', 'hugePagesBytes', (r) => formatKnown(r.hugePagesBytes, formatBytes)],
     ]
   if (args.services)
     return [['Service', 'service', (r) => r.service!], CPU_COLUMN, MEMORY_COLUMN, MEMORY_USED_COLUMN]
-  if (args.disk) return [...DISK_COLUMNS, ['Mounted On', 'mountPoint', (r) => r.mountPoint!]]
+  if (args.disk)
+    return [
+      ...DISK_COLUMNS,
+      ['Mounted On', 'mountPoint', (r) => r.mountPoint!],
+      ['Inode Utilization', 'inodeUtilization', (r) => formatKnown(r.inodeUtilization, formatPercent)],
+      ['State', 'diskState', (r) => r.diskState ?? '-'],
+    ]
   return [CPU_COLUMN, MEMORY_COLUMN, ...DISK_COLUMNS]
 }
 
@@ -84,16 +95,26 @@ export const resourceUtilHandler = defineSampleQuery({
       memoryUtilization: percentSchema,
       memoryTotalBytes: bytesSchema,
       memoryUsedBytes: bytesSchema,
+      hugePagesBytes: {
+        ...bytesSchema,
+        description: 'The pool that the utilization leaves out, if there is one',
+      },
       diskName: nullableStringSchema,
       mountPoint: nullableStringSchema,
       totalBytes: bytesSchema,
       usedBytes: bytesSchema,
       diskUtilization: percentSchema,
+      inodeUtilization: percentSchema,
+      diskState: {
+        ...nullableStringSchema,
+        description: 'writable, read-only, or failed if it should be writable; null if unknown',
+      },
     },
   },
   viewKeywords: ['cpu', 'memory', 'services', 'disk'],
   selector: { argument: 'name', label: 'disk' },
   toRecords: ({ data }, select, args) => toRecords(data, select, args),
+  listRemarks: ({ data }, args) => (args.cpu || args.memory || args.services ? [] : listDiskRemarks(data)),
   createView: (args) => createColumnView(selectColumns(args)),
   readPast({ statistics: { gauges } }, at, hostnames, args) {
     if (args.services)
@@ -110,6 +131,7 @@ function toRecords(sample: ResourceSample, select: ItemSelector, args: QueryArgu
     memoryUtilization: sample.memoryPercent ?? null,
     memoryTotalBytes: sample.memoryTotalBytes ?? null,
     memoryUsedBytes: sample.memoryUsedBytes ?? null,
+    ...(sample.hugePagesBytes !== undefined && { hugePagesBytes: sample.hugePagesBytes }),
   }
   if (args.cpu) return [cpu]
   if (args.memory) return [memory]
@@ -138,5 +160,30 @@ function toDiskFields(disk?: DiskSample): ResourceRecord {
     totalBytes: disk?.totalBytes ?? null,
     usedBytes: disk?.usedBytes ?? null,
     diskUtilization: disk?.percent ?? null,
+    inodeUtilization: disk?.inodePercent ?? null,
+    diskState: disk ? getDiskState(disk) : null,
   }
+}
+
+function getDiskState({ isReadOnly, hasFailed }: DiskSample): string | null {
+  if (hasFailed) return 'failed'
+  if (isReadOnly) return 'read-only'
+  return hasFailed === undefined ? null : 'writable'
+}
+
+const FEW_INODES_PERCENT = 90
+
+function listDiskRemarks({ disks, unwatched = [] }: ResourceSample): SampleRemark[] {
+  const unwritable = disks.flatMap(({ mountPoint, inodePercent = 0, isReadOnly, hasFailed }) => {
+    if (hasFailed) return `${mountPoint} (turned read-only)`
+    return !isReadOnly && inodePercent > FEW_INODES_PERCENT
+      ? `${mountPoint} (${formatPercent(inodePercent)} of inodes used)`
+      : []
+  })
+  return [
+    ...unwritable.map((text): SampleRemark => ({ code: 'disks-unwritable', text })),
+    ...unwatched.map(
+      ({ name, reason }): SampleRemark => ({ code: 'disks-unwatched', text: `${name} (${reason})` }),
+    ),
+  ]
 }

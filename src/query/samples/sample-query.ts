@@ -33,6 +33,14 @@ export interface SampleView<Item> {
   toRows(record: Item): string[][]
 }
 
+/** Remarks with the same code make one warning. */
+export interface SampleRemark {
+  readonly code: 'disks-unwritable' | 'disks-unwatched'
+  readonly text: string
+}
+
+const MAX_LISTED_REMARKS = 10
+
 interface SampleQuery<Kind extends SampleKind, Item> {
   readonly spec: QuerySpec
   readonly kind: Kind
@@ -45,6 +53,8 @@ interface SampleQuery<Kind extends SampleKind, Item> {
   /** Explains an empty result if hosts have reported samples. */
   readonly emptyWarning?: QueryWarning
   toRecords(sample: LatestSample<Kind>, select: ItemSelector, args: QueryArguments): Item[]
+  /** What the columns do not say about a host's sample. */
+  listRemarks?(sample: LatestSample<Kind>, args: QueryArguments): SampleRemark[]
   createView(args: QueryArguments): SampleView<Item>
   /** Absent if only the latest sample is kept. */
   readPast?(
@@ -90,6 +100,7 @@ export function defineSampleQuery<Kind extends SampleKind, Item extends object>(
     const past = health.past && (await query.readPast?.(sources, at, agents.map(toHostname), args))
     const names = new NameSelection(args, selector.argument)
     const [hosts, missing, omitted] = [[] as HostRecords<Item>[], [] as AgentRecord[], [] as AgentRecord[]]
+    const remarks: SampleRemark[] = []
     let valueCount = 0
     for (let i = 0; i < agents.length; i += HOSTS_PER_READ) {
       const group = agents.slice(i, i + HOSTS_PER_READ)
@@ -105,6 +116,8 @@ export function defineSampleQuery<Kind extends SampleKind, Item extends object>(
           continue
         }
         const records = query.toRecords(sample, names.select, args)
+        for (const { code, text } of query.listRemarks?.(sample, args) ?? [])
+          remarks.push({ code, text: `${agent.hostname} ${text}` })
         valueCount += records.reduce((sum, record) => sum + Object.keys(record).length, 0)
         const isCurrent =
           !isSampleStale(kind, sample.time, at) && evaluateLiveness(agent, health, at).status === 'Fresh'
@@ -117,6 +130,7 @@ export function defineSampleQuery<Kind extends SampleKind, Item extends object>(
       ...hostWarnings,
       ...buildStaleWarnings(hosts, at),
       ...buildMissingWarnings(kind, missing, past !== undefined),
+      ...buildRemarkWarnings(remarks),
       ...warnAbout('no-room', omitted),
       ...(count === 0 && hosts.length > 0 ? [notFound ?? query.emptyWarning ?? []].flat() : []),
     ]
@@ -178,6 +192,17 @@ function toJsonRecords({
     lastUpdated: time / 1000,
     ...(!isCurrent && { current: false }),
   }))
+}
+
+function buildRemarkWarnings(remarks: readonly SampleRemark[]): QueryWarning[] {
+  return Array.from(
+    Map.groupBy(remarks, ({ code }) => code),
+    ([code, all]) =>
+      queryWarnings.create(code, {
+        count: all.length,
+        items: all.slice(0, MAX_LISTED_REMARKS).map(({ text }) => text),
+      }),
+  )
 }
 
 function buildStaleWarnings(hosts: readonly HostRecords<unknown>[], now: number): QueryWarning[] {

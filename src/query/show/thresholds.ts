@@ -1,8 +1,8 @@
 import { SEVERITIES } from '../../model/events/notifications.ts'
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
-import { type MeasurementFeed, OBJECT_KINDS, type ObjectKind } from '../../model/thresholds/events.ts'
-import type { RuleCoverage } from '../../store/read/threshold-coverage.ts'
+import { buildCoverageWarnings, type RuleCoverage } from '../../model/thresholds/coverage.ts'
+import { OBJECT_KINDS, type ObjectKind } from '../../model/thresholds/events.ts'
 import { createNameFilter, getStringArgument } from '../../tables/core/filters.ts'
 import { formatDuration } from '../../text/format/duration.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
@@ -137,48 +137,6 @@ function toCells(record: ReturnType<typeof toRecord>, { event }: RuleCoverage): 
     ...[String(record.recovery ?? '-'), duration === 0 ? '-' : formatDuration(duration * 1000)],
     event && matches > 0 ? pluralize(matches, OBJECT_KINDS[event.object].noun) : 'no data',
   ]
-}
-
-const STATISTICS_HINT = 'On each node, run netq config add stats, then: netq config restart agent'
-const AGENT_HINT = 'Check their status and version: netq show agents'
-
-/** What a host in the scope lacks. `isUniversal` is set if every host can send it. */
-const FEED_HELP: Readonly<Record<MeasurementFeed, { data: string; hint?: string; isUniversal?: true }>> = {
-  resources: { data: 'resource samples', hint: AGENT_HINT, isUniversal: true },
-  interfaces: { data: 'interface statistics', hint: STATISTICS_HINT, isUniversal: true },
-  hardware: { data: 'driver counters', hint: `The driver must have them. ${STATISTICS_HINT}` },
-  sensors: { data: 'sensor readings' },
-  optics: { data: 'transceiver readings' },
-  'sensor-states': { data: 'sensor states', hint: AGENT_HINT, isUniversal: true },
-  'bgp-prefixes': { data: 'BGP sessions', hint: AGENT_HINT, isUniversal: true },
-  'bgp-drops': { data: 'BGP sessions', hint: AGENT_HINT, isUniversal: true },
-}
-
-const MAX_LISTED_HOSTS = 5
-
-function buildCoverageWarnings(coverage: RuleCoverage): QueryWarning[] {
-  const { rule, event, hosts, reportingHosts, matches } = coverage
-  const { name } = rule
-  if (!event || matches === 0)
-    return [queryWarnings.create('tca-without-data', { name, reason: explainMissingData(coverage) })]
-  const { data, hint = '', isUniversal } = FEED_HELP[event.feed]
-  const missing = hosts.filter((hostname) => !reportingHosts.has(hostname))
-  if (!isUniversal || missing.length === 0) return []
-  const facts = { name, count: missing.length, hosts: missing.slice(0, MAX_LISTED_HOSTS), data, hint }
-  return [queryWarnings.create('tca-partial-data', facts)]
-}
-
-function explainMissingData(coverage: RuleCoverage): string {
-  const { rule, event, hosts, reportingHosts, objects, objectsInScope } = coverage
-  if (!event) return `this release does not know the event ${rule.eventId}`
-  if (hosts.length === 0) return `no host matches ${rule.hostname}`
-  const { data, hint } = FEED_HELP[event.feed]
-  if (reportingHosts.size === 0) return `no host in its scope has current ${data}${hint ? `. ${hint}` : ''}`
-  const { noun } = OBJECT_KINDS[event.object]
-  if (objects > 0 && objectsInScope === 0)
-    return `no ${noun} with ${event.quantity} data matches ${rule.object}`
-  const limit = rule.threshold === undefined ? ' and a vendor limit' : ''
-  return `no ${noun} in its scope has a current value${limit} for ${event.quantity}`
 }
 
 function buildChannelWarnings({ rule }: RuleCoverage, existing: readonly string[]): QueryWarning[] {

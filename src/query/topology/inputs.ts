@@ -2,7 +2,7 @@ import { forEachHost, forEachTransition, type RowTransition } from '../../histor
 import { parseTransition } from '../../history/read/parsed-change.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
-import { findExactIncrease } from '../../model/protocol/counter-increases.ts'
+import { findInterfaceIncrease } from '../../model/protocol/misread-counters.ts'
 import { computeUtilizationPercent, isSampleStale } from '../../model/protocol/samples.ts'
 import type { AlertOverview, StoreHealth } from '../../model/queries/store-reader.ts'
 import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
@@ -232,7 +232,7 @@ export async function readTraffic(
 function toCounterRates({ time, data, previous }: LatestSample<'interfaces'>): Map<string, PortCounterRates> {
   const ports = new Map<string, PortCounterRates>()
   for (const [name, counters] of data) {
-    const increase = findExactIncrease(previous?.data.get(name), counters)
+    const increase = findInterfaceIncrease({ time, data }, previous, name)
     if (!previous || !increase || ports.size === MAX_ROWS_PER_HOST) continue
     const seconds = (time - previous.time) / 1000
     const bytesPerSecond = Math.max(increase.rx_bytes, increase.tx_bytes) / seconds

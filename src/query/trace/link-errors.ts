@@ -1,4 +1,4 @@
-import { findExactIncrease } from '../../model/protocol/counter-increases.ts'
+import { findInterfaceIncrease } from '../../model/protocol/misread-counters.ts'
 import { isSampleStale } from '../../model/protocol/samples.ts'
 import type { LatestSample } from '../../store/read/latest-samples.ts'
 import type { SampleAccess } from '../../store/read/sample-access.ts'
@@ -75,8 +75,7 @@ function countErrors(
   now: number,
 ): LinkErrors[] {
   if (!sample?.previous || isSampleStale('interfaces', sample.time, now)) return []
-  const after = sample.data.get(port.interface)
-  const increase = after && findExactIncrease(sample.previous.data.get(port.interface), after)
+  const increase = findInterfaceIncrease(sample, sample.previous, port.interface)
   if (!increase) return []
   const { rx_errs, rx_drop, tx_errs, tx_drop } = increase
   const seconds = Math.round((now - sample.previous.time) / 1000)

@@ -46,15 +46,24 @@ export function gaugeSampleToLineProtocol(sample: HostGaugeSample): string[] {
               memory_percent: sample.data.memoryPercent,
               memory_total_bytes: sample.data.memoryTotalBytes,
               memory_used_bytes: sample.data.memoryUsedBytes,
+              huge_pages_bytes: sample.data.hugePagesBytes,
               disks: sample.data.disks.length,
             },
           ),
-          ...sample.data.disks.map(({ name, mountPoint, percent, totalBytes, usedBytes }) =>
-            toPoint(
-              'disk_util',
-              { disk: name, mount_point: mountPoint },
-              { percent, total_bytes: totalBytes, used_bytes: usedBytes },
-            ),
+          ...sample.data.disks.map(
+            ({ name, mountPoint, percent, totalBytes, usedBytes, inodePercent, isReadOnly, hasFailed }) =>
+              toPoint(
+                'disk_util',
+                { disk: name, mount_point: mountPoint },
+                {
+                  percent,
+                  total_bytes: totalBytes,
+                  used_bytes: usedBytes,
+                  inode_percent: inodePercent,
+                  read_only: isReadOnly ? 1 : undefined,
+                  failed: hasFailed === undefined ? undefined : Number(hasFailed),
+                },
+              ),
           ),
         ]
   return points.filter((point) => point.length <= MAX_POINT_CHARS)

@@ -132,12 +132,16 @@ export async function queryResourcesAt(
         memoryPercent: row.memory_percent,
         memoryTotalBytes: row.memory_total_bytes,
         memoryUsedBytes: row.memory_used_bytes,
+        hugePagesBytes: row.huge_pages_bytes,
         disks: (disks.get(`${tags.hostname} ${row.time}`) ?? []).map(
           (disk): DiskSample => ({
             ...toDiskName(disk.tags),
             percent: disk.row.percent!,
             totalBytes: disk.row.total_bytes!,
             usedBytes: disk.row.used_bytes!,
+            inodePercent: disk.row.inode_percent,
+            ...(disk.row.read_only === 1 && { isReadOnly: true }),
+            ...(disk.row.failed !== undefined && { hasFailed: disk.row.failed === 1 }),
           }),
         ),
         services: [],

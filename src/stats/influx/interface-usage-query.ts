@@ -4,6 +4,7 @@ import {
   mapCounters,
   sumCounterIncreases,
 } from '../../model/protocol/counter-increases.ts'
+import { dropMisreadSamples } from '../../model/protocol/misread-counters.ts'
 import type { InterfaceFilter, InterfaceKey, SampleTimeRange } from '../sample-archive.ts'
 import type { InterfaceCounterDeltas, InterfaceSampleSeries } from '../store.ts'
 import type { InfluxClient, InfluxSeries } from './client.ts'
@@ -43,7 +44,7 @@ export async function queryInterfaceSamples(
 ): Promise<InterfaceSampleSeries[]> {
   const selection = await selectSeries(client, range, filter, MAX_LISTED_SAMPLES)
   const found = selection ? await readSeries(client, selection.source) : []
-  return found.map((series) => ({ ...toKey(series), samples: toSamples(series) }))
+  return found.map((series) => ({ ...toKey(series), samples: dropMisreadSamples(toSamples(series)) }))
 }
 
 async function readSeries(client: InfluxClient, where: string): Promise<InfluxSeries[]> {
@@ -95,7 +96,7 @@ function toUsage(
   samples: number,
 ): InterfaceCounterDeltas {
   const [from, to] = [examined[0]!.time, examined.at(-1)!.time]
-  return { ...toKey(series), from, to, samples, totals: sumCounterIncreases(examined) }
+  return { ...toKey(series), from, to, samples, totals: sumCounterIncreases(dropMisreadSamples(examined)) }
 }
 
 const toKey = ({ tags }: InfluxSeries): InterfaceKey => ({

@@ -1,5 +1,6 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { computeHeartbeatTimeoutMs } from '../../model/protocol/heartbeat-timing.ts'
+import { MisreadDetector } from '../../model/protocol/misread-counters.ts'
 import { isSampleStale } from '../../model/protocol/samples.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
 import type { MeasurementFeed, SampleFeed, TableFeed } from '../../model/thresholds/events.ts'
@@ -29,13 +30,14 @@ interface FeedDefinition<Input extends unknown[]> {
   measure(...input: [...Input, rows: readonly Row[][]]): Measurement[]
 }
 
-const SAMPLE_FEEDS: { readonly [Feed in SampleFeed]: FeedDefinition<[LatestSample<Feed>]> } = {
-  resources: { measure: ({ data }) => measureResources(data) },
-  interfaces: { measure: (sample) => measureInterfaces(sample, sample.previous) },
-  hardware: { measure: (sample) => measureHardware(sample, sample.previous) },
-  sensors: { measure: ({ data }) => measureSensors(data) },
-  optics: { tables: ['link'], measure: ({ data }, [links]) => measureOptics(data, links!) },
-}
+const SAMPLE_FEEDS: { readonly [Feed in SampleFeed]: FeedDefinition<[LatestSample<Feed>, MisreadDetector]> } =
+  {
+    resources: { measure: ({ data }) => measureResources(data) },
+    interfaces: { measure: (sample, misreads) => measureInterfaces(sample, sample.previous, misreads) },
+    hardware: { measure: (sample, misreads) => measureHardware(sample, sample.previous, misreads) },
+    sensors: { measure: ({ data }) => measureSensors(data) },
+    optics: { tables: ['link'], measure: ({ data }, _, [links]) => measureOptics(data, links!) },
+  }
 
 const TABLE_FEEDS: Readonly<Record<TableFeed, Required<FeedDefinition<[]>>>> = {
   'sensor-states': { tables: ['sensors'], measure: ([rows]) => measureSensorStates(rows!) },
@@ -61,6 +63,7 @@ export class MeasurementReader {
   private readonly feed: MeasurementFeed
   private readonly samples: LatestSampleReader<SampleFeed> | undefined
   private times = new Map<string, number>()
+  private misreads = new Map<string, MisreadDetector>()
 
   constructor(feed: MeasurementFeed) {
     this.feed = feed
@@ -98,12 +101,16 @@ export class MeasurementReader {
     feed: SampleFeed,
     agents: readonly AgentRecord[],
   ): Promise<FeedUpdate[]> {
-    const { measure } = SAMPLE_FEEDS[feed] as FeedDefinition<[LatestSample<SampleFeed>]>
+    const { measure } = SAMPLE_FEEDS[feed] as FeedDefinition<[LatestSample<SampleFeed>, MisreadDetector]>
     const hostnames = agents.map(({ hostname }) => hostname)
+    const misreads = new Map(
+      hostnames.map((name) => [name, this.misreads.get(name) ?? new MisreadDetector()]),
+    )
+    this.misreads = misreads
     return Array.from(await this.samples!.read(handle, hostnames), ([hostname, sample]) => {
       const { time } = sample
       const isStale = (now: number) => isSampleStale(feed, time, now)
-      return { hostname, time, isStale, measure: (rows) => measure(sample, rows) }
+      return { hostname, time, isStale, measure: (rows) => measure(sample, misreads.get(hostname)!, rows) }
     })
   }
 }

@@ -1,5 +1,6 @@
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
-import { findThresholdEvent, type ThresholdEvent } from '../../model/thresholds/events.ts'
+import type { RuleCoverage } from '../../model/thresholds/coverage.ts'
+import { findThresholdEvent } from '../../model/thresholds/events.ts'
 import { findVendorLimit, type HostMeasurements } from '../../model/thresholds/measurements.ts'
 import type { ThresholdRule } from '../../model/thresholds/rule.ts'
 import { compileScope, type ScopeMatcher } from '../../model/thresholds/scope.ts'
@@ -9,22 +10,8 @@ import { MeasurementReader } from './measurement-reader.ts'
 
 /** Bounds the samples in memory. */
 const HOSTS_PER_READER = 100
-
-/** How much current data a threshold rule has. Each count is a subset of the one before. */
-export interface RuleCoverage {
-  readonly rule: ThresholdRule
-  /** Undefined if a later release added the rule. */
-  readonly event: ThresholdEvent | undefined
-  /** The hosts in the scope. */
-  readonly hosts: readonly string[]
-  /** Those with a current sample or table. */
-  readonly reportingHosts: Set<string>
-  /** Their objects that can have the event's value. */
-  objects: number
-  objectsInScope: number
-  /** The objects that have a value and a threshold at present. */
-  matches: number
-}
+const MAX_EXAMPLES = 5
+const MAX_OTHER_OBJECTS = 500
 
 export interface ThresholdOverview {
   readonly rules: readonly RuleCoverage[]
@@ -44,17 +31,19 @@ export async function readThresholdOverview(
   return { rules: await readCoverage(handle, wanted, agents, now), channels }
 }
 
-async function readCoverage(
+export async function readCoverage(
   handle: StoreHandle,
   rules: readonly ThresholdRule[],
   agents: readonly AgentRecord[],
   now: number,
 ): Promise<RuleCoverage[]> {
+  const knownHosts = agents.map(({ hostname }) => hostname)
   const entries = rules.map((rule) => {
     const scope = compileScope(rule, agents)
-    const hosts = agents.map(({ hostname }) => hostname).filter(scope.matchesHost)
+    const hosts = knownHosts.filter(scope.matchesHost)
     const counts = { reportingHosts: new Set<string>(), objects: 0, objectsInScope: 0, matches: 0 }
-    return { scope, coverage: { rule, event: findThresholdEvent(rule.eventId), hosts, ...counts } }
+    const names = { examples: [], knownHosts, otherObjects: new Set<string>() }
+    return { scope, coverage: { rule, event: findThresholdEvent(rule.eventId), hosts, ...counts, ...names } }
   })
   for (const [feed, group] of Map.groupBy(entries, ({ coverage }) => coverage.event?.feed)) {
     if (feed === undefined) continue
@@ -77,9 +66,14 @@ function countMatches(coverage: RuleCoverage, scope: ScopeMatcher, host: HostMea
   for (const object of host.objects) {
     if (!(event.metric in object.values)) continue
     coverage.objects++
-    if (!scope.matchesObject(object.name)) continue
+    if (!scope.matchesObject(object)) {
+      if (coverage.otherObjects.size < MAX_OTHER_OBJECTS)
+        coverage.otherObjects.add(object.name).add(object.alias ?? object.name)
+      continue
+    }
     coverage.objectsInScope++
     const threshold = rule.threshold ?? findVendorLimit(object, event)
-    if (object.values[event.metric] !== undefined && threshold !== undefined) coverage.matches++
+    if (object.values[event.metric] === undefined || threshold === undefined) continue
+    if (coverage.matches++ < MAX_EXAMPLES) coverage.examples.push(`${host.hostname} ${object.label}`.trim())
   }
 }

@@ -104,6 +104,7 @@ describe('interface usage from InfluxDB', () => {
   it('matches the sum of all samples, per interface', async () => {
     const start = Date.now() - 60_000
     const interfaces = {
+      misread: [5_000_000, 0, 5_000_070],
       steady: [100, 200, 350],
       turned: [2 ** 32 - 100, 2 ** 32 - 50, 70],
       restarted: [5_000_000, 6_000_000, 40],
@@ -132,6 +133,7 @@ describe('interface usage from InfluxDB', () => {
         usage.to - usage.from,
       ])
       expect(shown.sort()).toEqual([
+        ['misread', 70, 3, 30_000],
         ['restarted', 1_000_040, 3, 30_000],
         ['steady', 250, 3, 30_000],
         ['turned', 170, 3, 30_000],
@@ -153,7 +155,7 @@ describe('interface usage from InfluxDB', () => {
   it('rejects a range with too many samples', async () => {
     const year = { from: Date.now() - 365 * 86_400_000, to: Date.now() }
     await expect(database.readUsage(year, {})).rejects.toMatchObject({
-      reason: { code: 'many-samples', facts: { samples: 6_307_200, interfaces: 3 } },
+      reason: { code: 'many-samples', facts: { samples: 8_409_600, interfaces: 4 } },
     })
   })
 })

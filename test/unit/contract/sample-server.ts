@@ -103,7 +103,8 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
     registerAuditSyslogRoutes,
   ])
     addRoutes(api, parts)
-  registerCheckInputRoutes(api, parts, { mistakes: MISTAKES, warnings: MISTAKES } as never)
+  const readCoverage = async () => [{ name: 'mtu', hosts: 1, rows: 0, complete: true, problems: MISTAKES }]
+  registerCheckInputRoutes(api, parts, { mistakes: MISTAKES, warnings: MISTAKES, readCoverage } as never)
   const details = { subject: 'CN=a', issuer: 'CN=b', names: ['a'], fingerprint: 'AB' }
   const installed = { details: { ...details, validFrom: now, validUntil: now }, problem: 'truncated' }
   registerCertificateRoutes(api, { paths, httpsCertificates: { installed } as never })

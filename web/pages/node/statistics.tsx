@@ -118,7 +118,9 @@ function ResourceSection({ scope: { hostname, isCurrent }, series }: ResourceSec
   )
   if (!series && !hasSamples) return null
   const disks = latest.data ? getResponseRows(latest.data, 'resource_util') : []
-  const [fullest] = disks.toSorted((a, b) => Number(b.diskUtilization) - Number(a.diskUtilization))
+  // A read-only image is full by design.
+  const toFullness = (row: ApiRow) => (row.diskState === 'read-only' ? -1 : Number(row.diskUtilization))
+  const [fullest] = disks.toSorted((a, b) => toFullness(b) - toFullness(a))
   const describe = (row: ApiRow, { resource, field, totalField }: (typeof RESOURCES)[number]) => {
     if (typeof row[field] !== 'number') return 'unknown'
     const total =

@@ -1,11 +1,11 @@
 import { queryWarnings } from '../../../model/messages/query-warnings.ts'
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { CustomTableCheck } from '../../../model/settings/custom-check.ts'
-import { formatRowKey, type Row, type StoredRow, type Table } from '../../../tables/core/table.ts'
+import { formatRowKey, type StoredRow, type Table } from '../../../tables/core/table.ts'
 import { findTable } from '../../../tables/index.ts'
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'
 import { compileHostMatcher, isLabelSelector } from '../../../text/net/node-selector.ts'
-import { compileFilterCondition, formatConditionValue } from '../../../text/parse/filter-condition.ts'
+import { formatConditionValue } from '../../../text/parse/filter-condition.ts'
 import { toFinding, toUnknownOutcome } from '../../../validation/engine/row-tests.ts'
 import {
   type CheckDefinition,
@@ -13,7 +13,7 @@ import {
   NODE_SUMMARY_COUNTERS,
   type TestFinding,
 } from '../../../validation/engine/types.ts'
-import { splitHostPatterns } from './conditions.ts'
+import { compileConditions, splitHostPatterns } from './conditions.ts'
 import { createSqlTest } from './sql-check.ts'
 
 /** Per check. A wrong rule about routes can fail on millions of rows. */
@@ -92,30 +92,4 @@ function summarizeFindings(findings: readonly TestFinding[], message: string): T
       verdict === 'failed' ? `${message} (${count})` : { unknown: `a column has no value (${count})` },
     )
   })
-}
-
-/** `verdict` is undefined if a condition cannot be evaluated. */
-interface ConditionResult {
-  readonly verdict: boolean | undefined
-  /** The first field whose condition failed or could not be evaluated. */
-  readonly field?: string
-}
-
-const ALL_CONDITIONS_MET: ConditionResult = { verdict: true }
-
-/** Every column must match at least one of its conditions. */
-function compileConditions(conditions: CustomTableCheck['where']): (row: Row) => ConditionResult {
-  const columns = Object.entries(conditions).map(
-    ([field, texts]) => [field, texts.map(compileFilterCondition)] as const,
-  )
-  return (row) => {
-    let result = ALL_CONDITIONS_MET
-    for (const [field, predicates] of columns) {
-      const outcomes = predicates.map((predicate) => predicate(row[field]))
-      if (outcomes.includes(true)) continue
-      if (!outcomes.includes(undefined)) return { field, verdict: false }
-      if (result.verdict) result = { field, verdict: undefined }
-    }
-    return result
-  }
 }

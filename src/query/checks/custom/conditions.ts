@@ -1,7 +1,12 @@
 import { normalizeSpaces } from '../../../config/text-decoding.ts'
-import type { FieldType } from '../../../tables/core/table.ts'
+import type { CustomTableCheck } from '../../../model/settings/custom-check.ts'
+import type { FieldType, Row } from '../../../tables/core/table.ts'
 import { parseBooleanWord } from '../../../text/parse/boolean-word.ts'
-import { formatConditionValue, validateFilterCondition } from '../../../text/parse/filter-condition.ts'
+import {
+  compileFilterCondition,
+  formatConditionValue,
+  validateFilterCondition,
+} from '../../../text/parse/filter-condition.ts'
 import { isGlobPattern } from '../../../text/parse/glob.ts'
 
 /** Splits at separators outside a glob's brackets. */
@@ -79,3 +84,29 @@ function normalizeOperator(text: string): string {
 }
 
 const stripQuotes = (text: string) => text.replace(/^["'“‘](.+)["'”’]$/s, '$1')
+
+/** `verdict` is undefined if a condition cannot be evaluated. */
+interface ConditionResult {
+  readonly verdict: boolean | undefined
+  /** The first field whose condition failed or could not be evaluated. */
+  readonly field?: string
+}
+
+const ALL_CONDITIONS_MET: ConditionResult = { verdict: true }
+
+/** Every column must match at least one of its conditions. */
+export function compileConditions(conditions: CustomTableCheck['where']): (row: Row) => ConditionResult {
+  const columns = Object.entries(conditions).map(
+    ([field, texts]) => [field, texts.map(compileFilterCondition)] as const,
+  )
+  return (row) => {
+    let result = ALL_CONDITIONS_MET
+    for (const [field, predicates] of columns) {
+      const outcomes = predicates.map((predicate) => predicate(row[field]))
+      if (outcomes.includes(true)) continue
+      if (!outcomes.includes(undefined)) return { field, verdict: false }
+      if (result.verdict) result = { field, verdict: undefined }
+    }
+    return result
+  }
+}

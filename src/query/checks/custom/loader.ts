@@ -11,11 +11,12 @@ import {
   strictMappingSchema,
   toConfigIssues,
 } from '../../../config/yaml-validation.ts'
-import type { CustomCheck } from '../../../model/settings/custom-check.ts'
+import type { CustomCheck, CustomTableCheck } from '../../../model/settings/custom-check.ts'
 import { SETTING_NAME_PATTERN } from '../../../model/settings/named-setting.ts'
 import { getFieldType, type Table } from '../../../tables/core/table.ts'
 import { findTable, tables } from '../../../tables/index.ts'
-import { findSelectorProblem } from '../../../text/net/node-selector.ts'
+import { findSelectorProblem, isNodePattern } from '../../../text/net/node-selector.ts'
+import { approximateRegex } from '../../../text/parse/glob-suggestions.ts'
 import { customCheckFieldsByView } from '../../sql/views.ts'
 import { parseWrittenCondition, splitHostPatterns } from './conditions.ts'
 
@@ -104,7 +105,36 @@ async function parseCheck(path: string, text: string, warnings: ConfigIssue[]): 
   if (!parsed.success || errors.length > 0) throw new ConfigError(errors)
   if ('query' in parsed.data) return { name, ...parsed.data }
   const { table, hosts, where, must, at_least: atLeast, message } = parsed.data
-  return { name, table, hosts, where, must, atLeast, message }
+  const check = { name, table, hosts, where, must, atLeast, message }
+  const impossible = findImpossibleParts(check, file)
+  if (impossible.length > 0) throw new ConfigError(impossible)
+  return check
+}
+
+/** Finds what no host or row can ever match. What matches nothing at present is a warning (coverage.ts). */
+function findImpossibleParts(check: CustomTableCheck, file: ParsedYamlFile): ConfigIssue[] {
+  const table = findTable(check.table)!
+  const issues = (['where', 'must'] as const).flatMap((key) =>
+    Object.entries(check[key])
+      .filter(
+        ([column, texts]) =>
+          getFieldType(table, column) !== 'integer' && texts.every((text) => /^[<>]/.test(text)),
+      )
+      .map(([column]) =>
+        createConfigIssue(
+          file,
+          [key, column],
+          `\`${column}\` is not a number, so a comparison can never match: write a value, a glob or a list`,
+        ),
+      ),
+  )
+  const patterns = splitHostPatterns(check.hosts)
+  if (patterns.some((pattern) => isNodePattern(pattern.replace(/\[.+?\]/g, '?')))) return issues
+  const example = patterns.map(approximateRegex).find(isNodePattern) ?? 'leaf*'
+  return [
+    ...issues,
+    createConfigIssue(file, ['hosts'], `\`hosts\` can never match: write a glob, such as ${example}`),
+  ]
 }
 
 async function loadSchemas(table: Table | undefined) {

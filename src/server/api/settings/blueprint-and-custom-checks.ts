@@ -4,14 +4,17 @@ import { commandResults } from '../../../model/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import type { JsonFlagRequest, UploadFileRequest } from '../../../model/protocol/local-api.ts'
 import { MAX_CHECK_INPUT_CHARS } from '../../../model/protocol/setting-writes.ts'
-import type { CustomCheck } from '../../../model/settings/custom-check.ts'
+import type { StoreReader } from '../../../model/queries/store-reader.ts'
+import type { CustomCheck, CustomCheckCoverage } from '../../../model/settings/custom-check.ts'
 import type { Logger } from '../../../platform/log.ts'
+import { LocalStoreReader } from '../../../store/read/reader.ts'
 import {
   BLUEPRINT_FIELD,
   formatCustomChecksField,
   readBlueprint,
   readCustomChecks,
 } from '../../../store/settings/read.ts'
+import { pluralize } from '../../../text/format/plurals-and-periods.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { type ExpectedCable, MAX_BLUEPRINT_UPLOAD_BYTES } from '../../../text/net/expected-cable.ts'
 import {
@@ -58,10 +61,14 @@ export function registerCheckInputRoutes(
   server.post<{ Body: JsonFlagRequest }>('/v1/checks/show', async (request, reply) => {
     const checks = await readCustomChecks(await openLocalStore(deps))
     const { mistakes, warnings } = publisher
-    const lines = [...mistakes, ...warnings.map((warning) => `Warning: ${warning}`)]
+    const matches = await publisher.readCoverage(checks)
+    const lines = [
+      ...mistakes,
+      ...[...warnings, ...matches.flatMap(listProblems)].map((warning) => `Warning: ${warning}`),
+    ]
     return replyFromLocalStore(deps, reply, request.body, {
-      json: () => ({ checks, mistakes, warnings }),
-      text: () => [...lines.map((item) => `${item}\n`), formatCustomChecks(checks)].join(''),
+      json: () => ({ checks, mistakes, warnings, matches }),
+      text: () => [...lines.map((item) => `${item}\n`), formatCustomChecks(checks, matches)].join(''),
     })
   })
 }
@@ -73,18 +80,23 @@ interface CustomCheckSource {
   readonly warnings: readonly string[]
 }
 
+type CoverageReader = (store: StoreReader, checks: readonly CustomCheck[]) => Promise<CustomCheckCoverage[]>
+
 /** Publishes the checks in this server's custom checks directory to the store, which replicates them. */
 export class CustomCheckPublisher {
   private readonly deps: MasterForwardDeps
   private readonly source: CustomCheckSource
+  readonly readCoverage: (checks: readonly CustomCheck[]) => Promise<CustomCheckCoverage[]>
   private readonly log: Logger
   /** Validation errors in the directory, one per line. The last valid checks stay in effect. */
   mistakes: readonly string[] = []
   warnings: readonly string[] = []
 
-  constructor(deps: MasterForwardDeps, source: CustomCheckSource, log: Logger) {
+  constructor(deps: MasterForwardDeps, source: CustomCheckSource, readCoverage: CoverageReader, log: Logger) {
     this.deps = deps
     this.source = source
+    this.readCoverage = (checks) =>
+      readCoverage(new LocalStoreReader({ get: () => openLocalStore(deps) }), checks)
     this.log = log
   }
 
@@ -98,6 +110,7 @@ export class CustomCheckPublisher {
     if (((await store.redis.hget(store.keys.checks, name)) ?? '') === text) return POLL_INTERVAL_MS
     await writeSetting(this.deps, 'named', { do: 'set-basis', name, text })
     this.log.info(`published this server's custom checks to all servers (${checks.length} in total)`)
+    for (const line of (await this.readCoverage(checks)).flatMap(listProblems)) this.log.warning(line)
     return POLL_INTERVAL_MS
   }
 
@@ -132,13 +145,23 @@ function formatBlueprint(cables: readonly ExpectedCable[]): string {
   return formatTable(heads, rows)
 }
 
-function formatCustomChecks(checks: readonly CustomCheck[]): string {
+const listProblems = ({ name, problems }: CustomCheckCoverage): string[] =>
+  problems.map((problem) => `check ${name}: ${problem}`)
+
+function formatMatches(coverage: CustomCheckCoverage | undefined): string {
+  if (!coverage) return 'see netq check custom'
+  const { rows, hosts, complete } = coverage
+  return `${pluralize(hosts, 'host')}, ${complete ? '' : 'at least '}${pluralize(rows, 'row')}`
+}
+
+function formatCustomChecks(checks: readonly CustomCheck[], matches: readonly CustomCheckCoverage[]): string {
   if (checks.length === 0)
     return 'No custom checks are defined. To add one, create a file in /etc/netq/checks.d.\n'
   const rows = checks.map((check) => [
     check.name,
     ...('query' in check ? ['(SQL)', '*'] : [check.table, check.hosts]),
     check.message,
+    formatMatches(matches.find(({ name }) => name === check.name)),
   ])
-  return formatTable(['Name', 'Table', 'Hosts', 'Message'], rows)
+  return formatTable(['Name', 'Table', 'Hosts', 'Message', 'Matches'], rows)
 }

@@ -2,8 +2,10 @@ import type { FastifyInstance } from 'fastify'
 import { type CommandResult, commandResults } from '../../../model/messages/command-results.ts'
 import { validateRequest } from '../../../model/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { queryWarnings } from '../../../model/messages/query-warnings.ts'
 import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
 import { buildAddEdit, buildDeleteEdit, buildReplaceEdit } from '../../../model/settings/registry.ts'
+import { buildCoverageWarnings } from '../../../model/thresholds/coverage.ts'
 import { findDefaultRule } from '../../../model/thresholds/defaults.ts'
 import {
   changeRule,
@@ -14,11 +16,13 @@ import {
   type ThresholdRequest,
   thresholdRequestSchema,
 } from '../../../model/thresholds/edit.ts'
+import { OBJECT_KINDS } from '../../../model/thresholds/events.ts'
 import { type ThresholdRule, thresholdSetting } from '../../../model/thresholds/rule.ts'
+import { readCoverage } from '../../../store/read/threshold-coverage.ts'
 import { readIntegrationNames, readNamedRecords } from '../../../store/settings/read.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { openLocalStore, replyWithCommandResults, writeSetting } from '../core/forward-to-master.ts'
-import { checkHostPatterns } from '../core/host-patterns.ts'
+import { checkHostPatterns, readAgents } from '../core/host-patterns.ts'
 import { requireProtocol } from '../core/require-protocol.ts'
 import { type NamedSettingRoute, requireSettingName, type SettingsDeps } from './named-settings.ts'
 
@@ -44,6 +48,8 @@ export function registerThresholdRoutes(server: FastifyInstance, deps: SettingsD
       { json: request.json === true },
       ...describeSaved(rule),
       ...selections,
+      // The rule is saved, so a failed read must not fail the command.
+      ...(rule.isActive ? await describeMatches(deps, rule).catch(() => []) : []),
     )
   })
   server.post<NamedSettingRoute>('/v1/thresholds/delete', async ({ body }, reply) => {
@@ -112,5 +118,23 @@ function describeSaved({ name, channels, severity, isActive }: ThresholdRule): C
     isActive
       ? commandResults.create('tca-routing', { name, channels, severity: severity.toLowerCase() })
       : commandResults.create('tca-inactive', { name }),
+  ]
+}
+
+async function describeMatches(deps: SettingsDeps, rule: ThresholdRule): Promise<CommandResult[]> {
+  const [coverage] = await readCoverage(
+    await openLocalStore(deps),
+    [rule],
+    await readAgents(deps),
+    Date.now(),
+  )
+  const { event, matches: count, examples } = coverage!
+  const warnings = buildCoverageWarnings(coverage!).map((warning) =>
+    commandResults.create('tca-warning', { warning: queryWarnings.format(warning) }),
+  )
+  if (!event || count === 0) return warnings
+  return [
+    commandResults.create('tca-matches', { count, noun: OBJECT_KINDS[event.object].noun, examples }),
+    ...warnings,
   ]
 }

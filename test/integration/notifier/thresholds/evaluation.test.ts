@@ -298,6 +298,29 @@ describe('interface counters', () => {
     expect(await count({ rx_bytes: 3000 })).toBe('rx firing')
   })
 
+  test.each<[string, object[]]>([
+    ['zeros', [{}]],
+    ['zeros three times', [{}, {}, {}]],
+    ['one zero', [{ rx_bytes: 3e9 }]],
+    ['a part of the totals', [{ rx_bytes: 5, rx_errs: 1 }]],
+    ['all ones', [{ rx_bytes: 3e9, rx_errs: 2 ** 32 - 1 }]],
+    ['more than the link can carry', [{ rx_bytes: 9e12, rx_errs: 900, speed_mbps: 1000 }]],
+  ])('that read as %s and then resume raise nothing', async (_, misread) => {
+    await addTca('event_id TCA_RXBYTES_UPPER tca_name rx threshold 100')
+    await addTca('event_id TCA_LINK_FLAP_UPPER threshold 1')
+    const totals = { rx_bytes: 3e9, rx_errs: 900, carrier_changes: 40 }
+    for (const sample of [totals, totals, ...misread, totals, totals])
+      expect(await count({ carrier_changes: 0, ...sample })).toBe('')
+    expect(await count({ ...totals, rx_bytes: 4e9 })).toBe('rx firing')
+  })
+
+  test('of a virtual link that stays above its nominal speed fire', async () => {
+    await addTca('event_id TCA_RXBYTES_UPPER tca_name rx threshold 100')
+    expect(await count(...[1e9, 2e9, 3e9].map((rx_bytes) => ({ rx_bytes, speed_mbps: 10 })))).toBe(
+      'rx firing',
+    )
+  })
+
   test('give no rate across a gap or a very short interval', async () => {
     await addTca('event_id TCA_RXBYTES_UPPER tca_name rx threshold 100')
     await count({})
@@ -348,6 +371,8 @@ describe('interface counters', () => {
     expect(await errors(1000, 1002)).toBe('')
     expect(await errors(1005, 0)).toBe('fec firing')
     expect(await errors(0)).toBe('')
+    expect(await errors(1005)).toBe('')
+    expect(await errors(1010)).toBe('fec firing')
   })
 })
 

@@ -31,7 +31,7 @@ test('a rule is added, shown, changed and deleted with the replies of NetQ', asy
     await netq(`add tca event_id ${CPU} scope leaf* severity error threshold 90 channel noc,pager`),
   ).toEqual({
     status: 0,
-    out: `Successfully added/updated tca\n${CPU}_1 notifies noc, pager, with severity error. To see what it matches: netq show tca tca_id ${CPU}_1\n`,
+    out: `Successfully added/updated tca\n${CPU}_1 notifies noc, pager, with severity error.\nIt now matches 1 host: leaf01.\n`,
     err: '',
   })
   expect((await netq(`add tca tca_id ${CPU}_1 recovery 70 duration 5m channel drop pager`)).status).toBe(0)
@@ -60,7 +60,7 @@ test('a rule is added, shown, changed and deleted with the replies of NetQ', asy
 
 test('every event ID makes a rule, and the older spellings stand for the current ones', async () => {
   for (const id of THRESHOLD_EVENT_IDS) {
-    const threshold = id === 'TCA_SENSOR_STATE' ? '' : ' threshold 1.5'
+    const threshold = ['TCA_SENSOR_STATE', 'TCA_DISK_READ_ONLY'].includes(id) ? '' : ' threshold 1.5'
     expect(await netq(`add tca event_id ${id}${threshold}`), id).toMatchObject({ status: 0 })
   }
   await netq("add tca event_id TCA_LINK scope '*','*' threshold 0")
@@ -134,6 +134,10 @@ test.each([
   [`event_id ${CPU} threshold 80 channel noc,slack`, 'Unknown channel slack.'],
   [`event_id ${CPU} threshold 80 tca_name a/b`, 'tca_name must be'],
   [`event_id ${CPU} threshold 80 tca_name ${DISK}`, 'already exists'],
+  [`event_id ${CPU} threshold 80 scope ^leaf\\d+`, "a pattern such as 'leaf*'"],
+  ['event_id TCA_LINK threshold 1 scope *,swp(1|2)', "a pattern such as 'swp*'"],
+  ['event_id TCA_LINK threshold 1 scope *,Ethernet1/1', 'can never match'],
+  ['event_id TCA_SERVICE_CPU_UTILIZATION_UPPER threshold 1 scope *,frr.service', "write 'frr'"],
   ['tca_id nothing threshold 1', 'Unknown threshold rule nothing.'],
   [`tca_id ${DISK}`, 'Give an option to change'],
   [`tca_id ${DISK} threshold 80`, 'The recovery value, 90%, cannot be above'],
@@ -170,9 +174,23 @@ describe('show tca', () => {
     ['TCA_RX_UTILIZATION_UPPER', 0, 'no interface in its scope has a current value for RX utilization.'],
     ['TCA_DOM_RX_POWER_ALARM_LOWER', 0, 'no host in its scope has current transceiver readings.'],
   ])('explains the missing data of %s', async (rule, matches, warning) => {
-    await netq(`add tca event_id ${rule} tca_name mine threshold 1`)
+    expect((await netq(`add tca event_id ${rule} tca_name mine threshold 1`)).out).toContain(warning)
     expect((await netq('show tca')).err).toContain(warning)
     expect(await show('mine')).toMatchObject({ matches })
+  })
+
+  test.each([
+    ['laef*', 'leaf*'],
+    ['leaf.*', 'leaf*'],
+    ['leaf', 'leaf*'],
+    ['leaf1', 'leaf01'],
+    ['leaf01.example.net', 'leaf01'],
+    ['*,SWP1', 'swp1'],
+    ['*,swp.*', 'swp*'],
+    ['*,swp1-2', 'swp[1-2]'],
+  ])('add tca with the scope %s suggests %s', async (scope, glob) => {
+    const { out } = await netq(`add tca event_id TCA_RXBYTES_UPPER scope ${scope} threshold 1`)
+    expect(out).toContain(`A similar spelling that matches is ${glob}.`)
   })
 
   test('warns about a deleted channel, but not about default rules without data', async () => {
