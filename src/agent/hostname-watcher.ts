@@ -1,11 +1,5 @@
 import { describeError, type Logger } from '../platform/log.ts'
-import { normalizeHostname } from '../text/net/hostname.ts'
-
-/** Hostnames of machines that DHCP or an administrator has not named yet. */
-const DEFAULT_HOSTNAMES = /^(localhost\d?(\.localdomain\d?|\.local)?|debian|cumulus|linux|sonic|switch)$/i
-
-/** Default hostnames are not unique: other unnamed nodes may have the same one. */
-export const isDefaultHostname = (name: string) => DEFAULT_HOSTNAMES.test(name)
+import { isDefaultHostname, normalizeHostname } from '../text/net/hostname.ts'
 
 interface Startable {
   start(): void
@@ -40,7 +34,7 @@ export class HostnameWatcher {
   /** Throws if the agent cannot start. */
   start(): void {
     this.startAgent(normalizeHostname(this.options.readHostname()))
-    const { intervalMs = 5_000 } = this.options
+    const { intervalMs = 1000 } = this.options
     this.timer = setInterval(() => this.checkHostname(), intervalMs)
   }
 

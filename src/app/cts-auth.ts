@@ -1,4 +1,5 @@
 import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
+import { grantRenames } from '../server/hosts/renames.ts'
 import { ProbeAssigner } from '../server/probes/assigner.ts'
 import { buildStoreKeys } from '../store/client/keys.ts'
 import { VERSION } from '../version.ts'
@@ -53,7 +54,7 @@ export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
     startLoop(deps, 'console session check', (signal) => consoleSessions.monitor.poll(signal))
     startBackupLoops(deps, control, backups)
     startLoop(deps, 'custom check sync', () => customChecks.poll())
-    startProbeAssignment(deps, control)
+    startAgentLoops(deps, control)
     startPolicing(deps, limits)
     await startControlLoop(deps, control)
     await deps.systemd.ready()
@@ -61,10 +62,12 @@ export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
   }
 }
 
-function startProbeAssignment(deps: ClusterDaemonDeps, { local, controller }: ControlLoop): void {
-  const probeAssigner = new ProbeAssigner(async () => ({
+function startAgentLoops(deps: ClusterDaemonDeps, { local, controller }: ControlLoop): void {
+  const openStore = async () => ({
     redis: await local.redisWithLongTimeout(),
     keys: buildStoreKeys(controller.secrets.prefix),
-  }))
+  })
+  startLoop(deps, 'host renames', async () => grantRenames(await openStore().catch(() => undefined)))
+  const probeAssigner = new ProbeAssigner(openStore)
   startLoop(deps, 'probe assignment', () => probeAssigner.poll())
 }

@@ -103,6 +103,6 @@ function readStartTime(pid: number): string {
   }
 }
 
-function readBootId(): string {
+export function readBootId(): string {
   return (readFileIfExists('/proc/sys/kernel/random/boot_id') ?? 'unknown').trim()
 }

@@ -7,9 +7,9 @@ import type { InstallPaths } from '../../platform/paths.ts'
 import { parseJsonObject } from '../../platform/versioned-files.ts'
 import type { ClusterInfo } from '../../store/ingest/cluster-info.ts'
 import type { AgentCredentials } from '../../store/ingest/session.ts'
-import { isDefaultHostname } from '../hostname-watcher.ts'
+import { isDefaultHostname } from '../../text/net/hostname.ts'
 import { AgentSecret } from './agent-secret.ts'
-import { deriveAgentId, readMachineId } from './machine-id.ts'
+import { deriveAgentId, readInstanceId, readMachineId } from './machine-id.ts'
 import { NodeIdentityPublisher } from './node-identity.ts'
 
 /** The state file. Keys added by a later release are preserved. */
@@ -22,7 +22,12 @@ const stateSchema = z.looseObject({
   cluster: z.string(),
   /** ID of the machine on which `id` was created; '' matches any machine. */
   machine: z.string().default(''),
+  /** The hostname that the servers last accepted, those tried since, and whose names they are. */
+  names: z.object({ of: z.string(), hosts: z.array(z.string()) }).optional(),
 })
+
+/** With the accepted name, this is as many as the store considers. */
+const MAX_TRIED_NAMES = 3
 
 interface AgentStateOptions {
   readonly paths: InstallPaths
@@ -59,8 +64,11 @@ export class PersistentAgentState {
       log.warning('the agent state was copied from another machine; generating a new identity')
       this.secret.discard()
     }
+    const of = machineId || readInstanceId()
+    const [accepted = options.host, ...tried] = parsed?.data?.names?.of === of ? parsed.data.names.hosts : []
     this.stored = {
       ...previous,
+      names: { of, hosts: [...new Set([accepted, ...tried.slice(-MAX_TRIED_NAMES), options.host])] },
       ...(previous.configured.join() === servers.join() ? {} : noCluster),
       id: previous.id === '' || isClone ? deriveAgentId(paths.root, machineId) : previous.id,
       machine: machineId || previous.machine,
@@ -76,6 +84,18 @@ export class PersistentAgentState {
   /** The servers that the cluster last reported, or else the configured ones. */
   get servers(): readonly string[] {
     return this.stored.learned.length > 0 ? this.stored.learned : this.configuredServers
+  }
+
+  /** The other hostnames under which the servers may know this node. A clone has none. */
+  get formerNames(): readonly string[] {
+    return this.stored.names!.hosts.filter((name) => name !== this.options.host)
+  }
+
+  /** Called when the servers accept the hostname. A default one is a stopover, which renames nothing. */
+  forgetFormerNames(): void {
+    if (this.formerNames.length === 0 || this.credentials().secret === undefined) return
+    this.stored = { ...this.stored, names: { ...this.stored.names!, hosts: [this.options.host] } }
+    this.save()
   }
 
   get isInCluster(): boolean {

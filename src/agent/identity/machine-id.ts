@@ -1,6 +1,8 @@
 import { createHash, randomUUID } from 'node:crypto'
+import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { listDirectory, readFileIfExists } from '../../platform/files.ts'
+import { readBootId } from '../../platform/lock.ts'
 
 /** Hardware or hypervisor serial numbers. Each may be missing, or shared by a whole product series. */
 const SERIAL_NUMBER_FILES = [
@@ -28,6 +30,11 @@ export function readMachineId(root = '/'): string {
 export function deriveAgentId(netqRoot: string, machineId: string, root = '/'): string {
   const osMachineId = readFileIfExists(join(root, 'etc/machine-id'))?.trim()
   return osMachineId || machineId ? toDigest(`${osMachineId} ${netqRoot} ${machineId}`) : randomUUID()
+}
+
+/** Identifies this boot of this network namespace, which no running copy of a container shares. */
+export function readInstanceId(): string {
+  return toDigest(`${readBootId()} ${statSync('/proc/self/ns/net', { throwIfNoEntry: false })?.ino}`)
 }
 
 /** Returns the permanent MAC address (addr_assign_type 0) with the lowest interface index, or ''. */

@@ -4,6 +4,7 @@ import { formatConnectionName } from '../../model/protocol/connection-name.ts'
 import { HEALTHY_PROBE_INTERVAL_MS } from '../../model/protocol/heartbeat-timing.ts'
 import { OPTIONAL_SAMPLE_KINDS } from '../../model/protocol/samples.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'
+import type { ClusterInfo } from '../../store/ingest/cluster-info.ts'
 import { createAgentDialer, type DialOptions, probeTlsSupport } from '../../store/ingest/dial.ts'
 import {
   type DiscoveryAttempts,
@@ -15,6 +16,7 @@ import {
   BatchRejectedError,
   HostnameConflictError,
   IngestSession,
+  RenamePendingError,
   RequestRefusedError,
   RestoreInProgressError,
   RetryLaterError,
@@ -39,6 +41,7 @@ const TRIM_INTERVAL_MS = 1000
 /** Longest pause before retrying a master that throttles this agent. */
 const MAX_THROTTLE_MS = 10_000
 const HOSTNAME_CONFLICT_RETRY_MS = 10_000
+const RENAME_RETRY_MS = 250
 /** The other servers are probed while connected, so that the status shows a recovery within seconds. */
 const PROBE_INTERVAL_MS = 10_000
 
@@ -203,8 +206,9 @@ export class Pusher {
   private async handshake(session: IngestSession, master: MasterConnection): Promise<void> {
     const { outbox, state, listener } = this.deps
     this.throttledUntil = undefined
-    const info = await this.stallWatch.waitForReply(session.hello(Date.now(), state.credentials()), master.ip)
+    const info = await this.sayHello(session)
     state.update(info)
+    state.forgetFormerNames()
     const { ready, needsFullSync, message } = outbox.spool.reconcile(info.lastAppliedSeq)
     if (!ready) throw new Error(message)
     if (info.lastAppliedSeq > this.acks.acknowledgedSeq) this.refusals.reset()
@@ -215,6 +219,20 @@ export class Pusher {
     // A refusal lasts until the store accepts data. It may accept every hello and refuse every push.
     if (!this.refusals.isRefused) this.status.reportConnected(master, { ...earlier, ...master.tried })
     listener.onAcknowledged(info.lastAppliedSeq, session.ip)
+  }
+
+  private async sayHello(session: IngestSession): Promise<ClusterInfo> {
+    const { state } = this.deps
+    for (;;) {
+      try {
+        const hello = session.hello(Date.now(), state.credentials(), state.formerNames)
+        return await this.stallWatch.waitForReply(hello, session.ip)
+      } catch (error) {
+        if (!(error instanceof RenamePendingError)) throw error
+        await this.sleep(RENAME_RETRY_MS)
+        if (this.isStopped) throw error
+      }
+    }
   }
 
   /** Sends heartbeats and batches. Returns when stopped, or to reconnect with TLS; throws on failure. */

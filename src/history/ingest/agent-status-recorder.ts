@@ -67,7 +67,7 @@ export async function recordAgentStatuses(store: StoreReader, db: HistoryDb, now
 }
 
 function toStoredAgent(
-  { seen, skew, initialized, info, labels }: AgentRecord,
+  { seen, skew, initialized, info, labels, formerName }: AgentRecord,
   now: number,
 ): RecordedAgentStatus {
   // Record silence at half the Rotten threshold, so that queries for later times report Rotten on time.
@@ -79,6 +79,7 @@ function toStoredAgent(
     initialized,
     info: { ...lasting, spooledBatches: 0, spooledBytes: 0 },
     ...(labels && { labels }),
+    ...(formerName && { formerName }),
     ...(isSilent ? { seen } : {}),
   }
 }

@@ -75,6 +75,9 @@ export const UNREADABLE_TABLE_KEY_PREFIX = 'unreadable '
 /** The key of the row that records whether a host has reached a limit. It is not a valid hostname. */
 export const LIMIT_REACHED_KEY = 'limit reached'
 
+/** The key of the row that store/lua/rename.lua writes. */
+const FORMER_NAME_KEY = 'former name'
+
 /**
  * Returns the event for a change in the `agent` table.
  *
@@ -82,10 +85,12 @@ export const LIMIT_REACHED_KEY = 'limit reached'
  * |---|---|
  * | the hostname | {status: 'Fresh', 'Rotten' or 'Waiting', reason} |
  * | `unreadable <table>` | {state: 'unreadable' or 'readable', why} |
+ * | `former name` | {name, at: ms since the epoch} |
  * | `limit reached` | {state: 'limited' or 'free', why} |
  */
 export function toAgentEvent(change: KeyedRowChange): EventDraft | undefined {
   if (change.key.startsWith(UNREADABLE_TABLE_KEY_PREFIX)) return toCollectionEvent(change)
+  if (change.key === FORMER_NAME_KEY) return toRenameEvent(change)
   if (change.key === LIMIT_REACHED_KEY) return toLimitEvent(change)
   const name = truncatePrintable(change.key)
   const buildEvent = createEventBuilder('Agent', `AGENT: ${name}`, name)
@@ -99,6 +104,14 @@ export function toAgentEvent(change: KeyedRowChange): EventDraft | undefined {
   if (status.to === 'Rotten')
     return buildEvent('ERROR', `${transition}; the data shown for this host is stale`)
   return buildEvent('INFO', `${transition}; no agent fault has been detected`)
+}
+
+function toRenameEvent({ hostname, after }: KeyedRowChange): EventDraft | undefined {
+  const former = formatFieldForEvent(after, 'name')
+  const buildEvent = createEventBuilder('Agent', `AGENT: ${truncatePrintable(hostname)}`, 'name')
+  return former
+    ? buildEvent('INFO', `was renamed from ${former}, which keeps its earlier history`)
+    : undefined
 }
 
 function toLimitEvent({ hostname, before, after }: KeyedRowChange): EventDraft | undefined {

@@ -54,6 +54,27 @@ export function assignLabels(stored: StoredLabels, hostnames: readonly string[])
   return assignment
 }
 
+/**
+ * Moves a node's labels to its new name. Those that were set for that name in advance take precedence.
+ * @returns undefined if it has none
+ */
+export function moveLabels(
+  stored: StoredLabels,
+  hostnames: readonly string[],
+  from: string,
+  to: string,
+): StoredLabels | undefined {
+  const own = assignLabels(stored, hostnames).get(from)
+  if (!own) return undefined
+  const move = (source: keyof StoredLabels): LabelsByName => {
+    const labels = mergeLabels(own.filter((entry) => entry.source === source))
+    const resolve = createNameResolver(stored[source], hostnames)
+    const others = Object.entries(stored[source]).filter(([name]) => resolve(name) !== from)
+    return { ...Object.fromEntries(others), ...(labels && { [to]: { ...labels, ...stored[source][to] } }) }
+  }
+  return { ...stored, cli: move('cli'), ansible: move('ansible') }
+}
+
 /** @param reported the labels in the node's netq.yml */
 export function listLabelSources(
   assignment: LabelAssignment,

@@ -10,6 +10,8 @@ import type { ValidationStatus } from '../settings/scheduled-validation.ts'
 /** The stored state of one agent. Times are in epoch milliseconds. */
 export interface AgentRecord {
   readonly hostname: string
+  /** Its hostname before the last rename, by which neighbors and the blueprint may still know it. */
+  readonly formerName?: string
   /** The sequence number of the last applied batch. */
   readonly mark: number
   /** The time of the agent's last contact, by the master's clock. */

@@ -428,7 +428,15 @@ export class CheckSnapshot {
         .flatMap((pages) => (pages === 'oversized' ? [] : toStoredRows(pages)))
         .map(({ row }) => String(row.peerHostname))
     const { derived } = this.data
-    derived.hosts ??= new HostResolver(this.hostnames, listAdvertisedNames)
+    derived.hosts ??= new HostResolver(
+      this.hostnames,
+      listAdvertisedNames,
+      new Map(
+        this.data.agents
+          .values()
+          .flatMap(({ hostname, formerName }) => (formerName ? [[formerName, hostname] as const] : [])),
+      ),
+    )
     this.peerResolver = new PeerResolver(this, derived.hosts)
     return this.peerResolver
   }

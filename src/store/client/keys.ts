@@ -30,6 +30,7 @@ export function buildStoreKeys(prefix: string) {
     hosts: `${prefix}d:hosts`,
     agent: (host: string) => `${prefix}d:agent:${host}`,
     state: (table: string, host: string) => `${prefix}d:s:${table}:${host}`,
+    renames: `${prefix}d:renames`,
     owners: `${prefix}d:owners`,
     asking: `${prefix}d:asking`,
     log: `${prefix}d:log`,

@@ -19,6 +19,7 @@ import migrateHostnames from '../lua/migrate-hostnames.lua'
 import notifier from '../lua/notifier.lua'
 import prelude from '../lua/prelude.lua'
 import probes from '../lua/probes.lua'
+import rename from '../lua/rename.lua'
 import restore from '../lua/restore.lua'
 import samples from '../lua/samples.lua'
 import settings from '../lua/settings.lua'
@@ -32,7 +33,8 @@ const toBlock = (source: string) => `do\n${source}\nend`
 const LUA_MODULES = [
   ...[prelude, admission, limits, agents, samples, batchParse, tableState],
   ...[toBlock(batch), toBlock(cluster), migrateHostnames, audit, toBlock(restore), notifier],
-  ...[alerts, baseline, settings, labels, decommission, enrollment, probes].map(toBlock),
+  toBlock([baseline, labels, decommission, rename].join('\n')),
+  ...[alerts, settings, enrollment, probes].map(toBlock),
 ]
 
 /** Builds the source of the Redis function library for a cluster's key prefix. */

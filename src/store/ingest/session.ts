@@ -43,6 +43,9 @@ export class RetryLaterError extends Error {
   }
 }
 
+/** The servers are moving the host to the agent's new name. Say hello again shortly. */
+export class RenamePendingError extends Error {}
+
 /** Another agent owns this hostname. */
 export class HostnameConflictError extends Error {}
 
@@ -100,11 +103,16 @@ export class IngestSession {
    * hello is itself a write, so the WAIT that follows it covers all earlier writes. As the first command on a
    * connection, WAIT returned 2 immediately despite an unreplicated write (measured).
    */
-  async hello(now: number, { secret, token }: AgentCredentials = {}): Promise<ClusterInfo> {
+  async hello(
+    now: number,
+    { secret, token }: AgentCredentials = {},
+    formerNames: readonly string[] = [],
+  ): Promise<ClusterInfo> {
     // Redis functions cannot see the client's address, so the agent reports its own.
     const credentialArgs =
       secret === undefined ? [] : [secret, this.redis.stream?.localAddress ?? '', token ?? '']
     const hello = ['netq_hello', this.host, this.agent, this.id, String(now), ...credentialArgs]
+    if (secret !== undefined && formerNames.length > 0) hello.push(formerNames.join(' '))
     const [reply] = await this.runPipeline([hello])
     const parsed = parseFunctionReply(reply)
     const cluster = parseClusterInfoWithPins(parsed, this.secure)
@@ -252,6 +260,7 @@ function toFunctionError(reply: Error, batch?: Batch): Error {
   if (/NAMEINUSE|FOREIGN/.test(message))
     return new HostnameConflictError(message.replace(/^.*(NAMEINUSE|FOREIGN) /, ''))
   if (/^NOTADMITTED /.test(message)) return new ApprovalRequiredError(message.replace('NOTADMITTED ', ''))
+  if (/^RENAMING /.test(message)) return new RenamePendingError(message.replace('RENAMING ', ''))
   if (/^RESTORING /.test(message)) return new RestoreInProgressError(message.replace('RESTORING ', ''))
   const [, code, limit, waitMs] = /^LIMITED (\w+) (\d+) (\d+)/.exec(message) ?? []
   const delayMs = Math.min(Number(waitMs), MAX_RETRY_DELAY_MS)

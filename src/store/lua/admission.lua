@@ -124,3 +124,22 @@ local function admit(host, identity, previous, now)
   local entry = read_pending(host)
   if entry and entry.id == identity.id and entry.digest == identity.digest then remove_pending(host) end
 end
+
+-- An agent whose rename is not granted within this time is a clone, and continues as a new host.
+local RENAMES, RENAME_WAIT_MS, MAX_FORMER_NAMES_BYTES = DATA .. 'renames', 20000, 1024
+
+-- Asks cts-auth to rename the first of `former_names` that this agent holds (rename.lua). Returns true while
+-- the agent should wait for that. There is one request per host, so they need no limit.
+local function request_rename(host, identity, former_names, now)
+  local next_name = string.gmatch(sub(former_names, 1, MAX_FORMER_NAMES_BYTES), '%S+')
+  for _ = 1, 4 do
+    local former = canonical_host(next_name())
+    if former and former ~= host and call('HGET', agent_key(former), 'id') == identity.id
+      and (call('HGET', OWNERS, former) or identity.digest) == identity.digest then
+      local since = match(call('HGET', RENAMES, former) or '', '^%S+ (%d+)') or int(now)
+      if abs(now - since) >= RENAME_WAIT_MS then return false end
+      call('HSET', RENAMES, former, concat({ host, since, int(now), identity.digest }, ' '))
+      return true
+    end
+  end
+end

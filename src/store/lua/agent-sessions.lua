@@ -50,13 +50,13 @@ local function build_full_reply(last_seq, cluster)
   return reply
 end
 
--- netq_hello host id session agent-time [secret [address [token]]]
+-- netq_hello host id session agent-time [secret [address [token [former-names]]]]
 -- Makes agent `id` the writer for its hostname, if permitted (admission.lua), and `session` its only valid
 -- session. Writes still in flight on earlier connections are rejected from now on, so the returned sequence
 -- number is final. `address` is self-reported by the agent.
 -- Returns {OK, last applied sequence number, servers, cluster ID, ...}.
 -- Errors: NAMEINUSE (NOTADMITTED if the agent has a secret) if it may not use the name; LIMITED code limit ms
--- if a new host must retry later.
+-- if a new host must retry later; RENAMING while the host of one of its former names is being renamed.
 local function hello(_, args)
   local host, id, session, agent_time = canonical_host(args[1]), args[2], args[3], parse_uint(args[4])
   if not host then return refused_error('invalid hostname') end
@@ -73,9 +73,14 @@ local function hello(_, args)
   local key = agent_key(host)
   local now = now_ms()
   local fields = call('HMGET', key, 'id', 'mark', 'seen', 'shift', 'heartbeat')
+  local previous = { id = fields[1], seen = fields[3], heartbeat = fields[5] }
+  if args[8] and not check_ownership(host, identity, previous, call('HGET', OWNERS, host), now)
+    and request_rename(host, identity, args[8], now) then
+    return redis.error_reply('RENAMING the host is being renamed')
+  end
   local limit_error = not fields[1] and check_new_host_limits(cluster, now)
   if limit_error then return limit_error end
-  local admission_error = admit(host, identity, { id = fields[1], seen = fields[3], heartbeat = fields[5] }, now)
+  local admission_error = admit(host, identity, previous, now)
   if admission_error then return admission_error end
   if not fields[1] then count_new_host(cluster, now) end
   call('SADD', DATA .. 'hosts', host)

@@ -24,6 +24,8 @@
 |                          |        | source                | "<address> <connected>", as reported in a hello
 |                          |        | rows size tables      | its usage (limits.lua)
 |                          |        | limited               | "<code> <limit> <since> <last>" of its rejections
+|                          |        | former renamed        | its previous hostname, and when that changed
+| DATA renames             | HASH   | <host>                | requested: "<new name> <since> <last try> <SHA-1>"
 | DATA owners              | HASH   | <host>                | SHA-1 of its agent's secret, or an approved prefix
 | DATA asking              | HASH   | <host>                | pending: "<since> <last try> <id> <SHA-1> <address>"
 |                          |        |                       | - stands for a missing SHA-1 or address

@@ -21,6 +21,7 @@ import type { ValidationStatus } from '../../model/settings/scheduled-validation
 import type { StoredRow } from '../../tables/core/table.ts'
 import { indexedTables } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { isDefaultHostname } from '../../text/net/hostname.ts'
 import { requireSupportedStoreFormat } from '../client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../client/local-connection.ts'
 import { readValidationResults } from '../settings/read.ts'
@@ -227,6 +228,7 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
   }
   return {
     hostname,
+    ...(hash.former && !isDefaultHostname(hash.former) && { formerName: hash.former }),
     mark: Number(hash.mark ?? 0),
     seen: Number(hash.seen ?? 0),
     ...(hash.heard ? { heardAt: Number(hash.heard) } : {}),

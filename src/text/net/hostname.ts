@@ -16,3 +16,9 @@ export function createHostMatcher(pattern: string): (hostname: string) => boolea
   const matches = compileGlob(normalizeHostname(pattern))
   return (hostname) => matches(normalizeHostname(hostname))
 }
+
+/** Hostnames of machines that DHCP or an administrator has not named yet. */
+const DEFAULT_HOSTNAMES = /^(localhost\d?(\.localdomain\d?|\.local)?|debian|cumulus|linux|sonic|switch)$/i
+
+/** Default hostnames are not unique: other unnamed nodes may have the same one. */
+export const isDefaultHostname = (name: string) => DEFAULT_HOSTNAMES.test(name)

@@ -28,12 +28,22 @@ export function mayBeSameHost(first: string, second: string): boolean {
 export class HostResolver {
   private readonly hostnames: ReadonlySet<string>
   private readonly listAdvertisedNames: () => Iterable<string>
+  private readonly renamed: ReadonlyMap<string, string>
+  private formerNames: HostResolver | undefined
   private byShorterName: ReadonlyMap<string, readonly string[]> | undefined
   /** The longest name under which LLDP knows an agent; null if it matches several different ones. */
   private fullNames: ReadonlyMap<string, string | null> | undefined
 
-  /** @param listAdvertisedNames returns the system names of all LLDP neighbors; called at most once */
-  constructor(hostnames: Iterable<string>, listAdvertisedNames: () => Iterable<string>) {
+  /**
+   * @param listAdvertisedNames returns the system names of all LLDP neighbors; called only if needed
+   * @param renamed hostnames by former name. Neighbors repeat that until their LLDP entry or session renews.
+   */
+  constructor(
+    hostnames: Iterable<string>,
+    listAdvertisedNames: () => Iterable<string>,
+    renamed: ReadonlyMap<string, string> = new Map(),
+  ) {
+    this.renamed = renamed
     this.hostnames = new Set(hostnames)
     this.listAdvertisedNames = listAdvertisedNames
   }
@@ -43,6 +53,10 @@ export class HostResolver {
     if (this.hostnames.has(text)) return text
     const name = normalizeHostname(text)
     const [hostname, other] = this.listCandidates(name)
+    if (hostname === undefined && this.renamed.size > 0) {
+      this.formerNames ??= new HostResolver(this.renamed.keys(), this.listAdvertisedNames)
+      return this.renamed.get(this.formerNames.resolve(name) ?? '')
+    }
     if (hostname === undefined || other !== undefined) return undefined
     if (hostname.length >= name.length) return hostname
     // Agent `core1` cannot be both `core1.pod1` and `core1.pod2`.

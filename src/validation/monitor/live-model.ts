@@ -16,6 +16,8 @@ export class LiveModel {
   private readonly model = new NetworkModel()
   private readonly readChanges: ChangeFeed
   private changed: Set<string> | 'all' = new Set()
+  /** The number of hosts that were decommissioned or renamed. */
+  removalCount = 0
 
   constructor(readChanges: ChangeFeed) {
     this.readChanges = readChanges
@@ -46,6 +48,7 @@ export class LiveModel {
     for (const line of parseBatchPayload(text)) {
       if (line.op === 'X') {
         this.model.forget(host)
+        this.removalCount++
         for (const table of TABLE_NAMES) note(table, true)
       } else if (line.op === 'P' || line.op === 'S' || line.op === 'D') {
         const parse = () =>

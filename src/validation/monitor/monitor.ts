@@ -105,6 +105,7 @@ export class CheckMonitor {
   private tests: ReadonlyMap<string, MonitoredTest> = new Map()
   private nextSequence: number | undefined
   private context: CheckContext | undefined
+  private removalCount = 0
   /** A slow test gets a poll of its own, so that the results of the others do not wait for it. */
   private isSlowTurn = false
 
@@ -218,7 +219,11 @@ export class CheckMonitor {
 
   private async refreshContext(sources: CheckSources, at: number): Promise<void> {
     const [previous, now] = [this.context, this.clock.now()]
-    if (previous && now - previous.readAt < CONTEXT_AGE_PER_AGENT_MS * previous.agents.length) return
+    // A removed host must not be judged as a live one without rows.
+    const isIntact = this.removalCount === this.live.removalCount
+    this.removalCount = this.live.removalCount
+    if (previous && isIntact && now - previous.readAt < CONTEXT_AGE_PER_AGENT_MS * previous.agents.length)
+      return
     const [agents, health, suppressions, blueprint, customChecks, intent] = await Promise.all([
       ...([sources.store.agents(), sources.store.health()] as const),
       ...([sources.suppressions(), sources.blueprint(), sources.customChecks(), sources.intent()] as const),

@@ -2,10 +2,14 @@ import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Agent } from '../../../src/agent/agent.ts'
+import { Baseline } from '../../../src/network/reachability/baseline.ts'
+import { extractEvents } from '../../../src/notifier/dispatch/event-extraction.ts'
 import { readFileIfExists } from '../../../src/platform/files.ts'
 import { type InstallPaths, resolvePaths } from '../../../src/platform/paths.ts'
+import { grantRenames } from '../../../src/server/hosts/renames.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
+import { applyBaselineEdit } from '../../../src/store/settings/baseline.ts'
 import { hashEnrollmentToken } from '../../../src/store/settings/tokens.ts'
 import { createTempDir, recordingLog, sampleTable } from '../../support/agent/helpers.ts'
 import { startStore } from '../../support/redis.ts'
@@ -115,4 +119,93 @@ test('two indistinguishable agents displace each other, and both log a warning',
   )
   await expect.poll(() => first.log.lines, FAST_POLL).toContainEqual(conflictWarning)
   await expect.poll(() => second.log.lines, FAST_POLL).toContainEqual(conflictWarning)
+})
+
+const getKeys = () => buildStoreKeys(store.secrets.prefix)
+const grant = () => grantRenames({ redis: store.admin, keys: getKeys() })
+const readRequest = (host: string) => store.admin.hget(getKeys().renames, host)
+
+async function startReporting(machine: string, host: string) {
+  const agent = startAgent(machine, host, 'swp1')
+  await expect.poll(() => readPorts(host), FAST_POLL).toEqual(['swp1'])
+  return agent
+}
+
+test('moves a renamed host with its rows, labels, baseline and probes in one step', async () => {
+  const [keys, reader, notifier] = [getKeys(), await store.reader(), await store.notifier()]
+  const first = await startReporting('one', 'old-1')
+  const expectOf = (host: string) =>
+    new Map([
+      [`host ${host} eth1 10.1.0.0/24`, { sources: new Set(['old-10 eth1 10.1.0.0/24']), origins: [host] }],
+      [`adjacency OSPF ${host} eth1 10.0.0.1`, { sources: new Set([host]), origins: ['old-10'] }],
+      ['router 10.0.0.1', { sources: new Set([`${host} vtep`]), origins: ['old-10'] }],
+    ])
+  const probesOf = (host: string) => ({ [host]: 'a []', peer: `b [{"targetHostname":"${host}"}]` })
+  await applyBaselineEdit(store.admin, Baseline.of(new Map()).planEdit(expectOf('old-1'), false)!)
+  await store.admin.hset(keys.probes, probesOf('old-1'))
+  const labels = { cli: { 'old-1': { rack: 'r1' } }, ansible: { 'old-1.example.net': { role: 'web' } } }
+  await store.admin.hset(keys.labels, { revision: 'first', text: JSON.stringify(labels) })
+  await first.stop()
+  const start = await notifier.lastEntryId()
+  startAgent('one', 'new-1', 'swp2', first.paths)
+  const listAgents = () => reader.agents((name) => name.endsWith('-1'))
+  await expect.poll(() => readRequest('old-1'), FAST_POLL).toMatch(/^new-1 /)
+  expect(await listAgents()).toMatchObject([{ hostname: 'old-1' }])
+  await expect.poll(() => grant().then(() => readPorts('new-1')), FAST_POLL).toEqual(['swp2'])
+
+  expect(await listAgents()).toMatchObject([
+    { hostname: 'new-1', formerName: 'old-1', labels: { rack: 'r1', role: 'web' } },
+  ])
+  expect(await store.admin.keys('*:old-1')).toEqual([])
+  expect(Baseline.of(await reader.baseline()).expectations).toEqual(expectOf('new-1'))
+  expect(await store.admin.hgetall(keys.probes)).toEqual(probesOf('new-1'))
+  const entries = await notifier.entriesAfter(start, 100)
+  expect(entries.slice(1, 3)).toMatchObject([
+    { host: 'old-1', text: 'X\tdecommissioned' },
+    { host: 'new-1', text: expect.stringMatching(/^P\tport\tswp1\t\{/) },
+  ])
+  expect(entries.flatMap(extractEvents)).toMatchObject([
+    { event: { severity: 'INFO', message: expect.stringContaining('new-1: was renamed from old-1') } },
+  ])
+})
+
+test('retires the default hostname of a node that gets its real one', async () => {
+  const first = await startReporting('one', 'sonic')
+  await first.stop()
+  startAgent('one', 'named', 'swp2', first.paths)
+  await expect.poll(() => grant().then(() => readPorts('named')), FAST_POLL).toEqual(['swp2'])
+  expect(await readPorts('sonic')).toEqual([])
+})
+
+test('an indistinguishable clone becomes a new host beside its living original', async () => {
+  const first = await startReporting('one', 'original')
+  startAgent('one', 'twin', 'swp2', cloneState(first.paths))
+  await expect.poll(() => readRequest('original'), FAST_POLL).toMatch(/^twin /)
+  await grant()
+  expect(await readPorts('twin')).toEqual([])
+  const expired = (await readRequest('original'))!.replace(/ \d+/, ` ${Date.now() - 20_000}`)
+  await store.admin.hset(getKeys().renames, 'original', expired)
+  await expect.poll(() => grant().then(() => readPorts('twin')), FAST_POLL).toEqual(['swp2'])
+  expect(await readPorts('original')).toEqual(['swp1'])
+})
+
+test.each([
+  ['another machine', 'two', 'kept1'],
+  ['another secret', 'one', 'kept2'],
+])('an agent with %s does not retire a stopped host', async (_, machine, host) => {
+  const first = await startReporting('one', host)
+  await first.stop()
+  const paths = cloneState(first.paths)
+  if (machine === 'one') writeFileSync(paths.agentSecret, 'x'.repeat(43))
+  startAgent(machine, `${host}b`, 'swp2', paths)
+  await expect.poll(() => grant().then(() => readPorts(`${host}b`)), FAST_POLL).toEqual(['swp2'])
+  expect(await readPorts(host)).toEqual(['swp1'])
+})
+
+test("a rename does not take another agent's name", async () => {
+  const [first] = await Promise.all([startReporting('one', 'mine'), startReporting('two', 'taken')])
+  await first.stop()
+  const renamed = startAgent('one', 'taken', 'swp2', first.paths)
+  await expect.poll(() => grant().then(() => renamed.status()?.state), FAST_POLL).toBe('refused')
+  expect([await readPorts('mine'), await readPorts('taken')]).toEqual([['swp1'], ['swp1']])
 })

@@ -25,7 +25,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/cli/parse/vendor-spellings.ts': { why: "other CLIs' command syntax", literals: ['*'] },
   'src/grammar/view-words.ts': { why: "other CLIs' keywords", literals: ['*'] },
   'src/query/show/view-arguments.ts': { why: "other CLIs' keywords", literals: ['*'] },
-  'src/agent/hostname-watcher.ts': {
+  'src/text/net/hostname.ts': {
     why: 'default hostnames',
     literals: ['/^(localhost\\d?(\\.localdomain\\d?|\\.local)?|debian|cumulus|linux|sonic|switch)$/i'],
   },

@@ -108,5 +108,5 @@ test('the agent keeps its identity and unknown keys of agent.json', async () => 
   addKey(paths.agentState)
   const before = readJson(paths.agentState)
   await restartAgent(paths, before.configured)
-  expect(readJson(paths.agentState)).toEqual(before)
+  expect(readJson(paths.agentState)).toEqual({ ...before, names: { of: 'machine-1', hosts: ['leaf01'] } })
 })
