@@ -1,16 +1,48 @@
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
 import { formatCell } from '../../tables/core/columns.ts'
 import type { Row, Table } from '../../tables/core/table.ts'
+import { listForwardingDetails } from '../../tables/l3/forwarding.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import { formatFieldChanges } from './field-diff.ts'
+import { formatFieldChanges, humanizeFieldName } from './field-diff.ts'
 
 /** Limits on the text that describes an added or removed row, and a line of configuration. */
 const [MAX_ROW_TEXT_LENGTH, MAX_LINE_LENGTH] = [80, 200]
 export const TEXT_ACTIONS = { added: 'added', removed: 'removed' }
 
+/** By table name, for keys whose bare values would be a riddle. */
+const ROW_NAMES: Readonly<Record<string, (row: Row) => string>> = {
+  rule: (row) => `${row.packets} ${row.action} (IPv${row.version}, priority ${row.priority ?? 0})`,
+  filter: (row) =>
+    joinValues([row.kind, row.name, withLabel('on', row.interface), row.hook && `(${row.hook})`], ' '),
+  mac: (row) =>
+    joinValues([row.macAddress, row.vlan && `VLAN ${row.vlan}`, withLabel('in', row.bridge)], ' '),
+  vxlan: (row) => `${row.interface} (VNI ${row.vni})`,
+  lldp: (row) => `${row.interface} to ${row.peerHostname} ${row.peerInterface}`,
+  bfd: (row) =>
+    joinValues(
+      [
+        row.peer,
+        withLabel('on', row.interface),
+        withLabel('from', row.localAddress),
+        row.vrf !== 'default' && withLabel('VRF', row.vrf),
+        row.multihop && '(multihop)',
+      ],
+      ' ',
+    ),
+  vrrp: (row) => `${row.interface} VRID ${row.vrid} (${joinValues([row.family, row.daemon])})`,
+}
+
 /** Returns the display name of the object that a row describes. */
-export function formatRowName({ table, before, after }: ParsedChange): string {
+export function formatRowName(change: ParsedChange): string {
+  const { table, before, after } = change
+  return Object.hasOwn(ROW_NAMES, table.name)
+    ? ROW_NAMES[table.name]!((after ?? before)!.row)
+    : formatRowId(change)
+}
+
+/** Returns the name by which scripts know the object. */
+export function formatRowId({ table, before, after }: ParsedChange): string {
   const { row } = (after ?? before)!
   if (table.name === 'config') return joinValues([row.source, row.section], ': ')
   if (table.displayName) return table.displayName(row)
@@ -28,7 +60,10 @@ export function summarizeChange({ table, before, after }: ParsedChange, actions 
   // A line of configuration is its own key, so only its position can change.
   const action = before && after ? 'moved' : after ? actions.added : actions.removed
   const maxLength = isConfig ? MAX_LINE_LENGTH : MAX_ROW_TEXT_LENGTH
-  const rowText = truncatePrintable(summarizeRow(table, (after ?? before)!.row), maxLength)
+  const rowText = truncatePrintable(
+    summarizeRow(table, withIsoTimes(table, (after ?? before)!.row)),
+    maxLength,
+  )
   return rowText === '' ? action : `${action}: ${rowText}`
 }
 
@@ -76,17 +111,20 @@ const ROW_SUMMARIES: Readonly<Record<string, (row: Row) => string>> = {
     ]),
   evpn: (row) => joinValues([row.type, withLabel('VTEP', row.vtepIp), withLabel('import', row.importRt)]),
   services: (row) => joinValues([row.status, withLabel('PID', row.pid)]),
+  bgp: (row) => joinValues([row.state, withLabel('AS', row.asn), withLabel('peer AS', row.peerAsn)]),
+  filter: ({ drops }) => (drops === 'some' || drops === 'all' ? `drops ${drops} packets` : ''),
+  forwarding: (row) => joinValues([withLabel('port state', row.portState), ...listForwardingDetails(row)]),
   // The key says it all.
   rule: () => '',
   lldp: () => '',
 }
 
-/** Lists the non-key values of a row, unless its table has a better summary. */
+/** Lists the non-key values of a row with their names, unless its table has a better summary. */
 function summarizeRow(table: Table, row: Row): string {
   if (Object.hasOwn(ROW_SUMMARIES, table.name)) return ROW_SUMMARIES[table.name]!(row)
   return table.fields
     .filter((field) => !table.keys.includes(field) && typeof row[field] !== 'boolean')
-    .map((field) => formatCell(row[field]))
-    .filter((text) => text !== '' && text !== 'default')
+    .filter((field) => !['', 'default'].includes(formatCell(row[field])))
+    .map((field) => withLabel(humanizeFieldName(field), row[field]))
     .join(', ')
 }

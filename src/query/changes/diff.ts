@@ -33,7 +33,7 @@ import {
 import { createListSchema, defineColumns, toHeaders } from '../core/result-columns.ts'
 import { parseTimeRange } from '../core/time-range.ts'
 import { isAging } from './causes/layers.ts'
-import { formatRowName } from './change-summary.ts'
+import { formatRowId } from './change-summary.ts'
 import {
   buildRetentionWarnings,
   CHANGE_SCAN_TIMEOUT_MS,
@@ -197,7 +197,7 @@ function selectDiffTables(args: QueryArguments): Table[] {
 function compareConfigLines(a: ParsedChange, b: ParsedChange): number {
   if (a.table.name !== 'config') return 0
   const toSortKey = (change: ParsedChange) =>
-    `${change.hostname}\t${formatRowName(change)}\t${change.after ? 1 : 0}`
+    `${change.hostname}\t${formatRowId(change)}\t${change.after ? 1 : 0}`
   return naturalCompare(toSortKey(a), toSortKey(b))
 }
 

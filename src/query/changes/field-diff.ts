@@ -42,4 +42,5 @@ export function formatFieldChanges(before: Row, after: Row, fields: readonly str
 }
 
 /** Converts `peerHostname` to `peer hostname`. */
-const humanizeFieldName = (field: string) => field.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`)
+export const humanizeFieldName = (field: string) =>
+  field.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`)

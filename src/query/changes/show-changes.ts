@@ -6,7 +6,7 @@ import { defineQuery, renderResultTable } from '../core/handler.ts'
 import { stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
 import { classifyLayer } from './causes/layers.ts'
-import { formatRowName, summarizeChange, TEXT_ACTIONS } from './change-summary.ts'
+import { formatRowId, formatRowName, summarizeChange, TEXT_ACTIONS } from './change-summary.ts'
 import { readChanges } from './history-range-scan.ts'
 import { describeChangeFields, toChangeJson, toDbStateLabel } from './table-changes.ts'
 
@@ -112,7 +112,7 @@ export function toChangeSummaryJson(change: ParsedChange): Record<string, unknow
   return {
     hostname,
     table: getTableTitle(table.name),
-    what: formatRowName(change),
+    what: formatRowId(change),
     dbState: toDbStateLabel(change),
     change: summarizeChange(change, JSON_ACTIONS),
     before,

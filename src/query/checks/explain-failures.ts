@@ -13,6 +13,7 @@ import {
   toFindingKey,
 } from '../../validation/engine/evaluate.ts'
 import type { CheckDefinition, CheckTest } from '../../validation/engine/types.ts'
+import { type Cabling, formatPort } from '../changes/causes/failed-ports.ts'
 import { type CauseRow, foldCauses } from '../changes/causes/fold.ts'
 import { isNetworkTable } from '../changes/causes/layers.ts'
 import { CAUSE_WINDOW_MS, type FailureOnset, rankCauses } from '../changes/causes/rank.ts'
@@ -77,8 +78,16 @@ export async function explainFailures(
     for (const failure of failed) {
       const onset = onsets.get(failure)
       const text = [...Object.values(failure.about), failure.reason].join(' ')
+      const name = failure.about.interface ?? failure.about.peerName
+      const port = name ? { port: formatPort(failure.hostname, name) } : {}
       if (onset)
-        leads.push({ ...onset, hosts: listInvolvedHosts(failure, text, snapshot), text, isHostLocal })
+        leads.push({
+          ...onset,
+          ...port,
+          hosts: listInvolvedHosts(failure, text, snapshot),
+          text,
+          isHostLocal,
+        })
     }
   }
   const { searchedFrom, why } = limit
@@ -96,8 +105,23 @@ export async function explainFailures(
     )
   if (hasUnknownOnset)
     warnings.push(queryWarnings.create('failed-before', { time: new Date(searchedFrom).toISOString(), why }))
-  const { changes, isComplete } = await rankCauses(leads, range, performance.now() + timeoutMs)
+  const { changes, isComplete } = await rankCauses(
+    leads,
+    range,
+    toCabling(snapshot, endHosts),
+    performance.now() + timeoutMs,
+  )
   return { onsets, searchedFrom, causes: foldCauses(changes), isComplete, warnings }
+}
+
+function toCabling(snapshot: CheckSnapshot, hosts: ReadonlySet<string>): Cabling {
+  return {
+    neighbors: [...hosts].flatMap((hostname) => snapshot.rows(lldpTable, hostname) ?? []),
+    findFarEnd({ hostname, row }) {
+      const peer = snapshot.peers.resolveHost(row)
+      return peer && formatPort(peer, snapshot.resolvePeerPort(row, hostname)?.interface ?? row.peerInterface)
+    },
+  }
 }
 
 interface SearchContext {

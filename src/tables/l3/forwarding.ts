@@ -17,11 +17,11 @@ const UNUSUAL_FLAGS: readonly (readonly [field: string, value: boolean, label: s
 ]
 const VALUE_LABELS = { arpIgnore: 'arp_ignore', udpPort: 'UDP port', ttl: 'TTL', underlay: 'underlay' }
 
-const listDetails = (row: Row): string[] => [
+export const listForwardingDetails = (row: Row): string[] => [
   ...UNUSUAL_FLAGS.filter(([field, value]) => row[field] === value).map(([, , label]) => label),
   ...Object.entries(VALUE_LABELS).flatMap(([field, label]) => (row[field] ? `${label} ${row[field]}` : [])),
 ]
-const details: Column = { header: 'Details', cell: ({ row }) => listDetails(row).join(', ') }
+const details: Column = { header: 'Details', cell: ({ row }) => listForwardingDetails(row).join(', ') }
 
 /**
  * The settings of each interface that decide whether packets pass. A field is null where it does not apply,

@@ -46,7 +46,8 @@ export async function readCandidateRows(
   const isInTime = await forEachHost(hosts, deadline, (host) => {
     const firstSeen = file.agents.readFirstSeen(host) ?? from
     const parse = (transition: RowTransition) =>
-      transition.before === undefined && transition.at < firstSeen + FIRST_SYNC_MS
+      transition.isDecommission ||
+      (transition.before === undefined && transition.at < firstSeen + FIRST_SYNC_MS)
         ? undefined
         : parseTransition(transition)
     const keysByTable = new Map<string, Set<string>>()

@@ -3,6 +3,7 @@ import type { AvailableHistoryRange } from '../../../history/read/history-access
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import { formatCell } from '../../../tables/core/columns.ts'
 import { readCandidateRows } from './candidates.ts'
+import { type Cabling, indexCables, isChangeToPort } from './failed-ports.ts'
 import { classifyLayer, isAging, isNetworkTable, isRecovery, type Layer } from './layers.ts'
 import { BURST_MS, listChangedFields, type RowTimeline } from './row-timeline.ts'
 
@@ -25,11 +26,13 @@ const LAYER_WEIGHTS: Readonly<Record<Layer, number>> = {
 }
 /** In layers. */
 const PENALTIES = {
+  /** A change to the failed port, at either end of its cable, outranks every edit elsewhere. */
+  failedPort: -2.3,
   /** Breaks a tie in favor of a change that shares an interface or address with the failure. */
   unmentioned: 0.2,
   /** LLDP follows the link state, and a removed static route is often the result of a removed address. */
   secondary: 0.3,
-  /** An edit on any node still outranks a link of the failing one. */
+  /** An edit on any node still outranks another link of the failing one. */
   otherHost: 1.25,
   /** An earlier edit yields to a link that went down with the failure, but not to a session. */
   early: 2.4,
@@ -51,6 +54,8 @@ export interface FailureOnset {
   readonly changed: number
   /** The failing host, and the others that the failure involves. */
   readonly hosts: readonly string[]
+  /** The interface or session that failed; see `formatPort`. */
+  readonly port?: string
   /** The failure's subject and reason. */
   readonly text: string
   /** True if the network cannot cause the failure, as with a fan. */
@@ -67,6 +72,7 @@ export interface RankedChange {
   /** False if the change is too weak a lead to be called the probable cause. */
   readonly isPlausible: boolean
   readonly score: number
+  readonly isToFailedPort: boolean
   /** The time between the change and the start of the failure. */
   readonly distanceMs: number
 }
@@ -76,6 +82,8 @@ interface Incident {
   readonly changed: number
   readonly hosts: ReadonlySet<string>
   readonly names: ReadonlySet<string>
+  /** The failed ports and their far ends. */
+  readonly ports: ReadonlySet<string>
   readonly isHostLocal: boolean
   readonly isOlder: boolean
 }
@@ -87,16 +95,21 @@ interface Incident {
 export async function rankCauses(
   onsets: readonly FailureOnset[],
   range: AvailableHistoryRange,
+  cabling: Cabling,
   deadline: number,
 ): Promise<{ readonly changes: readonly RankedChange[]; readonly isComplete: boolean }> {
   const newestFirst = onsets.toSorted((a, b) => b.changed - a.changed)
   const ranked: RankedChange[] = []
   let isComplete = true
   for (const group of groupOverlapping(newestFirst)) {
-    const incidents = toIncidents(group, newestFirst[0]!.changed)
     const hosts = [...new Set([...group.flatMap((onset) => onset.hosts), ...range.hosts])]
     const rows = await readCandidateRows(range, toWindow(group), hosts, deadline)
     isComplete &&= rows.isComplete
+    const cables = indexCables(
+      cabling,
+      rows.timelines.flatMap(({ changes }) => changes),
+    )
+    const incidents = toIncidents(group, newestFirst[0]!.changed, cables)
     const scored = rows.timelines.flatMap((timeline) =>
       timeline.changes.flatMap((_, index) => scoreChange(timeline, index, incidents) ?? []),
     )
@@ -126,7 +139,11 @@ function toWindow(onsets: readonly FailureOnset[]): HistoryRange {
   return { from: times[0]! - CAUSE_WINDOW_MS, to: times.at(-1)! + POLL_DELAY_MS }
 }
 
-function toIncidents(onsets: readonly FailureOnset[], latest: number): Incident[] {
+function toIncidents(
+  onsets: readonly FailureOnset[],
+  latest: number,
+  cables: ReadonlyMap<string, string>,
+): Incident[] {
   const groups = Map.groupBy(
     onsets,
     ({ changed, isHostLocal }) => `${Math.floor(changed / 1000)} ${isHostLocal}`,
@@ -135,6 +152,7 @@ function toIncidents(onsets: readonly FailureOnset[], latest: number): Incident[
     changed: group[0]!.changed,
     hosts: new Set(group.flatMap(({ hosts }) => hosts)),
     names: new Set(group.flatMap(({ text }) => listNames(text))),
+    ports: new Set(group.flatMap(({ port }) => (port ? [port, cables.get(port) ?? port] : []))),
     isHostLocal: group[0]!.isHostLocal,
     isOlder: latest - group[0]!.changed > CAUSE_WINDOW_MS,
   }))
@@ -177,9 +195,15 @@ function scoreChange(
     return inReach.map((incident): RankedChange => {
       const leadMs = incident.changed - change.changed
       const isHarmless = isRepair || (undoneAt !== undefined && undoneAt < incident.changed - BURST_MS)
-      const [isEarly, isOnOtherHost] = [leadMs > POLL_DELAY_MS, !incident.hosts.has(hostname)]
+      const isToFailedPort =
+        status === 'active' && !incident.isOlder && isChangeToPort(change, layer, names, incident.ports)
+      const [isEarly, isOnOtherHost] = [
+        leadMs > POLL_DELAY_MS,
+        !isToFailedPort && !incident.hosts.has(hostname),
+      ]
       const applies: Record<keyof typeof PENALTIES, boolean> = {
-        unmentioned: !names.some((name) => incident.names.has(name)),
+        failedPort: isToFailedPort,
+        unmentioned: !isToFailedPort && !names.some((name) => incident.names.has(name)),
         secondary: isSecondary,
         otherHost: isOnOtherHost && !isEarly,
         early: isEarly,
@@ -193,7 +217,7 @@ function scoreChange(
       const isLead = incident.isHostLocal || weight < LAYER_WEIGHTS[isOnOtherHost ? 'route' : 'host']
       const isStale = applies.undoneLater && isEarly
       const isPlausible = isLead && !isHarmless && !isStale && !isAging(change)
-      return { change, layer, status, isPlausible, score, distanceMs: Math.abs(leadMs) }
+      return { change, layer, status, isPlausible, isToFailedPort, score, distanceMs: Math.abs(leadMs) }
     })
   })
   return scores.sort(compareChanges)[0]
@@ -220,7 +244,8 @@ function demoteSideEffects(onHost: readonly RankedChange[]): RankedChange[] {
     )
   }
   return onHost.map((entry) => {
-    const { change, layer, score } = entry
+    const { change, layer, isToFailedPort } = entry
+    const score = entry.score - (isToFailedPort ? PENALTIES.failedPort : 0)
     const isEdit = LAYER_WEIGHTS[layer] <= LAYER_WEIGHTS['admin state'] && change.table.name !== 'link'
     const isFrrEdit = change.table.name === 'config' && change.after !== undefined
     if (!isEdit || isFrrEdit || !triggers.some((trigger) => explains(trigger, change))) return entry

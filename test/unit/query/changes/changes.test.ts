@@ -270,7 +270,7 @@ Table    Hostname    What            Change
 -------  ----------  --------------  ----------------------------------------------------
 link     leaf01      swp51           mtu: 1500 -> 9216
 bgp      leaf01      swp51(spine01)  state: established -> failed, reason: Interface down
-bgp      leaf02      swp51(spine01)  removed: spine01, 65011, 65020, established
+bgp      leaf02      swp51(spine01)  removed: established, AS 65011, peer AS 65020
 `)
     expect(exit).toBe(1)
   })
@@ -308,7 +308,7 @@ bgp      leaf02      swp51(spine01)  removed: spine01, 65011, 65020, established
     const query = (args: object) =>
       history.query({ ...diff('1h', 'now', { bgp: true, ...args }), hostname: 'leaf02' })
     const { differences } = JSON.parse((await query({ json: true })).body)
-    const values = 'spine01, 65011, 65020, established'
+    const values = 'established, AS 65011, peer AS 65020'
     expect(differences.map(({ change }: Row) => change).sort()).toEqual([`gone: ${values}`, `new: ${values}`])
     const { body } = await query({})
     expect(body).toContain(`added: ${values}`)

@@ -102,11 +102,55 @@ it('opens with the cause, and folds its effects', async () => {
   `)
 })
 
-const RULE_CAUSE = 'spine02 rule 4 100 from all to 10.0.0.5 blackhole: added'
+const RULE_CAUSE = 'spine02 rule from all to 10.0.0.5 blackhole (IPv4, priority 100): added'
 const LINK_CAUSE = 'spine01 link swp1: state: up -> down, admin state: up -> down'
 const SESSION_CAUSE = 'leaf01 bgp swp51(spine01): state: established -> failed'
 
+const EDIT = { config: { source: 'frr', section: '', line: 'ip prefix-list X seq 5 permit 10.0.0.1/32' } }
+const CABLE_LOST: Step[] = [
+  [7200, 'leaf01', { lldp: { interface: 'swp51', peerHostname: 'spine01', peerInterface: 'swp1' } }],
+  [35, 'leaf01', EDIT],
+  [35, 'spine02', EDIT],
+  [31, 'leaf01', { link: port('swp51', { state: 'down' }), lldp: 'swp51 spine01 swp1' }],
+]
+
 it.each<[string, Step[], string]>([
+  [
+    'the shut far end of the cable rather than edits elsewhere',
+    [...CABLE_LOST, [31, 'spine01', { link: SHUT_DOWN }]],
+    LINK_CAUSE,
+  ],
+  ['a pulled cable rather than edits elsewhere', CABLE_LOST, 'leaf01 link swp51: state: up -> down'],
+  [
+    'the first value of a setting of the failed port',
+    [
+      [7200, 'leaf01', { forwarding: { interface: 'swp51', arpIgnore: null } }],
+      [55, 'leaf01', { forwarding: { interface: 'swp51', arpIgnore: 8 } }],
+      [31, 'spine02', EDIT],
+    ],
+    'leaf01 forwarding swp51: arp ignore: 8',
+  ],
+  [
+    'a filter without its raw fields',
+    [
+      [
+        31,
+        'spine02',
+        {
+          filter: {
+            kind: 'qdisc',
+            name: 'tbf',
+            interface: 'swp1',
+            hook: 'egress',
+            family: 'any',
+            drops: 'none',
+            dropped: 0,
+          },
+        },
+      ],
+    ],
+    'spine02 filter qdisc tbf on swp1 (egress): added',
+  ],
   ['an edit on a third node that is polled after its effect', [[16, 'spine02', { rule: RULE }]], RULE_CAUSE],
   ['an edit that took a hold time to have an effect', [[80, 'spine02', { rule: RULE }]], RULE_CAUSE],
   [
