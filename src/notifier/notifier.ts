@@ -167,9 +167,15 @@ export class Notifier {
   private checkWriteOutage(view: ClusterView, master: boolean): void {
     const reason = master || !findLiveMaster(view) ? getWriteOutageReason(view) : undefined
     const event = this.alarm.evaluate(reason, this.lastHeartbeatMs, Date.now())
-    if (!event) return
-    this.dispatcher.sendDirect(event)
-    replaceFile(this.deps.paths.notifierAlarm, JSON.stringify(this.alarm.reported ?? null))
+    if (event) this.dispatcher.sendDirect(event)
+    const isOpen = this.dispatcher.releaseDirect(Date.now(), getWriteOutageReason(view) === undefined)
+    const isOver = !isOpen && this.alarm.ended !== undefined
+    if (isOver) this.alarm.ended = undefined
+    if (event || isOver)
+      replaceFile(
+        this.deps.paths.notifierAlarm,
+        JSON.stringify(this.alarm.reported ?? this.alarm.ended ?? null),
+      )
   }
 
   private writeStatus(sends: boolean): void {

@@ -9,6 +9,7 @@ import { CLUSTER_PSEUDO_HOST } from './status-change-observer.ts'
 export interface WriteOutage {
   readonly since: number
   readonly reason: string
+  readonly until?: number
 }
 
 /** Longer than a normal failover, which should not raise the alarm. */
@@ -22,6 +23,8 @@ const ALARM_DELAY_MS = 8000
 export class WriteOutageAlarm {
   /** The outage that was reported and still needs a recovery event. */
   reported: WriteOutage | undefined
+  /** The last outage that ended. It is saved while its recovery is held, so that a restart sends that. */
+  ended: WriteOutage | undefined
   private since: number | undefined
   /** The heartbeat time when the outage was first seen. A later one could be from after the recovery. */
   private heartbeatAtStart = 0
@@ -43,12 +46,15 @@ export class WriteOutageAlarm {
       this.heartbeatAtStart = 0
       this.reported = undefined
       if (!reported) return undefined
-      const resumed = { taken: true, reason: null, since: now }
+      const { until = now } = reported
+      this.ended = { ...reported, until }
+      const resumed = { taken: true, reason: null, since: until }
       return toWriteStateEvent({ taken: false, ...reported }, resumed, reported.since, now)
     }
     this.since ??= now
     this.heartbeatAtStart ||= lastHeartbeatMs
-    if (this.reported || now - this.since < ALARM_DELAY_MS) return undefined
+    const isReported = this.reported && this.reported.until === undefined
+    if (isReported || now - this.since < ALARM_DELAY_MS) return undefined
     const since = this.heartbeatAtStart || this.since
     this.reported = { since, reason }
     const writable = { taken: true, reason: null, since: 0 }

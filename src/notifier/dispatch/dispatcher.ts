@@ -5,6 +5,7 @@ import { createChannel, listReceivers, type Receiver } from '../channels/index.t
 import type { Event } from '../channels/types.ts'
 import type { NotifierSettings } from '../config/parse.ts'
 import type { NotifierRedisConnections } from '../store/notifier-store.ts'
+import { ClusterDamper } from './cluster-damper.ts'
 import { ReceiverQueue, type ReceiverQueueDeps, type ReceiverStatus } from './receiver-queue.ts'
 import { routeEvent } from './routing.ts'
 
@@ -30,6 +31,8 @@ export class NotificationDispatcher {
   private readonly running = new Map<string, RunningQueue>()
   private prefersAlerts = false
   private readonly hooks: QueueHooks
+  /** For direct events, by receiver. They outlive a restart of its queue. */
+  private readonly dampers = new Map<string, ClusterDamper>()
 
   constructor(local: NotifierRedisConnections, log: Logger, logFile: string, hooks: QueueHooks) {
     this.hooks = hooks
@@ -50,13 +53,38 @@ export class NotificationDispatcher {
       this.running.delete(name)
       await stop()
     }
+    for (const name of this.dampers.keys()) if (!wanted.has(name)) this.dampers.delete(name)
     for (const [name, receiver] of wanted) {
       if (!this.running.has(name)) this.running.set(name, this.startQueue(receiver))
     }
   }
 
   sendDirect(event: Event): void {
-    for (const { queue } of this.running.values()) queue.enqueueDirect(event)
+    for (const [name, { queue }] of this.running) {
+      const damper = this.dampers.get(name) ?? new ClusterDamper()
+      this.dampers.set(name, damper)
+      const isIgnored = !event.recovers && !queue.isWanted(event)
+      if (isIgnored || damper.admit(event, this.isDamping(name))) queue.enqueueDirect(event)
+    }
+  }
+
+  /**
+   * Sends the held direct events that are due. Returns true if a receiver still has an open incident.
+   * @param isWritable false keeps the recoveries, even if another server reports this outage
+   */
+  releaseDirect(now: number, isWritable: boolean): boolean {
+    for (const [name, damper] of this.dampers)
+      for (const event of damper.listDue(now)) {
+        if (event.recovers && !isWritable) continue
+        damper.settle(event)
+        this.running.get(name)?.queue.enqueueDirect(event)
+      }
+    return this.dampers.values().some(({ isIdle }) => !isIdle)
+  }
+
+  /** As with the network's events, syslog gets every one. */
+  private isDamping(name: string): boolean {
+    return this.prefersAlerts && name !== 'syslog' && name !== 'syslog-server'
   }
 
   status(): Record<string, ReceiverStatus> {
@@ -77,6 +105,7 @@ export class NotificationDispatcher {
       route: (event) => routeEvent(event, this.hooks.getSettings(), this.prefersAlerts).get(receiver.name),
       log,
       ...this.hooks,
+      isDamping: () => this.isDamping(receiver.name),
     })
     const loop = new BackgroundLoop(receiver.name, log, async (signal) => {
       await queue.flushDirect(signal)

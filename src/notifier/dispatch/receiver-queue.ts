@@ -6,6 +6,7 @@ import { AdaptivePageSize } from '../../store/client/paging.ts'
 import { parseStoredAlerts } from '../../store/read/alerts.ts'
 import type { Backlog, Channel, Event, Notification, SendResult } from '../channels/types.ts'
 import type { NotifierStore } from '../store/notifier-store.ts'
+import { ClusterDamper, isClusterHealth } from './cluster-damper.ts'
 import { formatCursor, isAtEntryEnd, parseCursor, type ReceiverCursor, toEntryEndCursor } from './cursor.ts'
 import { type EventWithLineNumber, extractEvents } from './event-extraction.ts'
 import { FlapDetector } from './flap-detector.ts'
@@ -53,6 +54,8 @@ export interface ReceiverQueueDeps {
    * Tries to get the store onto the servers' disks. Never rejects: an alert matters more than a duplicate.
    */
   flushStore(): Promise<void>
+  /** True if the receiver gets the cluster's health as incidents, instead of every event. */
+  isDamping?(): boolean
 }
 
 /**
@@ -75,6 +78,9 @@ export class ReceiverQueue {
   /** Loaded and saved with the cursor. */
   private backlog: Backlog | undefined
   private savedBacklog = ''
+  /** Loaded and saved with the cursor, and has seen exactly the events before it. */
+  private damper = new ClusterDamper()
+  private savedDamper = ''
   /** Direct events are sent by any server, so their backlog is not stored. */
   private readonly directBacklog: Backlog | undefined
   private partialProblem: string | undefined
@@ -102,6 +108,11 @@ export class ReceiverQueue {
     const { filter, silenced } = route
     if (silenced) this.deps.record([this.toRecord({ event, filter }, 'silenced', 0)])
     else this.direct.push({ event, filter })
+  }
+
+  isWanted(event: Event): boolean {
+    const route = this.deps.route(event)
+    return route !== undefined && !route.silenced
   }
 
   get status(): ReceiverStatus {
@@ -151,11 +162,13 @@ export class ReceiverQueue {
 
   private async sendNextBatch(store: NotifierStore, signal: AbortSignal): Promise<boolean> {
     if (performance.now() < this.notBefore) return false
-    if (!this.cursor) await this.loadBacklog(store)
+    if (!this.cursor) await Promise.all([this.loadBacklog(store), this.loadDamper(store)])
     this.cursor ??= this.savedCursor =
       parseCursor(await store.cursor(this.integration)) ?? (await this.initCursor(store))
     await this.reportGap(store, this.cursor)
     const { events, end, hasMore } = await this.read(store, this.cursor)
+    // An unsent event may outdate a held one.
+    if (!hasMore && !events.some(({ event }) => isClusterHealth(event))) await this.sendHeld(store, signal)
     if (events.length === 0) {
       // Save an idle queue's cursor only occasionally, to avoid a write per log entry.
       const unsavedMs = parseEntryTime(end.entry) - parseEntryTime((this.savedCursor ?? this.cursor).entry)
@@ -187,6 +200,30 @@ export class ReceiverQueue {
     if (result.problem === undefined || result.refused)
       this.nextRefreshAt = performance.now() + REFRESH_INTERVAL_MS
     if (firing.length > 0 || this.partialProblem !== undefined) this.recordResult({ ...result, accepted: 0 })
+  }
+
+  private async loadDamper(store: NotifierStore): Promise<void> {
+    this.savedDamper = await store.backlog(`${this.integration} cluster`)
+    this.damper = new ClusterDamper(this.savedDamper)
+  }
+
+  /** Sends the next event that the damper releases. */
+  private async sendHeld(store: NotifierStore, signal: AbortSignal): Promise<void> {
+    const [event] = this.damper.listDue(Date.now())
+    if (!event) return
+    const route = this.deps.route(event)
+    const records: DeliveryRecord[] = []
+    if (route && !route.silenced) {
+      await this.advanceCursor(store, this.cursor!, [])
+      const [notification, tries] = [{ event, filter: route.filter }, this.failures + 1]
+      const sent = await this.deliver(this.backlog, [notification], signal)
+      this.recordResult(sent)
+      if (sent.accepted === 0 && !sent.refused) return
+      if (!sent.held?.size)
+        records.push(this.toRecord(notification, sent.refused ? 'refused' : 'sent', tries, sent.problem))
+    }
+    this.damper.settle(event)
+    await this.advanceCursor(store, this.cursor!, records)
   }
 
   private async loadBacklog(store: NotifierStore): Promise<void> {
@@ -266,7 +303,7 @@ export class ReceiverQueue {
   private selectEvents(events: readonly EventWithLineNumber[]): EventWithLineNumber[] {
     return this.flapDetector
       .annotate(this.rateLimiter.limit(events))
-      .filter(({ event }) => this.deps.route(event))
+      .filter(({ event }) => this.deps.route(event) || (event.recovers && isClusterHealth(event)))
   }
 
   private async send(
@@ -277,8 +314,14 @@ export class ReceiverQueue {
   ): Promise<boolean> {
     const batch = events.slice(0, MAX_BATCH_SIZE)
     await store.saveCursor(this.integration, formatCursor(this.cursor!), [])
-    const routed = batch.map(({ event }) => ({ event, ...this.deps.route(event)! }))
-    const outgoing = routed.filter(({ silenced }) => !silenced)
+    const routes = batch.map(({ event }) => this.deps.route(event))
+    const routed = batch.map(({ event }, i) => ({ event, ...routes[i]! }))
+    // The damper also needs the recoveries that the receiver does not get. A copy decides: sending can fail.
+    const [trial, isDamping] = [new ClusterDamper(this.damper.serialize()), this.deps.isDamping?.() === true]
+    const admit = (damper: ClusterDamper, { event, silenced }: (typeof routed)[number]) =>
+      (silenced && !event.recovers) || damper.admit(event, isDamping)
+    const admitted = new Set(routed.filter((entry, i) => admit(trial, entry) && routes[i]))
+    const outgoing = [...admitted].filter(({ silenced }) => !silenced)
     if (outgoing.length > 0) await this.deps.flushStore()
     const sent: SendResult =
       outgoing.length === 0 ? { accepted: 0 } : await this.deliver(this.backlog, outgoing, signal)
@@ -290,7 +333,8 @@ export class ReceiverQueue {
     const done = firstUnsent ? routed.findIndex(({ event }) => event === firstUnsent.event) : routed.length
     if (done === 0) return false
     const refused = sent.refused ? outgoing[sent.accepted] : undefined
-    const settled = routed.slice(0, done).filter((entry) => !sent.held?.has(entry))
+    for (const entry of routed.slice(0, done)) admit(this.damper, entry)
+    const settled = routed.slice(0, done).filter((entry) => admitted.has(entry) && !sent.held?.has(entry))
     const records = settled.map((entry) => {
       if (entry.silenced) return this.toRecord(entry, 'silenced', tries)
       if (entry.event !== refused?.event) return this.toRecord(entry, 'sent', tries)
@@ -336,6 +380,9 @@ export class ReceiverQueue {
     if (backlog !== this.savedBacklog) await store.saveBacklog(this.integration, backlog)
     this.savedBacklog = backlog
     const allRecords = [...this.takeSettledRecords(this.backlog), ...records]
+    const damper = this.damper.serialize()
+    if (damper !== this.savedDamper) await store.saveBacklog(`${this.integration} cluster`, damper)
+    this.savedDamper = damper
     await store.saveCursor(this.integration, formatCursor(cursor), allRecords)
     this.cursor = this.savedCursor = cursor
   }

@@ -245,6 +245,14 @@ describe('write outage alarm', () => {
     expect(alarm.evaluate(outageReason, NOW + 10_000, NOW + 10_100)).toMatchObject({ id: `writes-${NOW}` })
   })
 
+  test('after a restart, sends a held recovery or else reports a new outage', () => {
+    const ended = { since: NOW, reason: outageReason!, until: NOW + 20_000 }
+    expect(new WriteOutageAlarm(ended).evaluate(undefined, NOW, NOW + 90_000)?.message).toContain('of 20s')
+    const alarm = new WriteOutageAlarm(ended)
+    alarm.evaluate(outageReason, NOW + 80_000, NOW + 90_000)
+    expect(alarm.evaluate(outageReason, NOW + 80_000, NOW + 99_000)).toMatchObject({ severity: 'CRITICAL' })
+  })
+
   test('reports only the recovery after a restart', () => {
     const alarm = new WriteOutageAlarm({ since: NOW, reason: outageReason! })
     expect(alarm.evaluate(outageReason, NOW, NOW + 20_000)).toBeUndefined()

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import type { DeliveryRecord } from '../../../../src/model/events/notifications.ts'
 import { createChannel } from '../../../../src/notifier/channels/index.ts'
 import type { Channel, Event, Notification, SendResult } from '../../../../src/notifier/channels/types.ts'
@@ -73,6 +73,7 @@ function createQueue(
     log: createLog('test', 'error'),
     record: (newRecords) => pendingRecords.add(newRecords),
     flushStore,
+    isDamping: () => true,
   })
 }
 
@@ -529,3 +530,31 @@ test('a channel forgets what it has sent when its server stops being the master,
   queue.resetCursor()
   expect(calls).toBe(1)
 })
+
+test.each([
+  ['every severity', toAll, ['ts02', 'a', 'ts02', 'b']],
+  ['no recoveries', (event: Event) => (event.recovers ? undefined : toAll(event)), ['ts02', 'a', 'b']],
+])(
+  'damps a flapping server across a retry and a failover, for a receiver of %s',
+  async (_, route, expected) => {
+    const { receiver, name } = await createFreshQueue()
+    const statuses = ['ok', 'unreachable', 'ok', 'unreachable', 'ok']
+    await store.writeObservations(
+      statuses.map((status) => ({ table: 'cluster', host: 'ts02', key: 'server ts02', row: { status } })),
+    )
+    await rotten('a')
+    receiver.respond = (all) =>
+      receiver.batchSizes.length === 1 ? { accepted: 0, problem: 'busy' } : { accepted: all.length }
+    await stepUntil(createQueue(receiver, name, route), 'the batch is sent', () =>
+      receiver.accepted.includes('a'),
+    )
+    expect(receiver.accepted).toEqual(['ts02', 'a'])
+    vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 301_000, shouldAdvanceTime: true })
+    onTestFinished(() => void vi.useRealTimers())
+    await rotten('b')
+    await stepUntil(createQueue(receiver, name, route), 'the next is sent', () =>
+      receiver.accepted.includes('b'),
+    )
+    expect(receiver.accepted).toEqual(expected)
+  },
+)

@@ -1,0 +1,139 @@
+import type { Recurrence } from '../../model/alerts/alert.ts'
+import { getSeverityRank } from '../../model/events/notifications.ts'
+import { addReturn, FaultMemory, getResolveWaitMs, type PastFault } from '../alerts/flap-damping.ts'
+import type { Event } from '../channels/types.ts'
+
+/** A failure that lasts this long is more than a slow server. Neither it nor its recovery is damped. */
+const LASTING_MS = 60_000
+/** An overloaded server fails every few minutes, so a shorter pause is no recovery. */
+const MIN_QUIET_MS = 5 * 60_000
+
+/** Returns the incident that an event belongs to: the servers' status, write outages, or throttling. */
+const getIncidentName = ({ subject }: Event) => /^Cluster \S+ (server|writes|held)\b/.exec(subject)?.[1]
+
+export const isClusterHealth = (event: Event): boolean => getIncidentName(event) !== undefined
+
+interface Member {
+  /** The start of the current failure. */
+  since?: number | undefined
+  /** True if the receiver has got a failure, and awaits the recovery. */
+  isOpen?: boolean
+  /** The latest event, unless it was sent. */
+  held?: Event | undefined
+}
+
+interface Incident {
+  /** The highest severity that was sent. */
+  rank: number
+  /** The most subjects that have failed at once. */
+  width: number
+  clearedAt?: number | undefined
+  recurrence: Recurrence
+  /** By subject. */
+  readonly members: Record<string, Member>
+}
+
+/**
+ * Applies the flap damping of alerts to one receiver's events about the cluster's health, which must not
+ * depend on the alert engine or on the store. It only delays or omits events, and never changes one.
+ */
+export class ClusterDamper {
+  private readonly incidents: Map<string, Incident>
+  private readonly memory: FaultMemory
+
+  /** @param state the result of `serialize` */
+  constructor(state = '') {
+    const [incidents, memory] = JSON.parse(state || '[]') as [[string, Incident][]?, [string, PastFault][]?]
+    this.incidents = new Map(incidents)
+    this.memory = new FaultMemory(memory)
+  }
+
+  serialize(): string {
+    return this.isIdle && this.memory.size === 0
+      ? ''
+      : JSON.stringify([[...this.incidents], [...this.memory]])
+  }
+
+  get isIdle(): boolean {
+    return this.incidents.size === 0
+  }
+
+  /**
+   * Returns true if the event is to be sent now.
+   * @param isDamping false to pass the event, which then outdates what is held about its subject
+   */
+  admit(event: Event, isDamping: boolean): boolean {
+    const name = getIncidentName(event)
+    if (name === undefined) return true
+    if (isDamping && event.recovers) return this.admitRecovery(name, event)
+    if (isDamping && event.severity !== 'INFO') return this.admitFailure(name, event)
+    // A server that has left the cluster is still owed its recovery.
+    if (!isDamping) this.remove(name, event)
+    return true
+  }
+
+  /** Lists the held failures that have lasted, and the recoveries of the incidents that are over. */
+  listDue(now: number): Event[] {
+    return [...this.incidents.values()].flatMap(({ members, recurrence }) => {
+      const quietMs = Math.max(MIN_QUIET_MS, getResolveWaitMs(recurrence))
+      return Object.values(members).flatMap(({ held, since }) =>
+        held && now >= (since === undefined ? held.time + quietMs : since + LASTING_MS) ? held : [],
+      )
+    })
+  }
+
+  /** Records that an event from `listDue` is dealt with. */
+  settle(event: Event): void {
+    const name = getIncidentName(event)!
+    if (event.recovers) this.remove(name, event)
+    else Object.assign(this.incidents.get(name)!.members[event.subject]!, { isOpen: true, held: undefined })
+  }
+
+  private admitFailure(name: string, event: Event): boolean {
+    const { time, subject } = event
+    this.memory.expire(time)
+    const incident: Incident = this.incidents.get(name) ?? {
+      rank: 0,
+      width: 0,
+      recurrence: this.memory.recall([name], time),
+      members: {},
+    }
+    this.incidents.set(name, incident)
+    const { members, clearedAt, recurrence } = incident
+    if (clearedAt !== undefined) incident.recurrence = addReturn(recurrence, time - clearedAt)
+    incident.clearedAt = undefined
+    const member = { ...members[subject], since: members[subject]?.since ?? time }
+    members[subject] = member
+    const [rank, width] = [getSeverityRank(event.severity), countFailing(incident)]
+    const isNews = rank > incident.rank || width > incident.width || time - member.since >= LASTING_MS
+    incident.rank = Math.max(incident.rank, rank)
+    incident.width = Math.max(incident.width, width)
+    member.isOpen ||= isNews
+    member.held = isNews ? undefined : event
+    return isNews
+  }
+
+  private admitRecovery(name: string, event: Event): boolean {
+    const incident = this.incidents.get(name)
+    const member = incident?.members[event.subject]
+    if (!incident || !member) return true
+    const { since = event.time, isOpen = false } = member
+    Object.assign(member, { since: undefined, held: event })
+    if (countFailing(incident) === 0) incident.clearedAt = event.time
+    const hasLasted = event.time - since >= LASTING_MS
+    if (hasLasted || !isOpen) this.remove(name, event)
+    return hasLasted
+  }
+
+  private remove(name: string, { subject, time }: Event): void {
+    const incident = this.incidents.get(name)
+    if (!incident) return
+    delete incident.members[subject]
+    if (Object.keys(incident.members).length > 0) return
+    this.incidents.delete(name)
+    this.memory.set(name, { ...incident.recurrence, clearedAt: time })
+  }
+}
+
+const countFailing = ({ members }: Incident) =>
+  Object.values(members).filter(({ since }) => since !== undefined).length

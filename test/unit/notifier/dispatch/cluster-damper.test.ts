@@ -1,0 +1,71 @@
+import { expect, test } from 'vitest'
+import type { Event, Severity } from '../../../../src/notifier/channels/types.ts'
+import { ClusterDamper } from '../../../../src/notifier/dispatch/cluster-damper.ts'
+
+type Failure = readonly [about: string, severity: Severity, fromSeconds: number, toSeconds: number]
+
+/** Lists what a receiver gets. The damper is restored every ten seconds, as after a failover. */
+function listSent(failures: readonly Failure[], isDamping = true): string[] {
+  const events = failures.flatMap(([about, severity, from, to]): Event[] => {
+    const common = { id: '', hostname: 'ts', type: 'Cluster', subject: `Cluster ts ${about}`, message: about }
+    return [
+      { ...common, time: from * 1000, severity, recovers: false },
+      { ...common, time: to * 1000, severity: 'INFO', recovers: true },
+    ]
+  })
+  const sent: string[] = []
+  for (let now = 0, state = ''; now < 10_000_000; now += 10_000) {
+    const damper = new ClusterDamper(state)
+    const admitted = events.filter((event) => event.time === now && damper.admit(event, isDamping))
+    const due = damper.listDue(now)
+    for (const event of due) damper.settle(event)
+    sent.push(...[...admitted, ...due].map(({ severity, message }) => `${now / 1000} ${severity} ${message}`))
+    state = damper.serialize()
+  }
+  return sent
+}
+
+const OVERLOAD: Failure[] = [
+  ['server a', 'WARNING', 0, 20],
+  ...[50, 100, 150, 250, 300].map((at): Failure => ['server a', 'ERROR', at, at + 40]),
+  ['server b', 'ERROR', 200, 220],
+  ['writes', 'CRITICAL', 60, 80],
+  ['writes', 'CRITICAL', 310, 330],
+]
+
+test('an overload pages once per severity, and each subject recovers once', () => {
+  expect(listSent(OVERLOAD)).toEqual([
+    '0 WARNING server a',
+    '50 ERROR server a',
+    '60 CRITICAL writes',
+    '630 INFO writes',
+    '640 INFO server a',
+  ])
+})
+
+test('passes every event if damping is off', () => {
+  expect(listSent(OVERLOAD, false)).toHaveLength(2 * OVERLOAD.length)
+})
+
+test('sends a repeat that lasts, and its recovery at once', () => {
+  expect(
+    listSent([
+      ['writes', 'CRITICAL', 0, 20],
+      ['writes', 'CRITICAL', 100, 900],
+    ]),
+  ).toEqual(['0 CRITICAL writes', '160 CRITICAL writes', '900 INFO writes'])
+})
+
+test('sends the failure of a second server and a full disk at once', () => {
+  const sent = listSent([
+    ['server a', 'ERROR', 0, 40],
+    ['server b', 'ERROR', 10, 40],
+    ['disk a', 'ERROR', 20, 40],
+  ])
+  expect(sent.slice(0, 3)).toEqual(['0 ERROR server a', '10 ERROR server b', '20 ERROR disk a'])
+})
+
+test('a slow flap pages three times', () => {
+  const sent = listSent(Array.from({ length: 8 }, (_, i) => ['server a', 'ERROR', i * 900, i * 900 + 20]))
+  expect(sent.map((line) => line.split(' ')[1])).toEqual(['ERROR', 'INFO', 'ERROR', 'INFO', 'ERROR', 'INFO'])
+})
