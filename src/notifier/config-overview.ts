@@ -62,6 +62,7 @@ export function formatNotifierOverview(overview: NotifierOverview, logFile: stri
   })
   const sections = [
     `${formatState(overview)}\nLog level: ${logLevel}\n`,
+    settings.consoleUrl ? `Console URL: ${settings.consoleUrl}\n` : '',
     overview.alertNotifications
       ? 'Alert notifications: on (one notification per alert, in place of network events)\n'
       : 'Alert notifications: off (one notification per event). To turn them on: netq config ts add notifier alerts\n',

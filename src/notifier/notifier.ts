@@ -9,6 +9,7 @@ import type { InstallPaths } from '../platform/paths.ts'
 import { AlertEngine } from './alerts/engine.ts'
 import { CheckScheduler } from './check-scheduler.ts'
 import { CheckSource } from './checks/check-source.ts'
+import { formatOwnConsoleUrl } from './dispatch/console-link.ts'
 import { DeliveryRecordBuffer } from './dispatch/delivery-record-buffer.ts'
 import { NotificationDispatcher } from './dispatch/dispatcher.ts'
 import {
@@ -61,6 +62,7 @@ export class Notifier {
   private loops: readonly BackgroundLoop[] = []
   /** The time of the latest master heartbeat seen here, in milliseconds since the epoch. */
   private lastHeartbeatMs = 0
+  private ownConsoleUrl: string | undefined
 
   constructor(deps: NotifierDeps) {
     this.deps = deps
@@ -70,6 +72,7 @@ export class Notifier {
     const refreshSettings = (store: NotifierStore) =>
       this.settings.refresh(store, () => this.local.reader().agents())
     this.dispatcher = new NotificationDispatcher(this.local, deps.log, deps.paths.notifierLog, {
+      getConsoleUrl: () => this.settings.current?.consoleUrl ?? this.ownConsoleUrl,
       record: (records) => this.pendingRecords.add(records),
       flushStore: () => this.flushStore(),
       refreshSettings,
@@ -124,6 +127,7 @@ export class Notifier {
       if (Object.keys(this.dispatcher.status()).length > 0) this.checkWriteOutage(view, false)
       throw error
     })
+    this.ownConsoleUrl = formatOwnConsoleUrl(view.self)
     this.lastHeartbeatMs = health.markerTime
     this.writeStatus(master)
     let agents: Promise<AgentRecord[]> | undefined

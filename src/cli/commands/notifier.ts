@@ -182,6 +182,16 @@ export const notifierCommands: AdminCommandSpecs = {
     summary: 'Reset the log level of the notifier to info',
     ...edit(() => ({ do: 'del-loglevel' })),
   },
+  [`${ADD} console-url <url>`]: {
+    summary: 'Set the console address that notifications link to (default: that of the master)',
+    values: { url: 'https:// URL without a path' },
+    examples: [`netq ${ADD} console-url https://netq.example.net:9443`],
+    ...edit((args) => ({ do: 'set-console-url', url: String(args.url) })),
+  },
+  'config ts del notifier console-url': {
+    summary: 'Link notifications to the console of the master',
+    ...edit(() => ({ do: 'del-console-url' })),
+  },
   'config ts del notifier syslog': {
     summary: 'Stop forwarding to the remote syslog server',
     ...edit(() => ({ do: 'del-syslog' })),

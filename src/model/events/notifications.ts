@@ -45,6 +45,8 @@ export interface AlertDetails {
   readonly since: number
   readonly summary: string
   readonly cause?: string
+  /** The alert's page in the console. It is set on delivery. */
+  readonly url?: string
   /** The labels of the alert's node. */
   readonly labels?: Readonly<Record<string, string>>
   /** The messages of the most significant conditions. */

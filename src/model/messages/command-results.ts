@@ -331,6 +331,8 @@ export const commandResults = defineCatalog({
       `The audit log will be forwarded to ${f.server}. To check that it arrives: netq config ts show audit-syslog`,
   ),
   'audit-syslog-deleted': fixedMessage('The audit log is no longer forwarded.'),
+  'console-url-set': defineMessage(server, (f) => `Notifications now link to the console at ${f.server}.`),
+  'console-url-deleted': fixedMessage('Notifications now link to the console of the server that sends them.'),
   'syslog-set': defineMessage(server, (f) => `Syslog notifications are now also sent to ${f.server}.`),
   'syslog-deleted': fixedMessage('Removed the remote syslog server.'),
   'used-by-all': defineMessage(

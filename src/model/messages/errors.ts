@@ -420,6 +420,7 @@ const notFound = {
   ),
   'no-enrolment-token': unknownSetting('enrollment token', 'tokens', 'enrollment'),
   'no-log-level': fixedMessage('No log level is set. Nothing was changed'),
+  'no-console-url': fixedMessage('No console URL is set. Nothing was changed'),
   'no-syslog-server': fixedMessage('No syslog server is set. Nothing was changed'),
   'unknown-question': defineMessage(
     { question: safeTextSchema },

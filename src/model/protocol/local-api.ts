@@ -189,6 +189,8 @@ export type NotifierConfigEdit =
   /** A remote syslog server, as in netq.yml: `udp://10.0.0.9:514`. */
   | { readonly do: 'set-syslog'; readonly server: string }
   | { readonly do: 'del-syslog' }
+  | { readonly do: 'set-console-url'; readonly url: string }
+  | { readonly do: 'del-console-url' }
   | { readonly do: 'set-loglevel'; readonly level: string }
   | { readonly do: 'del-loglevel' }
   | { readonly do: 'del'; readonly what: string; readonly name: string }

@@ -14,6 +14,7 @@ export interface PostableAlert {
   readonly annotations: Readonly<Record<string, string>>
   readonly startsAt: string
   readonly endsAt: string
+  readonly generatorURL?: string
 }
 
 /*
@@ -73,6 +74,7 @@ function toPostableAlert(event: Event, severity: Severity, startsAt: number, end
     },
     startsAt: formatIsoTimeOrEpoch(startsAt),
     endsAt: formatIsoTimeOrEpoch(endsAt),
+    ...(alert?.url && { generatorURL: alert.url }),
   }
 }
 

@@ -199,6 +199,7 @@ function formatBody(notifications: readonly Notification[]): string {
   const lines = notifications.flatMap(({ event }) => [
     `${formatEventTime(event)} ${event.severity} ${toSingleLine(event.message)} [${event.id}]`,
     ...formatAlertDetails(event),
+    ...(event.alert?.url ? [event.alert.url] : []),
   ])
   const summary = notifications.length === 1 ? [] : [summarizeBatch(notifications), '']
   return `${[...summary, ...lines].join('\n')}\n`

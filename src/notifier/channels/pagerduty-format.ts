@@ -18,6 +18,7 @@ export function toPagerDutyEvent({ event, filter }: Notification) {
   return {
     event_action: 'trigger',
     dedup_key: key,
+    ...(event.alert?.url && { links: [{ href: event.alert.url, text: 'Open in netq' }] }),
     payload: {
       summary: formatSummary(event.message),
       source: toSingleLine(event.hostname) || 'netq',

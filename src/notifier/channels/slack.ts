@@ -56,7 +56,8 @@ function formatSummaryLine(notifications: readonly Notification[]): string {
 
 function formatEventLine(event: Event): string {
   const message = toSlackText(truncateMessage(event.message, 1000))
-  return `${formatEventTime(event)} *${event.severity}* ${message} [${toSlackText(event.id)}]`
+  const link = event.alert?.url ? ` <${event.alert.url}|Open in netq>` : ''
+  return `${formatEventTime(event)} *${event.severity}* ${message}${link} [${toSlackText(event.id)}]`
 }
 
 /** Matches what Slack could render as a style, or as an emoji, such as `:100:` in an IPv6 address. */

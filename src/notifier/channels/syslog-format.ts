@@ -87,7 +87,14 @@ export function encodeRfc5424Message(notification: Notification, server: string,
     app: SYSLOG_APP_NAME,
     pid,
     type: event.type,
-    data: { id: event.id, type: event.type, severity: event.severity, host: event.hostname, filter },
+    data: {
+      id: event.id,
+      type: event.type,
+      severity: event.severity,
+      host: event.hostname,
+      filter,
+      url: event.alert?.url,
+    },
     text: formatSyslogText(notification),
   })
 }

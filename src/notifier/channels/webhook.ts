@@ -56,9 +56,9 @@ function toWebhookEvent({ event, filter }: Notification) {
 }
 
 function toWebhookAlert(alert: AlertDetails) {
-  const { id, severity, escalatedFrom, summary, cause, labels, conditions, conditionCount } = alert
+  const { id, severity, escalatedFrom, summary, cause, labels, conditions, conditionCount, url } = alert
   const since = formatIsoTimeOrEpoch(alert.since)
-  return { id, severity, escalatedFrom, since, summary, cause, labels, conditions, conditionCount }
+  return { id, severity, escalatedFrom, since, summary, cause, labels, conditions, conditionCount, url }
 }
 
 function signBody(secret: string, timestamp: string, body: string): string {

@@ -39,6 +39,12 @@ export function applyNotifierEdit(
     case 'del-loglevel':
       if (!setKey(sections, 'log_level', undefined)) throw new ApiError(apiErrors.create('no-log-level'))
       return commandResults.create('log-level-deleted')
+    case 'set-console-url':
+      setKey(sections, 'console_url', edit.url)
+      return commandResults.create('console-url-set', { server: edit.url })
+    case 'del-console-url':
+      if (!setKey(sections, 'console_url', undefined)) throw new ApiError(apiErrors.create('no-console-url'))
+      return commandResults.create('console-url-deleted')
     case 'set-syslog':
       setKey(sections, 'syslog_server', edit.server)
       return commandResults.create('syslog-set', { server: edit.server })

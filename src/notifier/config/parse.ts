@@ -24,6 +24,8 @@ import type { NotifierConfigFile } from './schema.ts'
 export interface NotifierSettings {
   readonly logLevel: LogLevel
   readonly syslogServer?: SyslogServer
+  /** Where notifications link to, in place of the sending server's address. */
+  readonly consoleUrl?: string
   readonly integrations: readonly Integration[]
   /** In evaluation order. If the file has none, this holds `default`, which sends everything to ALL. */
   readonly filters: readonly NotifierFilter[]
@@ -122,6 +124,7 @@ function toSettings(file: NotifierConfigFile): NotifierSettings {
   const silences = file['notifier-silences'] ?? []
   return {
     logLevel: notifier?.log_level ?? 'info',
+    ...(notifier?.console_url && { consoleUrl: notifier.console_url }),
     ...(notifier?.syslog_server ? { syslogServer: notifier.syslog_server } : {}),
     integrations: integrations.map((entry) => applyDefaultProxy(entry, notifier?.proxy)),
     filters: filters.length > 0 ? filters.map(toFilter) : [DEFAULT_FILTER],

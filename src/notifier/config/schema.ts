@@ -19,6 +19,7 @@ export function notifierFileSchema(zod: typeof z) {
     {
       log_level: literal(levels, `\`log_level\` must be one of ${levels.join(', ')}`),
       syslog_server: syslogServerSchema(zod),
+      console_url: consoleUrlSchema(zod),
       /** The default for integrations without their own `proxy`. */
       proxy: proxySchema(zod),
     },
@@ -61,6 +62,16 @@ export function notifierFileSchema(zod: typeof z) {
 }
 
 export type NotifierConfigFile = z.infer<ReturnType<typeof notifierFileSchema>>
+
+/** The console works only at the root of its origin. */
+function consoleUrlSchema({ string }: typeof z) {
+  const message =
+    '`console_url` must be an https:// URL without a path, such as https://netq.example.net:9443'
+  return string(message).refine(
+    (url) => /^https:\/\/[\w.:[\]-]{1,260}\/?$/i.test(url) && URL.canParse(url),
+    message,
+  )
+}
 
 function ruleSchema(zod: typeof z) {
   const value = (key: keyof FilterRule) => {

@@ -12,7 +12,7 @@ import { routeEvent } from './routing.ts'
 /** The delay before an idle queue reads the log again. */
 const IDLE_POLL_MS = 200
 
-type QueueHooks = Pick<ReceiverQueueDeps, 'record' | 'flushStore' | 'refreshSettings'> & {
+type QueueHooks = Pick<ReceiverQueueDeps, 'record' | 'flushStore' | 'refreshSettings' | 'getConsoleUrl'> & {
   getSettings(): NotifierSettings
 }
 

@@ -7,6 +7,7 @@ import { parseStoredAlerts } from '../../store/read/alerts.ts'
 import type { Backlog, Channel, Event, Notification, SendResult } from '../channels/types.ts'
 import type { NotifierStore } from '../store/notifier-store.ts'
 import { ClusterDamper, isClusterHealth } from './cluster-damper.ts'
+import { withConsoleLink } from './console-link.ts'
 import { formatCursor, isAtEntryEnd, parseCursor, type ReceiverCursor, toEntryEndCursor } from './cursor.ts'
 import { type EventWithLineNumber, extractEvents } from './event-extraction.ts'
 import { FlapDetector } from './flap-detector.ts'
@@ -56,6 +57,7 @@ export interface ReceiverQueueDeps {
   flushStore(): Promise<void>
   /** True if the receiver gets the cluster's health as incidents, instead of every event. */
   isDamping?(): boolean
+  getConsoleUrl?(): string | undefined
 }
 
 /**
@@ -192,7 +194,7 @@ export class ReceiverQueue {
       if (alert.state !== 'firing' || !alert.notification) return []
       const event = { ...toFiringEvent(alert, alert.notification.time, 'informed'), id: `alert-${alert.id}` }
       const routed = route(event)
-      return routed && !routed.silenced ? [{ event, filter: routed.filter }] : []
+      return routed && !routed.silenced ? [{ event: this.withLink(event), filter: routed.filter }] : []
     })
     // An isolated master must not keep alive what its successor has resolved.
     if (firing.length > 0) await this.advanceCursor(store, this.cursor!, [])
@@ -315,7 +317,7 @@ export class ReceiverQueue {
     const batch = events.slice(0, MAX_BATCH_SIZE)
     await store.saveCursor(this.integration, formatCursor(this.cursor!), [])
     const routes = batch.map(({ event }) => this.deps.route(event))
-    const routed = batch.map(({ event }, i) => ({ event, ...routes[i]! }))
+    const routed = batch.map(({ event }, i) => ({ event: this.withLink(event), ...routes[i]! }))
     // The damper also needs the recoveries that the receiver does not get. A copy decides: sending can fail.
     const [trial, isDamping] = [new ClusterDamper(this.damper.serialize()), this.deps.isDamping?.() === true]
     const admit = (damper: ClusterDamper, { event, silenced }: (typeof routed)[number]) =>
@@ -362,6 +364,10 @@ export class ReceiverQueue {
         this.deps.log.error(`${this.integration}: ${describeUnexpectedError(error)}`)
       return { accepted: 0, problem }
     }
+  }
+
+  private withLink(event: Event): Event {
+    return withConsoleLink(event, this.deps.getConsoleUrl?.())
   }
 
   private toRecord(

@@ -30,6 +30,7 @@ async function findRequiredProtocol(text: string): Promise<number> {
   // An older server rejects these keys, even if they are empty or the silence has ended.
   if (listSilenceEntries(text).some((entry) => 'from' in entry || 'comment' in entry || 'by' in entry))
     return PROTOCOL_VERSIONS.maintenance
+  if (settings.consoleUrl !== undefined) return PROTOCOL_VERSIONS.maintenance
   // An older master would take a label selector for a regular expression that matches no host.
   if (listRuleSelectors(settings, Date.now()).length > 0) return PROTOCOL_VERSIONS.labels
   const { integrations } = settings
