@@ -159,7 +159,9 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
       for (const { peer: named, ...condition } of group) {
         const port = condition.interface ?? ''
         const cable = neighbors.get(port) ?? this.lostNeighbors.getNeighbors(hostname).get(port)
-        const name = named ?? cable?.peerHostname
+        // A BGP session keeps the name that its peer had before a rename.
+        const names = [named, cable?.peerHostname].filter((text) => text !== undefined)
+        const name = names.find((text) => resolver.resolve(text)) ?? names[0]
         const peer = name === undefined ? undefined : (resolver.resolve(name) ?? truncatePrintable(name))
         const diagnosis = { ...condition.diagnosis!, ...(cable && { peerInterface: cable.peerInterface }) }
         this.put(peer === undefined ? condition : { ...condition, peer, diagnosis })

@@ -84,7 +84,10 @@ export function buildTopologyGraph({
   misplaced,
 }: TopologyRows): TopologyGraph {
   const status = new Map(agents.map((row) => [asText(row.hostname), row.status as CabledNode['agentStatus']]))
-  const resolver = new HostResolver(status.keys(), () => lldp.map((row) => asText(row.peerHostname)))
+  const renamed = new Map(
+    agents.filter((row) => row.formerName).map((row) => [asText(row.formerName), asText(row.hostname)]),
+  )
+  const resolver = new HostResolver(status.keys(), () => lldp.map((row) => asText(row.peerHostname)), renamed)
   const resolveHost = (name: unknown) => resolver.resolve(asText(name)) ?? normalizeHostname(asText(name))
   const toAdjacency = (row: FlatRow, isGone: boolean): Adjacency => ({
     local: { hostname: asText(row.hostname), port: asText(row.interface) },

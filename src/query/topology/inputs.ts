@@ -94,7 +94,11 @@ export async function readTopologyState(
   const alertingWarnings = buildEvaluationWarnings(alerts, at)
   return {
     labels: new Map(agents.map(({ hostname, labels }) => [hostname, labels])),
-    agents: agents.map(({ hostname }) => ({ hostname, status: snapshot.getLiveness(hostname)!.status })),
+    agents: agents.map(({ hostname, formerName }) => ({
+      hostname,
+      formerName,
+      status: snapshot.getLiveness(hostname)!.status,
+    })),
     lldp,
     down: flatten(linkTable, ['interface', 'adminState'], ({ state }) => state === 'down'),
     bonds: flatten(linkTable, ['interface', 'members'], ({ type }) => isBondType(type)),

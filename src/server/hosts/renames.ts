@@ -15,7 +15,7 @@ const RECONNECT_TIME_MS = 10_000
 /** A rename logs all rows of a host outside its quota, so it is repeated no faster than this. */
 const LOGGED_BYTES_PER_MS = 100
 
-/** Renames the hosts whose agents ask for it, if this is the master. Returns the delay until the next call. */
+/** Renames the hosts whose agents ask for it, if this is the master. Returns the next delay. */
 export async function grantRenames(store: StoreHandle | undefined): Promise<number> {
   // The control loop reports an outage of Redis.
   const hosts = (await store?.redis.hkeys(store.keys.renames).catch(() => undefined)) ?? []

@@ -74,3 +74,9 @@ it.each([
     expect(await listFindings(network, 'topology', [cable])).toEqual(findings)
   },
 )
+
+it('resolves the former name of a renamed host, until another agent takes it', () => {
+  const resolve = (...hostnames: string[]) =>
+    new HostResolver(hostnames, () => [], new Map([['server03', 'web03']])).resolve('server03.example.net')
+  expect([resolve('web03'), resolve('web03', 'server03')]).toEqual(['web03', 'server03'])
+})

@@ -24,7 +24,7 @@ const allowedImports: Record<string, readonly string[]> = {
   'src/server/pki': ['server/redis', 'model', 'http', 'platform', 'text'],
   'src/server/redis': ['store', 'model', 'config', 'platform', 'text'],
   'src/server/probes': ['store', 'model', 'tables', 'text'],
-  'src/server/hosts': ['network', 'store', 'model'],
+  'src/server/hosts': ['network/reachability', 'store', 'model'],
   'src/server/audit': ['notifier', 'store', 'model', 'config', 'platform', 'text'],
   'src/server/auth': ['server/audit', 'model', 'platform', 'text'],
   'src/server/backup': ['store', 'model', 'config', 'platform', 'text'],

@@ -25,10 +25,6 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/cli/parse/vendor-spellings.ts': { why: "other CLIs' command syntax", literals: ['*'] },
   'src/grammar/view-words.ts': { why: "other CLIs' keywords", literals: ['*'] },
   'src/query/show/view-arguments.ts': { why: "other CLIs' keywords", literals: ['*'] },
-  'src/text/net/hostname.ts': {
-    why: 'default hostnames',
-    literals: ['/^(localhost\\d?(\\.localdomain\\d?|\\.local)?|debian|cumulus|linux|sonic|switch)$/i'],
-  },
   'src/agent/sample/resources.ts': { why: 'files of the kernel', literals: ['*'] },
   'src/agent/sample/mounts.ts': { why: 'mount tables', literals: ['*'] },
   'src/notifier/channels/mail-greeting.ts': { why: 'default hostnames', literals: ['*'] },
