@@ -187,6 +187,10 @@ netq-stats:
     paths: ['netq-notifier'],
     keys: {
       log_level: { fallback: ({ notifier }) => notifier.logLevel, meaning: 'The log level of the notifier.' },
+      console_url: {
+        type: 'URL',
+        meaning: "The `https://` address that notifications link to, in place of the master's console.",
+      },
       syslog_server: {
         type: 'URL',
         meaning:

@@ -46,34 +46,43 @@ export class FakeNode implements RowSource {
 export class FakeNodes {
   readonly nodes: FakeNode[] = []
   private readonly agents: Agent[] = []
+  private readonly cluster: TestCluster
+  private readonly interfaces: number
+
+  private constructor(cluster: TestCluster, interfaces: number) {
+    this.cluster = cluster
+    this.interfaces = interfaces
+  }
 
   static async start(cluster: TestCluster, count: number, interfaces: number): Promise<FakeNodes> {
-    const made = new FakeNodes()
-    for (let i = 1; i <= count; i++) {
-      const host = `leaf${String(i).padStart(2, '0')}`
-      const root = join(cluster.folder, 'agents', host)
-      mkdirSync(root, { recursive: true })
-      const agent = new Agent({
-        paths: resolvePaths(root),
-        host,
-        servers: cluster.addresses.slice(0, 3),
-        port: 6379,
-        heartbeatMs: 1000,
-        log: createLog(host, 'error'),
-        createSource: ({ onRows }) => {
-          const node = new FakeNode(interfaces, onRows)
-          made.nodes.push(node)
-          return node
-        },
-      })
-      made.agents.push(agent)
-      agent.start()
-    }
+    const made = new FakeNodes(cluster, interfaces)
+    for (let i = 0; i < count; i++) made.startAgent(i)
     await until('all nodes are known', async () => {
       const { out } = await cluster.netq('ts01', 'show', 'interfaces', 'count')
       return out.includes(`records: ${count * interfaces}\n`)
     })
     return made
+  }
+
+  async rename(index: number, host: string): Promise<void> {
+    await this.agents[index]!.stop()
+    this.startAgent(index, host)
+  }
+
+  private startAgent(index: number, host?: string): void {
+    const firstName = `leaf${String(index + 1).padStart(2, '0')}`
+    const root = join(this.cluster.folder, 'agents', firstName)
+    mkdirSync(root, { recursive: true })
+    this.agents[index] = new Agent({
+      paths: resolvePaths(root),
+      host: host ?? firstName,
+      servers: this.cluster.addresses.slice(0, 3),
+      port: 6379,
+      heartbeatMs: 1000,
+      log: createLog(firstName, 'error'),
+      createSource: ({ onRows }) => (this.nodes[index] = new FakeNode(this.interfaces, onRows)),
+    })
+    this.agents[index].start()
   }
 
   async stop(): Promise<void> {

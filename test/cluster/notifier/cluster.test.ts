@@ -284,6 +284,30 @@ describe('notifier in a cluster', () => {
     expect(out).toMatch(/^\d+s +hook +default +sent +\d+ +ERROR +LINK: leaf01 swp1/m)
   })
 
+  test('does not page for a renamed host, and links its next alert to the console', async () => {
+    await cluster.form()
+    await config('ts01', 'add', 'notifier', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET)
+    expect(await config('ts02', 'add', 'notifier', 'console-url', 'https://netq.example.net')).toMatchObject({
+      status: 0,
+    })
+    nodes = await FakeNodes.start(cluster, 2, 3)
+    const show = async (command: string) => (await cluster.netq('ts02', ...command.split(' '))).out
+    const before = new Date().toISOString()
+    await nodes.rename(0, 'web01')
+    await expect.poll(() => show('show events')).toMatch(/INFO .*web01: was renamed from leaf01/)
+    expect(await show('show agents')).not.toContain('leaf01')
+    expect(await show(`leaf01 show interfaces around ${before}`)).toContain('swp3')
+    expect(await show(`web01 show interfaces around ${new Date().toISOString()}`)).toContain('swp3')
+    nodes.nodes[0]!.set(0, 'down')
+    await waitForEvent('the alert arrives', /^ALERT .*web01/)
+    expect(receiver.events.filter(({ type }) => type !== 'Cluster')).toMatchObject([
+      {
+        hostname: 'web01',
+        alert: { url: expect.stringMatching(/^https:\/\/netq\.example\.net\/alerts\/\d+$/) },
+      },
+    ])
+  })
+
   test('reports a write outage and its recovery once from the master', async () => {
     await cluster.form()
     await addWebhook('ts01')

@@ -1,6 +1,6 @@
 import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import type { StoredRow } from '../../../tables/core/table.ts'
-import type { Layer } from './layers.ts'
+import { LAYERS, type Layer } from './layers.ts'
 import { BURST_MS } from './row-timeline.ts'
 
 export const formatPort = (hostname: string, name: unknown): string => `${hostname} ${name}`
@@ -69,7 +69,7 @@ export function isChangeToPort(
       ports.values().some((port) => port.startsWith(formatPort(hostname, '')))
     )
   const isCarrier = layer === 'link' && table.name === 'link' && PHYSICAL_TYPES.includes(row.type)
-  if (!isCarrier && layer !== 'configuration' && layer !== 'admin state') return false
+  if (!isCarrier && LAYERS.indexOf(layer) > LAYERS.indexOf('service')) return false
   const objects = table.name === 'config' ? names : [row.interface ?? row.peerName]
   return objects.some((name) => ports.has(formatPort(hostname, name)))
 }

@@ -290,6 +290,12 @@ describe('email channel', () => {
     expect(mails[0]!.source).toContain('\r\n- spine02 swp1: link is down\r\n- and 19 more\r\n')
   })
 
+  it('links to the alert', async () => {
+    const { mails, port } = await smtp()
+    await mailTo(port).send([alertNotification({ url: 'https://ts01:9443/alerts/7' })], neverAborted)
+    expect(mails[0]!.source).toContain('\r\nhttps://ts01:9443/alerts/7\r\n')
+  })
+
   it('delivers to accepted recipients and logs rejected ones', async () => {
     const { mails, port } = await smtp(refusingByName)
     const context = createChannelContext()
