@@ -14,10 +14,10 @@ export const FAULT_KINDS = [
   'drop',
   'session-setting',
   'session-down',
-  /** A gap is a route or a MAC address that is missing, for a reason that the path does not show. */
-  'loopback-gap',
   /** A VNI of this node is misconfigured. */
   'overlay',
+  /** A gap is a route or a MAC address that is missing, for a reason that the path does not show. */
+  'loopback-gap',
   'prefix-gap',
   'host-gap',
   /** A VTEP lacks what EVPN should have brought. */
@@ -50,6 +50,8 @@ export interface RouteGap {
   /** The nodes that lack it, and those that should announce it. */
   readonly nodes: readonly string[]
   readonly origins: readonly string[]
+  /** Set for the address of a VTEP, which no VNI carries. */
+  readonly isUnderlay?: true
 }
 
 export interface Diagnosis {
@@ -67,7 +69,7 @@ export interface Diagnosis {
   readonly peerInterface?: string
   /** The interfaces of the node that are down, and that this one runs over. */
   readonly carriers?: readonly string[]
-  /** The interface that was shut down, at either end or below. */
+  /** The interface that was shut down, at either end, below, or as its bridge. */
   readonly shutPort?: PortName
   /** Set at the end of a session that was shut down or removed. */
   readonly isShut?: true
@@ -75,6 +77,8 @@ export interface Diagnosis {
   readonly isSpare?: true
   /** Set if the peer has reported its own end as down, and so is running. */
   readonly isSeenByPeer?: true
+  /** Set if only large packets are lost. */
+  readonly isSizeDependent?: true
   readonly vnis?: readonly string[]
   /** The other nodes that the finding is about. */
   readonly remoteNodes?: readonly string[]

@@ -23,6 +23,11 @@ interface DataPort {
   readonly isUsed: boolean
 }
 
+/** By router. A stopped daemon has no rows, which must not make its unnumbered ports look spare. */
+class RoutedPorts extends Map<string, readonly unknown[]> {
+  static readonly outlivesGaps = true
+}
+
 const describeNode = memoizeByHost(WIRING_TABLES, (snapshot, hostname) => {
   const [links = [], , addresses = [], ...protocols] = WIRING_TABLES.map((table) =>
     snapshot.getLastKnownRows(table, hostname).map(({ row }) => row),
@@ -33,7 +38,11 @@ const describeNode = memoizeByHost(WIRING_TABLES, (snapshot, hostname) => {
     if (prefix && (prefix.version === 4 || !subnets.has(name)))
       subnets.set(name, `${formatIp({ ...prefix, bits: toNetworkAddress(prefix) })}/${prefix.length}`)
   }
-  const routed = protocols.flat().flatMap((row) => [row.interface, row.peerName, row.interfaces].flat())
+  const memory = snapshot.keep(RoutedPorts)
+  const named = protocols.flat().flatMap((row) => [row.interface, row.peerName, row.interfaces].flat())
+  const known = new Set([...named, ...(memory.get(hostname) ?? [])])
+  const routed = links.map((link) => link.interface).filter((name) => known.has(name))
+  if (named.length > 0) memory.set(hostname, routed)
   const used = new Set([...subnets.keys(), ...routed, ...links.map(({ parent }) => parent)])
   const bonds = new Set<unknown>(links.flatMap((link) => (isBondType(link.type) ? link.interface : [])))
   const all = links.filter(({ type, vrf }) => ROUTED_TYPES.includes(type) && vrf !== 'mgmt')
@@ -49,7 +58,7 @@ const describeNode = memoizeByHost(WIRING_TABLES, (snapshot, hostname) => {
     },
   ])
   const hasSegments = links.some(({ type }) => type === 'vxlan' || type === 'bridge')
-  return { ports: new Map(ports), isRouter: routed.length > 0, hasSegments }
+  return { ports: new Map(ports), isRouter: memory.has(hostname), hasSegments }
 })
 
 /** True for a host's port that has nothing configured, while another of its cables is in use. */
@@ -66,6 +75,8 @@ export function isSparePort(snapshot: CheckSnapshot, neighbors: NeighborMemory, 
 export function describeWiring(snapshot: CheckSnapshot): Wiring {
   const neighbors = NeighborMemory.of(snapshot)
   const nodes = new Map(snapshot.hostnames.map((hostname) => [hostname, describeNode(snapshot, hostname)]))
+  const routed = snapshot.keep(RoutedPorts)
+  for (const hostname of routed.keys()) if (!nodes.has(hostname)) routed.delete(hostname)
   const links: Wiring['links'][number][] = []
   const uncabled: (PortName & { readonly subnet: string })[] = []
   const peersByBundle = new Map<string, readonly string[]>()

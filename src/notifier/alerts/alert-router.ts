@@ -111,6 +111,10 @@ export class AlertRouter {
     return this.cachedSilences.get(condition)!
   }
 
+  isNodeSilenced(hostname: string): boolean {
+    return findSilence(toEvent({ hostname, message: '' }, 'ERROR'), this.settings) !== undefined
+  }
+
   private matchSilences(condition: AlertCondition): boolean {
     const { source, name, peer, message, severity } = condition
     const { kind, gap, peerInterface = '', remoteNodes = [] } = getDiagnosis(condition)

@@ -30,6 +30,7 @@ export interface GroupingContext {
   readonly now: number
   readonly cuts: CutFinder
   isSilenced(condition: AlertCondition): boolean
+  isNodeSilenced(hostname: string): boolean
   /** Returns true if a firing alert is silenced, or was accepted. */
   isQuiet(alertId: string): boolean
   /** Returns equal text for conditions that the filters and silences would treat alike. */
@@ -149,15 +150,15 @@ export class CauseGrouper {
     ]
   }
 
-  /** A guess must not put a lost path under a silence that does not cover it. */
+  /** A guess puts nothing under a silence, unless it is about the silenced node. */
   private listLikelyCauses(fault: Fault): Placed[] {
-    const isGap = getDiagnosis(fault.members[0]!.condition).gap !== undefined
-    return this.find('impairs', fault.listKeys('suspects')).filter(
-      (other) =>
-        precedes(other, fault) &&
-        this.beginsWith(fault, other) &&
-        !(isGap && other.group.isQuiet && !fault.isSilenced),
-    )
+    return fault.listKeys('suspects').flatMap((key) => {
+      const isCovered = () => fault.isSilenced || this.context.isNodeSilenced(key.split(' ')[1]!)
+      return this.find('impairs', [key]).filter(
+        (other) =>
+          precedes(other, fault) && this.beginsWith(fault, other) && (!other.group.isQuiet || isCovered()),
+      )
+    })
   }
 
   private listSymptoms({ members }: Fault): Placed[] {

@@ -19,7 +19,12 @@ export interface Impact {
 export function findUserLoss(member: TrackedCondition, graph: NetworkGraph): TrafficLoss | undefined {
   const { loss } = getDiagnosis(member.condition)
   const isByLink = !member.isOriginal || getKind(member) === 'link-down'
-  return loss && !(isByLink && graph.isIncidental(loss)) ? loss : undefined
+  if (!loss || (isByLink && graph.isIncidental(loss))) return undefined
+  // The port of a host drops both directions, which makes every node a source and a destination.
+  const host = [member.condition.hostname, member.condition.peer].find(
+    (node = '') => graph.endHosts.has(node) && loss.from.includes(node) && loss.to.includes(node),
+  )
+  return host === undefined ? loss : { from: loss.from.filter((node) => node !== host), to: [host] }
 }
 
 /** @param members at least one */
@@ -28,21 +33,25 @@ export function assessImpact(members: readonly TrackedCondition[], graph: Networ
     members.some(({ condition }) => condition.severity === level),
   )!
   const losses = members.flatMap((member) => findUserLoss(member, graph) ?? [])
+  const faulty = new Set(
+    members.flatMap(({ isOriginal, condition }) => (isOriginal ? condition.hostname : [])),
+  )
+  const isLocal = (node: string) => graph.listAttachments(node).some((name) => faulty.has(name))
   const spare = members.flatMap(({ condition }) => (getDiagnosis(condition).isSpare ? condition : []))
   const isOnSpareCable = ({ condition: { scope, hostname, interface: port } }: TrackedCondition) =>
     scope === 'link' && spare.some((other) => other.hostname === hostname && other.interface === port)
   return {
     severity: losses.length > 0 ? 'CRITICAL' : members.every(isOnSpareCable) ? 'INFO' : fixedSeverity,
     fixedSeverity,
-    affected: listAffected(losses).sort(
+    affected: listAffected(losses, isLocal).sort(
       (a, b) => Number(graph.endHosts.has(b)) - Number(graph.endHosts.has(a)) || naturalCompare(a, b),
     ),
     endCount: new Set(losses.flatMap(({ from, to }) => [...from, ...to])).size,
   }
 }
 
-/** Of the two ends of each loss, names the one whose nodes have lost more paths each. */
-function listAffected(losses: readonly TrafficLoss[]): string[] {
+/** Of the two ends of each loss, names the one at the fault, or else the one that has lost more paths. */
+function listAffected(losses: readonly TrafficLoss[], isLocal: (node: string) => boolean): string[] {
   const paths = new Map<string, number>()
   for (const { from, to } of losses) {
     for (const node of from) paths.set(node, (paths.get(node) ?? 0) + to.length)
@@ -50,9 +59,9 @@ function listAffected(losses: readonly TrafficLoss[]): string[] {
   }
   const average = (nodes: readonly string[]) =>
     nodes.reduce((sum, node) => sum + paths.get(node)!, 0) / nodes.length
-  return [
-    ...new Set(
-      losses.flatMap(({ from, to }) => (to.length === 0 || average(from) > average(to) ? from : to)),
-    ),
-  ]
+  const chooseEnd = ({ from, to }: TrafficLoss) => {
+    const bias = Number(from.every(isLocal)) - Number(to.every(isLocal)) || average(from) - average(to)
+    return to.length === 0 || bias > 0 ? from : to
+  }
+  return [...new Set(losses.flatMap(chooseEnd))]
 }

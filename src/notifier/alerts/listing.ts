@@ -36,8 +36,11 @@ export function listConditions(
     const title = isLink ? describeFault(views.map(({ condition }) => condition)).title : lead.message
     const isImplied =
       !views[0]!.isOriginal && ((views.some(isOnDeadLink) && !isLink) || isIncidental(views[0]!))
-    if (rows.size > 0 && (isImplied || rows.has(title))) details.push(lead)
-    else rows.set(title, isLink ? { ...lead, title } : lead)
+    // A node that is cut off lacks a route to every other, and one row shows that.
+    const isLack = !views[0]!.isOriginal && getKind(views[0]!).endsWith('-gap')
+    const key = isLack ? `${lead.name} ${lead.hostname}` : title
+    if (rows.size > 0 && (isImplied || rows.has(key))) details.push(lead)
+    else rows.set(key, isLink ? { ...lead, title } : lead)
     details.push(...others)
   }
   const distinct = new Map(

@@ -17,6 +17,7 @@ const OUTAGE_KINDS: readonly FaultKind[] = [
   'loopback-gap',
   'prefix-gap',
   'host-gap',
+  'probe',
 ]
 
 /** Returns the time at which a condition has lasted long enough to page. */

@@ -9,7 +9,10 @@ export interface Relations {
   /** What depends on an object that another condition `breaks` is its effect, whenever it begins. */
   readonly breaks?: readonly string[]
   readonly needs?: readonly string[]
-  /** The model cannot show that a fault took a route or a session away. The two must also begin together. */
+  /**
+   * The model cannot show that a fault took a route or a session away, so the two must also begin together.
+   * The second word of these keys is a node.
+   */
   readonly impairs?: readonly string[]
   readonly suspects?: readonly string[]
   /** Faults that begin together are one mistake, such as the same route on both spines. */
@@ -64,6 +67,8 @@ function nameObjects(facts: Facts): string[] {
     case 'link-down':
     case 'link-flaps':
       return toKeys('port', [...ports, shutPort && `${shutPort.hostname} ${shutPort.interface}`])
+    case 'link-setting':
+      return toKeys(object ?? name, ports)
     case 'session-down': {
       // One cable can carry a BGP session per VRF and IP version.
       const variant = object === undefined ? '' : `${object.split(' ')[0]} ${object.includes(':')}`
@@ -90,18 +95,23 @@ function relateGap(facts: Facts, { graph }: CutFinder): Relations {
   const { kind, hostname, gap, loss, cutBy } = facts
   const { origins, nodes } = gap!
   // A route that many nodes lack is not getting out. Otherwise the fault may be at either end.
-  const ends = [...origins, ...(nodes.length <= 2 ? nodes : [])].flatMap((node) =>
+  const ends = [...origins, ...(nodes.length === 1 ? nodes : [])].flatMap((node) =>
     graph.listAttachments(node),
   )
   const isHarmless = cutBy !== undefined && graph.isIncidental(loss!)
+  // A node that is cut off from most others may keep a neighbor whose link does not carry these routes.
+  const cutOff = ends.filter((node) => cutBy?.split(' ').includes(node))
+  const carrier = kind === 'loopback-gap' ? 'evpn' : 'overlay'
   return {
     needs: cutBy === undefined ? toKeys('node', [hostname]) : [cutBy],
-    impairs: isHarmless ? [] : toKeys('overlay', graph.listAttachments(hostname)),
-    suspects: [...toKeys('routing', ends), ...(kind === 'loopback-gap' ? [] : toKeys('overlay', ends))],
-    twins: [
-      `gap ${gap!.target}`,
-      ...(kind === 'host-gap' ? toKeys('hosts', graph.listAttachments(hostname)) : []),
-    ],
+    impairs: isHarmless
+      ? []
+      : [
+          ...toKeys('overlay', loss!.from.length > nodes.length ? ends : graph.listAttachments(hostname)),
+          ...toKeys('routing', cutOff),
+        ],
+    suspects: [...toKeys('routing', ends), ...(gap!.isUnderlay ? [] : toKeys(carrier, ends))],
+    twins: [`gap ${gap!.target}`, ...(kind === 'host-gap' ? toKeys('hosts', ends) : [])],
     bursts: [`routes ${hostname}`, `routes ${nodes.toSorted()}`],
   }
 }
@@ -132,24 +142,29 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
     minBurst: 3,
   }),
   'link-down': (facts, cuts) => ({
-    breaks: [...toKeys('port', listPorts(facts)), ...listCutEdge(facts, cuts)],
+    breaks: [...nameObjects(facts), ...listCutEdge(facts, cuts)],
     needs: [...toKeys('node', listEnds(facts)), ...toKeys(`port ${facts.hostname}`, facts.carriers ?? [])],
     impairs: [
       ...(facts.isSpare ? [] : toKeys('links', listEnds(facts))),
-      ...(facts.vnis ? [...listVnis(facts), `overlay ${facts.hostname}`] : []),
+      ...(facts.vnis ? [...listVnis(facts), `evpn ${facts.hostname}`, `overlay ${facts.hostname}`] : []),
     ],
     bursts: toKeys('links', listEnds(facts)),
     minBurst: facts.shutPort ? 2 : 3,
   }),
   'link-flaps': (facts) => ({ needs: toKeys('node', listEnds(facts)) }),
   'link-setting': (facts) => {
-    const isMtu = facts.name === 'mtu'
+    const isMtu = facts.object === 'MTU'
     return {
       needs: listSupports(facts),
-      impairs: [...toKeys('cable', listPorts(facts)), ...toKeys('links', listEnds(facts))],
-      // One small MTU also fails the tunnels and subnets that cross the port.
+      impairs: [
+        ...toKeys('cable', listPorts(facts)),
+        ...toKeys('links', listEnds(facts)),
+        ...(isMtu ? ['mtu anywhere'] : []),
+        ...(facts.name === 'vlan' ? toKeys('overlay', listEnds(facts)) : []),
+      ],
       twins: [...toKeys('cable', listPorts(facts)), ...listVnis(facts)],
       bursts: toKeys(facts.name, listEnds(facts)),
+      // One small MTU also fails the bridges and subnets that cross the port.
       minBurst: isMtu ? 2 : 3,
     }
   },
@@ -166,6 +181,7 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
       impairs: [
         ...toKeys('cable', listPorts(facts)),
         ...toKeys('overlay', vnis ? [hostname] : victims),
+        ...(facts.object?.split(' ')[0] === 'vtep-address-missing' ? [`routing ${hostname}`] : []),
         ...toKeys('transport', loss?.to ?? []),
       ],
       twins: [...signatures, ...toKeys('cable', listPorts(facts)), ...listVnis(facts)],
@@ -195,7 +211,7 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
       ],
       impairs: [
         ...toKeys('sessions', ends),
-        ...(isRouted || peer === undefined ? toKeys('routing', ends) : []),
+        ...(edge.length === 0 || peer === undefined ? toKeys('routing', ends) : []),
       ],
       suspects: [
         ...toKeys('daemon', ends),
@@ -209,7 +225,7 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
   'loopback-gap': relateGap,
   overlay: (facts) => ({
     needs: [`boot ${facts.hostname}`],
-    impairs: [`overlay ${facts.hostname}`],
+    impairs: [`evpn ${facts.hostname}`, `overlay ${facts.hostname}`],
     suspects: [...listVnis(facts), `daemon ${facts.hostname}`],
     twins: [...listVnis(facts), ...(facts.signatures ?? [])],
     bursts: toKeys('vni', facts.vnis ?? []),
@@ -230,7 +246,7 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
     suspects: ['links', 'daemon'].flatMap((noun) => toKeys(noun, listEnds(facts))),
     twins: [...toKeys('redundancy', listEnds(facts)), ...(facts.signatures ?? [])],
   }),
-  probe: ({ loss }, cuts) => {
+  probe: ({ loss, isSizeDependent }, cuts) => {
     const { from, to } = loss!
     const ends = [...from, ...to]
     const nodes = ends.flatMap((node) => cuts.graph.listAttachments(node))
@@ -240,7 +256,9 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
         ...listEdgesBetween(from[0]!, to, cuts),
         ...cuts.listIsolating(from[0]!).map(({ id }) => id),
       ],
-      suspects: ['overlay', 'routing'].flatMap((noun) => toKeys(noun, nodes)),
+      suspects: isSizeDependent
+        ? ['mtu anywhere']
+        : ['overlay', 'routing'].flatMap((noun) => toKeys(noun, nodes)),
       twins: toKeys('probes', ends),
       bursts: ['probes'],
     }

@@ -8,6 +8,8 @@ import { getCausalRank, getDiagnosis } from './tracked-condition.ts'
 
 /** The names of the affected nodes give way to their number in a longer title. */
 const TITLE_CHARS = 110
+/** Such a subject leaves no room for the number of similar ones. */
+const LONG_SUBJECT_CHARS = 90
 
 export interface AlertSubject {
   readonly hostname: string
@@ -23,7 +25,7 @@ export function compareConditions(a: AlertCondition, b: AlertCondition): number 
     getCausalRank(a) - getCausalRank(b) ||
     getSeverityRank(b.severity) - getSeverityRank(a.severity) ||
     Number(b.source === 'event') - Number(a.source === 'event') ||
-    Number(a.scope === 'path') - Number(b.scope === 'path') ||
+    Number(b.scope === 'link') - Number(a.scope === 'link') ||
     naturalCompare(a.hostname, b.hostname) ||
     (a.key < b.key ? -1 : 1)
   )
@@ -82,9 +84,10 @@ function describeLink(lead: AlertCondition, views: Views): AlertSubject {
     .find(([name]) => name !== hostname)
     ?.filter(Boolean)
     .join(' ')
+  const isEnd = ends.some(([name, own = port]) => name === hostname && own === port)
   const state = shutPort ? 'is shut down' : (getDiagnosis(lead).linkState ?? 'is down')
   const spare = diagnoses.some(({ isSpare }) => isSpare) ? ' (spare port)' : ''
-  return { hostname, title: `${hostname} ${port}${far ? ` to ${far}` : ''} ${state}${spare}` }
+  return { hostname, title: `${hostname} ${port}${far && isEnd ? ` to ${far}` : ''} ${state}${spare}` }
 }
 
 /** Names the object of an alert, or the node that its objects have in common. */
@@ -126,7 +129,9 @@ export function describeSubject(
   if (others.length > 0) return { ...subject, title: `${subject.title}, also on ${formatNames(others, 1)}` }
   const more =
     new Set(subjects.flatMap(({ hostname, title }) => (hostname === subject.hostname ? title : []))).size - 1
-  return more > 0 && common.size < 2 ? { ...subject, title: `${subject.title}, and ${more} more` } : subject
+  return more > 0 && common.size < 2 && subject.title.length < LONG_SUBJECT_CHARS
+    ? { ...subject, title: `${subject.title}, and ${more} more` }
+    : subject
 }
 
 /** Adds whom a fault affects, unless the title names them already. */

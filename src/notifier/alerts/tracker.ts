@@ -141,6 +141,7 @@ export class AlertTracker {
       now,
       cuts,
       isSilenced: (condition) => router.isSilenced(condition),
+      isNodeSilenced: (hostname) => router.isNodeSilenced(hostname),
       isQuiet: (id) => !this.isFiring(id) || covered.has(id),
       getRoutingKey: (condition) => router.getRoutingKey(condition),
     })

@@ -103,7 +103,7 @@ export const KINDS_BY_CHECK: Readonly<
   bfd: ['session-down'],
   tunnels: ['session-setting', { Handshakes: 'session-down' }],
   evpn: ['overlay', { 'EVPN BGP Session': 'overlay-gap', 'Router MACs': 'overlay-gap' }],
-  vxlan: ['overlay', { 'BUM Replication': 'overlay-gap' }],
+  vxlan: ['overlay', { 'BUM Replication': 'overlay-gap', 'Interface State': 'link-down' }],
   clag: ['redundancy'],
   vrrp: ['redundancy'],
   addresses: ['duplicate'],

@@ -27,7 +27,12 @@ export function diagnoseFinding(check: string, finding: CheckFinding, snapshot: 
   if (kind === 'link-down' && test === 'LACP') return { kind, linkState: 'has lost LACP' }
   if (about.vrid !== undefined) return { kind, signatures: [`VRID ${about.vrid}`] }
   if (kind === 'daemon') return { kind, object: about.table! }
-  if (kind === 'duplicate') return { kind, signatures: [`${test} ${about.address?.split('/')[0] ?? ''}`] }
+  if (kind === 'link-setting') return { kind, object: check === 'mtu' || test.endsWith('MTU') ? 'MTU' : test }
+  if (kind === 'duplicate') {
+    const address = about.address?.split('/')[0]
+    const title = address && `${address} is a duplicate address on ${hostname} ${about.interface}`
+    return { kind, signatures: [`${test} ${address ?? about.prefix}`], ...(title && { title }) }
+  }
   const vteps = new Set<unknown>(remoteVteps?.slice(0, MAX_REMOTE_NODES))
   const hasVtep = (name: string) =>
     snapshot.getLastKnownRows(vxlanTable, name).some(({ row }) => vteps.has(row.vtepIp))
@@ -52,7 +57,8 @@ export function diagnosePort(
   const ends = peer ? [port, { hostname: peer, interface: neighbor.peerInterface }] : [port]
   const below = listLinksBelow(link, hostname, snapshot)
   const carriers = link?.state === 'up' ? [] : below.filter(isDown).map((row) => String(row.interface))
-  const shutPort = [...ends, ...carriers.map((name) => ({ hostname, interface: name }))].find(
+  const master = typeof link?.master === 'string' ? [link.master] : []
+  const shutPort = [...ends, ...[...carriers, ...master].map((name) => ({ hostname, interface: name }))].find(
     (end) => snapshot.findLink(end.hostname, end.interface)?.adminState === 'down',
   )
   const vnis = [link, ...below].flatMap((row) => (row?.vni == null ? [] : String(row.vni)))

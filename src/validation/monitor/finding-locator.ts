@@ -2,6 +2,7 @@ import type { Diagnosis } from '../../model/alerts/diagnosis.ts'
 import { LinkMemory } from '../../network/cabling/link-memory.ts'
 import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { bgpTable } from '../../tables/routing/bgp.ts'
@@ -35,6 +36,7 @@ export class FindingLocator {
     const port =
       omitBlank(about.interface) ??
       partInterface ??
+      findDownVxlanPort(finding, snapshot) ??
       (remote === undefined ? undefined : findPortFacing(snapshot, hostname, remote))
     const named = omitBlank(about.peerHostname)
     const cabled = port === undefined ? undefined : this.findPeer(snapshot, hostname, port)
@@ -62,6 +64,15 @@ export class FindingLocator {
     const name = snapshot.findRows(bgpTable, hostname, 'peerName', port)[0]?.row.peerHostname
     return typeof name === 'string' ? snapshot.resolveHost(name) : undefined
   }
+}
+
+function findDownVxlanPort(
+  { hostname, test, about }: CheckFinding,
+  snapshot: CheckSnapshot,
+): string | undefined {
+  const [device] =
+    test === 'Interface State' ? snapshot.findRows(vxlanTable, hostname, 'vni', Number(about.vni)) : []
+  return device && String(device.row.interface)
 }
 
 const omitBlank = (value: string | undefined) => (value === '-' ? undefined : value)

@@ -115,7 +115,12 @@ function describePart(
     ...(lossId !== undefined && { lossId }),
     message: truncatePrintable(formatMessage(check, finding), MAX_MESSAGE_CHARS),
     since: Math.min(since, snapshot.at),
-    diagnosis: { ...facts, ...part.diagnosis },
+    // The ports of a bridge that was shut down seem to be disabled.
+    diagnosis: {
+      ...facts,
+      ...part.diagnosis,
+      ...(facts?.shutPort && part.diagnosis.kind === 'drop' && { kind: 'link-down' }),
+    },
   }
 }
 

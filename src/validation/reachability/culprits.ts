@@ -128,6 +128,7 @@ export class CulpritTally {
       target: this.identifyPart(first),
       nodes: listDistinct(flows.map(({ end }) => end.hostname)),
       origins: listDistinct(flows.map((flow) => this.findUnrouted(flow).hostname)),
+      ...(this.vteps.has(this.findUnrouted(first).ip) && { isUnderlay: true as const }),
     }
     const kind = 'vnis' in this.findUnrouted(first) ? 'loopback-gap' : 'host-gap'
     const isLoop = stop.reason.code === 'routing-loop'

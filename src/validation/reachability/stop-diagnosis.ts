@@ -23,8 +23,14 @@ export const isMissingRoute = (stop: PathStop): boolean =>
 /** The discard route of an aggregate is normal, and is matched only once a longer route is gone. */
 export function isGap(stop: PathStop, { baseline }: CheckSnapshot): boolean {
   if (isMissingRoute(stop) || GAP_CODES.includes(stop.reason.code)) return true
-  const name = `${getFact(stop, 'vrf')} ${getFact(stop, 'prefix')}`
-  return Baseline.of(baseline).getSources('discard', name).has(getFact(stop, 'hostname'))
+  const prefix = getFact(stop, 'prefix')
+  const isLearnedAs = (kind: 'discard' | 'route') =>
+    Baseline.of(baseline)
+      .getSources(kind, `${getFact(stop, 'vrf')} ${prefix}`)
+      .has(getFact(stop, 'hostname'))
+  return (
+    isLearnedAs('discard') && !isLearnedAs('route') && !prefix.endsWith(prefix.includes(':') ? '/128' : '/32')
+  )
 }
 
 /** Names the rule, route, setting or interface that drops a packet. */
@@ -52,9 +58,13 @@ function formatDropTitle(stop: PathStop): string | undefined {
     case 'route-to-nowhere':
       return `${hostname} drops ${prefix}${vrf === 'default' ? '' : ` in VRF ${vrf}`} (${type} route)`
     case 'rule-discards':
-      return `a policy rule on ${hostname} drops traffic (${rule})`
+      return `policy rule ${rule!.split(':')[0]} on ${hostname} drops traffic`
     case 'filter-rule':
       return `a packet filter on ${hostname} drops traffic (${rule})`
+    case 'gateway-unknown':
+      return `${hostname} uses the gateway ${getFact(stop, 'ip')}, which no node has`
+    case 'wrong-neighbor':
+      return `${hostname} ${getFact(stop, 'interface')} has a wrong MAC address for ${getFact(stop, 'ip')}`
     default:
       return undefined
   }

@@ -155,7 +155,11 @@ export class AlertPipeline {
       )
       this.checks.update(progress)
       if (progress.wiring) this.graph = new NetworkGraph(progress.wiring)
-      this.isChanged = progress.hasMore
+      this.isChanged = progress.hasMore || progress.baselineEdit !== undefined
+      if (!progress.baselineEdit) continue
+      network.save(progress.baselineEdit)
+      const id = `${this.now}-${this.log.length + 1}`
+      this.log.push({ id, host: 'cluster', seq: 0, text: 'D\tbaseline\trevision', before: [] })
     }
   }
 

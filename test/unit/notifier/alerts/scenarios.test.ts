@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { AlertPipeline } from '../../../support/notifier/alert-pipeline.ts'
-import { FakeFabric } from '../../../support/notifier/fake-fabric.ts'
+import { FakeFabric, LEAVES } from '../../../support/notifier/fake-fabric.ts'
 
 const { baseline } = await new FakeFabric([]).toNetwork().learn()
 
@@ -64,6 +64,13 @@ describe('one fault', () => {
     await scenario.run(200)
     expect((await scenario.failOver().run(200)).open).toHaveLength(1)
     expect(await scenario.keep(12)).toMatchObject({ pages: [page], open: [] })
+  })
+
+  test('a spine whose routing daemon stops is still a spine, so no traffic is lost', async () => {
+    const faults = LEAVES.map((other) => ({ kind: 'session', node: 'spine01', other }))
+    const network = new FakeFabric(faults).toNetwork().drop('bgp', ({ hostname }) => hostname === 'spine01')
+    const { pages } = await (await Scenario.start()).report(network).run(60)
+    expect(pages).toEqual(['ERROR spine01 lost its BGP sessions to leaf01, leaf02 and 2 other nodes'])
   })
 
   test('a dead link is one row, and its other conditions are details', async () => {
