@@ -3,14 +3,17 @@ import type { LabCluster } from '../cluster/cluster.ts'
 import { AGENTS_ADDRESS, type LabNetwork } from '../cluster/netns.ts'
 import { createFirstBackups } from '../demo/backups.ts'
 import { Random } from '../faults/random.ts'
+import { runPair } from './alert-pairs.ts'
 import type { AlertReceivers } from './alert-receivers.ts'
 import { type AlertResult, AlertRunner, formatAlertResult } from './alert-run.ts'
 import { formatNotifications } from './alert-verdict.ts'
+import { runDay, WEEK } from './alert-week.ts'
 import { churnFabric } from './churn.ts'
 import { DEADLINE_MS, prepareOutageRunner, print } from './measurements.ts'
 import type { FabricNetwork } from './network.ts'
 import type { AlertOptions } from './options.ts'
 import type { Outage } from './outages.ts'
+import { withRouterMacRepair } from './router-mac-repair.ts'
 
 interface AlertLab {
   readonly fabric: FabricNetwork
@@ -23,7 +26,7 @@ interface AlertLab {
 /** Rejects unless each outage gives one notification and one resolution, and the quiet minutes give none. */
 export async function measureAlerts(
   { fabric, cluster, network, receivers }: AlertLab,
-  { outages, quietMinutes, holdMs, killsMaster }: AlertOptions,
+  { outages, pairs, hasWeek, quietMinutes, holdMs, killsMaster }: AlertOptions,
   seed: number,
 ): Promise<void> {
   const netq = (...words: string[]) => cluster.netq('ts01', ...words)
@@ -36,6 +39,12 @@ export async function measureAlerts(
   await runner.waitUntilQuiet()
   await receivers.start(network, AGENTS_ADDRESS, netq)
   const failed = await runOutages(runner, outages)
+  const verdicts: boolean[] = []
+  await withRouterMacRepair(fabric, async () => {
+    for (const hasFault of hasWeek ? [false, true] : [])
+      for (const work of WEEK) verdicts.push(await runDay(runner, work, hasFault))
+    for (const pair of pairs) verdicts.push(await runPair(runner, pair))
+  })
   const quietAt = performance.now()
   if (quietMinutes > 0) await churnFabric(fabric, netq, new Random(seed), quietMinutes * 60_000, print)
   await delay(holdMs)
@@ -48,6 +57,7 @@ export async function measureAlerts(
   }
   if (failed.length > 0)
     throw new Error(`not every outage passed. To repeat those: --only ${failed.join(',')}`)
+  if (verdicts.includes(false)) throw new Error('not every day or pair passed')
   if (unexpected.length > 0) throw new Error('the healthy network caused notifications')
 }
 
@@ -71,11 +81,10 @@ async function runOutages(runner: AlertRunner, outages: readonly Outage[]): Prom
   }
   const passed = results.filter(({ problems }) => problems.length === 0)
   const duplicates = results.reduce((sum, result) => sum + result.duplicates, 0)
-  const slowestSeconds = Math.ceil(
-    Math.max(0, ...results.flatMap(({ firedMs }) => firedMs.map((ms = 0) => ms))) / 1000,
-  )
+  const times = results.map(({ firedMs: [ms = Infinity] }) => ms / 1000).sort((a, b) => a - b)
+  const [median, slowest] = [times[times.length >> 1]!.toFixed(1), times.at(-1)!.toFixed(1)]
   print(
-    `Of ${outages.length} outages, ${results.length} ran and ${passed.length} passed. The slowest notification took ${slowestSeconds} s. Duplicate deliveries: ${duplicates}.`,
+    `Of ${outages.length} outages, ${results.length} ran and ${passed.length} passed. The webhook was told after a median of ${median} s, and at most ${slowest} s. Duplicate deliveries: ${duplicates}.`,
   )
   return outages.map(({ name }) => name).filter((name) => !passed.some((result) => result.name === name))
 }

@@ -9,7 +9,7 @@ import { type AlertVerdict, formatNotifications, judgeNotifications } from './al
 import type { NetqRunner } from './compare.ts'
 import type { FabricNetwork } from './network.ts'
 import { OutageRunner } from './outage-run.ts'
-import { deadSwitch, type Outage } from './outages.ts'
+import { deadSwitch, type NodeScripts, type Outage } from './outages.ts'
 
 export interface AlertRunSettings {
   /** The time from a fault to its notification. */
@@ -28,13 +28,18 @@ export interface AlertResult extends AlertVerdict {
   readonly evidence: string
 }
 
+interface ShownAlert {
+  readonly id: string
+  readonly state: string
+  readonly hostname: string
+  readonly summary: string
+  readonly silenced: boolean
+  readonly conditions: readonly { readonly name: string }[]
+  readonly cause: { readonly hostname: string; readonly text: string } | null
+}
+
 interface ShownAlerts {
-  readonly alerts: readonly {
-    readonly state: string
-    readonly summary: string
-    readonly conditions: readonly { readonly name: string }[]
-    readonly cause: { readonly hostname: string; readonly text: string } | null
-  }[]
+  readonly alerts: readonly ShownAlert[]
   readonly evaluation: {
     readonly time: number
     readonly current: boolean
@@ -55,7 +60,7 @@ export class AlertRunner {
   private readonly receivers: AlertReceivers
   private readonly settings: AlertRunSettings
   private readonly outages: OutageRunner
-  private readonly netq: NetqRunner
+  readonly netq: NetqRunner
   private killed: LabServer | undefined
   /** The notifications before this index are judged. A straggler counts against the next outage. */
   private judgedCount = 0
@@ -77,17 +82,15 @@ export class AlertRunner {
   }
 
   async run(outage: Outage): Promise<AlertResult> {
-    const runOnNodes = (script: string) =>
-      Promise.all(outage.nodes.map((name) => this.fabric.getNode(name).script(script)))
     const errors: string[] = []
     const note = (error: unknown) => void errors.push(errorMessage(error))
     const startedAt = performance.now()
-    await runOnNodes(outage.begin)
+    await this.apply(outage, 'begin')
       .then(() => this.holdFault(outage))
       .catch(note)
     const during = (await this.netq('show', 'alerts', 'all', 'json')).out
     const healedAt = performance.now()
-    await runOnNodes(outage.heal).catch(note)
+    await this.apply(outage, 'heal').catch(note)
     await this.awaitRecovery().catch(note)
     await this.restartKilledServer().catch(note)
     const received = this.receivers.notifications.slice(this.judgedCount)
@@ -100,6 +103,31 @@ export class AlertRunner {
     ].join('\n')
     const problems = [...verdict.problems, ...errors]
     return { ...verdict, name: outage.name, problems, description: describeOpenAlerts(during), evidence }
+  }
+
+  async apply(scripts: NodeScripts, step: 'begin' | 'heal'): Promise<void> {
+    await Promise.all(scripts.nodes.map((name) => this.fabric.getNode(name).script(scripts[step])))
+  }
+
+  /** Waits for an alert whose subject or cause is a node of the outage, and returns its ID. */
+  async waitForPage({ name, nodes }: Outage, otherId?: string): Promise<string> {
+    const isOwn = ({ id, state, silenced, hostname, cause }: ShownAlert) =>
+      id !== otherId &&
+      state === 'firing' &&
+      !silenced &&
+      nodes.some((node) => node === hostname || node === cause?.hostname)
+    let found: ShownAlert | undefined
+    const isPaged = ({ alerts }: ShownAlerts) => {
+      found = alerts.find(isOwn)
+      return found !== undefined
+    }
+    await this.waitForAlerts(`${name} pages`, isPaged, this.settings.deadlineMs)
+    return found!.id
+  }
+
+  async acceptAlerts(isChosen: (alert: ShownAlert) => boolean): Promise<void> {
+    const { alerts } = parseShownAlerts(await expectSuccess(this.netq('show', 'alerts', 'firing', 'json')))
+    for (const { id } of alerts.filter(isChosen)) await expectSuccess(this.netq('accept', 'alert', id))
   }
 
   /** Returns the notifications since the last call, except those about a master that the run has killed. */
@@ -135,8 +163,10 @@ export class AlertRunner {
     await this.waitForAlerts('no further alert is pending', isSettled, deadlineMs)
   }
 
-  private async awaitRecovery(): Promise<void> {
+  async awaitRecovery(): Promise<void> {
     await this.outages.waitUntilHealthy()
+    // Many outages break the same object, whose third alert would stay open.
+    await this.acceptAlerts(({ summary }) => summary.includes('(flapping)'))
     await this.waitUntilQuiet()
     await this.waitForNotifications(true, LATE_NOTIFICATION_MS)
   }

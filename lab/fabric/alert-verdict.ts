@@ -58,3 +58,10 @@ export const formatNotifications = (notifications: readonly ReceivedNotification
       return `${seconds} s  ${receiver.padEnd(12)} ${isResolution ? 'resolved' : 'firing  '} [${incident}] ${text}`
     })
     .join('\n')
+
+/** Lists what would wake someone: the webhook's notifications, without resolutions and information. */
+export const listPages = (notifications: readonly ReceivedNotification[]): ReceivedNotification[] =>
+  notifications.filter(
+    ({ receiver, isResolution, type, text }) =>
+      receiver === 'webhook' && !isResolution && (type === 'Alert' || !text.startsWith('INFO')),
+  )

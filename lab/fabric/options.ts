@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { Random } from '../faults/random.ts'
+import { type OutagePair, pickPairs } from './alert-pairs.ts'
 import { outages as allOutages, deadSwitch, type Outage } from './outages.ts'
 import type { Scenario } from './scenario.ts'
 import { scenarios } from './scenarios.ts'
@@ -7,6 +8,9 @@ import { DEFAULT_SIZES, type FabricSizes } from './topology.ts'
 
 export interface AlertOptions {
   readonly outages: readonly Outage[]
+  readonly pairs: readonly OutagePair[]
+  /** Runs a week of planned work, without and with faults. */
+  readonly hasWeek: boolean
   /** Minutes of harmless changes after the outages, during which nothing may be sent. */
   readonly quietMinutes: number
   /** How long a fault lasts after its notification. */
@@ -15,7 +19,7 @@ export interface AlertOptions {
 }
 
 const DEFAULT_HOLD_SECONDS = 10
-const FLAGS = ['--bare', '--kill-master']
+const FLAGS = ['--bare', '--kill-master', '--week']
 
 export interface FabricOptions {
   readonly scenario: Scenario
@@ -36,6 +40,7 @@ export interface FabricOptions {
 export const usage = `Usage: npm run lab -- fabric [<scenario>] [--spines N] [--leaves N] [--servers N] [--exits N]
                              [--bare | --faults N | --outages N | --churn M] [--seed S]
        npm run lab -- fabric [--alerts N | --only <outage>,...] [--kill-master] [--hold S] [--quiet-minutes M] [--seed S]
+       npm run lab -- fabric [--pairs N] [--week] [--seed S]
   starts a leaf-spine network with an agent on each node and three telemetry servers, until Ctrl-C
 ${scenarios.map(({ name, summary }) => `  ${name.padEnd(11)} ${summary}\n`).join('')}  --bare      without telemetry servers and agents: the kernel's devices, FRR and lldpd
   --faults N  compares netq with the state of the nodes before and after N faults, then exits
@@ -43,6 +48,8 @@ ${scenarios.map(({ name, summary }) => `  ${name.padEnd(11)} ${summary}\n`).join
   --churn M   makes harmless changes for M minutes, and counts the failures of check all
   --alerts N  injects up to N outages and a dead switch; each must notify a webhook and Alertmanager once, and resolve once
   --only      the same for the named outages of lab/fabric/outages.ts, or dead-switch
+  --pairs N   injects N pairs of overlapping outages; each outage must page once
+  --week      does a week of planned work, which must not page, and the same week with faults, which must
   --kill-master      kills the master after each notification, and restarts it after the resolution
   --hold S           keeps each fault for S seconds after its notification (default: ${DEFAULT_HOLD_SECONDS})
   --quiet-minutes M  makes harmless changes for M minutes, during which nothing may be sent
@@ -57,6 +64,7 @@ export function parseOptions(words: readonly string[]): FabricOptions | undefine
     outages: undefined,
     churn: undefined,
     alerts: undefined,
+    pairs: undefined,
     hold: undefined,
     'quiet-minutes': undefined,
     seed: 1,
@@ -76,6 +84,7 @@ export function parseOptions(words: readonly string[]): FabricOptions | undefine
     outages,
     churn,
     alerts: count,
+    pairs: pairCount = 0,
     hold,
     'quiet-minutes': quietMinutes,
     seed,
@@ -85,9 +94,10 @@ export function parseOptions(words: readonly string[]): FabricOptions | undefine
   const selected = selectOutages(count, only, seed!)
   if (!selected || (selected.length === 0 && (killsMaster || hold !== undefined))) return undefined
   const holdMs = (hold ?? DEFAULT_HOLD_SECONDS) * 1000
+  const [pairs, hasWeek] = [pickPairs(new Random(seed!), pairCount), words.includes('--week')]
   const alerts =
-    selected.length > 0 || quietMinutes !== undefined
-      ? { outages: selected, quietMinutes: quietMinutes ?? 0, holdMs, killsMaster }
+    selected.length + pairs.length > 0 || hasWeek || quietMinutes !== undefined
+      ? { outages: selected, pairs, hasWeek, quietMinutes: quietMinutes ?? 0, holdMs, killsMaster }
       : undefined
   const bare = words.includes('--bare')
   if ([bare || undefined, faults, outages, churn, alerts].filter((mode) => mode !== undefined).length > 1)

@@ -1,10 +1,13 @@
-/** A fault that breaks a ping from server01 in the `evpn` scenario at its default size. */
-export interface Outage {
-  readonly name: string
+export interface NodeScripts {
   /** The scripts run on each of these nodes. */
   readonly nodes: readonly string[]
   readonly begin: string
   readonly heal: string
+}
+
+/** A fault that breaks a ping from server01 in the `evpn` scenario at its default size. */
+export interface Outage extends NodeScripts {
+  readonly name: string
   /** Matches the row of `explain` that names the change, after the node's name. */
   readonly cause: RegExp
   readonly target: string
@@ -67,7 +70,7 @@ const combine = (...all: readonly Scripts[]): Scripts => [
 ]
 
 const negate = (line: string) => (line.startsWith('no ') ? line.slice(3) : `no ${line}`)
-const runVtysh = (lines: readonly string[]) =>
+export const runVtysh = (lines: readonly string[]) =>
   ['vtysh -c configure', ...lines.map((line) => `-c '${line}'`)].join(' ')
 const configure = (context: readonly string[], ...lines: readonly string[]): Scripts => [
   runVtysh([...context, ...lines]),

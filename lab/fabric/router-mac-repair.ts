@@ -6,6 +6,8 @@ import type { FabricNetwork } from './network.ts'
 /** The time that BGP may take to converge after a fault is healed. */
 const REPAIR_PERIOD_MS = 60_000
 const REPAIR_INTERVAL_MS = 2000
+/** Well below the time for which an alert is pending. */
+const QUICK_REPAIR_INTERVAL_MS = 700
 
 /** Prints the node's VTEP address and router MAC. */
 const DESCRIBE_SCRIPT = `echo $(sed -n 's/^link add vni4001 .* local \\([^ ]*\\) .*/\\1/p' /etc/lab/ip) $(cat /sys/class/net/br4001/address)`
@@ -39,4 +41,12 @@ export function repairRouterMacsAfterHealing(fabric: FabricNetwork, healedFile: 
     if (Date.now() - healedAt < REPAIR_PERIOD_MS) await repairRouterMacs(fabric)
     return REPAIR_INTERVAL_MS
   })
+}
+
+/** Keeps repairing the router MACs during work that changes paths, which their loss would make an outage. */
+export async function withRouterMacRepair(fabric: FabricNetwork, work: () => Promise<void>): Promise<void> {
+  const loop = new BackgroundLoop('router MAC repair', createLog('lab'), () =>
+    repairRouterMacs(fabric).then(() => QUICK_REPAIR_INTERVAL_MS),
+  )
+  await work().finally(() => loop.stop())
 }
