@@ -1,6 +1,13 @@
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { json } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { LabCluster } from '../lab/cluster/cluster.ts'
+import { expectSuccess } from '../lab/cluster/form.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
+import type { Event } from '../src/model/events/notifications.ts'
 import type { BaselineEditReply } from '../src/model/protocol/baseline.ts'
 import { batchLineEncoders, parseStoredRowText } from '../src/model/protocol/batch.ts'
 import { checkSpecs } from '../src/model/queries/check-specs.ts'
@@ -8,6 +15,7 @@ import { EDIT_BASELINE_QUERY } from '../src/model/queries/specs.ts'
 import { CheckSource } from '../src/notifier/checks/check-source.ts'
 import { createLog } from '../src/platform/log.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
+import { readAlertingStatus } from '../src/store/read/alerts.ts'
 import { applyBaselineEdit } from '../src/store/settings/baseline.ts'
 import { formatRowKey, type Row } from '../src/tables/core/table.ts'
 import { findTable } from '../src/tables/index.ts'
@@ -20,13 +28,14 @@ import { seedStore } from './seed-store.ts'
 
 const TARGETS = {
   conditionSeconds: 2,
+  notificationSeconds: 5,
   firstVerdictSeconds: 15,
   checkAllMs: 1000,
   cpuPercent: 10,
   memoryMib: 540,
 }
 const TIMEOUT_MS = 120_000
-const [CHECK_ALL_TRIALS, FAULT_ROUNDS] = [10, 3]
+const [CHECK_ALL_TRIALS, FAULT_ROUNDS] = [10, 2]
 /** A random pause keeps the measurements from falling in step with the polls and the churn. */
 const MAX_PAUSE_MS = 5000
 const IDLE_MS = 3000
@@ -57,7 +66,7 @@ const FAULTS: readonly Fault[] = [
     label: 'BGP session down',
     message: /BGP session/,
     listEdits: ({ leaves }, leaf) => [
-      [leaves[leaf]!.name, 'bgp', { vrf: 'default', peerName: 'swp51' }, { state: 'not established' }],
+      [leaves[leaf]!.name, 'bgp', { vrf: 'default', peerName: 'swp51' }, { state: 'failed' }],
     ],
   },
   {
@@ -91,7 +100,7 @@ const FAULTS: readonly Fault[] = [
       return [
         ...spines.flatMap(([spine, port]): RowEdit[] => [
           [spine, 'link', { interface: port }, { state: 'down' }],
-          [spine, 'bgp', { vrf: 'default', peerName: port }, { state: 'not established' }],
+          [spine, 'bgp', { vrf: 'default', peerName: port }, { state: 'failed' }],
         ]),
         ...others(clos.hostnames).map(
           (name): RowEdit => [name, 'route', toRouteKey('default', `${loopback}/32`), undefined],
@@ -105,7 +114,7 @@ const FAULTS: readonly Fault[] = [
 ]
 
 export const alerts: Bench = {
-  usage: '  alerts [minutes]      the model at 1,000 nodes: CPU, check all, and time from fault to condition',
+  usage: '  alerts [minutes]      the model at 1,000 nodes: CPU, check all, and time from fault to page',
   async run({ minutes = 2 }, report) {
     await withCluster(async (cluster) => {
       const server = cluster.servers[0]!
@@ -118,7 +127,7 @@ export const alerts: Bench = {
       const source = new CheckSource(server.paths, createLog('notifier', 'warning'), async () => store)
       try {
         await finishStartup(server, report)
-        await measure({ server, source, writer, store, clos, report }, minutes)
+        await measure({ cluster, server, source, writer, store, clos, report }, minutes)
       } finally {
         await source.stop()
         writer.close()
@@ -128,6 +137,7 @@ export const alerts: Bench = {
 }
 
 interface Rig {
+  readonly cluster: LabCluster
   readonly server: LabServer
   readonly source: CheckSource
   readonly writer: RowWriter
@@ -185,6 +195,8 @@ async function measure(rig: Rig, minutes: number): Promise<void> {
     await measureCheckAll(rig)
     for (let round = 0; round < FAULT_ROUNDS; round++)
       for (const [i, fault] of FAULTS.entries()) await measureFault(rig, fault, 1 + round * FAULTS.length + i)
+    await source.stop()
+    await measureNotifications(rig)
   } finally {
     isChurning = false
     await churn
@@ -234,23 +246,85 @@ async function measureCheckAll({ server, report }: Rig): Promise<void> {
 
 const sum = (values: Iterable<number>) => [...values].reduce((a, b) => a + b, 0)
 
-/** Breaks and repairs a leaf. The time counts from the write of the last row. */
-async function measureFault(
-  { source, writer, clos, report }: Rig,
-  fault: Fault,
-  leaf: number,
-): Promise<void> {
+/** Returns a function that breaks or repairs a leaf, and then returns the time of its last write. */
+async function prepareFault({ writer, clos }: Rig, fault: Fault, leaf: number) {
   const edits = await Promise.all(
     fault.listEdits(clos, leaf).map(async ([host, table, key, change]) => {
       const healthy = await writer.find(host, table, key)
       return { host, table, healthy, broken: change && { ...healthy, ...change } }
     }),
   )
+  return async (state: 'broken' | 'healthy') => {
+    await delay(Math.random() * MAX_PAUSE_MS)
+    const before = state === 'broken' ? 'healthy' : 'broken'
+    await Promise.all(edits.map((edit) => writer.write(edit.host, edit.table, edit[before], edit[state])))
+    return performance.now()
+  }
+}
+
+/** Runs the notifier, and times each fault until a webhook has its alert. */
+async function measureNotifications(rig: Rig): Promise<void> {
+  const { cluster, server, store, report } = rig
+  const received: Event[] = []
+  const webhook = createServer(async (request, response) => {
+    const { events } = (await json(request)) as { events: Event[] }
+    received.push(...events.filter(({ type }) => type === 'Alert'))
+    response.end()
+  })
+  await once(webhook.listen(0, '127.0.0.1').unref(), 'listening')
+  const url = `http://127.0.0.1:${(webhook.address() as AddressInfo).port}/`
+  await server.services.start('netq-notifier')
+  await expectSuccess(
+    cluster.netq(
+      server.name,
+      'config',
+      'ts',
+      'add',
+      'notifier',
+      'webhook',
+      'hook',
+      'url',
+      url,
+      'secret',
+      'the secret of this benchmark',
+    ),
+  )
+  const isEvaluating = async () => {
+    const status = await readAlertingStatus(store)
+    return status !== undefined && status.checks.length > 0 && !status.pendingChecks
+  }
+  await until('the notifier evaluates alerts', isEvaluating, TIMEOUT_MS)
+  for (const [i, fault] of Array.from({ length: FAULT_ROUNDS }, () => FAULTS)
+    .flat()
+    .entries()) {
+    const setState = await prepareFault(rig, fault, 1 + i)
+    const startedAt = await setState('broken')
+    await until(`${fault.label} is notified`, () => received.length > 0, TIMEOUT_MS)
+    const seconds = (performance.now() - startedAt) / 1000
+    report.add('notification', 's', seconds)
+    await setState('healthy')
+    await until(`${fault.label} is resolved`, () => received.some(({ recovers }) => recovers), TIMEOUT_MS)
+    const pages = received.splice(0).filter(({ recovers }) => !recovers)
+    for (const { severity, alert } of pages)
+      report.note(`${seconds.toFixed(1)} s: ${severity} ${alert!.summary}`)
+    if (pages.length !== 1) report.fail(`${fault.label} has paged ${pages.length} times`)
+  }
+  webhook.close()
+  report.target(
+    'notification, median',
+    report.quantile('notification', 0.5),
+    TARGETS.notificationSeconds,
+    's',
+  )
+}
+
+/** Times a fault, and its repair, until the conditions show it. */
+async function measureFault(rig: Rig, fault: Fault, leaf: number): Promise<void> {
+  const { source, report } = rig
+  const setState = await prepareFault(rig, fault, leaf)
   const findCondition = () => source.listActive().find(({ message }) => fault.message.test(message))
   const time = async (name: string, state: 'broken' | 'healthy', isDone: () => boolean) => {
-    await delay(Math.random() * MAX_PAUSE_MS)
-    await Promise.all(edits.map((edit) => writer.write(edit.host, edit.table, edit.healthy, edit[state])))
-    const startedAt = performance.now()
+    const startedAt = await setState(state)
     if (state === 'broken' && fault.hasEarlySymptoms) {
       await until(name, () => source.listActive().length > 0, TIMEOUT_MS)
       report.add(`${name}, first condition`, 's', (performance.now() - startedAt) / 1000)
@@ -299,17 +373,34 @@ class RowWriter {
     return JSON.parse(parseStoredRowText(text!).row) as Row
   }
 
-  /** Replaces the row that has the key of `old`, or deletes it. */
-  async write(host: string, table: string, old: Row, row: Row | undefined): Promise<void> {
+  /** Adds, replaces or deletes a row. */
+  async write(host: string, table: string, old: Row | undefined, row: Row | undefined): Promise<void> {
     const { redis, keys } = this.store
-    const [key, json, now] = [formatRowKey(findTable(table)!, old), JSON.stringify(row), Date.now()]
+    const [key, json, now] = [formatRowKey(findTable(table)!, (old ?? row)!), JSON.stringify(row), Date.now()]
     const seq = (this.sequences.get(host) ?? 1) + 1
     this.sequences.set(host, seq)
     const line = row ? batchLineEncoders.put(table, key, json) : batchLineEncoders.delete(table, key)
     const transaction = redis.multi()
     if (row) transaction.hset(keys.state(table, host), key, `${now} ${now} ${json}`)
     else transaction.hdel(keys.state(table, host), key)
-    await transaction.xadd(keys.log, '*', 'h', host, 'p', seq - 1, 'q', seq, 't', now, 'd', line).exec()
+    await transaction
+      .xadd(
+        keys.log,
+        '*',
+        'h',
+        host,
+        'p',
+        seq - 1,
+        'q',
+        seq,
+        't',
+        now,
+        'd',
+        line,
+        'o',
+        JSON.stringify(old) ?? '',
+      )
+      .exec()
   }
 
   close(): void {
