@@ -286,6 +286,8 @@ describe('notifier in a cluster', () => {
 
   test('does not page for a renamed host, and links its next alert to the console', async () => {
     await cluster.form()
+    await cluster.startHistory()
+    await config('ts01', 'set', 'alert-severity', 'fixed')
     await config('ts01', 'add', 'notifier', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET)
     expect(await config('ts02', 'add', 'notifier', 'console-url', 'https://netq.example.net')).toMatchObject({
       status: 0,
@@ -297,7 +299,8 @@ describe('notifier in a cluster', () => {
     await expect.poll(() => show('show events')).toMatch(/INFO .*web01: was renamed from leaf01/)
     expect(await show('show agents')).not.toContain('leaf01')
     expect(await show(`leaf01 show interfaces around ${before}`)).toContain('swp3')
-    expect(await show(`web01 show interfaces around ${new Date().toISOString()}`)).toContain('swp3')
+    const after = new Date().toISOString()
+    await expect.poll(() => show(`web01 show interfaces around ${after}`)).toContain('swp3')
     nodes.nodes[0]!.set(0, 'down')
     await waitForEvent('the alert arrives', /^ALERT .*web01/)
     expect(receiver.events.filter(({ type }) => type !== 'Cluster')).toMatchObject([
