@@ -16,6 +16,8 @@ export const createCondition = (overrides: Partial<ApiCondition> = {}): ApiCondi
   since: SINCE_SECONDS,
   clearedAt: null,
   examplePath: null,
+  title: 'MTU Mismatch',
+  detail: false,
   ...overrides,
 })
 
@@ -31,6 +33,12 @@ export const createAlert = (overrides: Partial<ApiAlert> = {}): ApiAlert => ({
   cause: null,
   acknowledgment: null,
   silenced: false,
+  accepted: false,
+  flapping: false,
+  returns: 0,
+  clearedAt: null,
+  resolvesAt: null,
+  update: null,
   conditions: [createCondition()],
   omittedConditions: 0,
   ...overrides,

@@ -1,7 +1,7 @@
 import type { ProbableCause, StoredAlert } from '../../model/alerts/alert.ts'
 import type { FaultKind } from '../../model/alerts/diagnosis.ts'
+import { isFlapping } from '../../model/alerts/resolution-wait.ts'
 import type { AlertRouter } from './alert-router.ts'
-import { isFlapping } from './flap-damping.ts'
 import { splitIntoFaults } from './grouping.ts'
 import { assessImpact, type Impact } from './impact.ts'
 import { listConditions } from './listing.ts'

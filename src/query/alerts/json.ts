@@ -6,6 +6,7 @@ import {
   toAcknowledgmentJson,
 } from '../../model/alerts/alert.ts'
 import { CONDITION_SOURCES } from '../../model/alerts/condition.ts'
+import { isFlapping, predictResolution } from '../../model/alerts/resolution-wait.ts'
 import { SEVERITIES } from '../../model/events/notifications.ts'
 import { CHECK_VERDICTS } from '../checks/handler.ts'
 import {
@@ -52,6 +53,12 @@ export const ALERTS_SCHEMA: ResultSchema = {
     cause: orNull(createObjectSchema({ hostname: stringSchema, text: stringSchema, time: timestampSchema })),
     acknowledgment: acknowledgmentSchema,
     silenced: booleanSchema,
+    accepted: { ...booleanSchema, description: 'true if an operator closed it by accepting the state' },
+    flapping: booleanSchema,
+    returns: { ...numberSchema, description: 'how often the fault has come back' },
+    clearedAt: orNull(timestampSchema),
+    resolvesAt: orNull(timestampSchema),
+    update: { ...nullableStringSchema, description: 'what had become worse at the latest notification' },
     conditions: withFormat(
       createArraySchema(
         createObjectSchema({
@@ -67,6 +74,9 @@ export const ALERTS_SCHEMA: ResultSchema = {
             description: 'the arguments of a trace that follows one of the failed paths',
           },
           message: stringSchema,
+          title: { ...stringSchema, description: 'the message, or a line that covers both ends of a link' },
+          detail: { ...booleanSchema, description: 'true if another condition stands for the same object' },
+          lossId: nullableStringSchema,
           since: timestampSchema,
           clearedAt: orNull(timestampSchema),
         }),
@@ -94,6 +104,7 @@ export const ALERTS_SCHEMA: ResultSchema = {
               time: timestampSchema,
               judged: numberSchema,
               failed: numberSchema,
+              accepted: numberSchema,
               unknown: numberSchema,
             }),
           ),
@@ -128,6 +139,12 @@ export function toAlertJson(alert: Alert): Record<string, unknown> {
     cause: cause ? { hostname: cause.hostname, text: cause.text, time: toSeconds(cause.time) } : null,
     acknowledgment: acknowledgment ? toAcknowledgmentJson(acknowledgment) : null,
     silenced: alert.notification?.silenced === true,
+    accepted: alert.isAccepted === true,
+    flapping: isFlapping(alert.recurrence),
+    returns: alert.recurrence?.returns ?? 0,
+    clearedAt: toSeconds(alert.clearedAt),
+    resolvesAt: toSeconds(predictResolution(alert)),
+    update: alert.notification?.update ?? null,
     conditions: alert.conditions.map(({ source, name, scope, message, ...condition }) => ({
       source,
       name,
@@ -137,6 +154,9 @@ export function toAlertJson(alert: Alert): Record<string, unknown> {
       interface: condition.interface ?? null,
       peer: condition.peer ?? null,
       message,
+      title: condition.title ?? message,
+      detail: condition.isDetail === true,
+      lossId: condition.lossId ?? null,
       examplePath: condition.examplePath ?? null,
       since: toSeconds(condition.since),
       clearedAt: toSeconds(condition.clearedAt),
@@ -152,12 +172,13 @@ export function toEvaluationJson(status: AlertingStatus, now: number): object {
     current: now - time <= MAX_ALERTING_STATUS_AGE_MS,
     problems,
     pendingChecks,
-    checks: checks.map(({ check, verdict, judged, failed, unknown, time: ranAt }) => ({
+    checks: checks.map(({ check, verdict, judged, failed, accepted = 0, unknown, time: ranAt }) => ({
       check,
       verdict,
       time: toSeconds(ranAt),
       judged,
       failed,
+      accepted,
       unknown,
     })),
   }

@@ -1,4 +1,5 @@
-import type { Alert, StoredCondition } from '../../model/alerts/alert.ts'
+import { type Alert, foldConditions, type StoredCondition } from '../../model/alerts/alert.ts'
+import { isFlapping, predictResolution } from '../../model/alerts/resolution-wait.ts'
 import { checkNames } from '../../model/queries/check-specs.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
@@ -17,14 +18,35 @@ const CHANGES_TRAIL_MS = 10_000
 const formatAgo = (time: number | undefined, at: number) =>
   time === undefined ? '-' : `${formatAge(at - time)} ago`
 
+function formatState(alert: Alert): string {
+  const marks = [
+    alert.isAccepted && 'accepted',
+    alert.notification?.silenced && 'silenced',
+    alert.state !== 'resolved' && isFlapping(alert.recurrence) && 'flapping',
+    predictResolution(alert) !== undefined && 'absent now',
+  ].filter(Boolean)
+  return marks.length > 0 ? `${alert.state} (${marks.join(', ')})` : alert.state
+}
+
+/** Says why an alert is open although its fault is over. */
+function describeAbsence(alert: Alert, at: number): string | undefined {
+  if (alert.state === 'resolved' || alert.clearedAt === undefined) return undefined
+  const [absence, end] = [`absent for ${formatAge(at - alert.clearedAt)}`, predictResolution(alert)]
+  if (end === undefined) return `${absence}, but some of its effects remain`
+  return `${absence}; unless it returns, the alert resolves in ${formatAge(Math.max(0, end - at))}`
+}
+
 /** The summary names the host, and comes last so that it may wrap. */
 export function formatAlertList(alerts: readonly Alert[], at: number): string {
   const hasResolved = alerts.some(({ resolvedAt }) => resolvedAt !== undefined)
-  const rows = alerts.map(({ id, severity, state, since, resolvedAt, summary }) => [
-    ...[id, severity, state, formatAgo(since, at)],
-    ...(hasResolved ? [resolvedAt === undefined ? '-' : formatAge(resolvedAt - since)] : []),
-    summary,
-  ])
+  const rows = alerts.map((alert) => {
+    const { id, severity, since, resolvedAt, summary, notification } = alert
+    return [
+      ...[id, severity, formatState(alert), formatAgo(since, at)],
+      ...(hasResolved ? [resolvedAt === undefined ? '-' : formatAge(resolvedAt - since)] : []),
+      notification?.update && resolvedAt === undefined ? `${summary}; ${notification.update}` : summary,
+    ]
+  })
   const headers = toHeaders(
     ALERTS_SCHEMA.columns.filter(({ field }) => hasResolved || field !== 'resolvedAt'),
   )
@@ -33,11 +55,16 @@ export function formatAlertList(alerts: readonly Alert[], at: number): string {
 
 /** @param isLive false for an earlier time, at which the alert cannot be acknowledged */
 export function formatSingleAlert(alert: Alert, at: number, isLive: boolean): string {
-  const { cause, acknowledgment, omitted } = alert
+  const { cause, acknowledgment, recurrence } = alert
+  const { rows, omitted } = foldConditions(alert)
+  const details = alert.conditions.length - rows.length
   const formatTime = (time: number | undefined) =>
     time === undefined ? undefined : `${formatIsoSeconds(time)} (${formatAgo(time, at)})`
   const fields = {
-    State: alert.notification?.silenced ? `${alert.state} (silenced)` : alert.state,
+    State: formatState(alert),
+    Update: alert.notification?.update,
+    Fault: describeAbsence(alert, at),
+    Returned: recurrence?.returns ? pluralize(recurrence.returns, 'time') : undefined,
     Severity: alert.severity,
     Hostname: alert.hostname,
     Labels: alert.labels && formatLabels(alert.labels),
@@ -45,21 +72,28 @@ export function formatSingleAlert(alert: Alert, at: number, isLive: boolean): st
     Fired: formatTime(alert.firedAt),
     Resolved: formatTime(alert.resolvedAt),
     'Probable cause': cause && `${cause.hostname}: ${cause.text} (${formatAgo(cause.time, at)})`,
-    Acknowledged: acknowledgment && `${formatTime(acknowledgment.time)} by ${acknowledgment.user}`,
+    [acknowledgment?.isAcceptance ? 'Accepted' : 'Acknowledged']:
+      acknowledgment && `${formatTime(acknowledgment.time)} by ${acknowledgment.user}`,
     Comment: acknowledgment?.comment,
   }
   const lines = Object.entries(fields).flatMap(([label, value]) =>
     value === undefined ? [] : `${`${label}:`.padEnd(LABEL_CHARS)} ${value}`,
   )
+  // A resolved alert has no active condition, whether or not each has a time.
+  const openStatus = alert.isAccepted ? 'accepted' : alert.state === 'resolved' ? 'cleared' : 'active'
   const toRow = ({ clearedAt, severity, source, name, since, message }: StoredCondition) => [
-    // A resolved alert has no active condition, whether or not each has a time.
-    clearedAt === undefined && alert.state !== 'resolved' ? 'active' : 'cleared',
+    clearedAt === undefined ? openStatus : 'cleared',
     ...[severity, `${source} ${name}`, formatAgo(since, at), message],
   ]
   return [
     toLines([`Alert ${alert.id}: ${alert.summary}`, ...lines, '']),
-    formatTable(['Status', 'Severity', 'Source', 'Started', 'Condition'], alert.conditions.map(toRow)),
+    formatTable(['Status', 'Severity', 'Source', 'Started', 'Condition'], rows.map(toRow)),
     toLines(omitted ? [`and ${pluralize(omitted, 'more condition')}`] : []),
+    toLines(
+      details > 0
+        ? [`For ${pluralize(details, 'related condition')}, run: netq show alerts ${alert.id} json`]
+        : [],
+    ),
     toLines(['', 'Next steps:', ...listNextCommands(alert, isLive).map((command) => `  ${command}`)]),
   ].join('')
 }
@@ -84,5 +118,11 @@ function listNextCommands(alert: Alert, isLive: boolean): string[] {
     `netq show changes between ${formatIsoSeconds(from)} and ${formatIsoSeconds(since + CHANGES_TRAIL_MS)}`,
     ...(isLive && state === 'firing' ? [`netq ack alert ${id} comment <text>`] : []),
     ...(isLive && state === 'acknowledged' ? [`netq unack alert ${id}`] : []),
+    ...(isCurrent && maySilence(alert) ? [`netq silence ${alert.hostname} for 2h`] : []),
+    ...(isCurrent && state !== 'pending' ? [`netq accept alert ${id} comment <text>`] : []),
   ]
 }
+
+/** A telemetry server is no node, and the name of a neighbor without an agent may be unsafe in a shell. */
+const maySilence = ({ hostname, notification, conditions }: Alert): boolean =>
+  !notification?.silenced && /^\w[\w.-]*$/.test(hostname) && conditions.some(({ name }) => name !== 'Cluster')

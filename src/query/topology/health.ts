@@ -118,11 +118,12 @@ class FindingPlacer {
     this.downPorts = new Set(down.filter(({ current }) => current !== false).map(toPortKey))
   }
 
-  addAlert({ id: alertId, conditions }: Alert): void {
+  addAlert({ id: alertId, severity: impact, conditions }: Alert): void {
     for (const condition of conditions) {
       const { source, name, severity, hostname, message, scope, clearedAt } = condition
       if (clearedAt !== undefined || severity === 'INFO') continue
-      const level = severity === 'WARNING' ? 'warning' : 'bad'
+      // The conditions of a spare port are errors, but its alert knows that nothing depends on it.
+      const level = severity === 'WARNING' || impact === 'INFO' ? 'warning' : 'bad'
       const problem = {
         source,
         name,

@@ -37,7 +37,7 @@ function recordAlert(id: number, at: number, overrides: object = {}): void {
     summary: `Fault ${id}`,
     since: at,
     firedAt: at + 10 * SECOND,
-    conditions: [condition],
+    conditions: [condition, { ...condition, message: 'The far end is down', isDetail: true }],
     ...overrides,
   } as never)
 }
@@ -50,8 +50,16 @@ beforeAll(async () => {
   recordAlert(1, NOW - 9 * HOUR, { state: 'resolved', resolvedAt: NOW - 8 * HOUR })
   synthetic.fixture.observe(NOW - 7 * HOUR, 'cluster', 'cluster', `${ALERT_KEY_PREFIX}1`, undefined)
   fabric.cut(CUT_AT, 'leaf01', 'swp51')
-  for (let id = 2; id < 60; id++) recordAlert(id, CUT_AT)
-  recordAlert(60, CUT_AT, { cause: { hostname: 'leaf02', text: 'mtu: 9216 -> 1400', time: CUT_AT } })
+  for (let id = 2; id < 58; id++) recordAlert(id, CUT_AT)
+  recordAlert(58, CUT_AT, {
+    clearedAt: NOW - 60 * SECOND,
+    recurrence: { objects: [], returns: 4, longestPauseMs: HOUR },
+  })
+  recordAlert(59, CUT_AT)
+  recordAlert(60, CUT_AT, {
+    severity: 'CRITICAL',
+    cause: { hostname: 'leaf02', text: 'mtu: 9216 -> 1400', time: CUT_AT },
+  })
   await synthetic.start()
   browser = await openBrowser(join(synthetic.directory, 'browser'))
 })
@@ -115,6 +123,25 @@ it('leads from the landing page to the cause, and reports a failed acknowledgmen
   await page.getByLabel('Filter').fill('leaf02')
   await expect.poll(() => alerts.count()).toBe(1)
   expect(errors).toEqual([])
+})
+
+it('folds related conditions, asks before accepting, and lists past alerts on the node', async () => {
+  const { page, errors } = await openOverview()
+  await page.getByRole('link', { name: 'Fault 58' }).click()
+  const rows = page.getByRole('list', { name: 'Conditions' }).getByRole('listitem')
+  await expect.poll(() => rows.count()).toBe(1)
+  await page.getByText('flapping, returned 4 times').waitFor()
+  await page.getByRole('button', { name: 'Show 1 related' }).click()
+  await rows.getByText('The far end is down').waitFor()
+  const posted = page.waitForRequest('**/console/action')
+  await page.getByRole('button', { name: 'Accept and close' }).click()
+  await page.getByLabel('Reason').fill('for good')
+  expect(await findA11yViolations(page)).toEqual([])
+  await page.getByRole('button', { name: 'Accept alert 58' }).click()
+  expect((await posted).postDataJSON().words).toEqual(['accept', 'alert', '58', 'comment', 'for good'])
+  expect(errors).toEqual([])
+  await page.goto('/node?hostname=leaf01')
+  await page.getByRole('list', { name: 'Resolved' }).getByRole('link', { name: 'Fault 1' }).waitFor()
 })
 
 it('finds a resolved alert in the history, links to its time, and offers a read-only user no button', async () => {

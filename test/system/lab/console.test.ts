@@ -128,11 +128,6 @@ function defineTests() {
   it('shows every page of a broken network, and acknowledges an alert', async (test) => {
     await waitUntilHealthy()
     for (const [index, [fault]] of [FAULTS[2], FAULTS[0]].entries()) {
-      // Faults that begin within 30 s of each other can share an alert.
-      if (index > 0)
-        await getAlerts()
-          .getByText(/began 1m/)
-          .waitFor()
       await runFault('begin', fault)
       test.onTestFinished(() => runFault('heal', fault))
       await getAlerts().getByText('firing').nth(index).waitFor()

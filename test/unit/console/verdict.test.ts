@@ -166,3 +166,14 @@ test('a verdict without probes says that it rests on the model alone', () => {
     doubts: [],
   })
 })
+
+test('accepted failures are named, and only a rotten agent that nobody accepted is a fault', () => {
+  const accepting = (check: string) =>
+    withEvaluation({ checks: [{ ...toResult(check, 'passed'), accepted: 1 }] })
+  expect(evaluate(accepting('bgp'))).toMatchObject({
+    level: 'good',
+    findings: expect.arrayContaining(['1 check with accepted failures: bgp']),
+  })
+  expect(evaluate({ ...accepting('agents'), agents: pollAgents('Fresh', 'Rotten') }).level).toBe('unknown')
+  expect(evaluate({ ...accepting('agents'), agents: pollAgents('Rotten', 'Rotten') }).level).toBe('bad')
+})

@@ -139,6 +139,18 @@ describe('alert conditions', () => {
     ])
   })
 
+  it.each([
+    ['CRITICAL', { scope: 'node', interface: undefined }, 'bad'],
+    ['INFO', { scope: 'link', interface: 'swp9' }, 'warning'],
+  ])('of a %s alert color a node whose agent is fresh by their impact', async (severity, fields, level) => {
+    const fabric = new FakeFabric()
+    const conditions = [createCondition(NOW, { name: 'interfaces', ...fields })]
+    fabric.alerts.push(createAlert('1', NOW, { severity, conditions }))
+    expect((await fabric.query()).nodes.find(({ hostname }) => hostname === 'leaf01')).toMatchObject({
+      level,
+    })
+  })
+
   it('are ignored once cleared or resolved', async () => {
     const fabric = new FakeFabric().fail({ ...MTU, clearedAt: NOW })
     fabric.alerts.push(createAlert('2', NOW, { state: 'resolved', omitted: 3 }))

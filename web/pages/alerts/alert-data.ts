@@ -10,6 +10,9 @@ export interface ApiCondition
   readonly peer: string | null
   readonly examplePath: ExamplePath | null
   readonly clearedAt: number | null
+  readonly title: string
+  /** True if another condition stands for the same object. */
+  readonly detail: boolean
 }
 
 export interface ApiAlert {
@@ -28,6 +31,14 @@ export interface ApiAlert {
     readonly comment: string | null
   } | null
   readonly silenced: boolean
+  readonly accepted: boolean
+  readonly flapping: boolean
+  readonly returns: number
+  /** When its own fault ended. */
+  readonly clearedAt: number | null
+  /** When it resolves, unless the fault returns. */
+  readonly resolvesAt: number | null
+  readonly update: string | null
   /** The most significant first. */
   readonly conditions: readonly ApiCondition[]
   readonly omittedConditions: number
@@ -38,6 +49,8 @@ export interface ApiCheckResult {
   readonly verdict: 'passed' | 'failed' | 'unknown'
   readonly judged: number
   readonly failed: number
+  /** Only in the continuous results. */
+  readonly accepted?: number
   readonly unknown: number
 }
 
@@ -74,6 +87,13 @@ export const isOpen = ({ state }: ApiAlert): boolean => state !== 'resolved'
 
 /** An acknowledged alert is still firing. */
 export const isFiring = ({ state }: ApiAlert): boolean => state === 'firing' || state === 'acknowledged'
+
+export const involvesHost = ({ hostname, cause, conditions }: ApiAlert, name: string) =>
+  [
+    hostname,
+    cause?.hostname,
+    ...conditions.flatMap((condition) => [condition.hostname, condition.peer]),
+  ].includes(name)
 
 /** True if traffic is or may be lost. */
 export const isSevere = ({ severity }: Pick<ApiAlert, 'severity'>): boolean =>

@@ -7,6 +7,7 @@ import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { useFetch } from '../../lib/api.ts'
 import { listNoteTexts } from '../../lib/notes.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
+import { AcceptButton } from './accept.tsx'
 import { AcknowledgeForm } from './acknowledge.tsx'
 import {
   type AlertsResponse,
@@ -92,7 +93,8 @@ function AlertBody({ alert, around }: AlertBodyProps) {
           {acknowledgment && (
             <p>
               <span class="muted">
-                {acknowledgment.user} acknowledged it <Age time={1000 * acknowledgment.time} />
+                {acknowledgment.user} {alert.accepted ? 'accepted' : 'acknowledged'} it{' '}
+                <Age time={1000 * acknowledgment.time} />
                 {acknowledgment.comment === null ? '' : ':'}
               </span>{' '}
               {acknowledgment.comment}
@@ -100,6 +102,9 @@ function AlertBody({ alert, around }: AlertBodyProps) {
           )}
         </div>
         <AcknowledgeForm alert={alert} isDetailed />
+        <div class="alert-actions">
+          <AcceptButton alert={alert} />
+        </div>
       </div>
       <section class="card alert-cause" aria-label="Probable cause">
         <h2>Probable cause</h2>
@@ -135,10 +140,12 @@ function Cause({ alert }: { readonly alert: ApiAlert }) {
   const [lead] = conditions
   return (
     <>
-      <p class="alert-cause-text">{lead?.message ?? summary}</p>
+      <p class="alert-cause-text">{lead?.title ?? summary}</p>
       <p class="muted">
         {lead?.scope === 'node'
-          ? 'A silent node reports no changes. The node, its agent or its management network has failed.'
+          ? lead.name === 'interfaces'
+            ? 'Its neighbors have lost their links to it, and it has reported nothing. It has probably lost power or is restarting.'
+            : 'A silent node reports no changes. The node, its agent or its management network has failed.'
           : 'No change was identified as the cause, so this is the most significant condition.'}
       </p>
     </>
@@ -148,25 +155,23 @@ function Cause({ alert }: { readonly alert: ApiAlert }) {
 function Conditions({ alert, around }: AlertBodyProps) {
   const { conditions, omittedConditions } = alert
   const [isExpanded, setExpanded] = useState(false)
-  const shown = isExpanded ? conditions : conditions.slice(0, INITIAL_CONDITIONS)
+  const rows = conditions.filter(({ detail }) => !detail)
+  // The details come last, so no row was omitted if one of them is listed.
+  const count = rows.length + (rows.length < conditions.length ? 0 : omittedConditions)
+  const shown = isExpanded ? conditions : rows.slice(0, INITIAL_CONDITIONS)
   return (
     <section class="card">
       <h2>
-        Conditions <span class="muted">{conditions.length + omittedConditions}</span>
+        Conditions <span class="muted">{isExpanded ? conditions.length + omittedConditions : count}</span>
       </h2>
       <ul class="alert-conditions" aria-label="Conditions">
         {shown.map((condition, i) => (
-          <ConditionRow
-            key={i}
-            condition={condition}
-            isActive={isOpen(alert) && condition.clearedAt === null}
-            around={around ?? ''}
-          />
+          <ConditionRow key={i} condition={condition} alert={alert} around={around ?? ''} />
         ))}
       </ul>
       {shown.length < conditions.length ? (
         <button type="button" onClick={() => setExpanded(true)}>
-          Show {conditions.length - shown.length} more
+          Show {conditions.length - shown.length} {shown.length < rows.length ? 'more' : 'related'}
         </button>
       ) : (
         omittedConditions > 0 && (
@@ -181,18 +186,20 @@ function Conditions({ alert, around }: AlertBodyProps) {
 
 interface ConditionRowProps {
   readonly condition: ApiCondition
-  readonly isActive: boolean
+  readonly alert: ApiAlert
   readonly around: string
 }
 
-function ConditionRow({ condition, isActive, around }: ConditionRowProps) {
-  const { source, name, hostname, interface: port, message, since } = condition
+function ConditionRow({ condition, alert, around }: ConditionRowProps) {
+  const { source, name, hostname, interface: port, title, since, clearedAt } = condition
+  const isActive = isOpen(alert) && clearedAt === null
+  const status = isActive ? 'active' : alert.accepted && clearedAt === null ? 'accepted' : 'cleared'
   const check = findConditionCheck(condition)
   const origin = `${source} ${name}`
   return (
     <li>
-      <StatusIcon level={!isActive ? 'unused' : isSevere(condition) ? 'bad' : 'warning'} />
-      <span>{message}</span>
+      <StatusIcon level={!isActive ? 'unused' : isSevere(condition) && isSevere(alert) ? 'bad' : 'warning'} />
+      <span>{title}</span>
       <span>
         {isAboutNode(condition) && (
           <PageLink to={buildUrl('/node', { hostname, interface: port ?? '' }, around)}>
@@ -208,7 +215,7 @@ function ConditionRow({ condition, isActive, around }: ConditionRowProps) {
         )}
       </span>
       <span class="muted">
-        {isActive ? 'active' : 'cleared'}, began <Age time={1000 * since} />
+        {status}, began <Age time={1000 * since} />
       </span>
     </li>
   )

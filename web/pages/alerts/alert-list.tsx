@@ -1,5 +1,7 @@
+import { formatAge } from '../../../src/text/format/duration.ts'
 import { Age } from '../../components/age.tsx'
 import { PageLink, StatusIcon, type StatusLevel } from '../../components/common.tsx'
+import { useReferenceTime } from '../../lib/time.ts'
 import { AcknowledgeForm } from './acknowledge.tsx'
 import { type ApiAlert, isOpen, isSevere } from './alert-data.ts'
 
@@ -8,22 +10,46 @@ export const getAlertLevel = (alert: ApiAlert): StatusLevel =>
 
 /** Shows an alert's severity, state and age in one line. */
 export function AlertFacts({ alert }: { readonly alert: ApiAlert }) {
-  const { severity, state, since, resolvedAt, acknowledgment, silenced } = alert
+  const {
+    severity,
+    state,
+    since,
+    resolvedAt,
+    acknowledgment,
+    silenced,
+    accepted,
+    flapping,
+    returns,
+    clearedAt,
+  } = alert
   return (
     <p class="alert-facts">
-      <span class={`alert-severity ${getAlertLevel(alert)}`}>{severity.toLowerCase()}</span>
+      <span class={`alert-severity ${getAlertLevel(alert)} ${severity.toLowerCase()}-severity`}>
+        {severity.toLowerCase()}
+      </span>
       <span>
-        {state}
-        {state === 'acknowledged' && acknowledgment && ` by ${acknowledgment.user}`}
+        {accepted ? 'accepted' : state}
+        {(accepted || state === 'acknowledged') && acknowledgment && ` by ${acknowledgment.user}`}
         {resolvedAt !== null && ' '}
         {resolvedAt !== null && <Age time={1000 * resolvedAt} />}
       </span>
-      {silenced && <span>silenced</span>}
+      {silenced && <strong>silenced</strong>}
+      {flapping && <strong>flapping, returned {returns} times</strong>}
       <span>
         began <Age time={1000 * since} />
       </span>
+      {isOpen(alert) && alert.update && <strong>{alert.update}</strong>}
+      {isOpen(alert) && typeof clearedAt === 'number' && <Absence resolvesAt={alert.resolvesAt} />}
     </p>
   )
+}
+
+/** Says why an alert is open although its fault is over. */
+function Absence({ resolvesAt }: Pick<ApiAlert, 'resolvesAt'>) {
+  const now = useReferenceTime(1)
+  if (resolvesAt === null) return <span>the fault is absent now, but effects remain</span>
+  const wait = formatAge(Math.max(0, 1000 * resolvesAt - now))
+  return <span>the fault is absent now; resolves in {wait} unless it returns</span>
 }
 
 interface AlertListProps {

@@ -5,6 +5,7 @@ import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { type ApiRow, getResponseRows } from '../../lib/api-rows.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
 import { isOutdated } from '../alerts/alert-data.ts'
+import { PastAlerts } from './past-alerts.tsx'
 import { QueryProblems } from './query-problems.tsx'
 import { NodeLinks, NodeRecords } from './records.tsx'
 import { NodeStatistics } from './statistics.tsx'
@@ -69,6 +70,7 @@ function Node({ name }: { readonly name: string }) {
           </div>
           <NodeStatistics hostname={hostname} isCurrent={agent.status === 'Fresh' && !isLost} />
           <NodeLinks hostname={hostname} />
+          <PastAlerts hostname={hostname} />
           <NodeRecords hostname={hostname} isCurrent={agent.status === 'Fresh' && !isLost} />
         </>
       )}

@@ -8,7 +8,7 @@ import { toDisplayName } from '../../lib/query-catalog.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
 import { getServerTime } from '../../lib/server-clock.ts'
 import { useReferenceTime } from '../../lib/time.ts'
-import { type ApiAlert, isFullyEvaluated, isOpen, isOutdated, listDoubts } from '../alerts/alert-data.ts'
+import { involvesHost, isFullyEvaluated, isOpen, isOutdated, listDoubts } from '../alerts/alert-data.ts'
 import { AlertList, describeNoAlerts } from '../alerts/alert-list.tsx'
 import { useAlerts } from '../alerts/use-alerts.tsx'
 import { useNodeQuery } from './use-node-query.ts'
@@ -25,13 +25,6 @@ interface StatusProps {
   /** Undefined for a node that only its neighbors report. */
   readonly agent: ApiRow | undefined
 }
-
-const involvesHost = ({ hostname, cause, conditions }: ApiAlert, name: string) =>
-  [
-    hostname,
-    cause?.hostname,
-    ...conditions.flatMap((condition) => [condition.hostname, condition.peer]),
-  ].includes(name)
 
 /** Shows what is wrong on a node: its open alerts, and the checks that fail or are incomplete. */
 export function NodeStatus({ hostname, agent }: StatusProps) {

@@ -59,5 +59,9 @@ export function ChecksCard({ results, isCurrent, children }: ChecksCardProps) {
   )
 }
 
-const formatResult = ({ verdict, judged, failed, unknown }: ApiCheckResult): string =>
-  `${{ passed: judged, failed, unknown }[verdict]} ${verdict}${verdict === 'passed' && unknown > 0 ? `, ${unknown} unverified` : ''}`
+const formatResult = ({ verdict, judged, failed, unknown, accepted = 0 }: ApiCheckResult): string =>
+  [
+    `${{ passed: judged, failed, unknown }[verdict]} ${verdict}`,
+    ...(verdict === 'passed' && unknown > 0 ? [`${unknown} unverified`] : []),
+    ...(accepted > 0 ? [`${accepted} accepted`] : []),
+  ].join(', ')

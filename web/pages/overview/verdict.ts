@@ -110,7 +110,12 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
   })
   const inNetwork = open.filter(({ conditions }) => conditions.length === 0 || conditions.some(isAboutNode))
   const hasSevereAlert = inNetwork.some((alert) => isFiring(alert) && isSevere(alert))
-  if (hasSevereAlert || rotten.length > 0 || failed.some((check) => !isMinorFailure(check, open)))
+  const acceptedAgents = checks.find(({ check }) => check === 'agents')?.accepted ?? 0
+  if (
+    hasSevereAlert ||
+    rotten.length > acceptedAgents ||
+    failed.some((check) => !isMinorFailure(check, open))
+  )
     return toVerdict('bad', `The network ${has} faults`)
   if (blockers.length > 0) return toVerdict('unknown', 'Network status unknown')
   if (inNetwork.length > 0) return toVerdict('warning', `The network ${has} warnings`)
@@ -124,6 +129,11 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
     findings: [
       'No alerts',
       `${pluralize(checks.length, 'check')} passed`,
+      ...describeNames(
+        checks.flatMap((one) => (one.accepted ? one.check : [])),
+        'check',
+        'with accepted failures',
+      ),
       ...describeNames(unverified, 'check', 'with unverified ports'),
       `${pluralize(agents.data.agents.length, 'agent')} fresh`,
     ],

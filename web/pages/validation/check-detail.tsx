@@ -74,6 +74,7 @@ export function CheckDetail({ query }: { readonly query: ApiQuery }) {
                 unknown: data.unknownNodes.length,
               })}
               {data.suppressedNodes && `, ${data.suppressedNodes.length} suppressed`}
+              {data.acceptedNodes && `, ${data.acceptedNodes.length} accepted`}
             </span>
           )}
           {strip && (
@@ -98,6 +99,7 @@ export function CheckDetail({ query }: { readonly query: ApiQuery }) {
           <ChangeSection query={query} response={data} />
           <TestSection response={data} />
           <FindingSection query={query} list="suppressedNodes" rows={data.suppressedNodes ?? []} />
+          <FindingSection query={query} list="acceptedNodes" rows={data.acceptedNodes ?? []} />
           {around === undefined && <SuppressionForm check={name} response={data} onChange={refresh} />}
           {strip && <WarningBanner messages={historyWarnings} />}
         </>

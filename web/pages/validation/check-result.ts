@@ -11,6 +11,7 @@ export interface FindingJson extends ApiRow {
   readonly test: string
   readonly lastChanged: number | null
   readonly failingSince?: number | null
+  readonly alertId?: string
   readonly suppressedBy?: string
 }
 
@@ -39,6 +40,7 @@ export interface CheckResponse extends ApiResponse {
   readonly judged: number
   readonly failedNodes: readonly FindingJson[]
   readonly unknownNodes: readonly FindingJson[]
+  readonly acceptedNodes?: readonly FindingJson[]
   readonly suppressedNodes?: readonly FindingJson[]
   /** This and the following fields are absent without `explain`, or if nothing failed. */
   readonly probableCause?: string | null

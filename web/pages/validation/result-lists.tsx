@@ -20,11 +20,12 @@ const FINDING_LISTS = {
   failedNodes: { title: 'Failures', level: 'bad' },
   unknownNodes: { title: 'Unknown results', level: 'unknown' },
   suppressedNodes: { title: 'Suppressed failures', level: 'unused' },
+  acceptedNodes: { title: 'Accepted failures', level: 'unused' },
 } as const
 /** The fields of a finding that have their own place in its list item. */
 const PLACED_FIELDS = [
   ...['hostname', 'interface', 'peerHostname', 'peerInterface'],
-  ...['reason', 'test', 'lastChanged', 'failingSince', 'suppressedBy'],
+  ...['reason', 'test', 'lastChanged', 'failingSince', 'suppressedBy', 'alertId'],
 ]
 /** Fields of a change that do not fit in a table row. */
 const HIDDEN_FIELDS = ['before', 'after', 'dbState']
@@ -48,6 +49,7 @@ export function FindingSection({ query, list, rows }: FindingSectionProps) {
           <p class="check-reason">{row.reason}</p>
           <p class="muted check-when">
             {row.suppressedBy === undefined ? row.test : `suppressed by ${row.suppressedBy}`}
+            {row.alertId !== undefined && `, accepted with alert ${row.alertId}`}
             {typeof row.failingSince === 'number' ? (
               <>
                 , began <Age time={row.failingSince * 1000} />

@@ -7,6 +7,7 @@ import type { QueryRequest } from '../../../../src/model/protocol/local-api.ts'
 import type { StoreReader } from '../../../../src/model/queries/store-reader.ts'
 import { listRequiredScopes } from '../../../../src/model/settings/token-scopes.ts'
 import { tables } from '../../../../src/tables/index.ts'
+import { wrapText } from '../../../../src/text/format/wrap.ts'
 import { agent, FakeReader, HOUR, NOW, show } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 import { createAlert, createAlertingStatus, createCondition } from '../../../support/query/sample-alerts.ts'
@@ -125,6 +126,8 @@ it('shows one alert with its cause, conditions and acknowledgment', async () => 
       netq check all explain
       netq show changes between 2026-11-23T14:51:59Z and 2026-11-23T14:53:10Z
       netq unack alert 4
+      netq silence leaf02 for 2h
+      netq accept alert 4 comment <text>
     "
   `)
 })
@@ -133,6 +136,40 @@ it.each(['1', '3', '4', '5'])('suggests only valid commands for alert %s', async
   const lines = [...(await run(`show alerts ${id}`)).body.matchAll(/^ {2}netq (.*)/gm)]
   expect(lines.length).toBeGreaterThan(2)
   for (const [, line] of lines) parse(line!)
+})
+
+it('shows one row per failed object, within a terminal, and every condition in JSON', async () => {
+  const title = 'leaf01 swp51 to spine01 swp1 is down'
+  const conditions = [createCondition(NOW, { title }), createCondition(NOW, { isDetail: true })]
+  const alert = createAlert('1', NOW, { conditions, omitted: 9, state: 'resolved', isAccepted: true })
+  const store = createStore([withAcknowledgment(alert, { ...acknowledgment, isAcceptance: true })])
+  const body = wrapText((await run('show alerts 1', store)).body, 100)
+  expect(body).toMatch(/^State: +resolved \(accepted\)$.*^Accepted: .* by alice$/ms)
+  expect(body).toMatch(RegExp(`--\naccepted .* ${title}\nFor 1 related condition,`))
+  expect(JSON.parse((await run('show alerts 1 json', store)).body).alerts).toMatchObject([
+    {
+      accepted: true,
+      conditions: [{ title, message: conditions[0].message, detail: false }, { detail: true }],
+    },
+  ])
+})
+
+it.each([
+  [NOW - MINUTE, ', absent now', 'absent for 1m:0s; unless it returns, the alert resolves in 9m:30s'],
+  [undefined, '', 'absent for 1m:0s, but some of its effects remain'],
+])('says why a flapping alert is still open (%#)', async (clearedAt, mark, text) => {
+  const store = createStore([
+    createAlert('1', NOW - HOUR, {
+      clearedAt: NOW - MINUTE,
+      recurrence: { objects: [], returns: 3, longestPauseMs: 5 * MINUTE },
+      notification: { silenced: true, update: 'now affects server01' },
+      conditions: [createCondition(NOW - HOUR, { clearedAt })],
+    }),
+  ])
+  expect((await run('show alerts', store)).body).toMatch(
+    RegExp(`firing \\(silenced, flapping${mark}\\) .*; now affects server01`),
+  )
+  expect((await run('show alerts 1', store)).body).toContain(text)
 })
 
 it('prints no control characters from an alert', async () => {

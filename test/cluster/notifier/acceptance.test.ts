@@ -1,0 +1,64 @@
+import { expect, onTestFinished, test } from 'vitest'
+import { expectSuccess } from '../../../lab/cluster/form.ts'
+import { TestCluster } from '../../support/cluster.ts'
+import { startNetworkAgents } from '../../support/network-agents.ts'
+import { FakeFabric } from '../../support/notifier/fake-fabric.ts'
+import { fetchRest } from '../../support/rest.ts'
+import { until } from '../../support/until.ts'
+
+test('a replica closes alerts by command and by token, and its checks pass', {
+  timeout: 120_000,
+}, async () => {
+  const cluster = new TestCluster()
+  onTestFinished(() => cluster.end())
+  for (const server of cluster.servers) {
+    server.extras = ['netq-notifier']
+    server.startsNetqdOnDemand = false
+  }
+  await cluster.form()
+  const network = new FakeFabric([]).toNetwork()
+  const agents = startNetworkAgents(network, cluster)
+  onTestFinished(() => agents.stop())
+  const master = await cluster.master()
+  const replica = cluster.servers.find(({ name }) => name !== master.name)!
+  const netq = (line: string) => cluster.netq(replica.name, ...line.split(' '))
+  const run = (line: string) => expectSuccess(netq(line))
+  const createToken = async (scope: string) =>
+    (await run(`config ts add api-token bot-${scope} scope ${scope}`)).trim()
+  const [acknowledger, acceptor] = [await createToken('acknowledge'), await createToken('accept')]
+  await until(
+    'all routes are stored',
+    async () => JSON.parse(await run('show ip routes json')).route.length === network.rows('route').length,
+  )
+  await run('config ts learn baseline')
+  network.drop('route', ({ hostname, row }) => hostname !== 'leaf03' && row.prefix === '10.0.0.5/32')
+  network.change('leaf01', 'swp51', { mtu: 1400 })
+  agents.collect()
+  const findAlert = async (text: string) => {
+    const find = async () =>
+      JSON.parse(await run('show alerts firing json')).alerts.find(({ summary }) => summary.includes(text))
+        ?.id
+    await until(`an alert about ${text} fires`, async () => (await find()) !== undefined)
+    return find()
+  }
+  const [route, mtu] = [await findAlert('10.0.0.5'), await findAlert('MTU')]
+
+  const path = `/api/v1/alerts/${mtu}/acceptance`
+  const send = (token: string, method = 'POST') => fetchRest(replica.address, path, { method, token })
+  expect([(await send(acknowledger)).status, (await send(acceptor, 'DELETE')).status]).toEqual([403, 405])
+  expect((await netq('check mtu')).status).toBe(1)
+  expect(JSON.parse((await send(acceptor)).body).results[0]).toMatchObject({ code: 'condition-accepted' })
+  await expect.poll(() => run('check mtu')).toMatch(/^Accepted:$/m)
+  expect((await netq('check reachability')).status).toBe(1)
+
+  const result = await run(`close alert ${route} comment retired`)
+  expect(result).toMatch(/^Accepted: .*^Accepted loss /ms)
+  await expect.poll(async () => (await netq('check reachability')).status).toBe(0)
+  await expect.poll(() => run(`show alerts ${route}`)).toMatch(/resolved \(accepted\).*retired/s)
+  expect(await netq(`accept alert ${route}`)).toMatchObject({
+    status: 1,
+    err: expect.stringContaining('already resolved'),
+  })
+  for (const id of [route, mtu])
+    await expect.poll(() => run('show audit')).toMatch(RegExp(`succeeded +netq accept alert id=${id}`))
+})

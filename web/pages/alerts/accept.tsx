@@ -1,0 +1,37 @@
+import { useState } from 'preact/hooks'
+import { type AdminAction, AdminActionForm } from '../../components/action-form.tsx'
+import { useSession } from '../../lib/api.ts'
+import { useLocation } from '../../lib/router.ts'
+import { type ApiAlert, isFiring } from './alert-data.ts'
+import { useLiveAlerts } from './use-alerts.tsx'
+
+const buildAcceptAction = (id: string): AdminAction => ({
+  title: `Accept alert ${id}`,
+  description:
+    'For a permanent change. The alert closes, its failures no longer fail the checks, and what was lost is no longer expected. This cannot be undone.',
+  fields: { reason: { label: 'Reason', hint: 'optional', optional: true } },
+  toWords: ({ reason = '' }) => ['accept', 'alert', id, ...(reason.trim() ? ['comment', reason.trim()] : [])],
+})
+
+/** Closes a firing alert after a confirmation, which stays open to show what was accepted. */
+export function AcceptButton({ alert }: { readonly alert: ApiAlert }) {
+  const { administers } = useSession()
+  const { around } = useLocation()
+  const { refresh } = useLiveAlerts()
+  const [isConfirming, setConfirming] = useState(false)
+  if (!administers || around !== undefined) return null
+  if (isConfirming)
+    return (
+      <AdminActionForm
+        action={buildAcceptAction(alert.id)}
+        onDone={refresh}
+        onClose={() => setConfirming(false)}
+      />
+    )
+  if (!isFiring(alert)) return null
+  return (
+    <button type="button" title={`netq accept alert ${alert.id}`} onClick={() => setConfirming(true)}>
+      Accept and close
+    </button>
+  )
+}
