@@ -49,7 +49,8 @@ async function waitForResolution(deps: BaselineRouteDeps, id: string): Promise<A
 
 function describeConditions(alert: Alert): CommandResult[] {
   const { rows, omitted } = foldConditions(alert)
-  const open = rows.filter(({ clearedAt }) => clearedAt === undefined)
+  // The acceptance itself clears the condition of a removed object.
+  const open = rows.filter(({ clearedAt = Infinity }) => clearedAt >= (alert.resolvedAt ?? Infinity))
   const listed = open.slice(0, MAX_LISTED_ITEMS)
   const count = open.length - listed.length + omitted
   return [

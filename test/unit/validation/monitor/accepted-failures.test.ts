@@ -78,6 +78,22 @@ test.each([
   expect([operator.open, operator.pages.slice(1)]).toEqual([[], []])
 })
 
+test('a BGP neighbor that was removed at both ends can be accepted', async () => {
+  const network = new FakeFabric([{ kind: 'session', node: 'leaf01', other: 'spine01' }]).toNetwork()
+  network.drop('bgp', ({ row }) => row.state !== 'established')
+  const operator = await (await Operator.start()).report(network).run(40)
+  await operator.accept()
+  expect([await operator.listFailures(), operator.open, operator.pages.length]).toEqual([[], [], 1])
+})
+
+test('a route whose loss was accepted pages when a further node loses it', async () => {
+  const filters = ['leaf01', 'leaf02', 'leaf04'].map((leaf) => `filter ${leaf} leaf03`)
+  const operator = await (await Operator.start()).keep(...filters.slice(0, 2))
+  await operator.accept()
+  expect((await operator.keep(...filters)).pages).toHaveLength(2)
+  expect((await operator.check('reachability')).exit).toBe(1)
+})
+
 test('a check lists an accepted failure, and fails if it returns after a repair', async () => {
   const operator = await (await Operator.start()).keep(UPLINK)
   await operator.accept()
