@@ -230,7 +230,11 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: InstallPaths)
     const before = readJson(paths.agentState)
     expect(before.learned).toHaveLength(3)
     await restartAgent(paths, before.configured)
-    expect(readJson(paths.agentState)).toEqual({ ...before, machine: 'machine-1' })
+    expect(readJson(paths.agentState)).toEqual({
+      ...before,
+      machine: 'machine-1',
+      names: { of: 'machine-1', hosts: ['leaf01'] },
+    })
   },
   'agent-credential'(paths) {
     expect(new AgentSecret(paths, createLog()).credentials().secret).toBe(
