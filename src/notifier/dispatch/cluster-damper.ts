@@ -1,6 +1,7 @@
 import type { Recurrence } from '../../model/alerts/alert.ts'
+import { getResolveWaitMs } from '../../model/alerts/resolution-wait.ts'
 import { getSeverityRank } from '../../model/events/notifications.ts'
-import { addReturn, FaultMemory, getResolveWaitMs, type PastFault } from '../alerts/flap-damping.ts'
+import { addReturn, FaultMemory, type PastFault } from '../alerts/flap-damping.ts'
 import type { Event } from '../channels/types.ts'
 
 /** A failure that lasts this long is more than a slow server. Neither it nor its recovery is damped. */
