@@ -62,7 +62,7 @@ const LISTENER_CODES: Readonly<Record<string, readonly [listener: string, meanin
   'insufficient-scope': ['REST API', "The token's scope does not cover the query."],
   'unknown-question': ['REST API', 'There is no such endpoint.'],
   'no-body': ['REST API', 'The request has a body, which is not allowed.'],
-  'body-too-large': ['REST API', 'The body of an acknowledgment exceeds 8 KB.'],
+  'body-too-large': ['REST API', 'The body of a change exceeds 8 KB.'],
   'only-post-or-delete': ['REST API', 'An acknowledgment accepts only POST and DELETE.'],
   'only-get': ['REST API, console', 'The resource is read-only.'],
   'too-many': ['REST API, console', 'Too many requests with this token, or too many login attempts.'],

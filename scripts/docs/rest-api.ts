@@ -6,6 +6,7 @@ import {
 } from '../../src/query/rest/acknowledgment.ts'
 import { buildOpenApiDocument, WATCH_STREAM_ROUTE } from '../../src/query/rest/openapi.ts'
 import { REST_PATH_PREFIX } from '../../src/query/rest/routes.ts'
+import { SILENCE_PATH_TEMPLATE, SILENCES_PATH } from '../../src/query/rest/silences.ts'
 import { getBareUsage, getCommandName, listDocumentedCommands, QUERY_SECTIONS } from './cli.ts'
 import {
   assignToSections,
@@ -77,7 +78,7 @@ export function renderRestApiPage(): string {
     return operation ? [{ operation, command }] : []
   })
   const queries = [...Map.groupBy(endpoints, ({ operation }) => operation).values()].map(([first]) => first!)
-  if (queries.length + 3 !== Object.keys(paths).length)
+  if (queries.length + 4 !== Object.keys(paths).length)
     throw new Error('An endpoint has no command. Describe it in scripts/docs/rest-api.ts.')
   const sections = assignToSections(QUERY_SECTIONS, queries, ({ command }) => getBareUsage(command))
   const stream = paths[REST_PATH_PREFIX + WATCH_STREAM_ROUTE]!.get!
@@ -93,9 +94,14 @@ export function renderRestApiPage(): string {
     prose(`\`GET ${REST_PATH_PREFIX}openapi.json\` needs no token. It returns the OpenAPI 3.1 document, which
       also has the schema of every record.`),
     bullets(
-      ['Parameters', 'Responses', ...sections.map(({ title }) => title), 'Acknowledgments', 'Streaming'].map(
-        linkToHeading,
-      ),
+      [
+        'Parameters',
+        'Responses',
+        ...sections.map(({ title }) => title),
+        'Acknowledgments',
+        'Silences',
+        'Streaming',
+      ].map(linkToHeading),
     ),
     '## Parameters',
     prose(`Parameters are optional unless marked as required, and each can be given once. Every endpoint accepts
@@ -135,6 +141,14 @@ export function renderRestApiPage(): string {
     `### POST ${ACCEPTANCE_PATH_TEMPLATE}`,
     prose(`${toSentence(acceptance.summary)} Command: \`netq accept alert\`. The body and the result are those
       of an acknowledgment, and \`results\` says what was accepted. ${acceptance.description}`),
+    '## Silences',
+    `### POST ${SILENCES_PATH}`,
+    prose(`Start or schedule a silence. Command: \`netq silence\`. The JSON body has \`hostnames\`, either \`for\` or
+      \`until\`, and optionally \`from\`, \`interface\` and \`comment\`. The result has the new silence in
+      \`silences\`, and what it matches in \`results\`. ${paths[SILENCES_PATH]!.post!.description}`),
+    `### DELETE ${SILENCE_PATH_TEMPLATE}`,
+    prose(`End or cancel a silence, by its name or its pattern. Command: \`netq unsilence\`. \`silences\` lists
+      those that were removed. ${paths[SILENCE_PATH_TEMPLATE]!.delete!.description}`),
     '## Streaming',
     `### GET ${REST_PATH_PREFIX}${WATCH_STREAM_ROUTE}`,
     prose(`${toSentence(stream.summary)} ${stream.description} The required parameter \`question\` is the last

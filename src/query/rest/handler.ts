@@ -25,6 +25,7 @@ import {
 import { forwardAcknowledgment, parseAlertEdit } from './acknowledgment.ts'
 import { buildOpenApiDocument, WATCH_STREAM_ROUTE } from './openapi.ts'
 import { getRestRoutes, parseRestParams, REST_PATH_PREFIX } from './routes.ts'
+import { forwardSilenceChange, isSilenceChange } from './silences.ts'
 import type { QueryWatchManager } from './watch.ts'
 
 /** Rate limit per token. The burst can be large, because the queue limits concurrency. */
@@ -36,7 +37,7 @@ const OPENAPI_PATH = `${REST_PATH_PREFIX}openapi.json`
 export interface RestDeps extends QueryListenerDeps, TokenAuthenticatorDeps {
   /** Omit to disable the stream endpoint. */
   readonly watches?: QueryWatchManager
-  /** Where to send acknowledgments. Omit on a listener whose clients have no real token. */
+  /** Where to send changes. Omit on a listener whose clients have no real token. */
   readonly ctsAuthSocket?: string
   /** Omit to disable the Prometheus endpoint. */
   readonly metrics?: MetricsEndpoint
@@ -103,6 +104,13 @@ class RestHandler {
       const scope = edit.do === 'accept' ? 'accept' : 'acknowledge'
       this.tokens.requireScopes(incoming, await this.admit(incoming), [scope])
       return sendReply(response, withNoStore(await forwardAcknowledgment(ctsAuthSocket, incoming, edit)))
+    }
+    if (ctsAuthSocket && url && isSilenceChange(incoming.method, url.pathname)) {
+      this.tokens.requireScopes(incoming, await this.admit(incoming), ['silence'])
+      return sendReply(
+        response,
+        withNoStore(await forwardSilenceChange(ctsAuthSocket, incoming, url.pathname)),
+      )
     }
     if (incoming.method !== 'GET')
       throw new HttpError(405, 'only-get', 'This resource is read-only and accepts only GET.', {

@@ -20,8 +20,10 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { describeTableFields } from '../core/row-schema.ts'
+import { SILENCE_FIELDS } from '../show/silences.ts'
 import { ACCEPTANCE_PATH_TEMPLATE, ACKNOWLEDGMENT_PATH_TEMPLATE } from './acknowledgment.ts'
 import { DEFAULT_PAGE_ROWS, getRestRoutes, REST_PATH_PREFIX, type RestRoute } from './routes.ts'
+import { SILENCE_PATH_TEMPLATE, SILENCES_PATH } from './silences.ts'
 
 /** Error responses that all endpoints share, by status. */
 const PROBLEM_DESCRIPTIONS = {
@@ -61,6 +63,7 @@ export function buildOpenApiDocument(): object {
         routes.map((route) => [REST_PATH_PREFIX + route.line.name, { get: buildOperation(route) }]),
       ),
       ...buildAlertPaths(),
+      ...buildSilencePaths(getRestRoutes().get('silences')!),
       [REST_PATH_PREFIX + WATCH_STREAM_ROUTE]: {
         get: buildStreamOperation(routes.map(({ line }) => line.name)),
       },
@@ -150,6 +153,52 @@ function buildAlertPaths(): object {
         }),
         requestBody,
       },
+    },
+  }
+}
+
+function buildSilencePaths(query: RestRoute): object {
+  const schema = createObjectSchema({
+    silences: { type: 'array', items: createObjectSchema(SILENCE_FIELDS) },
+    results: { type: 'array', items: messageJsonSchema },
+  })
+  const shared = {
+    description: 'Needs an API token with the scope `silence`.',
+    responses: {
+      200: { description: 'The change is in effect.', content: { 'application/json': { schema } } },
+      ...problemResponseRefs,
+      404: buildProblemResponse('Unknown silence.'),
+      409: buildProblemResponse('A server runs an older release.'),
+      413: buildProblemResponse('The body is too large.'),
+    },
+  }
+  const time = { type: ['string', 'number'], description: 'a timestamp, or seconds since the epoch' }
+  const body = createObjectSchema({
+    hostnames: {
+      ...stringSchema,
+      description: 'comma-separated hostnames or wildcards, or a label selector',
+    },
+    interface: stringSchema,
+    from: time,
+    until: time,
+    for: { ...stringSchema, description: 'a duration such as 2h, in place of until' },
+    comment: { ...stringSchema, maxLength: MAX_COMMENT_CHARS },
+  })
+  const content = { 'application/json': { schema: { ...body, required: ['hostnames'] } } }
+  const parameters = [{ name: 'name', in: 'path', required: true, schema: stringSchema }]
+  return {
+    [SILENCES_PATH]: {
+      get: buildOperation(query),
+      post: {
+        operationId: 'silence',
+        summary: 'Start or schedule a silence',
+        ...shared,
+        parameters: [],
+        requestBody: { required: true, content },
+      },
+    },
+    [SILENCE_PATH_TEMPLATE]: {
+      delete: { operationId: 'unsilence', summary: 'End or cancel a silence', ...shared, parameters },
     },
   }
 }

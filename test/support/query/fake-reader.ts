@@ -159,7 +159,16 @@ export class FakeReader implements StoreReader {
   }
 
   async silences() {
-    return []
+    return [
+      {
+        name: 'work',
+        rule: { hostname: 'leaf.*' },
+        from: NOW + HOUR,
+        until: NOW + 2 * HOUR,
+        by: 'root',
+        comment: 'upgrade',
+      },
+    ]
   }
 
   async notifications() {

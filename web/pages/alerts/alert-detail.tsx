@@ -3,6 +3,7 @@ import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusIcon, WarningBanner } from '../../components/common.tsx'
 import { KeyChangeList, type KeyChangesResponse } from '../../components/key-changes.tsx'
+import { NodeSilences } from '../../components/node-silences.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { useFetch } from '../../lib/api.ts'
 import { listNoteTexts } from '../../lib/notes.ts'
@@ -106,6 +107,7 @@ function AlertBody({ alert, around }: AlertBodyProps) {
           <AcceptButton alert={alert} />
         </div>
       </div>
+      {isOpen(alert) && <NodeSilences key={alert.id} hostname={alert.hostname} />}
       <section class="card alert-cause" aria-label="Probable cause">
         <h2>Probable cause</h2>
         <Cause alert={alert} />

@@ -1,6 +1,7 @@
 import type { ConsoleClusterStatus, ConsoleServerStatus } from '../../../src/model/protocol/console-api.ts'
 import type { AdminAction } from '../../components/action-form.tsx'
 import { WarningBanner } from '../../components/common.tsx'
+import { createSilenceAction } from '../../components/node-silences.tsx'
 import { useSession } from '../../lib/api.ts'
 
 const CONFIG_TS = ['config', 'ts'] as const
@@ -61,24 +62,7 @@ const COMMON_GROUPS: readonly ActionGroup[] = [
         fields: { integration: { label: 'Channel', completeAfter: [...CONFIG_TS, 'notifier', 'test'] } },
         toWords: ({ integration = '' }) => [...CONFIG_TS, 'notifier', 'test', integration],
       },
-      {
-        title: 'Silence a host',
-        description: 'Mutes notifications for the host. Its events are still recorded.',
-        fields: {
-          host: { label: 'Host', hint: 'leaf01, or leaf-.*', completeAfter: ['decommission'] },
-          span: { label: 'Duration', value: '2h' },
-        },
-        toWords: ({ host = '', span = '' }) => [
-          ...CONFIG_TS,
-          'add',
-          'notifier',
-          'silence',
-          'hostname',
-          host,
-          'for',
-          span,
-        ],
-      },
+      createSilenceAction(),
     ],
   },
   {

@@ -1,6 +1,7 @@
 import { normalizeHostname } from '../../../src/text/net/hostname.ts'
 import { Age } from '../../components/age.tsx'
 import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
+import { NodeSilences } from '../../components/node-silences.tsx'
 import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { type ApiRow, getResponseRows } from '../../lib/api-rows.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
@@ -63,6 +64,7 @@ function Node({ name }: { readonly name: string }) {
       {agent && (
         <>
           <SilenceNotice agent={agent} />
+          <NodeSilences hostname={hostname} />
           <QueryProblems polls={[{ data: agents.data }]} />
           <div class="node-summary">
             <NodeStatus hostname={hostname} agent={agent} />

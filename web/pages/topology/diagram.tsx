@@ -2,6 +2,7 @@ import { useMemo, useRef, useState } from 'preact/hooks'
 import { formatLabels } from '../../../src/text/net/labels.ts'
 import { PageLink, StatusIcon } from '../../components/common.tsx'
 import { buildUrl } from '../../lib/router.ts'
+import { labelSilencedNodes, useSilences } from '../../lib/use-silences.ts'
 import { useElementWidth } from '../../lib/use-width.ts'
 import type { MapNode, Subgraph } from './graph.ts'
 import { layOutTopology, type TopologyLayout } from './layout.ts'
@@ -19,6 +20,7 @@ export function Diagram({ nodes, bundles, found, find }: Subgraph & { readonly f
   const viewport = useRef<HTMLElement>(null)
   const width = useElementWidth(viewport)
   const [pointed, setPointed] = useState<string>()
+  const silenced = labelSilencedNodes(useSilences())
   const drawn = useMemo(() => {
     // Prefer nodes with an agent, because the others are known only from unverified LLDP data.
     const prioritized = [...nodes.values()]
@@ -40,13 +42,14 @@ export function Diagram({ nodes, bundles, found, find }: Subgraph & { readonly f
             layout={layout}
             isFound={found.has(node.hostname)}
             hasTroubledLink={troubledEnds.has(node.hostname)}
+            silenceLabel={silenced.get(node.hostname)}
             onPoint={setPointed}
           />
         ))}
       </ul>
     )
     return { bundles: visibleBundles, tiers, layout, boxes }
-  }, [nodes, bundles, found, width])
+  }, [nodes, bundles, found, width, JSON.stringify([...silenced])])
   const { layout, tiers } = drawn
   const selected =
     pointed !== undefined && tiers.has(pointed) ? pointed : found.size === 1 ? [...found][0] : undefined
@@ -95,10 +98,11 @@ interface NodeBoxProps {
   readonly isFound: boolean
   /** A line may pass behind other nodes, so its ends stand out. */
   readonly hasTroubledLink: boolean
+  readonly silenceLabel: string | undefined
   readonly onPoint: (hostname: string | undefined) => void
 }
 
-function NodeBox({ node, layout, isFound, hasTroubledLink, onPoint }: NodeBoxProps) {
+function NodeBox({ node, layout, isFound, hasTroubledLink, silenceLabel, onPoint }: NodeBoxProps) {
   const { hostname, agentStatus, level, utilization, problems } = node
   const label = toStatusLabel(node)
   const { x, y } = layout.positions.get(hostname)!
@@ -133,6 +137,7 @@ function NodeBox({ node, layout, isFound, hasTroubledLink, onPoint }: NodeBoxPro
           <StatusIcon level={level} />
         </span>
       )}
+      {silenceLabel && <span class="silence-mark">{silenceLabel}</span>}
     </li>
   )
 }

@@ -5,6 +5,12 @@ import { maskArguments } from '../../audit/mask-arguments.ts'
 import type { AuditRecorder } from '../../audit/recorder.ts'
 import { openLocalStore } from './forward-to-master.ts'
 
+const REFUSAL_CODES = {
+  acknowledge: 'token-cannot-acknowledge',
+  accept: 'token-cannot-accept',
+  silence: 'token-cannot-silence',
+} as const
+
 interface TokenCall {
   readonly token: string
   readonly address: string
@@ -16,15 +22,13 @@ interface TokenCall {
 /** Runs and audits a change that netqd has passed on. Throws ApiError unless the token has the scope. */
 export async function runTokenChange<Result>(
   deps: Parameters<typeof openLocalStore>[0] & { readonly audit: Pick<AuditRecorder, 'begin'> },
-  scope: 'acknowledge' | 'silence',
+  scope: keyof typeof REFUSAL_CODES,
   { token: text, address, action, request }: TokenCall,
   change: (user: string) => Promise<Result>,
 ): Promise<Result> {
   const token = await readApiToken(await openLocalStore(deps), text)
   if (!token?.scopes?.includes(scope) || isExpiredToken(token, Date.now()))
-    throw new ApiError(
-      apiErrors.create(scope === 'silence' ? 'token-cannot-silence' : 'token-cannot-acknowledge'),
-    )
+    throw new ApiError(apiErrors.create(REFUSAL_CODES[scope]))
   const finishAudit = await deps.audit.begin({
     user: token.name,
     source: 'api',

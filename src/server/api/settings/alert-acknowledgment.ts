@@ -16,17 +16,10 @@ import {
 } from '../../../model/protocol/alert-acknowledgment.ts'
 import type { JsonFlagRequest } from '../../../model/protocol/local-api.ts'
 import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
-import { isExpiredToken } from '../../../model/settings/api-token.ts'
-import { readApiToken } from '../../../store/settings/tokens.ts'
-import { maskArguments } from '../../audit/mask-arguments.ts'
 import type { AuditRecorder } from '../../audit/recorder.ts'
-import {
-  type MasterForwardDeps,
-  openLocalStore,
-  replyWithCommandResults,
-  writeSetting,
-} from '../core/forward-to-master.ts'
+import { type MasterForwardDeps, replyWithCommandResults, writeSetting } from '../core/forward-to-master.ts'
 import { requireProtocol } from '../core/require-protocol.ts'
+import { runTokenChange } from '../core/token-change.ts'
 import { completeAcceptance } from './alert-acceptance.ts'
 import type { BaselineRouteDeps } from './baseline.ts'
 
@@ -63,41 +56,24 @@ export function registerAcknowledgmentRoutes(server: FastifyInstance, deps: Ackn
   }
   server.post(TOKEN_ACKNOWLEDGMENT_PATH, async ({ body }) => {
     const parsed = validateRequest(tokenAcknowledgmentSchema, body, 'invalid acknowledgment')
-    const { token: text, address, do: verb, ...request } = parsed
-    const token = await readApiToken(await openLocalStore(deps), text)
+    const { token, address, do: verb, ...request } = parsed
     const scope = verb === 'accept' ? 'accept' : 'acknowledge'
-    if (!token?.scopes?.includes(scope) || isExpiredToken(token, Date.now()))
-      throw new ApiError(
-        apiErrors.create(verb === 'accept' ? 'token-cannot-accept' : 'token-cannot-acknowledge'),
-      )
-    const finishAudit = await deps.audit.begin({
-      user: token.name,
-      source: 'api',
-      address,
-      action: `netq ${verb} alert`,
-      arguments: maskArguments(request),
-    })
-    try {
-      const { id, acknowledgment } = await editAcknowledgment(deps, verb, request, `token ${token.name}`)
-      await finishAudit({ result: 'succeeded' })
-      if (acknowledgment?.isAcceptance) {
-        const { isResolved, results } = await completeAcceptance(deps, id, acknowledgment.user)
-        return {
-          id,
-          state: isResolved ? 'resolved' : 'acknowledged',
-          acknowledgment: toAcknowledgmentJson(acknowledgment),
-          results: results.map(commandResults.toMessage),
-        }
+    const call = { token, address, action: `netq ${verb} alert`, request }
+    const { id, acknowledgment } = await runTokenChange(deps, scope, call, (user) =>
+      editAcknowledgment(deps, verb, request, user),
+    )
+    if (acknowledgment?.isAcceptance) {
+      const { isResolved, results } = await completeAcceptance(deps, id, acknowledgment.user)
+      return {
+        id,
+        state: isResolved ? 'resolved' : 'acknowledged',
+        acknowledgment: toAcknowledgmentJson(acknowledgment),
+        results: results.map(commandResults.toMessage),
       }
-      return acknowledgment
-        ? { id, state: 'acknowledged', acknowledgment: toAcknowledgmentJson(acknowledgment) }
-        : { id, state: 'firing', acknowledgment: null }
-    } catch (error) {
-      await finishAudit(
-        error instanceof ApiError ? { result: 'failed', code: error.reason.code } : { result: 'unknown' },
-      )
-      throw error
     }
+    return acknowledgment
+      ? { id, state: 'acknowledged', acknowledgment: toAcknowledgmentJson(acknowledgment) }
+      : { id, state: 'firing', acknowledgment: null }
   })
 }
 

@@ -208,7 +208,13 @@ describe('the OpenAPI document', () => {
     expect(await new Validator().validate(structuredClone(document))).toMatchObject({ valid: true })
     const commands = [...queryHandlers.values()].filter(({ command }) => command)
     expect(Object.keys(document.paths).sort()).toEqual(
-      [...commands.map(({ name }) => name), 'stream', 'alerts/{id}/acknowledgment', 'alerts/{id}/acceptance']
+      [
+        ...commands.map(({ name }) => name),
+        'stream',
+        'alerts/{id}/acknowledgment',
+        'alerts/{id}/acceptance',
+        'silences/{name}',
+      ]
         .map((name) => `/api/v1/${name}`)
         .sort(),
     )

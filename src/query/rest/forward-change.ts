@@ -1,0 +1,47 @@
+import type { IncomingMessage } from 'node:http'
+import { getRemoteAddress } from '../../http/connection-limiter.ts'
+import { HttpError, type HttpReply } from '../../http/reply.ts'
+import { readBodyText } from '../../platform/net/body.ts'
+import { requestUnixSocket } from '../../platform/net/unix-http-client.ts'
+import { parseJsonObject } from '../../platform/versioned-files.ts'
+import { readBearerToken } from '../service/token-authenticator.ts'
+
+const MAX_BODY_BYTES = 8192
+const MAX_RESPONSE_BYTES = 2 ** 20
+/** cts-auth polls its peers, forwards to the master and waits for a replica. */
+const FORWARD_TIMEOUT_MS = 15_000
+
+/** Passes an authorized change to the local cts-auth, which alone may write, and returns its response. */
+export async function forwardChange(
+  ctsAuthSocket: string,
+  incoming: IncomingMessage,
+  { path, change, extraTimeMs = 0 }: { path: string; change: object; extraTimeMs?: number },
+): Promise<HttpReply> {
+  const caller = { token: readBearerToken(incoming)!, address: getRemoteAddress(incoming.socket) }
+  try {
+    const response = await requestUnixSocket(ctsAuthSocket, {
+      path,
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ ...change, ...caller }),
+      idleTimeoutMs: FORWARD_TIMEOUT_MS + extraTimeMs,
+    })
+    const body = `${await readBodyText(response.body, MAX_RESPONSE_BYTES)}\n`
+    return { status: response.status, type: response.getHeader('content-type')!.split(';')[0]!, body }
+  } catch (cause) {
+    const problem = 'cts-auth on this server did not respond, so the change may not have been saved'
+    throw new Error(`${problem}. Repeat the request on another server`, { cause })
+  }
+}
+
+/** Returns undefined unless the body is empty or a JSON object, and the URL has no query. */
+export async function readChangeBody(
+  incoming: IncomingMessage,
+): Promise<Record<string, unknown> | undefined> {
+  const text = await readBodyText(incoming, MAX_BODY_BYTES)
+  if (text === undefined) {
+    const detail = `The body may have at most ${MAX_BODY_BYTES} bytes. Nothing was changed.`
+    throw new HttpError(413, 'body-too-large', detail, { connection: 'close' })
+  }
+  if (incoming.url!.includes('?')) return undefined
+  return text === '' ? {} : parseJsonObject(text)
+}

@@ -1,0 +1,45 @@
+import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
+import { sensorsTable } from '../../../src/tables/host/sensors.ts'
+import { findA11yViolations, needsBrowser } from '../../support/browser.ts'
+import { TestConsoles } from '../../support/console.ts'
+import { until } from '../../support/until.ts'
+
+const FAILED_PSU = { type: 'psu', name: 'psu1', state: 'bad' }
+const consoles = new TestConsoles()
+
+beforeEach(needsBrowser)
+beforeAll(() => consoles.start())
+afterAll(() => consoles.end())
+
+it('silences a node from its alert, marks it on the map, and ends the silence on its page', async () => {
+  const master = await consoles.cluster.master()
+  const netq = async (line: string) => (await consoles.cluster.netq(master.name, ...line.split(' '))).out
+  await master.services.start('netq-notifier')
+  consoles.startAgent('leaf01', sensorsTable, [FAILED_PSU])
+  for (const host of ['leaf02', 'leaf03']) consoles.startAgent(host, sensorsTable, [])
+  const { page, errors } = await consoles.openLoggedIn(master)
+  await netq('add tca event_id TCA_SENSOR_STATE scope leaf01 severity error')
+  const listAlerts = async () => JSON.parse(await netq('leaf01 show alerts firing json')).alerts
+  await until('an alert fires', async () => (await listAlerts()).length > 0)
+  await page.goto(`/alerts/${(await listAlerts())[0].id}`)
+  await page.getByRole('button', { name: 'Silence leaf01' }).click()
+  const panel = page.getByRole('region', { name: 'Silences' })
+  await panel.getByLabel('Comment').fill('<b>new PSU</b>')
+  await panel.getByRole('button', { name: 'Silence a host' }).click()
+  await panel.getByText('by root: <b>new PSU</b>').waitFor()
+  expect(await findA11yViolations(page)).toEqual([])
+
+  await netq('silence leaf02 interface swp1 for 1h')
+  await netq('silence leaf* from 2099-01-15T22:00Z for 1h')
+  await page.goto('/topology')
+  await page.getByText('partly silenced').waitFor()
+  expect(await page.locator('.silence-mark').allTextContents()).toEqual(['silenced', 'partly silenced'])
+
+  await page.goto('/node?hostname=leaf01')
+  await panel.getByText('Will be silenced from 2099-01-15').waitFor()
+  await panel.getByRole('button', { name: 'End silence' }).first().click()
+  await panel.getByRole('button', { name: 'End silence-1' }).click()
+  await panel.getByText('new PSU').waitFor({ state: 'detached' })
+  expect(JSON.parse(await netq('leaf01 show silences json')).silences).toMatchObject([{ state: 'scheduled' }])
+  expect(errors).toEqual([])
+})

@@ -1,0 +1,31 @@
+import type { SilenceJson } from '../../src/model/events/silence.ts'
+import { useLocation } from './router.ts'
+import { useQuery } from './use-query.ts'
+
+const POLL_INTERVAL_MS = 3000
+const NONE: readonly SilenceJson[] = []
+
+/** Polls the active and scheduled silences. There are none at an earlier time, as they have no history. */
+export function useSilences(): readonly SilenceJson[] {
+  const { around } = useLocation()
+  const url = around === undefined ? '/api/v1/silences' : undefined
+  const { data, error } = useQuery<{ silences: SilenceJson[] }>(url, POLL_INTERVAL_MS, false)
+  // An outdated list would promise quiet that may have ended.
+  return (!error && data?.silences) || NONE
+}
+
+export const coversWholeNode = (rule: SilenceJson['rule']): boolean =>
+  Object.keys(rule).every((key) => key === 'hostname')
+
+/** Returns the label of each node with an active silence. */
+export function labelSilencedNodes(silences: readonly SilenceJson[]): Map<string, string> {
+  const labels = new Map<string, string>()
+  for (const { state, rule, hostnames } of silences) {
+    const isWhole = coversWholeNode(rule)
+    // A silence of an event type is about no node in particular.
+    if (state !== 'active' || (!isWhole && rule.hostname === undefined)) continue
+    for (const name of hostnames)
+      if (isWhole || !labels.has(name)) labels.set(name, isWhole ? 'silenced' : 'partly silenced')
+  }
+  return labels
+}
