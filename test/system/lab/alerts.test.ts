@@ -1,3 +1,4 @@
+import { runDay, WEEK } from '../../../lab/fabric/alert-week.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { turnProbesOn } from '../../../lab/fabric/agent-probes.ts'
 import { AlertReceivers } from '../../../lab/fabric/alert-receivers.ts'
@@ -51,4 +52,9 @@ function defineTests() {
       expect(problems, evidence).toEqual([])
     },
   )
+
+  it('pages once during a maintenance window whose result is accepted', { timeout: 600_000 }, async () => {
+    const work = WEEK.find(({ name }) => name === 'unplug a port')
+    expect(await runDay(runner, { ...work, fault: 'rule-by-destination' }, true)).toBe(true)
+  })
 }
