@@ -36,6 +36,8 @@ export interface Recurrence {
   readonly objects: readonly string[]
   readonly returns: number
   readonly longestPauseMs: number
+  /** A return that lasts this long is notified. */
+  readonly lastingMs?: number
 }
 
 /** The change that most likely caused an alert, as `check all explain` ranks it. */

@@ -50,6 +50,8 @@ export interface RouteGap {
   /** The nodes that lack it, and those that should announce it. */
   readonly nodes: readonly string[]
   readonly origins: readonly string[]
+  /** Set if the prefix is on an interface of a node, and so not learned from outside. */
+  readonly isSubnet?: true
   /** Set for the address of a VTEP, which no VNI carries. */
   readonly isUnderlay?: true
 }

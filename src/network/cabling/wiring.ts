@@ -23,8 +23,11 @@ interface DataPort {
   readonly isUsed: boolean
 }
 
-/** By router. A stopped daemon has no rows, which must not make its unnumbered ports look spare. */
-class RoutedPorts extends Map<string, readonly unknown[]> {
+/**
+ * The routed ports of each router, with the name of their BGP peer. A stopped daemon has no rows, which must
+ * not make its unnumbered ports look spare.
+ */
+class RoutedPorts extends Map<string, ReadonlyMap<string, string>> {
   static readonly outlivesGaps = true
 }
 
@@ -39,10 +42,12 @@ const describeNode = memoizeByHost(WIRING_TABLES, (snapshot, hostname) => {
       subnets.set(name, `${formatIp({ ...prefix, bits: toNetworkAddress(prefix) })}/${prefix.length}`)
   }
   const memory = snapshot.keep(RoutedPorts)
-  const named = protocols.flat().flatMap((row) => [row.interface, row.peerName, row.interfaces].flat())
-  const known = new Set([...named, ...(memory.get(hostname) ?? [])])
-  const routed = links.map((link) => link.interface).filter((name) => known.has(name))
-  if (named.length > 0) memory.set(hostname, routed)
+  const known = new Map<unknown, string>(memory.get(hostname))
+  for (const row of protocols.flat())
+    for (const name of [row.interface, row.peerName, row.interfaces].flat())
+      known.set(name, String(row.peerHostname ?? known.get(name) ?? ''))
+  const routed = links.map((link) => String(link.interface)).filter((name) => known.has(name))
+  if (known.size > 0) memory.set(hostname, new Map(routed.map((name) => [name, known.get(name)!])))
   const used = new Set([...subnets.keys(), ...routed, ...links.map(({ parent }) => parent)])
   const bonds = new Set<unknown>(links.flatMap((link) => (isBondType(link.type) ? link.interface : [])))
   const all = links.filter(({ type, vrf }) => ROUTED_TYPES.includes(type) && vrf !== 'mgmt')
@@ -58,7 +63,8 @@ const describeNode = memoizeByHost(WIRING_TABLES, (snapshot, hostname) => {
     },
   ])
   const hasSegments = links.some(({ type }) => type === 'vxlan' || type === 'bridge')
-  return { ports: new Map(ports), isRouter: memory.has(hostname), hasSegments }
+  const isSwitch = links.some(({ type }) => type === 'swp')
+  return { ports: new Map(ports), isRouter: memory.has(hostname), hasSegments, isSwitch }
 })
 
 /** True for a host's port that has nothing configured, while another of its cables is in use. */
@@ -70,7 +76,8 @@ export function isSparePort(snapshot: CheckSnapshot, neighbors: NeighborMemory, 
 }
 
 /**
- * Derives the graph from LLDP and, where a port has none, from its subnet. Cables that are down are left out.
+ * Derives the graph from LLDP and, where a port has none, from its unnumbered BGP session or its subnet.
+ * The cables of LLDP are left out while they are down.
  */
 export function describeWiring(snapshot: CheckSnapshot): Wiring {
   const neighbors = NeighborMemory.of(snapshot)
@@ -93,9 +100,17 @@ export function describeWiring(snapshot: CheckSnapshot): Wiring {
       if (isUp && hostname < peer && !ends.some((end) => isSparePort(snapshot, neighbors, end)))
         links.push([hostname, name, peer, peerInterface])
     }
-    for (const [name, { subnet }] of ports)
-      if (subnet !== undefined && !peersByBundle.has(`${hostname} ${name}`))
-        uncabled.push({ hostname, interface: name, subnet })
+    const sessions = new Map<string, number>()
+    for (const [name, { subnet }] of ports) {
+      if (peersByBundle.has(`${hostname} ${name}`)) continue
+      const named = routed.get(hostname)?.get(name)
+      const peer = named && snapshot.resolveHost(named)
+      if (peer) peersByBundle.set(`${hostname} ${name}`, [peer])
+      // Parallel sessions are paired in the order of their ports.
+      if (peer) sessions.set(peer, (sessions.get(peer) ?? 0) + 1)
+      const segment = peer ? `${[hostname, peer].sort()}/${sessions.get(peer)}` : subnet
+      if (segment !== undefined) uncabled.push({ hostname, interface: name, subnet: segment })
+    }
   }
   for (const [subnet, members] of Map.groupBy(uncabled, (port) => port.subnet)) {
     const [a, b, c] = members
@@ -110,12 +125,16 @@ export function describeWiring(snapshot: CheckSnapshot): Wiring {
   const isRouter = (hostname: string) => nodes.get(hostname)?.isRouter === true
   const listUsed = (hostname: string) =>
     [...nodes.get(hostname)!.ports.values()].filter((port) => port.isUsed)
-  const isTransit = (hostname: string) =>
-    !nodes.get(hostname)!.hasSegments &&
-    listUsed(hostname).length > 1 &&
-    listUsed(hostname).every(
-      ({ bundle, isUp }) => peersByBundle.get(`${hostname} ${bundle}`)?.every(isRouter) ?? !isUp,
+  const isTransit = (hostname: string) => {
+    const { hasSegments, isSwitch } = nodes.get(hostname)!
+    const used = listUsed(hostname)
+    const peers = used.map(
+      ({ bundle, isUp }) => peersByBundle.get(`${hostname} ${bundle}`) ?? (isUp ? [''] : []),
     )
+    if (hasSegments || !peers.flat().every(isRouter)) return false
+    // A node with two uplinks is a routed host or a leaf, unless it is a switch between two leaves.
+    return used.length > 2 || (isSwitch && peers.flat().some((peer) => nodes.get(peer)!.hasSegments))
+  }
   const routers = snapshot.hostnames.filter(isRouter)
   const endHosts = snapshot.hostnames.filter(
     (hostname) => !isRouter(hostname) && new Set(listUsed(hostname).map(({ bundle }) => bundle)).size === 1,

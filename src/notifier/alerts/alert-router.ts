@@ -26,7 +26,7 @@ export interface NotificationRequest {
   readonly faults: Faults
   /** The highest severity of a condition. */
   readonly fixedSeverity: Severity
-  /** Set if the alert has gained lost traffic. */
+  /** Says how the alert has become worse, other than in severity. */
   readonly update: string | undefined
   readonly isAcknowledged: boolean
   readonly time: number

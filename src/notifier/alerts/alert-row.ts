@@ -1,6 +1,7 @@
 import type { ProbableCause, StoredAlert } from '../../model/alerts/alert.ts'
 import type { FaultKind } from '../../model/alerts/diagnosis.ts'
 import { isFlapping } from '../../model/alerts/resolution-wait.ts'
+import { formatAge } from '../../text/format/duration.ts'
 import type { AlertRouter } from './alert-router.ts'
 import { splitIntoFaults } from './grouping.ts'
 import { assessImpact, type Impact } from './impact.ts'
@@ -17,12 +18,17 @@ import {
   type TrackedCondition,
 } from './tracked-condition.ts'
 
-/** The effects of one fault keep arriving for this long, and its loss grows without being news. */
+/** The lost paths of one fault keep arriving for this long, and its loss grows without being news. */
 const ONSET_MS = 60_000
+/** A second fault can take the same route from more nodes, and shows in no other way. */
+const ROUTE_ONSET_MS = 5000
 /** After that, a loss is notified again when it has spread to this many times the nodes. */
 const GROWTH_FACTOR = 1.5
 /** A flapping fault that loses traffic again after such a pause is notified again. */
 const NEW_OUTAGE_PAUSE_MS = 3_600_000
+/** So is one that stays for this long. Each time, the next return must last several times longer. */
+const LASTING_RETURN_MS = 600_000
+const LASTING_RETURN_FACTOR = 10
 const MAX_REMEMBERED_OBJECTS = 8
 /** Many faults look like one of these, so a return must also have the same probable cause. */
 const AMBIGUOUS_KINDS: readonly FaultKind[] = [
@@ -122,16 +128,30 @@ function withNotification(
     .map(({ condition }) => condition)
     .filter(({ isSentAsEvent, alwaysNotify }) => !isSentAsEvent && (areNotificationsOn || alwaysNotify))
   const { lostNodeCount: known = endCount } = alert
-  const isOnset = now - alert.firedAt! <= ONSET_MS
+  const faults = listOwnFaults(members)
+  const isRoute = ['loopback-gap', 'prefix-gap'].includes(getDiagnosis(faults[0]![0]!).kind)
+  const isOnset = now - alert.firedAt! <= (isRoute ? ROUTE_ONSET_MS : ONSET_MS)
   const hasSpread = endCount > GROWTH_FACTOR * known && (known === 0 || !isOnset)
+  const { recurrence } = alert
+  const { lastingMs = LASTING_RETURN_MS } = recurrence ?? {}
+  const returnedAt = Math.min(
+    ...members.flatMap((one) => (one.isOriginal && isOpen(one) ? one.detectedAt : [])),
+  )
+  const isLasting = isFlapping(recurrence) && returnedAt > alert.firedAt! && now - returnedAt >= lastingMs
+  const lasting = isLasting ? `has now lasted for ${formatAge(lastingMs)}` : undefined
   const notification = router.findNotification(alert, {
     open,
-    faults: listOwnFaults(members),
+    faults,
     fixedSeverity,
-    update: hasSpread ? `now affects ${formatNames(affected, 3)}` : undefined,
+    update: hasSpread ? `now affects ${formatNames(affected, 3)}` : lasting,
     isAcknowledged: isAcknowledged(alert.id),
     time: now,
   })
   const lostNodeCount = isOnset || hasSpread ? Math.max(known, endCount) : known
-  return { ...alert, lostNodeCount, ...(notification && { notification }) }
+  return {
+    ...alert,
+    lostNodeCount,
+    ...(isLasting && { recurrence: { ...recurrence!, lastingMs: LASTING_RETURN_FACTOR * lastingMs } }),
+    ...(notification && { notification }),
+  }
 }

@@ -9,7 +9,12 @@ import { type ChangeLogEntry, parseStoredRowText } from '../../model/protocol/ba
 import { alertSeveritySetting } from '../../model/settings/scalar-settings.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { scanHash } from '../../store/client/paging.ts'
-import { formatClusterField, parseStoredAlerts } from '../../store/read/alerts.ts'
+import {
+  formatAlertMember,
+  formatClusterField,
+  parseAlertMember,
+  parseStoredAlerts,
+} from '../../store/read/alerts.ts'
 import { readScalarSetting } from '../../store/settings/scalar.ts'
 import { NotifierStore } from '../store/notifier-store.ts'
 import type { PastFault } from './flap-damping.ts'
@@ -62,7 +67,7 @@ export class AlertStore {
       if (field.startsWith(prefix)) pastFaults.set(field.slice(prefix.length), JSON.parse(text) as PastFault)
     const conditions = new Map<string, TrackedCondition>()
     for await (const [id, text] of scanHash(this.redis, this.keys.alertConditions))
-      conditions.set(id, JSON.parse(text) as TrackedCondition)
+      conditions.set(id, parseAlertMember(text) as TrackedCondition)
     return {
       revision: revision ?? '',
       cursor: cursor ?? (await this.notifier.lastEntryId()),
@@ -81,7 +86,7 @@ export class AlertStore {
 
   /** Stores the differences between two checkpoints atomically. Rejects unless the store is at `previous`. */
   async save(previous: AlertCheckpoint, next: AlertCheckpoint, status: AlertingStatus): Promise<void> {
-    const conditions = listChanges(previous.state.conditions, next.state.conditions)
+    const conditions = listChanges(previous.state.conditions, next.state.conditions, formatAlertMember)
     const rows = listChanges(previous.state.alerts, next.state.alerts).flatMap(([id, text]) => [
       ...['cluster', 'cluster', `${ALERT_KEY_PREFIX}${id}`, text],
       ...(text === '' ? ['cluster', 'cluster', `${ACKNOWLEDGMENT_KEY_PREFIX}${id}`, ''] : []),
@@ -143,9 +148,13 @@ export class AlertStore {
 }
 
 /** Lists the new and the replaced values as JSON, and the deleted ones as empty text. */
-function listChanges<T>(before: ReadonlyMap<string, T>, after: ReadonlyMap<string, T>): [string, string][] {
+function listChanges<T>(
+  before: ReadonlyMap<string, T>,
+  after: ReadonlyMap<string, T>,
+  format: (value: T) => string = JSON.stringify,
+): [string, string][] {
   const changes: [string, string][] = []
-  for (const [id, value] of after) if (before.get(id) !== value) changes.push([id, JSON.stringify(value)])
+  for (const [id, value] of after) if (before.get(id) !== value) changes.push([id, format(value)])
   for (const id of before.keys()) if (!after.has(id)) changes.push([id, ''])
   return changes
 }

@@ -4,8 +4,8 @@ import { errorMessage, type Logger } from '../../platform/log.ts'
 import { isOpen } from './tracked-condition.ts'
 import type { TrackerState } from './tracker.ts'
 
-/** The first search usually ends before the alert fires. The second sees the tables that agents poll. */
-const SEARCH_DELAYS_MS = [2000, 20_000]
+/** The first search usually ends before the alert fires. Later ones see what history or a poll delayed. */
+const SEARCH_DELAYS_MS = [2000, 6000, 20_000]
 /** The longest that an alert waits for its cause. A later answer is still stored. */
 const MAX_WAIT_MS = 2000
 /** An older alert is not explained, because the search would cover too many changes. */
@@ -67,7 +67,7 @@ export class CauseSearch {
       this.log.debug(`found no cause for alert ${id}: ${errorMessage(error)}`)
       return undefined
     })
-    this.results.set(id, { cause, ageMs })
+    this.results.set(id, { cause: cause ?? this.getCause(id), ageMs })
     this.running = undefined
   }
 }

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { AlertCondition, ConditionSource } from '../../model/alerts/condition.ts'
 import { RESOLVE_WAIT_MS } from '../../model/alerts/resolution-wait.ts'
-import { getSeverityRank } from '../../model/events/notifications.ts'
 import { CutFinder, listFailedEdges } from './cuts.ts'
 import { inferDeadNodes } from './dead-nodes.ts'
 import { splitGap } from './gap-parts.ts'
@@ -12,6 +11,7 @@ import {
   getDiagnosis,
   getKind,
   isOpen,
+  isWorse,
   type TrackedCondition,
 } from './tracked-condition.ts'
 
@@ -101,10 +101,10 @@ export class ConditionTable {
   }
 
   private splitGaps(gaps: readonly AlertCondition[], open: readonly AlertCondition[]): AlertCondition[] {
-    const previous = Map.groupBy(open, (condition) => getDiagnosis(condition).partOf)
+    const previous = Map.groupBy(open, (condition) => getDiagnosis(condition).gap?.target)
     for (const gap of gaps)
       if (!this.partsByGap.has(gap))
-        this.partsByGap.set(gap, splitGap(gap, previous.get(gap.key) ?? [], this.cuts!))
+        this.partsByGap.set(gap, splitGap(gap, previous.get(gap.diagnosis!.gap!.target) ?? [], this.cuts!))
     return gaps.flatMap((gap) => this.partsByGap.get(gap)!)
   }
 
@@ -120,8 +120,7 @@ export class ConditionTable {
       else if (isOpen(member) && !member.isMasked && isCleared(member.condition)) {
         if (isPlaced(member)) this.members.set(id, { ...member, clearedAt: now })
         else this.members.delete(id)
-      } else if (member.isAccepted && now - (member.clearedAt ?? now) >= RESOLVE_WAIT_MS)
-        this.members.delete(id)
+      }
     }
     for (const id of active.keys()) this.activeIds.add(id)
     const added = [...active].filter(([id]) => !this.members.has(id))
@@ -140,10 +139,13 @@ export class ConditionTable {
   private renew(id: string, member: TrackedCondition, condition: AlertCondition, now: number): void {
     const { clearedAt, isMasked, ...open } = member
     const hasReturned = clearedAt !== undefined
-    if (hasReturned && !member.isOriginal && !member.isAccepted) this.members.delete(id)
+    // Release 0.2.0 stored no diagnosis, so the effects of its conditions are only now being placed.
+    const isNew = hasReturned || isMasked || (condition.diagnosis && !member.condition.diagnosis)
+    if (hasReturned && (member.isAccepted ? now - clearedAt >= RESOLVE_WAIT_MS : !member.isOriginal))
+      this.members.delete(id)
     else if (hasReturned && condition.forMs && now - condition.since < condition.forMs) return
     else if (member.isAccepted && isWorse(condition, member.condition)) this.members.delete(id)
-    else if (hasReturned || isMasked) this.members.set(id, { ...open, condition, detectedAt: now })
+    else if (isNew) this.members.set(id, { ...open, condition, detectedAt: now })
     else if (!isSameCondition(condition, member.condition)) this.members.set(id, { ...open, condition })
   }
 
@@ -161,6 +163,7 @@ export class ConditionTable {
         (other) =>
           isOpen(other) &&
           !other.isMasked &&
+          !other.isAccepted &&
           other.alertId !== member.alertId &&
           (isMasked || clearedAt! - other.detectedAt <= TAKEOVER_MS),
       )
@@ -195,13 +198,6 @@ function isMaskedBy(fault: AlertCondition, others: readonly AlertCondition[], cu
 function isDerived(condition: AlertCondition): boolean {
   const { kind, gap } = getDiagnosis(condition)
   return kind === 'node-down' || gap !== undefined
-}
-
-/** An operator accepts what the alert showed, and no more. */
-function isWorse(current: AlertCondition, accepted: AlertCondition): boolean {
-  if (getSeverityRank(current.severity) > getSeverityRank(accepted.severity)) return true
-  const [now, then] = [getDiagnosis(current), getDiagnosis(accepted)]
-  return now.kind === 'drop' && (now.loss?.to.length ?? 0) > (then.loss?.to.length ?? 0)
 }
 
 /** A source may build a new object, with a new `since`, for a condition that has not changed. */

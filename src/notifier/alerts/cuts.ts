@@ -1,3 +1,4 @@
+import type { RouteGap } from '../../model/alerts/diagnosis.ts'
 import { formatEdge, type NetworkGraph } from './network-graph.ts'
 import { CONVERGENCE_MS, getDiagnosis, getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
 
@@ -37,6 +38,8 @@ interface Island {
 
 /** Bounds the memory: a search has an entry for every node. */
 const MAX_CACHED_SEARCHES = 100
+/** Bounds the searches for a gap between two large sets of nodes. */
+const MAX_SEARCHED_ORIGINS = 16
 const NO_EDGES: ReadonlySet<FailedEdge> = new Set()
 
 export function listFailedEdges(
@@ -94,23 +97,43 @@ export class CutFinder {
 
   /** @param center the search starts here, and is reused for other calls */
   find(center: string, other: string): Cut | undefined {
-    const route = this.edges.length > 0 ? this.search(center).get(other) : undefined
-    if (!route || route.isIntact) return undefined
+    if (this.edges.length === 0) return undefined
     const [near, far] = [this.findIsland(center), this.findIsland(other)]
-    if (near === far) return toCut([...route.failed])
-    const { boundary } = far.size < near.size ? far : near
+    const [{ boundary }, larger] = far.size < near.size ? [far, near] : [near, far]
+    // Most cuts leave a few nodes beside the rest, which takes no search.
+    if (near === far || !boundary.some(({ ends }) => ends.some((end) => this.islands.get(end) === larger))) {
+      const route = this.search(center).get(other)
+      if (!route || route.isIntact) return undefined
+      if (near === far) return toCut([...route.failed])
+    }
     const isCertain = boundary.every(({ isSevered }) => isSevered)
     return toCut(boundary, isCertain)
   }
 
+  /** A node should have a route for as long as it reaches any of its origins. */
+  findToOrigins(node: string, { nodes, origins }: RouteGap): Cut | undefined {
+    const cuts = origins
+      .slice(0, MAX_SEARCHED_ORIGINS)
+      .map((origin) => (nodes.length < origins.length ? this.find(node, origin) : this.find(origin, node)))
+    if (cuts.length === 0 || !cuts.every((cut) => cut !== undefined)) return undefined
+    const isCertain = cuts.every(({ explainsNewLoss }) => explainsNewLoss)
+    return cuts.length === 1
+      ? cuts[0]
+      : toCut(
+          cuts.flatMap(({ edges }) => edges),
+          isCertain,
+        )
+  }
+
   /** Finds what took a prefix from its own origins: the link between them, or one that leads outside. */
-  findAtOrigins(origins: readonly string[]): Cut | undefined {
-    const edges = origins.flatMap((origin) =>
-      [...(this.failedByNode.get(origin) ?? [])].flatMap(([peer, edge]) =>
-        origins.includes(peer) || !this.graph.routers.has(peer) ? edge : [],
-      ),
+  findAtOrigins({ origins, isSubnet }: RouteGap): Cut | undefined {
+    const { routers, endHosts } = this.graph
+    const mayCarry = (peer: string) =>
+      origins.includes(peer) || (!routers.has(peer) && (isSubnet || !endHosts.has(peer)))
+    const byOrigin = origins.map((origin) =>
+      [...(this.failedByNode.get(origin) ?? [])].flatMap(([peer, edge]) => (mayCarry(peer) ? edge : [])),
     )
-    return edges.length > 0 ? toCut(edges) : undefined
+    return byOrigin.every((edges) => edges.length > 0) ? toCut(byOrigin.flat()) : undefined
   }
 
   /** Returns the edges of a node that has lost all of them. */

@@ -8,8 +8,8 @@ export interface PastFault extends Recurrence {
   readonly clearedAt: number
 }
 
-export const addReturn = ({ objects, returns, longestPauseMs }: Recurrence, pauseMs: number): Recurrence => ({
-  objects,
+export const addReturn = ({ returns, longestPauseMs, ...rest }: Recurrence, pauseMs: number): Recurrence => ({
+  ...rest,
   returns: returns + 1,
   longestPauseMs: Math.max(longestPauseMs, pauseMs),
 })
@@ -22,7 +22,8 @@ export class FaultMemory extends Map<string, PastFault> {
       this.entries().find(([, fault]) => fault.objects.some((name) => objects.includes(name))) ?? []
     if (!past) return { objects, returns: 0, longestPauseMs: 0 }
     this.delete(id!)
-    return addReturn({ ...past, objects }, since - past.clearedAt)
+    const { clearedAt, ...recurrence } = past
+    return addReturn({ ...recurrence, objects }, since - clearedAt)
   }
 
   expire(now: number): void {

@@ -1,16 +1,13 @@
 import type { AlertCondition } from '../../model/alerts/condition.ts'
 import type { Diagnosis, RouteGap } from '../../model/alerts/diagnosis.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import type { Cut, CutFinder } from './cuts.ts'
+import type { CutFinder } from './cuts.ts'
 import { formatNames } from './titles.ts'
-
-/** Bounds the searches for a gap between two large sets of nodes. */
-const MAX_SEARCHED_ORIGINS = 16
 
 /**
  * Splits a missing route by the link or session that cut each node off from it. The nodes for which none did
  * are a part of their own, so that a failed link hides no other loss of the same route.
- * @param previous the open parts of this gap. A node stays with its edge after that is no longer fresh.
+ * @param previous the open parts with this target. A node stays with its edge after that is no longer fresh.
  */
 export function splitGap(
   whole: AlertCondition,
@@ -24,12 +21,11 @@ export function splitGap(
     ),
   )
   const isLostAtOrigin = kind === 'prefix-gap' && gap.origins.some((origin) => gap.nodes.includes(origin))
-  const atOrigins = isLostAtOrigin ? cuts.findAtOrigins(gap.origins) : undefined
+  const atOrigins = isLostAtOrigin ? cuts.findAtOrigins(gap) : undefined
   const byEdge = Map.groupBy(gap.nodes, (node) => {
-    for (const { edges, explainsNewLoss } of [
-      ...listCuts(node, gap, cuts),
-      ...(atOrigins ? [atOrigins] : []),
-    ]) {
+    for (const cut of [cuts.findToOrigins(node, gap), atOrigins]) {
+      if (!cut) continue
+      const { edges, explainsNewLoss } = cut
       const [best, kept] = [edges[0]!, edges.find(({ id }) => id === earlier.get(node))]
       if (kept) return kept.id
       if (explainsNewLoss || earlier.get(node) !== undefined) return best.id
@@ -56,14 +52,6 @@ export function splitGap(
       },
     }
   })
-}
-
-function listCuts(node: string, { nodes, origins }: RouteGap, cuts: CutFinder): Cut[] {
-  return origins
-    .slice(0, MAX_SEARCHED_ORIGINS)
-    .flatMap(
-      (origin) => (nodes.length < origins.length ? cuts.find(node, origin) : cuts.find(origin, node)) ?? [],
-    )
 }
 
 function describeGap({ target, nodes, origins }: RouteGap, kind: Diagnosis['kind']): string {

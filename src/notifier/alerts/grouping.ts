@@ -10,6 +10,7 @@ import {
   getDueTime,
   getKind,
   isOpen,
+  isWorse,
   type TrackedCondition,
 } from './tracked-condition.ts'
 
@@ -75,7 +76,6 @@ export const splitIntoFaults = (members: readonly TrackedCondition[]): TrackedCo
  */
 export class CauseGrouper {
   private readonly context: GroupingContext
-  private readonly relations = new Map<AlertCondition, Relations>()
   private readonly index = new Map<string, Placed[]>()
 
   /** @param members of the firing alerts, and the accepted conditions */
@@ -118,7 +118,11 @@ export class CauseGrouper {
   }
 
   private place(fault: Fault): Group {
-    const [same] = this.find('objects', fault.listKeys('objects'))
+    const same = this.find('objects', fault.listKeys('objects')).find(
+      ({ member }) =>
+        !member.isAccepted ||
+        (isOpen(member) && !fault.members.some(({ condition }) => isWorse(condition, member.condition))),
+    )
     if (same) return this.join(fault, same.group, same.member.isOriginal ? undefined : same.causes)
     const cause = choose(this.listCertainCauses(fault)) ?? choose(this.listLikelyCauses(fault))
     if (cause) return this.join(fault, cause.group, cause.causes)
@@ -139,15 +143,13 @@ export class CauseGrouper {
   }
 
   private listCertainCauses(fault: Fault): Placed[] {
-    const broken = this.find('breaks', fault.listKeys('needs'))
+    const broken = this.find('breaks', fault.listKeys('needs')).filter(({ member }) =>
+      canBreak(member, fault),
+    )
     const loss = isSymptom(fault.kind) ? getLoss(fault.members[0]!) : undefined
     const predicted = loss ? this.find('losses', [loss.from[0]!, loss.to[0]!]) : []
     const covering = predicted.filter(({ member }) => coversLoss(getLoss(member)!, loss!, fault.kind))
-    const isBoot = ({ member }: Placed) => getKind(member) === 'silent'
-    return [
-      ...broken.filter((other) => getCausalRank(other.member.condition) <= fault.rank || isBoot(other)),
-      ...(broken.length > 0 ? [] : covering.filter((other) => precedes(other, fault))),
-    ]
+    return broken.length > 0 ? broken : covering.filter((other) => precedes(other, fault))
   }
 
   /** A guess puts nothing under a silence, unless it is about the silenced node. */
@@ -202,7 +204,9 @@ export class CauseGrouper {
       const audience =
         condition.scope === 'local' ? this.context.getRoutingKey(condition) : parts[0]![0].isQuiet
       const keys = new Set(parts.flatMap(([, fault]) => fault.listKeys('bursts')))
-      const views = parts[0]![1].members.map((member) => this.relate(member.condition).minBurst ?? 2)
+      const views = parts[0]![1].members.map(
+        (member) => relate(member.condition, this.context.cuts).minBurst ?? 2,
+      )
       return {
         members: parts.flatMap(([group]) => group.members),
         keys: [...keys].map((key) => `${key} ${audience}`),
@@ -230,7 +234,7 @@ export class CauseGrouper {
       listKeys: (role) => [
         ...new Set(
           members.flatMap(({ condition }) =>
-            role === 'objects' ? listObjects(condition) : (this.relate(condition)[role] ?? []),
+            role === 'objects' ? listObjects(condition) : (relate(condition, this.context.cuts)[role] ?? []),
           ),
         ),
       ],
@@ -245,8 +249,9 @@ export class CauseGrouper {
         this.index.get(`${role} ${key}`)?.push(placed) ?? this.index.set(`${role} ${key}`, [placed])
     }
     if (isOriginal || isOpen(member)) put('objects', listObjects(condition))
+    if (member.isAccepted && !isOpen(member) && condition.scope !== 'node') return
     if (this.context.now - clearedAt > (condition.scope === 'node' ? BOOT_MS : CONVERGENCE_MS)) return
-    const { breaks, impairs, suspects, twins } = this.relate(condition)
+    const { breaks, impairs, suspects, twins } = relate(condition, this.context.cuts)
     put('breaks', getKind(member) === 'silent' && !isOpen(member) ? [`boot ${condition.hostname}`] : breaks)
     put('impairs', impairs)
     if (getKind(member) !== 'probe') put('losses', getLoss(member)?.to)
@@ -259,11 +264,16 @@ export class CauseGrouper {
   private find(role: Role | 'losses' | 'symptoms', keys: readonly string[]): Placed[] {
     return keys.flatMap((key) => this.index.get(`${role} ${key}`) ?? [])
   }
+}
 
-  private relate(condition: AlertCondition): Relations {
-    if (!this.relations.has(condition)) this.relations.set(condition, relate(condition, this.context.cuts))
-    return this.relations.get(condition)!
-  }
+function canBreak(cause: TrackedCondition, { kind, rank, members, detectedAt }: Fault): boolean {
+  const isShut = members.some(({ condition }) => getDiagnosis(condition).isShut)
+  if (getKind(cause) === 'silent') return !isShut
+  // A bond or a bridge that has outlived one of its ports does not depend on it.
+  const isCarrier = kind === 'link-down' && getKind(cause) === kind
+  return (
+    getCausalRank(cause.condition) <= rank && !(isCarrier && detectedAt - cause.detectedAt > POLL_DELAY_MS)
+  )
 }
 
 const precedes = ({ member }: Placed, { rank }: Fault) => getCausalRank(member.condition) < rank

@@ -33,6 +33,9 @@ export function assessImpact(members: readonly TrackedCondition[], graph: Networ
     members.some(({ condition }) => condition.severity === level),
   )!
   const losses = members.flatMap((member) => findUserLoss(member, graph) ?? [])
+  const modeled = members.flatMap((member) =>
+    getKind(member) === 'probe' ? [] : (findUserLoss(member, graph) ?? []),
+  )
   const faulty = new Set(
     members.flatMap(({ isOriginal, condition }) => (isOriginal ? condition.hostname : [])),
   )
@@ -46,7 +49,9 @@ export function assessImpact(members: readonly TrackedCondition[], graph: Networ
     affected: listAffected(losses, isLocal).sort(
       (a, b) => Number(graph.endHosts.has(b)) - Number(graph.endHosts.has(a)) || naturalCompare(a, b),
     ),
-    endCount: new Set(losses.flatMap(({ from, to }) => [...from, ...to])).size,
+    // Probes repeat what the model shows, some seconds later, so they are counted only on their own.
+    endCount: new Set((modeled.length > 0 ? modeled : losses).flatMap(({ from, to }) => [...from, ...to]))
+      .size,
   }
 }
 

@@ -278,8 +278,14 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
   },
 }
 
+const relationsByCuts = new WeakMap<CutFinder, WeakMap<AlertCondition, Relations>>()
+
+/** The result is kept, because it can take a search of the graph, and is needed in every step. */
 export function relate(condition: AlertCondition, cuts: CutFinder): Relations {
+  const known = relationsByCuts.get(cuts) ?? relationsByCuts.set(cuts, new WeakMap()).get(cuts)!
   const diagnosis = getDiagnosis(condition)
   // A later release may have stored a kind that this one does not know.
-  return (RULES[diagnosis.kind] ?? RULES.other)({ ...condition, ...diagnosis }, cuts)
+  const rule = RULES[diagnosis.kind] ?? RULES.other
+  if (!known.has(condition)) known.set(condition, rule({ ...condition, ...diagnosis }, cuts))
+  return known.get(condition)!
 }

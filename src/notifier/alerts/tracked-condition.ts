@@ -1,5 +1,6 @@
 import type { AlertCondition, ConditionScope } from '../../model/alerts/condition.ts'
 import { type Diagnosis, FAULT_KINDS, type FaultKind } from '../../model/alerts/diagnosis.ts'
+import { getSeverityRank } from '../../model/events/notifications.ts'
 
 /** A condition as a member of an alert. Times are in epoch milliseconds. */
 export interface TrackedCondition {
@@ -65,4 +66,14 @@ export function listReported(members: Iterable<TrackedCondition>, source: string
   return [...members]
     .filter((member) => isOpen(member) && member.condition.source === source)
     .map(({ condition }) => ({ ...condition, key: condition.diagnosis?.partOf ?? condition.key }))
+}
+
+/** An operator accepts what the alert showed, and no more. */
+export function isWorse(current: AlertCondition, accepted: AlertCondition): boolean {
+  const [now, then] = [getDiagnosis(current), getDiagnosis(accepted)]
+  if (now.kind !== then.kind) return getCausalRank(current) < getCausalRank(accepted)
+  if (current.scope === 'local') return getSeverityRank(current.severity) > getSeverityRank(accepted.severity)
+  const listVictims = ({ kind, loss, gap, cutBy }: Diagnosis) =>
+    new Set(kind === 'drop' ? loss?.to : cutBy === undefined ? gap?.nodes : [])
+  return !listVictims(now).isSubsetOf(listVictims(then))
 }

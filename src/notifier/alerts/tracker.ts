@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { StoredAlert } from '../../model/alerts/alert.ts'
-import { getResolveWaitMs, RESOLVE_WAIT_MS } from '../../model/alerts/resolution-wait.ts'
+import { getResolveWaitMs, isFlapping, RESOLVE_WAIT_MS } from '../../model/alerts/resolution-wait.ts'
 import { describeAlert, identifyFault, listOwnFaults, type RowContext } from './alert-row.ts'
 import { ConditionTable, type PolledSource } from './condition-table.ts'
 import type { CutFinder } from './cuts.ts'
 import { addReturn, FaultMemory, type PastFault } from './flap-damping.ts'
-import { CauseGrouper } from './grouping.ts'
+import { CauseGrouper, splitIntoFaults } from './grouping.ts'
 import { listConditions } from './listing.ts'
 import { getPageTime } from './pending-times.ts'
 import { listObjects } from './relations.ts'
@@ -96,6 +96,7 @@ export class AlertTracker {
       isQuiet: (member) =>
         router.isSilenced(member.condition) || (this.isPlaced(member) && this.isQuiet(member.alertId)),
     })
+    this.expireAcceptances(context)
     this.regroup(cuts, context)
     const members = Map.groupBy(this.conditions.list(), ({ alertId }) => alertId)
     for (const alert of this.alerts.values()) {
@@ -118,6 +119,21 @@ export class AlertTracker {
       if (stepMs === 0 && (clearedAt ?? detectedAt) <= now) continue
       const cleared = clearedAt !== undefined && { clearedAt: correct(clearedAt) }
       this.conditions.put({ ...member, detectedAt: correct(detectedAt), ...cleared })
+    }
+  }
+
+  /** The effects of a node or a link are accepted only for as long as it stays down. */
+  private expireAcceptances({ now, hasAgent }: TrackerContext): void {
+    const accepted = this.conditions.list().filter(({ isAccepted }) => isAccepted)
+    for (const members of Map.groupBy(accepted, ({ alertId }) => alertId).values()) {
+      const expired = members.filter(({ clearedAt = now }) => now - clearedAt >= LEFTOVER_WAIT_MS)
+      const isRepaired = (member: TrackedCondition) =>
+        member.isOriginal &&
+        ['node-down', 'link-down'].includes(getKind(member)) &&
+        hasAgent(member.condition.hostname) &&
+        !member.condition.evidence?.isRemoval
+      if (expired.some(isRepaired)) this.releaseLeftovers(members, LEFTOVER_WAIT_MS, now)
+      for (const member of expired) this.conditions.delete(member)
     }
   }
 
@@ -243,6 +259,11 @@ export class AlertTracker {
     if (isOver || context.isAccepted(alert.id)) return this.resolve(alert, members, context)
     const clearedEffects = members.filter((member) => !isOpen(member) && !member.isOriginal)
     for (const member of clearedEffects.slice(0, -MAX_CLEARED_EFFECTS)) this.conditions.delete(member)
+    // One of several faults that has ended must page if it returns while the others go on.
+    const faults = splitIntoFaults(members.filter(({ isOriginal }) => isOriginal))
+    for (const views of faults.flat().some(isOpen) && !isFlapping(alert.recurrence) ? faults : [])
+      if (views.every(({ clearedAt = now }) => now - clearedAt >= LEFTOVER_WAIT_MS))
+        for (const member of views) this.conditions.delete(member)
     const updated = describeAlert(alert, members, context)
     if (isDeepStrictEqual(updated, stored)) return
     const paidOffAt = Math.max(now, this.writeDebts.get(alert.id) ?? now)

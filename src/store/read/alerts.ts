@@ -60,8 +60,7 @@ export async function readCheckMembers(
   const members: AlertMember[] = []
   for await (const [, text] of scanHash(redis, keys.alertConditions)) {
     // An outage has thousands, which need not be parsed for every check.
-    if (selection === 'all' || text.includes('"isAccepted":true'))
-      members.push(JSON.parse(text) as AlertMember)
+    if (selection === 'all' || text.includes('"acceptedIn"')) members.push(parseAlertMember(text))
   }
   return members.filter(({ condition, clearedAt }) => condition.source === 'check' && clearedAt === undefined)
 }
@@ -75,4 +74,14 @@ export async function readAlertingStatus({ redis, keys }: StoreHandle): Promise<
 /** Returns true if the integrations get alerts in place of the events that alerts cover. */
 export async function readAlertNotifications(store: StoreHandle): Promise<boolean> {
   return (await readScalarSetting(store, alertNotificationsSetting)) === 'on'
+}
+
+/** Release 0.2.0 would add new conditions to the resolved alert of an accepted one, and never notify them. */
+export function formatAlertMember({ isAccepted, ...member }: AlertMember): string {
+  return JSON.stringify(isAccepted ? { ...member, alertId: '', acceptedIn: member.alertId } : member)
+}
+
+export function parseAlertMember(text: string): AlertMember {
+  const { acceptedIn, ...member } = JSON.parse(text) as AlertMember & { readonly acceptedIn?: string }
+  return acceptedIn && member.alertId === '' ? { ...member, alertId: acceptedIn, isAccepted: true } : member
 }

@@ -1,7 +1,7 @@
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
 import { formatLossId, type Loss } from '../../network/reachability/baseline.ts'
-import type { FlowEndpoint } from '../../network/reachability/endpoints.ts'
+import { type FlowEndpoint, findEndpoints } from '../../network/reachability/endpoints.ts'
 import type { FlowStop } from '../../network/reachability/hop-cache.ts'
 import { type SourceNames, SourceSet } from '../../network/reachability/source-set.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
@@ -124,10 +124,12 @@ export class CulpritTally {
       const drop = diagnoseDrop(stop)
       return { ...drop, diagnosis: { ...drop.diagnosis, loss } }
     }
+    const targets = flows.map((flow) => this.findUnrouted(flow))
+    const anycast = findEndpoints(this.snapshot).routers.filter(({ ip }) => ip === targets[0]!.ip)
     const gap = {
       target: this.identifyPart(first),
       nodes: listDistinct(flows.map(({ end }) => end.hostname)),
-      origins: listDistinct(flows.map((flow) => this.findUnrouted(flow).hostname)),
+      origins: listDistinct([...targets, ...anycast].map(({ hostname }) => hostname)),
       ...(this.vteps.has(this.findUnrouted(first).ip) && { isUnderlay: true as const }),
     }
     const kind = 'vnis' in this.findUnrouted(first) ? 'loopback-gap' : 'host-gap'

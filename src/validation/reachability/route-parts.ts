@@ -1,5 +1,6 @@
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { toDrop } from '../../network/forwarding/path-outcomes.ts'
+import { findSubnetOwners } from '../../network/reachability/endpoints.ts'
 import { findPaths } from '../../network/reachability/path-model.ts'
 import { DISCARD_TYPES, getFirstAddress, type VrfPrefix } from '../../network/reachability/route-holdings.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
@@ -51,7 +52,13 @@ export function toRouteParts(
   }
   for (const [subject, some] of groupIntoParts(gaps, formatTarget, `other ${problems[0]!.culprit}`)) {
     const [first, loss] = [some[0]!, toLoss(some)]
-    const gap = { target: formatTarget(first), nodes: loss.from, origins: loss.to }
+    const isSubnet = findSubnetOwners(snapshot).has(first.prefix.text)
+    const gap = {
+      target: formatTarget(first),
+      nodes: loss.from,
+      origins: loss.to,
+      ...(isSubnet && { isSubnet }),
+    }
     const kind = first.prefix.isHost ? 'loopback-gap' : 'prefix-gap'
     const title = first.stop && `${first.stop.reason.sentence} for ${gap.target}`
     parts.push({ subject, finding: toFinding(some), diagnosis: { kind, loss, gap, ...(title && { title }) } })

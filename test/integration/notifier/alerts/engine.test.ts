@@ -197,6 +197,18 @@ test('an acknowledgment ends an alert about a removed object, but not one about 
   expect(fields.sort()).toEqual(['alert', 'alert-ack', 'past-fault'])
 })
 
+test('an accepted condition is stored without its alert, which release 0.2.0 would reuse', async () => {
+  await failLink()
+  await run(5)
+  const row = { user: 'noc', time: now, isAcceptance: true }
+  await store.writeObservations([{ table: 'cluster', host: 'cluster', key: 'alert-ack 1', row }])
+  await run(1)
+  await run(20, createEngine())
+  const stored = await redis.admin.hvals(handle.keys.alertConditions)
+  expect(stored.map((text) => JSON.parse(text))).toMatchObject([{ alertId: '', acceptedIn: '1' }])
+  expect(await listOutline()).toEqual(['firing 1', 'resolved 1'])
+})
+
 test('the alert of a rotten agent survives the waiting state after a failover', async () => {
   const observe = (status) =>
     store.writeObservations([{ table: 'agent', host: 'leaf01', key: 'leaf01', row: { status } }])

@@ -20,15 +20,17 @@ function addServer(network, down = []) {
 }
 
 class Scenario extends AlertPipeline {
-  static start(network = new FakeFabric([]).toNetwork()) {
-    return new Scenario(Object.assign(network, { baseline })).run(1)
+  /** @param design changes the rows of the fabric, in every state */
+  static start(design = (network) => network) {
+    const scenario = new Scenario(Object.assign(design(new FakeFabric([]).toNetwork()), { baseline }))
+    return Object.assign(scenario, { design }).run(1)
   }
 
   /** Keeps exactly these faults, such as `cut leaf01 spine01`, for some seconds. */
   keep(seconds, ...texts) {
     const faults = texts.map((text) => text.split(' ')).map(([kind, node, other]) => ({ kind, node, other }))
     const dead = faults.flatMap(({ kind, node }) => (kind === 'dead' ? node : []))
-    return this.report(new FakeFabric(faults).toNetwork(), dead).run(seconds)
+    return this.report(this.design(new FakeFabric(faults).toNetwork()), dead).run(seconds)
   }
 
   get open() {
@@ -129,6 +131,58 @@ describe('overlapping faults', () => {
   })
 })
 
+describe('a fault that gets worse', () => {
+  const PARTLY = ['filter leaf01 leaf03', 'filter leaf02 leaf03']
+  const PORTS = ['shut spine01 leaf01', 'shut spine01 leaf02']
+
+  test.each([false, true])('a missing route that spreads pages again; accepted: %s', async (isAccepted) => {
+    const scenario = await (await Scenario.start()).keep(15, ...PARTLY)
+    if (isAccepted) scenario.accepted.add('1')
+    await scenario.run(2)
+    expect((await scenario.keep(5, ...PARTLY, 'withdraw leaf03')).pages).toHaveLength(2)
+  })
+
+  test('one of the two links of an alert pages if it is repaired and fails again', async () => {
+    const scenario = await (await Scenario.start()).keep(10, ...PORTS)
+    await scenario.keep(130, PORTS[1])
+    await scenario.keep(5, PORTS[1], UPLINK)
+    expect(scenario.pages).toEqual(['ERROR spine01 lost 2 links to leaf01 and leaf02', UPLINK_PAGE])
+  })
+
+  test('a flapping link that stays down is announced', async () => {
+    const scenario = await Scenario.start()
+    for (let i = 0; i < 3; i++) await (await scenario.keep(10, UPLINK)).keep(20)
+    expect((await scenario.keep(700, UPLINK)).pages).toHaveLength(4)
+    expect(scenario.events.at(-1).message).toContain('has now lasted for 10m')
+  })
+
+  test('a node that was accepted as dead pages if it returns broken', async () => {
+    const scenario = await (await Scenario.start()).keep(5, 'dead spine01')
+    scenario.accepted.add('1')
+    await scenario.run(100)
+    expect((await scenario.keep(130, UPLINK)).pages.slice(1)).toEqual([UPLINK_PAGE])
+  })
+})
+
+describe('other designs', () => {
+  const withoutLldp = (network) => network.drop('lldp', () => true)
+
+  test.each([
+    [UPLINK, UPLINK_PAGE],
+    ['dead spine01', 'ERROR spine01 appears to be down: 4 neighbors lost it'],
+  ])('without LLDP, %s pages once', async (fault, page) => {
+    const scenario = await (await Scenario.start(withoutLldp)).keep(120, fault)
+    expect((await scenario.failOver().run(200)).pages).toEqual([page])
+  })
+
+  test('a routed host is no spine, so its loss is critical', async () => {
+    const scenario = await Scenario.start((network) =>
+      network.drop('link', ({ row }) => row.type === 'bridge'),
+    )
+    expect((await scenario.keep(5, 'dead leaf03')).pages).toEqual([expect.stringMatching(/^CRITICAL leaf03/)])
+  })
+})
+
 describe('planned work', () => {
   test('a reboot is quiet, and what it leaves broken pages under its own name when the window ends', async () => {
     const scenario = await Scenario.start()
@@ -168,7 +222,7 @@ describe('planned work', () => {
     ['a spare cable', ['eth2'], ['INFO leaf02 swp1 to server01 eth2 is down (spare port)']],
     ['a cable in use', ['web', 'eth1'], ['ERROR leaf01 swp1 to server01 eth1 is down']],
   ])('%s', async (_, down, pages) => {
-    const scenario = await Scenario.start(addServer(new FakeFabric([]).toNetwork()))
+    const scenario = await Scenario.start(addServer)
     await scenario.report(addServer(new FakeFabric([]).toNetwork(), down)).run(60)
     expect(scenario.pages).toEqual(pages)
   })

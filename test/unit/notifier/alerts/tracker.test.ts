@@ -353,6 +353,29 @@ describe('receivers', () => {
     expect(simulation.audiences).toEqual(['silenced', 'chat pager syslog'])
   })
 
+  const defaultRoute = (nodes, origins) =>
+    condition('path', origins[0], {
+      diagnosis: {
+        kind: 'prefix-gap',
+        loss: { from: nodes, to: origins },
+        gap: { target: '0.0.0.0/0', nodes, origins },
+      },
+    })
+  const bond = condition('link', 'spine01', {
+    interface: 'bond0',
+    diagnosis: { kind: 'link-down', carriers: ['swp1', 'swp2'] },
+  })
+  test.each([
+    ['a route that another origin should announce', defaultRoute(['spine01'], ['leaf01', 'leaf02']), 600],
+    ['the default route of the far end', defaultRoute(['spine01'], ['spine01']), 0],
+    ['a bond that has another port', bond, 600],
+  ])('a silenced link does not hide the loss of %s', async (_, loss, seconds) => {
+    const simulation = await run(withSilence('hostname: leaf01'), ...cable)
+    const links = [['leaf02', 'swp51', 'spine01', 'swp2']]
+    simulation.context = { graph: new NetworkGraph({ ...NO_WIRING, links, endHosts: ['leaf01'] }) }
+    expect(simulation.run(seconds).raise(loss).run(4).audiences).toEqual(['silenced', 'chat pager syslog'])
+  })
+
   test('a silence does not hide a second fault of the far end', async () => {
     const simulation = await run(withSilence('hostname: leaf01'), ...cable)
     expect(simulation.raise(link('spine01', 'swp9', 'leaf09')).run(4).audiences).toEqual([
