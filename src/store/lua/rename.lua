@@ -49,7 +49,9 @@ local function move_host(keys, args)
   local wanted, since, digest = match(call('HGET', RENAMES, from) or '', '^(%S+) (%d+) %d+ (%x+)$')
   local id, seen, seq = unpack(call('HMGET', agent_key(from), 'id', 'seen', 'mark'))
   local owner, holder = call('HGET', OWNERS, to), call('HGET', agent_key(to), 'id')
-  if wanted ~= to or not id or seen - since > 0 or check_fence(read_cluster())
+  -- After the wait, the agent reports as a new host, whose acknowledged rows the old ones must not replace.
+  if wanted ~= to or abs(now - since) >= RENAME_WAIT_MS
+    or not id or seen - since > 0 or check_fence(read_cluster())
     or (call('HGET', OWNERS, from) or digest) ~= digest
     or (owner or holder) and check_ownership(to, { id = id, digest = digest }, { id = holder }, owner)
     or (call('HGET', CONTROL .. 'labels', 'revision') or '') ~= args[3] then

@@ -189,6 +189,23 @@ test('an indistinguishable clone becomes a new host beside its living original',
   expect(await readPorts('original')).toEqual(['swp1'])
 })
 
+test('a grant that comes too late, as after a failover, keeps what the new name has reported', async () => {
+  const first = await startReporting('one', 'early')
+  await first.stop()
+  const renamed = startAgent('one', 'late', 'swp2', first.paths)
+  await expect.poll(() => readRequest('early'), FAST_POLL).toMatch(/^late /)
+  const [request, since] = [(await readRequest('early'))!, Date.now() - 20_000]
+  const expire = () =>
+    store.admin.hset(getKeys().renames, 'early', request.replace(/ \d+ \d+/, ` ${since} ${Date.now()}`))
+  await store.admin.hset(getKeys().agent('early'), 'seen', since)
+  await expire()
+  await expect.poll(() => readPorts('late'), FAST_POLL).toEqual(['swp2'])
+  await renamed.stop()
+  await expire()
+  await grant()
+  expect([await readPorts('early'), await readPorts('late')]).toEqual([['swp1'], ['swp2']])
+})
+
 test.each([
   ['another machine', 'two', 'kept1'],
   ['another secret', 'one', 'kept2'],
