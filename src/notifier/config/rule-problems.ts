@@ -21,6 +21,9 @@ const TYPE_SYNONYMS: Readonly<Record<string, string>> = {
   tca: 'Alert',
 }
 
+/** No interface has one of these names without a number. */
+const NUMBERED_PORT_GLOB = /^(swp|eth|en[ops]|bond|vlan|vni|Ethernet)\*$/
+
 /**
  * Finds a value of a rule that does not match what it appears to.
  * @param hostnames the known nodes, which show whether a hostname was meant as a glob
@@ -84,8 +87,9 @@ function findNameProblem(key: string, pattern: string, known: readonly string[])
   if (items.length > 1 || pattern.startsWith('*')) return { isFatal: true, text }
   const matched = listRegexMatches(`(?i)${pattern}`, known).length
   if (!pattern.endsWith('*') && listRegexMatches(`(?i)${meant}`, known).length <= matched) return undefined
-  // `swp1*` does match swp1 and swp11.
-  return { isFatal: matched === 0 && !(key === 'ifname' && /\d\*$/.test(pattern)), text }
+  // `swp1*`, `peerlink*` and `leaf09*` do match the name before the star, which may exist only later.
+  const mayBeName = key === 'ifname' ? !NUMBERED_PORT_GLOB.test(pattern) : /[1-9]0*\*$/.test(pattern)
+  return { isFatal: matched === 0 && !mayBeName, text }
 }
 
 function findMessageProblem(pattern: string): RuleProblem | undefined {

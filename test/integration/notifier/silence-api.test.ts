@@ -167,6 +167,8 @@ test.each([
   [`${ADD} filter a rule severity error`, 'levels: ERROR, CRITICAL.'],
   [`${ADD} filter a rule type Link|BGP`, 'Warning: no event has the type BGP'],
   [`${ADD} filter a after default rule type Link`, 'Warning: no event reaches the filter a'],
+  [`${ADD} filter a rule ifname peerlink*`, "Write 'peerlink.*'"],
+  [`${ADD} filter a rule hostname leaf09*`, "Write 'leaf09.*'"],
   ['silence leaf1 for 2h', 'Similar names: leaf01'],
   ['silence leaf01,laef02 for 2h', 'Warning: no node matches the rule hostname laef02'],
   ['silence role=leaf for 2h', 'Warning: no node matches role=leaf'],

@@ -16,10 +16,14 @@ beforeAll(async () => {
 })
 afterAll(() => store.stop())
 
-async function addCheck(line: string) {
+function createLoader(line: string) {
   const directory = createTempDir()
   writeFileSync(join(directory, 'mine.yml'), `table: link\n${line}\nat_least: 1\nmessage: wrong\n`)
-  const checks = await new CustomCheckLoader(directory).load()
+  return new CustomCheckLoader(directory)
+}
+
+async function addCheck(line: string) {
+  const checks = await createLoader(line).load()
   return readCheckCoverage(new LocalStoreReader({ get: async () => store.handle }), checks)
 }
 
@@ -46,4 +50,8 @@ test.each([
 test.each([
   ['hosts: leaf\\d+', /line 2.*such as leaf\*/],
   ["where: {state: '> 1'}", /line 2.*not a number/],
-])('a check with %s is refused', (line, problem) => expect(addCheck(line)).rejects.toThrow(problem))
+])('a check with %s loads as in 0.2.0, with a warning', async (line, problem) => {
+  const loader = createLoader(line)
+  expect(await loader.load()).toMatchObject([{ name: 'mine' }])
+  expect(loader.warnings).toEqual([expect.stringMatching(problem)])
+})

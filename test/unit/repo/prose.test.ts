@@ -29,6 +29,10 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   'src/agent/sample/mounts.ts': { why: 'mount tables', literals: ['*'] },
   'src/notifier/channels/mail-greeting.ts': { why: 'default hostnames', literals: ['*'] },
   'src/notifier/config/channel-spellings.ts': { why: 'command syntax', literals: ['*'] },
+  'src/notifier/config/rule-problems.ts': {
+    why: 'interface names',
+    literals: ['/^(swp|eth|en[ops]|bond|vlan|vni|Ethernet)\\*$/'],
+  },
   'src/platform/net/certificate-formats.ts': { why: 'file formats', literals: ['*'] },
   'src/query/samples/ethtool-stats.ts': { why: "names of drivers' counters", literals: ['*'] },
   'src/agent/sample/optics.ts': { why: 'ethtool', literals: ['*'] },

@@ -46,7 +46,7 @@ export class CustomCheckLoader {
     this.selectFiles = selectFiles
   }
 
-  /** The files and YAML tags that the last load ignored, one line each. */
+  /** The ignored files and YAML tags of the last load, and what can never match, one line each. */
   get warnings(): string[] {
     return this.ignored.map(formatIssue)
   }
@@ -106,12 +106,12 @@ async function parseCheck(path: string, text: string, warnings: ConfigIssue[]): 
   if ('query' in parsed.data) return { name, ...parsed.data }
   const { table, hosts, where, must, at_least: atLeast, message } = parsed.data
   const check = { name, table, hosts, where, must, atLeast, message }
-  const impossible = findImpossibleParts(check, file)
-  if (impossible.length > 0) throw new ConfigError(impossible)
+  // Earlier releases loaded such a check, and an error would hold back all the others.
+  warnings.push(...findImpossibleParts(check, file))
   return check
 }
 
-/** Finds what no host or row can ever match. What matches nothing at present is a warning (coverage.ts). */
+/** Finds what no host or row can ever match. coverage.ts finds what matches nothing at present. */
 function findImpossibleParts(check: CustomTableCheck, file: ParsedYamlFile): ConfigIssue[] {
   const table = findTable(check.table)!
   const issues = (['where', 'must'] as const).flatMap((key) =>
