@@ -146,11 +146,19 @@ function toRecords(sample: ResourceSample, select: ItemSelector, args: QueryArgu
     )
   // An absolute path can be a device or a mount point.
   const toName = ({ name, mountPoint }: DiskSample) => (args.name === mountPoint ? mountPoint : name)
-  const disks = select(sample.disks.map((disk) => [toName(disk), disk] as const)).map(([, disk]) =>
+  const listed = args.disk ? sample.disks : sample.disks.filter(isInOverview)
+  const disks = select(listed.map((disk) => [toName(disk), disk] as const)).map(([, disk]) =>
     toDiskFields(disk),
   )
   if (args.disk) return disks
   return (disks.length > 0 ? disks : [toDiskFields()]).map((disk) => ({ ...cpu, ...memory, ...disk }))
+}
+
+const FILLING_PERCENT = 75
+
+/** Every host has several nearly empty tmpfs mounts, and each row repeats its CPU and memory. */
+function isInOverview({ name, percent, inodePercent = 0, hasFailed = false }: DiskSample): boolean {
+  return !name.startsWith('tmpfs:') || hasFailed || Math.max(percent, inodePercent) >= FILLING_PERCENT
 }
 
 function toDiskFields(disk?: DiskSample): ResourceRecord {

@@ -70,6 +70,9 @@ test('a tmpfs fills up, also without an inode limit and among too many mounts', 
   const { out, err } = await store.netq('show resource-util disk /test/log')
   expect(out).toMatch(/100.0% +\/test\/log +- +writable/)
   expect(err).toContain('(over the limit of 32)')
+  const listDisks = async (line: string) => (await store.netq(line)).out.match(/tmpfs:\S+/g)
+  expect(await listDisks('show resource-util')).toEqual(['tmpfs:/test/log'])
+  expect(await listDisks('show resource-util disk')).toContain('tmpfs:/test/1')
 })
 
 test('a disk has failed while it is read-only, after a remount or an error', async () => {
