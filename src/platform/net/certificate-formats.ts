@@ -1,6 +1,5 @@
 /** Recognizes the files that operators give in place of PEM. No message quotes the content of a file. */
 
-import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { quoteForShell } from '../install-location.ts'
 
 export type PemContent = 'certificate' | 'key'
@@ -50,6 +49,8 @@ function identifyBinary(bytes: Buffer): FileFormat | undefined {
     return { name: 'a Java keystore', extract: {}, hint: 'Export it as PKCS #12 with keytool first' }
   if (start.startsWith('504b0304')) return { name: 'a ZIP archive', extract: {}, hint: 'Unpack it first' }
   if (!start.startsWith('30') || bytes.includes('-----BEGIN')) return undefined
+  // An import would slow down the start of every command.
+  const { createPrivateKey, X509Certificate } = process.getBuiltinModule('node:crypto')
   if (succeeds(() => new X509Certificate(bytes)))
     return { name: 'a DER certificate', extract: { certificate: 'x509 -inform der' } }
   const isKey = (['pkcs8', 'pkcs1', 'sec1'] as const).some((type) =>
