@@ -19,6 +19,8 @@ import type { CheckDefinition } from '../engine/types.ts'
 import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/untagged-subnets.ts'
 import { requireFullReplication } from './vxlan-replication.ts'
 
+export const VXLAN_STATE_TEST = 'Interface State'
+
 const toVni = ({ vni }: Row) => String(vni)
 const toSubject = (row: Row) => ({ vni: toVni(row), vtepIp: String(row.vtepIp ?? '-') })
 const vnisWith = (...extraTables: Table[]) => ({ table, toSubject, extraTables })
@@ -100,7 +102,7 @@ export const vxlanCheck: CheckDefinition = {
       requireFullReplication(snapshot, findL3Vnis(snapshot)),
     ),
     createIndexedRowTest('Network Consistency', vnisWith(linkTable, addressTable), requireSameSubnet),
-    createRowTest('Interface State', vnisWith(linkTable), (row, snapshot, hostname) =>
+    createRowTest(VXLAN_STATE_TEST, vnisWith(linkTable), (row, snapshot, hostname) =>
       snapshot.findLink(hostname, row.interface)?.state === 'down' ? `${row.interface} is down` : undefined,
     ),
     createIndexedRowTest('UDP Port', vnisWith(forwardingTable), requireSameUdpPort),

@@ -7,6 +7,7 @@ import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { bgpTable } from '../../tables/routing/bgp.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
+import { VXLAN_STATE_TEST } from '../checks/vxlan.ts'
 import type { CheckFinding } from '../engine/evaluate.ts'
 import { diagnosePort } from './finding-diagnosis.ts'
 
@@ -71,7 +72,7 @@ function findDownVxlanPort(
   snapshot: CheckSnapshot,
 ): string | undefined {
   const [device] =
-    test === 'Interface State' ? snapshot.findRows(vxlanTable, hostname, 'vni', Number(about.vni)) : []
+    test === VXLAN_STATE_TEST ? snapshot.findRows(vxlanTable, hostname, 'vni', Number(about.vni)) : []
   return device && String(device.row.interface)
 }
 

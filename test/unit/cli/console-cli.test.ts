@@ -58,6 +58,7 @@ it('no console command reads a file on the server', () => {
   const reads = (command: CliCommand) => {
     if (!('request' in command)) return false
     const args = Object.fromEntries(getCommandGrammar(command).values.map((name) => [name, file]))
+    if ('mail-server' in args) args['mail-server'] = 'mail.example.net'
     try {
       return JSON.stringify(command.request(args)).includes('server-only secret')
     } catch {
