@@ -62,12 +62,13 @@ export class ClusterDamper {
   /**
    * Returns true if the event is to be sent now.
    * @param isDamping false to pass the event, which then outdates what is held about its subject
+   * @param isSilenced true to pass a failure for the record only, and to hold it in case it lasts
    */
-  admit(event: Event, isDamping: boolean): boolean {
+  admit(event: Event, isDamping: boolean, isSilenced = false): boolean {
     const name = getIncidentName(event)
     if (name === undefined) return true
     if (isDamping && event.recovers) return this.admitRecovery(name, event)
-    if (isDamping && event.severity !== 'INFO') return this.admitFailure(name, event)
+    if (isDamping && event.severity !== 'INFO') return this.admitFailure(name, event, isSilenced)
     // A server that has left the cluster is still owed its recovery.
     if (!isDamping) this.remove(name, event)
     return true
@@ -90,7 +91,7 @@ export class ClusterDamper {
     else Object.assign(this.incidents.get(name)!.members[event.subject]!, { isOpen: true, held: undefined })
   }
 
-  private admitFailure(name: string, event: Event): boolean {
+  private admitFailure(name: string, event: Event, isSilenced: boolean): boolean {
     const { time, subject } = event
     this.memory.expire(time)
     const incident: Incident = this.incidents.get(name) ?? {
@@ -105,6 +106,10 @@ export class ClusterDamper {
     incident.clearedAt = undefined
     const member = { ...members[subject], since: members[subject]?.since ?? time }
     members[subject] = member
+    if (isSilenced) {
+      member.held = event
+      return true
+    }
     const [rank, width] = [getSeverityRank(event.severity), countFailing(incident)]
     const isNews = rank > incident.rank || width > incident.width || time - member.since >= LASTING_MS
     incident.rank = Math.max(incident.rank, rank)

@@ -63,8 +63,9 @@ export class NotificationDispatcher {
     for (const [name, { queue }] of this.running) {
       const damper = this.dampers.get(name) ?? new ClusterDamper()
       this.dampers.set(name, damper)
-      const isIgnored = !event.recovers && !queue.isWanted(event)
-      if (isIgnored || damper.admit(event, this.isDamping(name))) queue.enqueueDirect(event)
+      const route = queue.route(event)
+      const isIgnored = !event.recovers && !route
+      if (isIgnored || damper.admit(event, this.isDamping(name), route?.silenced)) queue.enqueueDirect(event)
     }
   }
 
@@ -74,7 +75,7 @@ export class NotificationDispatcher {
    */
   releaseDirect(now: number, isWritable: boolean): boolean {
     for (const [name, damper] of this.dampers)
-      for (const event of damper.listDue(now)) {
+      for (const event of this.running.get(name)?.queue.listReleased(damper, now) ?? []) {
         if (event.recovers && !isWritable) continue
         damper.settle(event)
         this.running.get(name)?.queue.enqueueDirect(event)

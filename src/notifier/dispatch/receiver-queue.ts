@@ -112,9 +112,15 @@ export class ReceiverQueue {
     else this.direct.push({ event, filter })
   }
 
-  isWanted(event: Event): boolean {
-    const route = this.deps.route(event)
-    return route !== undefined && !route.silenced
+  route(event: Event): ReceiverRoute | undefined {
+    return this.deps.route(event)
+  }
+
+  /** Lists the damper's due events that no silence holds. One that has outlasted a silence is dated now. */
+  listReleased(damper: ClusterDamper, now: number): Event[] {
+    return damper
+      .listDue(now)
+      .flatMap((held) => [held, { ...held, time: now }].find((event) => !this.route(event)?.silenced) ?? [])
   }
 
   get status(): ReceiverStatus {
@@ -211,11 +217,11 @@ export class ReceiverQueue {
 
   /** Sends the next event that the damper releases. */
   private async sendHeld(store: NotifierStore, signal: AbortSignal): Promise<void> {
-    const [event] = this.damper.listDue(Date.now())
+    const [event] = this.listReleased(this.damper, Date.now())
     if (!event) return
     const route = this.deps.route(event)
     const records: DeliveryRecord[] = []
-    if (route && !route.silenced) {
+    if (route) {
       await this.advanceCursor(store, this.cursor!, [])
       const [notification, tries] = [{ event, filter: route.filter }, this.failures + 1]
       const sent = await this.deliver(this.backlog, [notification], signal)
@@ -321,7 +327,7 @@ export class ReceiverQueue {
     // The damper also needs the recoveries that the receiver does not get. A copy decides: sending can fail.
     const [trial, isDamping] = [new ClusterDamper(this.damper.serialize()), this.deps.isDamping?.() === true]
     const admit = (damper: ClusterDamper, { event, silenced }: (typeof routed)[number]) =>
-      (silenced && !event.recovers) || damper.admit(event, isDamping)
+      damper.admit(event, isDamping, silenced)
     const admitted = new Set(routed.filter((entry, i) => admit(trial, entry) && routes[i]))
     const outgoing = [...admitted].filter(({ silenced }) => !silenced)
     if (outgoing.length > 0) await this.deps.flushStore()

@@ -558,3 +558,28 @@ test.each([
     expect(receiver.accepted).toEqual(expected)
   },
 )
+
+test('sends the failure of a server that outlasts its silence, also after a failover', async () => {
+  const { receiver, name } = await createFreshQueue()
+  const start = Date.now()
+  const route = (event: Event) => ({
+    filter: 'default',
+    ...(event.type === 'Cluster' && event.time < start + 200_000 && { silenced: true as const }),
+  })
+  const observe = (host: string, ...statuses: string[]) =>
+    store.writeObservations(
+      statuses.map((status) => ({ table: 'cluster', host, key: `server ${host}`, row: { status } })),
+    )
+  await observe('ts04', 'ok', 'unreachable', 'ok')
+  await observe('ts05', 'ok', 'unreachable')
+  vi.useFakeTimers({ toFake: ['Date'], shouldAdvanceTime: true })
+  onTestFinished(() => void vi.useRealTimers())
+  for (const [i, host] of ['a', 'b', 'c', 'd'].entries()) {
+    vi.setSystemTime(start + i * 110_000)
+    await rotten(host)
+    await stepUntil(createQueue(receiver, name, route), `${host} is sent`, () =>
+      receiver.accepted.includes(host),
+    )
+  }
+  expect(receiver.accepted).toEqual(['a', 'b', 'ts05', 'c', 'd'])
+})
