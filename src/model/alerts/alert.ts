@@ -16,7 +16,7 @@ export type AlertState = (typeof ALERT_STATES)[number]
 
 export interface StoredCondition extends AlertCondition {
   readonly clearedAt?: number
-  /** Names the failed object, if the message has only one end's view of it. */
+  /** Names the failed object, if the message is one end's view of it or an example of its effect. */
   readonly title?: string
   /** Set if another condition stands for it: the other end of a link, or a session over a dead one. */
   readonly isDetail?: true

@@ -79,6 +79,8 @@ export interface Diagnosis {
   readonly isSpare?: true
   /** Set if the peer has reported its own end as down, and so is running. */
   readonly isSeenByPeer?: true
+  /** Set for a probe that gets no reply at all. The first reply ends it. */
+  readonly isUnanswered?: true
   /** Set if only large packets are lost. */
   readonly isSizeDependent?: true
   readonly vnis?: readonly string[]

@@ -1,7 +1,7 @@
 import type { ProbableCause } from '../../model/alerts/alert.ts'
 import type { AlertCondition } from '../../model/alerts/condition.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
-import { isOpen } from './tracked-condition.ts'
+import { isOpen, type TrackedCondition } from './tracked-condition.ts'
 import type { TrackerState } from './tracker.ts'
 
 /** The first search usually ends before the alert fires. Later ones see what history or a poll delayed. */
@@ -40,12 +40,13 @@ export class CauseSearch {
       const isDue = SEARCH_DELAYS_MS.some((delayMs) => searchedAtMs < delayMs && delayMs <= ageMs)
       if (state === 'resolved' || !isDue || ageMs > MAX_ALERT_AGE_MS) continue
       // The effects would lead to changes on other nodes.
-      const failures = [...conditions.values()]
-        .filter((member) => member.alertId === id && member.isOriginal && isOpen(member))
-        .flatMap(({ condition }) => (condition.source === 'check' ? condition : []))
+      const faults = [...conditions.values()].filter((member) => member.isOriginal && isOpen(member))
+      const own = faults.filter(({ alertId }) => alertId === id)
+      const failures = own.flatMap(({ condition }) => (condition.source === 'check' ? condition : []))
       if (failures.length === 0) continue
+      const recent = faults.filter(({ detectedAt }) => now - detectedAt <= MAX_ALERT_AGE_MS)
       this.running = { id, since: now }
-      void this.search(id, failures, ageMs)
+      void this.search(id, failures, ageMs, listHosts(recent).difference(listHosts(own)))
       return
     }
   }
@@ -62,12 +63,24 @@ export class CauseSearch {
     this.abortController.abort()
   }
 
-  private async search(id: string, failures: readonly AlertCondition[], ageMs: number): Promise<void> {
+  /** @param otherHosts those of other faults, whose changes `explain` may rank first as well */
+  private async search(
+    id: string,
+    failures: readonly AlertCondition[],
+    ageMs: number,
+    otherHosts: ReadonlySet<string>,
+  ): Promise<void> {
     const cause = await this.findCause(failures, this.abortController.signal).catch((error: unknown) => {
       this.log.debug(`found no cause for alert ${id}: ${errorMessage(error)}`)
       return undefined
     })
-    this.results.set(id, { cause: cause ?? this.getCause(id), ageMs })
+    this.results.set(id, {
+      cause: cause && !otherHosts.has(cause.hostname) ? cause : this.getCause(id),
+      ageMs,
+    })
     this.running = undefined
   }
 }
+
+const listHosts = (members: readonly TrackedCondition[]) =>
+  new Set(members.flatMap(({ condition: { hostname, peer = hostname } }) => [hostname, peer]))

@@ -36,14 +36,15 @@ export function splitGap(
     const others = new Set(gap.nodes).difference(new Set(nodes))
     const from = loss.from.filter((source) => !others.has(source))
     const part = { ...gap, nodes }
+    const title = describeGap(kind === 'host-gap' && from.length > 0 ? { ...gap, nodes: from } : part, kind)
     const single = nodes.length === 1 ? nodes[0] : undefined
     return {
       ...whole,
       key: `${whole.key}\t${cutBy ?? single ?? ''}`,
       hostname: single ?? (gap.origins.length === 1 ? gap.origins[0]! : whole.hostname),
-      ...(others.size > 0 && { message: describeGap(part, kind) }),
+      ...(others.size > 0 && { message: title }),
       diagnosis: {
-        title: describeGap(part, kind),
+        title,
         ...whole.diagnosis!,
         gap: part,
         loss: { ...loss, from: from.length > 0 ? from : nodes },

@@ -11,6 +11,7 @@ import {
   getKind,
   isOpen,
   isWorse,
+  PROBE_RECOVERY_MS,
   type TrackedCondition,
 } from './tracked-condition.ts'
 
@@ -22,6 +23,14 @@ const DETECTION_DELAYS_MS: Partial<Record<FaultKind, number>> = {
   daemon: 90_000,
   probe: 60_000,
 }
+/** Links and routes are seen at once, and so cannot be the cause of something earlier. These can. */
+const POLLED_KINDS: readonly FaultKind[] = [
+  'daemon',
+  'session-setting',
+  'session-down',
+  'overlay',
+  'overlay-gap',
+]
 /** A node that has just come back reports its own links, sessions and clock as down. */
 const BOOT_MS = 60_000
 /** The tests of one change report at different times, and a better explanation may still arrive. */
@@ -124,7 +133,12 @@ export class CauseGrouper {
         (isOpen(member) && !fault.members.some(({ condition }) => isWorse(condition, member.condition))),
     )
     if (same) return this.join(fault, same.group, same.member.isOriginal ? undefined : same.causes)
-    const cause = choose(this.listCertainCauses(fault)) ?? choose(this.listLikelyCauses(fault))
+    const { isUnanswered } = getDiagnosis(fault.members[0]!.condition)
+    const isCurrent = ({ member: { clearedAt = Infinity } }: Placed) =>
+      !isUnanswered || fault.detectedAt - clearedAt < PROBE_RECOVERY_MS
+    const cause =
+      choose(this.listCertainCauses(fault).filter(isCurrent)) ??
+      choose(this.listLikelyCauses(fault).filter(isCurrent))
     if (cause) return this.join(fault, cause.group, cause.causes)
     const twins = this.find('twins', fault.listKeys('twins')).filter(
       (other) => other.group.isQuiet === fault.isSilenced && this.beginsWith(fault, other),
@@ -175,9 +189,9 @@ export class CauseGrouper {
 
   private isLateCause(fault: Fault, effect: Placed): boolean {
     const { member, group } = effect
-    // These are seen at once, and so cannot be the cause of something earlier.
-    if (fault.kind === 'node-down' || fault.kind === 'link-down' || (group.isQuiet && !fault.isSilenced))
-      return false
+    const mayBeLate =
+      POLLED_KINDS.includes(fault.kind) || (fault.kind === 'drop' && getKind(member) === 'probe')
+    if (!mayBeLate || (group.isQuiet && !fault.isSilenced)) return false
     return isOpen(member) && getCausalRank(member.condition) > fault.rank && this.beginsWith(fault, effect)
   }
 

@@ -1,4 +1,5 @@
 import type { StoredAlert, StoredCondition } from '../../model/alerts/alert.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
 import { splitIntoFaults } from './grouping.ts'
 import { findUserLoss } from './impact.ts'
 import type { NetworkGraph } from './network-graph.ts'
@@ -6,6 +7,7 @@ import { compareConditions, describeFault } from './titles.ts'
 import { getDiagnosis, getKind, getStartTime, isOpen, type TrackedCondition } from './tracked-condition.ts'
 
 const MAX_LISTED_CONDITIONS = 100
+const MAX_ROW_CHARS = 300
 
 const compareMembers = (a: TrackedCondition, b: TrackedCondition): number =>
   Number(isOpen(b)) - Number(isOpen(a)) ||
@@ -33,14 +35,20 @@ export function listConditions(
   for (const views of splitIntoFaults(members.toSorted(compareMembers))) {
     const [lead, ...others] = views.map(toStoredCondition) as [StoredCondition, ...StoredCondition[]]
     const isLink = getKind(views[0]!) === 'link-down'
-    const title = isLink ? describeFault(views.map(({ condition }) => condition)).title : lead.message
+    const title = isLink
+      ? describeFault(views.map(({ condition }) => condition)).title
+      : (getDiagnosis(views[0]!.condition).title ?? lead.message)
     const isImplied =
       !views[0]!.isOriginal && ((views.some(isOnDeadLink) && !isLink) || isIncidental(views[0]!))
     // A node that is cut off lacks a route to every other, and one row shows that.
     const isLack = !views[0]!.isOriginal && getKind(views[0]!).endsWith('-gap')
     const key = isLack ? `${lead.name} ${lead.hostname}` : title
     if (rows.size > 0 && (isImplied || rows.has(key))) details.push(lead)
-    else rows.set(key, isLink ? { ...lead, title } : lead)
+    else
+      rows.set(
+        key,
+        title === lead.message ? lead : { ...lead, title: truncatePrintable(title, MAX_ROW_CHARS) },
+      )
     details.push(...others)
   }
   const distinct = new Map(

@@ -201,6 +201,9 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
   'session-down': (facts, cuts) => {
     const { hostname, peer, interface: port } = facts
     const [edge, ends] = [listCutEdge(facts, cuts), listEnds(facts)]
+    // The graph cannot tell what a session without an edge carries, and other protocols show later than
+    // routes.
+    const isVague = edge.length === 0 || peer === undefined || facts.protocol !== 'BGP'
     const isRouted = port === undefined || edge.length === 0
     return {
       breaks: edge,
@@ -209,10 +212,7 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
         ...toKeys('boot', ends),
         ...(isRouted && peer !== undefined ? listEdgesBetween(hostname, [peer], cuts) : []),
       ],
-      impairs: [
-        ...toKeys('sessions', ends),
-        ...(edge.length === 0 || peer === undefined ? toKeys('routing', ends) : []),
-      ],
+      impairs: [...toKeys('sessions', ends), ...(isVague ? toKeys('routing', ends) : [])],
       suspects: [
         ...toKeys('daemon', ends),
         ...toKeys('cable', listPorts(facts)),

@@ -125,6 +125,7 @@ export function describeSubject(
     return { hostname: hub, title: `${hub} lost ${noun}${where}` }
   }
   const subject = subjects.find(({ hostname }) => hostname === hub) ?? first
+  if (kind === 'host-gap') return subject
   const others = hostnames.filter((name) => name !== subject.hostname && !subject.title.includes(name))
   if (others.length > 0) return { ...subject, title: `${subject.title}, also on ${formatNames(others, 1)}` }
   const more =

@@ -77,3 +77,6 @@ export function isWorse(current: AlertCondition, accepted: AlertCondition): bool
     new Set(kind === 'drop' ? loss?.to : cutBy === undefined ? gap?.nodes : [])
   return !listVictims(now).isSubsetOf(listVictims(then))
 }
+
+/** A probe that is still unanswered this long after a repair has another cause. */
+export const PROBE_RECOVERY_MS = 15_000

@@ -9,7 +9,14 @@ import { CauseGrouper, splitIntoFaults } from './grouping.ts'
 import { listConditions } from './listing.ts'
 import { getPageTime } from './pending-times.ts'
 import { listObjects } from './relations.ts'
-import { getDueTime, getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
+import {
+  getDiagnosis,
+  getDueTime,
+  getKind,
+  isOpen,
+  PROBE_RECOVERY_MS,
+  type TrackedCondition,
+} from './tracked-condition.ts'
 
 /** An effect that outlives its fault by this long has a cause of its own. BGP reconnects every 120 s. */
 const LEFTOVER_WAIT_MS = 120_000
@@ -179,11 +186,15 @@ export class AlertTracker {
     for (const { condition, isOriginal, clearedAt = Infinity } of members)
       for (const name of isOriginal ? listObjects(condition) : [])
         endByObject.set(name, Math.max(clearedAt, endByObject.get(name) ?? 0))
+    const isRepaired = members.every(
+      (member) => getKind(member) === 'probe' || now - (member.clearedAt ?? now) >= PROBE_RECOVERY_MS,
+    )
     const recent: TrackedCondition[] = []
     for (const member of members.filter((one) => isOpen(one) && !one.isOriginal)) {
       const { condition, causes = [...endByObject.keys()] } = member
       const endedAt = Math.max(0, ...causes.map((name) => endByObject.get(name) ?? 0))
-      if (now - endedAt >= waitMs) this.conditions.put({ condition, alertId: '', detectedAt: now })
+      const isOverdue = now - endedAt >= waitMs || (isRepaired && getDiagnosis(condition).isUnanswered)
+      if (isOverdue) this.conditions.put({ condition, alertId: '', detectedAt: now })
       else if (endedAt !== Infinity) recent.push(member)
     }
     return recent

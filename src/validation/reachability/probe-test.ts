@@ -176,6 +176,7 @@ function toFailure(culprit: string, pairs: readonly StoredRow[], attached?: read
         subject: `${pair.hostname} ${formatRowKey(probeTable, pair.row)}`,
         diagnosis: {
           kind: 'probe',
+          ...(isDown(pair.row) && { isUnanswered: true }),
           ...(pair.row.impairment === 'large-packets' && { isSizeDependent: true }),
           title: `probes ${attached ? 'through' : 'of'} ${culprit} ${problem}`,
           loss: { from: [pair.hostname], to: listEndpoints(pair).slice(1) },

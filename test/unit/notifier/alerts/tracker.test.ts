@@ -616,6 +616,31 @@ describe('grouping', () => {
     expect(simulation.clear(first).run(135).outline).toEqual(['firing 1', 'resolved 1', 'firing 2'])
   })
 
+  test('a probe that stays unanswered after the repair pages by itself', () => {
+    const [drop, probe] = [
+      lostPath('drop', 'spine01', 'exit01', 'leaf03'),
+      lostPath('probe', 'exit01', 'exit01', 'leaf03'),
+    ]
+    probe.diagnosis.isUnanswered = true
+    expect(new Simulation().raise(drop, probe).run(60).clear(drop).run(20).outline).toEqual([
+      'firing 1',
+      'resolved 1',
+      'firing 2',
+    ])
+  })
+
+  test.each([
+    [
+      'a fault of a VNI, which is polled',
+      condition('session', 'leaf03', { diagnosis: { kind: 'overlay' } }),
+      1,
+    ],
+    ['a missing route, which is seen at once', missingRoute('leaf03', 'leaf01'), 2],
+  ])('only what shows late is the cause of probes that have paged: %s', (_, later, count) => {
+    const simulation = new Simulation().raise(lostPath('probe', 'exit01', 'exit01', 'leaf03')).run(6)
+    expect(simulation.raise(later).run(30).outline).toHaveLength(count)
+  })
+
   test('a management outage is one alert', () => {
     const nodes = Array.from({ length: 1000 }, (_, i) => condition('node', `leaf${i}`))
     expect(new Simulation().raise(...nodes).run(11).alerts).toMatchObject([

@@ -1,0 +1,23 @@
+import { setImmediate } from 'node:timers/promises'
+import { expect, test } from 'vitest'
+import { CauseSearch } from '../../../../src/notifier/alerts/cause-search.ts'
+import { createLog } from '../../../../src/platform/log.ts'
+
+const fault = (alertId, hostname) => [
+  alertId,
+  { alertId, isOriginal: true, detectedAt: 0, condition: { source: 'check', hostname } },
+]
+const state = {
+  alerts: new Map([['1', { id: '1', state: 'firing', since: 0 }]]),
+  conditions: new Map([fault('1', 'leaf01'), fault('2', 'spine01')]),
+}
+
+test('searches again for a cause that shows late, and does not take that of another fault', async () => {
+  const answers = [undefined, { hostname: 'leaf01' }, { hostname: 'spine01' }]
+  const search = new CauseSearch(async () => answers.shift(), createLog('test', 'error'))
+  for (let second = 0; second < 60; second++) {
+    search.startNext(state, 1000 * second)
+    await setImmediate()
+  }
+  expect([answers, search.getCause('1')]).toEqual([[], { hostname: 'leaf01' }])
+})
