@@ -114,17 +114,18 @@ export class Baseline {
 
   /** Returns the edit that gives a node another name; undefined if nothing is expected of it. */
   planRename(from: string, to: string): BaselineEdit | undefined {
-    const rename = (name: string, position = 0) => {
+    const replaceHost = (name: string, position = 0) => {
       const words = name.split(' ')
       return words[position] === from ? words.with(position, to).join(' ') : name
     }
-    const renameAll = (names: Iterable<string>) => new Set([...names].map((name) => rename(name)))
+    const renameAll = (names: Iterable<string>) => new Set([...names].map((name) => replaceHost(name)))
     const next = new Map<string, Expectation>()
     for (const [shared, entries] of Map.groupBy(this.expectations, ([, { sources }]) => sources)) {
       const sources = renameAll(shared)
       for (const [key, { origins }] of entries) {
         const { kind } = parseDestinationKey(key)
-        const renamed = kind === 'host' ? rename(key, 1) : kind === 'adjacency' ? rename(key, 2) : key
+        const renamed =
+          kind === 'host' ? replaceHost(key, 1) : kind === 'adjacency' ? replaceHost(key, 2) : key
         next.set(renamed, {
           sources: next.get(renamed)?.sources.union(sources) ?? sources,
           origins: [...renameAll(origins)].sort(),

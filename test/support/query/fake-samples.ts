@@ -39,7 +39,12 @@ export function buildHealthySamples(time: number): FakeSamples {
     usedBytes: 2 ** 31,
     percent: 26.3,
   }
-  const memory = { memoryPercent: 25, memoryTotalBytes: 2 ** 32, memoryUsedBytes: 2 ** 30 }
+  const memory = {
+    memoryPercent: 25,
+    hugePagesBytes: 2 ** 21,
+    memoryTotalBytes: 2 ** 32,
+    memoryUsedBytes: 2 ** 30,
+  }
   const services = [{ name: 'frr', cpuPercent: 1.5, memoryBytes: 2 ** 26, memoryPercent: 1.6 }]
   const rxPower = { values: [0.8], highAlarm: 2, lowAlarm: 0.05, highWarning: 1.5, lowWarning: 0.1 }
   return {

@@ -94,6 +94,6 @@ it('takes a register of all ones for no reading, also from an older agent', asyn
 
 it('ignores case in the scope of a sensor, but not in that of an interface', () => {
   const matches = (eventId: string) =>
-    compileScope({ eventId, hostname: '*', object: 'temp*' }).matchesObject('Temp1')
+    compileScope({ eventId, hostname: '*', object: 'temp*' }).matchesObject({ name: 'Temp1' })
   expect(['TCA_SENSOR_TEMPERATURE_UPPER', 'TCA_TX_UTILIZATION_UPPER'].map(matches)).toEqual([true, false])
 })

@@ -29,6 +29,7 @@ const samples: Readonly<Record<string, string>> = {
   'text-time': '1h',
   'text-endtime': 'now',
   span: '2h',
+  start: '22:00',
   label: 'role=leaf',
   'alert-id': '7',
   retention: '7d',

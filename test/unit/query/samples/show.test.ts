@@ -53,7 +53,7 @@ describe('show resource-util', () => {
   test.each<[QueryArguments, string]>([
     [{}, 'leaf01 | 7.5% | 25.0% | /dev/sda1 | 8.0 GiB | 2.0 GiB | 26.3% | 5s'],
     [{ cpu: true }, 'leaf01 | 7.5% | 5s'],
-    [{ memory: true }, 'leaf01 | 25.0% | 4.0 GiB | 1.0 GiB | - | 5s'],
+    [{ memory: true }, 'leaf01 | 25.0% | 4.0 GiB | 1.0 GiB | 2.0 MiB | 5s'],
     [{ services: true }, 'leaf01 | frr | 1.5% | 1.6% | 64.0 MiB | 5s'],
     [{ disk: true, name: '/dev/sd*' }, 'leaf01 | /dev/sda1 | 8.0 GiB | 2.0 GiB | 26.3% | / | - | - | 5s'],
     [{ disk: true, name: '/' }, 'leaf01 | /dev/sda1 | 8.0 GiB | 2.0 GiB | 26.3% | / | - | - | 5s'],
