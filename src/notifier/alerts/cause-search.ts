@@ -1,7 +1,7 @@
 import type { ProbableCause } from '../../model/alerts/alert.ts'
 import type { AlertCondition } from '../../model/alerts/condition.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
-import { isOpen, type TrackedCondition } from './tracked-condition.ts'
+import { getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
 import type { TrackerState } from './tracker.ts'
 
 /** The first search usually ends before the alert fires. Later ones see what history or a poll delayed. */
@@ -43,7 +43,13 @@ export class CauseSearch {
       const faults = [...conditions.values()].filter((member) => member.isOriginal && isOpen(member))
       const own = faults.filter(({ alertId }) => alertId === id)
       const failures = own.flatMap(({ condition }) => (condition.source === 'check' ? condition : []))
-      if (failures.length === 0) continue
+      const known = this.getCause(id)
+      // A change on the node of a failed link or a drop is the answer, and searches have a small budget.
+      const isFinal =
+        known &&
+        listHosts(own).has(known.hostname) &&
+        own.some((one) => ['link-down', 'drop'].includes(getKind(one)))
+      if (failures.length === 0 || isFinal || (known && ageMs < SEARCH_DELAYS_MS.at(-1)!)) continue
       const recent = faults.filter(({ detectedAt }) => now - detectedAt <= MAX_ALERT_AGE_MS)
       this.running = { id, since: now }
       void this.search(id, failures, ageMs, listHosts(recent).difference(listHosts(own)))

@@ -112,7 +112,7 @@ function relateGap(facts: Facts, { graph }: CutFinder): Relations {
         ],
     suspects: [...toKeys('routing', ends), ...(gap!.isUnderlay ? [] : toKeys(carrier, ends))],
     twins: [`gap ${gap!.target}`, ...(kind === 'host-gap' ? toKeys('hosts', ends) : [])],
-    bursts: [`routes ${hostname}`, `routes ${nodes.toSorted()}`],
+    bursts: [`routes ${hostname}`, `routes ${nodes.toSorted()}`, `between ${[...nodes, ...origins].sort()}`],
   }
 }
 
@@ -204,10 +204,13 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
     // The graph cannot tell what a session without an edge carries, and other protocols show later than
     // routes.
     const isVague = edge.length === 0 || peer === undefined || facts.protocol !== 'BGP'
+    // The event of an OSPF port on a LAN does not name the neighbor, and the check does.
+    const neighbors = `neighbors ${facts.protocol} ${hostname} ${port}`
     const isRouted = port === undefined || edge.length === 0
     return {
-      breaks: edge,
+      breaks: [...edge, ...(peer === undefined ? [] : [neighbors])],
       needs: [
+        ...(peer === undefined && facts.name === 'OSPF' ? [neighbors] : []),
         ...listSupports(facts),
         ...toKeys('boot', ends),
         ...(isRouted && peer !== undefined ? listEdgesBetween(hostname, [peer], cuts) : []),

@@ -99,7 +99,8 @@ export function describeSubject(
   const { kind, protocol } = getDiagnosis(faults[0]![0]!)
   const alike = faults.filter(([lead]) => getDiagnosis(lead!).kind === kind)
   const subjects = alike.map((views) => describeFault(views, cause?.hostname))
-  const first = subjects.find(({ hostname }) => hostname === cause?.hostname) ?? subjects[0]!
+  const shut = subjects.find((_, i) => alike[i]!.some((view) => getDiagnosis(view).isShut))
+  const first = shut ?? subjects.find(({ hostname }) => hostname === cause?.hostname) ?? subjects[0]!
   if (alike.length === 1) return first
   const hostnames = [...new Set([first, ...subjects].map(({ hostname }) => hostname))]
   if (kind === 'silent' || kind === 'node-down')

@@ -49,11 +49,12 @@ export const getDiagnosis = ({ diagnosis, scope }: AlertCondition): Diagnosis =>
 export const getKind = ({ condition }: TrackedCondition): FaultKind => getDiagnosis(condition).kind
 
 /**
- * Causes rank lower than their effects. An interface ranks above those that it runs over, and a gap that a
- * cut explains ranks below the others.
+ * Causes rank lower than their effects. An interface ranks above those that it runs over, an
+ * OSPF port above its neighbors, and a gap that a cut explains ranks below the others.
  */
 export function getCausalRank(condition: AlertCondition): number {
   const { kind, carriers = [], cutBy } = getDiagnosis(condition)
+  if (condition.name === 'OSPF' && condition.peer === undefined) return FAULT_KINDS.indexOf(kind) + 0.5
   if (cutBy !== undefined) return FAULT_KINDS.indexOf(kind) - 0.5
   return FAULT_KINDS.indexOf(kind) + carriers.length / (carriers.length + 1)
 }

@@ -35,6 +35,8 @@ export interface TestFinding {
   readonly examplePath?: ExamplePath
   /** What has to leave the baseline for the finding to end. `about.lossId` then identifies it. */
   listLosses?(): readonly Loss[]
+  /** The node at the other end, if no column names it. */
+  readonly peer?: string
   /** The addresses of the other VTEPs that the finding is about. */
   readonly remoteVteps?: readonly string[]
   /**

@@ -1,7 +1,9 @@
 import type { Diagnosis } from '../../model/alerts/diagnosis.ts'
 import { LinkMemory } from '../../network/cabling/link-memory.ts'
 import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
+import { toBareAddress } from '../../network/reachability/routing-ports.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import type { StoredRow } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { linkTable } from '../../tables/link/link.ts'
@@ -15,6 +17,7 @@ import { diagnosePort } from './finding-diagnosis.ts'
 export class FindingLocator {
   private readonly neighbors: NeighborMemory
   private readonly links: LinkMemory
+  private owners: ReadonlyMap<string, readonly StoredRow[]> | undefined
 
   constructor(snapshot: CheckSnapshot) {
     this.neighbors = NeighborMemory.of(snapshot)
@@ -39,11 +42,13 @@ export class FindingLocator {
       partInterface ??
       findDownVxlanPort(finding, snapshot) ??
       (remote === undefined ? undefined : findPortFacing(snapshot, hostname, remote))
-    const named = omitBlank(about.peerHostname)
+    const named = omitBlank(about.peerHostname) ?? finding.peer
     const cabled = port === undefined ? undefined : this.findPeer(snapshot, hostname, port)
     const peer =
       (named && snapshot.resolveHost(named)) ??
-      (remote === undefined ? undefined : snapshot.resolveHost(remote)) ??
+      (remote === undefined
+        ? undefined
+        : (snapshot.resolveHost(remote) ?? this.findOwner(snapshot.unobserved, remote))) ??
       named ??
       // The peer's agent may have joined after the cable was learned.
       (cabled && (snapshot.resolveHost(cabled) ?? cabled))
@@ -51,6 +56,17 @@ export class FindingLocator {
     if (port === undefined) return node
     const facts = diagnosePort({ hostname, interface: port }, snapshot, this.neighbors)
     return { ...node, interface: port, facts }
+  }
+
+  /** BIRD does not name its peers, and across a LAN no cable does. */
+  private findOwner(snapshot: CheckSnapshot, ip: string): string | undefined {
+    if (!parsePrefix(ip)) return undefined
+    this.owners ??= Map.groupBy(
+      snapshot.hostnames.flatMap((hostname) => snapshot.getLastKnownRows(addressTable, hostname)),
+      ({ row }) => toBareAddress(row),
+    )
+    const [owner, other] = new Set(this.owners.get(ip)?.map(({ hostname }) => hostname))
+    return other === undefined ? owner : undefined
   }
 
   private findPeer(snapshot: CheckSnapshot, hostname: string, port: string): string | undefined {

@@ -16,7 +16,7 @@ const INCREMENTAL_SHARES = { local: 0.1, paths: 0.2 }
 /** The shares of the work that starts over, which uses them up whenever the network keeps changing. */
 const SHARES = { cause: 0.005, quick: 0.01, slow: 0.01 }
 /** The work that a budget may save up for an outage. */
-const MAX_SAVED_MS = { incremental: 10_000, other: 4000 }
+const MAX_SAVED_MS = { incremental: 10_000, cause: 15_000, other: 4000 }
 /** Added to each cost when ranking, since the cost of a very cheap test is mostly noise. */
 const MIN_COST_MS = 5
 
@@ -83,7 +83,7 @@ export class TestSchedule {
   private readonly quick = new CpuBudget(SHARES.quick)
   private readonly paths = new CpuBudget(INCREMENTAL_SHARES.paths, MAX_SAVED_MS.incremental)
   private readonly slow = new CpuBudget(SHARES.slow)
-  private readonly causes = new CpuBudget(SHARES.cause)
+  private readonly causes = new CpuBudget(SHARES.cause, MAX_SAVED_MS.cause)
   private refilledAt: number | undefined
 
   setTests(tests: ReadonlyMap<string, TestKind>, now: number): void {

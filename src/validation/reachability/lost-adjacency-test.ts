@@ -55,6 +55,7 @@ function toFinding(group: readonly ExpectedAdjacency[], about: TestFinding['abou
     verdict: 'failed',
     about: { ...about, lossId: formatLossId(keys.join()) },
     reason: `lost the ${protocols.join(' and ')} neighbor ${peer ? `${peer} (${id})` : id} while the link is up`,
+    ...(peer !== undefined && { peer }),
     listLosses: () => keys.map((key) => [key, [hostname]]),
   }
 }

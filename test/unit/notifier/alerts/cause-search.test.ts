@@ -5,7 +5,7 @@ import { createLog } from '../../../../src/platform/log.ts'
 
 const fault = (alertId, hostname) => [
   alertId,
-  { alertId, isOriginal: true, detectedAt: 0, condition: { source: 'check', hostname } },
+  { alertId, isOriginal: true, detectedAt: 0, condition: { source: 'check', scope: 'session', hostname } },
 ]
 const state = {
   alerts: new Map([['1', { id: '1', state: 'firing', since: 0 }]]),

@@ -337,6 +337,20 @@ describe('receivers', () => {
       'hostname: leaf01',
       [cable[1], link('spine02', 'swp1', 'leaf01'), missingRoute('spine01', 'leaf01')],
     ],
+    [
+      'a router on a LAN',
+      'hostname: r2',
+      [
+        { source: 'event', name: 'OSPF' },
+        { peer: 'r2', lossId: 'a1' },
+      ].map((fields) =>
+        condition('session', 'r1', {
+          interface: 'eth1',
+          diagnosis: { kind: 'session-down', protocol: 'OSPF' },
+          ...fields,
+        }),
+      ),
+    ],
     ['a port', 'hostname: leaf01, ifname: swp51', cable],
     ['an event type', 'type: Link', [{ ...cable[0], key: 'event', source: 'event', name: 'Link' }, ...cable]],
   ])('a silence for %s covers what the neighbors report', async (_, rule, conditions) => {

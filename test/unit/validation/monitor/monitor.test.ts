@@ -295,6 +295,12 @@ test('a failed session keeps its key and its peer when FRR forgets the name of t
   expect(rig.getState(condition)).toBe('cleared')
 })
 
+test('a session whose daemon does not name the peer finds it by its address', async () => {
+  const rig = new Rig(createFabric().put('bgp', 'leaf01', session('10.0.0.2', null, 'not established')))
+  await rig.run()
+  expect(rig.list('bgp')).toMatchObject([{ hostname: 'leaf01', peer: 'leaf02' }])
+})
+
 test.for(['running', 'new'])(
   'a %s master names a dead switch as the peer of its neighbors',
   async (master) => {
