@@ -28,6 +28,8 @@ const LAYER_WEIGHTS: Readonly<Record<Layer, number>> = {
 const PENALTIES = {
   /** A change to the failed port, at either end of its cable, outranks every edit elsewhere. */
   failedPort: -2.3,
+  /** So does a change to the ARP entry that the failure names, but not an edit on its own node. */
+  failedEntry: -2.9,
   /** Breaks a tie in favor of a change that shares an interface or address with the failure. */
   unmentioned: 0.2,
   /** LLDP follows the link state, and a removed static route is often the result of a removed address. */
@@ -183,6 +185,7 @@ function scoreChange(
   const names = listNames(table.keys.map((key) => formatCell((after ?? before)!.row[key])).join(' '))
   const isSecondary = table.name === 'lldp' || table.name === 'port' || (table.name === 'route' && !after)
   const fields = listChangedFields(change)
+  const isRewritten = table.name === 'neighbor' && fields.includes('macAddress')
   // The other fields of a recovery, such as a reason or a PID, merely follow the state.
   const recovers = fields.some((field) => isRecovery(change, field))
   const scores = fields.flatMap((field) => {
@@ -203,6 +206,7 @@ function scoreChange(
       ]
       const applies: Record<keyof typeof PENALTIES, boolean> = {
         failedPort: isToFailedPort,
+        failedEntry: isRewritten && !isOnOtherHost && names.every((name) => incident.names.has(name)),
         unmentioned: !isToFailedPort && !names.some((name) => incident.names.has(name)),
         secondary: isSecondary,
         otherHost: isOnOtherHost && !isEarly,

@@ -228,3 +228,14 @@ it('takes a VNI that comes up for a repair', async () => {
   const { changes } = JSON.parse(await explain(steps, { json: true }))
   expect(changes.at(-1)).toMatchObject({ table: 'evpn', status: 'repair' })
 })
+
+it('prefers a change to the ARP entry that a failure names to an edit elsewhere', async () => {
+  const entry = (macAddress) => ({ neighbor: { ipAddress: '10.1.0.1', interface: 'swp51', macAddress } })
+  const cause = await findCause([
+    [7200, 'leaf01', entry('02:00:00:00:00:01')],
+    [35, 'spine02', EDIT],
+    [31, 'leaf01', entry('02:00:00:00:be:ef')],
+    [30, 'leaf01', { bgp: { ...session('failed'), reason: 'no reply from 10.1.0.1' } }],
+  ])
+  expect(cause).toMatch(/^leaf01 neighbor 10.1.0.1/)
+})
