@@ -7,6 +7,7 @@ export interface FailedEdge {
   readonly id: string
   readonly ends: readonly [string, string]
   readonly failedAt: number
+  readonly isOpen: boolean
   /** True while routing may still be converging on its failure or its repair. */
   readonly isFresh: boolean
   /** True if every cable between the two is down. */
@@ -69,6 +70,7 @@ export function listFailedEdges(
       id,
       ends,
       failedAt: Math.max(...own.map(({ detectedAt }) => detectedAt)),
+      isOpen: own.some(isOpen),
       isFresh: own.some(isFresh),
       isSevered: downPorts.length > 0 && !hasOtherCable,
       isQuiet: own.every(isQuiet),

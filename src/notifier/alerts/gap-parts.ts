@@ -27,7 +27,10 @@ export function splitGap(
       if (!cut) continue
       const { edges, explainsNewLoss } = cut
       const [best, kept] = [edges[0]!, edges.find(({ id }) => id === earlier.get(node))]
-      if (kept) return kept.id
+      // A silence does not cover a loss that also takes a fault outside it.
+      const audible =
+        kept?.isQuiet && kept.isOpen ? edges.find((edge) => edge.isOpen && !edge.isQuiet) : undefined
+      if (kept) return (audible ?? kept).id
       if (explainsNewLoss || earlier.get(node) !== undefined) return best.id
     }
     return undefined

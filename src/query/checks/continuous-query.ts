@@ -20,7 +20,7 @@ export async function executeContinuousQuery(
     digests &&
     (await monitor.findCause(new Set(digests), sources, at, async (failing, snapshot) => {
       const range = sources.history.openRange({ from: 0, to: at }, at)
-      return toProbableCause(await explainFailures(failing, snapshot, range, CAUSE_SEARCH_TIMEOUT_MS))
+      return toProbableCause(await explainFailures(failing, snapshot, range, CAUSE_SEARCH_TIMEOUT_MS), at)
     }))
   const reply: CauseReply | CheckProgress = digests
     ? { ...(cause && { cause }) }

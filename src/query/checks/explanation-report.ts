@@ -36,10 +36,12 @@ function describeCause({ members: [first], hosts, subject, summary }: CauseRow):
 }
 
 /** Returns the cause in the form that an alert stores. */
-export function toProbableCause(explanation: FailureExplanation): ProbableCause | undefined {
+export function toProbableCause(explanation: FailureExplanation, at: number): ProbableCause | undefined {
   const cause = findProbableCause(explanation)
   if (!cause) return undefined
   const { hostname, changed } = cause.members[0]!.change
+  // A learned route is an effect, and a page is sent before the edit behind it may have been polled.
+  if (cause.members[0]!.layer === 'route' && at - changed < POLL_DELAY_MS) return undefined
   const others = cause.hosts === hostname ? '' : ` (on ${cause.hosts})`
   const text = `${describeCause({ ...cause, hosts: '' }).trimStart()}${others}`
   return { hostname, text: truncatePrintable(text, MAX_ALERT_CAUSE_CHARS), time: changed }

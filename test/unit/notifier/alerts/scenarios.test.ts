@@ -123,6 +123,14 @@ describe('overlapping faults', () => {
     expect(scenario.events.map(({ message }) => message).join()).toContain('now affects leaf01')
   })
 
+  test('a loss by two links pages when the silence of either ends', async () => {
+    const scenario = await Scenario.start()
+    scenario.silenced.add('spine01').add('spine02')
+    await (await scenario.keep(60, UPLINK)).keep(60, UPLINK, 'cut leaf01 spine02')
+    scenario.silenced.delete('spine01')
+    expect((await scenario.run(5)).pages.at(-1)).toMatch(/^CRITICAL leaf01 swp51/)
+  })
+
   test('a fault that another one masks stays open, and does not page again', async () => {
     const scenario = await (await Scenario.start()).keep(60, 'withdraw leaf03')
     expect((await scenario.keep(60, 'withdraw leaf03', 'dead leaf03')).open).toHaveLength(2)
