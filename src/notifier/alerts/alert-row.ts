@@ -69,7 +69,7 @@ export function identifyFault(
 ): string[] {
   const views = listOwnFaults(members)[0]!
   // A bridge that is shut down takes its ports with it, but is not their fault.
-  const shutPort = views.find((view) => view.diagnosis?.shutPort)?.diagnosis!.shutPort
+  const shutPort = views.find((view) => view.diagnosis?.shutPort)?.diagnosis?.shutPort
   if (shutPort) return [`port ${shutPort.hostname} ${shutPort.interface}`]
   const suffix = cause && AMBIGUOUS_KINDS.includes(getDiagnosis(views[0]!).kind) ? ` ${cause.text}` : ''
   return [...new Set(views.flatMap(listObjects))]
