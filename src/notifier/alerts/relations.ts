@@ -219,9 +219,13 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
       suspects: [
         ...toKeys('daemon', ends),
         ...toKeys('cable', listPorts(facts)),
-        ...(isRouted ? toKeys('transport', ends) : []),
+        ...(edge.length === 0 ? toKeys('transport', ends) : []),
       ],
-      twins: [...(peer === undefined ? [] : [`session ${ends}`]), ...toKeys('cable', listPorts(facts))],
+      // A port on a LAN has sessions to several peers, and two nodes can have several cables.
+      twins:
+        facts.peerInterface !== undefined || (peer === undefined && facts.protocol !== 'BGP')
+          ? toKeys('cable', listPorts(facts))
+          : toKeys('session', [peer && String(ends)]),
       bursts: toKeys('sessions', ends),
     }
   },

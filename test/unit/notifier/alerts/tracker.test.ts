@@ -655,6 +655,16 @@ describe('grouping', () => {
     expect(simulation.raise(later).run(30).outline).toHaveLength(count)
   })
 
+  test.each([
+    ['to another peer on the LAN', session('rs', 'eth1', 'm1'), session('rs', 'eth1', 'm2')],
+    ['on a parallel cable', session('leaf01', 'swp51', 'spine01'), session('leaf01', 'swp53', 'spine01')],
+  ])('a failed session does not hide one %s', (_, first, second) => {
+    expect(new Simulation().raise(first).run(15).raise(second).run(15).outline).toEqual([
+      'firing 1',
+      'firing 2',
+    ])
+  })
+
   test('a management outage is one alert', () => {
     const nodes = Array.from({ length: 1000 }, (_, i) => condition('node', `leaf${i}`))
     expect(new Simulation().raise(...nodes).run(11).alerts).toMatchObject([
