@@ -178,7 +178,7 @@ function toFailure(culprit: string, pairs: readonly StoredRow[], attached?: read
           kind: 'probe',
           ...(isDown(pair.row) && { isUnanswered: true }),
           ...(pair.row.impairment === 'large-packets' && { isSizeDependent: true }),
-          title: `probes ${attached ? 'through' : 'of'} ${culprit} ${problem}`,
+          title: `probes ${attached ? 'through' : 'of'} ${culprit} ${describeProblem([pair.row])}`,
           loss: { from: [pair.hostname], to: listEndpoints(pair).slice(1) },
         },
       })),
