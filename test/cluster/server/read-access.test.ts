@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createChildProcessSupervisor } from '../../../src/platform/daemon/supervisor.ts'
@@ -68,7 +68,10 @@ async function listFindings(): Promise<string[]> {
   )
 }
 
+/** Starts the agent as a new node. With its old state, it would rename the earlier one. */
 async function restartAgentAs(hostname: string): Promise<void> {
+  await createChildProcessSupervisor(node).stop('netq-agent')
+  for (const path of [node.agentState, node.spool]) rmSync(path, { recursive: true, force: true })
   mkdirSync(node.netqConfigDir, { recursive: true })
   writeFileSync(join(node.netqConfigDir, 'name.yml'), `netq-agent: {hostname: ${hostname}}\n`)
   expect(await onNode('config restart agent')).toMatchObject({ status: 0 })
