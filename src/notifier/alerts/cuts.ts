@@ -88,6 +88,7 @@ export class CutFinder {
   private readonly failedByNode = new Map<string, Map<string, FailedEdge>>()
   private readonly searches = new Map<string, ReadonlyMap<string, Route>>()
   private readonly islands = new Map<string, Island>()
+  private settled: CutFinder | undefined
 
   constructor(graph: NetworkGraph, edges: readonly FailedEdge[]) {
     this.graph = graph
@@ -95,6 +96,17 @@ export class CutFinder {
     for (const edge of edges)
       for (const [i, node] of edge.ends.entries())
         this.failedByNode.set(node, (this.failedByNode.get(node) ?? new Map()).set(edge.ends[1 - i]!, edge))
+  }
+
+  /** Returns the graph as it will be once routing has converged on the repairs. */
+  withoutRepaired(): CutFinder {
+    this.settled ??= this.edges.every((edge) => edge.isOpen)
+      ? this
+      : new CutFinder(
+          this.graph,
+          this.edges.filter((edge) => edge.isOpen),
+        )
+    return this.settled
   }
 
   /** @param center the search starts here, and is reused for other calls */

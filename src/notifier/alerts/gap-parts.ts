@@ -28,8 +28,8 @@ export function splitGap(
       const { edges, explainsNewLoss } = cut
       const [best, kept] = [edges[0]!, edges.find(({ id }) => id === earlier.get(node))]
       // A silence does not cover a loss that also takes a fault outside it.
-      const audible =
-        kept?.isQuiet && kept.isOpen ? edges.find((edge) => edge.isOpen && !edge.isQuiet) : undefined
+      const lasting = kept?.isQuiet ? cuts.withoutRepaired().findToOrigins(node, gap) : undefined
+      const audible = lasting?.edges.find((edge) => !edge.isQuiet)
       if (kept) return (audible ?? kept).id
       if (explainsNewLoss || earlier.get(node) !== undefined) return best.id
     }

@@ -16,6 +16,8 @@ const SEEDS = sample(
   Array.from({ length: 3000 }, (_, i) => i),
   100,
 )
+/** A window ends while a repair is converging, and another silenced link still fails. */
+const REGRESSION_SEEDS = [1061]
 const ACTIONS_PER_SEQUENCE = 10
 const MAX_FAULTS = 3
 const DEADLINE_MS = 10_000
@@ -185,7 +187,7 @@ class Trial {
   }
 }
 
-test.each(SEEDS)(
+test.each([...new Set([...REGRESSION_SEEDS, ...SEEDS])])(
   'overlapping faults, repairs, silences and failovers hide no outage: seed %i',
   async (seed) => {
     const trial = new Trial(seed)
