@@ -30,7 +30,7 @@ it('a custom check defined on one server is used by all until its file is remove
   const file = join(checks, 'uplinks.yml')
   mkdirSync(checks, { recursive: true })
   writeFileSync(file, 'table: link\nmust: {state: up}\nmessage: an uplink is down\n')
-  await waitForOutput('ts03', 'checks', /^uplinks +link +\* +an uplink is down$/m)
+  await waitForOutput('ts03', 'checks', /^uplinks +link +\* +an uplink is down +0 hosts, 0 rows$/m)
   const { out } = await cluster.netq('ts01', 'check', 'own')
   expect(out).toMatch(/^0 +uplinks +unknown +0 +0 +0$/m)
 
