@@ -3,8 +3,8 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { LabCluster } from '../lab/cluster/cluster.ts'
 import { expectSuccess } from '../lab/cluster/form.ts'
+import { runNetqInProcess } from '../lab/cluster/run-cli.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
 import type { Event } from '../src/model/events/notifications.ts'
@@ -127,7 +127,7 @@ export const alerts: Bench = {
       const source = new CheckSource(server.paths, createLog('notifier', 'warning'), async () => store)
       try {
         await finishStartup(server, report)
-        await measure({ cluster, server, source, writer, store, clos, report }, minutes)
+        await measure({ server, source, writer, store, clos, report }, minutes)
       } finally {
         await source.stop()
         writer.close()
@@ -137,7 +137,6 @@ export const alerts: Bench = {
 }
 
 interface Rig {
-  readonly cluster: LabCluster
   readonly server: LabServer
   readonly source: CheckSource
   readonly writer: RowWriter
@@ -264,7 +263,7 @@ async function prepareFault({ writer, clos }: Rig, fault: Fault, leaf: number) {
 
 /** Runs the notifier, and times each fault until a webhook has its alert. */
 async function measureNotifications(rig: Rig): Promise<void> {
-  const { cluster, server, store, report } = rig
+  const { server, store, report } = rig
   const received: Event[] = []
   const webhook = createServer(async (request, response) => {
     const { events } = (await json(request)) as { events: Event[] }
@@ -274,21 +273,8 @@ async function measureNotifications(rig: Rig): Promise<void> {
   await once(webhook.listen(0, '127.0.0.1').unref(), 'listening')
   const url = `http://127.0.0.1:${(webhook.address() as AddressInfo).port}/`
   await server.services.start('netq-notifier')
-  await expectSuccess(
-    cluster.netq(
-      server.name,
-      'config',
-      'ts',
-      'add',
-      'notifier',
-      'webhook',
-      'hook',
-      'url',
-      url,
-      'secret',
-      'the secret of this benchmark',
-    ),
-  )
+  const command = `config ts add notifier webhook hook url ${url} secret the-secret-of-this-benchmark`
+  await expectSuccess(runNetqInProcess(command.split(' '), { ...process.env, NETQ_ROOT: server.paths.root }))
   const isEvaluating = async () => {
     const status = await readAlertingStatus(store)
     return status !== undefined && status.checks.length > 0 && !status.pendingChecks
