@@ -35,6 +35,9 @@ export function splitGap(
     }
     return undefined
   })
+  // If the route is also missing for another reason, a repair under a silence will not bring it back.
+  if (byEdge.has(undefined) && cuts.edges.some((edge) => !edge.isOpen && edge.isQuiet))
+    return splitGap(whole, previous, cuts.withoutRepaired())
   return [...byEdge].map(([cutBy, nodes]) => {
     const others = new Set(gap.nodes).difference(new Set(nodes))
     const from = loss.from.filter((source) => !others.has(source))

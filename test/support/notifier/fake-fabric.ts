@@ -6,7 +6,7 @@ export const LEAVES = ['leaf01', 'leaf02', 'leaf03', 'leaf04']
 export const NODES = [...SPINES, ...LEAVES]
 
 export const getLoopback = (node: string) => `10.0.0.${NODES.indexOf(node) + 1}`
-export const getPort = (node: string, peer: string) => `swp${SPINES.includes(node) ? '' : 5}${peer.at(-1)}`
+const getPort = (node: string, peer: string) => `swp${SPINES.includes(node) ? '' : 5}${peer.at(-1)}`
 export const listPeers = (node: string) => (SPINES.includes(node) ? LEAVES : SPINES)
 
 /**

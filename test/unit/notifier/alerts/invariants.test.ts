@@ -1,14 +1,7 @@
 import { expect, test } from 'vitest'
 import { Random } from '../../../../lab/faults/random.ts'
 import { AlertPipeline } from '../../../support/notifier/alert-pipeline.ts'
-import {
-  FakeFabric,
-  getLoopback,
-  getPort,
-  LEAVES,
-  listPeers,
-  NODES,
-} from '../../../support/notifier/fake-fabric.ts'
+import { FakeFabric, getLoopback, LEAVES, listPeers, NODES } from '../../../support/notifier/fake-fabric.ts'
 import { sample } from '../../../support/thorough.ts'
 
 const SEEDS = sample(
@@ -16,8 +9,8 @@ const SEEDS = sample(
   Array.from({ length: 3000 }, (_, i) => i),
   100,
 )
-/** A window ends while a repair is converging, and another silenced link still fails. */
-const REGRESSION_SEEDS = [1061]
+/** A second fault meets a repair that is converging, mostly under a silence. */
+const REGRESSION_SEEDS = [1061, 1538, 1722, 2021, 2135]
 const ACTIONS_PER_SEQUENCE = 10
 const MAX_FAULTS = 3
 const DEADLINE_MS = 10_000
@@ -159,11 +152,11 @@ class Trial {
       const own = members.find(
         (member) =>
           member.isOriginal &&
-          member.hostname === node &&
           !member.alert.notification.silenced &&
           (kind === 'cut'
-            ? member.kind === 'link-down' && member.interface === getPort(node, other)
-            : member.object?.includes(`${getLoopback(other)}/32`)),
+            ? member.kind === 'link-down' &&
+              [member.hostname, member.peer].every((end) => end === node || end === other)
+            : member.hostname === node && member.object?.includes(`${getLoopback(other)}/32`)),
       )
       if (own) this.alertIds.set(fault, own.alertId)
       return own ? [] : `${format(fault)} has not paged as a fault of its own`
