@@ -59,7 +59,8 @@ export async function startStore() {
           login: { username: ADMIN_USER, password: 'none' },
         })
         open.push(found)
-        return true
+        // Redis accepts a login while it is still loading its data.
+        return (await found.ping()) === 'PONG'
       })
       return found!
     }
