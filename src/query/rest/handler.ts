@@ -12,6 +12,7 @@ import { TokenBucket } from '../../http/token-bucket.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { createProblem } from '../../model/messages/problem.ts'
 import type { QueryRequest } from '../../model/protocol/local-api.ts'
+import { DOCUMENT_FORMATS, findDocumentFormat } from '../../model/queries/document-formats.ts'
 import { classifyQuery } from '../../model/queries/specs.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import { METRICS_PATH, type MetricsEndpoint } from '../metrics/endpoint.ts'
@@ -141,7 +142,9 @@ class RestHandler {
       // Skip the query if the client disconnected while it was queued.
       if (incoming.socket.destroyed) return toJsonReply({})
       const reply = withNoStore(await this.deps.show(request, queryClass))
-      return request.args.csv && reply.status === 200 ? { ...reply, type: 'text/csv; charset=utf-8' } : reply
+      const format = findDocumentFormat(request.args)
+      if (!format || reply.status !== 200) return reply
+      return { ...reply, type: `${DOCUMENT_FORMATS[format].mediaType}; charset=utf-8` }
     }
     const deliver = async (reply: HttpReply) => {
       recordLatency?.()

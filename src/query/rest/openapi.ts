@@ -3,6 +3,7 @@ import type { RestParameter } from '../../grammar/rest-parameters.ts'
 import { MAX_COMMENT_CHARS } from '../../model/alerts/alert.ts'
 import { PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
 import { MAX_PAGE_ROWS } from '../../model/protocol/local-api.ts'
+import { DOCUMENT_FORMATS, type DocumentFormat } from '../../model/queries/document-formats.ts'
 import { tables } from '../../tables/index.ts'
 import { VERSION } from '../../version.ts'
 import { acknowledgmentSchema } from '../alerts/json.ts'
@@ -216,23 +217,26 @@ const PAGE_PARAMETERS = [
   },
 ].map((parameter) => ({ ...parameter, in: 'query', required: false }))
 
-const CSV_PARAMETERS = Object.entries({
-  csv: 'return CSV instead of JSON; warnings are then in the header `X-Netq-Note`',
-  raw: 'with `csv`: do not escape text that a spreadsheet would evaluate as a formula',
-}).map(([name, description]) => ({
-  name,
-  in: 'query',
-  required: false,
-  description,
-  schema: { ...booleanSchema, default: false },
-}))
+const buildFormatParameters = (format: DocumentFormat) =>
+  Object.entries({
+    [format]: `return ${DOCUMENT_FORMATS[format].title} instead of JSON; warnings are then in the header \`X-Netq-Note\``,
+    ...(format === 'csv' && {
+      raw: 'with `csv`: do not escape text that a spreadsheet would evaluate as a formula',
+    }),
+  }).map(([name, description]) => ({
+    name,
+    in: 'query',
+    required: false,
+    description,
+    schema: { ...booleanSchema, default: false },
+  }))
 
 const nextCursorSchema = {
   ...stringSchema,
   description: 'the `cursor` of the next page; omitted on the last',
 }
 
-function buildOperation({ line, records, parameters, isPaged, hasCsv }: RestRoute): object {
+function buildOperation({ line, records, parameters, isPaged, formats }: RestRoute): object {
   return {
     operationId: line.name,
     summary: line.summary,
@@ -240,14 +244,16 @@ function buildOperation({ line, records, parameters, isPaged, hasCsv }: RestRout
     parameters: [
       ...parameters.list.map(buildParameter),
       ...(isPaged ? PAGE_PARAMETERS : []),
-      ...(hasCsv ? CSV_PARAMETERS : []),
+      ...formats.flatMap(buildFormatParameters),
     ],
     responses: {
       200: {
         description: 'The query result.',
         content: {
           'application/json': { schema: buildResponseSchema(records, isPaged) },
-          ...(hasCsv && { 'text/csv': { schema: stringSchema } }),
+          ...Object.fromEntries(
+            formats.map((format) => [DOCUMENT_FORMATS[format].mediaType, { schema: stringSchema }]),
+          ),
         },
       },
       ...problemResponseRefs,

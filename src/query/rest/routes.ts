@@ -4,6 +4,7 @@ import {
   type RestParameterMapping,
 } from '../../grammar/rest-parameters.ts'
 import { MAX_PAGE_ROWS } from '../../model/protocol/local-api.ts'
+import { type DocumentFormat, listDocumentFormats } from '../../model/queries/document-formats.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
 import type { QueryParams } from '../core/handler.ts'
 import type { ResultSchema } from '../core/json-schema.ts'
@@ -20,8 +21,8 @@ export interface RestRoute {
   /** True if it accepts `limit` and `cursor`. */
   readonly isPaged?: true
   readonly parameters: RestParameterMapping
-  /** True if it accepts `csv` and `raw`. */
-  readonly hasCsv: boolean
+  /** The formats that it offers besides JSON. */
+  readonly formats: readonly DocumentFormat[]
 }
 
 let cachedRoutes: ReadonlyMap<string, RestRoute> | undefined
@@ -35,7 +36,7 @@ export function getRestRoutes(): ReadonlyMap<string, RestRoute> {
   const routes = commands.map((command) => ({
     ...command,
     parameters: toParameters(command.line),
-    hasCsv: command.line.usage.includes('csv [raw]'),
+    formats: listDocumentFormats(command.line.usage),
   }))
   cachedRoutes = new Map(routes.map((route) => [route.line.name, route]))
   return cachedRoutes
@@ -43,7 +44,7 @@ export function getRestRoutes(): ReadonlyMap<string, RestRoute> {
 
 /** Converts URL parameters to query parameters. Throws if one is invalid or repeated. */
 export function parseRestParams(
-  { parameters, isPaged, hasCsv }: RestRoute,
+  { parameters, isPaged, formats }: RestRoute,
   query: URLSearchParams,
 ): QueryParams {
   const values = new Map<string, string>()
@@ -53,27 +54,33 @@ export function parseRestParams(
     values.set(name, text)
   }
   const page = isPaged && takePage(values)
-  const csvArgs = hasCsv ? takeCsvArguments(values) : undefined
+  const formatArgs = takeFormatArguments(values, formats)
   const { hostname, json, ...args } = parameters.toArguments(values)
   return {
-    args: { ...args, ...(csvArgs ?? { json: json! }) },
+    args: { ...args, ...(formatArgs ?? { json: json! }) },
     inOneLine: true,
     ...(page && { page }),
     ...(typeof hostname === 'string' ? { hostname } : {}),
   }
 }
 
-/** Removes `csv` and `raw`, which the grammar of the parameters lacks because it always ends in `json`. */
-function takeCsvArguments(values: Map<string, string>): QueryParams['args'] | undefined {
-  const [isCsv, isRaw] = ['csv', 'raw'].map((name) => {
+/** Removes the output format, which the grammar of the parameters lacks because it always ends in `json`. */
+function takeFormatArguments(
+  values: Map<string, string>,
+  formats: readonly DocumentFormat[],
+): QueryParams['args'] | undefined {
+  const takeFlag = (name: string) => {
     const text = values.get(name) ?? 'false'
     if (text !== 'true' && text !== 'false')
       throw new InvalidParametersError(`Parameter ${name} must be true or false.`)
     values.delete(name)
     return text === 'true'
-  })
-  if (isRaw && !isCsv) throw new InvalidParametersError('Parameter raw applies only with csv=true.')
-  return isCsv ? { csv: true, ...(isRaw && { raw: true }) } : undefined
+  }
+  const [format, other] = formats.filter(takeFlag)
+  if (other) throw new InvalidParametersError(`Parameters ${format} and ${other} cannot be combined.`)
+  const isRaw = formats.includes('csv') && takeFlag('raw')
+  if (isRaw && format !== 'csv') throw new InvalidParametersError('Parameter raw applies only with csv=true.')
+  return format && { [format]: true, ...(isRaw && { raw: true }) }
 }
 
 /** Removes the paging parameters, which are not part of the command line. */
