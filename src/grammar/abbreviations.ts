@@ -13,6 +13,7 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['alerts', { minChars: 2 }],
   ['audit', { minChars: 2 }],
   ['audit-syslog', { minChars: 2 }],
+  ['between', { minChars: 2, after: /\btrace .* from\b/ }],
   ['certificate', { minChars: 2 }],
   ['close', { minChars: 3 }],
   ['config', { minChars: 4, after: /\b(changes|retention|diff)\b/ }],

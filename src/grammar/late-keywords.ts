@@ -16,6 +16,7 @@ const LATE_KEYWORDS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/\b(show changes|diff) /, ['isis', 'rip']],
   [/\bcheck /, ['exclude', 'explain']],
   [/\btrace /, ['port', 'protocol', 'size', 'source-port']],
+  [/\btrace .* from /, ['and', 'between']],
   [/\bquery /, ['raw']],
   [/^config ts add api-token /, ['expires', 'scope']],
   [/^config ts add notifier /, ['ca']],

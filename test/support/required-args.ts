@@ -27,6 +27,11 @@ export const requiredArgs: Readonly<Record<string, RequiredArgs>> = {
     words: '10.0.0.1 from leaf01',
     args: { ip: '10.0.0.1', source: 'leaf01' },
   },
+  'trace-history': {
+    query: '?ip=10.0.0.1&from=leaf01&between=1h&and=now',
+    words: '10.0.0.1 from leaf01 between 1h and now',
+    args: { ip: '10.0.0.1', source: 'leaf01', 'text-time': '1h', 'text-endtime': 'now' },
+  },
   resolve: {
     query: '?addresses=10.0.0.1,fd00::1',
     words: '10.0.0.1,fd00::1',

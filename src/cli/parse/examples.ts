@@ -98,6 +98,7 @@ export const EXAMPLE_TOPICS: Readonly<Record<string, Example>> = {
     steps: {
       'trace 10.1.13.101 from server01': 'show all paths to the address and any points of failure',
       'trace 10.1.13.101 from 10.1.11.101 bidir': 'trace the forward and return paths',
+      'trace server03 from server01 between 2h and now': 'list when the path worked, changed or dropped',
       'trace 10.1.13.101 from leaf01 vrf red detail': 'trace within a VRF, with one row per hop',
       'trace 00:02:00:00:00:11 vlan 13 from leaf01':
         'trace to a MAC address through bridges and VXLAN tunnels',

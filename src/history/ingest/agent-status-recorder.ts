@@ -15,6 +15,9 @@ export type RecordedClusterStatus = Pick<StoreHealth, 'writableSince'>
 /** The pseudo host under which the cluster's status is recorded. */
 export const CLUSTER_STATUS_PSEUDO_HOST = ''
 
+/** A change of status is recorded up to this late. */
+export const AGENT_POLL_INTERVAL_MS = 15_000
+
 /** Clock skew is rounded to this step, so that constant small drift does not create records. */
 const SKEW_STEP_MS = 1000
 

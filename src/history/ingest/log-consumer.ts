@@ -10,7 +10,7 @@ import { LocalStoreReader } from '../../store/read/reader.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { type CorruptRange, type HistoryCheckpoint, OPEN_RANGE_END } from '../storage/coverage-metadata.ts'
 import { ClusterMismatchError, type HistoryDb, type StoredLogEntry } from '../storage/history-db.ts'
-import { recordAgentStatuses, recordHostMembership } from './agent-status-recorder.ts'
+import { AGENT_POLL_INTERVAL_MS, recordAgentStatuses, recordHostMembership } from './agent-status-recorder.ts'
 import { readBaselineRows } from './baseline-reader.ts'
 import { ClockStepDetector } from './clock-step.ts'
 import { COMPACTION_DELAY_MS, compactHostLog, compactLogBatch, RECORDED_TABLE_LIST } from './compactor.ts'
@@ -19,7 +19,6 @@ const BATCH_ENTRIES = 500
 /** Batch size when searching for the last common entry after a failover, which is never far back. */
 const REWIND_BATCH_ENTRIES = 50
 const IDLE_WAIT_MS = 500
-const AGENT_POLL_INTERVAL_MS = 15_000
 const COMPACTION_INTERVAL_MS = 10_000
 /** A host's entries are compacted once the oldest reaches this age. */
 const COMPACTION_AGE_MS = 2 * COMPACTION_DELAY_MS

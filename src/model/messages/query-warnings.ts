@@ -115,6 +115,16 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `PAST: this server has no history from ${f.from} to ${f.until} (${f.why}). Changes during the gap are timestamped at the end of the gap.`,
   ),
+  'replay-stopped': defineMessage(
+    { time: timestamp },
+    (f) =>
+      `INCOMPLETE: too many changes to trace; stopped at ${f.time}. For the rest, start the range there.`,
+  ),
+  'edits-unsearched': defineMessage(
+    { count: numberFactSchema },
+    (f) =>
+      `INCOMPLETE: no configuration edit was looked up for ${f.count} of the intervals. Narrow the range.`,
+  ),
   /** A table or host whose history was pruned earlier than the rest. */
   forgotten: defineMessage({ why: safeTextSchema }, (f) => `FORGOTTEN: ${toPrintable(f.why)}.`),
   'more-forgotten': defineMessage(

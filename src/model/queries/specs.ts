@@ -163,6 +163,13 @@ export const builtinQueries = withNames({
       'Trace the paths from a host to an address or host and locate drops; bidir adds the return paths',
     queryClass: 'compared',
   },
+  'trace-history': {
+    usage:
+      'trace (<mac> vlan <1-4096>|<ip>|<target>) from <source> [vrf <vrf>] [protocol <ip-protocol>] [port <dst-port>] [source-port <src-port>] [size <packet-size>] between <text-time> and <text-endtime> [json]',
+    summary:
+      'List when a path and its reply worked, changed or dropped, with the change behind each interval',
+    queryClass: 'past',
+  },
   resolve: {
     usage: 'resolve <addresses> [vrf <vrf>|vlan <1-4096>] [around <text-time>] [json]',
     summary: 'Resolve addresses to hosts and interfaces',
@@ -190,7 +197,7 @@ function withNames<K extends string>(specs: Record<K, Omit<QuerySpec, 'name'>>):
 
 /** Lists all queries that can be typed, in help order. */
 export function listQuerySpecs(tables: readonly Table[]): readonly QuerySpec[] {
-  const { agents, diff, trace, resolve, ...others } = builtinQueries
+  const { agents, diff, trace, 'trace-history': traceHistory, resolve, ...others } = builtinQueries
   return [
     agents,
     ...tables.flatMap(({ shows }) => shows),
@@ -198,6 +205,7 @@ export function listQuerySpecs(tables: readonly Table[]): readonly QuerySpec[] {
     diff,
     ...Object.values(checkSpecs),
     trace,
+    traceHistory,
     resolve,
   ]
 }

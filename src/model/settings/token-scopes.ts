@@ -37,7 +37,8 @@ export function listRequiredScopes(request: QueryRequest): TokenScope[] {
 }
 
 function findQueryScope(question: string): TokenScope {
-  if (question === 'trace' || question === 'audit') return question
+  if (question === 'audit') return question
+  if (/^trace(-|$)/.test(question)) return 'trace'
   if (/^query(-|$)/.test(question)) return 'sql'
   return /^(check|validation)(-|$)/.test(question) ? 'check' : 'show'
 }

@@ -157,6 +157,9 @@ export const untraceableReasons = defineCatalog({
     { ...node, why: safeTextSchema },
     (f) => `no current data from ${f.hostname}: ${f.why}`,
   ),
+  'no-history': defineMessage({ why: safeTextSchema }, (f) => `no history for this time: ${f.why}`),
+  'not-replayed': defineMessage({}, () => 'not examined: the limit on changes or time was reached'),
+  'paths-unlisted': defineMessage({}, () => 'the paths are too many, or none crosses the selected hosts'),
   'not-read': defineMessage(
     node,
     (f) => `trace limit reached before ${f.hostname} was examined: too many paths`,

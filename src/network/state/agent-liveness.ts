@@ -4,7 +4,7 @@ import { formatAge } from '../../text/format/duration.ts'
 
 const MAX_TOLERATED_SKEW_MS = 5_000
 
-export function hasClockSkew(agent: AgentRecord): boolean {
+export function hasClockSkew(agent: Pick<AgentRecord, 'skew'>): boolean {
   return Math.abs(agent.skew) > MAX_TOLERATED_SKEW_MS
 }
 

@@ -46,6 +46,8 @@ interface SnapshotData {
   readonly matches: RowLoadOptions['matches']
   /** Called for every table and host that is read. */
   readonly onRead?: ReadListener
+  /** Called when rows are handed out: those in which a field has a value, or else all. */
+  readonly onRows?: (table: Table, hostname: string, field?: string, value?: FieldValue) => void
   /** What outlives the snapshot: see `keep`. */
   readonly memory: Map<unknown, unknown>
   readonly livenessByHost: Map<string, AgentLiveness>
@@ -133,6 +135,12 @@ export class CheckSnapshot {
     return new CheckSnapshot({ agents: byName, tables, health, at, ...caches, ...extra })
   }
 
+  /** Returns a copy with the same rows and other agents. */
+  withAgents(agents: readonly AgentRecord[]): CheckSnapshot {
+    const { tables, health, at, memory, matches } = this.data
+    return CheckSnapshot.fromTables(tables, agents, health, at, { memory, matches })
+  }
+
   /** Returns a copy in which a large table has these rows. */
   withTable({ name }: Table, byHost: ReadonlyMap<string, HostTable>): CheckSnapshot {
     return new CheckSnapshot({ ...this.data, tables: new Map(this.data.tables).set(name, byHost) })
@@ -178,7 +186,7 @@ export class CheckSnapshot {
   }
 
   /** Returns a copy with data that does not come from tables, or with a read listener. */
-  with(extra: Pick<SnapshotData, 'servers' | 'loaded' | 'onRead' | 'baseline'>): CheckSnapshot {
+  with(extra: Pick<SnapshotData, 'servers' | 'loaded' | 'onRead' | 'onRows' | 'baseline'>): CheckSnapshot {
     return new CheckSnapshot({ ...this.data, ...extra })
   }
 
@@ -205,7 +213,7 @@ export class CheckSnapshot {
 
   /** A copy whose reads are reported to nobody. */
   get unobserved(): CheckSnapshot {
-    this.quietCopy ??= this.with({ onRead: () => {} })
+    this.quietCopy ??= this.with({ onRead: () => {}, onRows: () => {} })
     return this.quietCopy
   }
 
@@ -267,6 +275,7 @@ export class CheckSnapshot {
    * a large table are unpacked on each call, and those of all hosts would not fit in memory.
    */
   rows(table: Table, hostname: string): readonly StoredRow[] | undefined {
+    this.data.onRows?.(table, hostname)
     return this.readTable(table, hostname).rows
   }
 
@@ -327,6 +336,7 @@ export class CheckSnapshot {
 
   /** Returns the rows in which a field has a value. Indexed, and so meant for small tables. */
   findRows(table: Table, hostname: string, field: string, value?: FieldValue): readonly StoredRow[] {
+    this.data.onRows?.(table, hostname, field, value)
     const { rows = [], indexes } = this.readTable(table, hostname)
     let index = indexes.get(field)
     if (!index) {

@@ -45,6 +45,7 @@ import { sqlHandler } from '../sql/handler.ts'
 import { sqlFieldsHandler, sqlTablesHandler } from '../sql/show-tables-and-fields.ts'
 import { topologyHandler } from '../topology/handler.ts'
 import { traceHandler } from '../trace/handler.ts'
+import { traceHistoryHandler } from '../trace/history/handler.ts'
 
 /** Handlers for queries that are not tied to one table. The type requires one for every spec. */
 const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler>> = {
@@ -77,6 +78,7 @@ const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler
   past: historyStorageHandler,
   retention: retentionHandler,
   trace: traceHandler,
+  'trace-history': traceHistoryHandler,
   resolve: resolveAddressHandler,
   query: sqlHandler,
   'query-tables': sqlTablesHandler,

@@ -1,15 +1,9 @@
-import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import { type QueryWarning, warningsToJson } from '../../model/messages/query-warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
-import { EMPTY_HOP, getPathMtu, startPath, type TracePath } from '../../network/forwarding/path.ts'
-import { findUnverifiedWarning, markUntraceable } from '../../network/forwarding/path-outcomes.ts'
-import type { NetworkSnapshot } from '../../network/forwarding/snapshot.ts'
-import { selectTargetAddress } from '../../network/forwarding/target-host.ts'
+import { EMPTY_HOP, getPathMtu, type TracePath } from '../../network/forwarding/path.ts'
+import { findUnverifiedWarning } from '../../network/forwarding/path-outcomes.ts'
 import { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
-import { getStringArgument, parseMacArgument, parseVlanArgument } from '../../tables/core/filters.ts'
-import { isRoutable, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import {
   buildUnknownHostWarnings,
   createHostFilter,
@@ -29,19 +23,10 @@ import {
 } from '../core/json-schema.ts'
 import { defineColumns, withFormat } from '../core/result-columns.ts'
 import { addLinkErrors, linkErrorsSchema } from './link-errors.ts'
-import { parseTransport } from './packet-arguments.ts'
-import { addProbeEvidence } from './probe-evidence.ts'
 import { formatTrace, summarizeTrace } from './render.ts'
+import { createTracer, EXIT_BY_VERDICT, toVerdict, VERDICTS } from './request.ts'
 import { SnapshotLoader } from './snapshot-loader.ts'
-import { type TraceRequest, type TraceResult, traceForward, traceReturn } from './trace.ts'
-
-type Verdict = TracePath['end']['verdict']
-const VERDICTS: readonly Verdict[] = ['delivered', 'dropped', 'unknown']
-const EXIT_BY_VERDICT: Readonly<Record<Verdict, number>> = {
-  delivered: EXIT_STATUS.success,
-  dropped: EXIT_STATUS.negative,
-  unknown: EXIT_STATUS.indeterminate,
-}
+import type { TraceResult } from './trace.ts'
 
 /** Handles `netq trace`. A hostname before `trace` selects the paths through that host. */
 export const traceHandler: QueryHandler = {
@@ -52,19 +37,7 @@ export const traceHandler: QueryHandler = {
     const [agents, health] = await Promise.all([store.agents(), store.health()])
     const loader = new SnapshotLoader(await CheckSnapshot.load([], store, agents, health, at), store)
     const matches = createHostFilter(params)
-    const filterByHost = (result: TraceResult): TraceResult => ({
-      ...result,
-      paths: result.paths.filter(({ hops }) => hops.some(({ hostname }) => matches(hostname))),
-    })
-    const request = parseTraceRequest(params)
-    const target = getStringArgument(params.args, 'target')
-    const traced = await loader.run(async (network) => {
-      const resolved = target === undefined ? request : resolveTarget(network, request, target)
-      const forward = isResult(resolved) ? resolved : await traceForward(network, resolved)
-      const isBidirectional = params.args.bidir === true && forward !== resolved
-      const directions = isBidirectional ? [forward, await traceReturn(network, forward)] : [forward]
-      return directions.map((result) => filterByHost(addProbeEvidence(network, result)))
-    })
+    const traced = await loader.run(createTracer(params, () => params.args.bidir === true))
     // The counters are those of the present.
     const results = health.past ? traced : await addLinkErrors(traced, samples, at)
     const matchingAgents = agents.filter(({ hostname }) => matches(hostname))
@@ -74,46 +47,6 @@ export const traceHandler: QueryHandler = {
     if (params.args.json === true) return { json: toTraceJson(results, warnings, at), ...outcome }
     return { text: formatResults(results, params), ...outcome }
   },
-}
-
-function parseTraceRequest({ args }: QueryParams): TraceRequest {
-  const [from, vrf] = [getStringArgument(args, 'source') ?? '', getStringArgument(args, 'vrf')]
-  const mac = parseMacArgument(args)
-  const ip = normalizeIp(getStringArgument(args, 'ip') ?? '')
-  const address = parsePrefix(ip)
-  if (mac === undefined && !address && args.target === undefined)
-    throw new ApiError(apiErrors.create('no-ip', { word: ip }))
-  if (address && !isRoutable(address)) throw new ApiError(apiErrors.create('not-routed', { ip }))
-  const to = mac === undefined ? { ip } : { mac, vlan: parseVlanArgument(args)! }
-  const transport = parseTransport(args, mac !== undefined)
-  return { from, to, ...(vrf === undefined ? {} : { vrf }), ...(transport && { packet: { transport } }) }
-}
-
-const isResult = (value: TraceRequest | TraceResult): value is TraceResult => 'paths' in value
-
-/** Replaces a hostname with one of its addresses, or returns a result that says why there is none. */
-function resolveTarget(
-  network: NetworkSnapshot,
-  request: TraceRequest,
-  target: string,
-): TraceRequest | TraceResult {
-  const ip = selectTargetAddress(network, target, request.vrf, parsePrefix(request.from)?.version)
-  if (typeof ip === 'string') return { ...request, to: { ip } }
-  return {
-    ...request,
-    to: { ip: target },
-    paths: [markUntraceable(startPath(request.from), ip)],
-    isTruncated: false,
-  }
-}
-
-/** An incomplete or truncated trace never counts as delivered. */
-function toVerdict(results: readonly TraceResult[]): Verdict {
-  const ends = new Set(results.flatMap(({ paths }) => paths.map(({ end }) => end.verdict)))
-  if (ends.has('dropped')) return 'dropped'
-  const isIncomplete =
-    ends.has('unknown') || results.some(({ paths, isTruncated }) => paths.length === 0 || isTruncated)
-  return isIncomplete ? 'unknown' : 'delivered'
 }
 
 function formatResults([forward, back]: readonly TraceResult[], { args }: QueryParams): string {

@@ -95,7 +95,7 @@ function formatEnd(path: TracePath): string | undefined {
 }
 
 /** `server01 -- server01:eth1 -- leaf01:swp51 -- spine01:lo` */
-function formatPlainPath({ hops, end }: TracePath): string {
+export function formatPlainPath({ hops, end }: TracePath): string {
   const ports = hops.flatMap(({ hostname, outPort }) => (outPort === null ? [] : [`${hostname}:${outPort}`]))
   const { hostname } = hops.at(-1)!
   const last = end.verdict === 'delivered' ? [end.interface ? `${hostname}:${end.interface}` : hostname] : []

@@ -1,11 +1,12 @@
-import type { StoreReader } from '../../model/queries/store-reader.ts'
+import type { ParsedChange } from '../../history/read/parsed-change.ts'
+import type { AgentRecord, StoreReader } from '../../model/queries/store-reader.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
 import { NetworkSnapshot } from '../../network/forwarding/snapshot.ts'
 import type { SnapshotLoadState } from '../../network/state/load-state.ts'
 import { createRouteFilter } from '../../network/state/route-filter.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { StoredRow, Table } from '../../tables/core/table.ts'
-import { toListItems } from '../../tables/core/table.ts'
+import { formatRowKey, toListItems } from '../../tables/core/table.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { parseNexthop, routeTable } from '../../tables/l3/route.ts'
@@ -33,6 +34,25 @@ interface Search {
   readonly value: string
 }
 
+/** Rows that a loader has read. They replace those of the same tables and hosts, unless they are a search. */
+export interface LoadedRows {
+  readonly tables: readonly Table[]
+  /** Undefined for all hosts. */
+  readonly hostnames: readonly string[] | undefined
+  readonly isWanted?: ((key: string) => boolean) | undefined
+  /** Set for a search. */
+  readonly matches?: (stored: StoredRow) => boolean
+}
+
+/** A change to loaded rows, or to the result of a search. */
+export interface LoadedChange extends ParsedChange {
+  readonly key: string
+  readonly isSearched: boolean
+}
+
+const listGateways = ({ row }: StoredRow) =>
+  toListItems(row.nexthops).map((text) => parseNexthop(text)?.gateway ?? '')
+
 const toSearchKey = ({ table, field, value }: Search) => `${table.name} ${field} ${value}`
 
 /** Selects the rows whose first key field has one of the values. */
@@ -45,7 +65,7 @@ const createKeyFilter = (values: ReadonlySet<string>) => (key: string) =>
  * the longest path, which is still faster than loading everything.
  */
 export class SnapshotLoader {
-  private readonly store: StoreReader
+  private store: StoreReader
   private snapshot: CheckSnapshot
   private readonly nodes = new Set<string>()
   private readonly fullTables = new Set<Table>()
@@ -55,19 +75,54 @@ export class SnapshotLoader {
   /** All destination MAC addresses so far, and per node those whose FDB entries are loaded. */
   private macs: ReadonlySet<string> = new Set()
   private readonly fdbEntries = new Map<string, ReadonlySet<string>>()
-  private readonly searchResults = new Map<string, StoredRow[]>()
+  private readonly searchResults = new Map<string, Search & { rows: StoredRow[] }>()
+  /** Per node, the addresses whose neighbor entries are loaded. */
+  private readonly neighbors = new Map<string, ReadonlySet<string>>()
+  private readonly onLoad: ((rows: LoadedRows) => void) | undefined
 
   /** @param snapshot needs only the agents, no tables */
-  constructor(snapshot: CheckSnapshot, store: StoreReader) {
+  constructor(snapshot: CheckSnapshot, store: StoreReader, onLoad?: (rows: LoadedRows) => void) {
     this.snapshot = snapshot
     this.store = store
+    this.onLoad = onLoad
+  }
+
+  /**
+   * Moves to a later time without loading everything again.
+   * @param store the state at that time
+   * @param changes all changes since to the rows that `onLoad` was told of, oldest first
+   * @param agents undefined if they are the same
+   */
+  advance(store: StoreReader, changes: readonly LoadedChange[], agents?: readonly AgentRecord[]): void {
+    this.store = store
+    if (agents) this.snapshot = this.snapshot.withAgents(agents)
+    this.snapshot = this.snapshot.apply(changes.filter(({ isSearched }) => !isSearched))
+    for (const change of changes) {
+      const { table, hostname, after, isSearched } = change
+      if (isSearched) this.updateSearches(change)
+      const gateways = table === routeTable && after ? listGateways(after) : []
+      if (gateways.some((ip) => !this.neighbors.get(hostname)?.has(ip))) this.routes.delete(hostname)
+    }
+  }
+
+  private updateSearches({ table, hostname, key, after }: LoadedChange): void {
+    for (const search of this.searchResults.values().filter((one) => one.table === table)) {
+      search.rows = search.rows.filter(
+        (old) => old.hostname !== hostname || formatRowKey(table, old.row) !== key,
+      )
+      if (after?.row[search.field] === search.value) search.rows.push(after)
+    }
   }
 
   /**
    * Repeats `walk` until nothing is missing or a time limit is reached: a host can report paths to ever more
    * nodes. Reading the store does not count toward the CPU limit.
    */
-  async run<T>(walk: (network: NetworkSnapshot) => Promise<T>): Promise<T> {
+  async run<T>(
+    walk: (network: NetworkSnapshot) => Promise<T>,
+    createNetwork = (snapshot: CheckSnapshot, state: SnapshotLoadState) =>
+      new NetworkSnapshot(snapshot, state),
+  ): Promise<T> {
     const startedMs = performance.now()
     for (let cpuMs = 0; ; ) {
       const cpuStartMs = readThreadCpuMs()
@@ -80,7 +135,7 @@ export class SnapshotLoader {
         macs: new Set(),
         searches: new Map(),
       }
-      const result = await walk(new NetworkSnapshot(this.snapshot, this.trackMissing(missing)))
+      const result = await walk(createNetwork(this.snapshot, this.trackMissing(missing)))
       cpuMs += readThreadCpuMs() - cpuStartMs
       const isComplete = Object.values(missing).every(({ size }) => size === 0)
       if (isComplete || cpuMs > MAX_TRACE_CPU_MS || performance.now() - startedMs > MAX_TRACE_WALL_MS)
@@ -110,9 +165,9 @@ export class SnapshotLoader {
       },
       searchRows: (table, field, value) => {
         const search = { table, field, value }
-        const rows = this.searchResults.get(toSearchKey(search))
+        const rows = this.searchResults.get(toSearchKey(search))?.rows
         if (!rows) missing.searches.set(toSearchKey(search), search)
-        return rows
+        return rows?.filter(({ hostname }) => this.snapshot.identifyRows(table, hostname))
       },
       hasTables: (...tables) => {
         const unloaded = tables.filter((table) => !this.fullTables.has(table))
@@ -129,9 +184,10 @@ export class SnapshotLoader {
     const fdbHosts = this.macs.size > 0 ? [...new Set([...bridges, ...nodes])] : []
     await this.loadMore(PER_NODE_TABLES, [...nodes])
     await this.loadMore([routeTable], [...routers], createRouteFilter(this.ips))
-    await this.loadMore([neighborTable], [...routers], createKeyFilter(this.listNextHopIps(routers)))
+    const nextHopIps = this.listNextHopIps(routers)
+    await this.loadMore([neighborTable], [...routers], createKeyFilter(nextHopIps))
     await this.loadMore([macTable], fdbHosts, createKeyFilter(this.macs))
-    await this.loadMore([...tables], this.snapshot.hostnames)
+    await this.loadMore([...tables], undefined)
     for (const group of Map.groupBy(
       searches.values(),
       ({ table, field }) => `${table.name} ${field}`,
@@ -139,25 +195,30 @@ export class SnapshotLoader {
       await this.search(group)
     for (const hostname of nodes) this.nodes.add(hostname)
     for (const hostname of routers) this.routes.set(hostname, this.ips)
+    for (const hostname of routers) this.neighbors.set(hostname, nextHopIps)
     for (const hostname of fdbHosts) this.fdbEntries.set(hostname, this.macs)
     for (const table of tables) this.fullTables.add(table)
   }
 
   private async loadMore(
     tables: readonly Table[],
-    hostnames: readonly string[],
+    hostnames: readonly string[] | undefined,
     isWanted?: (key: string) => boolean,
   ): Promise<void> {
-    if (tables.length > 0 && hostnames.length > 0)
-      this.snapshot = await this.snapshot.loadMore(tables, hostnames, this.store, { isWanted })
+    if (tables.length === 0 || hostnames?.length === 0) return
+    const hosts = hostnames ?? this.snapshot.hostnames
+    this.snapshot = await this.snapshot.loadMore(tables, hosts, this.store, { isWanted })
+    this.onLoad?.({ tables, hostnames, isWanted })
   }
 
   /** Lists the gateways of the loaded routes, and the destinations, which may be directly connected. */
   private listNextHopIps(routers: Iterable<string>): Set<string> {
     const ips = new Set(this.ips)
-    for (const hostname of routers)
-      for (const { row } of this.snapshot.rows(routeTable, hostname) ?? [])
-        for (const text of toListItems(row.nexthops)) ips.add(parseNexthop(text)?.gateway ?? '')
+    for (const hostname of routers) {
+      const gateways = this.snapshot.getLastKnownRows(routeTable, hostname).flatMap(listGateways)
+      // A route that flaps between two gateways must not cause a load each time.
+      for (const ip of [...gateways, ...(this.neighbors.get(hostname) ?? [])]) ips.add(ip)
+    }
     return ips
   }
 
@@ -165,12 +226,15 @@ export class SnapshotLoader {
   private async search(searches: readonly Search[]): Promise<void> {
     const [{ table, field }] = searches as [Search]
     const values = new Set(searches.map(({ value }) => value))
-    const found = await this.snapshot.loadMore([table], this.snapshot.hostnames, this.store, {
+    const selection = {
       isWanted: table.keys[0] === field ? createKeyFilter(values) : undefined,
-      matches: ({ row }) => values.has(row[field] as string),
-    })
-    const byValue = Map.groupBy(found.allRows(table), ({ row }) => row[field])
+      matches: ({ row }: StoredRow) => values.has(row[field] as string),
+    }
+    const found = await this.snapshot.loadMore([table], this.snapshot.hostnames, this.store, selection)
+    this.onLoad?.({ tables: [table], hostnames: undefined, ...selection })
+    const rows = found.hostnames.flatMap((hostname) => found.getLastKnownRows(table, hostname))
+    const byValue = Map.groupBy(rows, ({ row }) => row[field])
     for (const search of searches)
-      this.searchResults.set(toSearchKey(search), byValue.get(search.value) ?? [])
+      this.searchResults.set(toSearchKey(search), { ...search, rows: byValue.get(search.value) ?? [] })
   }
 }

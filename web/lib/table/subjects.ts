@@ -38,7 +38,7 @@ const QUERIES_BY_SUBJECT: Readonly<Record<string, readonly string[]>> = {
     'ipv6-rules',
   ],
   Overlay: ['evpn', 'evpn-duplicates', 'vxlan', 'tunnels', 'wireguard'],
-  Forwarding: ['probes', 'trace', 'baseline', 'learned-intent', 'forwarding', 'filters'],
+  Forwarding: ['probes', 'trace', 'trace-history', 'baseline', 'learned-intent', 'forwarding', 'filters'],
   'Alerts and changes': [
     ...[
       'alerts',

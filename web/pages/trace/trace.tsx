@@ -6,6 +6,7 @@ import { type ApiResponse, getResponseWarnings } from '../../lib/api-rows.ts'
 import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
 import { PathDiagram } from './path-diagram.tsx'
 import { PathList } from './path-list.tsx'
+import { TraceHistory } from './trace-history.tsx'
 import {
   describeAsymmetry,
   formatHeadline,
@@ -49,11 +50,11 @@ export function TracePage() {
   // Without a VLAN, 12 hex digits are a container's hostname.
   const isMac = parseTypedMac(to) !== undefined && (vlan !== '' || /\W/.test(to))
   const packet = Object.fromEntries(PACKET_FIELDS.map((name) => [name, search.get(name) ?? '']))
-  const params = { ...(isMac ? { mac: to, vlan } : named), ...packet, from, vrf, bidir: 'true' }
+  const params = { ...(isMac ? { mac: to, vlan } : named), ...packet, from, vrf }
   const lacksVlan = isMac && vlan === ''
   const hasInput = from !== '' && to !== '' && !lacksVlan
   const { data, error, loading } = useFetch<TraceJson & ApiResponse>(
-    hasInput ? buildUrl('/api/v1/trace', params, around ?? '') : undefined,
+    hasInput ? buildUrl('/api/v1/trace', { ...params, bidir: 'true' }, around ?? '') : undefined,
   )
   const submit = (form: FormData) =>
     navigate(
@@ -94,6 +95,7 @@ export function TracePage() {
         <>
           <WarningBanner messages={getResponseWarnings(data)} />
           <TraceSummary result={data} />
+          <TraceHistory params={params} />
           <DirectionSection title="Forward path" trace={data} />
           {data.back && <DirectionSection title="Return path" trace={data.back} />}
         </>
