@@ -3,6 +3,7 @@ import type { AvailableHistoryRange } from '../../../history/read/history-access
 import { getUncertaintyMs, ORDERING_MS } from '../../../model/outages/uncertainty.ts'
 import { type Cabling, formatPort } from '../../changes/causes/failed-ports.ts'
 import { type CauseRow, foldCauses } from '../../changes/causes/fold.ts'
+import { LAYERS } from '../../changes/causes/layers.ts'
 import {
   CAUSE_WINDOW_MS,
   type FailureOnset,
@@ -25,7 +26,7 @@ const LOST_CABLES: Cabling = {
   findFarEnd: ({ row }) => formatPort(String(row.peerHostname), row.peerInterface),
 }
 
-const isEdit = ({ layer }: RankedChange) => layer === 'configuration' || layer === 'admin state'
+const isEdit = ({ layer }: RankedChange) => LAYERS.indexOf(layer) < LAYERS.indexOf('service')
 
 /** Finds the configuration edits, on the nodes of the paths, that began intervals. */
 export class EditFinder {
