@@ -1,5 +1,6 @@
 /** The replies to `CONTINUOUS_CHECKS_QUERY`, and the keys of the checks' conditions. */
 
+import type { Boundary, PathCoverage } from '../outages/outage.ts'
 import type { BaselineEdit } from '../protocol/baseline.ts'
 import type { ContinuousCheckResult, ProbableCause } from './alert.ts'
 import type { AlertCondition } from './condition.ts'
@@ -7,6 +8,12 @@ import type { Wiring } from './diagnosis.ts'
 
 /** The limit for one poll. A canceled one loses all rows, which a busy server needs over a minute to read. */
 export const MAX_POLL_SECONDS = 240
+
+/** The failed paths of one state of the network, and when that state came about. */
+export interface DatedLosses {
+  readonly changedAt: Boundary
+  readonly conditions: readonly AlertCondition[]
+}
 
 /** The latest outcome of one test on the whole network. */
 export interface TestReport {
@@ -19,6 +26,9 @@ export interface TestReport {
   readonly undecided: readonly (readonly [hostname: string, subjects: readonly string[]])[]
   /** True if there were too many of those to list, or the test timed out. It then clears nothing. */
   readonly isPartial: boolean
+  /** For a test of paths: when this state came about, and the states since the last run, oldest first. */
+  readonly changedAt?: Boundary
+  readonly missed?: readonly DatedLosses[]
 }
 
 export interface CheckProgress {
@@ -32,6 +42,8 @@ export interface CheckProgress {
   readonly baselineEdit?: BaselineEdit
   /** Only in the first reply, and after a change. */
   readonly wiring?: Wiring
+  /** Absent while a test of paths has no complete result. */
+  readonly coverage?: PathCoverage
   /** True if further tests are due, so that the caller should not pause. */
   readonly hasMore: boolean
 }

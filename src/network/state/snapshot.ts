@@ -164,16 +164,22 @@ export class CheckSnapshot {
 
   /** Returns a copy with the changes made, such as those of the history. They must be oldest first. */
   apply(changes: readonly RowChange[]): CheckSnapshot {
+    const toKey = ({ table, before, after }: RowChange) => formatRowKey(table, (after ?? before)!.row)
+    return this.patch(changes.map((change) => ({ ...change, key: toKey(change) })))
+  }
+
+  /** Like `apply`, for the change log, which has only the key of a deleted row. */
+  patch(changes: readonly (RowChange & { readonly key: string })[]): CheckSnapshot {
     const tables = new Map(this.data.tables)
     for (const [table, tableChanges] of Map.groupBy(changes, (change) => change.table)) {
       const byHost = new Map(tables.get(table.name))
       tables.set(table.name, byHost)
       for (const [hostname, hostChanges] of Map.groupBy(tableChanges, (change) => change.hostname)) {
         const pages = byHost.get(hostname) ?? NO_PAGES
-        const patch = hostChanges.map(({ before, after }) => {
-          const key = formatRowKey(table, (after ?? before)!.row)
-          return [key, after && this.data.matches?.(after) !== false ? after : undefined] as const
-        })
+        const patch = hostChanges.map(
+          ({ key, after }) =>
+            [key, after && this.data.matches?.(after) !== false ? after : undefined] as const,
+        )
         if (pages !== 'oversized') byHost.set(hostname, [PatchedRows.apply(table, pages, new Map(patch))])
       }
     }

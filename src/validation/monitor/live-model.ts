@@ -11,6 +11,17 @@ export const toSelectedInput = (table: string): string => `${table} (selected)`
 
 const TABLE_NAMES: ReadonlySet<string> = new Set([...tables.map(({ name }) => name), 'baseline'])
 
+/** One row that an agent has changed, or without `row` deleted. */
+export interface LoggedChange {
+  readonly hostname: string
+  readonly table: string
+  readonly key: string
+  readonly row: string | undefined
+  /** When the agent saw it, and when the master applied it, in epoch milliseconds. */
+  readonly changed: number
+  readonly taken: number
+}
+
 /** The model of the present, which the monitor and the queries of one thread share. */
 export class LiveModel {
   private readonly model = new NetworkModel()
@@ -18,6 +29,8 @@ export class LiveModel {
   private changed: Set<string> | 'all' = new Set()
   /** The number of hosts that were decommissioned or renamed. */
   removalCount = 0
+  /** Is told of each change, with the inputs that it belongs to. */
+  onChange: ((change: LoggedChange, inputs: readonly string[]) => void) | undefined
 
   constructor(readChanges: ChangeFeed) {
     this.readChanges = readChanges
@@ -40,6 +53,7 @@ export class LiveModel {
   }
 
   private apply({ id, host, changed, text }: ChangeLogEntry): void {
+    const taken = parseEntryTime(id)
     const note = (table: string, isSelected: boolean) => {
       if (this.changed === 'all' || !TABLE_NAMES.has(table)) return
       this.changed.add(table)
@@ -51,11 +65,17 @@ export class LiveModel {
         this.removalCount++
         for (const table of TABLE_NAMES) note(table, true)
       } else if (line.op === 'P' || line.op === 'S' || line.op === 'D') {
+        const { table, key } = line
+        const row = line.op === 'D' ? undefined : line.row
         const parse = () =>
-          line.op === 'D'
-            ? undefined
-            : (parseStoredRow(copyText(host), { taken: parseEntryTime(id), changed, row: line.row }) ?? null)
-        note(line.table, this.model.apply(host, line.table, line.key, parse))
+          row === undefined ? undefined : (parseStoredRow(copyText(host), { taken, changed, row }) ?? null)
+        const isSelected = this.model.apply(host, table, key, parse)
+        note(table, isSelected)
+        if (isSelected && table !== 'baseline')
+          this.onChange?.({ hostname: host, table, key, row, changed, taken }, [
+            table,
+            toSelectedInput(table),
+          ])
       }
     }
   }

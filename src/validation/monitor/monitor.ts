@@ -27,10 +27,12 @@ import {
 import type { CheckSources } from '../engine/sources.ts'
 import { isSuppressionActive, SuppressionFilter } from '../engine/suppression.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
+import { forwardingTest } from '../reachability/forwarding-test.ts'
 import { AcceptedFailures } from './accepted-failures.ts'
 import { BaselineWatcher } from './baseline-watcher.ts'
 import { FindingLocator } from './finding-locator.ts'
 import { type LiveModel, toSelectedInput } from './live-model.ts'
+import { PathWatcher } from './path-watcher.ts'
 import { buildTestReport } from './test-report.ts'
 import { type TestKind, TestSchedule } from './test-schedule.ts'
 import { WiringWatcher } from './wiring-watcher.ts'
@@ -98,6 +100,7 @@ export class CheckMonitor {
   private readonly clock: MonitorClock
   private baseline = new BaselineWatcher()
   private wiring = new WiringWatcher()
+  private paths = new PathWatcher()
   private peers: FindingLocator | undefined
   private readonly outcomes = new Map<string, TestOutcome>()
   private readonly results = new Map<string, ContinuousCheckResult | undefined>()
@@ -160,12 +163,15 @@ export class CheckMonitor {
     const baselineEdit = isLearning ? this.baseline.learn(await loadReachability(), now) : undefined
     this.nextSequence = sequence + 1
     const results = [...this.results.values()].filter((result) => result !== undefined)
+    const pathTestIds = [...this.tests].flatMap(([testId, entry]) => (findsLosses(entry) ? testId : []))
+    const coverage = this.paths.takeCoverage(pathTestIds, at)
     return {
       testIds: [...this.tests.keys()],
       reports,
       results,
       ...(baselineEdit && { baselineEdit }),
       ...(wiring && { wiring }),
+      ...(coverage && { coverage }),
       hasMore,
     }
   }
@@ -203,6 +209,8 @@ export class CheckMonitor {
     this.schedule = new TestSchedule()
     this.baseline = new BaselineWatcher()
     this.wiring = new WiringWatcher()
+    this.paths = new PathWatcher()
+    this.live.onChange = (change, inputs) => this.paths.noteChange(change, inputs)
     this.outcomes.clear()
     this.results.clear()
     this.context = undefined
@@ -214,6 +222,7 @@ export class CheckMonitor {
     const changes = this.live.takeChanges()
     this.schedule.markChanged(changes, this.clock.now())
     this.wiring.markChanged(changes)
+    if (changes === 'all') this.paths.forgetResults()
     return model
   }
 
@@ -229,6 +238,7 @@ export class CheckMonitor {
       ...([sources.suppressions(), sources.blueprint(), sources.customChecks(), sources.intent()] as const),
     ])
     const accepted = new AcceptedFailures(await sources.alertMembers?.('accepted'))
+    this.paths.noteAgents(agents, at)
     const statuses = listStatuses(agents, health, at)
     const describeAgent = ({ hostname, info, labels }: AgentRecord) => [
       hostname,
@@ -318,9 +328,14 @@ export class CheckMonitor {
         readsClock = true
       },
     }
-    const result = snapshot.observe(observer, () =>
-      evaluateCheck(check, snapshot, hostnames, (other) => other === number, findSuppression),
-    )
+    const evaluate = (state: CheckSnapshot, nodes: readonly string[]) =>
+      evaluateCheck(check, state, nodes, (other) => other === number, findSuppression)
+    const journal = this.paths.summarize(id, snapshot.at)
+    const missed = (journal?.missed ?? []).map(({ snapshot: state, changedAt }) => {
+      const earlier = buildTestReport(name, test.name, evaluate(state, state.hostnames), state, this.peers!)
+      return { changedAt, conditions: earlier.report.conditions }
+    })
+    const result = snapshot.observe(observer, () => evaluate(snapshot, hostnames))
     const { report, findings } = buildTestReport(name, test.name, result, snapshot, this.peers!)
     const unknownKeys = result.unknown.map((finding) => `${toFindingKey(finding)}\t${finding.reason}`)
     const isUndecided = !result.unknownByTest.every(isAdvisory)
@@ -345,7 +360,10 @@ export class CheckMonitor {
       { costMs, inputs, refreshMs, settleMs: readsClock ? test.settleMs : undefined },
       now,
     )
-    return report
+    if (!findsLosses({ name, check, test })) return report
+    this.paths.recordRun(report, snapshot, inputs)
+    if (test === forwardingTest) this.paths.recordUnknownHosts(report, snapshot)
+    return { ...report, changedAt: journal?.changedAt ?? { time: snapshot.at }, missed }
   }
 
   /** Counts like `check all`. Returns undefined if the check does not apply, or a test has yet to run. */
@@ -376,6 +394,9 @@ export class CheckMonitor {
     }
   }
 }
+
+const findsLosses = ({ name, test }: MonitoredTest): boolean =>
+  name === 'reachability' && test.selectRows !== undefined
 
 function toTestKind({ isLocal, selectRows, query }: CheckTest): TestKind {
   if (selectRows) return 'paths'

@@ -1,0 +1,101 @@
+import type { ProbableCause } from '../alerts/alert.ts'
+import type { ExamplePath } from '../alerts/condition.ts'
+import type { NodeList } from './node-list.ts'
+
+/*
+ * Outages and gaps are rows of the `cluster` table, like alerts. The store holds the recent ones, and the
+ * history all of them. Their own pseudo-host keeps a scan of 30 days from decoding the alerts too. Times are
+ * in epoch milliseconds.
+ */
+export const OUTAGE_SERIES = { host: 'cluster-outages', table: 'cluster' } as const
+export const OUTAGE_KEY_PREFIX = 'outage '
+export const GAP_KEY_PREFIX = 'outage-gap '
+
+/** A shorter loss cannot be told from two agents that report one change at slightly different times. */
+export const MIN_OUTAGE_MS = 1000
+
+/** The start or the end of a loss. */
+export interface Boundary {
+  readonly time: number
+  /** The true time is at most this far away. Absent if nothing bounds it. */
+  readonly uncertaintyMs?: number
+}
+
+/** Packets from some of these nodes to some of those were lost. */
+export interface LostPaths {
+  readonly from: NodeList
+  /** Empty for a prefix that no monitored node has. */
+  readonly to: NodeList
+}
+
+/** The row `outage <id>`: a time in which one fault kept expected traffic from arriving. */
+export interface Outage {
+  readonly id: string
+  readonly start: Boundary
+  readonly end?: Boundary
+  /** Set if it ended because an operator accepted the loss. */
+  readonly isAccepted?: true
+  /** Set if only probes showed it. */
+  readonly isSampled?: true
+  /** The node of the failed object, and one line about it. */
+  readonly hostname: string
+  readonly title: string
+  /** The nodes that were cut off. */
+  readonly affected: NodeList
+  readonly paths: readonly LostPaths[]
+  readonly examplePath?: ExamplePath
+  readonly cause?: ProbableCause
+  /** Absent if it was too short to alert. */
+  readonly alertId?: string
+}
+
+export const GAP_REASONS = {
+  'not-recorded': 'outages were not being recorded',
+  'no-history': 'this server has no history',
+  'too-many-changes': 'the network changed faster than its paths could be evaluated',
+  'no-data': 'the agent was silent, or its data could not be evaluated',
+  'agent-restart': 'the agent restarted',
+  'late-data': 'changes were reported late',
+} as const
+
+/** The row `outage-gap <id>`: a time in which an outage may have gone unrecorded. */
+export interface RecordingGap {
+  /** 0 for the time before the first record. */
+  readonly start: number
+  readonly end?: number
+  readonly reason: keyof typeof GAP_REASONS
+  /** Only the paths through these nodes are unknown. Absent for the whole network. */
+  readonly nodes?: NodeList
+}
+
+/** What the monitor has seen of the network's paths. */
+export interface PathCoverage {
+  /** Every change between these times has been evaluated. */
+  readonly since: number
+  readonly until: number
+  readonly unknownHosts: readonly (readonly [hostname: string, since: number])[]
+  /** Those that were noticed since the last poll. They have ended. */
+  readonly gaps: readonly RecordingGap[]
+}
+
+export interface OutageRows {
+  readonly outages: ReadonlyMap<string, Outage>
+  readonly gaps: ReadonlyMap<string, RecordingGap>
+}
+
+export interface OutageState extends OutageRows {
+  /** Every outage that began before this time has a row. */
+  readonly recordedUntil: number | undefined
+}
+
+/** Sorts the rows of `OUTAGE_SERIES` by kind and ID. Of several rows with one key, the last counts. */
+export function parseOutageRows(rows: Iterable<readonly [key: string, text: string]>): OutageRows {
+  const latest = [...new Map(rows)]
+  const select = <T>(prefix: string) =>
+    new Map(
+      latest
+        .filter(([key]) => key.startsWith(prefix))
+        .map(([key, text]) => [key.slice(prefix.length), JSON.parse(text) as T]),
+    )
+  return { outages: select<Outage>(OUTAGE_KEY_PREFIX), gaps: select<RecordingGap>(GAP_KEY_PREFIX) }
+}
