@@ -27,6 +27,7 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['interface-rates', { minChars: 11 }],
   ['isis', { minChars: 2 }],
   ['labels', { minChars: 2 }],
+  ['outages', { minChars: 2 }],
   ['port', { minChars: 2, after: /\btrace\b/ }],
   ['protocol', { minChars: 3, after: /\btrace\b/ }],
   ['probe', { minChars: 2 }],

@@ -209,6 +209,7 @@ const VALUE_TYPES: Readonly<Record<string, PlaceholderType>> = {
   'dst-port': defineRangeType(1, 65_535),
   'src-port': defineRangeType(1, 65_535),
   'packet-size': defineRangeType(28, 65_535),
+  'outage-id': { accepts: (word) => /^[a-z\d]{6,7}$/.test(word), expected: 'the ID of an outage' },
   'alert-id': { accepts: (word) => /^\d{1,15}$/.test(word), expected: 'the number of an alert' },
   target: { accepts: isPlainHostname, expected: 'a hostname' },
   source: {
@@ -240,6 +241,7 @@ const VALUE_HELP: Readonly<Record<string, PlaceholderHelp>> = {
     choices: queryableTableTitles,
     isList: true,
   },
+  'outage-id': { description: 'outage ID, as listed by netq show outages' },
   'alert-id': { description: 'alert ID, as listed by netq show alerts' },
   check: { description: 'check name, such as bgp, or trace' },
   tests: { description: 'test numbers, as listed in the check output: 0,2-4' },

@@ -85,6 +85,8 @@ export class Notifier {
       findCause: (conditions, signal) => checks.findCause(conditions, signal),
       listCheckResults: () => checks.listResults(),
       listPendingChecks: () => checks.listPendingChecks(),
+      takeLosses: () => checks.takeLosses(),
+      findOutageCause: (outage) => checks.findOutageCause(outage),
       getWiring: () => checks.getWiring(),
       areChecksBusy: () => checks.isBusy(),
       connect: () => this.local.connectForAlerts(),

@@ -2,6 +2,7 @@ import { computeFreeSpaceFractions, LOW_FREE_SPACE_FRACTION } from '../model/clu
 import { LIMIT_REACHED_KEY, UNREADABLE_TABLE_KEY_PREFIX } from '../model/events/system-events.ts'
 import { QUOTA_VIOLATION_TTL_MS, type QuotaViolation, quotaReasons } from '../model/messages/quota-reasons.ts'
 import { serverStatuses, stripVolatileFacts } from '../model/messages/server-status.ts'
+import { OUTAGE_SERIES } from '../model/outages/outage.ts'
 import type { ClusterView } from '../model/protocol/local-api.ts'
 import type { AgentRecord, StoreHealth } from '../model/queries/store-reader.ts'
 import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../model/settings/enrollment.ts'
@@ -167,10 +168,14 @@ export class StatusChangeObserver {
   /** Returns deletions for the rows of removed agents and replaced servers. */
   private findRemovedRows({ agents, view }: ObservedClusterState, observed: StoredRows): ObservedStatusRow[] {
     const hosts = new Set(agents.map(({ hostname }) => hostname))
-    const servers = new Set(view.servers.map(({ server }) => server))
+    const servers = new Set([
+      CLUSTER_PSEUDO_HOST,
+      OUTAGE_SERIES.host,
+      ...view.servers.map(({ server }) => server),
+    ])
     return Object.keys(observed).flatMap((field) => {
       const [table = '', host = '', key = ''] = field.split('\t')
-      const exists = table === 'agent' ? hosts.has(host) : host === CLUSTER_PSEUDO_HOST || servers.has(host)
+      const exists = table === 'agent' ? hosts.has(host) : servers.has(host)
       return exists ? [] : [{ table, host, key, row: undefined }]
     })
   }

@@ -156,6 +156,8 @@ export interface AlertingStatus {
   readonly pendingChecks?: readonly string[]
   /** The reasons that a source of conditions cannot evaluate. */
   readonly problems: readonly string[]
+  /** See `OutageState`. */
+  readonly outagesRecordedUntil?: number
 }
 
 /** With an older status, or none, nothing evaluates alerts, and a list without alerts proves nothing. */

@@ -442,6 +442,23 @@ export const queryWarnings = defineCatalog({
       `Unknown alert ${f.id}. A resolved alert moves to the history after a while: netq show alerts ${f.id} between now and 7d`,
   ),
 
+  // Outages.
+  'outages-unknown': defineMessage(
+    { count: numberFactSchema },
+    (f) =>
+      `INCOMPLETE: this time range has ${pluralize(f.count, 'unknown period')}, in which outages may have gone unrecorded.`,
+  ),
+  'outages-cut': defineMessage(
+    { count: numberFactSchema },
+    (f) =>
+      `TRUNCATED: only the newest ${f.count} outages and unknown periods are listed. Choose a shorter time range.`,
+  ),
+  'unknown-outage': defineMessage(
+    { id: safeNameSchema },
+    (f) =>
+      `Unknown outage ${f.id}. To list those in this server's history: netq show outages between 30d and now`,
+  ),
+
   // SQL.
   'read-as-netql': defineMessage(
     { sql: safeTextSchema },
@@ -521,6 +538,7 @@ const NOT_FOUND_CODES: readonly QueryWarning['code'][] = [
   'unknown-value',
   'no-validation',
   'unknown-alert',
+  'unknown-outage',
   'unknown-tca',
 ]
 

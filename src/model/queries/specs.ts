@@ -42,6 +42,11 @@ export const builtinQueries = withNames({
     usage: `show alerts [<alert-id>] [pending|firing|acknowledged|resolved|all] [severity (${levels.join('|')})] [around <text-time>|between <text-time> and <text-endtime>] [count] [json]`,
     summary: 'Show the open alerts, worst first, or one alert with its cause and conditions',
   },
+  outages: {
+    usage: 'show outages [<outage-id>|between <text-time> and <text-endtime>] [count] [json|markdown]',
+    summary: 'Show when expected traffic was lost and why (default: last day), or one incident report',
+    queryClass: 'past',
+  },
   topology: {
     usage: 'show topology [summary] [around <text-time>] [json]',
     summary: 'Show the links with their state, traffic and failing checks; summary shows the worst',
@@ -227,9 +232,13 @@ export const CONTINUOUS_CHECKS_QUERY = 'continuous-checks'
  */
 export const EDIT_BASELINE_QUERY = 'edit-baseline'
 
+/** The internal query for the probable cause of the recent outage `id`. It returns a `CauseReply`. */
+export const OUTAGE_CAUSE_QUERY = 'outage-cause'
+
 /** Returns the class of a query, which selects its queue. */
 export function classifyQuery({ question, args }: QueryRequest): QueryQueueClass {
   if (question === CONTINUOUS_CHECKS_QUERY || question === EDIT_BASELINE_QUERY) return 'continuous'
+  if (question === OUTAGE_CAUSE_QUERY) return 'past'
   const queryClass = queryClasses.get(question) ?? 'now'
   const readsHistory =
     [args.around, args.changes, args.explain, args.against].includes(true) ||

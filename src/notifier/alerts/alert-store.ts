@@ -5,6 +5,12 @@ import {
   type AlertingStatus,
 } from '../../model/alerts/alert.ts'
 import { SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
+import {
+  GAP_KEY_PREFIX,
+  OUTAGE_KEY_PREFIX,
+  OUTAGE_SERIES,
+  type OutageState,
+} from '../../model/outages/outage.ts'
 import { type ChangeLogEntry, parseStoredRowText } from '../../model/protocol/batch.ts'
 import { alertSeveritySetting } from '../../model/settings/scalar-settings.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
@@ -15,6 +21,7 @@ import {
   parseAlertMember,
   parseStoredAlerts,
 } from '../../store/read/alerts.ts'
+import { readOutageState } from '../../store/read/outages.ts'
 import { readScalarSetting } from '../../store/settings/scalar.ts'
 import { NotifierStore } from '../store/notifier-store.ts'
 import type { PastFault } from './flap-damping.ts'
@@ -28,6 +35,7 @@ export interface AlertCheckpoint {
   /** The last log entry whose events are reflected in the state. */
   readonly cursor: string
   readonly state: TrackerState
+  readonly record: OutageState
 }
 
 /** The rows of the `cluster` table that hold a `PastFault`. */
@@ -77,6 +85,7 @@ export class AlertStore {
         conditions,
         pastFaults,
       },
+      record: await readOutageState({ redis: this.redis, keys: this.keys }),
     }
   }
 
@@ -93,6 +102,11 @@ export class AlertStore {
     ])
     for (const [id, text] of listChanges(previous.state.pastFaults, next.state.pastFaults))
       rows.push('cluster', 'cluster', `${PAST_FAULT_KEY_PREFIX}${id}`, text)
+    const { table, host } = OUTAGE_SERIES
+    for (const [id, text] of listChanges(previous.record.outages, next.record.outages))
+      rows.push(table, host, `${OUTAGE_KEY_PREFIX}${id}`, text)
+    for (const [id, text] of listChanges(previous.record.gaps, next.record.gaps))
+      rows.push(table, host, `${GAP_KEY_PREFIX}${id}`, text)
     const header = [previous.revision, next.revision, next.state.nextId, next.cursor, JSON.stringify(status)]
     await this.redis.call('FCALL', [
       'netq_alerts',
@@ -159,10 +173,11 @@ function listChanges<T>(
   return changes
 }
 
-export function isSameState(a: TrackerState, b: TrackerState): boolean {
-  const isSame = <T>(before: ReadonlyMap<string, T>, after: ReadonlyMap<string, T>) =>
+export function hasSameRows(a: AlertCheckpoint, b: AlertCheckpoint): boolean {
+  const isSame = (before: ReadonlyMap<string, object>, after: ReadonlyMap<string, object>) =>
     before.size === after.size && [...after].every(([id, value]) => before.get(id) === value)
   return (
-    isSame(a.alerts, b.alerts) && isSame(a.conditions, b.conditions) && isSame(a.pastFaults, b.pastFaults)
+    (['alerts', 'conditions', 'pastFaults'] as const).every((name) => isSame(a.state[name], b.state[name])) &&
+    (['outages', 'gaps'] as const).every((name) => isSame(a.record[name], b.record[name]))
   )
 }

@@ -6,8 +6,11 @@ import type { Logger } from '../../platform/log.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import type { Labels } from '../../text/net/labels.ts'
 import type { NotifierSettings } from '../config/parse.ts'
+import { type OutageCauseFinder, OutageCauseSearch } from '../outages/cause-search.ts'
+import { type LossUpdate, NO_LOSS_UPDATE, toBriefSource } from '../outages/loss-feed.ts'
+import { OutageRecorder } from '../outages/recorder.ts'
 import { AlertRouter } from './alert-router.ts'
-import { type AlertCheckpoint, AlertStore, isSameState } from './alert-store.ts'
+import { type AlertCheckpoint, AlertStore, hasSameRows } from './alert-store.ts'
 import { type CauseFinder, CauseSearch } from './cause-search.ts'
 import { MAX_CONDITIONS } from './condition-table.ts'
 import { EventSource } from './event-source.ts'
@@ -27,6 +30,8 @@ export interface AlertEngineDeps {
   readonly findCause: CauseFinder
   listCheckResults(): readonly ContinuousCheckResult[]
   listPendingChecks(): readonly string[]
+  takeLosses?(): LossUpdate
+  readonly findOutageCause?: OutageCauseFinder
   getWiring?(): Wiring
   /** Returns true while the checks are working through a change. */
   areChecksBusy?(): boolean
@@ -44,6 +49,8 @@ interface Term {
   readonly tracker: AlertTracker
   readonly events: EventSource
   readonly causes: CauseSearch
+  readonly outages: OutageRecorder
+  readonly outageCauses: OutageCauseSearch
   saved: AlertCheckpoint
   savedAt: number
   /** A write that has not been confirmed. The state does not advance until it is. */
@@ -77,10 +84,7 @@ export class AlertEngine {
     const term = await this.resumeTerm(store)
     term.unsaved ??= await this.evaluate(term, store, settings)
     const now = this.deps.getTime()
-    if (
-      !isSameState(term.saved.state, term.unsaved.state) ||
-      Math.abs(now - term.savedAt) >= STATUS_INTERVAL_MS
-    ) {
+    if (!hasSameRows(term.saved, term.unsaved) || Math.abs(now - term.savedAt) >= STATUS_INTERVAL_MS) {
       await store.save(term.saved, term.unsaved, this.buildStatus(term, now))
       term.saved = term.unsaved
       term.savedAt = now
@@ -119,6 +123,8 @@ export class AlertEngine {
       tracker: new AlertTracker(saved.state, this.deps.getTime()),
       events: new EventSource(saved.cursor, listReported(open, 'event')),
       causes: new CauseSearch(this.deps.findCause, this.deps.log),
+      outages: new OutageRecorder(saved.record, this.deps.getTime()),
+      outageCauses: new OutageCauseSearch(async (outage) => this.deps.findOutageCause?.(outage)),
       saved,
       savedAt: 0,
     }
@@ -130,7 +136,7 @@ export class AlertEngine {
     store: AlertStore,
     settings: NotifierSettings,
   ): Promise<AlertCheckpoint> {
-    const { tracker, events, causes, saved } = term
+    const { tracker, events, causes, outages, outageCauses, saved } = term
     await events.poll(store, this.deps.getTime())
     const firing = [...saved.state.alerts.values()].filter(({ state }) => state === 'firing')
     const acknowledged = await store.readAcknowledged(firing.map(({ id }) => id))
@@ -145,22 +151,32 @@ export class AlertEngine {
     const wiring = this.deps.getWiring?.() ?? NO_WIRING
     if (wiring !== this.graph.wiring) this.graph = new NetworkGraph(wiring)
     causes.startNext(saved.state, now)
-    tracker.step([events, ...this.deps.sources], {
+    const losses = this.deps.takeLosses?.() ?? NO_LOSS_UPDATE
+    const hasAgent = (hostname: string) => events.hasAgent(hostname)
+    tracker.step([events, ...this.deps.sources, toBriefSource(losses)], {
       now,
       areNotificationsOn,
       isSeverityByImpact,
       graph: this.graph,
       router: this.router,
-      hasAgent: (hostname) => events.hasAgent(hostname),
+      hasAgent,
       getLabels: (hostname) => this.deps.getLabels?.(hostname),
       isAcknowledged: (id) => acknowledged.has(id),
       findCause: (id) => causes.getCause(id),
       isAccepted: (id) => acknowledged.get(id)?.isAcceptance === true,
       isAwaitingNews: (id) => causes.isImminent(id, now) || this.deps.areChecksBusy?.() === true,
     })
+    const state = tracker.getState()
+    outageCauses.step(saved.record.outages, state.alerts, now)
+    outages.step(state, losses, {
+      now,
+      graph: this.graph,
+      hasAgent,
+      findCause: (id) => outageCauses.getCause(id),
+    })
     // A new master must read the events of the conditions that are not stored yet.
     const cursor = tracker.untrackedCount > 0 ? saved.cursor : events.cursor
-    return { revision: randomUUID(), cursor, state: tracker.getState() }
+    return { revision: randomUUID(), cursor, state, record: outages.getState() }
   }
 
   private buildStatus({ unsaved, tracker }: Term, time: number): AlertingStatus {
@@ -170,11 +186,13 @@ export class AlertEngine {
         `${tracker.untrackedCount} conditions exceed the limit of ${MAX_CONDITIONS} and raise no alert`,
       )
     const pendingChecks = this.deps.listPendingChecks()
+    const { recordedUntil } = unsaved!.record
     return {
       time,
       checks: this.deps.listCheckResults(),
       ...(pendingChecks.length > 0 && { pendingChecks }),
       problems,
+      ...(recordedUntil !== undefined && { outagesRecordedUntil: recordedUntil }),
     }
   }
 }

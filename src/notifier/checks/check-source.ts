@@ -7,12 +7,14 @@ import {
   MAX_POLL_SECONDS,
 } from '../../model/alerts/continuous-checks.ts'
 import { NO_WIRING, type Wiring } from '../../model/alerts/diagnosis.ts'
-import { CONTINUOUS_CHECKS_QUERY } from '../../model/queries/specs.ts'
+import type { Outage } from '../../model/outages/outage.ts'
+import { CONTINUOUS_CHECKS_QUERY, OUTAGE_CAUSE_QUERY } from '../../model/queries/specs.ts'
 import { BackgroundLoop, untilAborted } from '../../platform/daemon/background-loop.ts'
 import { errorMessage, type Logger } from '../../platform/log.ts'
 import { callDaemon } from '../../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
+import { LossFeed, type LossUpdate } from '../outages/loss-feed.ts'
 import { BaselineWriter } from './baseline-writer.ts'
 import { CheckConditions } from './check-conditions.ts'
 
@@ -41,6 +43,7 @@ export class CheckSource implements ConditionSource {
   private readonly baseline: BaselineWriter
   private loop: BackgroundLoop | undefined
   private conditions = new CheckConditions([])
+  private losses = new LossFeed()
   private results: readonly ContinuousCheckResult[] = []
   private wiring = NO_WIRING
   private problem: string | undefined
@@ -60,6 +63,7 @@ export class CheckSource implements ConditionSource {
 
   start(stored: readonly AlertCondition[]): void {
     this.conditions = new CheckConditions(stored)
+    this.losses = new LossFeed()
     this.sequence = 0
     this.loop = new BackgroundLoop('continuous checks', this.log, (signal) => this.poll(signal))
   }
@@ -124,6 +128,18 @@ export class CheckSource implements ConditionSource {
     return (await untilAborted(search, signal))?.cause
   }
 
+  takeLosses(): LossUpdate {
+    return this.losses.take()
+  }
+
+  /** Never rejects. */
+  async findOutageCause({ id }: Outage): Promise<ProbableCause | undefined> {
+    const reply = await this.query<CauseReply>({ id }, OUTAGE_CAUSE_QUERY).catch(
+      (error: unknown) => void this.log.debug(`found no cause for outage ${id}: ${errorMessage(error)}`),
+    )
+    return reply?.cause
+  }
+
   /** Returns the delay until the next poll, in milliseconds. */
   private async poll(signal: AbortSignal): Promise<number> {
     const startedAt = performance.now()
@@ -135,6 +151,7 @@ export class CheckSource implements ConditionSource {
       )
       if (!progress) return 0
       this.conditions.update(progress)
+      this.losses.update(progress)
       this.results = progress.results
       this.wiring = progress.wiring ?? this.wiring
       await this.baseline.save(progress.baselineEdit)
@@ -158,8 +175,8 @@ export class CheckSource implements ConditionSource {
     }
   }
 
-  private query<T>(args: Readonly<Record<string, string>>): Promise<T> {
-    const request = { question: CONTINUOUS_CHECKS_QUERY, args }
+  private query<T>(args: Readonly<Record<string, string>>, question = CONTINUOUS_CHECKS_QUERY): Promise<T> {
+    const request = { question, args }
     const limits = { maxBytes: MAX_RESPONSE_BYTES }
     return callDaemon<T>(this.paths.netqdSocket, '/v1/show', request, QUERY_TIMEOUT_MS, limits)
   }

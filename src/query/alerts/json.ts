@@ -14,17 +14,15 @@ import {
   createArraySchema,
   createEnumSchema,
   createObjectSchema,
-  type JsonSchema,
   labelsSchema,
   nullableStringSchema,
   numberSchema,
+  orNull,
   type ResultSchema,
   stringSchema,
   timestampSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, withFormat } from '../core/result-columns.ts'
-
-const orNull = (schema: JsonSchema): JsonSchema => ({ ...schema, type: [schema.type, 'null'] })
 
 export const acknowledgmentSchema = orNull(
   createObjectSchema({ user: stringSchema, time: timestampSchema, comment: nullableStringSchema }),

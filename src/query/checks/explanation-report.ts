@@ -27,7 +27,7 @@ const CAUSE_COLUMNS = [
 ]
 
 /** A lead that ranks below three others is too weak, even if none of those is plausible. */
-const findProbableCause = ({ causes }: FailureExplanation) =>
+const findProbableCause = ({ causes }: Pick<FailureExplanation, 'causes'>) =>
   causes.slice(0, 3).find(({ members }) => members[0]!.isPlausible)
 
 function describeCause({ members: [first], hosts, subject, summary }: CauseRow): string {
@@ -36,7 +36,10 @@ function describeCause({ members: [first], hosts, subject, summary }: CauseRow):
 }
 
 /** Returns the cause in the form that an alert stores. */
-export function toProbableCause(explanation: FailureExplanation, at: number): ProbableCause | undefined {
+export function toProbableCause(
+  explanation: Pick<FailureExplanation, 'causes'>,
+  at: number,
+): ProbableCause | undefined {
   const cause = findProbableCause(explanation)
   if (!cause) return undefined
   const { hostname, changed } = cause.members[0]!.change

@@ -1,6 +1,7 @@
 import type { AuditEntry } from '../../model/events/audit.ts'
 import type { StoredLabels } from '../../model/labels/stored-labels.ts'
 import { type QueryWarning, queryWarnings, warningsToJson } from '../../model/messages/query-warnings.ts'
+import type { OutageState } from '../../model/outages/outage.ts'
 import { isReplicaStale } from '../../model/protocol/heartbeat-timing.ts'
 import type { ClusterView, QueryRequest } from '../../model/protocol/local-api.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
@@ -55,6 +56,8 @@ export interface QueryDataSources extends CheckSources {
     agents: readonly AgentRecord[],
     now: number,
   ): Promise<ThresholdOverview>
+  /** The open and the recent outages. The history has the others. */
+  outages(): Promise<OutageState>
   /** The audit entries since `from`, in epoch milliseconds. */
   audit(from: number, isWanted: (entry: AuditEntry) => boolean): Promise<AuditLogExcerpt>
   /** The current cluster state, from cts-auth. */

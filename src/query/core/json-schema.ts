@@ -42,3 +42,4 @@ export const messageJsonSchema: JsonSchema = {
 }
 /** The labels of a node, by key. */
 export const labelsSchema: JsonSchema = { type: 'object', additionalProperties: stringSchema }
+export const orNull = (schema: JsonSchema): JsonSchema => ({ ...schema, type: [schema.type, 'null'] })

@@ -23,6 +23,7 @@ import { readCheckMembers } from '../../store/read/alerts.ts'
 import { readAuditLog } from '../../store/read/audit-log.ts'
 import type { KeyIndex } from '../../store/read/key-index.ts'
 import { readStoredLabels } from '../../store/read/labels.ts'
+import { readOutageState } from '../../store/read/outages.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { createSampleAccess } from '../../store/read/sample-access.ts'
 import { readThresholdOverview } from '../../store/read/threshold-coverage.ts'
@@ -122,6 +123,7 @@ export class QueryExecutor {
       samples: createSampleAccess((operation) => this.read(operation)),
       suppressions: () => this.read((handle) => readNamedRecords(handle, suppressionSetting)),
       snapshots: () => this.read((handle) => readNamedRecords(handle, snapshotSetting)),
+      outages: () => this.read(readOutageState),
       audit: (from, isWanted) => this.read((handle) => readAuditLog(handle, from, isWanted)),
       thresholds: (...selection) => this.read((handle) => readThresholdOverview(handle, ...selection)),
       storedLabels: async () => (await this.read(readStoredLabels)).stored,

@@ -22,6 +22,8 @@ import {
   type SerializedQueryResult,
 } from '../core/handler.ts'
 import { resolveSelector } from '../core/label-selection.ts'
+import { outageCauseHandler } from '../outages/cause-query.ts'
+import { outagesHandler } from '../outages/handler.ts'
 import { domHandler } from '../samples/dom.ts'
 import { domSeriesHandler } from '../samples/dom-series.ts'
 import { ethtoolStatsHandler } from '../samples/ethtool-stats.ts'
@@ -52,6 +54,7 @@ const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler
   agents: agentsHandler,
   labels: labelsHandler,
   alerts: alertsHandler,
+  outages: outagesHandler,
   topology: topologyHandler,
   baseline: baselineHandler,
   'learned-intent': learnedIntentHandler,
@@ -93,6 +96,7 @@ export const queryHandlers: ReadonlyMap<string, QueryHandler> = new Map(
     ...ALL_CHECKS.map(createCheckHandler),
     checkAllHandler,
     completionHandler,
+    outageCauseHandler,
   ].map((handler) => [handler.name, handler]),
 )
 

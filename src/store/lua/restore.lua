@@ -21,9 +21,12 @@ local function unlink_all(pattern)
 end
 
 -- Puts the current alerts in place of the staged ones, because receivers are waiting for their resolution.
+-- The outages stay with their alerts.
 local function keep_alerts()
   local staged = STAGED .. 'c:observed'
-  local function is_alert(field) return match(field, '^cluster\tcluster\talert[ %-]') end
+  local function is_alert(field)
+    return match(field, '^cluster\tcluster\talert[ %-]') or match(field, '^cluster\tcluster%-outages\t')
+  end
   for _, field in ipairs(call('HKEYS', staged)) do
     if is_alert(field) then call('HDEL', staged, field) end
   end

@@ -39,9 +39,16 @@ export const parseAlertRows = (rows: readonly (readonly [key: string, text: stri
   parseAlerts(Object.fromEntries(rows.map(([key, text]) => [formatClusterField(key), text])))
 
 /** Reads the open and the recently resolved alerts. */
-export async function readAlerts({ redis, keys }: StoreHandle): Promise<Alert[]> {
-  // The prefix covers the acknowledgments too. The hash also has rows for every agent.
-  const pattern = formatClusterField('alert*')
+export async function readAlerts(store: StoreHandle): Promise<Alert[]> {
+  // The prefix covers the acknowledgments too.
+  return parseAlerts(await scanObserved(store, formatClusterField('alert*')))
+}
+
+/** Reads the matching fields of the `observed` hash, which also has rows for every agent. */
+export async function scanObserved(
+  { redis, keys }: StoreHandle,
+  pattern: string,
+): Promise<Record<string, string>> {
   const observed: Record<string, string> = {}
   let cursor = '0'
   do {
@@ -49,7 +56,7 @@ export async function readAlerts({ redis, keys }: StoreHandle): Promise<Alert[]>
     for (let i = 0; i < flat.length; i += 2) observed[flat[i]!] = flat[i + 1]!
     cursor = next
   } while (cursor !== '0')
-  return parseAlerts(observed)
+  return observed
 }
 
 /** Reads the conditions of the checks that have not cleared. An alert's row lists only the first ones. */

@@ -7,6 +7,8 @@ import { listReported } from '../../../src/notifier/alerts/tracked-condition.ts'
 import { AlertTracker } from '../../../src/notifier/alerts/tracker.ts'
 import { CheckConditions } from '../../../src/notifier/checks/check-conditions.ts'
 import { parseNotifierSections } from '../../../src/notifier/config/parse.ts'
+import { LossFeed, toBriefSource } from '../../../src/notifier/outages/loss-feed.ts'
+import { OutageRecorder } from '../../../src/notifier/outages/recorder.ts'
 import { ALL_CHECKS } from '../../../src/query/checks/index.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { formatRowKey } from '../../../src/tables/core/table.ts'
@@ -14,7 +16,7 @@ import { findTable } from '../../../src/tables/index.ts'
 import { LiveModel } from '../../../src/validation/monitor/live-model.ts'
 import { CheckMonitor } from '../../../src/validation/monitor/monitor.ts'
 import type { FakeNetwork } from '../query/fake-network.ts'
-import { agent, HOUR, NOW } from '../query/fake-reader.ts'
+import { agent, HOUR, healthy, NOW } from '../query/fake-reader.ts'
 
 const TABLES = ['link', 'lldp', 'address', 'bgp', 'route', 'probe']
 const CHECKS = ALL_CHECKS.filter(({ line }) => /agents|interfaces|bgp|reachability/.test(line.name))
@@ -32,6 +34,12 @@ export class AlertPipeline {
     { nextId: 1, alerts: new Map(), conditions: new Map(), pastFaults: new Map() },
     NOW,
   )
+  recorder = new OutageRecorder({ outages: new Map(), gaps: new Map(), recordedUntil: undefined }, NOW)
+  /** While set, changes are logged but not evaluated. */
+  isStalled = false
+  /** Lets the model's clock run too, and polls it in every step, which is slower. */
+  isDated = false
+  private losses: LossFeed
   private readonly deadSince = new Map<string, number>()
   private readonly log = []
   private readonly inFlight = new Map<string, { at: number; send(): void }>()
@@ -86,6 +94,8 @@ export class AlertPipeline {
     const { conditions } = this.tracker.getState()
     this.eventSource = new EventSource(this.eventSource.cursor, listReported(conditions.values(), 'event'))
     this.checks = new CheckConditions(listReported(conditions.values(), 'check'))
+    this.recorder = new OutageRecorder(structuredClone(this.recorder.getState()), this.now)
+    this.losses = new LossFeed()
     let position = this.log.length
     const live = new LiveModel(async (onEntry) => {
       while (position < this.log.length) onEntry(this.log[position++])
@@ -103,11 +113,12 @@ export class AlertPipeline {
       for (const [key, { at, send }] of this.inFlight) if (at <= this.now && this.inFlight.delete(key)) send()
       for (const [host, { seen }] of this.network.agents) {
         const isRotten = this.now - (this.deadSince.get(host) ?? this.now) >= ROTTEN_AFTER_MS
-        const record = agent(host, isRotten ? { seen: NOW - HOUR } : {})
+        const dated = { seen: this.deadSince.get(host) ?? this.now }
+        const record = agent(host, this.isDated ? dated : isRotten ? { seen: NOW - HOUR } : {})
         this.isChanged ||= record.seen !== seen
         this.network.agents.set(host, record)
       }
-      if (this.isChanged) await this.pollSources()
+      if (this.isChanged && !this.isStalled) await this.pollSources()
       this.stepTracker()
       afterStep()
     }
@@ -120,7 +131,8 @@ export class AlertPipeline {
       if (old.get(key) === rows.get(key)) continue
       const text = rows.has(key) ? `P\t${table}\t${key}\t${rows.get(key)}` : `D\t${table}\t${key}`
       const id = `${this.now}-${this.log.length + 1}`
-      this.log.push({ id, host, prev: 1, seq: 2, changed: NOW - HOUR, text, before: [old.get(key)] })
+      const changed = this.isDated ? this.now : NOW - HOUR
+      this.log.push({ id, host, prev: 1, seq: 2, changed, text, before: [old.get(key)] })
       this.isChanged = true
     }
     this.network.drop(table, ({ hostname }) => hostname === host)
@@ -147,13 +159,15 @@ export class AlertPipeline {
       customChecks: none,
       blueprint: async () => undefined,
     }
+    const at = this.isDated ? this.now : NOW
     while (this.isChanged) {
       const progress = await this.monitor.poll(
         this.sequence++,
-        { store: network.reader(), history, ...settings },
-        NOW,
+        { store: network.reader({ ...healthy, markerTime: at - 500 }), history, ...settings },
+        at,
       )
       this.checks.update(progress)
+      this.losses.update(progress)
       if (progress.wiring) this.graph = new NetworkGraph(progress.wiring)
       this.isChanged = progress.hasMore || progress.baselineEdit !== undefined
       if (!progress.baselineEdit) continue
@@ -173,7 +187,8 @@ export class AlertPipeline {
     const router = new AlertRouter({ ...SETTINGS, silences }, now)
     if (router.signature !== this.router?.signature) this.router = router
     const before = this.tracker.getState().alerts
-    this.tracker.step([this.eventSource, Object.assign(checks, { name: 'check' })], {
+    const losses = this.losses.take()
+    const context = {
       now,
       graph: this.graph,
       router: this.router,
@@ -184,7 +199,12 @@ export class AlertPipeline {
       isAccepted: (id) => this.accepted.has(id),
       findCause: () => undefined,
       isAwaitingNews: () => false,
-    })
+    }
+    this.tracker.step(
+      [this.eventSource, Object.assign(checks, { name: 'check' }), toBriefSource(losses)],
+      context,
+    )
+    this.recorder.step(this.tracker.getState(), losses, context)
     this.events.push(...this.alerts.flatMap((alert) => toAlertEvent(before.get(alert.id), alert, now) ?? []))
   }
 }

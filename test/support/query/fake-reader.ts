@@ -188,6 +188,16 @@ export class FakeReader implements StoreReader {
   }
 }
 
+const SAMPLE_OUTAGE = {
+  id: 'toyn0d',
+  start: { time: NOW - 50 * SECOND, uncertaintyMs: 1000 },
+  end: { time: NOW - 48 * SECOND, uncertaintyMs: 1000 },
+  hostname: 'spine01',
+  title: 'spine01 drops 10.0.0.5/32 (blackhole route)',
+  affected: { names: ['leaf03'], count: 1 },
+  paths: [{ from: { names: ['leaf01'], count: 1 }, to: { names: ['leaf03'], count: 1 } }],
+}
+
 /** Runs a query that does not need InfluxDB. A streamed result is collected in `body`. */
 export async function show(
   request: QueryRequest,
@@ -244,6 +254,11 @@ export async function show(
       blueprint: async () => undefined,
       intent: async () => [],
       customChecks: async () => [],
+      outages: async () => ({
+        outages: new Map([[SAMPLE_OUTAGE.id, SAMPLE_OUTAGE]]),
+        gaps: new Map(),
+        recordedUntil: NOW,
+      }),
       storedLabels: async () => NO_STORED_LABELS,
       statistics: new InfluxStore({ socket: '/nowhere', passwordFile: '/nowhere' }),
       samples: createFakeSamples(buildHealthySamples(at)),

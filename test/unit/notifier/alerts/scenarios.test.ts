@@ -1,8 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { AlertPipeline } from '../../../support/notifier/alert-pipeline.ts'
 import { FakeFabric, LEAVES } from '../../../support/notifier/fake-fabric.ts'
-
-const { baseline } = await new FakeFabric([]).toNetwork().learn()
+import { Scenario } from '../../../support/notifier/scenario.ts'
 
 /** Adds a server with a cable in use and a spare one, an empty socket, and a bridge with a container. */
 function addServer(network, down = []) {
@@ -17,25 +15,6 @@ function addServer(network, down = []) {
   network.link('server01', 'apps', { type: 'bridge', state: state('web'), members: ['web'] })
   network.link('server01', 'web', { type: 'veth', kind: 'veth', master: 'apps', state: state('web') })
   return network
-}
-
-class Scenario extends AlertPipeline {
-  /** @param design changes the rows of the fabric, in every state */
-  static start(design = (network) => network) {
-    const scenario = new Scenario(Object.assign(design(new FakeFabric([]).toNetwork()), { baseline }))
-    return Object.assign(scenario, { design }).run(1)
-  }
-
-  /** Keeps exactly these faults, such as `cut leaf01 spine01`, for some seconds. */
-  keep(seconds, ...texts) {
-    const faults = texts.map((text) => text.split(' ')).map(([kind, node, other]) => ({ kind, node, other }))
-    const dead = faults.flatMap(({ kind, node }) => (kind === 'dead' ? node : []))
-    return this.report(this.design(new FakeFabric(faults).toNetwork()), dead).run(seconds)
-  }
-
-  get open() {
-    return this.alerts.filter(({ state }) => state !== 'resolved')
-  }
 }
 
 const UPLINK = 'cut leaf01 spine01'

@@ -1,0 +1,98 @@
+import type { AlertCondition } from '../../model/alerts/condition.ts'
+import type { TrafficLoss } from '../../model/alerts/diagnosis.ts'
+import type { Boundary } from '../../model/outages/outage.ts'
+import { findUserLoss } from '../alerts/impact.ts'
+import type { NetworkGraph } from '../alerts/network-graph.ts'
+import {
+  getDiagnosis,
+  getKind,
+  isOpen,
+  PROBE_RECOVERY_MS,
+  type TrackedCondition,
+} from '../alerts/tracked-condition.ts'
+import type { TrackerState } from '../alerts/tracker.ts'
+import type { LossChange } from './loss-feed.ts'
+
+/** The alerts follow a report within this time, unless they cannot tell whether its loss has ended. */
+const FOLLOW_MS = 10_000
+/** For a time that is only known from the engine's own step. */
+const STEP_UNCERTAINTY_MS = 2000
+/** The longest that probes take to show a change: four misses, one reply, or a minute's rate of loss. */
+const PROBE_DELAYS_MS = { down: 14_000, up: 6000, rate: 90_000 }
+
+export interface UserLoss {
+  readonly member: TrackedCondition
+  readonly loss: TrafficLoss
+}
+
+export const isProbe = ({ member }: UserLoss): boolean => getKind(member) === 'probe'
+
+const getReportedKey = ({ key, diagnosis }: AlertCondition): string => diagnosis?.partOf ?? key
+
+/** Picks the conditions that lose the traffic of users, and knows when they began and ended. */
+export class LossSelector {
+  private readonly changes = new Map<string, LossChange & { readonly notedAt: number }>()
+  /** For each destination, when the model last showed a loss. */
+  private readonly modeledAt = new Map<string, number>()
+
+  select(
+    { alerts, conditions }: TrackerState,
+    changes: ReadonlyMap<string, LossChange>,
+    graph: NetworkGraph,
+    now: number,
+  ): UserLoss[] {
+    for (const [key, change] of changes) this.changes.set(key, { ...change, notedAt: now })
+    const open = [...conditions.values()].filter(
+      (member) => isOpen(member) && getDiagnosis(member.condition).loss,
+    )
+    for (const member of open.filter((one) => getKind(one) !== 'probe' && !one.isAccepted))
+      for (const node of getDiagnosis(member.condition).loss!.to) this.modeledAt.set(node, now)
+    const losses = open.flatMap((member) => {
+      const loss = member.isAccepted || member.alertId === '' ? undefined : findUserLoss(member, graph)
+      // Until its alert fires, the link that took a spine's own route may be unreported, or already repaired.
+      const isUnplaced = alerts.get(member.alertId)?.state !== 'firing' && getKind(member) !== 'drop'
+      return loss && !(isUnplaced && graph.isIncidental(loss)) ? { member, loss } : []
+    })
+    const modeled = new Set(losses.flatMap((one) => (isProbe(one) ? [] : one.member.alertId)))
+    const trailsModel = ({ member, loss }: UserLoss) => {
+      const delayMs = getDiagnosis(member.condition).isUnanswered ? PROBE_RECOVERY_MS : PROBE_DELAYS_MS.rate
+      const isOwnAlert = member.isOriginal && alerts.get(member.alertId)?.state === 'firing'
+      const isRecent = (node: string) => now - (this.modeledAt.get(node) ?? 0) <= delayMs
+      const isAnyRecent = [...loss.from, ...loss.to].some(isRecent)
+      return modeled.has(member.alertId) || (!isOwnAlert && isAnyRecent)
+    }
+    return losses.filter((one) => !isProbe(one) || !trailsModel(one))
+  }
+
+  /** Call after the step, which may still ask for the end of a condition that has just been deleted. */
+  expire({ conditions }: TrackerState, now: number): void {
+    const tracked = new Set(conditions.values().map(({ condition }) => getReportedKey(condition)))
+    for (const [key, { notedAt }] of this.changes)
+      if (now - notedAt > FOLLOW_MS && !tracked.has(key)) this.changes.delete(key)
+    for (const [node, time] of this.modeledAt)
+      if (now - time > PROBE_DELAYS_MS.rate) this.modeledAt.delete(node)
+  }
+
+  findStart({ condition, detectedAt }: TrackedCondition, now: number): Boundary {
+    const { kind, isUnanswered } = getDiagnosis(condition)
+    if (kind === 'probe') return toMidpoint(detectedAt, PROBE_DELAYS_MS[isUnanswered ? 'down' : 'rate'])
+    const change = this.changes.get(getReportedKey(condition))
+    if (change && now - change.notedAt <= FOLLOW_MS) return change.first
+    return { time: detectedAt, uncertaintyMs: STEP_UNCERTAINTY_MS }
+  }
+
+  findEnd({ condition }: TrackedCondition, now: number): Boundary {
+    const { kind, isUnanswered } = getDiagnosis(condition)
+    if (kind === 'probe') return toMidpoint(now, PROBE_DELAYS_MS[isUnanswered ? 'up' : 'rate'])
+    const change = this.changes.get(getReportedKey(condition))
+    if (change && now - change.notedAt <= (change.isActive ? 0 : STEP_UNCERTAINTY_MS)) return change.last
+    // Another fault or a silent agent has hidden it since it was last reported.
+    const hiddenMs = change && !change.isActive ? now - change.last.time : 0
+    return { time: now, uncertaintyMs: hiddenMs + STEP_UNCERTAINTY_MS }
+  }
+}
+
+const toMidpoint = (seenAt: number, delayMs: number): Boundary => ({
+  time: seenAt - delayMs / 2,
+  uncertaintyMs: delayMs / 2,
+})

@@ -1,0 +1,158 @@
+import type { ProbableCause, StoredAlert } from '../../model/alerts/alert.ts'
+import { mayIncludeNode, shortenNodes, toNodeList, uniteNodes } from '../../model/outages/node-list.ts'
+import { type Boundary, type LostPaths, MIN_OUTAGE_MS, type Outage } from '../../model/outages/outage.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
+import { listOwnFaults } from '../alerts/alert-row.ts'
+import { assessImpact } from '../alerts/impact.ts'
+import type { NetworkGraph } from '../alerts/network-graph.ts'
+import { describeSubject } from '../alerts/titles.ts'
+import {
+  formatConditionId,
+  getCausalRank,
+  isOpen,
+  type TrackedCondition,
+} from '../alerts/tracked-condition.ts'
+import { isProbe, type LossSelector, type UserLoss } from './loss-selection.ts'
+
+const MAX_PATH_GROUPS = 6
+const MAX_TITLE_CHARS = 200
+/** The reports of a fault arrive within this time, and may improve its title and its start. */
+const ONSET_MS = 3000
+
+export interface OutageContext {
+  readonly now: number
+  readonly graph: NetworkGraph
+  hasAgent(hostname: string): boolean
+}
+
+/** Follows one outage. Until it has an ID it is a draft, which the regrouping of alerts may discard. */
+export class OutageBuilder {
+  outage: Outage
+  /** The alert that has its losses at present, even if that is pending. */
+  alertId: string | undefined
+  /** The losses that go on, by `formatConditionId`. */
+  losses: ReadonlyMap<string, UserLoss> = new Map()
+  /** The last step in which it had losses. */
+  seenAt: number
+  private readonly createdAt: number
+  private rank: number
+
+  constructor(outage: Outage, now: number) {
+    this.outage = outage
+    this.alertId = outage.alertId
+    this.createdAt = this.seenAt = now
+    this.rank = this.isDraft ? Infinity : -Infinity
+  }
+
+  static begin(start: Boundary, now: number): OutageBuilder {
+    const blank = { id: '', hostname: '', title: '', affected: toNodeList([]), paths: [] }
+    return new OutageBuilder({ ...blank, start, isSampled: true }, now)
+  }
+
+  get isDraft(): boolean {
+    return this.outage.id === ''
+  }
+
+  /** Returns true if a loss that starts at this time follows without a pause. */
+  lastsUntil(start: Boundary): boolean {
+    const { end, isAccepted } = this.outage
+    return !end || (!isAccepted && Math.abs(start.time - end.time) < MIN_OUTAGE_MS)
+  }
+
+  sharesPaths(losses: readonly UserLoss[]): boolean {
+    return losses.some(({ loss }) =>
+      this.outage.paths.some(
+        ({ from, to }) =>
+          mayIncludeNode(to, (node) => loss.to.includes(node)) &&
+          mayIncludeNode(from, (node) => loss.from.includes(node)),
+      ),
+    )
+  }
+
+  /** @param members all conditions of the alert */
+  extend(
+    alert: StoredAlert,
+    members: readonly TrackedCondition[],
+    losses: readonly UserLoss[],
+    start: Boundary,
+    { now, graph, hasAgent }: OutageContext,
+  ): void {
+    const news = losses.filter(
+      ({ member }) => this.losses.get(formatConditionId(member.condition))?.member !== member,
+    )
+    this.losses = new Map(losses.map((one) => [formatConditionId(one.member.condition), one]))
+    this.alertId = alert.id
+    this.seenAt = now
+    if (alert.state === 'firing' && this.outage.alertId !== alert.id)
+      this.outage = { ...this.outage, alertId: alert.id }
+    const isOnset = this.isDraft || now - this.createdAt <= ONSET_MS
+    if (news.length === 0 && !isOnset) return
+    const { end: _, isSampled, ...outage } = this.outage
+    const faults = listOwnFaults(members)
+    const rank = getCausalRank(faults[0]![0]!)
+    const paths = mergePaths([
+      ...outage.paths,
+      ...news.map(({ loss }) => ({ from: toNodeList(loss.from), to: toNodeList(loss.to) })),
+    ])
+    const hasGrown = countPairs(paths) > countPairs(outage.paths)
+    // During a repair, the conditions that remain describe less than the fault.
+    const isBetter = rank < this.rank || (rank === this.rank && isOnset && hasGrown)
+    const subject = isBetter ? describeSubject(faults, alert.cause, hasAgent) : outage
+    this.rank = Math.min(this.rank, rank)
+    const affected = toNodeList(
+      hasGrown || isBetter ? assessImpact(members.filter(isOpen), graph).affected : [],
+    )
+    const examplePath =
+      outage.examplePath ??
+      losses.find(({ member }) => member.condition.examplePath)?.member.condition.examplePath
+    this.outage = {
+      ...outage,
+      start: isOnset && start.time < outage.start.time ? start : outage.start,
+      ...(isSampled && losses.every(isProbe) && { isSampled }),
+      hostname: subject.hostname,
+      title: truncatePrintable(subject.title, MAX_TITLE_CHARS),
+      affected: isBetter && isOnset ? affected : uniteNodes([outage.affected, affected]),
+      paths,
+      ...(examplePath && { examplePath }),
+    }
+  }
+
+  /** Returns the time at which the last of its losses ended, given that they all have. */
+  findEnd(selector: LossSelector, now: number): Boundary {
+    const ends = [...this.losses.values()].map(({ member }) => selector.findEnd(member, now))
+    return ends.sort((a, b) => b.time - a.time)[0] ?? { time: now }
+  }
+
+  end(end: Boundary, isAccepted: boolean): void {
+    this.outage = { ...this.outage, end, ...(isAccepted && { isAccepted }) }
+    this.losses = new Map()
+  }
+
+  setCause(cause: ProbableCause): void {
+    if (cause !== this.outage.cause) this.outage = { ...this.outage, cause }
+  }
+}
+
+export const toOutageRow = (outage: Outage): Outage => ({
+  ...outage,
+  affected: shortenNodes(outage.affected),
+  paths: outage.paths.map(({ from, to }) => ({ from: shortenNodes(from), to: shortenNodes(to) })),
+})
+
+const countPairs = (paths: readonly LostPaths[]): number =>
+  paths.reduce((sum, { from, to }) => sum + from.count * Math.max(1, to.count), 0)
+
+/** Unites the groups that have the same sources or destinations. Those beyond the limit become one. */
+function mergePaths(paths: readonly LostPaths[]): LostPaths[] {
+  const unite = (some: readonly LostPaths[]) => ({
+    from: uniteNodes(some.map(({ from }) => from)),
+    to: uniteNodes(some.map(({ to }) => to)),
+  })
+  const mergeBy = (all: readonly LostPaths[], end: keyof LostPaths) => {
+    const toKey = (one: LostPaths) => `${one.to.count > 0} ${one[end].count} ${one[end].names.toSorted()}`
+    return [...Map.groupBy(all, toKey).values()].map(unite)
+  }
+  const groups = mergeBy(mergeBy(paths, 'to'), 'from')
+  const rest = groups.splice(MAX_PATH_GROUPS - 1)
+  return rest.length > 0 ? [...groups, unite(rest)] : groups
+}

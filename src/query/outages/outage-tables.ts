@@ -1,0 +1,53 @@
+import type { GapJson, OutageJson } from '../../model/outages/outage-json.ts'
+import {
+  formatAffected,
+  formatGapNodes,
+  formatLength,
+  formatStart,
+  type TimeFormatter,
+} from '../../model/outages/outage-text.ts'
+import { formatMarkdownHeading, formatMarkdownTable } from '../../text/format/markdown.ts'
+import { formatTable } from '../../text/format/table.ts'
+import { toHeaders } from '../core/result-columns.ts'
+import { GAP_COLUMNS, OUTAGES_SCHEMA } from './json.ts'
+
+export interface TitledTable {
+  readonly title: string
+  readonly headers: readonly string[]
+  readonly rows: readonly (readonly string[])[]
+}
+
+/** With tenths of a second. */
+export const formatTime: TimeFormatter = (seconds) =>
+  `${new Date(1000 * seconds).toISOString().slice(0, 21)}Z`
+
+export const toOutageTable = (outages: readonly OutageJson[]): TitledTable => ({
+  title: 'Matching outages records',
+  headers: toHeaders(OUTAGES_SCHEMA.columns),
+  rows: outages.map((outage) => {
+    const { id, summary, cause } = outage
+    const text = cause ? `${summary}; cause: ${cause.hostname} ${cause.text}` : summary
+    return [id, formatStart(outage, formatTime), formatLength(outage), formatAffected(outage, 1), text]
+  }),
+})
+
+export const toGapTable = (gaps: readonly GapJson[]): TitledTable => ({
+  title: 'Unknown periods',
+  headers: toHeaders(GAP_COLUMNS),
+  rows: gaps.map((gap) => [
+    formatTime(gap.start),
+    gap.end === null ? 'now' : formatTime(gap.end),
+    formatGapNodes(gap),
+    gap.reason,
+  ]),
+})
+
+/** Returns a block for each table that has rows. */
+export const formatTables = (tables: readonly TitledTable[], isMarkdown: boolean): string[] =>
+  tables
+    .filter(({ rows }) => rows.length > 0)
+    .map(({ title, headers, rows }) =>
+      isMarkdown
+        ? `${formatMarkdownHeading(2, title)}\n${formatMarkdownTable(headers, rows)}`
+        : `${title}:\n${formatTable(headers, rows)}`,
+    )
