@@ -55,6 +55,7 @@ const PAGES = [
   // Live pages poll for updates. Unknown paths show the first page.
   { path: '/overview', title: 'Overview', Page: OverviewPage, isLive: true },
   { path: '/alerts', title: 'Alerts', Page: AlertsPage, isLive: true },
+  { path: '/outages', title: 'Outages', Page: defer('OutagesPage') },
   { path: '/topology', title: 'Topology', Page: defer('TopologyPage'), isLive: true },
   { path: '/network', title: 'Network', Page: withQueryCatalog(defer('NetworkTablesPage')) },
   { path: '/validation', title: 'Validation', Page: withQueryCatalog(defer('ValidationPage')) },

@@ -1,5 +1,5 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
-import { parseTime } from '../../src/text/parse/time.ts'
+import { formatIsoSeconds, parseDuration, parseTime } from '../../src/text/parse/time.ts'
 import { getServerTime } from './server-clock.ts'
 
 /** URL parameter for the selected time, in the format of `netq ... around <text-time>`. */
@@ -30,6 +30,16 @@ export function setNamedTime(name: string, time: number): void {
 export function resolveSelectedTime(around: string): number | undefined {
   visitedAt ??= getServerTime()
   return getNamedTime(around) ?? parseTime(around, visitedAt)
+}
+
+/** Returns the query parameters for a duration that ends at the selected time; undefined if it is invalid. */
+export function toRangeParams(span: string, around: string | undefined): UrlParams | undefined {
+  const rangeMs = parseDuration(span)
+  if (rangeMs === undefined) return undefined
+  const until = around === undefined ? undefined : resolveSelectedTime(around)
+  return until === undefined
+    ? { between: span, and: 'now' }
+    : { between: formatIsoSeconds(until - rangeMs), and: formatIsoSeconds(until) }
 }
 
 export interface PageLocation {

@@ -3,6 +3,7 @@
 export { CompareTimesPage } from './compare/compare.tsx'
 export { EventsPage } from './events/events.tsx'
 export { NodePage } from './node/node.tsx'
+export { OutagesPage } from './outages/outages.tsx'
 export { NetworkTablesPage } from './tables/tables.tsx'
 export { TerminalPage } from './terminal.tsx'
 export { TopologyPage } from './topology/topology.tsx'

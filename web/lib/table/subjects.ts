@@ -42,6 +42,7 @@ const QUERIES_BY_SUBJECT: Readonly<Record<string, readonly string[]>> = {
   'Alerts and changes': [
     ...[
       'alerts',
+      'outages',
       'events',
       'key-changes',
       'changes',

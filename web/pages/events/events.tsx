@@ -1,12 +1,13 @@
 import { useMemo } from 'preact/hooks'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
 import { compileTextSearch } from '../../../src/text/net/typed-address.ts'
-import { DURATION_EXAMPLES, formatIsoSeconds, parseDuration } from '../../../src/text/parse/time.ts'
+import { DURATION_EXAMPLES } from '../../../src/text/parse/time.ts'
 import { LoadingIndicator, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
+import { Select } from '../../components/select.tsx'
 import { useFetch } from '../../lib/api.ts'
 import { type ApiResponse, getResponseWarnings } from '../../lib/api-rows.ts'
-import { buildUrl, navigate, resolveSelectedTime, type UrlParams, useLocation } from '../../lib/router.ts'
+import { buildUrl, navigate, toRangeParams, type UrlParams, useLocation } from '../../lib/router.ts'
 import { useTimeZone } from '../../lib/time.ts'
 import { describeTimeError } from '../../lib/time-lookup.ts'
 import { formatZone } from '../../lib/time-text.ts'
@@ -26,14 +27,8 @@ interface EventsResponse extends ApiResponse {
 
 /** Returns undefined if the range is invalid. */
 function buildEventsUrl(span: string, level: string, around: string | undefined): string | undefined {
-  const rangeMs = parseDuration(span)
-  if (rangeMs === undefined) return undefined
-  const until = around === undefined ? undefined : resolveSelectedTime(around)
-  const range =
-    until === undefined
-      ? { between: span, and: 'now' }
-      : { between: formatIsoSeconds(until - rangeMs), and: formatIsoSeconds(until) }
-  return buildUrl('/api/v1/events', { level, ...range }, '')
+  const range = toRangeParams(span, around)
+  return range && buildUrl('/api/v1/events', { level, ...range }, '')
 }
 
 /** Lists the events up to now or the selected time. */
@@ -114,29 +109,5 @@ export function EventsPage() {
         </>
       )}
     </section>
-  )
-}
-
-interface SelectProps {
-  readonly label: string
-  readonly value: string
-  readonly options: UrlParams
-  readonly onChoose: (value: string) => void
-}
-
-function Select({ label, value, options, onChoose }: SelectProps) {
-  return (
-    <label class="choice">
-      {label}
-      <select value={value} onChange={(event) => onChoose(event.currentTarget.value)}>
-        {Object.entries({ ...(value in options ? {} : { [value]: value }), ...options }).map(
-          ([key, text]) => (
-            <option key={key} value={key}>
-              {text}
-            </option>
-          ),
-        )}
-      </select>
-    </label>
   )
 }

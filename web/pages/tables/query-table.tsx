@@ -4,6 +4,7 @@ import { compileTextSearch } from '../../../src/text/net/typed-address.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { DataTable } from '../../components/table.tsx'
 import { type ApiResponse, getResponseRows, toLazyRows } from '../../lib/api-rows.ts'
+import { downloadFile } from '../../lib/download.ts'
 import type { ApiQuery } from '../../lib/query-catalog.ts'
 import type { UrlParams } from '../../lib/router.ts'
 import { findRowLevel } from '../../lib/table/cells.ts'
@@ -118,14 +119,6 @@ export function QueryTable({ query, params, response, now, view, onChange }: Que
       )}
     </>
   )
-}
-
-function downloadFile(name: string, type: string, text: string): void {
-  const link = document.createElement('a')
-  link.href = URL.createObjectURL(new Blob([text], { type }))
-  link.download = name
-  link.click()
-  URL.revokeObjectURL(link.href)
 }
 
 interface ColumnPickerProps {

@@ -1,0 +1,96 @@
+import { useState } from 'preact/hooks'
+import type { OutageJson } from '../../../src/model/outages/outage-json.ts'
+import { listOutageFacts, listPathCells } from '../../../src/model/outages/outage-text.ts'
+import { LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
+import { RequestFailure } from '../../components/poll-status.tsx'
+import { type FetchError, fetchOrThrow, useFetch } from '../../lib/api.ts'
+import { getResponseWarnings } from '../../lib/api-rows.ts'
+import { downloadFile } from '../../lib/download.ts'
+import { buildUrl } from '../../lib/router.ts'
+import { GapList, type OutagesResponse, useTimeFormatter } from './outage-parts.tsx'
+
+export function OutageDetail({ id }: { readonly id: string }) {
+  const url = buildUrl('/api/v1/outages', { 'outage-id': id }, '')
+  const { data, error, loading } = useFetch<OutagesResponse>(url)
+  const [saveError, setSaveError] = useState<FetchError>()
+  const formatTime = useTimeFormatter()
+  const outage = data?.outages[0]
+  const save = async () => {
+    setSaveError(undefined)
+    const response = await fetchOrThrow(`${url}&markdown=true`, {})
+    downloadFile(`outage-${id}.md`, 'text/markdown', await response.text())
+  }
+  return (
+    <section class="outages-page" aria-busy={loading}>
+      <div class="title">
+        <h1>Outage {id}</h1>
+        <PageLink to="/outages">All outages</PageLink>
+      </div>
+      {loading && !data && <LoadingIndicator />}
+      <RequestFailure error={error ?? saveError} />
+      {data && <WarningBanner messages={getResponseWarnings(data)} />}
+      {outage && (
+        <>
+          <section class="card">
+            <h2>{outage.summary}</h2>
+            <dl class="outage-facts">
+              {listOutageFacts(outage, formatTime).map(([label, text]) => (
+                <div key={label}>
+                  <dt>{label}</dt>
+                  <dd>{text}</dd>
+                </div>
+              ))}
+              {listPathCells(outage).map(([from, to], i) => (
+                <div key={i}>
+                  <dt>Lost paths</dt>
+                  <dd>
+                    {from} <span class="muted">to</span> {to}
+                  </dd>
+                </div>
+              ))}
+            </dl>
+            <p class="outage-actions">
+              <button type="button" onClick={() => save().catch(setSaveError)}>
+                Save incident report
+              </button>
+              <RelatedLinks {...outage} />
+            </p>
+          </section>
+          <section class="card">
+            <h2>Changes around the start, causes first</h2>
+            {data.changes?.length === 0 && <p class="muted">The history of this server has none.</p>}
+            <ol class="key-changes" aria-label="Changes">
+              {data.changes?.map(({ hostname, table, what, change, lastChanged }, i) => (
+                <li key={i}>
+                  <span>{hostname}</span>
+                  <span>
+                    <span class="muted">
+                      {table} {what}:
+                    </span>{' '}
+                    {change}
+                  </span>
+                  <span class="muted">{formatTime(lastChanged).slice(11)}</span>
+                </li>
+              ))}
+            </ol>
+          </section>
+          <GapList gaps={data.unknown} />
+        </>
+      )}
+    </section>
+  )
+}
+
+/** The pages behind an outage that has ended show the network as it was in the middle of it. */
+function RelatedLinks({ start, end, examplePath, alertId }: OutageJson) {
+  const around = end === null ? '' : new Date((1000 * (start + end)) / 2).toISOString()
+  return (
+    <>
+      {examplePath && (
+        <PageLink to={buildUrl('/trace', { ...examplePath }, around)}>Trace a lost path</PageLink>
+      )}
+      <PageLink to={buildUrl('/topology', {}, around)}>Topology</PageLink>
+      {alertId !== null && <PageLink to={`/alerts/${alertId}`}>Alert {alertId}</PageLink>}
+    </>
+  )
+}
