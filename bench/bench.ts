@@ -16,6 +16,7 @@ import { largeAnalysis } from './large-analysis.ts'
 import { largeFabric } from './large-fabric.ts'
 import { largeQueries } from './large-queries.ts'
 import { latency } from './latency.ts'
+import { outages } from './outages.ts'
 import { probes } from './probes.ts'
 import { prometheus } from './prometheus.ts'
 import { reconnect } from './reconnect.ts'
@@ -45,6 +46,7 @@ const benches: Record<string, Bench> = {
   cli,
   tls,
   history,
+  outages,
   backup,
   checks,
   alerts,

@@ -12,8 +12,19 @@ import { churnFabric } from './churn.ts'
 import { DEADLINE_MS, prepareOutageRunner, print } from './measurements.ts'
 import type { FabricNetwork } from './network.ts'
 import type { AlertOptions } from './options.ts'
-import type { Outage } from './outages.ts'
+import { outages as allOutages, type Outage } from './outages.ts'
+import {
+  assessComparison,
+  compareWithPing,
+  getTimeSeconds,
+  injectBriefly,
+  type PingVerdict,
+} from './ping-comparison.ts'
+import { startPings } from './ping-record.ts'
 import { withRouterMacRepair } from './router-mac-repair.ts'
+
+const BRIEF_FAULT_S = 2
+const HEALTHY_STRETCH_MS = 30_000
 
 interface AlertLab {
   readonly fabric: FabricNetwork
@@ -26,7 +37,7 @@ interface AlertLab {
 /** Rejects unless each outage gives one notification and one resolution, and the quiet minutes give none. */
 export async function measureAlerts(
   { fabric, cluster, network, receivers }: AlertLab,
-  { outages, pairs, hasWeek, quietMinutes, holdMs, killsMaster }: AlertOptions,
+  { outages, pairs, hasWeek, quietMinutes, holdMs, killsMaster, hasPing }: AlertOptions,
   seed: number,
 ): Promise<void> {
   const netq = (...words: string[]) => cluster.netq('ts01', ...words)
@@ -38,7 +49,7 @@ export async function measureAlerts(
   // The network's start raises alerts of its own.
   await runner.waitUntilQuiet()
   await receivers.start(network, AGENTS_ADDRESS, netq)
-  const failed = await runOutages(runner, outages)
+  const failed = hasPing ? await runWithPing(fabric, runner, outages) : await runOutages(runner, outages)
   const verdicts: boolean[] = []
   await withRouterMacRepair(fabric, async () => {
     for (const hasFault of hasWeek ? [false, true] : [])
@@ -61,8 +72,47 @@ export async function measureAlerts(
   if (unexpected.length > 0) throw new Error('the healthy network caused notifications')
 }
 
+/** Like `runOutages`, after a healthy stretch and a brief blackhole. The times are measured, not required. */
+async function runWithPing(
+  fabric: FabricNetwork,
+  runner: AlertRunner,
+  outages: readonly Outage[],
+): Promise<string[]> {
+  await startPings(fabric)
+  const verdicts: PingVerdict[] = []
+  let start = getTimeSeconds()
+  const compare = async ({ target }: Outage, label = '') => {
+    const since = start
+    start = getTimeSeconds()
+    const comparison = await compareWithPing(fabric, runner.netq, target, since)
+    const verdict = assessComparison(comparison)
+    verdicts.push(verdict)
+    print(`     ${label}${verdict.line}`)
+    if (!verdict.outagesAgree || !verdict.traceAgrees) print(`     ${JSON.stringify(comparison)}`)
+  }
+  const blackhole = allOutages.find(({ name }) => name === 'blackhole')!
+  await delay(HEALTHY_STRETCH_MS)
+  await compare(blackhole, 'healthy: ')
+  await injectBriefly(fabric, blackhole, BRIEF_FAULT_S)
+  await runner.awaitRecovery()
+  await compare(blackhole, `blackhole of ${BRIEF_FAULT_S} s: `)
+  runner.takeUnjudged()
+  const failed = await runOutages(runner, outages, compare)
+  const modeled = verdicts.filter(({ isModeled }) => isModeled)
+  const count = (field: keyof PingVerdict) => modeled.filter((verdict) => verdict[field]).length
+  print(
+    `Of ${verdicts.length} stretches, the model covers ${modeled.length}. Within 1 s of the ping: show outages in ${count('outagesAgree')}, trace in ${count('traceAgrees')}.`,
+  )
+  print((await runner.netq('show', 'outages')).out)
+  return failed
+}
+
 /** Prints a line per outage, and returns the names of those that failed or could not run. */
-async function runOutages(runner: AlertRunner, outages: readonly Outage[]): Promise<string[]> {
+async function runOutages(
+  runner: AlertRunner,
+  outages: readonly Outage[],
+  afterEach?: (outage: Outage) => Promise<void>,
+): Promise<string[]> {
   if (outages.length === 0) return []
   print('Seconds until the webhook/Alertmanager were told, then the summary <- the cause:')
   const results: AlertResult[] = []
@@ -70,6 +120,7 @@ async function runOutages(runner: AlertRunner, outages: readonly Outage[]): Prom
     const result = await runner.run(outage)
     results.push(result)
     print(formatAlertResult(result))
+    await afterEach?.(outage)
     if (result.problems.length === 0) continue
     print([...result.problems, result.evidence].join('\n').replace(/^/gm, '     '))
     // An alert that stays open would absorb the outages that follow.

@@ -16,10 +16,12 @@ export interface AlertOptions {
   /** How long a fault lasts after its notification. */
   readonly holdMs: number
   readonly killsMaster: boolean
+  /** Compares the recorded times of the outages with a ping. */
+  readonly hasPing: boolean
 }
 
 const DEFAULT_HOLD_SECONDS = 10
-const FLAGS = ['--bare', '--kill-master', '--week']
+const FLAGS = ['--bare', '--kill-master', '--week', '--ping']
 
 export interface FabricOptions {
   readonly scenario: Scenario
@@ -51,6 +53,7 @@ ${scenarios.map(({ name, summary }) => `  ${name.padEnd(11)} ${summary}\n`).join
   --pairs N   injects N pairs of overlapping outages; each outage must page once
   --week      does a week of planned work, which must not page, and the same week with faults, which must
   --kill-master      kills the master after each notification, and restarts it after the resolution
+  --ping             compares show outages and trace between with a ping every 100 ms
   --hold S           keeps each fault for S seconds after its notification (default: ${DEFAULT_HOLD_SECONDS})
   --quiet-minutes M  makes harmless changes for M minutes, during which nothing may be sent
 `
@@ -97,7 +100,15 @@ export function parseOptions(words: readonly string[]): FabricOptions | undefine
   const [pairs, hasWeek] = [pickPairs(new Random(seed!), pairCount), words.includes('--week')]
   const alerts =
     selected.length + pairs.length > 0 || hasWeek || quietMinutes !== undefined
-      ? { outages: selected, pairs, hasWeek, quietMinutes: quietMinutes ?? 0, holdMs, killsMaster }
+      ? {
+          outages: selected,
+          pairs,
+          hasWeek,
+          quietMinutes: quietMinutes ?? 0,
+          holdMs,
+          killsMaster,
+          hasPing: words.includes('--ping'),
+        }
       : undefined
   const bare = words.includes('--bare')
   if ([bare || undefined, faults, outages, churn, alerts].filter((mode) => mode !== undefined).length > 1)
