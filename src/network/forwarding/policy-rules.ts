@@ -39,7 +39,8 @@ export type RuleOutcome =
   | { readonly undecidedBy: PolicyRule }
   | undefined
 
-const DISCARD_TYPES: readonly string[] = ['blackhole', 'unreachable', 'prohibit']
+/** The route types and rule actions that drop a packet. */
+export const DISCARD_TYPES: readonly string[] = ['blackhole', 'unreachable', 'prohibit']
 
 /** Stands for the table of the packet's VRF. */
 const L3MDEV_TABLE = '[l3mdev-table]'

@@ -1,4 +1,5 @@
 import { formatIp, isLinkLocal, toNetworkAddress } from '../../text/net/ip.ts'
+import { DISCARD_TYPES } from '../forwarding/policy-rules.ts'
 import { LOCAL_TABLE, MAIN_TABLE, type RouteFinder, type RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RouteAction, RoutePrefix, RouteRegistry } from '../forwarding/route-registry.ts'
 import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
@@ -19,7 +20,6 @@ export interface VrfPrefix {
   readonly prefix: RoutePrefix
 }
 
-export const DISCARD_TYPES: readonly string[] = ['blackhole', 'unreachable', 'prohibit']
 /** A node with more gets them from a list of bogons or of attack targets, which changes all the time. */
 const MAX_DISCARDS_PER_NODE = 1000
 /** The routes of these few holders lead to all the usual exits. */
