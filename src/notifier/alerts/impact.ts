@@ -46,13 +46,35 @@ export function assessImpact(members: readonly TrackedCondition[], graph: Networ
   return {
     severity: losses.length > 0 ? 'CRITICAL' : members.every(isOnSpareCable) ? 'INFO' : fixedSeverity,
     fixedSeverity,
-    affected: listAffected(losses, isLocal).sort(
+    affected: listAffected(narrowToDeadNodes(losses, members, graph), isLocal).sort(
       (a, b) => Number(graph.endHosts.has(b)) - Number(graph.endHosts.has(a)) || naturalCompare(a, b),
     ),
     // Probes repeat what the model shows, some seconds later, so they are counted only on their own.
     endCount: new Set((modeled.length > 0 ? modeled : losses).flatMap(({ from, to }) => [...from, ...to]))
       .size,
   }
+}
+
+/**
+ * The cable to a dead leaf drops both directions, so both ends of its loss mix the leaf with healthy nodes.
+ * Reduces such a loss to the leaf and what is behind it.
+ */
+function narrowToDeadNodes(
+  losses: readonly TrafficLoss[],
+  members: readonly TrackedCondition[],
+  graph: NetworkGraph,
+): readonly TrafficLoss[] {
+  const dead = new Set(
+    members.flatMap((member) => (getKind(member) === 'node-down' ? member.condition.hostname : [])),
+  ).difference(graph.transitRouters)
+  if (dead.size === 0) return losses
+  const main = graph.findMainComponent(dead)
+  const isBehind = (node: string) =>
+    !main.has(node) || graph.listAttachments(node).some((name) => dead.has(name))
+  return losses.map((loss) => {
+    if (!loss.from.some((node) => dead.has(node))) return loss
+    return { from: [...new Set([...loss.from, ...loss.to])].filter(isBehind), to: [] }
+  })
 }
 
 /** Of the two ends of each loss, names the one at the fault, or else the one that has lost more paths. */

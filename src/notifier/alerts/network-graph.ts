@@ -14,7 +14,7 @@ export class NetworkGraph {
   readonly wiring: Wiring
   readonly routers: ReadonlySet<string>
   readonly endHosts: ReadonlySet<string>
-  private readonly transitRouters: ReadonlySet<string>
+  readonly transitRouters: ReadonlySet<string>
   private readonly ports = new Map<string, Map<string, LinkEnd>>()
 
   constructor(wiring: Wiring) {
@@ -47,6 +47,22 @@ export class NetworkGraph {
       hostname,
       ...this.listNeighbors(hostname).flatMap((name) => (isSubnet(name) ? listRouters(name) : name)),
     ]
+  }
+
+  /** Returns the largest set of nodes that stay connected without these. */
+  findMainComponent(removed: ReadonlySet<string>): ReadonlySet<string> {
+    const seen = new Set(removed)
+    let largest = new Set<string>()
+    for (const start of this.ports.keys()) {
+      if (seen.has(start)) continue
+      const component = new Set([start])
+      for (const node of component) {
+        seen.add(node)
+        for (const { peer } of this.getPorts(node).values()) if (!seen.has(peer)) component.add(peer)
+      }
+      if (component.size > largest.size) largest = component
+    }
+    return largest
   }
 
   /** Adds the far end of a condition's port, if its source did not know it. */
