@@ -289,6 +289,8 @@ function toFreeSpaceEvent(
   ip: string,
   change: TableChange,
 ) {
+  if (!change.after && change.before?.state === 'low')
+    return buildEvent('INFO', `server ${ip}: ${kind} is not watched any more; it was low`, true)
   const state = getFieldChange(change, 'state')
   if (!state) return undefined
   const detail = formatFieldForEvent(change.after, 'detail')

@@ -12,7 +12,13 @@ const MIN_QUIET_MS = 5 * 60_000
 /** Returns the incident that an event belongs to: the servers' status, write outages, or throttling. */
 const getIncidentName = ({ subject }: Event) => /^Cluster \S+ (server|writes|held)\b/.exec(subject)?.[1]
 
-export const isClusterHealth = (event: Event): boolean => getIncidentName(event) !== undefined
+/** The other states that no alert notification covers. They are not damped, but can outlast a silence. */
+const isUndampedState = ({ type, subject }: Event) =>
+  type === 'Validation' ||
+  (type === 'Cluster' && ['disk', 'memory', 'names', 'enrolment'].includes(subject.split(' ')[2] ?? ''))
+
+export const isTrackedByDamper = (event: Event): boolean =>
+  getIncidentName(event) !== undefined || isUndampedState(event)
 
 interface Member {
   /** The start of the current failure. */
@@ -34,6 +40,8 @@ interface Incident {
   readonly members: Record<string, Member>
 }
 
+type StoredState = [[string, Incident][]?, [string, PastFault][]?, [string, Event][]?]
+
 /**
  * Applies the flap damping of alerts to one receiver's events about the cluster's health, which must not
  * depend on the alert engine or on the store. It only delays or omits events, and never changes one.
@@ -41,10 +49,13 @@ interface Incident {
 export class ClusterDamper {
   private readonly incidents: Map<string, Incident>
   private readonly memory: FaultMemory
+  /** The undamped failures that began under a silence and still hold, by subject. */
+  private readonly silenced: Map<string, Event>
 
   /** @param state the result of `serialize` */
   constructor(state = '') {
-    const [incidents, memory] = JSON.parse(state || '[]') as [[string, Incident][]?, [string, PastFault][]?]
+    const [incidents, memory, silenced] = JSON.parse(state || '[]') as StoredState
+    this.silenced = new Map(silenced)
     this.incidents = new Map(incidents)
     this.memory = new FaultMemory(memory)
   }
@@ -52,11 +63,11 @@ export class ClusterDamper {
   serialize(): string {
     return this.isIdle && this.memory.size === 0
       ? ''
-      : JSON.stringify([[...this.incidents], [...this.memory]])
+      : JSON.stringify([[...this.incidents], [...this.memory], [...this.silenced]])
   }
 
   get isIdle(): boolean {
-    return this.incidents.size === 0
+    return this.incidents.size === 0 && this.silenced.size === 0
   }
 
   /**
@@ -65,6 +76,9 @@ export class ClusterDamper {
    * @param isSilenced true to pass a failure for the record only, and to hold it in case it lasts
    */
   admit(event: Event, isDamping: boolean, isSilenced = false): boolean {
+    if (isDamping && isSilenced && !event.recovers && isUndampedState(event))
+      this.silenced.set(event.subject, event)
+    else this.silenced.delete(event.subject)
     const name = getIncidentName(event)
     if (name === undefined) return true
     if (isDamping && event.recovers) return this.admitRecovery(name, event)
@@ -74,20 +88,22 @@ export class ClusterDamper {
     return true
   }
 
-  /** Lists the held failures that have lasted, and the recoveries of the incidents that are over. */
+  /** Lists the held failures that have lasted or were silenced, and the recoveries of ended incidents. */
   listDue(now: number): Event[] {
-    return [...this.incidents.values()].flatMap(({ members, recurrence }) => {
+    const damped = [...this.incidents.values()].flatMap(({ members, recurrence }) => {
       const quietMs = Math.max(MIN_QUIET_MS, getResolveWaitMs(recurrence))
       return Object.values(members).flatMap(({ held, since }) =>
         held && now >= (since === undefined ? held.time + quietMs : since + LASTING_MS) ? held : [],
       )
     })
+    return [...damped, ...this.silenced.values()]
   }
 
   /** Records that an event from `listDue` is dealt with. */
   settle(event: Event): void {
-    const name = getIncidentName(event)!
-    if (event.recovers) this.remove(name, event)
+    const name = getIncidentName(event)
+    if (name === undefined) this.silenced.delete(event.subject)
+    else if (event.recovers) this.remove(name, event)
     else Object.assign(this.incidents.get(name)!.members[event.subject]!, { isOpen: true, held: undefined })
   }
 

@@ -6,7 +6,7 @@ import { AdaptivePageSize } from '../../store/client/paging.ts'
 import { parseStoredAlerts } from '../../store/read/alerts.ts'
 import type { Backlog, Channel, Event, Notification, SendResult } from '../channels/types.ts'
 import type { NotifierStore } from '../store/notifier-store.ts'
-import { ClusterDamper, isClusterHealth } from './cluster-damper.ts'
+import { ClusterDamper, isTrackedByDamper } from './cluster-damper.ts'
 import { withConsoleLink } from './console-link.ts'
 import { formatCursor, isAtEntryEnd, parseCursor, type ReceiverCursor, toEntryEndCursor } from './cursor.ts'
 import { type EventWithLineNumber, extractEvents } from './event-extraction.ts'
@@ -176,7 +176,7 @@ export class ReceiverQueue {
     await this.reportGap(store, this.cursor)
     const { events, end, hasMore } = await this.read(store, this.cursor)
     // An unsent event may outdate a held one.
-    if (!hasMore && !events.some(({ event }) => isClusterHealth(event))) await this.sendHeld(store, signal)
+    if (!hasMore && !events.some(({ event }) => isTrackedByDamper(event))) await this.sendHeld(store, signal)
     if (events.length === 0) {
       // Save an idle queue's cursor only occasionally, to avoid a write per log entry.
       const unsavedMs = parseEntryTime(end.entry) - parseEntryTime((this.savedCursor ?? this.cursor).entry)
@@ -311,7 +311,7 @@ export class ReceiverQueue {
   private selectEvents(events: readonly EventWithLineNumber[]): EventWithLineNumber[] {
     return this.flapDetector
       .annotate(this.rateLimiter.limit(events))
-      .filter(({ event }) => this.deps.route(event) || (event.recovers && isClusterHealth(event)))
+      .filter(({ event }) => this.deps.route(event) || (event.recovers && isTrackedByDamper(event)))
   }
 
   private async send(

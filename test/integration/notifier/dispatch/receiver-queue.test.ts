@@ -583,3 +583,27 @@ test('sends the failure of a server that outlasts its silence, also after a fail
   }
   expect(receiver.accepted).toEqual(['a', 'b', 'ts05', 'c', 'd'])
 })
+
+test.each([
+  ['disk', { state: 'ok' }, { state: 'low' }],
+  ['memory', { state: 'ok' }, { state: 'low' }],
+  ['validation', { verdict: 'passed' }, { verdict: 'failed', since: 1 }],
+])('sends a silenced %s event once when the silence ends, if it still holds', async (kind, good, bad) => {
+  const { receiver, name } = await createFreshQueue()
+  let isSilenced = true
+  const route = ({ type, recovers }: Event) =>
+    recovers ? undefined : { filter: 'default', ...(isSilenced && type !== 'Agent' && { silenced: true }) }
+  const histories = { healed: [good, bad, good], removed: [good, bad, undefined], broken: [good, bad] }
+  for (const [host, rows] of Object.entries(histories))
+    await store.writeObservations(
+      rows.map((row) => ({ table: 'cluster', host, key: `${kind} ${host}`, row })),
+    )
+  for (const host of ['a', 'b', 'c', 'd']) {
+    isSilenced = host < 'c'
+    await rotten(host)
+    await stepUntil(createQueue(receiver, name, route), `${host} is sent`, () =>
+      receiver.accepted.includes(host),
+    )
+  }
+  expect(receiver.accepted).toEqual(['a', 'b', 'broken', 'c', 'd'])
+})
