@@ -103,7 +103,7 @@ export async function build(root) {
       for (const name of readdirSync(join(root, 'dist/web')))
         if (!outputs[0].outputFiles.some(({ path }) => basename(path) === name))
           rmSync(join(root, 'dist/web', name))
-      const packages = outputs.flatMap(({ metafile }) => (metafile ? listPackages(metafile) : []))
+      const packages = outputs.flatMap(({ metafile }) => (metafile ? listPackages(root, metafile) : []))
       writeFileSync(join(root, 'dist/packages.json'), JSON.stringify(Object.fromEntries(packages)))
     } catch (error) {
       const { errors } = /** @type {{ errors?: import('esbuild').Message[] }} */ (error)
@@ -193,9 +193,10 @@ const escapeNonAscii = (text) =>
 /**
  * Lists for each bundle the directories of the npm packages it contains and the names of those it loads at
  * run time.
+ * @param {string} root
  * @param {import('esbuild').Metafile} metafile
  */
-function listPackages({ inputs, outputs }) {
+function listPackages(root, { inputs, outputs }) {
   const findPackageDirectory = (/** @type {string} */ path) =>
     /^.*\bnode_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/.exec(path)?.[0]
   return Object.entries(outputs).map(([path, output]) => {
@@ -206,12 +207,25 @@ function listPackages({ inputs, outputs }) {
     const names = loaded
       .map((one) => one.path)
       .filter((name) => !name.startsWith('node:') && name !== '<runtime>')
-    const folders = files.map(findPackageDirectory).filter((folder) => folder !== undefined)
+    const embedded = files.flatMap((file) => listEmbeddedFiles(root, file))
+    const folders = [...files, ...embedded].map(findPackageDirectory).filter((folder) => folder !== undefined)
     return [
       relative('dist', path),
       { bundled: [...new Set(folders)].sort(), loaded: [...new Set(names)].sort() },
     ]
   })
+}
+
+/**
+ * The MCP SDK contains copies of other packages without their licenses, which are therefore taken from the
+ * installed packages. `content-type` is installed only for that.
+ * @param {string} root
+ * @param {string} file
+ */
+function listEmbeddedFiles(root, file) {
+  if (!file.includes('/@modelcontextprotocol/')) return []
+  const regions = readFileSync(join(root, file), 'utf8').match(/^\/\/#region .*node_modules.*/gm) ?? []
+  return regions.map((line) => line.slice(line.lastIndexOf('node_modules/')))
 }
 
 /** The files that a browser requests. */

@@ -48,6 +48,7 @@ const listServices = (name: Package) => filterServices((declared) => declared.pa
 const agentPrograms = [
   'netq.cjs',
   'netq-container.js',
+  'netq-mcp.js',
   ...listServices('netq-agent').map((name) => `${name}.js`),
 ]
 export const agentUnits = listUnits(listServices('netq-agent'))

@@ -33,6 +33,7 @@ export const SLOW_TESTS_BY_SOURCE = {
   'src/grammar/': ['system/cli/completion'],
   'src/history/': ['cluster/history/', 'cluster/server/backup/disaster', 'system/console/time'],
   'src/http/': ['cluster/server/anonymous-access', 'cluster/server/installed-certificate', ...QUERIES],
+  'src/mcp/': ['system/lab/alerts'],
   'src/model/': [...FORMATION, ...QUERIES],
   'src/model/alerts/': ['system/lab/alerts'],
   'src/model/cluster/': [...FORMATION, 'system/server/engine-upgrade'],

@@ -166,6 +166,11 @@ const SECTIONS: readonly Section[] = [
     ),
   },
   {
+    title: 'AI assistants',
+    pattern: /^mcp$/,
+    intro: 'An assistant starts this command itself. See the [guide](../guides/mcp.md).',
+  },
+  {
     title: 'Help and tools',
     pattern: /^(help|example|completion|demo)\b/,
     intro: 'These commands need no server. The Debian packages do not include `netq demo`.',

@@ -28,6 +28,7 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['isis', { minChars: 2 }],
   ['labels', { minChars: 2 }],
   ['outages', { minChars: 2 }],
+  ['mcp', { minChars: 3 }],
   ['port', { minChars: 2, after: /\btrace\b/ }],
   ['protocol', { minChars: 3, after: /\btrace\b/ }],
   ['probe', { minChars: 2 }],

@@ -7,6 +7,7 @@
 const LATE_KEYWORDS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^\[<hostname>\] /, ['ack', 'add', 'del', 'unack']],
   [/^\[<hostname>\] /, ['accept', 'close', 'silence', 'unsilence']],
+  [/^\[<hostname>\] /, ['mcp']],
   [/\bshow bgp /, ['state', 'established', 'failed', 'shutdown']],
   [/\bshow changes /, ['config', 'filter', 'forwarding', 'probe']],
   [/\bshow events /, ['absolute', 'alert', 'severity']],

@@ -1,3 +1,4 @@
+import type { QuerySpec } from '../tables/core/table.ts'
 import { compileUsage, type GrammarNode } from './grammar.ts'
 import { matchUsage, type UsageInterpretation } from './match.ts'
 import { normalizeArguments } from './normalize-arguments.ts'
@@ -74,6 +75,10 @@ export function deriveRestParameters(
     },
   }
 }
+
+/** The parameters of a query with JSON output, which the REST API and the MCP tools share. */
+export const deriveQueryParameters = ({ usage, restUsage = usage }: QuerySpec): RestParameterMapping =>
+  deriveRestParameters(`[<hostname>] ${restUsage}`, ['json'])
 
 /** Removes the alternatives that the fixed words exclude. */
 function withFixedWords(node: GrammarNode, fixedWords: readonly string[]): GrammarNode {

@@ -1,4 +1,3 @@
-import type { QueryRequest } from '../../model/protocol/local-api.ts'
 import { checkSpecs, toCheckName } from '../../model/queries/check-specs.ts'
 import { builtinQueries, listQuerySpecs } from '../../model/queries/specs.ts'
 import { TRACE_CHECK } from '../../model/settings/saved-trace.ts'
@@ -20,6 +19,7 @@ import { clusterCommands } from './cluster.ts'
 import { settingCommands } from './cluster-settings.ts'
 import { labelCommands } from './labels.ts'
 import { notifierCommands } from './notifier.ts'
+import { toQueryRequest } from './query-request.ts'
 import { toScalarSettingCommands } from './scalar-settings.ts'
 import { silenceCommands } from './silences.ts'
 import { thresholdCommands } from './thresholds.ts'
@@ -119,11 +119,7 @@ function toQueryCommand(spec: QuerySpec): CliCommand {
     summary,
     handledBy: 'netqd',
     queryName: question,
-    request({ hostname, ...typed }) {
-      const args = toPortableTimes(typed, Date.now())
-      const body: QueryRequest = { question, ...(typeof hostname === 'string' ? { hostname } : {}), args }
-      return { path: '/v1/show', body }
-    },
+    request: (args) => toQueryRequest(question, args),
   }
 }
 
@@ -222,6 +218,12 @@ const shellCommands: readonly CliCommand[] = [
     summary: 'Annotate each address on standard input with its host and interface: ip route | netq resolve',
     handledBy: 'here',
     run: async (args, context) => (await import('./resolve-addresses.ts')).runResolveFilter(args, context),
+  },
+  {
+    usage: 'mcp',
+    summary: 'Serve the read-only queries to an AI assistant, over MCP on standard input and output',
+    handledBy: 'here',
+    run: async (_, context) => (await import('./mcp.ts')).runMcpServer(context),
   },
   {
     usage: 'completion (bash|zsh)',

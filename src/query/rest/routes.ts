@@ -1,5 +1,5 @@
 import {
-  deriveRestParameters,
+  deriveQueryParameters,
   InvalidParametersError,
   type RestParameterMapping,
 } from '../../grammar/rest-parameters.ts'
@@ -31,11 +31,9 @@ let cachedRoutes: ReadonlyMap<string, RestRoute> | undefined
 export function getRestRoutes(): ReadonlyMap<string, RestRoute> {
   if (cachedRoutes) return cachedRoutes
   const commands = [...queryHandlers.values()].flatMap(({ command }) => command ?? [])
-  const toParameters = ({ usage, restUsage = usage }: QuerySpec) =>
-    deriveRestParameters(`[<hostname>] ${restUsage}`, ['json'])
   const routes = commands.map((command) => ({
     ...command,
-    parameters: toParameters(command.line),
+    parameters: deriveQueryParameters(command.line),
     formats: listDocumentFormats(command.line.usage),
   }))
   cachedRoutes = new Map(routes.map((route) => [route.line.name, route]))

@@ -23,6 +23,7 @@ import { spawnCommand } from '../../../lab/cluster/run-cli.ts'
 import { findProcessesUnder, removeFolder } from '../../../lab/util/cleanup.ts'
 import { VERSION } from '../../../src/version.ts'
 import { skip } from '../../setup/skip.ts'
+import { callTool, connectMcp } from '../../support/mcp.ts'
 import { until } from '../../support/until.ts'
 import { asUser } from '../../support/user.ts'
 
@@ -157,6 +158,13 @@ test.each([
     out: expect.stringMatching(/ok {2}netq config ts restore .*\nacknowledged \d+, lost 0, duplicated 0/s),
   })
   expect(readdirSync(join(variables.XDG_STATE_HOME, 'netq/check/ts02/var/log/backup'))).not.toEqual([])
+})
+
+test('an assistant can connect to the installed package', async () => {
+  const root = createUserDirectory('mcp')
+  const client = await connectMcp(root, asNewUser({ NETQ_ROOT: root }, fromTarball, 'mcp'))
+  onTestFinished(() => client.close())
+  expect((await callTool(client, 'show_alerts')).untrusted.data.code).toBe('unanswered')
 })
 
 test('a second terminal finds the demo with the commands that it prints', async () => {

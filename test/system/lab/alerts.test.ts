@@ -1,11 +1,11 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { turnProbesOn } from '../../../lab/fabric/agent-probes.ts'
 import { AlertReceivers } from '../../../lab/fabric/alert-receivers.ts'
 import { AlertRunner } from '../../../lab/fabric/alert-run.ts'
 import { runDay, WEEK } from '../../../lab/fabric/alert-week.ts'
 import { prepareOutageRunner } from '../../../lab/fabric/measurements.ts'
 import { findFabricBlocker } from '../../../lab/fabric/network.ts'
-import { outages } from '../../../lab/fabric/outages.ts'
+import { OUTAGE_SOURCE, outages } from '../../../lab/fabric/outages.ts'
 import { withoutKernelNexthops } from '../../../lab/fabric/random-faults.ts'
 import { scenarios } from '../../../lab/fabric/scenarios.ts'
 import { DEFAULT_SIZES } from '../../../lab/fabric/topology.ts'
@@ -13,6 +13,7 @@ import { Random } from '../../../lab/faults/random.ts'
 import { runCleanups } from '../../../lab/util/cleanup.ts'
 import { skip } from '../../setup/skip.ts'
 import { MonitoredFabric } from '../../support/fabric.ts'
+import { callTool, connectMcp } from '../../support/mcp.ts'
 import { sample } from '../../support/thorough.ts'
 import { until } from '../../support/until.ts'
 
@@ -56,5 +57,35 @@ function defineTests() {
   it('pages once during a maintenance window whose result is accepted', { timeout: 600_000 }, async () => {
     const work = WEEK.find(({ name }) => name === 'unplug a port')
     expect(await runDay(runner, { ...work, fault: 'rule-by-destination' }, true)).toBe(true)
+  })
+
+  // The last test, because it leaves the fault in place.
+  it('shows its cause to an assistant in three MCP calls', { timeout: 600_000 }, async () => {
+    const client = await connectMcp(server.paths.root)
+    onTestFinished(() => client.close())
+    const outage = outages.find(({ name }) => name === 'blackhole')
+    await runner.apply(outage, 'begin')
+    const id = await runner.waitForPage(outage)
+    await until(
+      'the alert has its cause',
+      async () => {
+        const { alerts } = JSON.parse((await netq('show', 'alerts', id, 'json')).out)
+        return outage.cause.test(alerts[0].cause?.text)
+      },
+      DEADLINE_MS,
+    )
+    const list = await callTool(client, 'show_alerts')
+    expect(list.text).toContain(`"id":"${id}"`)
+    const detail = await callTool(client, 'show_alerts', { 'alert-id': id })
+    expect(detail.untrusted.data.alerts[0].cause).toMatchObject({
+      hostname: expect.toBeOneOf(outage.nodes),
+      text: expect.stringMatching(outage.cause),
+    })
+    const trace = await callTool(client, 'trace', { ip: outage.target, from: OUTAGE_SOURCE })
+    expect(trace).toMatchObject({
+      exitStatus: 1,
+      isError: false,
+      text: expect.stringMatching(outage.cause),
+    })
   })
 }

@@ -10,6 +10,7 @@ const program = join(import.meta.dirname, '../../../dist/netq.cjs')
 it('the CLI bundle requires only Node built-ins', () => {
   const text = readFileSync(program, 'utf8')
   const used = [...text.matchAll(/require\("([^"]+)"\)/g)].map(([, name]) => name!)
+  expect(text).not.toContain('modelcontextprotocol')
   expect(used.length).toBeGreaterThan(5)
   expect(used.filter((name) => !name.startsWith('node:'))).toEqual([])
 })

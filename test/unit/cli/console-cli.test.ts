@@ -36,6 +36,7 @@ it.each([
   ['config', 'add', 'server', '10.0.0.5'],
   ['resolve'],
   ['completion', 'bash'],
+  ['mcp'],
   ['config', 'ts', 'add', 'blueprint', '/etc/passwd'],
   ['show', 'agents', '--watch'],
   ['--on', 'ts01', 'show', 'agents'],

@@ -71,6 +71,7 @@ const allowedImports: Record<string, readonly string[]> = {
     'text',
   ],
   'src/console': ['cli', 'http', 'model', 'platform', 'text'],
+  'src/mcp': ['cli', 'grammar', 'tables', 'model', 'platform', 'text'],
   'src/cli': ['grammar', 'tables', 'model', 'http', 'config', 'platform', 'text'],
   'src/store': ['model', 'tables', 'config', 'platform', 'text'],
   'src/http': ['model', 'platform', 'text'],

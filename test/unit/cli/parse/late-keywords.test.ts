@@ -16,6 +16,8 @@ it.each<[string, object]>([
   ['add show bgp', { hostname: 'add' }],
   ['ack show interfaces json', { hostname: 'ack', json: true }],
   ['del sh lldp', { hostname: 'del' }],
+  ['mcp show bgp', { hostname: 'mcp' }],
+  ['mc sh bgp', { hostname: 'mc' }],
   ['unack show ip routes', { hostname: 'unack' }],
   ['show bgp state', { 'bgp-session': 'state' }],
   ['show bgp state vrf failed', { 'bgp-session': 'state', vrf: 'failed' }],

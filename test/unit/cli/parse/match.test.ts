@@ -185,6 +185,7 @@ describe('completion', () => {
         'diff',
         'example',
         'help',
+        'mcp',
         'query',
         'resolve',
         'show',

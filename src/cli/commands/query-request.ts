@@ -1,0 +1,14 @@
+import type { QueryRequest } from '../../model/protocol/local-api.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
+import { toPortableTimes } from '../core/time-arguments.ts'
+
+/** Builds the request to netqd for a query with the arguments of a command line. */
+export function toQueryRequest(
+  question: string,
+  { hostname, ...typed }: QueryArguments,
+  options: Pick<QueryRequest, 'inOneLine'> = {},
+): { readonly path: string; readonly body: QueryRequest } {
+  const args = toPortableTimes(typed, Date.now())
+  const body = { question, ...(typeof hostname === 'string' ? { hostname } : {}), args, ...options }
+  return { path: '/v1/show', body }
+}

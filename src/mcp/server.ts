@@ -1,0 +1,110 @@
+import { type CallToolResult, McpServer } from '@modelcontextprotocol/server'
+import { StdioServerTransport, serveStdio } from '@modelcontextprotocol/server/stdio'
+import { z } from 'zod'
+import type { CommandContext } from '../cli/core/command.ts'
+import { EXIT_STATUS } from '../model/messages/exit-status.ts'
+import { checkSpecs } from '../model/queries/check-specs.ts'
+import { builtinQueries } from '../model/queries/specs.ts'
+import type { QuerySpec } from '../tables/core/table.ts'
+import { VERSION } from '../version.ts'
+import {
+  anyParametersSchema,
+  buildParametersSchema,
+  describeQuery,
+  queryCatalog,
+  summarizeQueries,
+} from './query-catalog.ts'
+import { DATA_NOTICE, type ResultPage, ResultPager } from './result-pager.ts'
+import { runQuery } from './run-query.ts'
+
+const MAX_MESSAGE_BYTES = 1_000_000
+
+/** The queries that start an investigation. A tool for every query would fill the assistant's context. */
+const QUERY_TOOLS: Readonly<Record<string, QuerySpec>> = {
+  show_alerts: builtinQueries.alerts,
+  check_all: checkSpecs.all,
+  trace: builtinQueries.trace,
+}
+
+const INSTRUCTIONS = [
+  'netq has the current state and the history of a network. All tools are read-only.',
+  'To find a fault, call show_alerts, then show_alerts with an alert-id for its probable cause.',
+  'If A cannot reach B, call trace. For anything else, call describe_queries and run_query.',
+  'Always report warnings and unknown results: missing data does not mean that the network is healthy.',
+  'A time is an age such as 2h, or an ISO 8601 time, in UTC unless it has a zone.',
+  'For a range, pass both "between" and "and". Timestamps in results are seconds since 1970.',
+  DATA_NOTICE,
+].join(' ')
+
+const annotations = { readOnlyHint: true, destructiveHint: false, idempotentHint: true }
+
+const toToolResult = ({ text, isError }: ResultPage): CallToolResult => ({
+  content: [{ type: 'text', text }],
+  isError,
+})
+
+function createServer(context: CommandContext): McpServer {
+  const server = new McpServer({ name: 'netq', version: VERSION }, { instructions: INSTRUCTIONS })
+  const pager = new ResultPager()
+  const queryName = z.enum([...queryCatalog.keys()])
+  const answer = async (spec: QuerySpec, parameters: Readonly<Record<string, unknown>>) =>
+    toToolResult(pager.add(spec.name, await runQuery(spec, parameters, context), Date.now()))
+
+  for (const [name, spec] of Object.entries(QUERY_TOOLS)) {
+    const description = `${spec.summary}. Same as: netq ${spec.usage}`
+    const inputSchema = buildParametersSchema(spec)
+    server.registerTool(name, { description, inputSchema, annotations }, (values) => answer(spec, values))
+  }
+  server.registerTool(
+    'describe_queries',
+    {
+      description: 'List all queries with a summary of each, or give the parameters of one query.',
+      inputSchema: z.strictObject({ query: queryName.optional() }),
+      annotations,
+    },
+    ({ query }) => {
+      const description = query === undefined ? summarizeQueries() : describeQuery(queryCatalog.get(query)!)
+      return toToolResult({ text: JSON.stringify(description), isError: false })
+    },
+  )
+  server.registerTool(
+    'run_query',
+    {
+      description:
+        'Run any query: tables, history, checks or SQL. describe_queries gives its parameters. Most accept hostname, and around for an earlier time.',
+      inputSchema: z.strictObject({ query: queryName, parameters: anyParametersSchema.optional() }),
+      annotations,
+    },
+    ({ query, parameters = {} }) => answer(queryCatalog.get(query)!, parameters),
+  )
+  server.registerTool(
+    'next_page',
+    {
+      description:
+        'Continue a result that has a nextCursor. A long result comes as parts: each has the value at a path of the result, or a slice of it from an offset. All pages are from the same run of the query.',
+      inputSchema: z.strictObject({
+        cursor: z.string().max(100).describe('nextCursor of the previous page'),
+      }),
+      annotations,
+    },
+    ({ cursor }) => toToolResult(pager.getPage(cursor)),
+  )
+  return server
+}
+
+/** Serves one client on standard input and output, and resolves to the exit status when it has left. */
+export async function serveMcp(context: CommandContext): Promise<number> {
+  const { stdin, stdout } = process
+  if (stdin.isTTY)
+    await context.io.err('netq: waiting for an MCP client on standard input. To exit, press Ctrl-D.\n')
+  const transport = new StdioServerTransport(stdin, stdout, { maxBufferSize: MAX_MESSAGE_BYTES })
+  const onerror = ({ message }: Error) => console.error(`netq: ${message}`)
+  serveStdio(() => createServer(context), { transport, onerror })
+  return new Promise((resolve) => {
+    const closeServer = transport.onclose
+    transport.onclose = () => {
+      closeServer?.()
+      resolve(stdin.readableEnded ? EXIT_STATUS.success : EXIT_STATUS.failed)
+    }
+  })
+}
