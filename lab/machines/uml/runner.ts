@@ -1,7 +1,7 @@
 /**
  * Runs commands inside a User-mode Linux guest. Scripts arrive in a shared directory as `<number>.<timeout in
  * seconds>.sh`. `<number>.out` and `<number>.err` are complete once `<number>.status` exists. A serial line
- * would lose commands that follow a long one (decision 18).
+ * would lose commands that follow a long one (see README.md).
  */
 export const RUNNER = `#!/bin/bash
 # Runs the scripts that appear in a directory of the host, concurrently.

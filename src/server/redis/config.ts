@@ -111,7 +111,7 @@ export interface RedisConfigParams extends ServerAddresses {
 
 /**
  * Returns redis_6379.conf, which is rewritten before every start; changes by CONFIG REWRITE last until then.
- * The values are explained in docs/development/decisions/05-redis-settings.md.
+ * The values are explained in this directory's README.
  * @param limit the Redis service's memory limit in bytes, if known
  */
 export function formatRedisConfig(
