@@ -51,7 +51,7 @@ export const CONFIG_SECTIONS: readonly ConfigSection[] = [
     paths: ['netq-agent'],
     keys: {
       servers: {
-        type: 'list of IPv4 addresses',
+        type: 'list of IPv4 or IPv6 addresses',
         fallback: ({ agent }) => agent.servers,
         meaning:
           'The standalone server, or all three servers of a cluster. Queries from this node go there too.',
@@ -358,7 +358,12 @@ notifier-filters:
       hostnames and after a leading \`(?i)\`. To test the rules, run \`netq config ts notifier explain\`.`,
     paths: ['notifier-filters.rule', 'notifier-silences.rule'],
     keys: {
-      hostname: { type: REGEX, fallback: 'any', meaning: 'The host of the event.' },
+      hostname: {
+        type: REGEX,
+        fallback: 'any',
+        meaning:
+          'The host of the event, or a [label selector](../guides/labels.md#select-nodes). Events about the whole cluster and validations use `cluster`.',
+      },
       type: { type: REGEX, fallback: 'any', meaning: `The event type: ${codeList(EVENT_TYPES)}.` },
       severity: {
         type: REGEX,
@@ -366,7 +371,12 @@ notifier-filters:
         meaning:
           'A bare name such as `WARNING` matches that severity or higher; `(WARNING)` matches only that.',
       },
-      ifname: { type: REGEX, fallback: 'any', meaning: 'The affected object on the host, such as `swp1`.' },
+      ifname: {
+        type: REGEX,
+        fallback: 'any',
+        meaning:
+          'The affected object: `swp1` for a link, VRF and name for a BGP session or service (`default swp51`), or the name of a validation.',
+      },
       message: { type: REGEX, fallback: 'any', meaning: 'The text of the event.' },
     },
   },
