@@ -8,6 +8,7 @@ import { until } from '../util/until.ts'
 import { turnProbesOn, waitForProbes } from './agent-probes.ts'
 import { FabricNetwork } from './network.ts'
 import { forwardPorts } from './port-forward.ts'
+import { withoutKernelNexthops } from './random-faults.ts'
 import { repairRouterMacsAfterHealing } from './router-mac-repair.ts'
 import { scenarios } from './scenarios.ts'
 import { HEALED_FILE, installShellCommands } from './shell-commands.ts'
@@ -35,12 +36,17 @@ export class FabricDemo {
     cluster.targetsFile = join(folder, 'places.json')
     this.cluster = cluster
     this.network = network
-    this.fabric = new FabricNetwork(scenarios[0], DEFAULT_SIZES, join(this.folder, 'nodes'), {
-      network,
-      servers: cluster.addresses,
-      checkout,
-      stats: true,
-    })
+    this.fabric = new FabricNetwork(
+      withoutKernelNexthops(scenarios[0]),
+      DEFAULT_SIZES,
+      join(this.folder, 'nodes'),
+      {
+        network,
+        servers: cluster.addresses,
+        checkout,
+        stats: true,
+      },
+    )
   }
 
   /** Creates the management network. */

@@ -26,6 +26,8 @@ export const FAULT_KINDS = [
   'redundancy',
   'probe',
   'silent',
+  /** Paths that were redundant now share a node or a cable. */
+  'single-path',
   'other',
 ] as const
 export type FaultKind = (typeof FAULT_KINDS)[number]

@@ -44,6 +44,7 @@ export const checkSpecs = {
     queryClass: 'compared',
   },
   reachability: check('reachability', 'Check that loopbacks, VTEPs, gateways and hosts reach each other'),
+  redundancy: check('redundancy', 'List the single points of failure, and check that no redundancy was lost'),
   all: check('all', 'Run all checks and print one line per check'),
 } as const satisfies Readonly<Record<string, QuerySpec>>
 

@@ -57,6 +57,11 @@ export const builtinQueries = withNames({
     summary: 'Show the paths and routes that have worked and so are expected, or the pairs that never have',
     queryClass: 'compared',
   },
+  impact: {
+    usage: 'show impact [interface <physical-port>] [detail] [around <text-time>] [json]',
+    summary: 'Show what would be lost if a node or one of its links failed; exits with 0 only if it is safe',
+    queryClass: 'compared',
+  },
   'learned-intent': {
     usage: 'show learned-intent [around <text-time>] [json]',
     summary: 'Print the baseline as an intent file, to edit and pass to netq config ts add intent',
@@ -251,7 +256,8 @@ export function usesLiveModel(request: QueryRequest): boolean {
   const { question, args } = request
   if (question === CONTINUOUS_CHECKS_QUERY || question === EDIT_BASELINE_QUERY) return true
   const isCheck = question.startsWith('check-') && question !== checkSpecs.cluster.name
-  if (!isCheck && question !== builtinQueries.baseline.name) return false
+  if (!isCheck && question !== builtinQueries.baseline.name && question !== builtinQueries.impact.name)
+    return false
   return classifyQuery(request) === 'compared' && !args['mac-consistency'] && !args.vrf
 }
 

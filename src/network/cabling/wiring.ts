@@ -31,7 +31,7 @@ class RoutedPorts extends Map<string, ReadonlyMap<string, string>> {
   static readonly outlivesGaps = true
 }
 
-const describeNode = memoizeByHost(WIRING_TABLES, (snapshot, hostname) => {
+export const describeNode = memoizeByHost(WIRING_TABLES, (snapshot, hostname) => {
   const [links = [], , addresses = [], ...protocols] = WIRING_TABLES.map((table) =>
     snapshot.getLastKnownRows(table, hostname).map(({ row }) => row),
   )

@@ -34,6 +34,7 @@ const MIN_ARRAY_DENSITY = 1 / 8
 export class RoutingTables {
   readonly registry: RouteRegistry
   private readonly tables: ReadonlyMap<string, ActionIndex>
+  private gatewayInterfaces: ReadonlySet<string | undefined> | undefined
 
   private constructor(registry: RouteRegistry, tables: ReadonlyMap<string, ActionIndex>) {
     this.registry = registry
@@ -125,6 +126,31 @@ export class RoutingTables {
         for (const action of [...index.dense, ...(index.sparse?.values() ?? [])]) numbers.add(action)
     }
     return [...numbers].flatMap((action) => this.registry.actions[action] ?? [])
+  }
+
+  /** Lists the actions of the routes that have a gateway. */
+  listGatewayActions(): RouteAction[] {
+    const actions = new Set<RouteAction | undefined>()
+    this.forEachDifference(undefined, (_, __, action) => actions.add(action))
+    return [...actions].flatMap((action) => (action?.nextHops.some((hop) => hop?.gateway) ? action : []))
+  }
+
+  hasGatewayOn(name: string): boolean {
+    this.gatewayInterfaces ??= new Set(
+      this.listGatewayActions().flatMap(({ nextHops }) => nextHops.map((hop) => hop?.interface)),
+    )
+    return this.gatewayInterfaces.has(name)
+  }
+
+  /** Calls back for each route that has one of these actions. */
+  forEachRoute(
+    actions: ReadonlySet<RouteAction>,
+    onRoute: (table: string, prefix: RoutePrefix, action: RouteAction) => void,
+  ): void {
+    if (actions.size === 0) return
+    this.forEachDifference(undefined, (table, prefix, action) => {
+      if (action && actions.has(action)) onRoute(table, prefix, action)
+    })
   }
 
   /** Finds the longest matching prefix in a table. A `throw` route ends the lookup without a match. */

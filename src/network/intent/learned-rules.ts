@@ -37,7 +37,7 @@ export function listLearnedTargets({ expectations }: Baseline, nodes: NodeAddres
       kind === 'route'
         ? parseRouteName(name)
         : { vrf: 'default', prefix: kind === 'host' ? findHostAddress(name)?.ip : name }
-    const prefix = kind === 'discard' || kind === 'adjacency' ? undefined : parsePrefix(text ?? '')
+    const prefix = ['discard', 'adjacency', 'redundancy'].includes(kind) ? undefined : parsePrefix(text ?? '')
     if (!prefix) continue
     let target = isHostPrefix(prefix) ? formatIp(prefix) : `${formatIp(prefix)}/${prefix.length}`
     const [owner, other] = isHostPrefix(prefix) && vrf === 'default' ? nodes.listWithin(prefix) : []

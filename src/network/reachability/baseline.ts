@@ -10,8 +10,9 @@ import { SetAlgebra } from './set-algebra.ts'
  * - `route`: `<vrf> <prefix>`. A source is a node that has a route for it, or `<hostname> path`.
  * - `discard`: `<vrf> <prefix>`. A source is a node on which a discard route for it is normal.
  * - `adjacency`: `<protocol> <hostname> <interface> <neighbor>`. The source is that node.
+ * - `redundancy`: see `../failures/redundancy.ts`. A source is a node whose paths to it share nothing.
  */
-const KINDS = ['router', 'host', 'route', 'discard', 'adjacency'] as const
+const KINDS = ['router', 'host', 'route', 'discard', 'adjacency', 'redundancy'] as const
 export type DestinationKind = (typeof KINDS)[number]
 
 export const formatDestinationKey = (kind: DestinationKind, name: string): string => `${kind} ${name}`
@@ -20,6 +21,8 @@ export function parseDestinationKey(key: string): { kind: DestinationKind; name:
   const split = key.indexOf(' ')
   return { kind: key.slice(0, split) as DestinationKind, name: key.slice(split + 1) }
 }
+
+export const isRedundancyKey = (key: string): boolean => parseDestinationKey(key).kind === 'redundancy'
 
 /** Splits the name of a `route` or a `discard`. */
 export function parseRouteName(name: string): { vrf: string; prefix: string } {
@@ -55,6 +58,8 @@ const OLD_AGENTS_KEY = 'old-agents'
 const rowSchema = z.object({
   sources: z.array(z.string()),
   destinations: z.array(z.tuple([z.string()], z.string())),
+  /** The destinations of that kind are kept apart, where releases without it do not look. */
+  redundancy: z.array(z.tuple([z.string()], z.string())).default([]),
 })
 const revisionSchema = z.object({ version: z.number(), isFull: z.boolean().optional() })
 
@@ -82,7 +87,8 @@ export class Baseline {
     const expectations = new Map<string, Expectation>()
     for (const group of groups) {
       const sources = new Set(group?.sources)
-      for (const [key, ...origins] of group?.destinations ?? []) expectations.set(key, { sources, origins })
+      for (const [key, ...origins] of group ? [...group.destinations, ...group.redundancy] : [])
+        expectations.set(key, { sources, origins })
     }
     this.expectations = expectations
     const routes = [...expectations.keys()].map(parseDestinationKey).filter(({ kind }) => kind === 'route')
@@ -188,7 +194,7 @@ export class Baseline {
 const rankDestination = (key: string) =>
   key.endsWith('/0')
     ? 1
-    : { discard: 0, router: 2, host: 3, route: 4, adjacency: 5 }[parseDestinationKey(key).kind]
+    : { discard: 0, router: 2, host: 3, route: 4, adjacency: 5, redundancy: 6 }[parseDestinationKey(key).kind]
 
 export const NO_SOURCES: ReadonlySet<string> = new Set()
 
@@ -217,8 +223,13 @@ function formatRows(expectations: ReadonlyMap<string, Expectation>): Map<string,
   for (const [sources, destinations] of groups) {
     destinations.sort((a, b) => (a[0]! < b[0]! ? -1 : 1))
     for (let i = 0; i < destinations.length; i += MAX_DESTINATIONS_PER_ROW) {
-      const part = JSON.stringify(destinations.slice(i, i + MAX_DESTINATIONS_PER_ROW))
-      rows.set(`${digest(sources)} ${i}`, `{"sources":${sources},"destinations":${part}}`)
+      const part = Object.groupBy(destinations.slice(i, i + MAX_DESTINATIONS_PER_ROW), ([key]) =>
+        isRedundancyKey(key!) ? 'redundancy' : 'destinations',
+      )
+      rows.set(
+        `${digest(sources)} ${i}`,
+        `{"sources":${sources},${JSON.stringify({ destinations: [], ...part }).slice(1)}`,
+      )
     }
   }
   return rows

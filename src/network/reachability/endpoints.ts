@@ -11,6 +11,7 @@ import { ROUTING_PROTOCOL_TABLES } from '../../tables/routing/protocols.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIp, type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
+import { getIpVersion } from '../forwarding/packet.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 
@@ -84,6 +85,15 @@ export function findEndpoints(snapshot: CheckSnapshot): Endpoints {
 export function findSubnetOwners(snapshot: CheckSnapshot): ReadonlyMap<string, readonly string[]> {
   return snapshot.keep(EndpointFinder).find(snapshot).subnetOwners
 }
+
+/** Returns the addresses from which routers send. */
+export const listRouterSources = ({ routers }: Endpoints, version: 4 | 6): RouterEndpoint[] =>
+  routers.filter(({ ip, isPrimary, vnis }) => getIpVersion(ip) === version && (isPrimary || vnis.length > 0))
+
+export const listInterfaceSubnets = (snapshot: CheckSnapshot, hostname: string, name: string): string[] =>
+  readNode(snapshot, hostname).addresses.flatMap((address) =>
+    address.interface === name ? address.subnetText : [],
+  )
 
 interface FoundEndpoints {
   readonly endpoints: Endpoints

@@ -4,11 +4,12 @@ import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import type { SourceCheck } from '../forwarding/ip-tunnel.ts'
 import { NextHopSender } from '../forwarding/next-hop.ts'
 import type { RoutingPoint } from '../forwarding/packet.ts'
-import { getLastHop, type PathStop, startPath } from '../forwarding/path.ts'
+import { getLastHop, type PartialPath, type PathStop, startPath } from '../forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../forwarding/path-outcomes.ts'
 import { type FilteredPort, listFilteredPorts, markTunneledCables } from '../forwarding/port-filters.ts'
 import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import type { Underlay } from '../forwarding/vxlan-tunnel.ts'
+import { type HopLeg, listLegs } from './hop-legs.ts'
 import type { InputRecorder, TrackedCache } from './tracked-cache.ts'
 
 /** Where packets end: `stop` is undefined if they are delivered. */
@@ -30,6 +31,12 @@ export interface HopArrival extends RoutingPoint {
   readonly ports?: readonly FilteredPort[]
 }
 
+/** One of the ways to a result. */
+interface HopWay {
+  readonly legs: readonly HopLeg[]
+  readonly result: HopResult
+}
+
 /** A node can report bridges and tunnels that multiply the paths of one hop without bound. */
 const MAX_STEPS_PER_HOP = 20_000
 
@@ -38,6 +45,7 @@ export interface GatewayHop {
   readonly hostname: string
   readonly nextHop: Nexthop
   readonly results: readonly HopResult[]
+  readonly ways: readonly HopWay[]
   /** Equal for results that send every packet the same way. */
   readonly fingerprint: string
 }
@@ -67,8 +75,14 @@ export class HopCache {
 
   resolve(at: RoutingPoint, nextHop: Nexthop | undefined, destination: string): readonly HopResult[] {
     const { hostname } = at
-    if (!this.isFixed(hostname, nextHop)) return this.follow(hostname, nextHop, destination)
+    if (!this.isFixed(hostname, nextHop)) return this.follow(hostname, nextHop, destination).results
     return this.resolveGateway(hostname, nextHop!).results
+  }
+
+  /** Like `resolve`, with the cables and tunnels on the way. */
+  listWays(hostname: string, nextHop: Nexthop | undefined, destination: string): readonly HopWay[] {
+    if (!this.isFixed(hostname, nextHop)) return this.follow(hostname, nextHop, destination).ways
+    return this.resolveGateway(hostname, nextHop!).ways
   }
 
   /** True if a next hop leads to the same place for all destinations. WireGuard ignores the gateway. */
@@ -91,11 +105,12 @@ export class HopCache {
   resolveGateway(hostname: string, nextHop: Nexthop): GatewayHop {
     const key = `${hostname} ${nextHop.gateway} ${nextHop.interface} ${nextHop.encap}`
     const compute = (): GatewayHop => {
-      const results = this.follow(hostname, nextHop, nextHop.gateway!)
+      const { results, ways } = this.follow(hostname, nextHop, nextHop.gateway!)
       return {
         hostname,
         nextHop,
         results,
+        ways,
         fingerprint: results.map((result) => this.describe(result)).join('\n'),
       }
     }
@@ -117,22 +132,33 @@ export class HopCache {
     return `${hostname} ${vrf} ${ingress} ${ipv4Forwarding} ${ipv6Forwarding} ${rpFilter} ${hasIpv4} ${formatPorts(result.ports)}`
   }
 
-  private follow(from: string, nextHop: Nexthop | undefined, destination: string): HopResult[] {
+  private follow(
+    from: string,
+    nextHop: Nexthop | undefined,
+    destination: string,
+  ): Pick<GatewayHop, 'results' | 'ways'> {
+    const endAt = (result: HopResult) => ({ results: [result], ways: [{ legs: [], result }] })
     const out =
       nextHop?.encap === undefined ? this.network.links(from).get(nextHop?.interface ?? '') : undefined
-    if (out?.type === 'vrf') return [{ hostname: from, vrf: out.name }]
+    if (out?.type === 'vrf') return endAt({ hostname: from, vrf: out.name })
     const results = new Map<string, HopResult>()
+    const ways: HopWay[] = []
+    const add = (key: string, result: HopResult, path: PartialPath) => {
+      results.set(key, result)
+      ways.push({ legs: listLegs(path), result })
+    }
     let steps = 0
     for (const path of this.sender.send(nextHop, destination, startPath(from))) {
       if (++steps > MAX_STEPS_PER_HOP)
-        return [
-          { hostname: from, stop: toUnknown(untraceableReasons.create('not-read', { hostname: from })) },
-        ]
+        return endAt({
+          hostname: from,
+          stop: toUnknown(untraceableReasons.create('not-read', { hostname: from })),
+        })
       if (!path) continue
       const { hostname } = getLastHop(path)
       // A frame that arrives may still be refused, and then has both an interface and an end.
       const end = 'end' in path ? path.end : undefined
-      if (end && end.verdict !== 'delivered') results.set(end.reason.sentence, { hostname, stop: end })
+      if (end && end.verdict !== 'delivered') add(end.reason.sentence, { hostname, stop: end }, path)
       else if ('interface' in path) {
         const { vrf } = this.network.links(hostname).get(path.interface)!
         const ports = listFilteredPorts(this.network, path, 0)
@@ -143,11 +169,11 @@ export class HopCache {
           checkSource: path.checkSource,
           ...(ports.length > 0 && { ports }),
         }
-        results.set(`${hostname} ${path.interface}${formatPorts(ports)}`, arrival)
+        add(`${hostname} ${path.interface}${formatPorts(ports)}`, arrival, path)
       }
     }
     // The order of an agent's rows must not show in the results.
-    return [...results].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, result]) => result)
+    return { results: [...results].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, result]) => result), ways }
   }
 }
 

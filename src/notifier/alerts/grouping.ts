@@ -271,7 +271,8 @@ export class CauseGrouper {
     if (getKind(member) !== 'probe') put('losses', getLoss(member)?.to)
     if (!isOriginal) return
     put('twins', twins)
-    put('suspects', suspects)
+    // A fault that follows the loss of redundancy may be the outage, and pages under its own name.
+    if (getKind(member) !== 'single-path') put('suspects', suspects)
     if (isSymptom(getKind(member))) put('symptoms', [''])
   }
 

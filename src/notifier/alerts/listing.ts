@@ -30,7 +30,7 @@ export function listConditions(
     getKind(member) !== 'link-down' &&
     links.get(toPort(member))?.some((link) => isOpen(link) || !isOpen(member))
   const isIncidental = (member: TrackedCondition) =>
-    getDiagnosis(member.condition).gap && !findUserLoss(member, graph)
+    getKind(member) === 'single-path' || (getDiagnosis(member.condition).gap && !findUserLoss(member, graph))
   const [rows, details] = [new Map<string, StoredCondition>(), [] as StoredCondition[]]
   for (const views of splitIntoFaults(members.toSorted(compareMembers))) {
     const [lead, ...others] = views.map(toStoredCondition) as [StoredCondition, ...StoredCondition[]]

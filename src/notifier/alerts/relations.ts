@@ -274,6 +274,17 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
     needs: [`node ${hostname}`, ...cuts.listIsolating(hostname).map(({ id }) => id)],
     bursts: ['silent'],
   }),
+  'single-path': ({ hostname, remoteNodes = [], signatures = [] }) => {
+    const nodes = [hostname, ...remoteNodes]
+    return {
+      needs: [...remoteNodes.map((node) => formatEdge(hostname, node)), ...toKeys('boot', nodes)],
+      suspects: ['links', 'sessions', 'routing', 'overlay', 'transport'].flatMap((noun) =>
+        toKeys(noun, [...nodes, ...signatures]),
+      ),
+      twins: toKeys('single', signatures),
+      bursts: ['single-path'],
+    }
+  },
   other: ({ source, name, hostname, signatures = [], isSentAsEvent }) => {
     if (isSentAsEvent) return { bursts: [`cluster ${name}`] }
     const family = source === 'threshold' ? `threshold ${name}` : (CHECK_BY_EVENT_TYPE[name] ?? name)

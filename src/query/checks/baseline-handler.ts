@@ -12,6 +12,7 @@ import { selectReachabilityRows } from '../../network/reachability/load-rows.ts'
 import { NetworkModel } from '../../network/state/network-model.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { getStringArgument } from '../../tables/core/filters.ts'
+import type { Table } from '../../tables/core/table.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { bgpLossTest } from '../../validation/checks/bgp.ts'
@@ -27,6 +28,7 @@ import {
   planImmediateLearning,
 } from '../../validation/reachability/baseline-edits.ts'
 import { createTally, evaluatePairs } from '../../validation/reachability/forwarding-test.ts'
+import { lostRedundancyTest } from '../../validation/redundancy/lost-redundancy-test.ts'
 import {
   defineQuery,
   type QueryDataSources,
@@ -121,6 +123,7 @@ function listExpected({ expectations }: Baseline, selected: ReadonlySet<string>)
     const [hasSelected, detail] = [isSelected(hostnames), formatShortList(hostnames)]
     return entries.flatMap(([key, { origins }]) => {
       const { kind, name } = parseDestinationKey(key)
+      if (kind === 'redundancy') return []
       const { vrf, prefix } =
         kind === 'route' || kind === 'discard' ? parseRouteName(name) : { vrf: null, prefix: name }
       const record = {
@@ -154,17 +157,22 @@ function listNeverWorked(snapshot: CheckSnapshot, selected: ReadonlySet<string>)
     }))
 }
 
-async function loadReachability(
+export async function loadReachability(
   { store, model: getModel }: QueryDataSources,
   at: number,
+  otherTables: readonly Table[] = [],
 ): Promise<CheckSnapshot> {
   const [agents, health] = await Promise.all([store.agents(), store.health()])
   const model = (await getModel?.()) ?? new NetworkModel()
-  const small = await model.takeSnapshot(store, [...reachabilityCheck.reads, ...ADJACENCY_TABLES], {
-    agents,
-    health,
-    at,
-  })
+  const small = await model.takeSnapshot(
+    store,
+    [...reachabilityCheck.reads, ...ADJACENCY_TABLES, ...otherTables],
+    {
+      agents,
+      health,
+      at,
+    },
+  )
   return selectReachabilityRows(small, model.createSelector(store))
 }
 
@@ -176,7 +184,7 @@ export async function executeBaselineEdit(
 ): Promise<SerializedQueryResult> {
   const [snapshot, isChosen] = [await loadReachability(sources, at), await selectLosses(args, sources)]
   const reply = isChosen
-    ? planAcceptance(snapshot, isChosen, ADJACENCY_TESTS)
+    ? planAcceptance(snapshot, isChosen, [...ADJACENCY_TESTS, lostRedundancyTest])
     : planImmediateLearning(snapshot)
   return { type: 'json', body: `${JSON.stringify(reply)}\n`, warnings: [] }
 }

@@ -127,7 +127,8 @@ function listExcludedChecks({ args }: QueryParams): string[] {
     throw new ApiError(
       apiErrors.create('no-check-to-exclude', { check: truncatePrintable(unknown), known: checkNames }),
     )
-  return [...new Set(names)]
+  // Scripts exclude reachability so that no check reads all routes or depends on learned paths.
+  return [...new Set(names.flatMap((name) => (name === 'reachability' ? [name, 'redundancy'] : name)))]
 }
 
 /** Server checks run only in such queries: servers have no history and are not hosts. */

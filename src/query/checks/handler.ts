@@ -6,7 +6,7 @@ import { EPOCH_SECONDS_DESCRIPTION } from '../../model/protocol/console-api.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatTable } from '../../text/format/table.ts'
 import type { AcceptedFailure, CheckFinding, SuppressedFailure } from '../../validation/engine/evaluate.ts'
-import type { CheckDefinition, CheckVerdict } from '../../validation/engine/types.ts'
+import type { CheckDefinition, CheckListing, CheckVerdict } from '../../validation/engine/types.ts'
 import type { QueryContent, QueryHandler, QueryParams } from '../core/handler.ts'
 import {
   createEnumSchema,
@@ -94,7 +94,8 @@ function renderReport(report: CheckReport, warnings: QueryWarning[], { args }: Q
   }
 }
 
-function formatReport({ check, result, explanation, snapshot: { at } }: CheckReport): string {
+function formatReport({ check, result, explanation, snapshot }: CheckReport): string {
+  const { at } = snapshot
   const { counts, failed, suppressed, accepted, unknown, verdict, tests } = result
   const lastChanged = createLastChangedColumn(at)
   const failureAge = explanation ? createFailingForColumn(explanation, at) : lastChanged
@@ -108,12 +109,23 @@ function formatReport({ check, result, explanation, snapshot: { at } }: CheckRep
     sections.push(`Suppressed:\n${formatFindings(check, suppressed, SUPPRESSED_BY_COLUMN)}`)
   if (accepted.length > 0) sections.push(`Accepted:\n${formatFindings(check, accepted, ALERT_COLUMN)}`)
   if (unknown.length > 0) sections.push(`Not checked:\n${formatFindings(check, unknown, lastChanged)}`)
+  if (check.listing) sections.push(...formatListing(check.listing, snapshot, result.hostnames))
   const unknownLabel = isApplicable(check, result) ? 'unknown' : NOT_APPLICABLE
   const cells = tests.map((test) =>
     Object.values(test.verdict === 'unknown' ? { ...test, verdict: unknownLabel } : test).map(String),
   )
   sections.push(formatTable(toHeaders(TEST_COLUMNS), cells))
   return sections.join('\n')
+}
+
+function formatListing(
+  { title, columns, list }: CheckListing,
+  ...scope: Parameters<CheckListing['list']>
+): string[] {
+  const { rows, total } = list(...scope)
+  const cells = rows.map((row) => Object.keys(columns).map((key) => row[key] ?? '-'))
+  const share = rows.length < total ? ` (${rows.length} of ${total})` : ''
+  return total > 0 ? [`${title}${share}:\n${formatTable(Object.values(columns), cells)}`] : []
 }
 
 interface LastColumn<F extends CheckFinding = CheckFinding> {
@@ -166,7 +178,8 @@ const listFindingColumns = (subject: CheckDefinition['columns'], last: ResultCol
   last,
 ]
 
-function toReportJson({ check, result, explanation, comparison }: CheckReport): object {
+function toReportJson({ check, result, explanation, comparison, snapshot }: CheckReport): object {
+  const listed = check.listing?.list(snapshot, result.hostnames)
   const toRecord = ({ hostname, about, reason, since, test }: CheckFinding) => {
     const subject = Object.fromEntries(Object.keys(check.columns).map((key) => [key, about[key] ?? null]))
     return { hostname, ...subject, reason, test, lastChanged: since === undefined ? null : since / 1000 }
@@ -189,7 +202,8 @@ function toReportJson({ check, result, explanation, comparison }: CheckReport): 
     unknownNodes: result.unknown.map(toRecord),
     summary: Object.fromEntries(check.summary.map(([, key, counter]) => [key, result.counts[counter]])),
     tests: result.tests,
-    truncatedResult: false,
+    ...(listed && { [check.listing!.name]: listed.rows }),
+    truncatedResult: listed !== undefined && listed.rows.length < listed.total,
   }
 }
 
@@ -230,6 +244,12 @@ function describeRecords(check: CheckDefinition): ResultSchema {
         description: 'Failures whose alert was accepted; absent if none',
       },
       unknownNodes: createListSchema(fields, listFindingColumns(check.columns, LAST_CHANGED)),
+      ...(check.listing && {
+        [check.listing.name]: createListSchema(
+          Object.fromEntries(Object.keys(check.listing.columns).map((key) => [key, nullableStringSchema])),
+          defineColumns(check.listing.columns),
+        ),
+      }),
       summary: { type: 'object', properties: counters },
       tests: createListSchema(
         { number: numberSchema, name: stringSchema, verdict, ...TEST_COUNT_SCHEMAS },

@@ -14,6 +14,7 @@ import { ntpCheck } from '../../validation/checks/ntp.ts'
 import { osVersionCheck } from '../../validation/checks/os-version.ts'
 import { ospfCheck } from '../../validation/checks/ospf.ts'
 import { reachabilityCheck } from '../../validation/checks/reachability.ts'
+import { redundancyCheck } from '../../validation/checks/redundancy.ts'
 import { ripCheck } from '../../validation/checks/rip.ts'
 import { sensorsCheck } from '../../validation/checks/sensors.ts'
 import { cablingTopologyCheck } from '../../validation/checks/topology.ts'
@@ -50,4 +51,5 @@ export const ALL_CHECKS: readonly CheckDefinition[] = [
   monitoringCoverageCheck,
   clusterCheck,
   reachabilityCheck,
+  redundancyCheck,
 ]

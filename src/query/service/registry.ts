@@ -13,6 +13,7 @@ import { showEventsHandler } from '../changes/show-events.ts'
 import { baselineHandler } from '../checks/baseline-handler.ts'
 import { checkAllHandler } from '../checks/check-all-handler.ts'
 import { createCheckHandler } from '../checks/handler.ts'
+import { impactHandler } from '../checks/impact-handler.ts'
 import { ALL_CHECKS } from '../checks/index.ts'
 import { learnedIntentHandler } from '../checks/learned-intent-handler.ts'
 import {
@@ -57,6 +58,7 @@ const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler
   outages: outagesHandler,
   topology: topologyHandler,
   baseline: baselineHandler,
+  impact: impactHandler,
   'learned-intent': learnedIntentHandler,
   audit: auditLogHandler,
   notifications: notificationLogHandler,

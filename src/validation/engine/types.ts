@@ -74,6 +74,8 @@ export interface CheckTest {
   readonly isLocal?: true
   /** The result may change for this long after the rows do, because the test ignores recent ones. */
   readonly settleMs?: number
+  /** Its failures are not urgent, so in a large network it runs after the other tests, and less often. */
+  readonly isDeferred?: true
   /** For expensive tests: run only if this keyword or the test's number is given. */
   readonly keyword?: string
   /** The test evaluates a time range, so `explain` cannot search for the start of its failures. */
@@ -100,6 +102,19 @@ export interface CheckTest {
 /** Items are what the tests evaluate: sessions, links or ports. */
 export type SummaryCounter = 'nodes' | `${'checked' | 'failed' | 'unknown'}${'Nodes' | 'Items'}`
 
+/** A table that a check shows besides its findings. It has no effect on the verdict. */
+export interface CheckListing {
+  /** Its key in JSON. */
+  readonly name: string
+  readonly title: string
+  /** The headers, by the key in each row. */
+  readonly columns: Readonly<Record<string, string>>
+  list(
+    snapshot: CheckSnapshot,
+    hostnames: readonly string[],
+  ): { readonly rows: readonly Readonly<Record<string, string | null>>[]; readonly total: number }
+}
+
 export interface CheckDefinition {
   readonly line: QuerySpec
   /** Set if the check evaluates the telemetry servers, live, instead of nodes. */
@@ -124,6 +139,7 @@ export interface CheckDefinition {
   /** The summary line: the NetQ 1.x label, the JSON key and the counter of each field. */
   readonly summary: readonly (readonly [label: string, key: string, counter: SummaryCounter])[]
   readonly tests: readonly CheckTest[]
+  readonly listing?: CheckListing
   /** Set if each test covers different items, such as one sensor type, so that their counts add up. */
   readonly hasDisjointTests?: true
   /** Set if the check applies to any network with ports, even if LLDP finds no link to evaluate. */

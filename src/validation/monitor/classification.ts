@@ -34,6 +34,7 @@ const CLASS_BY_CHECK: Readonly<Record<string, ConditionClass>> = {
   tunnels: SESSION_ERROR,
   addresses: SESSION_ERROR,
   reachability: { scope: 'path', severity: 'ERROR' },
+  redundancy: { scope: 'path', severity: 'WARNING' },
   sensors: { scope: 'local', severity: 'ERROR' },
 }
 

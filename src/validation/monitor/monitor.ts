@@ -47,6 +47,8 @@ const REFRESH_MS = 600_000
 const SHORT_REFRESH_MS = 60_000
 /** A failure within a time window ends without any change, and one of a path may with a workload's route. */
 const FAILING_REFRESH_MS = 15_000
+/** In a network of this size, every test takes a few milliseconds. */
+const MAX_UNDEFERRED_AGENTS = 100
 
 /** Both in milliseconds. */
 export interface MonitorClock {
@@ -265,7 +267,10 @@ export class CheckMonitor {
       customChecks: async () => customChecks,
       intent: async () => intent,
     })
-    this.schedule.setTests(new Map([...this.tests].map(([id, { test }]) => [id, toTestKind(test)])), now)
+    this.schedule.setTests(
+      new Map([...this.tests].map(([id, { test }]) => [id, toTestKind(test, agents.length)])),
+      now,
+    )
     this.schedule.markChanged('all', now)
     const names = new Set([...this.tests.values()].map(({ name }) => name))
     for (const id of this.outcomes.keys()) if (!this.tests.has(id)) this.outcomes.delete(id)
@@ -398,7 +403,8 @@ export class CheckMonitor {
 const findsLosses = ({ name, test }: MonitoredTest): boolean =>
   name === 'reachability' && test.selectRows !== undefined
 
-function toTestKind({ isLocal, selectRows, query }: CheckTest): TestKind {
+function toTestKind({ isLocal, isDeferred, selectRows, query }: CheckTest, agentCount: number): TestKind {
+  if (isDeferred && agentCount > MAX_UNDEFERRED_AGENTS) return 'deferred'
   if (selectRows) return 'paths'
   return isLocal ? 'local' : query === undefined ? 'global' : 'sql'
 }

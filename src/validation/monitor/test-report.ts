@@ -150,7 +150,7 @@ function formatMessage(check: string, { hostname, test, about, reason }: CheckFi
   if (check === 'agents') return `${hostname}: agent is ${about.status}: ${reason}`
   if (check === 'bgp')
     return `${hostname} ${peerName}${inVrf}: BGP session${peerHostname === '-' ? '' : ` to ${peerHostname}`}: ${reason}`
-  if (check === 'reachability' && pairs !== undefined)
+  if ((check === 'reachability' || check === 'redundancy') && pairs !== undefined)
     return `${reason.startsWith(`${hostname} `) ? '' : `${hostname}: `}${reason} (${pairs === '1' ? '' : `${pairs} pairs, such as `}${example})`
   const label = check === 'own' ? test : LABEL_BY_CHECK[check]
   const problem = label === undefined ? reason : `${label}: ${reason}`

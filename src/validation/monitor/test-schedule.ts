@@ -1,8 +1,9 @@
 /**
  * - `local` and `paths` tests compute only what a change touches.
  * - `global` and `sql` tests start over.
+ * - A `deferred` test is incremental too, but lets the alerts of a change go out first.
  */
-export type TestKind = 'local' | 'paths' | 'global' | 'sql'
+export type TestKind = 'local' | 'paths' | 'global' | 'sql' | 'deferred'
 
 /** A test that starts over and takes longer is slow. */
 const SLOW_TEST_MS = 100
@@ -12,16 +13,18 @@ const MAX_EXPLAINED_TEST_MS = 1000
  * The limits of the incremental tests, as shares of one core. They cost what the changes cost, so only a
  * storm of changes reaches these limits. A lower one would delay alerts in the middle of an outage.
  */
-const INCREMENTAL_SHARES = { local: 0.1, paths: 0.2 }
+const INCREMENTAL_SHARES = { local: 0.1, paths: 0.2, deferred: 0.03 }
 /** The shares of the work that starts over, which uses them up whenever the network keeps changing. */
 const SHARES = { cause: 0.005, quick: 0.01, slow: 0.01 }
 /** The work that a budget may save up for an outage. */
 const MAX_SAVED_MS = { incremental: 10_000, cause: 15_000, other: 4000 }
+/** An outage pages 3 s after it is detected. */
+const DEFERRAL_MS = 6000
 /** Added to each cost when ranking, since the cost of a very cheap test is mostly noise. */
 const MIN_COST_MS = 5
 
 /** Such a test runs last until it has been measured. */
-const isCostly = (kind: TestKind) => kind === 'paths' || kind === 'sql'
+const isCostly = (kind: TestKind) => kind !== 'local' && kind !== 'global'
 
 /** A token bucket of CPU time. Work may start while the balance is positive, and may overdraw it. */
 class CpuBudget {
@@ -82,6 +85,7 @@ export class TestSchedule {
   private readonly local = new CpuBudget(INCREMENTAL_SHARES.local, MAX_SAVED_MS.incremental)
   private readonly quick = new CpuBudget(SHARES.quick)
   private readonly paths = new CpuBudget(INCREMENTAL_SHARES.paths, MAX_SAVED_MS.incremental)
+  private readonly deferred = new CpuBudget(INCREMENTAL_SHARES.deferred)
   private readonly slow = new CpuBudget(SHARES.slow)
   private readonly causes = new CpuBudget(SHARES.cause, MAX_SAVED_MS.cause)
   private refilledAt: number | undefined
@@ -89,7 +93,7 @@ export class TestSchedule {
   setTests(tests: ReadonlyMap<string, TestKind>, now: number): void {
     for (const id of this.tests.keys()) if (!tests.has(id)) this.tests.delete(id)
     for (const [id, kind] of tests)
-      if (!this.tests.has(id))
+      if (this.tests.get(id)?.kind !== kind)
         this.tests.set(id, {
           kind,
           costMs: isCostly(kind) ? MAX_EXPLAINED_TEST_MS : 0,
@@ -101,7 +105,7 @@ export class TestSchedule {
   markChanged(inputs: ReadonlySet<string> | 'all', now: number): void {
     for (const test of this.tests.values()) {
       if (inputs !== 'all' && ![...(test.inputs ?? [])].some((input) => inputs.has(input))) continue
-      test.dueAt = Math.min(test.dueAt, now)
+      test.dueAt = Math.min(test.dueAt, now + (test.kind === 'deferred' ? DEFERRAL_MS : 0))
       test.changedAt = now
     }
   }
@@ -110,8 +114,9 @@ export class TestSchedule {
   findNext(speed: 'quick' | 'slow', now: number): string | undefined {
     this.refill(now)
     let best: { id: string; rank: number } | undefined
-    for (const [id, { costMs, inputs, dueAt }] of this.tests) {
-      if (dueAt > now || (this.findBudget(id) === this.slow) !== (speed === 'slow')) continue
+    for (const [id, { kind, costMs, inputs, dueAt }] of this.tests) {
+      const isSlow = kind === 'deferred' || this.findBudget(id) === this.slow
+      if (dueAt > now || isSlow !== (speed === 'slow')) continue
       if (inputs && !this.findBudget(id).isAvailable) continue
       const rank = (now - dueAt + 1) / (costMs + MIN_COST_MS)
       if (!best || rank > best.rank) best = { id, rank }
@@ -131,7 +136,7 @@ export class TestSchedule {
 
   private findBudget(id: string): CpuBudget {
     const { kind, costMs } = this.tests.get(id)!
-    if (kind === 'paths' || kind === 'local') return this[kind]
+    if (kind === 'paths' || kind === 'local' || kind === 'deferred') return this[kind]
     return costMs >= SLOW_TEST_MS ? this.slow : this.quick
   }
 
@@ -156,7 +161,7 @@ export class TestSchedule {
   private refill(now: number): void {
     const elapsedMs = now - (this.refilledAt ?? now)
     this.refilledAt = now
-    for (const budget of [this.local, this.paths]) budget.refill(elapsedMs, 0)
+    for (const budget of [this.local, this.paths, this.deferred]) budget.refill(elapsedMs, 0)
     // What one of the others cannot save goes to the next.
     const budgets = [this.causes, this.quick, this.slow]
     this.quick.refill(

@@ -1,9 +1,11 @@
 import type { BaselineEdit, BaselineEditReply } from '../../model/protocol/baseline.ts'
+import { findRedundancy, observeRedundancy } from '../../network/failures/redundancy.ts'
 import { ROUTING_TABLES } from '../../network/forwarding/network-tables.ts'
 import { observeAdjacencies } from '../../network/reachability/adjacencies.ts'
 import {
   Baseline,
   formatDestinationKey,
+  isRedundancyKey,
   type Loss,
   parseDestinationKey,
 } from '../../network/reachability/baseline.ts'
@@ -36,6 +38,7 @@ function observeNetwork(snapshot: CheckSnapshot): NetworkObservation | undefined
   const [paths, baseline] = [findPaths(snapshot), Baseline.of(snapshot.baseline)]
   observeRoutes(snapshot, paths, baseline, observations)
   observeAdjacencies(snapshot, baseline, observations)
+  observeRedundancy(snapshot, observations)
   return {
     destinations: observations,
     missingHosts: new Set(listMissingHosts(snapshot, paths.network, baseline).map(({ key }) => key)),
@@ -65,6 +68,8 @@ export function planLearning(
 
 /** Plans to expect everything that works now. */
 export function planImmediateLearning(snapshot: CheckSnapshot): BaselineEditReply {
+  // This renews the result that the learner sees.
+  findRedundancy(snapshot)
   const [baseline, network] = [Baseline.of(snapshot.baseline), observeNetwork(snapshot)]
   const next = network && new BaselineLearner(0).step(baseline, network, 0)
   const edit = next && baseline.planEdit(next.expectations, true, next.oldAgents)
@@ -115,6 +120,6 @@ function toReply(
     ...(edit && { edit }),
     ...(isUnreadable && { problem: 'it is corrupt, or from a later release of netq' }),
     accepted,
-    destinations: expectations.size,
+    destinations: [...expectations.keys()].filter((key) => !isRedundancyKey(key)).length,
   }
 }

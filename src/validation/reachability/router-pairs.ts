@@ -1,7 +1,7 @@
 import { getIpVersion, VXLAN_UDP_PORT } from '../../network/forwarding/packet.ts'
 import { isFilterDrop } from '../../network/forwarding/path-outcomes.ts'
 import { formatDestinationKey } from '../../network/reachability/baseline.ts'
-import type { RouterEndpoint } from '../../network/reachability/endpoints.ts'
+import { listRouterSources, type RouterEndpoint } from '../../network/reachability/endpoints.ts'
 import { collectDelivered, type FlowOutcome } from '../../network/reachability/flow-solver.ts'
 import { SourceNames, SourceSet } from '../../network/reachability/source-set.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
@@ -30,7 +30,7 @@ const cleanOutcomes = new WeakMap<
 export function evaluateRouterPairs(context: PairContext, version: 4 | 6): void {
   const { snapshot, baseline, tally } = context
   const endpoints = context.endpoints.routers.filter(({ ip }) => getIpVersion(ip) === version)
-  const sources = endpoints.filter(({ isPrimary, vnis }) => isPrimary || vnis.length > 0)
+  const sources = listRouterSources(context.endpoints, version)
   const solver = context.createSolver(sources, version)
   const names = new SourceNames(
     sources.map(({ hostname, isPrimary }) => (isPrimary ? hostname : `${hostname} vtep`)),

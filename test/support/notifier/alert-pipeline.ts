@@ -19,7 +19,9 @@ import type { FakeNetwork } from '../query/fake-network.ts'
 import { agent, HOUR, healthy, NOW } from '../query/fake-reader.ts'
 
 const TABLES = ['link', 'lldp', 'address', 'bgp', 'route', 'probe']
-const CHECKS = ALL_CHECKS.filter(({ line }) => /agents|interfaces|bgp|reachability/.test(line.name))
+const CHECKS = ALL_CHECKS.filter(({ line }) =>
+  /agents|interfaces|bgp|reachability|redundancy/.test(line.name),
+)
 const { settings: SETTINGS } = await parseNotifierSections('', 'netq.yml')
 const ROTTEN_AFTER_MS = 90_000
 

@@ -13,9 +13,19 @@ export const listPeers = (node: string) => (SPINES.includes(node) ? LEAVES : SPI
  * - `cut`, `shut` and `session` take the cable, the node's port or its BGP session to `other` down.
  * - `blackhole` discards the loopback of `other`, and `filter` rejects the route for it.
  * - `withdraw` stops announcing the node's own loopback.
+ * - `ignore` rejects the routes that `other` passes on, and with `drain` the node passes on none.
  */
 export interface FabricFault {
-  readonly kind: 'cut' | 'shut' | 'session' | 'dead' | 'blackhole' | 'filter' | 'withdraw'
+  readonly kind:
+    | 'cut'
+    | 'shut'
+    | 'session'
+    | 'dead'
+    | 'blackhole'
+    | 'filter'
+    | 'withdraw'
+    | 'ignore'
+    | 'drain'
   readonly node: string
   readonly other?: string
 }
@@ -45,7 +55,11 @@ export class FakeFabric {
   listNextHops(node: string, target: string): string[] {
     if (node === target || this.has('withdraw', target) || this.has('filter', node, target)) return []
     const offers = (peer: string) =>
-      peer === target || (LEAVES.includes(node) && this.listNextHops(peer, target).length > 0)
+      peer === target ||
+      (LEAVES.includes(node) &&
+        !this.has('ignore', node, peer) &&
+        !this.has('drain', peer) &&
+        this.listNextHops(peer, target).length > 0)
     return listPeers(node).filter((peer) => this.isSessionUp(node, peer) && offers(peer))
   }
 

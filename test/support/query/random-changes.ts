@@ -207,7 +207,9 @@ export async function compareAfterRandomChanges(
     const incremental = await evaluate(() => live.update())
     for (const [i, full] of (await evaluate()).entries())
       expect(incremental[i], `seed ${seed}, change ${n}`).toEqual(full)
-    for (const finding of incremental.at(-1)!.findings) reasons.add(finding.replace(/.*\} |\S*\d\S*/g, ''))
+    for (const finding of incremental[CHECKS.findIndex(({ line }) => line.name === 'check-reachability')]!
+      .findings)
+      reasons.add(finding.replace(/.*\} |\S*\d\S*/g, ''))
   }
   return reasons
 }

@@ -4,10 +4,18 @@ import { describe, expect, it } from 'vitest'
 
 const root = resolve(import.meta.dirname, '../../..')
 
-const NETWORK_LAYERS = ['state', 'cabling', 'filtering', 'forwarding', 'reachability', 'intent'].map(
-  (name) => `network/${name}`,
+const NETWORK_LAYERS = [
+  'state',
+  'cabling',
+  'filtering',
+  'forwarding',
+  'reachability',
+  'intent',
+  'failures',
+].map((name) => `network/${name}`)
+const VALIDATION_LAYERS = ['engine', 'reachability', 'redundancy', 'checks', 'monitor'].map(
+  (name) => `validation/${name}`,
 )
-const VALIDATION_LAYERS = ['engine', 'reachability', 'checks', 'monitor'].map((name) => `validation/${name}`)
 
 /** The directories that each directory may import, besides itself. */
 const allowedImports: Record<string, readonly string[]> = {
@@ -47,12 +55,14 @@ const allowedImports: Record<string, readonly string[]> = {
     'tables',
     'text',
   ],
-  'src/network/reachability': [...NETWORK_LAYERS.slice(0, -1), 'model', 'tables', 'text'],
-  'src/network/intent': [...NETWORK_LAYERS, 'model', 'tables', 'text'],
+  'src/network/reachability': [...NETWORK_LAYERS.slice(0, -2), 'model', 'tables', 'text'],
+  'src/network/intent': [...NETWORK_LAYERS.slice(0, -1), 'model', 'tables', 'text'],
+  'src/network/failures': [...NETWORK_LAYERS, 'model', 'tables', 'text'],
   'src/validation/engine': [...NETWORK_LAYERS, 'history', 'model', 'tables', 'text'],
   'src/validation/reachability': [...NETWORK_LAYERS, 'validation/engine', 'model', 'tables', 'text'],
+  'src/validation/redundancy': [...NETWORK_LAYERS, ...VALIDATION_LAYERS.slice(0, 2), 'tables', 'text'],
   'src/validation/checks': [
-    ...[...NETWORK_LAYERS, 'validation/engine', 'validation/reachability'],
+    ...[...NETWORK_LAYERS, ...VALIDATION_LAYERS.slice(0, 3)],
     ...['history', 'store', 'model', 'tables', 'text'],
   ],
   'src/validation/monitor': [...NETWORK_LAYERS, ...VALIDATION_LAYERS, 'store', 'model', 'tables', 'text'],

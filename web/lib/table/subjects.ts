@@ -38,7 +38,16 @@ const QUERIES_BY_SUBJECT: Readonly<Record<string, readonly string[]>> = {
     'ipv6-rules',
   ],
   Overlay: ['evpn', 'evpn-duplicates', 'vxlan', 'tunnels', 'wireguard'],
-  Forwarding: ['probes', 'trace', 'trace-history', 'baseline', 'learned-intent', 'forwarding', 'filters'],
+  Forwarding: [
+    'probes',
+    'trace',
+    'trace-history',
+    'impact',
+    'baseline',
+    'learned-intent',
+    'forwarding',
+    'filters',
+  ],
   'Alerts and changes': [
     ...[
       'alerts',

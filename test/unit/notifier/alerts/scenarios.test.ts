@@ -61,8 +61,50 @@ describe('one fault', () => {
       conditionCount: 1,
     })
     expect(new Set(alerts[0].conditions.map(({ name }) => name))).toEqual(
-      new Set(['Link', 'interfaces', 'BgpSession', 'bgp', 'reachability']),
+      new Set(['Link', 'interfaces', 'BgpSession', 'bgp', 'reachability', 'redundancy']),
     )
+  })
+})
+
+describe('lost redundancy', () => {
+  const FILTER = 'ignore leaf01 spine01'
+  const PAGE = 'WARNING leaf01 has lost redundancy: it depends on one link, swp52 to spine02 swp1'
+
+  test('pages once if nothing else fails, also through a failover, and resolves', async () => {
+    const scenario = await Scenario.start()
+    expect((await scenario.keep(20, FILTER)).pages).toEqual([PAGE])
+    expect((await scenario.failOver().run(400)).open).toHaveLength(1)
+    expect(await scenario.keep(12)).toMatchObject({ pages: [PAGE], open: [] })
+  })
+
+  test('does not page while routes converge', async () => {
+    const scenario = await (await Scenario.start()).keep(10, FILTER)
+    expect((await scenario.keep(60)).pages).toEqual([])
+  })
+
+  test('does not page in a network that never had it', async () => {
+    const network = new FakeFabric([{ kind: 'drain', node: 'spine01' }]).toNetwork()
+    expect((await new Scenario(await network.learn()).run(300)).alerts).toEqual([])
+  })
+
+  test('is covered by the window of a drained spine, and pages once if it outlasts that', async () => {
+    const scenario = await Scenario.start()
+    scenario.silenced.add('spine01')
+    expect((await scenario.keep(200, 'drain spine01')).pages).toEqual([])
+    scenario.silenced.clear()
+    expect((await scenario.run(60)).pages).toEqual([expect.stringContaining(PAGE)])
+  })
+
+  test('is not covered by the window of the spine that remains, or by an old fault elsewhere', async () => {
+    const scenario = await (await Scenario.start()).keep(100, 'cut leaf04 spine01')
+    scenario.silenced.add('spine02')
+    expect((await scenario.keep(20, 'cut leaf04 spine01', FILTER)).pages.slice(1)).toEqual([PAGE])
+  })
+
+  test('does not hide the failure of the last path', async () => {
+    const scenario = await (await Scenario.start()).keep(20, FILTER)
+    const { pages } = await scenario.keep(20, FILTER, 'session leaf01 spine02')
+    expect(pages).toContainEqual(expect.stringContaining('BGP session to spine02 is shut down'))
   })
 })
 

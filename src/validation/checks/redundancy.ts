@@ -1,0 +1,20 @@
+import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { Baseline } from '../../network/reachability/baseline.ts'
+import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
+import { LOSS_ID_COLUMN, listLossWarnings } from '../reachability/lost-adjacency-test.ts'
+import { lostRedundancyTest } from '../redundancy/lost-redundancy-test.ts'
+import { singlePointList } from '../redundancy/single-point-list.ts'
+import { listBaselineWarnings, reachabilityCheck } from './reachability.ts'
+
+export const redundancyCheck: CheckDefinition = {
+  line: checkSpecs.redundancy,
+  reads: reachabilityCheck.reads,
+  columns: { pairs: 'Pairs', example: 'Example', ...LOSS_ID_COLUMN },
+  detailColumns: ['pairs', 'example', 'lossId'],
+  summary: NODE_SUMMARY_COUNTERS,
+  tests: [lostRedundancyTest],
+  listing: singlePointList,
+  listWarnings(_, snapshot, failed) {
+    return [...listBaselineWarnings(Baseline.of(snapshot.baseline)), ...listLossWarnings(failed)]
+  },
+}

@@ -1,0 +1,377 @@
+import { describe, expect, it } from 'vitest'
+import { FakeFabric, getLoopback, LEAVES, listPeers, NODES } from '../../support/notifier/fake-fabric.ts'
+import { FakeNetwork, linkLocal } from '../../support/query/fake-network.ts'
+import { HOUR, healthy, NOW, show } from '../../support/query/fake-reader.ts'
+import { putChain } from '../../support/query/fake-rulesets.ts'
+import { centralGateway, getMac, leafSpine, overlay } from '../query/trace/helpers.ts'
+
+async function query(network: FakeNetwork, question: string, args = {}, hostname?: string) {
+  const request = { question, args: { json: true, ...args }, ...(hostname && { hostname }) }
+  const { body, exit } = await show(request, network.reader(), NOW)
+  return { ...JSON.parse(body), exit }
+}
+
+/** @param subject such as `leaf01` or `leaf01 swp51` */
+function showImpact(network: FakeNetwork, subject: string) {
+  const [hostname, port] = subject.split(' ')
+  return query(network, 'impact', { detail: true, ...(port && { 'physical-port': port }) }, hostname)
+}
+
+async function assess(network: FakeNetwork, subject: string): Promise<string[]> {
+  const { impact, exit, safe } = await showImpact(network, subject)
+  expect([exit === 0, safe]).toEqual([impact.length === 0, impact.length === 0])
+  return impact.map(({ result, code, nodes }) => `${result} ${code} ${nodes}`)
+}
+
+const createFabric = (...faults: string[]) =>
+  new FakeFabric(faults.map((text) => text.split(' ')).map(([kind, node, other]) => ({ kind, node, other })))
+
+const via = (peer: string, peerPort: string, port: string) => `${linkLocal(peer, peerPort)}: ${port}`
+const UPLINKS = [via('spine01', 'swp1', 'swp51'), via('spine02', 'swp1', 'swp52')]
+
+/** Adds an unnumbered session to each cable that has a spine at one end. */
+function withBgp(network: FakeNetwork, evpnSpines = ['spine01', 'spine02']): FakeNetwork {
+  for (const { hostname, row } of network.rows('lldp')) {
+    const spine = [hostname, row.peerHostname].find((name) => name.startsWith('spine'))
+    const families = ['ipv4Unicast', ...(evpnSpines.includes(spine) ? ['l2VpnEvpn'] : [])]
+    if (spine) addSession(network, hostname, row.interface, row.peerHostname, families)
+  }
+  return network
+}
+
+function addSession(network, hostname, peerName, peerHostname, families, peerAsn = 2) {
+  const key = { vrf: 'default', peerName }
+  network.put('bgp', hostname, { ...key, peerHostname, state: 'established', asn: 1, peerAsn })
+  network.put('bgp-details', hostname, { ...key, sentFamilies: families, receivedFamilies: families })
+}
+
+/** server01 has a bond to leaf01 and leaf03, which share a VTEP address. */
+function createMlag({ active = ['eth1', 'eth2'], backup = 'up' } = {}): FakeNetwork {
+  const network = overlay().node('leaf03', '10.0.0.11')
+  const [near, far] = ['server01', 'server02'].map((name) => getMac(network, name, 'eth1'))
+  const access = { master: 'bridge', vlans: ['10'], pvid: 10 }
+  for (const table of ['address', 'route', 'neighbor'])
+    network.drop(table, ({ hostname }) => hostname === 'server01')
+  network.link('server01', 'bond0', { type: 'bond', macAddress: near, members: ['eth1', 'eth2'], active })
+  network.change('server01', 'eth1', { master: 'bond0' }).link('server01', 'eth2', { master: 'bond0' })
+  network.address('server01', 'bond0', '172.16.10.101/24').cable('server01', 'eth2', 'leaf03', 'swp1')
+  network.link('leaf03', 'swp1', access)
+  network.link('leaf03', 'bridge', { type: 'bridge', vlans: ['1'], pvid: 1 })
+  network.link('leaf03', 'vni10', { ...access, type: 'vxlan', vni: 10 })
+  network.put('vxlan', 'leaf03', network.rows('vxlan')[0].row)
+  network.learned('leaf03', near, 'swp1').learned('leaf03', far, 'vni10', { vtep: '10.0.0.12', remote: true })
+  network.drop('route', ({ row }) => row.prefix.startsWith('10.1.'))
+  network.drop('route', ({ hostname, row }) => hostname.startsWith('spine') && row.prefix === '10.0.0.11/32')
+  for (const n of [1, 2])
+    network.routed('leaf03', `swp5${n}`, `spine0${n}`, 'swp3').route(
+      `spine0${n}`,
+      '10.0.0.11/32',
+      [1, 3].map((i) => via(`leaf0${i}`, `swp5${n}`, `swp${i}`)),
+    )
+  network.route(
+    'leaf03',
+    '10.0.0.12/32',
+    [1, 2].map((n) => via(`spine0${n}`, 'swp3', `swp5${n}`)),
+  )
+  for (const leaf of ['leaf01', 'leaf03']) {
+    network.link(leaf, 'peerlink', { ...access, type: 'bond', active: ['swp49', 'swp50'] })
+    for (const port of ['swp49', 'swp50']) network.link(leaf, port, { master: 'peerlink' })
+    network.put('clag', leaf, { peerInterface: 'peerlink', backup })
+  }
+  for (const port of ['swp49', 'swp50']) network.cable('leaf01', port, 'leaf03', port)
+  return withBgp(network)
+}
+
+describe.each([
+  ['routed', leafSpine],
+  ['VXLAN', overlay],
+])('show impact in a %s fabric', (_, design) => {
+  const create = () => withBgp(design())
+
+  it('calls one of two spines safe, and not both', async () => {
+    expect(await assess(create(), 'spine01')).toEqual([])
+    expect(await showImpact(create(), 'spine*')).toMatchObject({ result: 'cut', exit: 1 })
+  })
+
+  it.each(['leaf01', 'leaf01 swp1', 'server01 eth1'])('cuts off a server without %s', async (subject) => {
+    expect((await assess(create(), subject))[0]).toBe('cut no-cabling server01')
+  })
+
+  it('needs reconvergence for an uplink, because the other leaf keeps hashing to its spine', async () => {
+    const { result, pairs, impact } = await showImpact(create(), 'leaf01 swp51')
+    expect([result, impact[0].code]).toEqual(['reconvergence', 'withdrawal'])
+    expect(pairs).toContainEqual(expect.objectContaining({ from: 'server01', to: 'server02', result }))
+  })
+
+  it.each([
+    ['does not forward', (network) => network.settings('spine02', 'swp1', { ipv4Forwarding: false })],
+    ['has no routes', (network) => network.drop('route', ({ hostname }) => hostname === 'spine02')],
+    ['has a firewall', (network) => putChain(network, 'spine02', 'forward', ['drop'])],
+    ['is silent', (network) => network.silent('spine02')],
+    ['has no agent', (network) => network.agents.delete('spine02')],
+  ])('does not trust a twin that %s', async (_, change) => {
+    const network = create()
+    change(network)
+    expect(await assess(network, 'spine01')).toContainEqual(expect.stringMatching(/^unknown doubtful-path/))
+  })
+
+  it('does not expect the kernel to drop a static next hop', async () => {
+    const network = create()
+    for (const { row } of network.rows('route')) row.protocol = 'boot'
+    expect((await showImpact(network, 'spine01')).result).toBe('reconvergence')
+  })
+
+  it('claims neither a cut nor safety without LLDP', async () => {
+    const network = create().drop('lldp', () => true)
+    for (const node of ['spine01', 'leaf01'])
+      expect((await showImpact(network, node)).result).toMatch(/reconvergence|unknown/)
+  })
+})
+
+describe('show impact', () => {
+  it('prints its conclusion first', async () => {
+    const { body } = await show(
+      { question: 'impact', args: {}, hostname: 'leaf01' },
+      withBgp(leafSpine()).reader(),
+      NOW,
+    )
+    expect(body).toMatchInlineSnapshot(`
+      "Not safe: traffic is cut without leaf01.
+      Pairs that survive: 2, need reconvergence: 0, are cut: 4, unknown: 0
+
+      Result    Affected    Reason              Pairs    Example
+      --------  ----------  ------------------  -------  ----------------------
+      cut       server01    no cabling is left  4        server01 to 10.1.2.101
+      "
+    `)
+  })
+
+  it.each(['', 'spine09', 'leaf01 swp99', 'leaf01 lo'])('is unknown for "%s"', async (subject) => {
+    expect(await showImpact(leafSpine(), subject)).toMatchObject({
+      exit: 2,
+      safe: false,
+      impact: [{ code: 'not-found' }],
+    })
+  })
+
+  it('is unknown if any data is stale', async () => {
+    for (const node of ['spine01', 'server02'])
+      expect(await assess(withBgp(leafSpine()).silent(node), 'spine01')).toEqual([
+        `unknown not-current ${node}`,
+      ])
+    const reader = withBgp(leafSpine()).reader({ ...healthy, markerTime: NOW - HOUR })
+    expect((await show({ question: 'impact', args: {}, hostname: 'spine01' }, reader, NOW)).exit).toBe(2)
+  })
+
+  it.each([
+    ['dead spine02', 'cut'],
+    ['cut leaf03 spine02', 'cut'],
+    ['drain spine02', 'reconvergence'],
+    ['session leaf03 spine02', 'reconvergence'],
+  ])('with "%s", spine01 is: %s', async (fault, result) => {
+    expect(await showImpact(createFabric(fault).toNetwork(), 'spine01')).toMatchObject({ result, exit: 1 })
+  })
+
+  it('agrees with the routes after each second failure', async () => {
+    const links = LEAVES.flatMap((leaf) =>
+      listPeers(leaf).map((spine) => [`${leaf} swp5${spine.at(-1)}`, `cut ${leaf} ${spine}`]),
+    )
+    const failures = [...NODES.map((node) => [node, `dead ${node}`]), ...links]
+    const seen = new Set()
+    for (const first of ['drain spine01', 'ignore leaf01 spine02', 'cut leaf02 spine01', 'dead leaf04'])
+      for (const [subject, second] of failures) {
+        const after = createFabric(first, second)
+        for (const { from, to, result } of (await showImpact(createFabric(first).toNetwork(), subject))
+          .pairs) {
+          seen.add(result)
+          if (result === 'reconvergence') continue
+          const works = after.reaches(from, to) && after.reaches(to, from)
+          expect(result, `${first}, ${second}: ${from} to ${to}`).toBe(works ? 'survives' : 'cut')
+        }
+      }
+    expect(seen).toEqual(new Set(['survives', 'reconvergence', 'cut']))
+  })
+
+  it('finds a prefix from outside that only one spine carries, in any table', async () => {
+    const network = withBgp(leafSpine()).route('leaf01', '198.51.100.0/24', [UPLINKS[0]], { vrf: 'table-7' })
+    expect(await assess(network, 'spine01')).toEqual(['reconvergence route leaf01'])
+    expect(await assess(network, 'spine02')).toEqual([])
+  })
+
+  it('does not call the only supplier of EVPN routes safe', async () => {
+    expect(await assess(withBgp(overlay(), ['spine01']), 'spine01')).toEqual([
+      'reconvergence bgp leaf01,leaf02',
+    ])
+    expect(await assess(withBgp(overlay(), ['spine01']), 'spine02')).toEqual([])
+    const drained = withBgp(overlay()).put('bgp-prefixes', 'leaf01', {
+      vrf: 'default',
+      peerName: 'swp52',
+      prefixes: ['l2VpnEvpn: 0'],
+    })
+    expect(await assess(drained, 'spine01')).toEqual(['reconvergence bgp leaf01'])
+  })
+
+  it('calls a route reflector safe only if there is another', async () => {
+    const network = withBgp(overlay(), [])
+    const addReflector = (n: number) => {
+      network.node(`rr${n}`, `10.0.9.${n}`)
+      for (const i of [1, 2]) {
+        addSession(network, `leaf0${i}`, `10.0.9.${n}`, null, ['l2VpnEvpn'], 1)
+        addSession(network, `rr${n}`, `10.0.0.1${i}`, null, ['l2VpnEvpn'], 1)
+      }
+      return network
+    }
+    expect(await assess(addReflector(1), 'rr1')).toEqual(['reconvergence bgp leaf01,leaf02'])
+    expect(await assess(addReflector(2), 'rr1')).toEqual([])
+  })
+
+  it('counts a management port as a cable only if a route uses it', async () => {
+    const network = withBgp(leafSpine())
+    for (const n of [1, 2])
+      network.address(`server0${n}`, 'eth0', `192.168.0.${n}/24`).link(`server0${n}`, 'eth0', { type: 'eth' })
+    expect((await showImpact(network, 'leaf01')).result).toBe('cut')
+    expect(await assess(network, 'server01 eth0')).toEqual(['unknown unmonitored server01'])
+    network
+      .route('server01', '10.0.0.0/7', ['192.168.0.254: eth0'])
+      .route('server02', '10.0.0.0/7', ['192.168.0.254: eth0'])
+    for (const n of [1, 2]) network.route(`server0${n}`, '10.0.0.0/8', [`10.1.${n}.1: eth1`])
+    expect((await showImpact(network, 'leaf01')).result).toBe('reconvergence')
+  })
+
+  it('does not overlook hosts without an agent', async () => {
+    const network = withBgp(overlay())
+    network.agents.delete('server01')
+    for (const subject of ['leaf01', 'leaf01 swp1'])
+      expect(await assess(network, subject)).toContain('unknown unmonitored leaf01')
+    const ring = new FakeNetwork().node('sw1').node('sw2').node('sw3')
+    for (const n of [1, 2, 3]) ring.routed(`sw${n}`, 'swp1', `sw${(n % 3) + 1}`, 'swp2', { master: 'bridge' })
+    expect(await assess(ring, 'sw1')).toEqual(['reconvergence bridged sw2', 'reconvergence bridged sw3'])
+    expect(await assess(withBgp(centralGateway()), 'leaf02')).toContain('unknown gateway leaf02')
+  })
+
+  it('needs a new master for VRRP', async () => {
+    const create = (state: string) =>
+      withBgp(leafSpine()).put('vrrp', 'spine01', { interface: 'swp1', state, addresses: ['10.9.0.1'] })
+    expect(await assess(create('master'), 'spine01')).toEqual(['reconvergence gateway spine01'])
+    expect(await assess(create('backup'), 'spine01')).toEqual([])
+  })
+
+  it('loses an anycast service with its last instance', async () => {
+    const create = (...leaves: number[]) => {
+      const network = createFabric().toNetwork().route('leaf01', '10.9.9.9/32', UPLINKS)
+      for (const i of leaves) network.address(`leaf0${i}`, 'lo', '10.9.9.9/32')
+      for (const n of [1, 2])
+        network.route(
+          `spine0${n}`,
+          '10.9.9.9/32',
+          leaves.map((i) => via(`leaf0${i}`, `swp5${n}`, `swp${i}`)),
+        )
+      return network
+    }
+    expect(await assess(create(3, 4), 'leaf03')).toEqual([])
+    expect(await assess(create(3), 'leaf03')).toEqual(['cut no-cabling leaf03'])
+  })
+
+  it.each([
+    ['leaf01', {}, 'survives'],
+    ['leaf01 swp49', {}, 'survives'],
+    ['leaf01 peerlink', {}, 'reconvergence'],
+    ['server01 eth1', {}, 'reconvergence'],
+    ['server01 bond0', {}, 'cut'],
+    ['leaf01', { backup: 'down' }, 'reconvergence'],
+    ['leaf01', { active: ['eth1'] }, 'reconvergence'],
+  ])('in an MLAG pair, %s with %j: %s', async (subject, options, result) => {
+    const shown = await showImpact(createMlag(options), subject)
+    expect(shown.result, JSON.stringify(shown.impact)).toBe(result)
+    expect(shown.pairs).toContainEqual(expect.objectContaining({ from: 'server01', to: 'server02' }))
+  })
+})
+
+describe('check redundancy', () => {
+  const check = (network: FakeNetwork) => query(network, 'check-redundancy')
+  const listFailures = async (network: FakeNetwork) =>
+    (await check(network)).failedNodes.map(({ hostname, reason }) => `${hostname} ${reason}`)
+  const change = async (before: FakeNetwork, after: FakeNetwork) =>
+    Object.assign(after, { baseline: (await before.learn()).baseline })
+  const breakFabric = (...faults: string[]) =>
+    change(createFabric().toNetwork(), createFabric(...faults).toNetwork())
+
+  it('lists what never was redundant, and passes', async () => {
+    const network = await withBgp(leafSpine()).learn()
+    const { body, exit } = await show({ question: 'check-redundancy', args: {} }, network.reader(), NOW)
+    expect(exit).toBe(0)
+    expect(body).toMatchInlineSnapshot(`
+      "Total Nodes: 6, Failed Nodes: 0, Unknown Nodes: 0
+
+      Single points of failure:
+      Hostname    Interface    Peer           If It Fails    Dependents
+      ----------  -----------  -------------  -------------  ------------
+      leaf01      -            -              cut            server01
+      leaf01      swp1         server01 eth1  cut            server01
+      leaf01      swp51        spine01 swp1   reconvergence  spine01
+      leaf01      swp52        spine02 swp1   reconvergence  spine02
+      leaf02      -            -              cut            server02
+      leaf02      swp1         server02 eth1  cut            server02
+      leaf02      swp51        spine01 swp2   reconvergence  spine01
+      leaf02      swp52        spine02 swp2   reconvergence  spine02
+
+      Test    Name             Verdict    Judged    Failed    Unknown
+      ------  ---------------  ---------  --------  --------  ---------
+      0       Lost Redundancy  passed     6         0         0
+      "
+    `)
+    expect(await check(createFabric().toNetwork())).toMatchObject({ exit: 0, singlePoints: [] })
+  })
+
+  it.each(['cut leaf03 spine01', 'ignore leaf03 spine01', 'filter spine01 leaf03'])(
+    'names only the leaf after "%s"',
+    async (fault) => {
+      expect(await listFailures(await breakFabric(fault))).toEqual([
+        'leaf03 depends on one link, swp52 to spine02 swp3',
+      ])
+    },
+  )
+
+  it('leaves a path that is gone to check reachability', async () => {
+    expect(await listFailures(await breakFabric('dead leaf03'))).toEqual([])
+  })
+
+  it('fails until the loss is accepted', async () => {
+    const network = await (await breakFabric('ignore leaf03 spine01')).learn()
+    const { failedNodes, exit } = await check(network)
+    expect([exit, failedNodes[0].example]).toEqual([1, `leaf03 to ${getLoopback('leaf01')}`])
+    await network.editBaseline({ accept: failedNodes[0].lossId })
+    const accepted = await check(await network.learn())
+    expect(accepted.exit).toBe(0)
+    expect(accepted.singlePoints).toContainEqual({
+      hostname: 'spine02',
+      interface: null,
+      peer: null,
+      result: 'reconvergence',
+      dependents: 'leaf03',
+    })
+  })
+
+  it('is unknown for a node whose paths cross a silent one', async () => {
+    expect(
+      (await query((await breakFabric()).silent('spine01'), 'check-redundancy', {}, 'leaf01')).exit,
+    ).toBe(2)
+  })
+
+  it('notices the loss of the second EVPN peer', async () => {
+    const network = await change(withBgp(overlay()), withBgp(overlay(), ['spine02']))
+    expect(await listFailures(network)).toEqual(['leaf01 depends on spine02', 'leaf02 depends on spine02'])
+  })
+
+  it('takes a new cable between two leaves for no loss', async () => {
+    const network = (await breakFabric()).routed('leaf01', 'swp49', 'leaf02', 'swp49')
+    network.route('leaf01', `${getLoopback('leaf02')}/32`, [via('leaf02', 'swp49', 'swp49')])
+    expect(await listFailures(network)).toEqual([])
+  })
+
+  it('stores nothing among the destinations that earlier releases read', async () => {
+    const rows = [...(await breakFabric()).baseline.values()].map((text) => JSON.parse(text))
+    expect(rows.flatMap((row) => row.redundancy ?? [])).toHaveLength(LEAVES.length)
+    expect(JSON.stringify(rows.map((row) => row.destinations))).not.toContain('redundancy')
+  })
+})
