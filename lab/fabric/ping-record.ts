@@ -11,12 +11,14 @@ export interface Span {
   readonly end: number
 }
 
-/** Pings the targets of the lab's outages ten times a second, until the fabric is removed. */
-export async function startPings(fabric: FabricNetwork): Promise<void> {
+/** Pings the targets of the lab's outages ten times a second. Returns a function that stops that. */
+export async function startPings(fabric: FabricNetwork): Promise<() => Promise<unknown>> {
   const lines = [SAME_SUBNET, OTHER_SUBNET, EXTERNAL].map(
-    (target) => `setsid ping -nD -i${PING_INTERVAL_S} ${target} </dev/null >/run/ping-${target} 2>&1 &`,
+    (target) => `ping -nD -i${PING_INTERVAL_S} ${target} </dev/null >/run/ping-${target} 2>&1 & echo $!`,
   )
-  await fabric.getNode(OUTAGE_SOURCE).script(lines.join('\n'))
+  const node = fabric.getNode(OUTAGE_SOURCE)
+  const pids = (await node.script(lines.join('\n'))).trim().split('\n')
+  return () => node.script(`kill ${pids.join(' ')}`)
 }
 
 /** Returns the times without a reply that overlap a span. */

@@ -6,6 +6,8 @@ import { runDay, WEEK } from '../../../lab/fabric/alert-week.ts'
 import { prepareOutageRunner } from '../../../lab/fabric/measurements.ts'
 import { findFabricBlocker } from '../../../lab/fabric/network.ts'
 import { OUTAGE_SOURCE, outages } from '../../../lab/fabric/outages.ts'
+import { compareWithPing, getTimeSeconds, injectBriefly } from '../../../lab/fabric/ping-comparison.ts'
+import { startPings } from '../../../lab/fabric/ping-record.ts'
 import { withoutKernelNexthops } from '../../../lab/fabric/random-faults.ts'
 import { scenarios } from '../../../lab/fabric/scenarios.ts'
 import { DEFAULT_SIZES } from '../../../lab/fabric/topology.ts'
@@ -44,6 +46,25 @@ function defineTests() {
       () => watched.remove(),
     ),
   )
+
+  // `npm run lab -- fabric --alerts 52 --ping` measures how closely the times agree.
+  it('is listed and traced for the time in which the ping was lost', { timeout: 600_000 }, async () => {
+    const blackhole = outages.find(({ name }) => name === 'blackhole')
+    const stopPings = await startPings(fabric)
+    const healthy = await compareWithPing(fabric, netq, blackhole.target, getTimeSeconds() - 0.5)
+    expect(healthy.outages).toEqual([])
+    const start = getTimeSeconds()
+    await injectBriefly(fabric, blackhole, 6)
+    await runner.awaitRecovery()
+    runner.takeUnjudged()
+    const { ping, outages: listed, intervals } = await compareWithPing(fabric, netq, blackhole.target, start)
+    await stopPings()
+    const overlapsLoss = (span) => ping.some((loss) => span.start < loss.end && span.end > loss.start)
+    expect(listed.filter(overlapsLoss).map(({ summary }) => summary)).toContainEqual(
+      expect.stringContaining('blackhole'),
+    )
+    expect(intervals.filter(overlapsLoss).map(({ state }) => state)).toContain('dropped')
+  })
 
   it.each(sample('outages for alerts', new Random(SEED).shuffle(outages), 2, ({ name }) => name))(
     'notifies a webhook and Alertmanager once, and resolves once: $name',

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -28,6 +29,7 @@ const FAULTS = [
 const PAGES = {
   overview: ['/', 'Worst links'],
   alerts: ['/alerts', 'Alerts'],
+  outages: ['/outages?span=15m', 'Unknown'],
   topology: ['/topology', 'spine02'],
   node: ['/node?hostname=leaf01&range=15m', 'CPU'],
   search: ['/search?q=172.16.10.103', 'leaf03'],
@@ -135,6 +137,15 @@ function defineTests() {
     const alertPath = await getAlerts().filter({ hasText: 'MTU' }).getByRole('link').getAttribute('href')
     for (const [name, [path, text]] of Object.entries(PAGES)) await inspect(name, path, text, true)
     await inspect('alert', alertPath!, 'Probable cause', true)
+
+    await page.goto('/outages')
+    await page.getByRole('list', { name: 'Outages' }).getByRole('link', { name: 'blackhole' }).first().click()
+    await inspect('outage', new URL(page.url()).pathname, 'Lost paths', true)
+    const download = page.waitForEvent('download')
+    await page.getByRole('button', { name: 'Save incident report' }).click()
+    expect(readFileSync(await (await download).path(), 'utf8')).toMatch(
+      /^# Outage \w+: spine01 drops 10\.0\.0\.5/,
+    )
 
     await page.goto('/')
     await getAlerts().first().getByRole('button', { name: 'Acknowledge' }).click()

@@ -11,6 +11,7 @@ import { NOTIFIER_USER } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import type { StoreHandle } from '../../../../src/store/client/local-connection.ts'
 import { readAlertingStatus, readAlerts } from '../../../../src/store/read/alerts.ts'
+import { readOutageState } from '../../../../src/store/read/outages.ts'
 import { startStore } from '../../../support/redis.ts'
 
 const log = createLog('test', 'error')
@@ -313,4 +314,31 @@ test('a new master tells a source which of its conditions have not fired', async
     [0, []],
     [2, ['waiting']],
   ])
+})
+
+test('an outage is stored with its alert, raises no event, and is ended by the next master', async () => {
+  const diagnosis = { kind: 'drop', object: 'rule', loss: { from: ['leaf01'], to: ['leaf03'] } }
+  const identity = { key: 'drop', source: 'check', name: 'reachability', scope: 'path', hostname: 'spine01' }
+  let active = [{ ...identity, severity: 'ERROR', message: 'spine01 drops traffic', since: now, diagnosis }]
+  const source = {
+    name: 'check',
+    start() {},
+    async stop() {},
+    getProblem() {},
+    listActive: () => active,
+    isCleared: () => true,
+  }
+  const readOutages = async () => [...(await readOutageState(handle)).outages.values()]
+  await run(5, createEngine(undefined, [source]))
+  const [begun] = await readOutages()
+  expect(begun).toMatchObject({ title: 'spine01 drops traffic', alertId: '1' })
+
+  const successor = createEngine(undefined, [source])
+  await run(5, successor)
+  expect(await readOutages()).toEqual([begun])
+  active = []
+  await run(1, successor)
+  expect(await readOutages()).toMatchObject([{ ...begun, end: { time: now } }])
+  const entries = (await store.entriesAfter('0-0', 100)).filter(({ host }) => host === 'cluster-outages')
+  expect(entries.map((entry) => extractEvents(entry))).toEqual([[], []])
 })
