@@ -14,11 +14,12 @@ export function toNodeList(hostnames: Iterable<string>): NodeList {
   return { names, count: names.length }
 }
 
-/** The count is a lower bound if a list was shortened. */
+/** The count is an estimate if a list was shortened. */
 export function uniteNodes(lists: readonly NodeList[]): NodeList {
   const { names } = toNodeList(lists.flatMap((list) => list.names))
-  const unnamed = Number(lists.some((list) => !isWhole(list) && list.count >= names.length))
-  return { names, count: lists.reduce((most, { count }) => Math.max(most, count), names.length + unnamed) }
+  // A node that one list leaves out may still be missing.
+  const least = names.length + (lists.every(isWhole) ? 0 : 1)
+  return { names, count: lists.reduce((most, { count }) => Math.max(most, count), least) }
 }
 
 export const shortenNodes = ({ names, count }: NodeList): NodeList => ({

@@ -35,12 +35,15 @@ export class OutageBuilder {
   /** The last step in which it had losses. */
   seenAt: number
   private readonly createdAt: number
+  /** The causal rank of the fault in the title. */
   private rank: number
+  private peakPairs: number
 
   constructor(outage: Outage, now: number) {
     this.outage = outage
     this.alertId = outage.alertId
     this.createdAt = this.seenAt = now
+    this.peakPairs = countPairs(outage.paths)
     this.rank = this.isDraft ? Infinity : -Infinity
   }
 
@@ -77,7 +80,7 @@ export class OutageBuilder {
     start: Boundary,
     { now, graph, hasAgent }: OutageContext,
   ): void {
-    const news = losses.filter(
+    const hasNews = losses.some(
       ({ member }) => this.losses.get(formatConditionId(member.condition))?.member !== member,
     )
     this.losses = new Map(losses.map((one) => [formatConditionId(one.member.condition), one]))
@@ -86,22 +89,19 @@ export class OutageBuilder {
     if (alert.state === 'firing' && this.outage.alertId !== alert.id)
       this.outage = { ...this.outage, alertId: alert.id }
     const isOnset = this.isDraft || now - this.createdAt <= ONSET_MS
-    if (news.length === 0 && !isOnset) return
+    if (!hasNews && !isOnset) return
     const { end: _, isSampled, ...outage } = this.outage
     const faults = listOwnFaults(members)
     const rank = getCausalRank(faults[0]![0]!)
-    const paths = mergePaths([
-      ...outage.paths,
-      ...news.map(({ loss }) => ({ from: toNodeList(loss.from), to: toNodeList(loss.to) })),
-    ])
-    const hasGrown = countPairs(paths) > countPairs(outage.paths)
+    const current = mergePaths(
+      losses.map(({ loss }) => ({ from: toNodeList(loss.from), to: toNodeList(loss.to) })),
+    )
+    const hasGrown = countPairs(current) > this.peakPairs
+    this.peakPairs = Math.max(this.peakPairs, countPairs(current))
     // During a repair, the conditions that remain describe less than the fault.
     const isBetter = rank < this.rank || (rank === this.rank && isOnset && hasGrown)
     const subject = isBetter ? describeSubject(faults, alert.cause, hasAgent) : outage
     this.rank = Math.min(this.rank, rank)
-    const affected = toNodeList(
-      hasGrown || isBetter ? assessImpact(members.filter(isOpen), graph).affected : [],
-    )
     const examplePath =
       outage.examplePath ??
       losses.find(({ member }) => member.condition.examplePath)?.member.condition.examplePath
@@ -111,8 +111,11 @@ export class OutageBuilder {
       ...(isSampled && losses.every(isProbe) && { isSampled }),
       hostname: subject.hostname,
       title: truncatePrintable(subject.title, MAX_TITLE_CHARS),
-      affected: isBetter && isOnset ? affected : uniteNodes([outage.affected, affected]),
-      paths,
+      // While routes are still being withdrawn, either end of a path may look like the one that is cut off.
+      ...((hasGrown || (isBetter && isOnset)) && {
+        affected: toNodeList(assessImpact(members.filter(isOpen), graph).affected),
+      }),
+      paths: mergePaths([...outage.paths, ...current]),
       ...(examplePath && { examplePath }),
     }
   }

@@ -91,14 +91,17 @@ export class OutageRecorder {
   }
 
   private close(builder: OutageBuilder, { conditions }: TrackerState, now: number): void {
-    const remaining = [...builder.losses.keys()].flatMap((id) => conditions.get(id) ?? []).filter(isOpen)
+    const pairs = [...builder.losses].map(([id, { member }]) => [member, conditions.get(id)] as const)
     // Its losses have turned out to be those of another fault, or to affect no user.
-    if (builder.isDraft && remaining.length > 0) this.builders.delete(builder)
-    else
-      builder.end(
-        builder.findEnd(this.selector, now),
-        remaining.some(({ isAccepted }) => isAccepted),
-      )
+    const isRegrouped = pairs.every(
+      ([before, after]) =>
+        after &&
+        isOpen(after) &&
+        isDeepStrictEqual(before.condition.diagnosis?.loss, after.condition.diagnosis?.loss),
+    )
+    const isAccepted = pairs.some(([, after]) => after?.isAccepted)
+    if (builder.isDraft && isRegrouped) this.builders.delete(builder)
+    else builder.end(builder.findEnd(this.selector, now), isAccepted)
   }
 
   private publish(builder: OutageBuilder, { now, findCause }: RecorderContext): void {

@@ -59,13 +59,16 @@ describe.each([2, 20])('a fault of %i seconds', (seconds) => {
   )
 })
 
-test('an outage begins with the second uplink, and ends when either returns', async () => {
-  const scenario = await start()
-  await scenario.keep(40, 'cut leaf01 spine01')
-  await scenario.keep(10, 'cut leaf01 spine01', 'cut leaf01 spine02')
-  await scenario.keep(10, 'cut leaf01 spine02')
-  expect(listTimes(scenario)).toEqual([[50, 60]])
-})
+test.each([2, 10])(
+  'an outage of %i s begins with the second uplink, and ends with the first',
+  async (seconds) => {
+    const scenario = await start()
+    await scenario.keep(40, 'cut leaf01 spine01')
+    await scenario.keep(seconds, 'cut leaf01 spine01', 'cut leaf01 spine02')
+    await scenario.keep(10, 'cut leaf01 spine02')
+    expect(listTimes(scenario)).toEqual([[50, 50 + seconds]])
+  },
+)
 
 test('each return of a fault is an outage, although it is one alert', async () => {
   const scenario = await start()
