@@ -56,6 +56,11 @@ export class OutageBuilder {
     return this.outage.id === ''
   }
 
+  /** True if it has a part that its present losses do not account for. */
+  get hasOutlivedLosses(): boolean {
+    return this.losses.values().every(({ member }) => member.detectedAt - this.createdAt > MIN_OUTAGE_MS)
+  }
+
   /** Returns true if a loss that starts at this time follows without a pause. */
   lastsUntil(start: Boundary): boolean {
     const { end, isAccepted } = this.outage

@@ -100,7 +100,7 @@ export class OutageRecorder {
         isDeepStrictEqual(before.condition.diagnosis?.loss, after.condition.diagnosis?.loss),
     )
     const isAccepted = pairs.some(([, after]) => after?.isAccepted)
-    if (builder.isDraft && isRegrouped) this.builders.delete(builder)
+    if (builder.isDraft && isRegrouped && !builder.hasOutlivedLosses) this.builders.delete(builder)
     else builder.end(builder.findEnd(this.selector, now), isAccepted)
   }
 

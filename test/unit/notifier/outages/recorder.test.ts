@@ -149,7 +149,9 @@ test('an ended outage leaves the store, and one that goes on is not rewritten', 
 })
 
 const SEEDS = Array.from({ length: 400 }, (_, i) => i + 1)
-test.each(sample('sequences of outages', SEEDS, 30))(
+/** A loss passes from one pending alert to another, and then to a firing one. */
+const HANDOVER_SEED = 228
+test.each([...new Set([HANDOVER_SEED, ...sample('sequences of outages', SEEDS, 30)])])(
   'each lost pair is in an outage, and a healthy second in none: seed %i',
   async (seed) => {
     const [random, scenario] = [new Random(seed), await start()]
