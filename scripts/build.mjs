@@ -149,7 +149,7 @@ function addLoader(root, code) {
 const UNBUNDLED = ['koffi', 'playwright-core']
 
 /** CommonJS packages need `require` in an ES module bundle. */
-const REQUIRE = "import { createRequire } from 'node:module'\nconst require = createRequire(import.meta.url)"
+const REQUIRE = "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url)"
 
 /**
  * Loads node:http with `require`. An `import` evaluates all its exports, including fetch and WebSocket, which
