@@ -4,7 +4,8 @@ import { type Column, changesOnly, type Table, type TableChange } from '../core/
 
 /**
  * The values of `drops`, which is null without a counter. `all`: the filter dropped packets in a sampling
- * interval and has passed none since. `some`: it dropped packets in the last five minutes.
+ * interval and has passed none since, or is a qdisc that is set to drop everything. `some`: it dropped
+ * packets in the last five minutes.
  */
 export type DropExtent = 'all' | 'some' | 'none'
 

@@ -7,6 +7,8 @@ export interface DropCounters {
   readonly passed?: number | undefined
   /** The filter's configuration. When it changes, earlier drops say nothing about the filter. */
   readonly settings: string
+  /** True if the configuration says so, which the counters would only after traffic and another poll. */
+  readonly dropsAll?: boolean
 }
 
 interface DropSample extends DropCounters {
@@ -34,6 +36,7 @@ export class DropTracker {
 }
 
 function advance(previous: DropSample | undefined, counters: DropCounters, at: number): DropSample {
+  if (counters.dropsAll) return { ...counters, at, drops: 'all', lastDropAt: at }
   const dropped = counters.dropped - (previous?.dropped ?? 0)
   if (previous?.settings !== counters.settings || dropped < 0) {
     const hasOnlyDropped = previous === undefined && counters.dropped > 0 && counters.passed === 0

@@ -16,6 +16,7 @@ import {
 } from './netfilter.ts'
 import { SustainedLossMeter } from './sustained-loss.ts'
 import {
+  dropsEverything,
   parseQdiscs,
   parseTcFilters,
   type Qdisc,
@@ -158,7 +159,12 @@ function listReachableRules(
 function toQdiscFilter(qdisc: Qdisc): PacketFilter {
   return {
     row: { kind: 'qdisc', name: qdisc.kind, interface: qdisc.interface, hook: 'egress', family: 'any' },
-    counters: { dropped: qdisc.dropped, passed: qdisc.packets, settings: `${qdisc.handle} ${qdisc.options}` },
+    counters: {
+      dropped: qdisc.dropped,
+      passed: qdisc.packets,
+      settings: `${qdisc.handle} ${qdisc.options}`,
+      dropsAll: dropsEverything(qdisc),
+    },
     isListedOnlyWhileDropping: !qdisc.isConfigured,
   }
 }

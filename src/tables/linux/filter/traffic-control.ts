@@ -58,6 +58,13 @@ export function parseQdiscs(output = ''): Qdisc[] {
   }))
 }
 
+/** True if the settings alone show that no packet passes. */
+export function dropsEverything({ kind, options }: Qdisc): boolean {
+  if (kind === 'pfifo' || kind === 'bfifo') return / limit 0[pb]( |$)/.test(options)
+  // With `ecn`, netem marks the packets that allow it.
+  return kind === 'blackhole' || (kind === 'netem' && / loss 100%/.test(options) && !/ ecn\b/.test(options))
+}
+
 /** The filters at one attachment point. */
 export interface TcFilterList {
   readonly interface: string

@@ -79,3 +79,16 @@ it('a policer has a loss, and a filter that drops on purpose has none', () => {
   expect(measure(' police 0x1 rate 1Mbit burst 10Kb mtu 2Kb action drop overhead 0b')).toBe(25)
   expect(measure('gact action drop')).toBeNull()
 })
+
+it.each([
+  ['pfifo', 'limit 0p', 'all'],
+  ['bfifo', 'limit 0b', 'all'],
+  ['netem', 'limit 1000 loss 100%', 'all'],
+  ['blackhole', '', 'all'],
+  ['pfifo', 'limit 10p', 'none'],
+  ['netem', 'limit 1000 loss 10% duplicate 100%', 'none'],
+  ['netem', 'limit 1000 loss 100% ecn', 'none'],
+])('before any traffic, the qdisc %s %s drops %s', (kind, options, drops) => {
+  const output = `qdisc ${kind} 8001: dev swp1 root refcnt 2 ${options}\n Sent 0 bytes 0 pkt (dropped 0, overlimits 0)\n`
+  expect(createLinuxPacketFilterTable().parse([undefined, undefined, output])).toMatchObject([{ drops }])
+})
