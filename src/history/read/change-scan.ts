@@ -113,7 +113,9 @@ function readTails(db: HistoryDb, hostname: string, tables: readonly string[], {
   const isNeeded =
     db.hasEntryBetween(hostname, from, to) ||
     tables.some((table) => compacted.has(table) && db.hasChunkAfter(hostname, table, from, to))
-  const getTail = indexChangesByTable(isNeeded ? db.readHostEntries(hostname, to) : [])
+  const readEntries = () =>
+    tables.length === 1 ? db.readTableEntries(hostname, tables[0]!, to) : db.readHostEntries(hostname, to)
+  const getTail = indexChangesByTable(isNeeded ? readEntries() : [])
   const tails = tables.map((table) => [table, getTail(table)] as const)
   return tails.filter(([table, tail]) => compacted.has(table) || tail.length > 0)
 }

@@ -73,11 +73,17 @@ export function findTraceStarts(
   }
   const ip = normalizeIp(from)
   const isInVrf = (start: TraceStart) => vrf === undefined || vrf === start.vrf
-  const local = network.findPortsByIp(ip).flatMap((port) => {
+  const owners = network.findPortsByIp(ip)
+  const local = owners.flatMap((port) => {
     const { hostname } = port
     const portVrf = network.findInterface(port)?.vrf
     return portVrf === undefined ? [] : { path: startPath(hostname), hostname, vrf: portVrf }
   })
+  // The search for a sender without an agent reads the neighbors of all nodes, so it waits for the owners.
+  const unread = owners
+    .map(({ hostname }) => network.findBlocker(hostname))
+    .find((blocker) => blocker?.code === 'not-read')
+  if (unread && !local.some(isInVrf)) return toUnknownPath(unread)
   const attach = (ingress: IngressPoint): TraceStart => {
     const { hostname, interface: name } = ingress
     const warning = pathWarnings.create('source-without-agent', { ip, hostname, interface: name })

@@ -92,6 +92,7 @@ test.each(CASES)(
         const recorded = new RecordedNetwork(network)
         try {
           const [times, broken] = [[BEGIN + 1], [] as typeof rows]
+          const current = new Map<object, Row>()
           for (const { pick, fault, repairs, afterMs } of changes) {
             const at = times.at(-1)! + afterMs
             times.push(at)
@@ -101,8 +102,11 @@ test.each(CASES)(
             const faults = FAULTS[table]!(row)
             const fields = repaired ? {} : faults[fault % (faults.length + 1)]
             if (!repaired) broken.push(target)
-            if (fields) recorded.put(at, hostname, table, { ...row, ...fields })
-            else recorded.remove(at, hostname, table, row)
+            const [before, after] = [current.get(target) ?? row, { ...row, ...fields }]
+            // The type of a route is part of its key.
+            if (!fields || before.type !== after.type) recorded.remove(at, hostname, table, before)
+            if (fields) recorded.put(at, hostname, table, after)
+            current.set(target, after)
           }
           recorded.compact(times[compacted] ?? BEGIN)
           const range = { 'text-time': new Date(times[skipped]!).toISOString(), 'text-endtime': 'now' }

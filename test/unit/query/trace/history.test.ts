@@ -21,11 +21,16 @@ const blackhole = (ip = '10.1.2.101'): Row => ({
 
 let recorded: RecordedNetwork
 beforeEach(() => {
+  // The time limits must not depend on the load of the machine.
+  vi.useFakeTimers({ toFake: ['performance'] })
   recorded = new RecordedNetwork(
     leafSpine().node('leaf03', '10.0.0.13').routed('leaf03', 'swp51', 'spine01', 'swp3'),
   )
 })
-afterEach(() => recorded.close())
+afterEach(() => {
+  recorded.close()
+  vi.useRealTimers()
+})
 
 const findRow = (host: string, table: string, value: string) =>
   recorded.network
@@ -260,6 +265,13 @@ describe('work', () => {
     recorded.remove(at(170), 'spine01', 'lldp', findRow('spine01', 'lldp', 'swp3'))
     recorded.setStatus(at(300), 'leaf03', { seen: at(250) })
     expect(await replay()).toMatchObject({ traces, intervals: [{ state: 'delivered' }] })
+  })
+
+  test('of a node off the path, only the addresses are read', async () => {
+    const opened = vi.spyOn(recorded.history.openRange({ from: BEGIN, to: NOW }, NOW).file, 'openChunkAt')
+    expect((await list({ source: '10.1.1.101' })).outline).toBe('0 delivered; exit 0')
+    const tables = opened.mock.calls.flatMap(([host, table]) => (host === 'leaf03' ? table : []))
+    expect(new Set(tables)).toEqual(new Set(['address']))
   })
 
   test('a flapping path is cut off, and the rest is unknown', async () => {
