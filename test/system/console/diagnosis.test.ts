@@ -3,6 +3,7 @@ import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { openBrowser, openPage } from '../../../lab/util/browser.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
+import { RecordedNetwork } from '../../support/history/recorded-network.ts'
 import { HOUR, NOW, SECOND } from '../../support/query/fake-reader.ts'
 import { overlay } from '../../unit/query/trace/helpers.ts'
 import { SyntheticConsole, SyntheticFabric } from './synthetic-console.ts'
@@ -72,6 +73,38 @@ it('draws the ports and the tunnel of a trace, and the reason at the hop that dr
     expect(await page.locator('html').evaluate((html) => html.scrollWidth)).toBe(viewport.width)
   }
   expect(await findA11yViolations(page)).toEqual([])
+})
+
+it('draws the history of a path, in which a drop of two seconds is visible and leads to its trace', async () => {
+  const recorded = new RecordedNetwork(overlay())
+  onTestFinished(() => recorded.close())
+  const route = { vrf: 'default', prefix: '10.0.0.12/32', metric: 0, protocol: 'static', type: 'blackhole' }
+  const usual = recorded.network
+    .rows('route')
+    .find(({ hostname, row }) => hostname === 'leaf01' && row.prefix === route.prefix)!.row
+  recorded.remove(NOW - 1800 * SECOND, 'leaf01', 'route', usual)
+  recorded.put(NOW - 1798 * SECOND, 'leaf01', 'route', usual)
+  recorded.remove(NOW - 600 * SECOND, 'spine01', 'route', usual)
+  recorded.put(NOW - 600 * SECOND, 'spine01', 'route', route)
+  synthetic.traceHistory = recorded.history
+  const page = await createPage()
+  await page.goto('/trace?from=server01&to=172.16.10.102')
+  await page.getByRole('link', { name: 'Last 2h' }).click()
+  const drop = page.getByRole('figure').getByRole('link', { name: /^dropped for 2s/ })
+  await drop.waitFor()
+  expect(await page.getByRole('list', { name: 'Intervals' }).getByRole('listitem').allTextContents()).toEqual(
+    [/unknown for 1h/, /worked/, /±1s.*dropped for 2s.*change: leaf01 route/, /worked/, /partly dropped/].map(
+      (text) => expect.stringMatching(text),
+    ),
+  )
+  for (const viewport of VIEWPORTS) {
+    await page.setViewportSize(viewport)
+    await expect.poll(() => page.locator('html').evaluate((html) => html.scrollWidth)).toBe(viewport.width)
+    expect((await drop.boundingBox())!.width).toBeGreaterThan(5)
+  }
+  expect(await findA11yViolations(page)).toEqual([])
+  await drop.click()
+  expect(new URL(page.url()).searchParams.get('around')).toBe('2026-11-23T14:30:00.000Z')
 })
 
 it('shows the cause and the failures of a check on the first screen, and keeps its history current', async () => {

@@ -44,6 +44,8 @@ export class SyntheticConsole {
   extraSources: Parameters<typeof show>[6] = {}
   /** A separate network for traces, if set. */
   traceNetwork: StoreReader | undefined
+  /** A separate history for traces over a range, if set. */
+  traceHistory: HistoryFixture['history'] | undefined
   /** Added to each query, so that the queries of a page are pending together, as on a large network. */
   queryDelayMs = 0
   readonly address = `http://${freshAddresses()[0]}:9443`
@@ -102,7 +104,7 @@ export class SyntheticConsole {
 
   private async show(request: QueryRequest) {
     if (this.queryDelayMs > 0) await delay(this.queryDelayMs)
-    const { history: past } = this.fixture
+    const past = (request.question === 'trace-history' && this.traceHistory) || this.fixture.history
     const at = parseAroundTime(request, NOW) ?? NOW
     const [suppressions, servers] = [undefined, undefined]
     const store = (request.question === 'trace' && this.traceNetwork) || past.openAt(at, NOW)
