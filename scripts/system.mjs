@@ -84,10 +84,16 @@ const rsyslog = ['rsyslogd', 'rsyslog-gnutls']
 const tinyproxy = ['tinyproxy', 'tinyproxy-bin']
 
 /**
- * Optional: tests of the import of labels.
+ * Optional: tests of the import of labels, and of the example playbook.
  * @type {typeof influx}
  */
 const ansible = ['ansible-inventory', 'ansible-core']
+
+/**
+ * Optional: tests of JUnit output.
+ * @type {typeof influx}
+ */
+const junitParser = ['junitparser', 'junitparser']
 
 /**
  * Optional: tests of the Prometheus endpoint, its rules (with promtool) and the Alertmanager channel.
@@ -244,7 +250,8 @@ export async function ensureSystem({
   await ensureExtra(zsh, 'zsh completion cannot be tested.')
   await ensureExtra(rsyslog, 'Forwarding to syslog cannot be tested.')
   await ensureExtra(tinyproxy, 'Notifications through a proxy cannot be tested.')
-  await ensureExtra(ansible, 'The import of labels cannot be tested.')
+  await ensureExtra(ansible, 'The tests that use Ansible will fail.')
+  await ensureExtra(junitParser, 'JUnit output cannot be tested.')
   await ensureExtra(chromium, 'The console cannot be tested.')
   for (const one of neededForFilters) await ensureExtra(one, 'Packet filters cannot be tested.')
   for (const one of neededForOneTimeCodes) await ensureExtra(one, 'One-time codes cannot be tested.')

@@ -64,6 +64,7 @@ const PAGES = [
   { path: '/compare', title: 'Compare', Page: defer('CompareTimesPage') },
   { path: '/cluster', title: 'Cluster', Page: ClusterPage, isLive: true },
   { path: '/terminal', title: 'Terminal', Page: defer('TerminalPage') },
+  { path: '/changes', title: 'Changes', Page: defer('ChangesPage'), isLive: true, isHidden: true },
   { path: '/search', title: 'Search', Page: SearchPage, isHidden: true },
   // Reached through hostname links.
   { path: '/node', title: 'Node', Page: withQueryCatalog(defer('NodePage')), isLive: true, isHidden: true },

@@ -67,6 +67,12 @@ export const QUERY_SECTIONS: readonly Section[] = [
       [maintenance guide](../guides/maintenance.md).`,
   },
   {
+    title: 'Planned changes',
+    pattern: /^change /,
+    intro: `\`begin\`, \`end\` and \`delete\` run on a telemetry server, as root or a member of the netq group. See
+      [Gating a change](../guides/change-gate.md).`,
+  },
+  {
     title: 'History and events',
     pattern: /^(show (?!validation|trace|tca)|diff )/,
     intro: 'These commands show what happened earlier. See the [history guide](../guides/history.md).',

@@ -4,6 +4,7 @@ import {
   ACCEPTANCE_PATH_TEMPLATE,
   ACKNOWLEDGMENT_PATH_TEMPLATE,
 } from '../../src/query/rest/acknowledgment.ts'
+import { CHANGE_PATH_TEMPLATE } from '../../src/query/rest/change-gate.ts'
 import { buildOpenApiDocument, WATCH_STREAM_ROUTE } from '../../src/query/rest/openapi.ts'
 import { REST_PATH_PREFIX } from '../../src/query/rest/routes.ts'
 import { SILENCE_PATH_TEMPLATE, SILENCES_PATH } from '../../src/query/rest/silences.ts'
@@ -78,7 +79,7 @@ export function renderRestApiPage(): string {
     return operation ? [{ operation, command }] : []
   })
   const queries = [...Map.groupBy(endpoints, ({ operation }) => operation).values()].map(([first]) => first!)
-  if (queries.length + 4 !== Object.keys(paths).length)
+  if (queries.length + 7 !== Object.keys(paths).length)
     throw new Error('An endpoint has no command. Describe it in scripts/docs/rest-api.ts.')
   const sections = assignToSections(QUERY_SECTIONS, queries, ({ command }) => getBareUsage(command))
   const stream = paths[REST_PATH_PREFIX + WATCH_STREAM_ROUTE]!.get!
@@ -99,6 +100,7 @@ export function renderRestApiPage(): string {
         'Responses',
         ...sections.map(({ title }) => title),
         'Acknowledgments',
+        'Change gate',
         'Silences',
         'Streaming',
       ].map(linkToHeading),
@@ -141,6 +143,18 @@ export function renderRestApiPage(): string {
     `### POST ${ACCEPTANCE_PATH_TEMPLATE}`,
     prose(`${toSentence(acceptance.summary)} Command: \`netq accept alert\`. The body and the result are those
       of an acknowledgment, and \`results\` says what was accepted. ${acceptance.description}`),
+    '## Change gate',
+    prose(`${paths[CHANGE_PATH_TEMPLATE]!.delete!.description} \`expect\` and \`ignore\` are lists of
+      [patterns](../guides/change-gate.md#declare-what-you-expect).`),
+    `### POST ${CHANGE_PATH_TEMPLATE}/begin`,
+    prose(`Command: \`netq change begin\`. The JSON body can have \`nodes\`, \`expect\`, \`ignore\`, \`comment\` and,
+      with the scope of that name, \`silence\`.`),
+    `### POST ${CHANGE_PATH_TEMPLATE}/end`,
+    prose(`Command: \`netq change end\`. The JSON body can have \`expect\`, \`ignore\`, \`settle\`, \`timeout\` and
+      \`again\`. Status 202 means that there is no result yet: repeat the request, with the reply's \`since\` added.
+      Status 200 has the report, whose \`state\` is \`passed\`, \`failed\` or \`unknown\`.`),
+    `### DELETE ${CHANGE_PATH_TEMPLATE}`,
+    prose('Command: `netq change delete`.'),
     '## Silences',
     `### POST ${SILENCES_PATH}`,
     prose(`Start or schedule a silence. Command: \`netq silence\`. The JSON body has \`hostnames\`, either \`for\` or

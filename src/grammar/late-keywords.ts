@@ -6,8 +6,8 @@
 /** Each pattern selects usage lines. */
 const LATE_KEYWORDS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^\[<hostname>\] /, ['ack', 'add', 'del', 'unack']],
-  [/^\[<hostname>\] /, ['accept', 'close', 'silence', 'unsilence']],
   [/^\[<hostname>\] /, ['mcp']],
+  [/^\[<hostname>\] /, ['accept', 'change', 'close', 'silence', 'unsilence']],
   [/\bshow bgp /, ['state', 'established', 'failed', 'shutdown']],
   [/\bshow changes /, ['config', 'filter', 'forwarding', 'probe']],
   [/\bshow events /, ['absolute', 'alert', 'severity']],
@@ -15,7 +15,7 @@ const LATE_KEYWORDS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/\bshow validation/, ['type']],
   [/\bdiff /, ['aging', 'config', 'exclude', 'filter', 'forwarding', 'probe']],
   [/\b(show changes|diff) /, ['isis', 'rip']],
-  [/\bcheck /, ['exclude', 'explain']],
+  [/\bcheck /, ['exclude', 'explain', 'junit']],
   [/\btrace /, ['port', 'protocol', 'size', 'source-port']],
   [/\btrace .* from /, ['and', 'between']],
   [/\bquery /, ['raw']],

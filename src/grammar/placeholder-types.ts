@@ -38,6 +38,7 @@ export interface PlaceholderHelp {
     | 'recipients'
     | 'tokens'
     | 'moments'
+    | 'changes'
     | 'suppressions'
     | 'validations'
     | 'thresholds'
@@ -108,6 +109,12 @@ const timeOrSnapshotType: PlaceholderType = {
   expected: `a time: ${TIME_OR_SNAPSHOT_EXAMPLES}`,
 }
 
+const spanType: PlaceholderType = {
+  accepts: (word) => parseDuration(word) !== undefined,
+  joins: (words) => parseDuration(words.join(' ')) !== undefined,
+  expected: `a duration: ${DURATION_EXAMPLES}`,
+}
+
 const decimalType: PlaceholderType = {
   accepts: (word) => /^-?(\d{1,15}(\.\d{1,9})?|\.\d{1,9})$/.test(word),
   expected: 'a number without a unit, such as 80 or 0.05',
@@ -149,10 +156,11 @@ const VALUE_TYPES: Readonly<Record<string, PlaceholderType>> = {
     accepts: (word) => parseEndTime(word, Date.now()) !== undefined,
     expected: 'a future time such as 2026-11-23T18:00:00Z',
   },
-  span: {
-    accepts: (word) => parseDuration(word) !== undefined,
-    joins: (words) => parseDuration(words.join(' ')) !== undefined,
-    expected: `a duration: ${DURATION_EXAMPLES}`,
+  span: spanType,
+  'wait-span': spanType,
+  'change-name': {
+    accepts: isSnapshotName,
+    expected: 'a name of up to 64 letters, digits, dots, dashes or underscores that starts with a letter',
   },
   'threshold-value': decimalType,
   'recovery-value': decimalType,
@@ -243,6 +251,7 @@ const VALUE_HELP: Readonly<Record<string, PlaceholderHelp>> = {
   },
   'outage-id': { description: 'outage ID, as listed by netq show outages' },
   'alert-id': { description: 'alert ID, as listed by netq show alerts' },
+  'change-name': { description: 'name of the change, such as upgrade-4711', completeFrom: 'changes' },
   check: { description: 'check name, such as bgp, or trace' },
   tests: { description: 'test numbers, as listed in the check output: 0,2-4' },
   'text-time': timeHelp,

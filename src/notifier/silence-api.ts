@@ -21,7 +21,7 @@ import {
 } from '../model/protocol/silences.ts'
 import { toPrintable } from '../text/format/table.ts'
 import { editSettings, type NotifierApiDeps } from './api.ts'
-import { appendSilence, applyNotifierEdit } from './config/edits.ts'
+import { appendSilence, applyNotifierEdit, type RawNotifierSections } from './config/edits.ts'
 import { describeRule, vetRuleValue } from './config/rule-report.ts'
 import {
   buildNodeRule,
@@ -88,10 +88,8 @@ async function addSilence(deps: SilenceApiDeps, body: object, by: string): Promi
   const silence = { rule, ...window, ...(comment && { comment }), ...(hasAuthor && { by }) }
   const { result: entry } = await editSettings(deps, (sections) => {
     const added = appendSilence(sections, silence, now)
-    if (sections['notifier-silences']!.length <= MAX_SILENCES) return added
-    throw createRefusal(
-      `There can be at most ${MAX_SILENCES} silences. Cover several nodes with a pattern or a label`,
-    )
+    requireSilenceLimit(sections)
+    return added
   })
   const words = 'rule' in request ? request.rule : [request.hostnames, request.interface]
   const facts = { name: entry.name, target: toPrintable(words.join(' ').trim()), until: entry.until }
@@ -102,6 +100,13 @@ async function addSilence(deps: SilenceApiDeps, body: object, by: string): Promi
     silences: [toSilenceJson(toSilence(entry), selectRuleHosts(rule, nodes), now)],
     results: [result, ...warnings, ...(await describeRule(rule, nodes, reader))],
   }
+}
+
+export function requireSilenceLimit(sections: RawNotifierSections): void {
+  if (sections['notifier-silences']!.length <= MAX_SILENCES) return
+  throw createRefusal(
+    `There can be at most ${MAX_SILENCES} silences. Cover several nodes with a pattern or a label`,
+  )
 }
 
 async function endSilences(deps: SilenceApiDeps, body: object): Promise<SilenceOutcome> {

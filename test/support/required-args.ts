@@ -49,5 +49,6 @@ export const requiredArgs: Readonly<Record<string, RequiredArgs>> = {
     args: { 'physical-port': 'swp1', rx: true },
   },
   dom: { query: '?type=laser_rx_power', words: 'laser_rx_power', args: { laser_rx_power: true } },
+  'change-report': { query: '?change-name=upgrade', words: 'upgrade', args: { 'change-name': 'upgrade' } },
   'query-fields': { query: '?table=bgp', words: 'bgp', args: { table: 'bgp' } },
 }

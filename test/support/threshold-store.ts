@@ -74,6 +74,7 @@ export async function startThresholdStore() {
   }
   return {
     paths,
+    deps,
     handle: { redis: admin, keys },
     /** The report of the other server. */
     master,

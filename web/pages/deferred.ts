@@ -1,5 +1,6 @@
 /* The pages that load on first use, to keep them out of the overview's first view. */
 
+export { ChangesPage } from './changes/changes.tsx'
 export { CompareTimesPage } from './compare/compare.tsx'
 export { EventsPage } from './events/events.tsx'
 export { NodePage } from './node/node.tsx'

@@ -8,6 +8,7 @@ import { loadPeerCredentialsReader } from '../../platform/native/ffi.ts'
 import { listenOnGroupSocket, listenOnPublicSocket } from '../../platform/net/unix-listen.ts'
 import { readCheckCoverage } from '../../query/checks/custom/coverage.ts'
 import { CustomCheckLoader } from '../../query/checks/custom/loader.ts'
+import { registerChangeGateRoutes } from '../../server/api/change-gate/routes.ts'
 import { writeSetting } from '../../server/api/core/forward-to-master.ts'
 import { createAdminApi } from '../../server/api/routes.ts'
 import { registerAcknowledgmentRoutes } from '../../server/api/settings/alert-acknowledgment.ts'
@@ -114,7 +115,7 @@ function createClusterApi(
 function registerSettingsRoutes(
   api: FastifyInstance,
   { paths, log, shutdownHooks }: ClusterDaemonDeps,
-  { control, audit }: AdminApiSubsystems,
+  { control, audit, notifier }: AdminApiSubsystems,
   callers: CallerResolver,
 ): SettingsWorkers {
   const { self, controller, local, flusher, peers } = control
@@ -136,6 +137,13 @@ function registerSettingsRoutes(
   registerScalarSettingRoutes(api, settingsDeps)
   const resolvePerson = callers.resolvePerson.bind(callers)
   registerAcknowledgmentRoutes(api, { ...settingsDeps, paths, log, audit, resolvePerson })
+  registerChangeGateRoutes(api, {
+    ...settingsDeps,
+    paths,
+    audit,
+    resolvePerson,
+    windows: notifier.changeWindows,
+  })
   registerBaselineRoutes(api, { ...settingsDeps, paths, log })
   registerAuditSyslogRoutes(api, settingsDeps)
   return { tokenUse, customChecks }

@@ -2,6 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import type { ClusterView } from '../../model/protocol/local-api.ts'
 import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
 import { registerNotifierRoutes } from '../../notifier/api.ts'
+import { ChangeWindowEditor } from '../../notifier/change-windows.ts'
 import { requireMasterAddress } from '../../notifier/notifier.ts'
 import { registerSilenceRoutes, type SilenceApiDeps } from '../../notifier/silence-api.ts'
 import { readNotifierSilenceSeconds } from '../../notifier/status-file.ts'
@@ -24,6 +25,7 @@ const SETTINGS_SYNC_INTERVAL_MS = 1000
 export interface NotifierSettings {
   /** Opens the settings of this server, which must be the master. */
   openLocalStore(): Promise<MasterStoreOperations>
+  readonly changeWindows: ChangeWindowEditor
   registerRoutes(api: FastifyInstance, resolvePerson: SilenceApiDeps['resolvePerson']): void
   /** @returns the delay until the next sync, in milliseconds */
   sync(): Promise<number>
@@ -56,10 +58,11 @@ export function createNotifierSettings(
         : createRemoteMasterStore((request) => peers.notifier(ip, request))
     return guardSettingsProtocol(masterStore, (version) => requireProtocol({ controller }, version))
   }
+  const deps = { paths, local: notifierStore, services, log, settingsSync, view, master }
   return {
     openLocalStore,
+    changeWindows: new ChangeWindowEditor(deps),
     registerRoutes(api, resolvePerson) {
-      const deps = { paths, local: notifierStore, services, log, settingsSync, view, master }
       registerNotifierRoutes(api, deps)
       registerSilenceRoutes(api, {
         ...deps,

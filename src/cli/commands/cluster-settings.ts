@@ -24,7 +24,7 @@ export const settingCommands: AdminCommandSpecs = {
       name: NAME_HELP,
       scopes: {
         description:
-          'comma-separated kinds of request that it may make (default: all but audit, acknowledge, accept and silence)',
+          'comma-separated kinds of request that it may make (default: all but audit, acknowledge, accept, silence and change)',
         choices: TOKEN_SCOPES,
         isList: true,
       },

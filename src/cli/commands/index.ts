@@ -15,6 +15,7 @@ import { auditCommands } from './audit.ts'
 import { backupEncryptionCommands } from './backup-encryption.ts'
 import { baselineCommands } from './baseline.ts'
 import { certificateCommands } from './certificate.ts'
+import { changeGateCommands } from './change-gate.ts'
 import { clusterCommands } from './cluster.ts'
 import { settingCommands } from './cluster-settings.ts'
 import { labelCommands } from './labels.ts'
@@ -68,6 +69,7 @@ const buildDaemonCommands = (tables: readonly Table[]) => [
     baselineCommands,
     auditCommands,
   ].flatMap(toAdminCommands),
+  ...changeGateCommands,
 ]
 
 /** Names that NetQ 2.4 and later use for these checks. */

@@ -35,6 +35,14 @@ export async function printCommandError(
   // Fall back to standard error if standard output cannot be written, so that the message is not lost.
   if (args.json) await io.out(`${toSafeJson({ ...failure, exit })}\n`).catch(printText)
   else await printText()
+  if (args.junit) {
+    // Some CI systems take an empty report for a pass.
+    const { formatJunit } = await import('../../text/format/junit.ts')
+    const cases = [
+      { name: 'netq', verdict: 'unknown', message: failure.code, details: failure.sentence },
+    ] as const
+    await io.out(formatJunit([{ name: 'netq', cases }])).catch(() => {})
+  }
   return exit
 }
 

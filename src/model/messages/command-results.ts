@@ -167,6 +167,23 @@ export const commandResults = defineCatalog({
     (f) =>
       `Saved snapshot ${f.name} at ${formatIsoSeconds(f.time)}. Use its name as a time argument, for example: netq diff ${f.name} now`,
   ),
+  'change-begun': defineMessage(
+    { name: safeTextSchema, time: numberFactSchema },
+    (f) =>
+      `Began change ${f.name} at ${formatIsoSeconds(f.time)}. After the work, run: netq change end ${f.name}`,
+  ),
+  'change-already-open': defineMessage(
+    { name: safeTextSchema, time: numberFactSchema },
+    (f) => `Change ${f.name} is already open, and keeps its snapshot of ${formatIsoSeconds(f.time)}.`,
+  ),
+  'change-silenced': defineMessage(
+    { nodes: safeTextSchema, time: numberFactSchema },
+    (f) => `Silenced ${f.nodes} until the change ends, or ${formatIsoSeconds(f.time)} at the latest.`,
+  ),
+  'change-deleted': defineMessage(
+    named,
+    (f) => `Deleted change ${f.name}, with its silence and its report, if any.`,
+  ),
   'moment-deleted': defineMessage(
     named,
     (f) => `Deleted snapshot ${f.name}. The history itself is not affected.`,

@@ -122,6 +122,7 @@ const badRequest = {
   ),
   'silence-past': fixedMessage('The silence end time must be in the future. Nothing was changed'),
   'bad-silence': defineMessage({ problem: safeTextSchema }, (f) => `${f.problem}. Nothing was changed.`),
+  'bad-change': defineMessage({ problem: safeTextSchema }, (f) => `Nothing was changed. ${f.problem}`),
   'rule-never-matches': defineMessage(
     { problem: safeTextSchema },
     (f) => `Nothing was changed: ${f.problem}`,
@@ -314,6 +315,9 @@ const forbidden = {
   'token-cannot-acknowledge': fixedMessage(
     'This needs a valid API token with the scope acknowledge. Nothing was changed.',
   ),
+  'token-cannot-change': fixedMessage(
+    'This needs a valid API token with the scope change. Nothing was changed.',
+  ),
   'token-cannot-silence': fixedMessage(
     'This needs a valid API token with the scope silence. Nothing was changed.',
   ),
@@ -369,6 +373,10 @@ const notFound = {
   'no-filter': defineMessage(
     { name: safeTextSchema, known: textListSchema },
     (f) => `Unknown filter ${f.name}. Nothing was changed. Configured filters: ${f.known.join(', ')}`,
+  ),
+  'unknown-change': defineMessage(
+    { name: safeTextSchema },
+    (f) => `Unknown change ${f.name}. To list the changes: netq change list`,
   ),
   'no-silence': defineMessage(
     { name: safeTextSchema },
@@ -482,6 +490,16 @@ const conflicts = {
   ),
   'token-taken': duplicateSetting('API token', 'tokens', 'api-token'),
   'many-tokens': tooManySettings('API tokens', 'api-token'),
+  'change-open': defineMessage(
+    { name: safeTextSchema },
+    (f) =>
+      `Change ${f.name} is already open, with other options. Nothing was changed. Use another name, or abandon it: netq change delete ${f.name}`,
+  ),
+  'change-not-passed': defineMessage(
+    { name: safeTextSchema },
+    (f) =>
+      `Change ${f.name} did not pass, and a new snapshot would hide why. Nothing was changed. Delete it or, after a repair, run: netq change end ${f.name} again`,
+  ),
   'moment-taken': defineMessage(
     { name: safeTextSchema },
     (f) =>
@@ -552,6 +570,16 @@ const retryRequired = {
 
 /** Something that the request depends on is unavailable. */
 const unavailable = {
+  'change-not-evaluated': defineMessage(
+    { name: safeTextSchema, problem: safeTextSchema },
+    (f) =>
+      `Change ${f.name} could not be evaluated: ${f.problem}. Nothing was changed. Try another server, or abandon it: netq change delete ${f.name}`,
+  ),
+  'change-still-silenced': defineMessage(
+    { name: safeTextSchema, problem: safeTextSchema },
+    (f) =>
+      `Change ${f.name} has ended, but its silence may remain: ${f.problem}. To end that too, run: netq change end ${f.name}`,
+  ),
   'read-access-unknown': fixedMessage(
     'This server cannot tell who may read, because its Redis is down or has no data yet. To see the recovery status, run on it: netq config ts show server config',
   ),

@@ -33,10 +33,12 @@ export const PROTOCOL_VERSIONS = {
   labels: 9,
   /** Release 0.3.0. Maintenance windows, and accepting an alert. */
   maintenance: 10,
+  /** Release 0.3.0. Planned changes, and the token scope `change`. */
+  changeGate: 11,
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.maintenance
+export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.changeGate
 
 /**
  * Returns the protocol version of a server, a store or an agent.

@@ -39,7 +39,7 @@ export const checkSpecs = {
   ),
   cluster: {
     name: 'check-cluster',
-    usage: 'check cluster [include <tests>|exclude <tests>] [json|numbered [json]]',
+    usage: 'check cluster [include <tests>|exclude <tests>] [json|junit|numbered [json]]',
     summary: 'Check the telemetry servers: replication, disks, certificates, backups and clocks',
     queryClass: 'compared',
   },
@@ -61,7 +61,7 @@ export const toWireCheckName = (word: unknown) =>
 function check(name: string, summary: string, options = ''): QuerySpec {
   const tests = 'include <tests>|exclude <tests>'
   // `numbered` selects the output format of NetQ 2.4 and later, as text or JSON.
-  const form = name === 'all' ? '[json]' : '[json|numbered [json]]'
+  const form = name === 'all' ? '[json|junit]' : '[json|junit|numbered [json]]'
   const scope = `[explain|against <text-endtime>] [${name === 'all' ? 'exclude <checks>' : tests}] [hostnames <hostnames>]`
   return {
     name: `check-${name}`,

@@ -85,6 +85,14 @@ export const builtinQueries = withNames({
     usage: 'show silences [count] [json]',
     summary: 'Show the active and scheduled silences, and the nodes that each one matches',
   },
+  'change-list': {
+    usage: 'change list [count] [json]',
+    summary: 'List the planned changes and their results, newest first',
+  },
+  'change-report': {
+    usage: 'change report <change-name> [json|markdown|junit]',
+    summary: 'Show the stored report of a planned change; exits with 0 only if it passed',
+  },
   audit: {
     usage: 'show audit [user <account>] [between <text-time> and <text-endtime>] [count] [json]',
     summary: 'Show who changed what, logins and token use, newest first (default: last day)',
@@ -240,10 +248,16 @@ export const EDIT_BASELINE_QUERY = 'edit-baseline'
 /** The internal query for the probable cause of the recent outage `id`. It returns a `CauseReply`. */
 export const OUTAGE_CAUSE_QUERY = 'outage-cause'
 
+/**
+ * The internal query behind `netq change end`, which changes nothing itself. Its argument `request` is an
+ * `EvaluationRequest` as JSON, and it returns an `EvaluationReply`.
+ */
+export const EVALUATE_CHANGE_QUERY = 'evaluate-change'
+
 /** Returns the class of a query, which selects its queue. */
 export function classifyQuery({ question, args }: QueryRequest): QueryQueueClass {
   if (question === CONTINUOUS_CHECKS_QUERY || question === EDIT_BASELINE_QUERY) return 'continuous'
-  if (question === OUTAGE_CAUSE_QUERY) return 'past'
+  if (question === OUTAGE_CAUSE_QUERY || question === EVALUATE_CHANGE_QUERY) return 'past'
   const queryClass = queryClasses.get(question) ?? 'now'
   const readsHistory =
     [args.around, args.changes, args.explain, args.against].includes(true) ||

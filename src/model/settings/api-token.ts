@@ -50,6 +50,7 @@ export const apiTokenSetting: NamedSettingDefinition<ApiToken> = {
   readAccess: 'everyone',
   hasToken: true,
   requiredProtocol: (token) => {
+    if (token.scopes?.includes('change')) return PROTOCOL_VERSIONS.changeGate
     if (token.scopes?.some((scope) => scope === 'accept' || scope === 'silence'))
       return PROTOCOL_VERSIONS.maintenance
     if (token.scopes?.some((scope) => scope === 'acknowledge' || scope === 'metrics'))

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { changeSetting } from '../change-gate/storage.ts'
 import { thresholdSetting } from '../thresholds/rule.ts'
 import { apiTokenSetting } from './api-token.ts'
 import { backupRecipientSetting } from './backup-recipient.ts'
@@ -16,9 +17,10 @@ export const NAMED_SETTINGS: readonly NamedSettingDefinition[] = [
 ]
 
 /** Includes the settings that have routes of their own. */
-export const STORED_SETTINGS: readonly SettingStorage[] = [...NAMED_SETTINGS, thresholdSetting]
+export const STORED_SETTINGS: readonly SettingStorage[] = [...NAMED_SETTINGS, thresholdSetting, changeSetting]
 
-const MAX_RECORD_CHARS = 20_000
+/** The largest record is a change with its report. */
+const MAX_RECORD_CHARS = 250_000
 
 /** An edit in its wire format, which servers of other releases also send and accept. */
 export interface NamedSettingEdit {

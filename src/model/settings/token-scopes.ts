@@ -1,7 +1,7 @@
 import type { QueryRequest } from '../protocol/local-api.ts'
 import { classifyQuery } from '../queries/specs.ts'
 
-/** The kinds of request that an API token can be limited to. Only the last three change anything. */
+/** The kinds of request that an API token can be limited to. Only the last four change anything. */
 export const TOKEN_SCOPES = [
   'show',
   'check',
@@ -13,12 +13,13 @@ export const TOKEN_SCOPES = [
   'acknowledge',
   'accept',
   'silence',
+  'change',
 ] as const
 export type TokenScope = (typeof TOKEN_SCOPES)[number]
 
 /** The scopes of a token that was created without any: reading all telemetry, but not the audit log. */
 export const DEFAULT_TOKEN_SCOPES: readonly TokenScope[] = TOKEN_SCOPES.filter(
-  (scope) => scope !== 'audit' && scope !== 'acknowledge' && scope !== 'accept' && scope !== 'silence',
+  (scope) => !['audit', 'acknowledge', 'accept', 'silence', 'change'].includes(scope),
 )
 
 /** `history` only extends these scopes to earlier times. */
@@ -32,7 +33,9 @@ export function listRequiredScopes(request: QueryRequest): TokenScope[] {
   const scope = findQueryScope(request.question)
   if (!SCOPES_WITH_HISTORY.includes(scope)) return [scope]
   const readsHistory =
-    classifyQuery(request) === 'past' || HISTORY_ARGUMENTS.some((name) => name in request.args)
+    classifyQuery(request) === 'past' ||
+    request.question === 'change-report' ||
+    HISTORY_ARGUMENTS.some((name) => name in request.args)
   return readsHistory ? [scope, 'history'] : [scope]
 }
 

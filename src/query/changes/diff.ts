@@ -194,7 +194,7 @@ function selectDiffTables(args: QueryArguments): Table[] {
 }
 
 /** Keeps the lines of one section together, the removed ones first. */
-function compareConfigLines(a: ParsedChange, b: ParsedChange): number {
+export function compareConfigLines(a: ParsedChange, b: ParsedChange): number {
   if (a.table.name !== 'config') return 0
   const toSortKey = (change: ParsedChange) =>
     `${change.hostname}\t${formatRowId(change)}\t${change.after ? 1 : 0}`
@@ -204,7 +204,7 @@ function compareConfigLines(a: ParsedChange, b: ParsedChange): number {
 /** Warnings that do not imply missing data, and so leave a comparison complete. */
 const BENIGN_WARNING_CODES: readonly QueryWarning['code'][] = ['differences', 'clocks-wrong', 'clock-behind']
 
-const isMeasurement = ({ table, hostname, before, after }: ParsedChange): boolean =>
+export const isMeasurement = ({ table, hostname, before, after }: ParsedChange): boolean =>
   table.isMeasurementChange?.({
     hostname,
     ...(before && { before: before.row }),

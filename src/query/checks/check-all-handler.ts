@@ -4,7 +4,8 @@ import { checkNames, checkSpecs, toCheckName, toWireCheckName } from '../../mode
 import { getStringArgument } from '../../tables/core/filters.ts'
 import { formatTable, truncatePrintable } from '../../text/format/table.ts'
 import { interfacesCheck } from '../../validation/checks/interfaces.ts'
-import type { QueryHandler, QueryParams } from '../core/handler.ts'
+import type { CheckDefinition } from '../../validation/engine/types.ts'
+import type { QueryDataSources, QueryHandler, QueryParams } from '../core/handler.ts'
 import { stringSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
 import { applicableSchema, isApplicable, lacksOnlyLldp, NOT_APPLICABLE } from './applicability.ts'
@@ -18,6 +19,7 @@ import {
 } from './explanation-report.ts'
 import { EXIT_STATUS_BY_VERDICT, TEST_COUNT_SCHEMAS, VERDICT_COLUMNS, verdictSchema } from './handler.ts'
 import { ALL_CHECKS } from './index.ts'
+import { formatCheckJunit } from './junit-report.ts'
 import { runChecks } from './run.ts'
 
 const COLUMNS = [...defineColumns({ check: 'Check' }), ...VERDICT_COLUMNS]
@@ -46,12 +48,7 @@ export const checkAllHandler: QueryHandler = {
       ({ line, target }) =>
         !excluded.includes(toCheckName(line)) && (target === undefined || isUnscopedLiveQuery(params)),
     )
-    // A check whose inputs cannot be loaded has no tests, and so reports unknown.
-    const prepared = await Promise.all(
-      declared.map(async (check) => (await check.prepare?.(sources).catch(() => check)) ?? check),
-    )
-    // Skip checks that the operator has not configured.
-    const runnable = prepared.filter(({ missingInput }) => missingInput === undefined)
+    const runnable = await prepareChecks(declared, sources)
     const run = await runChecks(runnable, params, sources, at)
     const { results } = run
     const comparison =
@@ -86,6 +83,13 @@ export const checkAllHandler: QueryHandler = {
     const verdict =
       (['failed', 'unknown'] as const).find(hasVerdict) ?? (counted.length > 0 ? 'passed' : 'unknown')
     const outcome = { warnings, exit: comparison?.exit ?? EXIT_STATUS_BY_VERDICT[verdict] }
+    if (params.args.junit === true) {
+      const probableCause = explanation && formatProbableCause(explanation, at)
+      return {
+        text: formatCheckJunit({ checks: runnable, results, comparison, probableCause, ...outcome }),
+        ...outcome,
+      }
+    }
     if (params.args.json === true) {
       const against = comparison && { against: comparison.records }
       const causes = explanation && toExplanationJson(explanation)
@@ -114,6 +118,18 @@ export const checkAllHandler: QueryHandler = {
       ...outcome,
     }
   },
+}
+
+export async function prepareChecks(
+  declared: readonly CheckDefinition[],
+  sources: QueryDataSources,
+): Promise<CheckDefinition[]> {
+  // A check whose inputs cannot be loaded has no tests, and so reports unknown.
+  const prepared = await Promise.all(
+    declared.map(async (check) => (await check.prepare?.(sources).catch(() => check)) ?? check),
+  )
+  // Skip checks that the operator has not configured.
+  return prepared.filter(({ missingInput }) => missingInput === undefined)
 }
 
 /** Throws if `exclude` names an unknown check. */

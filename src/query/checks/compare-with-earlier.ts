@@ -3,7 +3,7 @@ import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import type { QueryWarning } from '../../model/messages/query-warnings.ts'
 import { toCheckName } from '../../model/queries/check-specs.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
-import { formatRowKey, type Row } from '../../tables/core/table.ts'
+import { formatRowKey, type Row, type StoredRow } from '../../tables/core/table.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
@@ -24,9 +24,14 @@ import { type CheckRun, runChecks } from './run.ts'
 
 /** How a finding changed between the two times, worst first. These are values in the JSON output. */
 const CHANGE_KINDS = ['new', 'not judged then', 'not judged any more', 'still failing', 'healed'] as const
-type ChangeKind = (typeof CHANGE_KINDS)[number]
+export type ChangeKind = (typeof CHANGE_KINDS)[number]
 /** This kind is rare, because the history usually covers the earlier time. */
 const OMITTED_IF_ZERO: ChangeKind = 'not judged then'
+const VERDICT_BY_CHANGE: Partial<Record<ChangeKind, 'failed' | 'unknown'>> = {
+  new: 'failed',
+  'not judged then': 'unknown',
+  'not judged any more': 'unknown',
+}
 
 interface FindingChange {
   readonly change: ChangeKind
@@ -41,6 +46,7 @@ interface CheckChange extends FindingChange {
 export interface CheckComparison {
   readonly text: string
   readonly records: readonly object[]
+  readonly changes: readonly CheckChange[]
   /** Warnings that apply only to the earlier time. */
   readonly warnings: readonly QueryWarning[]
   /** 1 if there is a new failure; otherwise 2 if a result is unknown or nothing was checked. */
@@ -77,24 +83,50 @@ export async function compareWithEarlier(
     { ...sources, store, alertMembers: async () => [] },
     earlierMs,
   )
-  const changes = checks.flatMap((definition, i) => {
-    const check = toCheckName(definition.line)
-    const vanished = listVanished(definition, before.snapshot, snapshot, results[i]!)
-    const classified = classifyChanges(before.results[i]!, results[i]!, snapshot)
-    return mergeVanished(classified, vanished).map((entry) => ({ check, ...entry }))
-  })
-  changes.sort((a, b) => CHANGE_KINDS.indexOf(a.change) - CHANGE_KINDS.indexOf(b.change))
-  const decisive = changes.filter(({ finding }) => !isAdvisory(finding))
-  const count = (change: ChangeKind) => decisive.filter((entry) => entry.change === change).length
+  const changes = prepareComparison(checks, before)({ results, snapshot })
+  const verdicts = new Set(changes.map(toChangeVerdict))
   const isEmpty = changes.length === 0 && results.every(({ counts }) => counts.checkedItems === 0)
-  const isUnknown = isEmpty || count('not judged then') + count('not judged any more') > 0
+  const isUnknown = isEmpty || verdicts.has('unknown')
   return {
     text: formatComparison(changes, earlierMs, isEmpty),
+    changes,
     records: changes.map(toChangeRecord),
     warnings: before.warnings.filter((old) => !warnings.some((warning) => isDeepStrictEqual(warning, old))),
-    exit:
-      count('new') > 0 ? EXIT_STATUS.negative : isUnknown ? EXIT_STATUS.indeterminate : EXIT_STATUS.success,
+    exit: verdicts.has('failed')
+      ? EXIT_STATUS.negative
+      : isUnknown
+        ? EXIT_STATUS.indeterminate
+        : EXIT_STATUS.success,
   }
+}
+
+/** Returns a function that compares a later run with this one, whose model may have changed by then. */
+export function prepareComparison(
+  checks: readonly CheckDefinition[],
+  before: CheckRun,
+): (after: Omit<CheckRun, 'warnings'>) => CheckChange[] {
+  const { hostnames } = before.snapshot
+  const inventories = checks.map(
+    ({ inventory }) =>
+      new Map(
+        inventory &&
+          hostnames.map((name) => [name, [...(before.snapshot.rows(inventory.table, name) ?? [])]]),
+      ),
+  )
+  return ({ results, snapshot }) => {
+    const changes = checks.flatMap((definition, i) => {
+      const check = toCheckName(definition.line)
+      const vanished = listVanished(definition, inventories[i]!, snapshot, results[i]!)
+      const classified = classifyChanges(before.results[i]!, results[i]!, snapshot)
+      return mergeVanished(classified, vanished).map((entry) => ({ check, ...entry }))
+    })
+    return changes.sort((a, b) => CHANGE_KINDS.indexOf(a.change) - CHANGE_KINDS.indexOf(b.change))
+  }
+}
+
+/** Returns how a finding counts toward the result of a comparison, or undefined if it does not. */
+export function toChangeVerdict({ change, finding }: FindingChange): 'failed' | 'unknown' | undefined {
+  return isAdvisory(finding) ? undefined : VERDICT_BY_CHANGE[change]
 }
 
 /**
@@ -136,7 +168,7 @@ function classifyChanges(before: CheckResult, after: CheckResult, snapshot: Chec
 /** Lists the sessions, VNIs and other items that a host had earlier and is known not to have now. */
 function listVanished(
   { inventory }: CheckDefinition,
-  before: CheckSnapshot,
+  before: ReadonlyMap<string, readonly StoredRow[]>,
   after: CheckSnapshot,
   { hostnames, tests: [test] }: CheckResult,
 ): CheckFinding[] {
@@ -148,7 +180,7 @@ function listVanished(
     const current = after.rows(table, hostname)
     if (!current) return []
     const keys = new Set(current.map(({ row }) => toKey(row)))
-    const gone = (before.rows(table, hostname) ?? []).filter(({ row }) => !keys.has(toKey(row)))
+    const gone = (before.get(hostname) ?? []).filter(({ row }) => !keys.has(toKey(row)))
     return gone.map(({ row }) => ({ ...finding, hostname, about: toSubject(row) }))
   })
 }

@@ -26,6 +26,7 @@ import {
   formatRankedChanges,
   toExplanationJson,
 } from './explanation-report.ts'
+import { formatCheckJunit } from './junit-report.ts'
 import { formatPerTestReport, type PerTestReportInput, toPerTestJson } from './per-test-report.ts'
 import { runChecks } from './run.ts'
 
@@ -72,7 +73,10 @@ export function createCheckHandler(declared: CheckDefinition): QueryHandler {
       const warnings = [...run.warnings, ...extraWarnings.flatMap((group) => group ?? [])]
       const report = { check, result, snapshot, explanation, comparison }
       const exit = comparison?.exit ?? EXIT_STATUS_BY_VERDICT[result.verdict]
-      return { ...renderReport(report, warnings, params), warnings, exit }
+      if (args.junit !== true) return { ...renderReport(report, warnings, params), warnings, exit }
+      const probableCause = explanation && formatProbableCause(explanation, at)
+      const input = { checks: [check], results: [result], comparison, probableCause, warnings, exit }
+      return { text: formatCheckJunit(input), warnings, exit }
     },
   }
 }

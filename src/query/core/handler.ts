@@ -1,3 +1,4 @@
+import type { PlannedChange } from '../../model/change-gate/change.ts'
 import type { AuditEntry } from '../../model/events/audit.ts'
 import type { StoredLabels } from '../../model/labels/stored-labels.ts'
 import { type QueryWarning, queryWarnings, warningsToJson } from '../../model/messages/query-warnings.ts'
@@ -50,6 +51,8 @@ export interface QueryDataSources extends CheckSources {
   readonly samples: SampleAccess
   storedLabels(): Promise<StoredLabels>
   snapshots(): Promise<readonly NamedSnapshot[]>
+  /** Newest first. */
+  plannedChanges(): Promise<readonly PlannedChange[]>
   /** The selected threshold rules with the data that they match. */
   thresholds(
     isWanted: (name: string) => boolean,

@@ -24,6 +24,7 @@ import {
   type TokenGrant,
 } from '../service/token-authenticator.ts'
 import { forwardAcknowledgment, parseAlertEdit } from './acknowledgment.ts'
+import { forwardChangeGateCall, parseChangeGateCall } from './change-gate.ts'
 import { buildOpenApiDocument, WATCH_STREAM_ROUTE } from './openapi.ts'
 import { getRestRoutes, parseRestParams, REST_PATH_PREFIX } from './routes.ts'
 import { forwardSilenceChange, isSilenceChange } from './silences.ts'
@@ -97,22 +98,33 @@ class RestHandler {
     return grant
   }
 
-  private async route(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
-    const url = URL.parse(incoming.url ?? '', 'https://netq') ?? undefined
+  /** Returns undefined unless the request is a write that this listener serves. */
+  private async forwardWrite(incoming: IncomingMessage, path: string): Promise<HttpReply | undefined> {
     const { ctsAuthSocket } = this.deps
-    const edit = ctsAuthSocket && parseAlertEdit(incoming.method, url?.pathname ?? '')
+    if (!ctsAuthSocket) return undefined
+    const edit = parseAlertEdit(incoming.method, path)
     if (edit) {
       const scope = edit.do === 'accept' ? 'accept' : 'acknowledge'
       this.tokens.requireScopes(incoming, await this.admit(incoming), [scope])
-      return sendReply(response, withNoStore(await forwardAcknowledgment(ctsAuthSocket, incoming, edit)))
+      return forwardAcknowledgment(ctsAuthSocket, incoming, edit)
     }
-    if (ctsAuthSocket && url && isSilenceChange(incoming.method, url.pathname)) {
+    if (isSilenceChange(incoming.method, path)) {
       this.tokens.requireScopes(incoming, await this.admit(incoming), ['silence'])
-      return sendReply(
-        response,
-        withNoStore(await forwardSilenceChange(ctsAuthSocket, incoming, url.pathname)),
-      )
+      return forwardSilenceChange(ctsAuthSocket, incoming, path)
     }
+    const call = parseChangeGateCall(incoming.method, path)
+    if (!call) return undefined
+    const grant = await this.admit(incoming)
+    this.tokens.requireScopes(incoming, grant, ['change'])
+    return forwardChangeGateCall(ctsAuthSocket, incoming, call, () =>
+      this.tokens.requireScopes(incoming, grant, ['silence']),
+    )
+  }
+
+  private async route(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
+    const url = URL.parse(incoming.url ?? '', 'https://netq') ?? undefined
+    const written = url && (await this.forwardWrite(incoming, url.pathname))
+    if (written) return sendReply(response, withNoStore(written))
     if (incoming.method !== 'GET')
       throw new HttpError(405, 'only-get', 'This resource is read-only and accepts only GET.', {
         allow: 'GET',

@@ -23,6 +23,7 @@ import {
 import { describeTableFields } from '../core/row-schema.ts'
 import { SILENCE_FIELDS } from '../show/silences.ts'
 import { ACCEPTANCE_PATH_TEMPLATE, ACKNOWLEDGMENT_PATH_TEMPLATE } from './acknowledgment.ts'
+import { CHANGE_PATH_TEMPLATE } from './change-gate.ts'
 import { DEFAULT_PAGE_ROWS, getRestRoutes, REST_PATH_PREFIX, type RestRoute } from './routes.ts'
 import { SILENCE_PATH_TEMPLATE, SILENCES_PATH } from './silences.ts'
 
@@ -64,6 +65,7 @@ export function buildOpenApiDocument(): object {
         routes.map((route) => [REST_PATH_PREFIX + route.line.name, { get: buildOperation(route) }]),
       ),
       ...buildAlertPaths(),
+      ...buildChangeGatePaths(getRestRoutes().get('change-report')!),
       ...buildSilencePaths(getRestRoutes().get('silences')!),
       [REST_PATH_PREFIX + WATCH_STREAM_ROUTE]: {
         get: buildStreamOperation(routes.map(({ line }) => line.name)),
@@ -155,6 +157,63 @@ function buildAlertPaths(): object {
         requestBody,
       },
     },
+  }
+}
+
+function buildChangeGatePaths(report: RestRoute): object {
+  const toContent = (schema: JsonSchema) => ({ content: { 'application/json': { schema } } })
+  const results = createObjectSchema({ results: { type: 'array', items: messageJsonSchema } })
+  const describe = (verb: string, summary: string, fields?: object, responses?: object) => ({
+    operationId: `change-${verb}`,
+    summary,
+    description: 'Needs an API token with the scope `change`. The request can be repeated on any server.',
+    parameters: [{ name: 'name', in: 'path', required: true, schema: stringSchema }],
+    ...(fields && { requestBody: { required: false, ...toContent(createObjectSchema(fields)) } }),
+    responses: {
+      200: { description: 'The request is replicated.', ...toContent(results) },
+      ...problemResponseRefs,
+      404: buildProblemResponse('Unknown change.'),
+      409: buildProblemResponse('The name is in use, or a server runs an older release.'),
+      413: buildProblemResponse('The body is too large.'),
+      ...responses,
+    },
+  })
+  const patterns = { type: 'array', items: { ...stringSchema, description: '`<kind>[@<nodes>][:<what>]`' } }
+  const declarations = { expect: patterns, ignore: patterns }
+  const duration = { ...stringSchema, description: 'a duration such as 90s' }
+  const silence = { ...stringSchema, description: 'a duration such as 2h; needs the scope `silence`' }
+  const settling = createObjectSchema({
+    state: createEnumSchema('settling'),
+    since: numberSchema,
+    reason: stringSchema,
+  })
+  return {
+    [`${CHANGE_PATH_TEMPLATE}/begin`]: {
+      post: describe('begin', 'Begin a planned change', {
+        nodes: stringSchema,
+        silence,
+        ...declarations,
+        comment: stringSchema,
+      }),
+    },
+    [`${CHANGE_PATH_TEMPLATE}/end`]: {
+      post: describe(
+        'end',
+        'End a planned change once the network has settled',
+        { ...declarations, settle: duration, timeout: duration, again: booleanSchema, since: numberSchema },
+        {
+          200: {
+            description: 'The report. Its `state` is the verdict.',
+            ...toContent(buildResponseSchema(report.records)),
+          },
+          202: {
+            description: 'No result yet. Repeat the request with this `since`.',
+            ...toContent(settling),
+          },
+        },
+      ),
+    },
+    [CHANGE_PATH_TEMPLATE]: { delete: describe('delete', 'Abandon or delete a planned change') },
   }
 }
 

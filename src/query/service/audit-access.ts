@@ -3,7 +3,12 @@ import { TLSSocket } from 'node:tls'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import type { QueryRequest } from '../../model/protocol/local-api.ts'
 import { READ_ONLY_USER_PREFIX } from '../../model/protocol/local-api.ts'
-import { builtinQueries, CONTINUOUS_CHECKS_QUERY, EDIT_BASELINE_QUERY } from '../../model/queries/specs.ts'
+import {
+  builtinQueries,
+  CONTINUOUS_CHECKS_QUERY,
+  EDIT_BASELINE_QUERY,
+  EVALUATE_CHANGE_QUERY,
+} from '../../model/queries/specs.ts'
 import { DEFAULT_TOKEN_SCOPES, TOKEN_SCOPES, type TokenScope } from '../../model/settings/token-scopes.ts'
 import { isAdministrator } from '../../platform/accounts.ts'
 import type { PeerAccount } from '../../platform/native/ffi.ts'
@@ -38,7 +43,10 @@ export class AuditAccessPolicy {
     if (question === builtinQueries.audit.name && !this.mayRead(socket))
       throw new ApiError(apiErrors.create('audit-restricted'))
     // Another client would take results away from the notifier, or hold up its checks.
-    if ([CONTINUOUS_CHECKS_QUERY, EDIT_BASELINE_QUERY].includes(question) && !this.mayRead(socket))
+    if (
+      [CONTINUOUS_CHECKS_QUERY, EVALUATE_CHANGE_QUERY, EDIT_BASELINE_QUERY].includes(question) &&
+      !this.mayRead(socket)
+    )
       throw new ApiError(apiErrors.create('unknown-question', { question }))
   }
 }

@@ -2,6 +2,7 @@ import { hostname } from 'node:os'
 import { requireServiceSecrets } from '../../config/secrets.ts'
 import type { HistoryAccess } from '../../history/read/history-access.ts'
 import { CorruptChunkError } from '../../history/storage/chunk.ts'
+import { changeSetting } from '../../model/change-gate/storage.ts'
 import { clusterViewSchema } from '../../model/cluster/cluster-view-schema.ts'
 import { REPORT_CORRUPT_CHUNK_PATH } from '../../model/protocol/history-stats.ts'
 import type { QueryRequest } from '../../model/protocol/local-api.ts'
@@ -124,6 +125,7 @@ export class QueryExecutor {
       suppressions: () => this.read((handle) => readNamedRecords(handle, suppressionSetting)),
       snapshots: () => this.read((handle) => readNamedRecords(handle, snapshotSetting)),
       outages: () => this.read(readOutageState),
+      plannedChanges: () => this.read((handle) => readNamedRecords(handle, changeSetting)),
       audit: (from, isWanted) => this.read((handle) => readAuditLog(handle, from, isWanted)),
       thresholds: (...selection) => this.read((handle) => readThresholdOverview(handle, ...selection)),
       storedLabels: async () => (await this.read(readStoredLabels)).stored,
@@ -150,7 +152,11 @@ export class QueryExecutor {
     for (const name of ['text-time', 'text-endtime']) {
       const value = args[name]
       if (typeof value !== 'string' || !isSnapshotName(value)) continue
-      const snapshot = await this.read((handle) => readNamedRecord(handle, snapshotSetting, value))
+      const snapshot = await this.read(
+        async (handle) =>
+          (await readNamedRecord(handle, snapshotSetting, value)) ??
+          readNamedRecord(handle, changeSetting, value),
+      )
       if (snapshot) times[name] = new Date(snapshot.time).toISOString()
     }
     return { ...rest, args: { ...args, ...times } }

@@ -5,6 +5,8 @@ import { tables } from '../../tables/index.ts'
 import { toSafeJson } from '../../text/format/json.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { alertsHandler } from '../alerts/handler.ts'
+import { changeEvaluationHandler } from '../change-gate/evaluate.ts'
+import { changeListHandler, changeReportHandler } from '../change-gate/handlers.ts'
 import { addressHistoryHandler, macHistoryHandler } from '../changes/address-history.ts'
 import { stateDiffHandler } from '../changes/diff.ts'
 import { keyChangesHandler } from '../changes/key-changes.ts'
@@ -62,6 +64,8 @@ const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler
   'learned-intent': learnedIntentHandler,
   audit: auditLogHandler,
   notifications: notificationLogHandler,
+  'change-list': changeListHandler,
+  'change-report': changeReportHandler,
   silences: silencesHandler,
   validation: validationStatusHandler,
   'validation-history': validationHistoryHandler,
@@ -99,6 +103,7 @@ export const queryHandlers: ReadonlyMap<string, QueryHandler> = new Map(
     checkAllHandler,
     completionHandler,
     outageCauseHandler,
+    changeEvaluationHandler,
   ].map((handler) => [handler.name, handler]),
 )
 

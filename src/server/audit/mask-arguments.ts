@@ -12,6 +12,7 @@ const PUBLIC_KEYS: ReadonlySet<string> = new Set([
   ...['from', 'to', 'security', 'user', 'recipient', 'id', 'comment'],
   ...['eventId', 'tcaId', 'threshold', 'thresholdType', 'recovery', 'suppressSeconds'],
   ...['channels', 'dropChannels', 'labels', 'keys', 'for', 'interface'],
+  ...['nodes', 'silence', 'expect', 'ignore', 'settle', 'timeout', 'since'],
 ])
 
 /** Secrets that were pasted in the wrong place: tokens, keys, HTTP URLs and any URL with credentials. */

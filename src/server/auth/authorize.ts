@@ -1,5 +1,6 @@
 import type { Server, Socket } from 'node:net'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { TOKEN_CHANGE_GATE_PATH } from '../../model/change-gate/requests.ts'
 import type { AuditActor } from '../../model/events/audit.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { TOKEN_ACKNOWLEDGMENT_PATH } from '../../model/protocol/alert-acknowledgment.ts'
@@ -45,13 +46,14 @@ const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
 /**
  * Routes for netq's own services, not for users: the notifier flushes the store and records deliveries, the
  * console authenticates users, netq-history and netq-stats-pushd backfill from peers (up to 100 MB through
- * cts-auth), listeners report throttled clients, and netqd passes on acknowledgments and silences.
+ * cts-auth), listeners report throttled clients, and netqd passes on the writes of the REST API.
  */
 export const INTERNAL_SERVICE_ROUTES: readonly string[] = [
   ...['/v1/notifier/record', '/v1/log-in', '/v1/log-in/session', '/v1/log-in/end'],
   ...['/v1/past/ask', '/v1/stats/ask', '/v1/crowded', '/v1/notifier/flush', '/v1/tokens/used'],
   TOKEN_ACKNOWLEDGMENT_PATH,
   TOKEN_SILENCE_PATH,
+  TOKEN_CHANGE_GATE_PATH,
 ]
 
 /** Names under which privileged routes appear in the audit log. */
@@ -62,6 +64,10 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   [TOKEN_ACKNOWLEDGMENT_PATH]: 'acknowledgment by API token',
   '/v1/audit-syslog/set': 'netq config ts set audit-syslog',
   '/v1/audit-syslog/delete': 'netq config ts del audit-syslog',
+  '/v1/change/begin': 'netq change begin',
+  '/v1/change/end': 'netq change end',
+  '/v1/change/delete': 'netq change delete',
+  [TOKEN_CHANGE_GATE_PATH]: 'change by API token',
   '/v1/decommission': 'netq decommission',
   '/v1/enrolment/accept': 'netq config ts accept agent',
   '/v1/harden': 'netq config ts harden',

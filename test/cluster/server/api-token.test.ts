@@ -180,7 +180,7 @@ it('a token is limited to its scope and lifetime, and every server shows its las
   expect((await ts('ts01', 'show', 'api-token')).out).toMatch(/\nbrief .* expired /)
   expect(await add('typo', 'scope', 'checks')).toMatchObject({
     status: 1,
-    err: "A token's scope must be a comma-separated list of show, check, trace, history, sql, metrics, audit, acknowledge, accept, silence. Nothing was changed.\n",
+    err: "A token's scope must be a comma-separated list of show, check, trace, history, sql, metrics, audit, acknowledge, accept, silence, change. Nothing was changed.\n",
   })
 })
 
@@ -193,6 +193,7 @@ it('every query returns the same result over REST as from the CLI', async () => 
   await until('every server accepts the token', async () => {
     return (await statuses(NAMES, token)).join() === '200,200,200'
   })
+  await cluster.netq('ts01', 'change', 'begin', requiredArgs['change-report']!.words)
   // Stop the load: at 80 changes a second, a busy machine never ran both queries on the same state.
   await cluster.drain()
   const name = 'ts02'

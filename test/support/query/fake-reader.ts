@@ -24,6 +24,7 @@ import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { formatRowKey, type Row, type StoredRow } from '../../../src/tables/core/table.ts'
 import { findTable } from '../../../src/tables/index.ts'
 import { buildHealthySamples, createFakeSamples } from './fake-samples.ts'
+import { buildSampleChange } from './sample-change.ts'
 
 /** The current time in these tests: 2026-11-23T15:00:00Z. */
 export const NOW = Date.UTC(2026, 10, 23, 15)
@@ -207,7 +208,10 @@ export async function show(
   suppressions: readonly CheckSuppression[] = [],
   servers: QueryDataSources['servers'] = async () => healthyCluster,
   overrides: Partial<
-    Pick<QueryDataSources, 'blueprint' | 'intent' | 'customChecks' | 'statistics' | 'samples'>
+    Pick<
+      QueryDataSources,
+      'blueprint' | 'intent' | 'customChecks' | 'statistics' | 'samples' | 'plannedChanges' | 'outages'
+    >
   > = {},
 ): Promise<SerializedQueryResult> {
   const result = await executeQuery(
@@ -237,6 +241,7 @@ export async function show(
       suppressions: async () => suppressions,
       servers,
       snapshots: async () => [{ name: 'before-upgrade', time: at, created: at, by: 'alice on ts01' }],
+      plannedChanges: async () => [buildSampleChange(at)],
       thresholds: async (isWanted, agents) => ({
         channels: [],
         rules: withDefaultRules([])

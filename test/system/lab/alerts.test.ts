@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { turnProbesOn } from '../../../lab/fabric/agent-probes.ts'
 import { AlertReceivers } from '../../../lab/fabric/alert-receivers.ts'
 import { AlertRunner } from '../../../lab/fabric/alert-run.ts'
+import { listPages } from '../../../lab/fabric/alert-verdict.ts'
 import { runDay, WEEK } from '../../../lab/fabric/alert-week.ts'
 import { prepareOutageRunner } from '../../../lab/fabric/measurements.ts'
 import { findFabricBlocker } from '../../../lab/fabric/network.ts'
@@ -14,7 +15,9 @@ import { DEFAULT_SIZES } from '../../../lab/fabric/topology.ts'
 import { Random } from '../../../lab/faults/random.ts'
 import { runCleanups } from '../../../lab/util/cleanup.ts'
 import { skip } from '../../setup/skip.ts'
+import { runExamplePlaybook } from '../../support/example-playbook.ts'
 import { MonitoredFabric } from '../../support/fabric.ts'
+import { parseJunit } from '../../support/junit.ts'
 import { callTool, connectMcp } from '../../support/mcp.ts'
 import { sample } from '../../support/thorough.ts'
 import { until } from '../../support/until.ts'
@@ -64,6 +67,67 @@ function defineTests() {
       expect.stringContaining('blackhole'),
     )
     expect(intervals.filter(overlapsLoss).map(({ state }) => state)).toContain('dropped')
+  })
+
+  describe('the change gate', { timeout: 900_000 }, () => {
+    const run = (line: string) => netq(...line.split(' '))
+    // The polled tables may still be catching up with the start, or with an earlier test.
+    beforeAll(async () => {
+      await run('change begin start')
+      await run('change end start settle 16s expect tables gap')
+    }, 400_000)
+
+    it('lets the example playbook upgrade both spines', async () => {
+      // With so short a wait, an edit may arrive during the next change. A loaded machine may leave gaps.
+      const options = 'settle 2s expect config@spine* gap'
+      const { status, output, readReport } = await runExamplePlaybook(watched, 'good', options)
+      expect(status, output).toBe(0)
+      for (const spine of ['spine01', 'spine02']) {
+        expect(new Set(Object.values(parseJunit(readReport(spine, 'xml')!)))).toEqual(new Set(['Passed']))
+        await until('the spine has the release', async () =>
+          (await run(`${spine} show running-config`)).out.includes('description leaves'),
+        )
+      }
+    })
+
+    it('stops the example playbook at an outage that has healed', async () => {
+      const { status, output, readReport } = await runExamplePlaybook(watched, 'bad', 'settle 10s expect gap')
+      expect(status, output).toBe(2)
+      expect(readReport('spine01', 'md'), output).toMatch(
+        /failed \| outage \| spine01 .*blackhole.* healed after/,
+      )
+      expect(parseJunit(readReport('spine01', 'xml')!)).toMatchObject({
+        'upgrade-spine01-bad: Outages': expect.stringMatching(/^Failure/),
+        'upgrade-spine01-bad: Check failures': 'Passed',
+      })
+      expect((await run('change list')).out).not.toContain('spine02-bad')
+      await runner.awaitRecovery()
+      expect(listPages(runner.takeUnjudged())).toEqual([])
+    })
+
+    for (const work of sample('changes that leave a fault', WEEK.slice(0, 1), 0, ({ name }) => name))
+      it(`pages for what is still broken when the change ends: ${work.name}`, async () => {
+        await run(`change begin broken nodes ${work.window} silence 1h`)
+        await runner.apply(work, 'begin')
+        await until(
+          'an alert fires',
+          async () => (await run('show alerts firing json')).out.includes('"silenced": true'),
+          DEADLINE_MS,
+        )
+        expect(listPages(runner.takeUnjudged())).toEqual([])
+        const sent = receivers.notifications.length
+        const { status, out } = await run('change end broken settle 3s')
+        expect(status, out).toBe(1)
+        await until(
+          'it pages',
+          async () => listPages(receivers.notifications.slice(sent)).length > 0,
+          DEADLINE_MS,
+        )
+        await runner.apply(work, 'heal')
+        await runner.awaitRecovery()
+        runner.takeUnjudged()
+        expect(out).toMatch(/^Lost redundancy +failed/m)
+      })
   })
 
   it.each(sample('outages for alerts', new Random(SEED).shuffle(outages), 2, ({ name }) => name))(

@@ -52,6 +52,7 @@ async function runQuery(
       customChecks: unused,
       storedLabels: unused,
       snapshots: unused,
+      plannedChanges: unused,
     },
     now,
   )
@@ -142,6 +143,7 @@ spine01     swp1         0 bit/s     20 bit/s   0           75          0       
         customChecks: unused,
         storedLabels: unused,
         snapshots: unused,
+        plannedChanges: unused,
         suppressions: unused,
         thresholds: unused,
       },

@@ -11,6 +11,7 @@ import { registerSilenceRoutes } from '../../../src/notifier/silence-api.ts'
 import type { NotifierStatus } from '../../../src/notifier/status-file.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import type { InstallPaths } from '../../../src/platform/paths.ts'
+import { registerChangeGateRoutes } from '../../../src/server/api/change-gate/routes.ts'
 import { createAdminApi } from '../../../src/server/api/routes.ts'
 import { registerAcknowledgmentRoutes } from '../../../src/server/api/settings/alert-acknowledgment.ts'
 import { registerAuditSyslogRoutes } from '../../../src/server/api/settings/audit-syslog.ts'
@@ -96,6 +97,7 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
   for (const addRoutes of [
     ...modules,
     registerSilenceRoutes,
+    registerChangeGateRoutes,
     registerIntentRoutes,
     registerLimitRoutes,
     registerScalarSettingRoutes,

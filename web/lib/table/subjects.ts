@@ -61,6 +61,8 @@ const QUERIES_BY_SUBJECT: Readonly<Record<string, readonly string[]>> = {
       'tca',
       'notifications',
       'silences',
+      'change-list',
+      'change-report',
     ],
   ],
   Inventory: ['brief', 'os', 'board', 'asic', 'cpu', 'memory', 'disk', 'license'].map(

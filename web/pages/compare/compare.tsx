@@ -38,7 +38,10 @@ export function CompareTimesPage() {
   const format = (time: number) => formatAbsoluteTime(time, zone)
   return (
     <section class="compare" aria-busy={loading}>
-      <h1>Compare two points in time</h1>
+      <div class="title">
+        <h1>Compare two points in time</h1>
+        <PageLink to="/changes">Planned changes</PageLink>
+      </div>
       <CompareForm
         key={search.toString()}
         from={adjusted ? formatIsoSeconds(adjusted.from) : from}

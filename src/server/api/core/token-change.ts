@@ -9,6 +9,7 @@ const REFUSAL_CODES = {
   acknowledge: 'token-cannot-acknowledge',
   accept: 'token-cannot-accept',
   silence: 'token-cannot-silence',
+  change: 'token-cannot-change',
 } as const
 
 interface TokenCall {

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import { changeSetting } from '../../../model/change-gate/storage.ts'
 import { type CommandResult, commandResults } from '../../../model/messages/command-results.ts'
 import { ApiError, apiErrors, type ErrorValue } from '../../../model/messages/errors.ts'
 import { type JsonFlagRequest, WARNING_HEADER } from '../../../model/protocol/local-api.ts'
@@ -71,7 +72,8 @@ export async function listSettingNames(deps: LocalStoreDeps): Promise<Record<str
     names[setting.key] = records.map(({ name }) => name)
   }
   const rules = store ? await readThresholdRules(store).catch(() => []) : []
-  return { ...names, thresholds: rules.map(({ name }) => name) }
+  const changes = (await store?.redis.hkeys(store.keys.namedSetting(changeSetting)).catch(() => [])) ?? []
+  return { ...names, changes, thresholds: rules.map(({ name }) => name) }
 }
 
 /** Sends a new token. As text, the body is only the token, for scripts, and the explanation is a warning. */

@@ -214,6 +214,7 @@ describe('the OpenAPI document', () => {
         'alerts/{id}/acknowledgment',
         'alerts/{id}/acceptance',
         'silences/{name}',
+        ...['', '/begin', '/end'].map((verb) => `change/{name}${verb}`),
       ]
         .map((name) => `/api/v1/${name}`)
         .sort(),

@@ -47,7 +47,7 @@ function reader(rogue: (fields: readonly string[]) => readonly Row[]): FakeReade
 /** The queries that need neither history nor statistics. */
 const queryNames = [...queryHandlers.keys()].filter(
   (name) =>
-    !/^((key-)?changes|events|.*-(history|series)|diff|past|retention|interface-(stats|rates)|notifications)$/.test(
+    !/^((key-)?changes|events|.*-(history|series)|diff|evaluate-change|past|retention|interface-(stats|rates)|notifications)$/.test(
       name,
     ),
 )
@@ -55,6 +55,7 @@ const args: Readonly<Record<string, QueryParams['args']>> = {
   trace: { ip: '10.0.0.1', source: 'leaf1', '1-4096': '10' },
   query: { sql: 'select hostname, state from bgp' },
   'query-fields': { table: 'bgp' },
+  'change-report': { 'change-name': 'upgrade' },
 }
 
 it.each(queryNames)('%s stays fast with 1 MB rows, and still shows the other hosts', async (question) => {

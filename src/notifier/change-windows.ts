@@ -1,0 +1,36 @@
+import type { PlannedChange } from '../model/change-gate/change.ts'
+import { editSettings, type NotifierApiDeps } from './api.ts'
+import { appendSilence, type RawNotifierSections } from './config/edits.ts'
+import { buildNodeRule } from './config/silence-requests.ts'
+import { requireSilenceLimit } from './silence-api.ts'
+
+/** The name of a silence is used again, so the comment identifies the one of a change. */
+const toComment = ({ name }: PlannedChange) => `until netq change end ${name}`
+
+/** Keeps one silence per planned change. */
+export class ChangeWindowEditor {
+  private readonly deps: NotifierApiDeps
+
+  constructor(deps: NotifierApiDeps) {
+    this.deps = deps
+  }
+
+  async open(change: PlannedChange, until: number): Promise<void> {
+    const rule = buildNodeRule(change.nodes!, undefined, await this.deps.local.reader().agents())
+    await editSettings(this.deps, (sections) => {
+      removeSilence(sections, change)
+      appendSilence(sections, { rule, until, comment: toComment(change), by: change.by }, Date.now())
+      requireSilenceLimit(sections)
+    })
+  }
+
+  async close(change: PlannedChange): Promise<void> {
+    if (change.hasSilence) await editSettings(this.deps, (sections) => removeSilence(sections, change))
+  }
+}
+
+function removeSilence(sections: RawNotifierSections, change: PlannedChange): void {
+  sections['notifier-silences'] &&= sections['notifier-silences'].filter(
+    ({ comment }) => comment !== toComment(change),
+  )
+}

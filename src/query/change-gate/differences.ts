@@ -1,0 +1,78 @@
+import { forEachDifference } from '../../history/read/change-scan.ts'
+import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
+import { getTableTitle, queryableTables } from '../../tables/index.ts'
+import { isAging } from '../changes/causes/layers.ts'
+import { listChangedFields } from '../changes/causes/row-timeline.ts'
+import { formatRowName, summarizeChange } from '../changes/change-summary.ts'
+import { compareConfigLines, isMeasurement } from '../changes/diff.ts'
+import { type GateContext, scanHosts } from './context.ts'
+import type { FindingSubject } from './report-builder.ts'
+import { type ChangeScope, NAMED_NODE_NOTE } from './scope.ts'
+
+/** The rows of the other tables change by themselves, and checks cover them. */
+export const COMPARED_TABLES = queryableTables.filter(
+  ({ name }) => !['ntp', 'sensors', 'probe'].includes(name),
+)
+export const COMPARED_TABLE_NAMES = COMPARED_TABLES.map(({ name }) => name)
+
+/** By table name: fields that only record a past restart, or the last attempt of a session that is down. */
+const TRACE_FIELDS: Readonly<Record<string, readonly (string | undefined)[]>> = {
+  services: ['pid', 'since'],
+  bgp: ['reason'],
+  bfd: ['diagnostic', 'peerDiagnostic'],
+}
+/** To name a node is to announce an edit or an upgrade of it. */
+const ANNOUNCED_KINDS = ['config', 'inventory']
+
+/** Returns true for a change that leaves the network as it was. */
+export function isRoutine(change: ParsedChange): boolean {
+  if (isAging(change) || isMeasurement(change)) return true
+  const { table, before, after } = change
+  if (!before || !after) return false
+  // An agent of another release reports other fields.
+  const fields = listChangedFields(change).filter((field = '') => field in before.row && field in after.row)
+  return fields.every((field) => TRACE_FIELDS[table.name]?.includes(field))
+}
+
+export const toRowSubject = (change: ParsedChange): FindingSubject => ({
+  kind: getTableTitle(change.table.name),
+  hostname: change.hostname,
+  what: formatRowName(change),
+  detail: summarizeChange(change),
+})
+
+/** Adds the configuration edits, and the other rows that differ between the start and the end. */
+export function addDifferences(context: GateContext): Promise<void> {
+  const { range, report } = context
+  return scanHosts(range, (hostname) => {
+    const edits: ParsedChange[] = []
+    forEachDifference(range.file, hostname, COMPARED_TABLE_NAMES, range, (transition) => {
+      const change = parseTransition(transition)
+      if (!change)
+        report.add('coverage', 'unknown', {
+          kind: '',
+          hostname,
+          what: transition.table,
+          detail: 'a row is invalid',
+        })
+      else if (isRoutine(change)) return
+      else if (change.table.name === 'config') edits.push(change)
+      else addDifference(context, toRowSubject(change))
+    })
+    for (const edit of edits.sort(compareConfigLines)) addDifference(context, toRowSubject(edit))
+  })
+}
+
+function addDifference({ scope, concurrent, report }: GateContext, subject: FindingSubject): void {
+  const { kind, hostname } = subject
+  const section = kind === 'config' ? 'config' : 'differences'
+  const findExcuse = (owner: ChangeScope) =>
+    owner.findExcuse(subject) ??
+    (ANNOUNCED_KINDS.includes(kind) && owner.isNamed(hostname) ? NAMED_NODE_NOTE : undefined)
+  const other = scope.isNamed(hostname)
+    ? undefined
+    : concurrent.find((owner) => owner.isNamed(hostname) && findExcuse(owner))
+  const excuse = findExcuse(scope) ?? (other && `part of change ${other.change.name}`)
+  const mayEditAnyNode = kind === 'config' && scope.change.nodes === undefined
+  report.addUnlessExpected(section, mayEditAnyNode ? 'noted' : 'failed', subject, excuse)
+}

@@ -1,0 +1,103 @@
+import { MAX_ALERTING_STATUS_AGE_MS } from '../../model/alerts/alert.ts'
+import { ABANDONED_AFTER_MS } from '../../model/change-gate/change.ts'
+import {
+  type EvaluationReply,
+  type EvaluationRequest,
+  evaluationRequestSchema,
+} from '../../model/change-gate/requests.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { EVALUATE_CHANGE_QUERY } from '../../model/queries/specs.ts'
+import { parseJsonWithSchema } from '../../model/schemas.ts'
+import { formatDuration } from '../../text/format/duration.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
+import type { QueryDataSources, QueryHandler } from '../core/handler.ts'
+import type { GateContext } from './context.ts'
+import { addMissingData } from './coverage.ts'
+import { addDifferences } from './differences.ts'
+import { addFailures } from './failures.ts'
+import { addInterruptions } from './interruptions.ts'
+import { addOutages } from './outages.ts'
+import { type FindingSubject, ReportBuilder } from './report-builder.ts'
+import { ChangeScope } from './scope.ts'
+import { findLastActivity } from './settling.ts'
+
+/** A network is also quiet while a BGP or LLDP timer runs, so a bad result needs a longer quiet time. */
+const CONFIRMATION_FACTOR = 3
+
+/** Serves `EVALUATE_CHANGE_QUERY`. */
+export const changeEvaluationHandler: QueryHandler = {
+  name: EVALUATE_CHANGE_QUERY,
+  async execute({ args }, sources, now) {
+    const request = parseJsonWithSchema(evaluationRequestSchema, String(args.request), 'invalid request')
+    return { json: await evaluateChange(request, await openContext(request, sources, now)), warnings: [] }
+  },
+}
+
+async function evaluateChange(request: EvaluationRequest, context: GateContext): Promise<EvaluationReply> {
+  const { since, settleMs, isFinal } = request
+  const { range, scope, report: builder } = context
+  const confirmationMs = CONFIRMATION_FACTOR * settleMs
+  const activity = await findLastActivity(context, Math.max(since, range.to - confirmationMs))
+  const quietMs = range.to - (activity?.time ?? since)
+  const obstacle =
+    activity && quietMs < settleMs
+      ? {
+          ...activity.subject,
+          detail: `changed within the last ${formatDuration(settleMs)}: ${activity.subject.detail}`,
+        }
+      : findMissingInput(request, range.to)
+  if (obstacle && !isFinal) return { reason: formatSubject(obstacle) }
+  if (obstacle) builder.add('settling', 'unknown', obstacle)
+  for (const addFindings of [addFailures, addOutages, addDifferences, addInterruptions, addMissingData])
+    await addFindings(context)
+  const report = builder.build(range.to, scope.listUnmatched())
+  const problems = report.findings.filter(({ status }) => status === report.verdict)
+  // No wait takes an outage back.
+  const mayRecover = problems.length > 0 && problems.every(({ section }) => section !== 'outages')
+  if (isFinal || !mayRecover || quietMs >= confirmationMs) return { report }
+  return { reason: `this may still recover: ${formatSubject(problems[0]!)}` }
+}
+
+function findMissingInput(
+  { since, settleMs, deliveredAt, silentAgents }: EvaluationRequest,
+  recordedUntil: number,
+): FindingSubject | undefined {
+  const isBehind = recordedUntil < Math.max(since + settleMs, deliveredAt)
+  const detail =
+    silentAgents ??
+    (isBehind && `changes and outages are recorded only until ${formatIsoSeconds(recordedUntil)}`)
+  return detail ? { kind: '', hostname: '', what: '', detail } : undefined
+}
+
+const formatSubject = ({ hostname, kind, what, detail }: FindingSubject) =>
+  truncatePrintable([hostname, kind, what, detail].filter(Boolean).join(' '), 300)
+
+async function openContext(
+  { name, expect, ignore }: EvaluationRequest,
+  sources: QueryDataSources,
+  localNow: number,
+): Promise<GateContext> {
+  const { history } = sources
+  const changes = await sources.plannedChanges()
+  const change = changes.find((candidate) => candidate.name === name)
+  if (!change) throw new ApiError(apiErrors.create('unknown-change', { name }))
+  const { file } = history.openRange({ from: localNow, to: localNow }, localNow)
+  const historyEnd = file.metadata.readCheckpoint()?.until ?? 0
+  // The master's clock may be ahead of this server's.
+  const now = Math.max(localNow, historyEnd, change.time + 1)
+  const { recordedUntil = 0 } = await sources.outages()
+  // A recorder that has stopped is reported as a gap.
+  const isRecording = now - recordedUntil <= MAX_ALERTING_STATUS_AGE_MS
+  const to = Math.max(change.time + 1, isRecording ? Math.min(historyEnd, recordedUntil) : historyEnd)
+  const before = history.openAt(change.time, now)
+  const range = history.openRange({ from: change.time, to }, now)
+  const nodes = [...(await before.agents()), ...(await range.store.agents())]
+  const concurrent = changes
+    .filter(
+      (other) => other !== change && (other.report?.time ?? other.time + ABANDONED_AFTER_MS) > change.time,
+    )
+    .map((other) => new ChangeScope(other, nodes))
+  const scope = new ChangeScope({ ...change, expect, ignore }, nodes)
+  return { sources, range, before, now, scope, concurrent, report: new ReportBuilder() }
+}

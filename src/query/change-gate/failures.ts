@@ -1,0 +1,95 @@
+import { forEachTransition } from '../../history/read/change-scan.ts'
+import { toCheckName } from '../../model/queries/check-specs.ts'
+import { NetworkModel } from '../../network/state/network-model.ts'
+import { parseStoredRow } from '../../store/read/stored-row.ts'
+import { tables } from '../../tables/index.ts'
+import { type CheckFinding, isAdvisory } from '../../validation/engine/evaluate.ts'
+import { buildRetentionWarnings } from '../changes/history-range-scan.ts'
+import { prepareChecks } from '../checks/check-all-handler.ts'
+import { type ChangeKind, prepareComparison, toChangeVerdict } from '../checks/compare-with-earlier.ts'
+import { ALL_CHECKS } from '../checks/index.ts'
+import { runChecks } from '../checks/run.ts'
+import { type GateContext, scanHosts } from './context.ts'
+import type { FindingSubject } from './report-builder.ts'
+import { PREEXISTING_NOTE } from './scope.ts'
+
+const NOTES: Partial<Record<ChangeKind, string>> = { 'still failing': PREEXISTING_NOTE, healed: 'healed' }
+const REASON_SUFFIXES: Partial<Record<ChangeKind, string>> = {
+  'not judged then': '; unknown before the change',
+}
+
+/** Adds the result of `check all against` the start of the change. */
+export async function addFailures(context: GateContext): Promise<void> {
+  const { scope, report } = context
+  const { checks, run, changes } = await compareChecks(context)
+  // Every check has such a finding for a silent agent, which is listed once as missing data.
+  const isWorthListing = ({ hostname, verdict }: CheckFinding) =>
+    verdict === 'failed' || (run.snapshot.getLiveness(hostname)?.status ?? 'Fresh') === 'Fresh'
+  for (const entry of changes.filter(({ finding }) => isWorthListing(finding))) {
+    const { check, change, finding } = entry
+    const subject = toSubject(check, finding, REASON_SUFFIXES[change])
+    const verdict = toChangeVerdict(entry)
+    if (verdict) report.addUnlessExpected(toSection(check), verdict, subject, scope.findExcuse(subject))
+    else report.add(toSection(check), 'noted', subject, NOTES[change] ?? 'not checked')
+  }
+  const listed = new Set(changes.map(({ finding }) => finding))
+  for (const [i, { line, tests }] of checks.entries()) {
+    const check = toCheckName(line)
+    if (tests.length === 0)
+      report.add('failures', 'unknown', {
+        kind: line.name,
+        hostname: '',
+        what: '',
+        detail: 'could not be loaded',
+      })
+    for (const finding of run.results[i]!.unknown)
+      if (!listed.has(finding) && !isAdvisory(finding) && isWorthListing(finding))
+        report.add(toSection(check), 'noted', toSubject(check, finding), `unknown ${PREEXISTING_NOTE}`)
+  }
+}
+
+const toSection = (check: string) => (check === 'redundancy' ? 'redundancy' : 'failures')
+
+function toSubject(check: string, { hostname, about, reason }: CheckFinding, suffix = ''): FindingSubject {
+  // Without their column heads, a count and an ID would be a riddle.
+  const { pairs: _pairs, lossId: _lossId, ...item } = about
+  return { kind: `check-${check}`, hostname, what: Object.values(item).join(' '), detail: reason + suffix }
+}
+
+/** One model serves both times. A second would double the time and the memory in a large network. */
+async function compareChecks(context: GateContext) {
+  const { range, before } = context
+  const model = new NetworkModel()
+  const sources = { ...context.sources, model: async () => model }
+  // Servers have no history.
+  const checks = await prepareChecks(
+    ALL_CHECKS.filter(({ target }) => target === undefined),
+    sources,
+  )
+  const listChanges = prepareComparison(
+    checks,
+    await runChecks(checks, { args: {} }, { ...sources, store: before }, range.from),
+  )
+  await advanceModel(model, context)
+  const run = await runChecks(checks, { args: {} }, { ...sources, store: range.store }, range.to)
+  return { checks, run, changes: listChanges(run) }
+}
+
+async function advanceModel(model: NetworkModel, { range }: GateContext): Promise<void> {
+  const held = tables.filter((table) => model.holds(table))
+  if (range.warnings.length + buildRetentionWarnings(range, held, () => true).length > 0) return model.clear()
+  const names = held.map(({ name }) => name)
+  await scanHosts(range, (hostname) =>
+    forEachTransition(
+      range.file,
+      hostname,
+      names,
+      range,
+      ({ table, key, at: taken, changed, after: row }) => {
+        const parse = () =>
+          row === undefined ? undefined : (parseStoredRow(hostname, { taken, changed, row }) ?? null)
+        model.apply(hostname, table, key, parse)
+      },
+    ),
+  )
+}

@@ -1,0 +1,237 @@
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { PLACEHOLDER_AGENT_STATUS } from '../../../../src/history/ingest/agent-status-recorder.ts'
+import { type PlannedChange, toChangeJson } from '../../../../src/model/change-gate/change.ts'
+import { formatChangeReport } from '../../../../src/model/change-gate/format.ts'
+import { findPatternProblem } from '../../../../src/model/change-gate/patterns.ts'
+import type { GateReport } from '../../../../src/model/change-gate/report.ts'
+import type { EvaluationRequest } from '../../../../src/model/change-gate/requests.ts'
+import { changeSetting } from '../../../../src/model/change-gate/storage.ts'
+import { toNodeList } from '../../../../src/model/outages/node-list.ts'
+import type { OutageState } from '../../../../src/model/outages/outage.ts'
+import { EVALUATE_CHANGE_QUERY } from '../../../../src/model/queries/specs.ts'
+import { FakeReader, HOUR, NOW, show } from '../../../support/query/fake-reader.ts'
+import { HistoryFixture } from '../../../support/query/history-fixture.ts'
+
+const BEGIN = NOW - HOUR / 2
+const DURING = BEGIN + 60_000
+const CHANGE: PlannedChange = {
+  name: 'work',
+  created: BEGIN,
+  time: BEGIN,
+  by: 'alice',
+  nodes: 'spine01',
+  hasSilence: false,
+  expect: [],
+  ignore: [],
+}
+
+const session = (peerName: string, state: string) => ({
+  bgp: { vrf: 'default', peerName, peerHostname: 'isp', asn: 1, peerAsn: 2, state },
+})
+const edit = (line: string) => ({ config: { source: 'frr', section: 'router bgp 1', line, moves: 0 } })
+
+let fixture: HistoryFixture
+let record: OutageState
+let changes: PlannedChange[]
+beforeEach(() => {
+  changes = [CHANGE]
+  record = { outages: new Map(), gaps: new Map(), recordedUntil: NOW }
+  fixture = new HistoryFixture(NOW - 2 * HOUR)
+  for (const host of ['leaf01', 'spine01']) fixture.add(NOW - 2 * HOUR, host, session('swp10', 'established'))
+})
+afterEach(() => fixture.close())
+
+async function evaluate(options: Partial<EvaluationRequest> = {}) {
+  const request = JSON.stringify({
+    name: 'work',
+    since: NOW - 100_000,
+    settleMs: 20_000,
+    deliveredAt: 0,
+    isFinal: false,
+    ...options,
+  })
+  const sources = { plannedChanges: async () => changes, outages: async () => record }
+  const { body } = await show(
+    { question: EVALUATE_CHANGE_QUERY, args: { request } },
+    new FakeReader([]),
+    NOW,
+    fixture.history,
+    [],
+    undefined,
+    sources,
+  )
+  const { report, reason } = JSON.parse(body) as { report?: GateReport; reason?: string }
+  const lines = report?.findings.map((finding) => Object.values(finding).filter(Boolean).join(' '))
+  return { report, reason, verdict: report?.verdict, text: lines?.join('\n') }
+}
+
+describe('failures', () => {
+  it('passes one that existed before', async () => {
+    fixture.add(BEGIN - 1, 'leaf01', session('swp10', 'failed'))
+    const { verdict, text } = await evaluate()
+    expect(verdict).toBe('passed')
+    expect(text).toMatch(/^failures noted check-bgp leaf01 .* since before the change$/m)
+  })
+
+  it.each([
+    [[], 'failed'],
+    [['tables'], 'failed'],
+    [['check-bgp'], 'failed'],
+    [['bgp', 'check-bgp:swp1'], 'failed'],
+    [['bgp', 'check-bgp@leaf*'], 'failed'],
+    [['tables@spine01', 'check-bgp@leaf01,spine*:swp10'], 'passed'],
+  ])('with a new one on a named node and %j: %s', async (patterns, verdict) => {
+    fixture.add(DURING, 'spine01', session('swp10', 'failed'))
+    expect((await evaluate({ expect: patterns })).verdict).toBe(verdict)
+  })
+
+  it('fails a session that no longer exists', async () => {
+    fixture.add(DURING, 'leaf01', { bgp: 'default swp10' })
+    expect((await evaluate()).text).toMatch(/^failures failed check-bgp leaf01 .* no longer exists$/m)
+  })
+
+  it('lists a session that went down and came back', async () => {
+    for (const [i, state] of ['failed', 'established', 'failed', 'established'].entries())
+      fixture.add(DURING + 2000 * i, 'leaf01', session('swp10', state))
+    const { verdict, text } = await evaluate()
+    expect(verdict).toBe('passed')
+    expect(text).toMatch(/^interruptions noted bgp leaf01 swp10.* down 2 times, for 4.0s/m)
+  })
+})
+
+describe('configuration edits', () => {
+  it('pass on a named node, where declared, or if no node is named', async () => {
+    fixture.add(DURING, 'spine01', edit('timers bgp 3 9'))
+    expect((await evaluate()).verdict).toBe('passed')
+    fixture.add(DURING, 'leaf01', edit('timers bgp 3 9'))
+    expect((await evaluate()).text).toMatch(/^config failed config leaf01 .* added: timers bgp 3 9$/m)
+    expect((await evaluate({ expect: ['config:timers?bgp', 'route'] })).report).toMatchObject({
+      verdict: 'passed',
+      unmatched: ['route'],
+    })
+    changes = [{ ...CHANGE, nodes: undefined }]
+    expect((await evaluate()).verdict).toBe('passed')
+  })
+
+  it('belong to a concurrent change on that node, unless it was abandoned', async () => {
+    fixture.add(DURING, 'leaf01', edit('timers bgp 3 9'))
+    changes = [CHANGE, { ...CHANGE, name: 'other', nodes: 'leaf01' }]
+    expect((await evaluate()).text).toMatch(/^config expected .* part of change other$/m)
+    changes[1] = { ...changes[1]!, time: BEGIN - 25 * HOUR }
+    expect((await evaluate()).verdict).toBe('failed')
+  })
+
+  it('are all counted in a long report, which lists the failure first and escapes it', async () => {
+    for (let i = 0; i < 500; i++) fixture.add(DURING, 'spine01', edit(`neighbor swp${i} bfd`))
+    fixture.add(DURING, 'leaf01', edit('description <b>|'))
+    const json = toChangeJson(changeSetting.schema.parse({ ...CHANGE, report: (await evaluate()).report }))
+    const markdown = formatChangeReport(json, { markdown: true })
+    expect(json.truncatedResult).toBe(true)
+    expect(markdown).toContain('| Configuration edits | failed | 1 failed, 500 expected |')
+    expect(markdown).toContain(
+      '---|\n| failed | config | leaf01 | frr: router bgp 1 | added: description \\<b>\\| |',
+    )
+    expect(markdown).toContain('Not listed: 451 more.')
+  })
+})
+
+describe('outages', () => {
+  it.each([
+    [['spine01'], DURING, [], 'passed'],
+    [['leaf02'], BEGIN - 1000, [], 'passed'],
+    [['spine01', 'leaf02'], DURING, [], 'failed'],
+    [['leaf02'], DURING, ['outage@spine01', 'outage:MTU', 'gap', 'tables'], 'failed'],
+    [['spine01', 'leaf02'], DURING, ['outage@leaf02'], 'passed'],
+    [['leaf02'], DURING, ['outage:blackhole'], 'passed'],
+  ])('with a healed one to %j at %i and %j: %s', async (targets, time, patterns, verdict) => {
+    const affected = toNodeList(targets)
+    const outage = {
+      id: 'a',
+      start: { time },
+      end: { time: time + 2000 },
+      hostname: 'spine01',
+      title: 'spine01 drops 10.0.0.5/32 (blackhole route)',
+      affected,
+      paths: [{ from: toNodeList(['leaf01']), to: affected }],
+    }
+    record = { ...record, outages: new Map([['a', outage]]) }
+    expect(await evaluate({ expect: patterns })).toMatchObject({
+      verdict,
+      text: expect.stringContaining('healed after 2.0s'),
+    })
+  })
+
+  it.each([
+    ['spine01', DURING, 'passed'],
+    ['leaf01', DURING, 'unknown'],
+    ['spine01', BEGIN - HOUR, 'unknown'],
+    ['leaf01', BEGIN - HOUR, 'passed'],
+  ])('with a gap on %s from %i: %s', async (host, start, verdict) => {
+    const gap = {
+      start,
+      end: DURING + 5000,
+      reason: 'agent-restart',
+      nodes: toNodeList([host]),
+    } as const
+    record = { ...record, gaps: new Map([['a', gap]]) }
+    expect((await evaluate()).verdict).toBe(verdict)
+  })
+
+  it('are unknown if the record has stopped, unless that is declared', async () => {
+    record = { ...record, recordedUntil: DURING }
+    expect((await evaluate({ expect: ['outage'] })).verdict).toBe('unknown')
+    expect((await evaluate({ expect: ['gap:not-recorded'] })).verdict).toBe('passed')
+  })
+})
+
+describe('settling', () => {
+  it('waits for an expected change, but not for an ignored one', async () => {
+    fixture.add(NOW - 5000, 'spine01', edit('timers bgp 3 9'))
+    expect((await evaluate({ expect: ['config'] })).reason).toMatch(/^spine01 config .* within the last 20s/)
+    const { report } = await evaluate({ isFinal: true })
+    expect(new Set([report!, ...report!.sections].map(({ verdict }) => verdict))).toEqual(
+      new Set(['unknown']),
+    )
+    expect((await evaluate({ ignore: ['config'] })).verdict).toBe('passed')
+  })
+
+  it('gives a failure longer to recover', async () => {
+    fixture.add(NOW - 30_000, 'leaf01', session('swp10', 'failed'))
+    expect((await evaluate()).reason).toMatch(/^this may still recover: leaf01 check-bgp/)
+    expect((await evaluate({ isFinal: true })).verdict).toBe('failed')
+  })
+
+  it.each([
+    { silentAgents: 'no heartbeat yet from leaf01' },
+    { deliveredAt: NOW + 1 },
+    { since: NOW - 1000 },
+  ])('does not take missing input for quiet: %j', async (options) => {
+    expect((await evaluate(options)).verdict).toBeUndefined()
+    expect((await evaluate({ ...options, isFinal: true })).verdict).toBe('unknown')
+  })
+})
+
+it.each([
+  ['leaf01', BEGIN - HOUR, 'passed'],
+  ['spine01', BEGIN - HOUR, 'unknown'],
+  ['leaf01', DURING, 'failed'],
+])('with a silent agent on %s since %i: %s', async (host, seen, verdict) => {
+  fixture.file.agents.add(host, seen, JSON.stringify({ ...PLACEHOLDER_AGENT_STATUS, seen }))
+  expect((await evaluate()).verdict).toBe(verdict)
+})
+
+it('accepts only well-formed patterns', () => {
+  const invalid = [
+    '',
+    'routes',
+    'route,bgp',
+    'route@',
+    'route:',
+    'check-all',
+    '@leaf01',
+    'route@a|b',
+    'route:\n',
+  ]
+  const valid = ['Route', 'route:fd00::/64', 'check-mlag@role=leaf', 'outage@server0[12],leaf01']
+  expect([...invalid, ...valid].filter(findPatternProblem)).toEqual(invalid)
+})

@@ -1,0 +1,58 @@
+import type { ChangeSummaryJson } from '../../../src/model/change-gate/change.ts'
+import { Age } from '../../components/age.tsx'
+import { LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
+import { RequestFailure } from '../../components/poll-status.tsx'
+import { getResponseWarnings } from '../../lib/api-rows.ts'
+import { buildUrl, useLocation } from '../../lib/router.ts'
+import { useQuery } from '../../lib/use-query.ts'
+import { ChangeReport, LEVELS, POLL_INTERVAL_MS } from './change-report.tsx'
+
+export function ChangesPage() {
+  const { search, around } = useLocation()
+  const name = search.get('name')
+  return (
+    <section class="planned-changes">
+      {name ? <ChangeReport key={name} name={name} /> : <ChangeList />}
+      {around !== undefined && <p class="remarks">The selected time does not apply to this page.</p>}
+    </section>
+  )
+}
+
+function ChangeList() {
+  const { data, error } = useQuery<{ changes: ChangeSummaryJson[] }>(
+    '/api/v1/change-list',
+    POLL_INTERVAL_MS,
+    false,
+  )
+  return (
+    <>
+      <h1>Planned changes</h1>
+      <RequestFailure error={error} />
+      {!data && !error && <LoadingIndicator />}
+      {data && <WarningBanner messages={getResponseWarnings(data)} />}
+      {data?.changes.length === 0 && (
+        <p class="card">
+          No changes are recorded. Before planned work, run <code>netq change begin NAME</code>.
+        </p>
+      )}
+      {data && data.changes.length > 0 && (
+        <ul class="change-rows" aria-label="Planned changes">
+          {data.changes.map(({ name, state, nodes, comment, began, by }) => (
+            <li key={name}>
+              <StatusBadge level={LEVELS[state]}>{state}</StatusBadge>
+              <p>
+                <PageLink to={buildUrl('/changes', { name })}>{name}</PageLink> {nodes && `on ${nodes}`}
+              </p>
+              <p>
+                {comment}{' '}
+                <span class="muted">
+                  began <Age time={1000 * began} />, by {by}
+                </span>
+              </p>
+            </li>
+          ))}
+        </ul>
+      )}
+    </>
+  )
+}
