@@ -68,6 +68,7 @@ const PAGES = [
   { path: '/search', title: 'Search', Page: SearchPage, isHidden: true },
   // Reached through hostname links.
   { path: '/node', title: 'Node', Page: withQueryCatalog(defer('NodePage')), isLive: true, isHidden: true },
+  { path: '/impact', title: 'Impact', Page: defer('ImpactPage'), isHidden: true },
 ]
 
 function Console() {

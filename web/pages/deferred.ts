@@ -3,6 +3,7 @@
 export { ChangesPage } from './changes/changes.tsx'
 export { CompareTimesPage } from './compare/compare.tsx'
 export { EventsPage } from './events/events.tsx'
+export { ImpactPage } from './node/impact.tsx'
 export { NodePage } from './node/node.tsx'
 export { OutagesPage } from './outages/outages.tsx'
 export { NetworkTablesPage } from './tables/tables.tsx'

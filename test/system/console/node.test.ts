@@ -12,6 +12,7 @@ import {
   buildInterfaceSample,
   createFakeSamples,
 } from '../../support/query/fake-samples.ts'
+import { leafSpine } from '../../unit/query/trace/helpers.ts'
 import { SyntheticConsole, SyntheticFabric } from './synthetic-console.ts'
 
 const MINUTE = 60 * SECOND
@@ -172,4 +173,24 @@ it('shows nothing that a silent node reported as good or current', async () => {
   const links = page.getByRole('region', { name: 'Links' })
   await expect.poll(() => links.locator('.status-icon.good').count()).toBe(5)
   expect(await page.getByRole('main').locator('.status-icon.good').count()).toBe(5)
+})
+
+it('leads to the impact of the node, of a link, and of the single points of failure', async () => {
+  synthetic.traceNetwork = leafSpine().reader()
+  const { page, errors } = await openConsole()
+  const readResult = () => page.getByRole('region', { name: 'Result' }).textContent()
+  await page.goto('/node?hostname=leaf01')
+  await page.getByRole('link', { name: 'What if it fails?' }).click()
+  await expect.poll(readResult).toContain('Not safe: traffic is cut without leaf01.')
+  expect(await page.getByRole('list', { name: 'Impact' }).textContent()).toContain('server01')
+  expect(await findA11yViolations(page)).toEqual([])
+  await page.getByLabel('Failure').selectOption('swp51')
+  await expect.poll(readResult).toContain('needs reconvergence without swp51 of leaf01')
+  await page.getByRole('link', { name: 'Single points of failure' }).click()
+  const link = page.getByRole('region', { name: 'Single points of failure' }).getByText('leaf02 swp1')
+  await link.click()
+  await expect.poll(readResult).toContain('is cut without swp1 of leaf02')
+  await page.goto('/impact?hostname=spine09')
+  await expect.poll(readResult).toContain('Unknown')
+  expect(errors).toEqual([])
 })

@@ -31,6 +31,7 @@ import { HistoryFixture } from '../../support/query/history-fixture.ts'
 
 /** The history stands in for the live store, but these queries read other sources for the past. */
 const SAMPLE_QUERIES = ['resource-util', 'interface-utilization', 'dom']
+const PATH_QUERIES = ['trace', 'impact', 'check-redundancy']
 
 export const BEGIN = NOW - 48 * HOUR
 
@@ -42,7 +43,7 @@ export class SyntheticConsole {
   readonly fixture = new HistoryFixture(BEGIN)
   /** Additional query sources, such as statistics or a blueprint. */
   extraSources: Parameters<typeof show>[6] = {}
-  /** A separate network for traces, if set. */
+  /** A separate network for the queries that follow routes, if set. */
   traceNetwork: StoreReader | undefined
   /** A separate history for traces over a range, if set. */
   traceHistory: HistoryFixture['history'] | undefined
@@ -107,7 +108,7 @@ export class SyntheticConsole {
     const past = (request.question === 'trace-history' && this.traceHistory) || this.fixture.history
     const at = parseAroundTime(request, NOW) ?? NOW
     const [suppressions, servers] = [undefined, undefined]
-    const store = (request.question === 'trace' && this.traceNetwork) || past.openAt(at, NOW)
+    const store = (PATH_QUERIES.includes(request.question) && this.traceNetwork) || past.openAt(at, NOW)
     if (SAMPLE_QUERIES.includes(request.question) && request.args.around !== true) {
       const { past: _, ...health } = await store.health()
       store.health = async () => health

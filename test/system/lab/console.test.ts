@@ -32,6 +32,7 @@ const PAGES = {
   outages: ['/outages?span=15m', 'Unknown'],
   topology: ['/topology', 'spine02'],
   node: ['/node?hostname=leaf01&range=15m', 'CPU'],
+  impact: ['/impact?hostname=leaf01', 'no cabling is left'],
   search: ['/search?q=172.16.10.103', 'leaf03'],
   network: ['/network/bgp', 'spine02'],
   validation: ['/validation', 'reachability'],

@@ -38,6 +38,7 @@ function Node({ name }: { readonly name: string }) {
       {agent && <AgentBadge status={isLost ? undefined : String(agent.status)} />}
       {agent && (agent.status === 'Fresh' || isLost) && <LiveIndicator poll={agents} isOutdated={isLost} />}
       <PageLink to={buildUrl('/topology', { find: hostname })}>Show in topology</PageLink>
+      {agent && <PageLink to={buildUrl('/impact', { hostname })}>What if it fails?</PageLink>}
     </div>
   )
   // A neighbor may have a name that is not a valid hostname.

@@ -17,7 +17,7 @@ import {
   toNodeParams,
 } from './check-result.ts'
 import { CheckHistoryStrip, useCheckHistory } from './history-strip.tsx'
-import { ChangeSection, FindingSection } from './result-lists.tsx'
+import { ChangeSection, FindingSection, SinglePointSection } from './result-lists.tsx'
 import { SuppressionForm } from './suppression-form.tsx'
 import { formatCounts, toDisplayVerdict, VERDICT_LEVELS } from './verdicts.ts'
 
@@ -97,6 +97,7 @@ export function CheckDetail({ query }: { readonly query: ApiQuery }) {
           <FindingSection query={query} list="failedNodes" rows={data.failedNodes} />
           <FindingSection query={query} list="unknownNodes" rows={data.unknownNodes} />
           <ChangeSection query={query} response={data} />
+          <SinglePointSection query={query} response={data} />
           <TestSection response={data} />
           <FindingSection query={query} list="suppressedNodes" rows={data.suppressedNodes ?? []} />
           <FindingSection query={query} list="acceptedNodes" rows={data.acceptedNodes ?? []} />

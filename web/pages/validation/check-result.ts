@@ -42,6 +42,8 @@ export interface CheckResponse extends ApiResponse {
   readonly unknownNodes: readonly FindingJson[]
   readonly acceptedNodes?: readonly FindingJson[]
   readonly suppressedNodes?: readonly FindingJson[]
+  /** Only of `check redundancy`. */
+  readonly singlePoints?: readonly ApiRow[]
   /** This and the following fields are absent without `explain`, or if nothing failed. */
   readonly probableCause?: string | null
   readonly probableCauseRank?: number | null

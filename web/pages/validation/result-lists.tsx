@@ -133,6 +133,42 @@ export function ChangeSection({
   )
 }
 
+export function SinglePointSection({
+  query,
+  response,
+}: {
+  readonly query: ApiQuery
+  readonly response: CheckResponse
+}) {
+  const { singlePoints: rows = [], truncatedResult } = response
+  const listed = rows.slice(0, MAX_LISTED_FINDINGS)
+  return (
+    <ResultSection
+      query={query}
+      list="singlePoints"
+      title="Single points of failure"
+      rows={rows}
+      unlisted={rows.length - listed.length}
+      note={truncatedResult ? 'Incomplete: only those with the most dependents are listed.' : undefined}
+    >
+      {listed.map((row, i) => (
+        <li key={i}>
+          <StatusIcon level="warning" />
+          <p>
+            <PageLink to={buildUrl('/impact', toNodeParams(String(row.hostname), row))}>
+              {[row.hostname, row.interface].filter(isSet).join(' ')}
+            </PageLink>
+            {isSet(row.peer) && ` to ${row.peer}`}
+          </p>
+          <p class="check-reason">
+            {row.result === 'cut' ? 'Would cut off' : 'Would need reconvergence for'} {String(row.dependents)}
+          </p>
+        </li>
+      ))}
+    </ResultSection>
+  )
+}
+
 interface ResultSectionProps {
   readonly query: ApiQuery
   /** The array in the response, and the URL parameter that sorts its table. */

@@ -1,0 +1,120 @@
+import { naturalCompare } from '../../../src/text/format/natural-sort.ts'
+import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
+import {
+  LoadingIndicator,
+  PageLink,
+  StatusBadge,
+  StatusIcon,
+  WarningBanner,
+} from '../../components/common.tsx'
+import { RequestFailure } from '../../components/poll-status.tsx'
+import { Select } from '../../components/select.tsx'
+import { useFetch } from '../../lib/api.ts'
+import { type ApiResponse, getResponseRows, getResponseWarnings } from '../../lib/api-rows.ts'
+import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
+
+const RESULTS = {
+  survives: { level: 'good', title: 'Survives' },
+  reconvergence: { level: 'warning', title: 'Needs reconvergence' },
+  cut: { level: 'bad', title: 'Cut' },
+  unknown: { level: 'unknown', title: 'Unknown' },
+} as const
+type Result = keyof typeof RESULTS
+
+const LINK_TYPES: readonly unknown[] = ['swp', 'eth', 'bond', 'team']
+const MAX_LINKED_NODES = 12
+
+interface Finding {
+  readonly result: Result
+  readonly nodes: readonly string[]
+  readonly reason: string
+  readonly pairs: number | null
+  readonly example: string | null
+}
+
+interface ImpactResponse extends ApiResponse {
+  readonly result: Result
+  readonly headline: string
+  readonly pairCounts: Readonly<Record<Result, number>>
+  readonly impact: readonly Finding[]
+}
+
+/** Shows what would be lost without a node, or without one of its links. */
+export function ImpactPage() {
+  const { search } = useLocation()
+  const [hostname, port] = [search.get('hostname') ?? '', search.get('interface') ?? '']
+  const toUrl = (query: string, params = {}) =>
+    hostname === '' ? undefined : buildUrl(`/api/v1/${query}`, { hostname, ...params })
+  const { data, error, loading } = useFetch<ImpactResponse>(toUrl('impact', { interface: port }))
+  const links = useFetch<ApiResponse>(toUrl('interfaces')).data
+  if (hostname === '') return <WarningBanner messages={['No host selected.']} />
+  const ports = (links ? getResponseRows(links, 'link') : [])
+    .flatMap((row) => (LINK_TYPES.includes(row.type) ? String(row.interface) : []))
+    .sort(naturalCompare)
+  return (
+    <div class="check-page" aria-busy={loading}>
+      <div class="title">
+        <h1>What if {hostname} fails?</h1>
+        <PageLink to={buildUrl('/node', { hostname })}>Open {hostname}</PageLink>
+        <PageLink to="/validation/redundancy">Single points of failure</PageLink>
+      </div>
+      <div class="node-toolbar">
+        <Select
+          label="Failure"
+          value={port}
+          options={{ '': 'The whole node', ...Object.fromEntries(ports.map((name) => [name, name])) }}
+          onChoose={(name) => navigate(buildUrl('/impact', { hostname, interface: name }))}
+        />
+      </div>
+      <RequestFailure error={error} />
+      {loading && <LoadingIndicator />}
+      {data && <ImpactReport response={data} />}
+    </div>
+  )
+}
+
+function ImpactReport({ response }: { readonly response: ImpactResponse }) {
+  const { result, headline, pairCounts, impact } = response
+  const counts = (Object.keys(RESULTS) as Result[]).filter((name) => pairCounts[name] > 0)
+  return (
+    <>
+      <WarningBanner messages={getResponseWarnings(response)} />
+      <section class="card" aria-label="Result">
+        <StatusBadge level={RESULTS[result].level}>
+          <strong>{headline}</strong>
+        </StatusBadge>
+        <p class="muted">
+          {counts.map((name) => `${RESULTS[name].title}: ${pluralize(pairCounts[name], 'pair')}.`).join(' ')}
+        </p>
+      </section>
+      {impact.length > 0 && (
+        <ul class="check-results" aria-label="Impact">
+          {impact.map((finding) => (
+            <FindingItem key={finding.reason} {...finding} />
+          ))}
+        </ul>
+      )}
+    </>
+  )
+}
+
+function FindingItem({ result, nodes, reason, pairs, example }: Finding) {
+  return (
+    <li>
+      <StatusIcon level={RESULTS[result].level} />
+      <p>
+        {nodes.slice(0, MAX_LINKED_NODES).map((hostname, i) => (
+          <span key={hostname}>
+            {i > 0 && ', '}
+            <PageLink to={buildUrl('/node', { hostname })}>{hostname}</PageLink>
+          </span>
+        ))}
+        {nodes.length > MAX_LINKED_NODES && ` and ${nodes.length - MAX_LINKED_NODES} more`}
+      </p>
+      <p class="check-reason">
+        {RESULTS[result].title}: {reason}
+      </p>
+      <p class="muted check-when">{pairs !== null && `${pluralize(pairs, 'pair')}, such as ${example}`}</p>
+    </li>
+  )
+}
