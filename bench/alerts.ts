@@ -146,7 +146,7 @@ interface Rig {
 }
 
 /** Has netqd build its key index now, not for minutes in the background, and waits until it is idle. */
-async function finishStartup(server: LabServer, report: BenchReport): Promise<void> {
+export async function finishStartup(server: LabServer, report: BenchReport): Promise<void> {
   const pids = new Map((['netqd', 'redis'] as const).map((name) => [name, readPid(server, name)]))
   const readTotalSeconds = () => sum([...pids.values()].map((pid) => readUsage(pid).cpuSeconds))
   const secondsBefore = readTotalSeconds()
@@ -344,7 +344,7 @@ async function generateChurn({ writer, clos }: Rig, isRunning: () => boolean): P
 }
 
 /** Changes rows and logs the changes as the store does for an agent. The seeded hosts have no agents. */
-class RowWriter {
+export class RowWriter {
   readonly store: Awaited<ReturnType<typeof connectToStore>>
   private readonly sequences = new Map<string, number>()
 

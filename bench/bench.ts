@@ -11,6 +11,7 @@ import { failover, processLost, switchover } from './failover.ts'
 import { formation } from './formation.ts'
 import { fullTable } from './full-table.ts'
 import { history } from './history.ts'
+import { impact } from './impact.ts'
 import { ingest } from './ingest.ts'
 import { largeAnalysis } from './large-analysis.ts'
 import { largeFabric } from './large-fabric.ts'
@@ -50,6 +51,7 @@ const benches: Record<string, Bench> = {
   backup,
   checks,
   alerts,
+  impact,
   thresholds,
   topology,
   'large-analysis': largeAnalysis,

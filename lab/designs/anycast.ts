@@ -4,7 +4,9 @@ const SERVICE = '10.30.99.1'
 
 const createSpeaker = (asn: number, routerId: string, peers: readonly string[]) => ({
   daemons: ['bgpd'],
-  text: `router bgp ${asn}
+  // See `withoutKernelNexthops`.
+  text: `no zebra nexthop kernel enable
+router bgp ${asn}
  bgp router-id ${routerId}
  no bgp ebgp-requires-policy
 ${peers.map((peer) => ` neighbor ${peer} remote-as external\n neighbor ${peer} timers connect 1`).join('\n')}

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { LabNetwork } from '../cluster/netns.ts'
 import { type CommandOutput, runNetqInProcess } from '../cluster/run-cli.ts'
 import { LabServer } from '../cluster/server.ts'
+import { ImpactTrial, listFailures, waitForCables } from '../fabric/impact-trial.ts'
 import { removeFolder, runCleanups } from '../util/cleanup.ts'
 import { until } from '../util/until.ts'
 import type { Design, DesignChange, NetworkState } from './design.ts'
@@ -83,6 +84,24 @@ export class DesignTrial {
       120_000,
     )
     for (const { id } of await this.listAlerts()) this.expectedAlerts.add(id)
+  }
+
+  /** Fails each node and link in turn, and compares `show impact` with pings. */
+  async testImpact(print: (line: string) => void): Promise<void> {
+    const { nodes, segments, healthy } = this.design
+    const ends = segments.map((segment) =>
+      segment.map((text) => text.split(/[: ]/)).map(([node = '', port = '']) => ({ node, port })),
+    )
+    const cables = ends.filter(
+      (ports) => ports.length === 2 && !ports.some(({ node }) => nodes[node]!.lacksLldpd),
+    )
+    const waitUntilHealthy = async () => {
+      await this.expectHealthy(healthy)
+      await waitForCables(this.netq, cables.length)
+    }
+    await waitUntilHealthy()
+    const members = Object.keys(nodes).map((name) => this.network.getNode(name))
+    await new ImpactTrial(members, this.netq, waitUntilHealthy).runAll(listFailures(ends), print)
   }
 
   async remove(): Promise<void> {

@@ -39,6 +39,7 @@ export const WEEK: readonly PlannedWork[] = [
     nodes: ['spine01'],
     begin: configureBgp('bgp graceful-shutdown'),
     heal: configureBgp('no bgp graceful-shutdown'),
+    window: 'spine01',
     fault: 'port-disabled',
   },
   {

@@ -13,7 +13,7 @@ import { turnProbesOn, waitForProbes } from './agent-probes.ts'
 import { measureAlerts } from './alert-measurements.ts'
 import { AlertReceivers } from './alert-receivers.ts'
 import { expectMatchingState } from './compare.ts'
-import { measureChurn, measureOutages } from './measurements.ts'
+import { measureChurn, measureImpact, measureOutages } from './measurements.ts'
 import { FabricNetwork, findFabricBlocker } from './network.ts'
 import { type FabricOptions, parseOptions, usage } from './options.ts'
 import { runForwarder } from './port-forward.ts'
@@ -49,7 +49,7 @@ async function main(words: readonly string[]): Promise<number> {
 }
 
 async function run(
-  { scenario, sizes, bare, faults, outages, churn, alerts, seed }: FabricOptions,
+  { scenario, sizes, bare, impact, faults, outages, churn, alerts, seed }: FabricOptions,
   folder: string,
   interrupted: Promise<void>,
 ): Promise<number> {
@@ -57,7 +57,7 @@ async function run(
   const program = join(checkout, 'dist/netq.cjs')
   const { cluster, network } = createNamespacedCluster(`nq${process.pid}-`, folder, program)
   const management = bare ? undefined : { network, servers: cluster.addresses, checkout }
-  const configured = faults || outages || alerts ? withoutKernelNexthops(scenario) : scenario
+  const configured = impact || faults || outages || alerts ? withoutKernelNexthops(scenario) : scenario
   const fabric = new FabricNetwork(configured, sizes, join(folder, 'nodes'), management)
   const netq = (...words: string[]) => cluster.netq('ts01', ...words)
   const receivers = new AlertReceivers()
@@ -67,7 +67,8 @@ async function run(
       server.extras = alerts ? ['netq-history', 'netq-notifier'] : ['netq-history']
     await progress.step('three telemetry servers start', () => cluster.start())
     await formCluster(cluster, progress)
-    await progress.step('netq config ts set probes on', () => turnProbesOn(netq))
+    // A probe takes several seconds to recover from each failure.
+    if (!impact) await progress.step('netq config ts set probes on', () => turnProbesOn(netq))
   }
   const startNodes = async () => {
     await progress.step(`${fabric.nodes.length} nodes start`, () => fabric.create())
@@ -89,6 +90,7 @@ async function run(
     await Promise.all([startNodes(), ...(bare ? [] : [startServers()])])
     if (faults !== undefined) return injectFaults(faults)
     if (outages !== undefined) return measureOutages(fabric, netq, new Random(seed), outages)
+    if (impact) return measureImpact(fabric, netq)
     if (churn !== undefined) return measureChurn(fabric, netq, new Random(seed), churn)
     if (alerts) return measureAlerts({ fabric, cluster, network, receivers }, alerts, seed)
     if (!bare) await progress.step('netqd starts on every node', () => fabric.startQueryRelays())

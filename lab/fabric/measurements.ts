@@ -3,9 +3,11 @@ import type { Random } from '../faults/random.ts'
 import { waitForProbes } from './agent-probes.ts'
 import { churnFabric } from './churn.ts'
 import type { NetqRunner } from './compare.ts'
+import { ImpactTrial, listFailures, waitForCables } from './impact-trial.ts'
 import type { FabricNetwork } from './network.ts'
 import { formatOutageResult, type OutageResult, OutageRunner } from './outage-run.ts'
 import { outages } from './outages.ts'
+import { withRouterMacRepair } from './router-mac-repair.ts'
 
 export const DEADLINE_MS = 30_000
 const MIN_EXPLAINED_SHARE = 0.8
@@ -51,6 +53,23 @@ export async function measureOutages(
   if (Math.min(failed, stopped) < selected.length || explained < MIN_EXPLAINED_SHARE * selected.length)
     throw new Error(summary)
   print(summary)
+}
+
+/** Learns the baseline, by which `check redundancy` tells when all next hops are back after a failure. */
+export async function prepareImpactTrial(fabric: FabricNetwork, netq: NetqRunner): Promise<ImpactTrial> {
+  const runner = new OutageRunner(fabric, netq, DEADLINE_MS)
+  const waitUntilHealthy = async () => {
+    await runner.waitUntilHealthy()
+    await waitForCables(netq, fabric.topology.cables.length)
+  }
+  await waitUntilHealthy()
+  await runner.learnBaseline()
+  return new ImpactTrial(fabric.nodes, netq, waitUntilHealthy)
+}
+
+export async function measureImpact(fabric: FabricNetwork, netq: NetqRunner): Promise<void> {
+  const trial = await prepareImpactTrial(fabric, netq)
+  await withRouterMacRepair(fabric, () => trial.runAll(listFailures(fabric.topology.cables), print))
 }
 
 /** Rejects if any check fails on the healthy fabric. */

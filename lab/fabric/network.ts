@@ -33,6 +33,8 @@ if [ ! -e /etc/lab/frr.conf ] || grep -q ' type macvlan ' /etc/lab/ip; then
   echo 1 >/proc/sys/net/ipv4/conf/all/arp_ignore
   echo 2 >/proc/sys/net/ipv4/conf/all/arp_announce
 fi
+# A numbered session that is up before its port has a link-local address never gets an IPv6 next hop from FRR.
+for file in /proc/sys/net/ipv6/conf/swp*/accept_dad; do [ ! -e $file ] || echo 0 >$file; done
 ip -batch /etc/lab/ip || exit
 # Add the gateway MAC to the bridge, as switches do. Otherwise frames for it are also flooded into the tunnel,
 # which reports a path MTU of 1450 to the sender.

@@ -21,13 +21,15 @@ export interface AlertOptions {
 }
 
 const DEFAULT_HOLD_SECONDS = 10
-const FLAGS = ['--bare', '--kill-master', '--week', '--ping']
+const FLAGS = ['--bare', '--impact', '--kill-master', '--week', '--ping']
 
 export interface FabricOptions {
   readonly scenario: Scenario
   readonly sizes: FabricSizes
   /** Runs without telemetry servers and agents. */
   readonly bare: boolean
+  /** Fails each node and link in turn. */
+  readonly impact: boolean
   /** Number of faults to inject between two comparisons; undefined for interactive use. */
   readonly faults: number | undefined
   /** Number of outages to inject, in the order that the seed gives. */
@@ -40,7 +42,7 @@ export interface FabricOptions {
 }
 
 export const usage = `Usage: npm run lab -- fabric [<scenario>] [--spines N] [--leaves N] [--servers N] [--exits N]
-                             [--bare | --faults N | --outages N | --churn M] [--seed S]
+                             [--bare | --faults N | --outages N | --churn M | --impact] [--seed S]
        npm run lab -- fabric [--alerts N | --only <outage>,...] [--kill-master] [--hold S] [--quiet-minutes M] [--seed S]
        npm run lab -- fabric [--pairs N] [--week] [--seed S]
   starts a leaf-spine network with an agent on each node and three telemetry servers, until Ctrl-C
@@ -48,6 +50,7 @@ ${scenarios.map(({ name, summary }) => `  ${name.padEnd(11)} ${summary}\n`).join
   --faults N  compares netq with the state of the nodes before and after N faults, then exits
   --outages N injects up to N faults that break a ping, and times check all, trace and explain (default fabric only)
   --churn M   makes harmless changes for M minutes, and counts the failures of check all
+  --impact    fails each node and link in turn, and compares show impact with pings (default fabric only)
   --alerts N  injects up to N outages and a dead switch; each must notify a webhook and Alertmanager once, and resolve once
   --only      the same for the named outages of lab/fabric/outages.ts, or dead-switch
   --pairs N   injects N pairs of overlapping outages; each outage must page once
@@ -111,15 +114,21 @@ export function parseOptions(words: readonly string[]): FabricOptions | undefine
         }
       : undefined
   const bare = words.includes('--bare')
-  if ([bare || undefined, faults, outages, churn, alerts].filter((mode) => mode !== undefined).length > 1)
+  const impact = words.includes('--impact')
+  if (
+    [bare || undefined, impact || undefined, faults, outages, churn, alerts].filter(
+      (mode) => mode !== undefined,
+    ).length > 1
+  )
     return undefined
   const isDefaultFabric =
     (requested ?? scenarios[0]) === scenarios[0] && isDeepStrictEqual(sizes, DEFAULT_SIZES)
-  if ((outages ?? churn ?? alerts) !== undefined && !isDefaultFabric) return undefined
+  if ((impact || (outages ?? churn ?? alerts) !== undefined) && !isDefaultFabric) return undefined
   return {
     scenario: requested ?? scenarios[0],
     sizes: sizes as unknown as FabricSizes,
     bare,
+    impact,
     faults,
     outages,
     churn,

@@ -6,7 +6,7 @@ import { listPages } from '../../../lab/fabric/alert-verdict.ts'
 import { runDay, WEEK } from '../../../lab/fabric/alert-week.ts'
 import { prepareOutageRunner } from '../../../lab/fabric/measurements.ts'
 import { findFabricBlocker } from '../../../lab/fabric/network.ts'
-import { OUTAGE_SOURCE, outages } from '../../../lab/fabric/outages.ts'
+import { OUTAGE_SOURCE, outages, runVtysh } from '../../../lab/fabric/outages.ts'
 import { compareWithPing, getTimeSeconds, injectBriefly } from '../../../lab/fabric/ping-comparison.ts'
 import { startPings } from '../../../lab/fabric/ping-record.ts'
 import { withoutKernelNexthops } from '../../../lab/fabric/random-faults.ts'
@@ -142,6 +142,33 @@ function defineTests() {
   it('pages once during a maintenance window whose result is accepted', { timeout: 600_000 }, async () => {
     const work = WEEK.find(({ name }) => name === 'unplug a port')
     expect(await runDay(runner, { ...work, fault: 'rule-by-destination' }, true)).toBe(true)
+  })
+
+  it('warns of lost redundancy while nothing else fails, and names the change', {
+    timeout: 600_000,
+  }, async () => {
+    const configure = (line: string) => runVtysh(['router bgp', 'address-family ipv6 unicast', line])
+    // IPv6 carries no tunnel here, so FRR keeps its router MACs.
+    const change = {
+      nodes: ['leaf03'],
+      begin: configure('maximum-paths 1'),
+      heal: configure('no maximum-paths'),
+    }
+    const listFiring = async () => JSON.parse((await netq('show', 'alerts', 'firing', 'json')).out).alerts
+    await runner.apply(change, 'begin')
+    await expect.poll(listFiring, { timeout: DEADLINE_MS, interval: 1000 }).toMatchObject([
+      {
+        severity: 'WARNING',
+        summary: expect.stringMatching(/^leaf03 has lost redundancy: it depends on one link/),
+        cause: { hostname: 'leaf03' },
+      },
+    ])
+    await expect
+      .poll(async () => (await netq('check', 'redundancy', 'explain')).out, { timeout: DEADLINE_MS })
+      .toMatch(/Probable cause.*maximum-paths 1/)
+    await runner.apply(change, 'heal')
+    await runner.awaitRecovery()
+    runner.takeUnjudged()
   })
 
   // The last test, because it leaves the fault in place.

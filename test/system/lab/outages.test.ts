@@ -1,9 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { turnProbesOn, waitForProbes } from '../../../lab/fabric/agent-probes.ts'
+import { listFailures } from '../../../lab/fabric/impact-trial.ts'
+import { prepareImpactTrial } from '../../../lab/fabric/measurements.ts'
 import { findFabricBlocker } from '../../../lab/fabric/network.ts'
 import { OutageRunner } from '../../../lab/fabric/outage-run.ts'
 import { type Outage, outages, totalLosses } from '../../../lab/fabric/outages.ts'
 import { withoutKernelNexthops } from '../../../lab/fabric/random-faults.ts'
+import { withRouterMacRepair } from '../../../lab/fabric/router-mac-repair.ts'
 import { scenarios } from '../../../lab/fabric/scenarios.ts'
 import { DEFAULT_SIZES } from '../../../lab/fabric/topology.ts'
 import { Random } from '../../../lab/faults/random.ts'
@@ -47,5 +50,28 @@ function defineTests() {
 
     const selected = sample('outages for checks', new Random(SEED).shuffle(outages), 4, ({ name }) => name)
     it.each(selected)(NAME, { timeout: 600_000 }, expectNoticed)
+  })
+
+  describe('show impact', () => {
+    const failures = listFailures(fabric.topology.cables)
+
+    it.each([
+      ['spine01', false, 'survives'],
+      ['server01', true, 'cut'],
+    ])(
+      'agrees with pings without %s (only its link: %s): %s',
+      { timeout: 600_000 },
+      async (node, isLink, result) => {
+        const trial = await prepareImpactTrial(fabric, netq)
+        const failure = failures.find((one) => one.node === node && one.isLink === isLink)!
+        const words = [node, 'show', 'impact', ...(isLink ? ['interface', ...failure.ports] : []), 'json']
+        await expect
+          .poll(async () => JSON.parse((await netq(...words)).out), { timeout: DEADLINE_MS })
+          .toMatchObject({ result })
+        await withRouterMacRepair(fabric, async () => {
+          expect((await trial.run(failure)).summary).toMatch(/^[1-9]\d* survive/)
+        })
+      },
+    )
   })
 }
