@@ -65,8 +65,8 @@ export const isQuietValidation = ({ by, name }: Pick<ScheduledValidation, 'by' |
 
 /** Adds the built-in validations, except those that a user-defined one of the same name overrides. */
 export function withBuiltinValidations(custom: readonly ScheduledValidation[]): ScheduledValidation[] {
-  // Reachability reads all routes, so operators choose whether and how often it runs.
-  const hourly = checkNames.filter((name) => name !== 'reachability')
+  // These two read all routes, so operators choose whether and how often they run.
+  const hourly = checkNames.filter((name) => name !== 'reachability' && name !== 'redundancy')
   const builtIn = [...hourly.map((name) => ({ ...BUILTIN, name, check: name, args: {} })), upkeep]
   return [...custom, ...builtIn.filter(({ name }) => custom.every((validation) => validation.name !== name))]
 }

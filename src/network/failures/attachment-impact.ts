@@ -2,6 +2,8 @@ import { toListItems } from '../../tables/core/table.ts'
 import { clagTable } from '../../tables/l2/clag.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { addressTable } from '../../tables/l3/address.ts'
+import { tunnelTable } from '../../tables/l3/tunnel.ts'
+import { wireguardTable } from '../../tables/l3/wireguard.ts'
 import { vrrpTable } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
@@ -15,13 +17,15 @@ import { carriesData, formatPort, type Port } from './port-map.ts'
 export function assessAttachments(context: ImpactContext): ImpactFinding[] {
   const { failure, findIsland } = context
   const byHost = Map.groupBy(failure.ports, ({ hostname }) => hostname)
-  return [...byHost].flatMap(([hostname, ports]): ImpactFinding[] => {
+  return [...failure.nodes.union(byHost)].flatMap((hostname): ImpactFinding[] => {
+    const ports = byHost.get(hostname) ?? []
     if (!failure.nodes.has(hostname) && ports.some(carriesData) && findIsland(hostname).size === 1)
       return [{ result: 'cut', code: 'no-cabling', nodes: [hostname], reason: 'no cabling is left' }]
     return [
       ...assessUnmonitored(context, hostname, ports),
       ...ports.flatMap((port) => assessBridging(context, port)),
       ...assessMlag(context, hostname),
+      ...assessTunnelHub(context, hostname),
       ...assessVrrp(context, hostname),
       ...assessOverlayGateways(context, hostname),
     ]
@@ -97,6 +101,16 @@ function assessMlag(context: ImpactContext, hostname: string): ImpactFinding[] {
     ? 'MLAG loses its peer, and has no working backup IP'
     : 'MLAG loses its peer link'
   return [{ result: 'reconvergence', code: 'mlag', nodes: [hostname], reason }]
+}
+
+/** The routes into such tunnels often have no gateway that would name the hub. */
+function assessTunnelHub(context: ImpactContext, hostname: string): ImpactFinding[] {
+  if (!context.failure.nodes.has(hostname) || isEndHost(context, hostname)) return []
+  const rows = [tunnelTable, wireguardTable].flatMap((table) => context.network.rowsIfKnown(table, hostname))
+  const isUp = (name: string) => context.network.links(hostname).get(name)?.isUp
+  const names = [...new Set(rows.map((row) => String(row.interface)))].filter(isUp).sort()
+  const reason = `other sites may depend on the tunnel ${formatShortList(names)}`
+  return names.length > 0 ? [{ result: 'unknown', code: 'not-modeled', nodes: [hostname], reason }] : []
 }
 
 function assessVrrp(context: ImpactContext, hostname: string): ImpactFinding[] {

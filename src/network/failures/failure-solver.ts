@@ -72,6 +72,9 @@ export class FailureSolver {
   private readonly adjacent: ReadonlySet<string>
   private readonly addresses = new Map<string, SolvedAddress>()
   private readonly underlayVrfs: ReadonlyMap<string, string>
+  /** By state ID: its last decision and, if the failure does not touch that, the states that it leads to. */
+  private readonly lastDecisions: (readonly FailureBranch[] | undefined)[] = []
+  private readonly lastTargets: (readonly FailureState[] | undefined)[] = []
   private depth = 0
 
   constructor(
@@ -132,11 +135,24 @@ export class FailureSolver {
     address.fates[state.id] = FATE.dropped
     this.depth++
     const decision = state.decide(address.ip)
-    let fate = typeof decision === 'string' ? toEndFate(decision) : this.combine(decision, address)
+    let fate = typeof decision === 'string' ? toEndFate(decision) : this.spread(state, decision, address)
     this.depth--
     if (address.droppers?.has(state.hostname)) fate |= FATE.dropped
     address.fates[state.id] = fate
     return fate
+  }
+
+  /** Like `combine`, but faster for a node that sends most addresses the same way. */
+  private spread({ id }: FailureState, branches: readonly FailureBranch[], address: SolvedAddress): number {
+    if (this.lastDecisions[id] !== branches) {
+      this.lastDecisions[id] = branches
+      this.lastTargets[id] = undefined
+      return this.combine(branches, address)
+    }
+    this.lastTargets[id] ??= listPlainTargets(branches)
+    let fate = 0
+    for (const to of this.lastTargets[id]) fate |= this.solve(to, address)
+    return fate || this.combine(branches, address)
   }
 
   private compile(hop: GraphHop<readonly FailureBranch[]>): FailureBranch {
@@ -201,6 +217,12 @@ export class FailureSolver {
     if (!others.some(({ peer }) => peer?.hostname === sending[0]!.peer?.hostname)) return 'diverted'
     return this.failure.nodes.has(to) ? FATE.lost : 0
   }
+}
+
+/** Returns none unless every way only leads to the next state. */
+function listPlainTargets(branches: readonly FailureBranch[]): FailureState[] {
+  const ways = branches.flatMap((branch) => branch.ways)
+  return ways.every(({ to, fate, isDiverted }) => to && !fate && !isDiverted) ? ways.map(({ to }) => to!) : []
 }
 
 const toEndFate = (end: PacketEnd) => (end === 'delivered' ? FATE.delivered | FATE.avoided : FATE[end])

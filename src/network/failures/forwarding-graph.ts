@@ -31,6 +31,14 @@ export interface GraphHop<T> {
   listWays(): readonly GraphWay<T>[]
 }
 
+const hopKeys = new WeakMap<Nexthop, string>()
+
+/** A next hop object belongs to one action, which outlives many graphs. */
+function formatHopKey(hop: Nexthop, isLearned: boolean): string {
+  if (!hopKeys.has(hop)) hopKeys.set(hop, `${hop.gateway} ${hop.interface} ${hop.encap} ${isLearned}`)
+  return hopKeys.get(hop)!
+}
+
 /** The installed next hops. Each is compiled once into what a solver needs, if it leads to a gateway. */
 export class ForwardingGraph<Branch> {
   private readonly paths: NetworkPaths
@@ -61,7 +69,7 @@ export class ForwardingGraph<Branch> {
         const listWays = () => this.listWays(hostname, nextHop, ip, version)
         const compile = () => this.compile({ hostname, nextHop, isLearned, listWays })
         if (!hops.isFixed(hostname, nextHop)) return compile()
-        const key = `${nextHop!.gateway} ${nextHop!.interface} ${nextHop!.encap} ${isLearned}`
+        const key = formatHopKey(nextHop!, isLearned)
         return branches.get(key) ?? branches.set(key, compile()).get(key)!
       })
     const router = network.findRoutingBlocker('', hostname) ? undefined : network.getRouter(hostname)
@@ -88,7 +96,13 @@ export class ForwardingGraph<Branch> {
       if ('stop' in result) return { legs, to: result.stop.verdict, stop: result.stop }
       const to = this.getState(result.hostname, result.vrf, version)
       const settings = this.paths.network.settings.get(result.hostname, result.ingress ?? '')
-      return { legs, to: settings[`ipv${version}Forwarding`] === false ? this.withoutForwarding(to) : to }
+      return {
+        legs,
+        to:
+          settings[version === 4 ? 'ipv4Forwarding' : 'ipv6Forwarding'] === false
+            ? this.withoutForwarding(to)
+            : to,
+      }
     })
   }
 

@@ -1,4 +1,5 @@
 import { addressTable } from '../../tables/l3/address.ts'
+import { forwardingTable } from '../../tables/l3/forwarding.ts'
 import { probeTable } from '../../tables/l3/probe.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { bgpDetailsTable } from '../../tables/routing/bgp.ts'
@@ -130,8 +131,10 @@ function createDropperLookup(
   snapshot: CheckSnapshot,
   { endpoints, createSolver }: NetworkPaths,
 ): (ip: string) => ReadonlySet<string> | undefined {
-  if (!endpoints.routerNames.values().some((hostname) => snapshot.rows(rulesetTable, hostname)?.length))
-    return () => undefined
+  const hasFilter = (hostname: string) =>
+    snapshot.rows(rulesetTable, hostname)?.length ||
+    snapshot.rows(forwardingTable, hostname)?.some(({ row }) => row.rpFilter)
+  if (!endpoints.routerNames.values().some(hasFilter)) return () => undefined
   const vteps = new Set(endpoints.routers.flatMap(({ ip, vnis }) => (vnis.length > 0 ? ip : [])))
   const hosts = [...new Map(endpoints.hosts.map((host) => [host.subnetText, host])).values()]
   const createSolvers = (version: 4 | 6) =>

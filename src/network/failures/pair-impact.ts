@@ -85,10 +85,15 @@ function assessPair(
   const request = solver.solve(from.state, owners[0]!.address)
   if (!(request & (FATE.delivered | FATE.unknown))) return undefined
   let reply = 0
+  let failedReply = 0
   for (const { state, isFailed } of owners) {
     if (state.hostname === from.state.hostname) return undefined
-    reply |= solver.solve(state, from.address) & (isFailed ? FATE.delivered : -1)
+    if (isFailed) failedReply |= solver.solve(state, from.address)
+    else reply |= solver.solve(state, from.address)
   }
+  // The other owners of an anycast address may have no way back.
+  if (failedReply & FATE.delivered && (reply & FATE.dropped || !(reply & FATE.delivered)))
+    reply |= FATE.delivered | FATE.doubtful
   if (!(reply & (FATE.delivered | FATE.unknown))) return undefined
   if ((request | reply) & FATE.lost) {
     const island = findIsland(from.state.hostname)

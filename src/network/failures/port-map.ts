@@ -126,6 +126,6 @@ export class PortMap {
   }
 }
 
-/** False for a management port, and for a cable that has nothing configured at one end. */
+/** False for a cable that has a management port, or nothing configured, at one end. */
 export const carriesData = ({ isManagement, isUsed, peer }: Port): boolean =>
-  !isManagement && isUsed && peer?.isUsed !== false
+  !isManagement && isUsed && peer?.isUsed !== false && !peer?.isManagement

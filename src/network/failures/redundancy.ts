@@ -16,7 +16,7 @@ import { followsAllPrefixes } from '../reachability/route-paths.ts'
 import { SourceNames, SourceSet } from '../reachability/source-set.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 import { EVPN_FAMILY, findSessionPeer, listSessions } from './bgp-sessions.ts'
-import { carriesData, PortMap } from './port-map.ts'
+import { carriesData, formatPort, PortMap } from './port-map.ts'
 import { type Dependence, type PointState, type SinglePoint, SinglePointSolver } from './single-points.ts'
 
 interface Destination {
@@ -79,7 +79,10 @@ class Sources {
 class RedundancyModel {
   private inputs: readonly unknown[] = []
   private edges = new Sources([])
-  private byOutcome = new WeakMap<object, Redundancy>()
+  private ports: PortMap | undefined
+  /** By the path model's outcome. Those with a single point refer to the ports of one map. */
+  private redundant = new WeakMap<object, Redundancy>()
+  private partial = new WeakMap<object, Redundancy>()
   last: { readonly paths: WeakRef<NetworkPaths>; readonly found: readonly Redundancy[] } | undefined
 
   find(snapshot: CheckSnapshot): readonly Redundancy[] {
@@ -87,15 +90,18 @@ class RedundancyModel {
     const evpn = assessEvpnPeers(snapshot, paths, ports)
     if (this.last?.paths.deref() === paths) return this.last.found
     const inputs = [
-      ports,
+      this.ports === ports ? this.inputs[0] : describeCables(ports),
       paths.endpoints,
       ...snapshot.hostnames.map((name) => snapshot.identifyRows(stpTable, name)),
     ]
     if (inputs.some((input, i) => input !== this.inputs[i])) {
       this.inputs = inputs
       this.edges = new Sources(listEdgeRouters(snapshot, paths))
-      this.byOutcome = new WeakMap()
+      this.redundant = new WeakMap()
+      this.partial = new WeakMap()
     }
+    if (this.ports !== ports) this.partial = new WeakMap()
+    this.ports = ports
     const solver = new SinglePointSolver(paths, ports)
     const assess = this.createAssessor(solver, paths, ports)
     const found = [
@@ -145,10 +151,21 @@ class RedundancyModel {
         title: ip,
         owners: group.map(({ hostname }) => hostname),
       }
-      if (!this.byOutcome.has(outcome)) this.byOutcome.set(outcome, assess(destination, vrf, ip))
-      return this.byOutcome.get(outcome)!
+      const found = this.redundant.get(outcome) ?? this.partial.get(outcome) ?? assess(destination, vrf, ip)
+      this[found.dependent.size > 0 ? 'partial' : 'redundant'].set(outcome, found)
+      return found
     })
   }
+}
+
+/** Leaves out the access ports to hosts without an agent, which come and go. */
+function describeCables({ all }: PortMap): string {
+  return all
+    .filter(({ peer, isBridged }) => peer || !isBridged)
+    .map(
+      (port) => `${formatPort(port)} ${port.bundle} ${port.isActive} ${port.isUsed} ${port.peer?.hostname}`,
+    )
+    .join()
 }
 
 type Assessor = (destination: Destination, vrf: string, ip: string) => Redundancy

@@ -58,6 +58,7 @@ function isLost(
   const { hostname, vrf, peerIp, peerName } = session
   if (failure.nodes.has(hostname) || failure.nodes.has(peer)) return true
   if (peerIp !== undefined) return (solver.solveFrom(hostname, vrf, peerIp) & FATE.lost) !== 0
+  if (!ports.list(hostname).some((port) => failure.ports.has(port))) return false
   const names = [peerName, snapshot.findLink(hostname, peerName)?.parent ?? []].flat()
   const carriers = names.flatMap((name) => ports.find({ hostname, interface: String(name) }))
   return carriers.length > 0 && carriers.every((port) => failure.ports.has(port))
@@ -71,6 +72,7 @@ function listStarved({ failure, hasTime }: ImpactContext, feeds: readonly Feed[]
       ({ from }) => from,
     )
   const [lost, kept] = [index(true), index(false)]
+  const served = new Map<string, ReadonlySet<string>>()
   return [...lost.keys()].flatMap((origin) => {
     if (failure.nodes.has(origin) || !hasTime()) return []
     const waiting = new Set(lost.get(origin)!.map(({ to }) => to))
@@ -78,12 +80,16 @@ function listStarved({ failure, hasTime }: ImpactContext, feeds: readonly Feed[]
       if (failure.nodes.has(node)) for (const { to } of lost.get(node) ?? []) waiting.add(to)
     for (const node of failure.nodes) waiting.delete(node)
     const reached = new Set([origin])
+    const missing = new Set(waiting)
     for (const node of reached) {
-      waiting.delete(node)
-      if (waiting.size === 0) break
+      missing.delete(node)
+      // What an earlier origin reaches, this one reaches through it.
+      if (served.has(node)) for (const other of served.get(node)!) missing.delete(other)
+      if (missing.size === 0) break
       for (const { to } of kept.get(node) ?? []) reached.add(to)
     }
-    return [...waiting]
+    served.set(origin, waiting.difference(missing))
+    return [...missing]
   })
 }
 

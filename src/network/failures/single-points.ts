@@ -60,27 +60,34 @@ export class SinglePointSolver {
     const name = nextHop?.interface ?? ''
     if (this.ports.find({ hostname, interface: name })[0]?.isManagement)
       return [{ points: NONE, to: 'dropped' }]
-    const type = this.paths.network.links(hostname).get(name)?.type
-    if (nextHop?.gateway === undefined && type !== 'vrf') return [{ points: NONE, to: 'end' }]
+    const { type, macAddress } = this.paths.network.links(hostname).get(name) ?? {}
+    if (nextHop?.gateway === undefined && type !== 'vrf')
+      return [{ points: NONE, to: macAddress ? 'end' : 'unknown' }]
     // The underlay of a tunnel is a pair of its own.
     const vteps = this.findVteps(hostname, nextHop)
     if (vteps) return vteps.map((vtep) => ({ points: [vtep], to: 'end' }))
     return listWays().map(({ legs, to, stop }) => {
       const isStale = stop?.reason.code === 'not-current'
       const own = legs.length === 0 ? [{ from: hostname, outPort: name, to: undefined }] : legs
-      return {
-        points: own.flatMap((leg) => this.listPoints(leg)),
-        to: to === 'unknown' && !isStale ? 'end' : to,
-      }
+      const crossed = own.map((leg) => this.listPoints(leg))
+      const points = crossed.flatMap((found) => found ?? [])
+      // A way of which nothing is known must not be learned as redundant.
+      if (isStale || crossed.includes(undefined) || (to === 'unknown' && points.length === 0))
+        return { points: NONE, to: 'unknown' }
+      return { points, to: to === 'unknown' ? 'end' : to }
     })
   }
 
-  private listPoints({ from, outPort, to }: Pick<HopLeg, 'from' | 'outPort' | 'to'>): SinglePoint[] {
+  private listPoints({
+    from,
+    outPort,
+    to,
+  }: Pick<HopLeg, 'from' | 'outPort' | 'to'>): SinglePoint[] | undefined {
     const [port] = this.ports.find({ hostname: from, interface: outPort ?? '' })
     const members = port ? this.ports.listBundle(port) : []
     const nodes = to === undefined ? [] : [to]
     // Without LLDP, the members of a bond may lead to different switches.
-    if (members.length !== 1) return members.every(({ peer }) => peer) ? nodes : []
+    if (members.length !== 1) return members.every(({ peer }) => peer) ? nodes : undefined
     const [only] = members as [Port]
     return [only.peer && formatPort(only.peer) < formatPort(only) ? only.peer : only, ...nodes]
   }

@@ -173,6 +173,9 @@ export class RoutingTables {
     const { registry } = this
     const indexes = tables.map((table) => this.tables.get(table)).filter((index) => index !== undefined)
     const converted = new Map<number, T | undefined>()
+    // Consecutive addresses mostly take the same route.
+    let lastSlot = 0
+    let last: T | undefined
     return (ip) => {
       const prefixes = registry.listCovering(ip)
       for (const index of indexes)
@@ -180,10 +183,14 @@ export class RoutingTables {
           const action = findNumber(index, prefix.id)
           if (action === 0) continue
           const slot = 2 * action + Number(prefix.isHost)
-          const known = converted.get(slot)
-          if (known) return known
-          const result = convert(registry.actions[action]!, prefix.isHost, ip)
-          converted.set(slot, result)
+          if (last && slot === lastSlot) return last
+          let result = converted.get(slot)
+          if (!result) {
+            result = convert(registry.actions[action]!, prefix.isHost, ip)
+            converted.set(slot, result)
+          }
+          lastSlot = slot
+          last = result
           return result
         }
       return undefined

@@ -172,7 +172,10 @@ export class CauseGrouper {
       const isCovered = () => fault.isSilenced || this.context.isNodeSilenced(key.split(' ')[1]!)
       return this.find('impairs', [key]).filter(
         (other) =>
-          precedes(other, fault) && this.beginsWith(fault, other) && (!other.group.isQuiet || isCovered()),
+          precedes(other, fault) &&
+          this.beginsWith(fault, other) &&
+          !isAftermath(other, fault) &&
+          (!other.group.isQuiet || isCovered()),
       )
     })
   }
@@ -290,6 +293,12 @@ function canBreak(cause: TrackedCondition, { kind, rank, members, detectedAt }: 
     getCausalRank(cause.condition) <= rank && !(isCarrier && detectedAt - cause.detectedAt > POLL_DELAY_MS)
   )
 }
+
+/** Lost redundancy is pending for so long that an unrelated link or route may fail in the meantime. */
+const isAftermath = ({ member }: Placed, { kind, detectedAt }: Fault) =>
+  kind === 'single-path' &&
+  !POLLED_KINDS.includes(getKind(member)) &&
+  member.detectedAt - detectedAt > DOUBT_MS
 
 const precedes = ({ member }: Placed, { rank }: Fault) => getCausalRank(member.condition) < rank
 const getLoss = ({ condition }: TrackedCondition) => getDiagnosis(condition).loss

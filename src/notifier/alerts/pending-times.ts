@@ -8,6 +8,8 @@ export const OUTAGE_WAIT_MS = 3000
 const ERROR_WAIT_MS = 10_000
 /** A warning often precedes the errors of the same fault. */
 const WARNING_WAIT_MS = 15_000
+/** Its cause is usually a polled configuration, which only the search after 20 s is sure to see. */
+const REDUNDANCY_WAIT_MS = 22_000
 
 const OUTAGE_KINDS: readonly FaultKind[] = [
   'node-down',
@@ -24,6 +26,7 @@ const OUTAGE_KINDS: readonly FaultKind[] = [
 export function getPageTime(member: TrackedCondition): number {
   const { severity, source, lossId } = member.condition
   const { kind } = getDiagnosis(member.condition)
+  if (kind === 'single-path') return getDueTime(member) + REDUNDANCY_WAIT_MS
   if (getSeverityRank(severity) < getSeverityRank('ERROR')) return getDueTime(member) + WARNING_WAIT_MS
   // Only an event or the baseline shows that a session was up. Any other may be waiting for its second end.
   const isLostSession = kind === 'session-down' && (source === 'event' || lossId !== undefined)

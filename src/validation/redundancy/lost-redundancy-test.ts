@@ -27,17 +27,23 @@ export const lostRedundancyTest: CheckTest = {
     for (const sources of new Set(destinations.map(({ redundant }) => redundant)))
       for (const hostname of sources) checked.add(hostname)
     const lost = destinations.flatMap((destination) => {
-      const expected = expectations.get(destination.key)?.sources ?? NO_SOURCES
+      const { sources: expected = NO_SOURCES, origins = [] } = expectations.get(destination.key) ?? {}
       for (const hostname of destination.dependent.keys()) checked.add(hostname)
       for (const hostname of destination.unknown) if (expected.has(hostname)) unknown.add(hostname)
-      const sources = [...destination.dependent.keys()].filter((hostname) => expected.has(hostname))
+      // A former owner had no path to lose, and a sole owner was a single point before it got a partner.
+      const isLoss = (hostname: string) =>
+        expected.has(hostname) &&
+        !origins.includes(hostname) &&
+        destination.dependent.get(hostname)!.some((point) => origins.length > 1 || point !== origins[0])
+      const sources = [...destination.dependent.keys()].filter(isLoss)
       return sources.length > 0 ? { destination, sources } : []
     })
     const byHost = groupByDependent(lost)
     return (hostname) => {
       const pairs = byHost.get(hostname)
       if (pairs) return { checked: 1, findings: [toFinding(snapshot, hostname, pairs)] }
-      if (unknown.has(hostname)) return toUnknownOutcome('its paths cross a node whose data is not current')
+      if (unknown.has(hostname))
+        return toUnknownOutcome('some of its redundant paths can no longer be traced')
       return { checked: Number(checked.has(hostname)), findings: [] }
     }
   },

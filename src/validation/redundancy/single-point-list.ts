@@ -49,12 +49,13 @@ export const singlePointList: CheckListing = {
         owners.length > 0
           ? !owners.some((owner) => findIsland(source!).has(owner))
           : findIsland(source!).size === 1
+      const cut = [...byHost].flatMap(([name, pair]) => (isCut(pair) ? name : []))
       return {
         hostname,
         interface: port?.interface ?? null,
         peer: port?.peer ? formatPort(port.peer) : null,
-        result: byHost.values().some(isCut) ? 'cut' : 'reconvergence',
-        dependents: formatShortList([...byHost.keys()].sort(naturalCompare)),
+        result: cut.length > 0 ? 'cut' : 'reconvergence',
+        dependents: formatShortList((cut.length > 0 ? cut : [...byHost.keys()]).sort(naturalCompare)),
       }
     })
     return { rows, total: points.length }

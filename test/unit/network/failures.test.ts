@@ -249,6 +249,19 @@ describe('show impact', () => {
     expect(await assess(withBgp(centralGateway()), 'leaf02')).toContain('unknown gateway leaf02')
   })
 
+  it('keeps a monitored management switch out of the data paths', async () => {
+    const network = withBgp(leafSpine()).node('oob').routed('oob', 'swp1', 'spine01', 'eth0')
+    network.change('oob', 'swp1', { master: 'bridge' })
+    expect(await assess(network, 'spine01')).toEqual([])
+    expect(await assess(network, 'oob')).toEqual(['unknown unmonitored spine01'])
+  })
+
+  it('does not call the hub of a tunnel safe', async () => {
+    const network = withBgp(leafSpine()).put('wireguard', 'spine01', { interface: 'wg0' })
+    network.link('spine01', 'wg0', { type: 'wireguard', macAddress: null })
+    expect(await assess(network, 'spine01')).toEqual(['unknown not-modeled spine01'])
+  })
+
   it('needs a new master for VRRP', async () => {
     const create = (state: string) =>
       withBgp(leafSpine()).put('vrrp', 'spine01', { interface: 'swp1', state, addresses: ['10.9.0.1'] })
@@ -269,6 +282,8 @@ describe('show impact', () => {
       return network
     }
     expect(await assess(create(3, 4), 'leaf03')).toEqual([])
+    const mute = create(3, 4).drop('route', ({ hostname, row }) => hostname === 'leaf04' && !row.origin)
+    expect(await assess(mute, 'leaf03')).toEqual(['unknown doubtful-path leaf03'])
     expect(await assess(create(3), 'leaf03')).toEqual(['cut no-cabling leaf03'])
   })
 
@@ -367,6 +382,18 @@ describe('check redundancy', () => {
     const network = (await breakFabric()).routed('leaf01', 'swp49', 'leaf02', 'swp49')
     network.route('leaf01', `${getLoopback('leaf02')}/32`, [via('leaf02', 'swp49', 'swp49')])
     expect(await listFailures(network)).toEqual([])
+  })
+
+  it('takes a second router on a subnet for no loss', async () => {
+    const network = (await withBgp(leafSpine()).learn()).node('leaf03')
+    network.address('leaf03', 'swp1', '10.1.2.2/24').link('leaf03', 'swp1')
+    expect(await listFailures(network)).toEqual([])
+  })
+
+  it('does not learn a path that it cannot trace as redundant', async () => {
+    const before = withBgp(leafSpine()).route('server01', '0.0.0.0/1', ['ppp0'])
+    before.link('server01', 'ppp0', { type: 'ppp', macAddress: null })
+    expect(await listFailures(await change(before, withBgp(leafSpine())))).toEqual([])
   })
 
   it('stores nothing among the destinations that earlier releases read', async () => {

@@ -72,7 +72,7 @@ describe('lost redundancy', () => {
 
   test('pages once if nothing else fails, also through a failover, and resolves', async () => {
     const scenario = await Scenario.start()
-    expect((await scenario.keep(20, FILTER)).pages).toEqual([PAGE])
+    expect((await scenario.keep(30, FILTER)).pages).toEqual([PAGE])
     expect((await scenario.failOver().run(400)).open).toHaveLength(1)
     expect(await scenario.keep(12)).toMatchObject({ pages: [PAGE], open: [] })
   })
@@ -90,7 +90,7 @@ describe('lost redundancy', () => {
   test('is covered by the window of a drained spine, and pages once if it outlasts that', async () => {
     const scenario = await Scenario.start()
     scenario.silenced.add('spine01')
-    expect((await scenario.keep(200, 'drain spine01')).pages).toEqual([])
+    expect((await scenario.keep(300, 'drain spine01')).pages).toEqual([])
     scenario.silenced.clear()
     expect((await scenario.run(60)).pages).toEqual([expect.stringContaining(PAGE)])
   })
@@ -98,12 +98,19 @@ describe('lost redundancy', () => {
   test('is not covered by the window of the spine that remains, or by an old fault elsewhere', async () => {
     const scenario = await (await Scenario.start()).keep(100, 'cut leaf04 spine01')
     scenario.silenced.add('spine02')
-    expect((await scenario.keep(20, 'cut leaf04 spine01', FILTER)).pages.slice(1)).toEqual([PAGE])
+    expect((await scenario.keep(30, 'cut leaf04 spine01', FILTER)).pages.slice(1)).toEqual([PAGE])
+  })
+
+  test('does not keep the alert of a later fault open', async () => {
+    const scenario = await (await Scenario.start()).keep(6, FILTER)
+    await scenario.keep(6, FILTER, 'blackhole leaf03 leaf01')
+    const { open } = await scenario.keep(30, FILTER)
+    expect(open.map(({ severity, summary }) => `${severity} ${summary}`)).toEqual([PAGE])
   })
 
   test('does not hide the failure of the last path', async () => {
-    const scenario = await (await Scenario.start()).keep(20, FILTER)
-    const { pages } = await scenario.keep(20, FILTER, 'session leaf01 spine02')
+    const scenario = await (await Scenario.start()).keep(30, FILTER)
+    const { pages } = await scenario.keep(30, FILTER, 'session leaf01 spine02')
     expect(pages).toContainEqual(expect.stringContaining('BGP session to spine02 is shut down'))
   })
 })

@@ -9,7 +9,9 @@ function simulate(costs: Readonly<Record<string, number>>): Record<string, numbe
   const schedule = new TestSchedule()
   const starts = Object.fromEntries(Object.keys(costs).map((id) => [id, [] as number[]]))
   schedule.setTests(
-    new Map(Object.keys(costs).map((id) => [id, id === 'paths' || id === 'local' ? id : 'global'])),
+    new Map(
+      Object.keys(costs).map((id) => [id, ['paths', 'local', 'deferred'].includes(id) ? id : 'global']),
+    ),
     0,
   )
   for (let now = 0; now < HOUR_MS; now += 1000) {
@@ -73,4 +75,11 @@ test('runs a test once more when a change has settled, and then only to refresh 
     schedule.recordRun('test', run, now)
   }
   expect(starts).toEqual([0, 3000, 63_000])
+})
+
+test('runs a deferred test only after the alerts of a change, and within a budget of its own', () => {
+  expect(findLongestGap(simulate({ deferred: 0 }).deferred!)).toBe(7000)
+  const starts = simulate({ paths: 100, deferred: 500 })
+  expect(measureShare({ deferred: 500 }, starts)).toBeLessThan(0.035)
+  expect(findLongestGap(starts.paths!)).toBeLessThan(1700)
 })
