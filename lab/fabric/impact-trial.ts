@@ -36,7 +36,7 @@ for file in /proc/sys/net/ipv[46]/conf/*/ignore_routes_with_linkdown; do echo 1 
 kill -STOP $(cat /run/frr/bgpd.pid)`
 const THAW_SCRIPT = FREEZE_SCRIPT.replace('echo 1', 'echo 0').replace('-STOP', '-CONT')
 
-/** A port that goes down loses its static routes and IPv6 addresses. Prints the commands that restore them. */
+/** A port that goes down loses its static routes and IPv6 addresses. Prints what restores the routes. */
 const SAVE_SCRIPT = `echo 1 >/proc/sys/net/ipv6/conf/all/keep_addr_on_down
 for v in 4 6; do ip -$v route show proto boot | sed "s/^/ip -$v route replace /"; done`
 
@@ -73,8 +73,8 @@ export class ImpactTrial {
   }
 
   /**
-   * Rejects if a prediction is wrong. A pair that survives must answer while BGP is stopped on every node, and
-   * after it has converged. A pair that is cut must not answer then.
+   * Rejects if a prediction is wrong. A pair that survives must answer while BGP is stopped on every node,
+   * and after it has converged. A pair that is cut must not answer then.
    */
   async run(failure: LabFailure): Promise<{ result: string; summary: string }> {
     const { result, pairs, impact } = await this.predict(failure)
