@@ -27,6 +27,7 @@ import { scale } from './scale.ts'
 import { runThresholdSource, thresholds } from './thresholds.ts'
 import { tls } from './tls.ts'
 import { topology } from './topology.ts'
+import { traceHistory } from './trace-history.ts'
 
 const benches: Record<string, Bench> = {
   failover,
@@ -48,6 +49,7 @@ const benches: Record<string, Bench> = {
   tls,
   history,
   outages,
+  'trace-history': traceHistory,
   backup,
   checks,
   alerts,

@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import type { RecordedAgentStatus } from '../src/history/ingest/agent-status-recorder.ts'
-import { compactHostLog, RECORDED_TABLE_LIST } from '../src/history/ingest/compactor.ts'
+import { COMPACTION_DELAY_MS, compactHostLog, RECORDED_TABLE_LIST } from '../src/history/ingest/compactor.ts'
 import { encodeChunk } from '../src/history/storage/chunk.ts'
 import { HistoryDb } from '../src/history/storage/history-db.ts'
 import { batchLineEncoders, parseBatchLine } from '../src/model/protocol/batch.ts'
@@ -61,10 +61,18 @@ export function writeMonth(path: string, hosts: number, changes: number, now: nu
   return bytes
 }
 
+export interface SeededChange {
+  readonly at: number
+  readonly table: string
+  readonly row: Row
+  readonly isDeleted?: boolean
+}
+
 /** Writes a history that starts with the given tables, as a baseline of netq-history does. */
 export class HistorySeeder {
   private readonly file: HistoryDb
   private readonly begin: number
+  private seq = 0
 
   constructor(path: string, begin: number) {
     mkdirSync(dirname(path), { recursive: true })
@@ -77,7 +85,7 @@ export class HistorySeeder {
   addHost(
     host: string,
     tables: NodeTables,
-    deletion: { table: string; rows: readonly Row[]; at: number },
+    deletion: { table: string; rows: readonly Row[]; at: number } = { table: '', rows: [], at: 0 },
   ): void {
     const { file, begin } = this
     file.agents.add(host, begin, JSON.stringify(agent(begin)))
@@ -90,6 +98,34 @@ export class HistorySeeder {
       const changes = deleted.map((row) => ({ at: deletion.at, changed: deletion.at, key: toKey(row) }))
       file.addChunk({ host, table, ms: begin, bytes: encodeChunk({ base, changes }) })
     }
+  }
+
+  /** Logs the changes, and compacts those that netq-history would have by `now`. */
+  addChanges(host: string, changes: readonly SeededChange[], now: number): void {
+    const toLine = ({ table, row, isDeleted }: SeededChange) => {
+      const key = formatRowKey(findTable(table)!, row)
+      return isDeleted
+        ? batchLineEncoders.delete(table, key)
+        : batchLineEncoders.put(table, key, JSON.stringify(row))
+    }
+    const batches = [...Map.groupBy(changes, ({ at }) => at)].sort(([a], [b]) => a - b)
+    this.file.sql.writeTransaction(() => {
+      for (const [at, batch] of batches) {
+        const seq = ++this.seq
+        this.file.appendEntry({
+          id: `${at}-${seq}`,
+          host,
+          seq,
+          changed: at,
+          text: batch.map(toLine).join('\n'),
+        })
+      }
+    })
+    compactHostLog(this.file, host, now - COMPACTION_DELAY_MS)
+  }
+
+  addRestart(host: string, at: number): void {
+    this.file.agents.add(host, at, JSON.stringify(agent(at)))
   }
 
   finish(until: number): void {
