@@ -45,7 +45,7 @@ export const describeNode = memoizeByHost(WIRING_TABLES, (snapshot, hostname) =>
   const known = new Map<unknown, string>(memory.get(hostname))
   for (const row of protocols.flat())
     for (const name of [row.interface, row.peerName, row.interfaces].flat())
-      known.set(name, String(row.peerHostname ?? known.get(name) ?? ''))
+      known.set(name, typeof row.peerHostname === 'string' ? row.peerHostname : (known.get(name) ?? ''))
   const routed = links.map((link) => String(link.interface)).filter((name) => known.has(name))
   if (known.size > 0) memory.set(hostname, new Map(routed.map((name) => [name, known.get(name)!])))
   const used = new Set([...subnets.keys(), ...routed, ...links.map(({ parent }) => parent)])

@@ -7,6 +7,8 @@ import type { CheckSnapshot } from '../state/snapshot.ts'
 import type { PortMap } from './port-map.ts'
 
 export const EVPN_FAMILY = 'l2VpnEvpn'
+/** More than BGP has. An agent can report lists of any length. */
+const MAX_FAMILIES = 64
 
 /** One end of an established session. */
 export interface BgpSession {
@@ -29,8 +31,10 @@ export const listSessions = memoizeByHost(
   (snapshot, hostname): readonly BgpSession[] =>
     snapshot.findRows(bgpTable, hostname, 'state', 'established').map(({ row }) => {
       const details = findSessionRow(snapshot, bgpDetailsTable, hostname, row)
-      const received = toListItems(details?.receivedFamilies)
-      const families = toListItems(details?.sentFamilies).filter((family) => received.includes(family))
+      const received = toListItems(details?.receivedFamilies).slice(0, MAX_FAMILIES)
+      const families = toListItems(details?.sentFamilies)
+        .slice(0, MAX_FAMILIES)
+        .filter((family) => received.includes(family))
       return {
         hostname,
         vrf: String(row.vrf),

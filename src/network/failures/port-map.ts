@@ -112,13 +112,11 @@ export class PortMap {
         if (peer) ends.get(peer)!.add(port)
       }
     // Two routed ports that share a subnet with a third are on a switch, even if they hear only each other.
-    const bySubnet = Map.groupBy(this.all, ({ subnet }) => subnet)
-    const isOnLan = (port: Port, peer: Port) =>
-      port.subnet !== undefined &&
-      port.subnet === peer.subnet &&
-      bySubnet
-        .get(port.subnet)!
-        .some(({ hostname }) => hostname !== port.hostname && hostname !== peer.hostname)
+    const members = new Map<string | undefined, Set<string>>()
+    for (const { subnet, hostname } of this.all)
+      members.set(subnet, (members.get(subnet) ?? new Set<string>()).add(hostname))
+    const isOnLan = ({ subnet }: Port, peer: Port) =>
+      subnet !== undefined && subnet === peer.subnet && members.get(subnet)!.size > 2
     for (const [port, peers] of ends) {
       const [peer] = peers
       if (peer && peers.size === 1 && ends.get(peer)!.size === 1 && !isOnLan(port, peer)) port.peer = peer

@@ -62,7 +62,8 @@ it.each(queryNames)('%s stays fast with 1 MB rows, and still shows the other hos
   const hostileReader = reader((fields) => [buildRow(fields, long), buildRow(fields, list)])
   const results: string[] = []
   const cost = await measureCpuMs(async () => {
-    results.push((await show({ question, args: args[question] ?? {} }, hostileReader, NOW)).body)
+    const target = question === 'impact' && { hostname: 'rogue' }
+    results.push((await show({ question, args: args[question] ?? {}, ...target }, hostileReader, NOW)).body)
   })
   expect(cost).toBeLessThan(MAX_CPU_MS)
   expect(results[0]!.length).toBeLessThan(100_000_000)
