@@ -1,5 +1,5 @@
 import { formatNodes, hasOnlyNodes, mayIncludeNode } from '../../model/outages/node-list.ts'
-import { GAP_REASONS, type Outage } from '../../model/outages/outage.ts'
+import { GAP_REASONS, type Outage, type RecordingGap } from '../../model/outages/outage.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { isConfinedTo, readOutages } from '../outages/read-outages.ts'
 import type { GateContext } from './context.ts'
@@ -7,45 +7,51 @@ import { formatLength } from './interruptions.ts'
 import { PREEXISTING_NOTE } from './scope.ts'
 
 const MAX_NAMED_NODES = 4
+/** The gap of a node starts at its last heartbeat, which can precede the change that took it down. */
+const HEARTBEAT_MARGIN_MS = 60_000
 
 /** Adds the recorded losses of traffic, healed or not, and the times in which one could have been missed. */
-export async function addOutages({ sources, range, now, scope, report }: GateContext): Promise<void> {
-  const { outages, gaps } = await readOutages(sources, range, now)
-  for (const outage of outages.toReversed()) {
-    const subject = {
-      kind: 'outage',
-      hostname: outage.hostname,
-      what: outage.title,
-      detail: describeOutage(outage),
-    }
-    if (outage.start.time < range.from) report.add('outages', 'noted', subject, PREEXISTING_NOTE)
-    else
-      report.addUnlessExpected(
-        'outages',
-        'failed',
-        subject,
-        scope.findSharedExcuse(
-          subject,
-          (matches) => outage.paths.length > 0 && isConfinedTo(outage, matches),
-        ),
-      )
+export async function addOutages(context: GateContext): Promise<void> {
+  const { from, to } = context.range
+  const { outages, gaps } = await readOutages(
+    context.sources,
+    { from: from - HEARTBEAT_MARGIN_MS, to },
+    context.now,
+  )
+  for (const outage of outages.toReversed()) if ((outage.end?.time ?? to) > from) addOutage(context, outage)
+  for (const gap of gaps.toReversed()) if ((gap.end ?? to) > from) addGap(context, gap)
+}
+
+function addOutage({ range, scope, report }: GateContext, outage: Outage): void {
+  const { hostname, title, start, end, paths } = outage
+  const subject = { kind: 'outage', hostname, what: title, detail: describeOutage(outage) }
+  // The checks tell whether an ongoing one is new.
+  const latestStart = start.time + (end ? (start.uncertaintyMs ?? 0) : 0)
+  if (latestStart < range.from) report.add('outages', 'noted', subject, PREEXISTING_NOTE)
+  else {
+    const excuse = scope.findSharedExcuse(
+      subject,
+      (matches) => paths.length > 0 && isConfinedTo(outage, matches),
+    )
+    report.addUnlessExpected('outages', start.time < range.from ? 'unknown' : 'failed', subject, excuse)
   }
-  for (const { start, end = range.to, reason, nodes } of gaps.toReversed()) {
-    const where = nodes ? ` on ${formatNodes(nodes, MAX_NAMED_NODES)}` : ''
-    const detail = `${GAP_REASONS[reason]}${where}, for ${formatLength(end - start)} from ${formatIsoSeconds(start)}`
-    const subject = { kind: 'gap', hostname: nodes?.count === 1 ? nodes.names[0]! : '', what: reason, detail }
-    const isOld = nodes !== undefined && start <= range.from
+}
+
+function addGap({ range, scope, report }: GateContext, gap: RecordingGap): void {
+  const { end = range.to, reason, nodes } = gap
+  const start = Math.max(gap.start, range.from)
+  const where = nodes ? ` on ${formatNodes(nodes, MAX_NAMED_NODES)}` : ''
+  const detail = `${GAP_REASONS[reason]}${where}, for ${formatLength(end - start)} from ${formatIsoSeconds(start)}`
+  const subject = { kind: 'gap', hostname: nodes?.count === 1 ? nodes.names[0]! : '', what: reason, detail }
+  const isOld = nodes !== undefined && gap.start <= range.from - HEARTBEAT_MARGIN_MS
+  if (isOld && !mayIncludeNode(nodes, scope.isNamed))
+    report.add('outages', 'noted', subject, PREEXISTING_NOTE)
+  else {
     // A node of the change may restart, but one that was never visible leaves the change unverified.
-    if (isOld && mayIncludeNode(nodes, scope.isNamed))
-      report.addUnlessExpected('outages', 'unknown', subject, scope.findExcuse(subject))
-    else if (isOld) report.add('outages', 'noted', subject, PREEXISTING_NOTE)
-    else
-      report.addUnlessExpected(
-        'outages',
-        'unknown',
-        subject,
-        scope.findSharedExcuse(subject, (matches) => nodes !== undefined && hasOnlyNodes(nodes, matches)),
-      )
+    const excuse = isOld
+      ? scope.findExcuse(subject)
+      : scope.findSharedExcuse(subject, (matches) => nodes !== undefined && hasOnlyNodes(nodes, matches))
+    report.addUnlessExpected('outages', 'unknown', subject, excuse)
   }
 }
 

@@ -70,17 +70,19 @@ function bindNodeList(list: string, nodes: readonly LabeledNode[]): HostMatcher 
   return (hostname) => matchers.some((matchesHost) => matchesHost(hostname))
 }
 
+/** Puts one space around each word, as in `swp51(spine01)`. A colon within an address stays. */
+const toWords = (text: string) => ` ${text} `.replace(/(?:[ (),]|: )+/g, ' ')
+
 function compileDeclaration(text: string, nodes: readonly LabeledNode[]): Declaration {
   const pattern = parseFindingPattern(text)
   const kinds = pattern.kind === ANY_TABLE ? queryableTableTitles : [pattern.kind]
   // Whole words, so that swp1 does not cover swp10.
-  const matchesWords = pattern.what === undefined ? undefined : compileGlob(`* ${pattern.what} *`)
+  const matchesWords = pattern.what === undefined ? undefined : compileGlob(`*${toWords(pattern.what)}*`)
   return {
     text,
     matchesHost: pattern.nodes === undefined ? undefined : bindNodeList(pattern.nodes, nodes),
     matchesObject: ({ kind, what, detail }) =>
       kinds.includes(kind) &&
-      matchesWords?.(` ${kind === 'config' ? `${what} ${detail}` : what} `.replace(/[:,)] | \(/g, ' ')) !==
-        false,
+      matchesWords?.(toWords(kind === 'config' ? `${what} ${detail}` : what)) !== false,
   }
 }

@@ -51,7 +51,8 @@ export async function endChange(
   for (;;) {
     const now = await awaitMasterTime(deps)
     const change = await requireChange(deps, name)
-    const since = request.since === undefined ? now : Math.round(1000 * request.since)
+    // After a failover, the new master's clock may be behind.
+    const since = request.since === undefined ? Math.max(now, change.time) : Math.round(1000 * request.since)
     if (since < change.time)
       throw createChangeRefusal(`Change ${name} began after this wait did. End it anew`)
     if (change.report && (!request.again || change.report.time > since)) return closeChange(deps, change)

@@ -79,6 +79,8 @@ describe('failures', () => {
     [['check-bgp'], 'failed'],
     [['bgp', 'check-bgp:swp1'], 'failed'],
     [['bgp', 'check-bgp@leaf*'], 'failed'],
+    [['bgp:swp10', 'check-bgp'], 'passed'],
+    [['bgp:swp10(isp)', 'check-bgp'], 'passed'],
     [['tables@spine01', 'check-bgp@leaf01,spine*:swp10'], 'passed'],
   ])('with a new one on a named node and %j: %s', async (patterns, verdict) => {
     fixture.add(DURING, 'spine01', session('swp10', 'failed'))
@@ -138,7 +140,8 @@ describe('configuration edits', () => {
 describe('outages', () => {
   it.each([
     [['spine01'], DURING, [], 'passed'],
-    [['leaf02'], BEGIN - 1000, [], 'passed'],
+    [['leaf02'], BEGIN - 1500, [], 'passed'],
+    [['leaf02'], BEGIN - 500, [], 'unknown'],
     [['spine01', 'leaf02'], DURING, [], 'failed'],
     [['leaf02'], DURING, ['outage@spine01', 'outage:MTU', 'gap', 'tables'], 'failed'],
     [['spine01', 'leaf02'], DURING, ['outage@leaf02'], 'passed'],
@@ -147,7 +150,7 @@ describe('outages', () => {
     const affected = toNodeList(targets)
     const outage = {
       id: 'a',
-      start: { time },
+      start: { time, uncertaintyMs: 1000 },
       end: { time: time + 2000 },
       hostname: 'spine01',
       title: 'spine01 drops 10.0.0.5/32 (blackhole route)',
@@ -163,6 +166,8 @@ describe('outages', () => {
 
   it.each([
     ['spine01', DURING, 'passed'],
+    ['spine01', BEGIN - 20_000, 'passed'],
+    ['leaf01', BEGIN - 20_000, 'unknown'],
     ['leaf01', DURING, 'unknown'],
     ['spine01', BEGIN - HOUR, 'unknown'],
     ['leaf01', BEGIN - HOUR, 'passed'],
