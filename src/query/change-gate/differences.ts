@@ -1,7 +1,6 @@
 import { forEachDifference } from '../../history/read/change-scan.ts'
 import { type ParsedChange, parseTransition } from '../../history/read/parsed-change.ts'
 import { getTableTitle, queryableTables } from '../../tables/index.ts'
-import { isAging } from '../changes/causes/layers.ts'
 import { listChangedFields } from '../changes/causes/row-timeline.ts'
 import { formatRowName, summarizeChange } from '../changes/change-summary.ts'
 import { compareConfigLines, isMeasurement } from '../changes/diff.ts'
@@ -24,9 +23,13 @@ const TRACE_FIELDS: Readonly<Record<string, readonly (string | undefined)[]>> = 
 /** To name a node is to announce an edit or an upgrade of it. */
 const ANNOUNCED_KINDS = ['config', 'inventory']
 
+/** ARP, NDP and MAC entries age, move with workloads, and are learned now locally and now through EVPN. */
+const isLearnedEntry = ({ table, before, after }: ParsedChange) =>
+  ['neighbor', 'mac'].includes(table.name) && before?.row.origin !== true && after?.row.origin !== true
+
 /** Returns true for a change that leaves the network as it was. */
 export function isRoutine(change: ParsedChange): boolean {
-  if (isAging(change) || isMeasurement(change)) return true
+  if (isLearnedEntry(change) || isMeasurement(change)) return true
   const { table, before, after } = change
   if (!before || !after) return false
   // An agent of another release reports other fields.

@@ -200,6 +200,13 @@ describe('settling', () => {
     expect((await evaluate({ ignore: ['config'] })).verdict).toBe('passed')
   })
 
+  it('does not wait for a neighbor that is learned anew', async () => {
+    const neighbor = { ipAddress: 'fe80::1', interface: 'br20', macAddress: '00:02:00:00:00:11' }
+    fixture.add(BEGIN - 1, 'leaf01', { neighbor: { ...neighbor, remote: false } })
+    fixture.add(NOW - 5000, 'leaf01', { neighbor: { ...neighbor, remote: true } })
+    expect((await evaluate()).verdict).toBe('passed')
+  })
+
   it('gives a failure longer to recover', async () => {
     fixture.add(NOW - 30_000, 'leaf01', session('swp10', 'failed'))
     expect((await evaluate()).reason).toMatch(/^this may still recover: leaf01 check-bgp/)
