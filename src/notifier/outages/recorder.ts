@@ -22,8 +22,8 @@ export interface RecorderContext extends OutageContext {
 
 /**
  * Turns the losses of the alerts into outages. An outage lasts for as long as traffic is lost without a
- * pause, so a flapping alert has many, and a loss that moves to another alert continues its outage. A row that
- * has not changed keeps its identity.
+ * pause, so a flapping alert has many, and a loss that moves to another alert continues its outage. A row
+ * that has not changed keeps its identity.
  */
 export class OutageRecorder {
   private readonly selector = new LossSelector()
