@@ -24,6 +24,7 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['exclude', { minChars: 2, after: /^diff\b/ }],
   ['exclude', { minChars: 3, after: /\bcheck all\b/ }],
   ['from', { minChars: 2, after: /^config ts add notifier silence\b/ }],
+  ['impact', { minChars: 2 }],
   ['interface-utilization', { minChars: 11 }],
   ['interface-rates', { minChars: 11 }],
   ['isis', { minChars: 2 }],
