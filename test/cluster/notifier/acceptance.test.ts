@@ -42,6 +42,8 @@ test('a replica closes alerts by command and by token, and its checks pass', {
     return find()
   }
   const [route, mtu] = [await findAlert('10.0.0.5'), await findAlert('MTU')]
+  // These servers keep no history.
+  await expect.poll(() => run('show outages')).toMatch(/ongoing .*10\.0\.0\.5/)
 
   const path = `/api/v1/alerts/${mtu}/acceptance`
   const send = (token: string, method = 'POST') => fetchRest(replica.address, path, { method, token })
