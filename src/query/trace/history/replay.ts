@@ -48,7 +48,7 @@ export async function replayPath(
   const until = isBehind ? wanted.to : recorded
   const list = new IntervalList()
   if (wanted.from < available.from) list.add(toGapOutcome('the history begins later'), toEdge(wanted.from))
-  // The rows of a pruned table reappear without a change, so the replay starts anew there.
+  // The rows of a pruned table reappear without a change, so the replay starts over there.
   const cutoffs = [...metadata.readTableCutoffs(), ...metadata.readHostCutoffs()].map(({ since }) => since)
   const starts = [...new Set([available.from, ...cutoffs])]
     .filter((at) => at >= available.from && at < recorded)

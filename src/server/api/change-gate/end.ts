@@ -54,7 +54,7 @@ export async function endChange(
     // After a failover, the new master's clock may be behind.
     const since = request.since === undefined ? Math.max(now, change.time) : Math.round(1000 * request.since)
     if (since < change.time)
-      throw createChangeRefusal(`Change ${name} began after this wait did. End it anew`)
+      throw createChangeRefusal(`Change ${name} began after this wait did. End it again`)
     if (change.report && (!request.again || change.report.time > since)) return closeChange(deps, change)
     const patterns = mergePatterns(change, request)
     const isFinal = now - since >= request.timeout

@@ -200,7 +200,7 @@ describe('settling', () => {
     expect((await evaluate({ ignore: ['config'] })).verdict).toBe('passed')
   })
 
-  it('does not wait for a neighbor that is learned anew', async () => {
+  it('does not wait for a neighbor that is learned again', async () => {
     const neighbor = { ipAddress: 'fe80::1', interface: 'br20', macAddress: '00:02:00:00:00:11' }
     fixture.add(BEGIN - 1, 'leaf01', { neighbor: { ...neighbor, remote: false } })
     fixture.add(NOW - 5000, 'leaf01', { neighbor: { ...neighbor, remote: true } })
