@@ -46,6 +46,7 @@ export const builtinQueries = withNames({
     usage: 'show outages [<outage-id>|between <text-time> and <text-endtime>] [count] [json|markdown]',
     summary: 'Show when expected traffic was lost and why (default: last day), or one incident report',
     queryClass: 'past',
+    worksWithoutHistory: true,
   },
   topology: {
     usage: 'show topology [summary] [around <text-time>] [json]',
@@ -229,7 +230,7 @@ export function listQuerySpecs(tables: readonly Table[]): readonly QuerySpec[] {
 }
 
 const allSpecs = [...Object.values(builtinQueries), ...Object.values(checkSpecs)]
-const queryClasses = new Map(allSpecs.map(({ name, queryClass }) => [name, queryClass]))
+const specsByName = new Map<string, QuerySpec>(allSpecs.map((spec) => [spec.name, spec]))
 
 /**
  * The internal query with which the master's notifier drives the checks behind alerts. With the argument
@@ -254,16 +255,28 @@ export const OUTAGE_CAUSE_QUERY = 'outage-cause'
  */
 export const EVALUATE_CHANGE_QUERY = 'evaluate-change'
 
+/** The queries that only netq's own services may run, with their classes. */
+export const INTERNAL_QUERIES: ReadonlyMap<string, QueryQueueClass> = new Map([
+  [CONTINUOUS_CHECKS_QUERY, 'continuous'],
+  [EDIT_BASELINE_QUERY, 'continuous'],
+  [OUTAGE_CAUSE_QUERY, 'past'],
+  [EVALUATE_CHANGE_QUERY, 'past'],
+])
+
 /** Returns the class of a query, which selects its queue. */
 export function classifyQuery({ question, args }: QueryRequest): QueryQueueClass {
-  if (question === CONTINUOUS_CHECKS_QUERY || question === EDIT_BASELINE_QUERY) return 'continuous'
-  if (question === OUTAGE_CAUSE_QUERY || question === EVALUATE_CHANGE_QUERY) return 'past'
-  const queryClass = queryClasses.get(question) ?? 'now'
+  const internalClass = INTERNAL_QUERIES.get(question)
+  if (internalClass) return internalClass
+  const queryClass = specsByName.get(question)?.queryClass ?? 'now'
   const readsHistory =
     [args.around, args.changes, args.explain, args.against].includes(true) ||
     (question === builtinQueries.alerts.name && 'text-endtime' in args)
   return readsHistory && queryClass !== 'queried' ? 'past' : queryClass
 }
+
+/** True for a query that fails while the history is unavailable. */
+export const requiresHistory = (request: QueryRequest): boolean =>
+  classifyQuery(request) === 'past' && !specsByName.get(request.question)?.worksWithoutHistory
 
 /** True for a query that the thread with the model of the present runs. The others would hold up alerts. */
 export function usesLiveModel(request: QueryRequest): boolean {

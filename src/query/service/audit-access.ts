@@ -3,12 +3,7 @@ import { TLSSocket } from 'node:tls'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import type { QueryRequest } from '../../model/protocol/local-api.ts'
 import { READ_ONLY_USER_PREFIX } from '../../model/protocol/local-api.ts'
-import {
-  builtinQueries,
-  CONTINUOUS_CHECKS_QUERY,
-  EDIT_BASELINE_QUERY,
-  EVALUATE_CHANGE_QUERY,
-} from '../../model/queries/specs.ts'
+import { builtinQueries, INTERNAL_QUERIES } from '../../model/queries/specs.ts'
 import { DEFAULT_TOKEN_SCOPES, TOKEN_SCOPES, type TokenScope } from '../../model/settings/token-scopes.ts'
 import { isAdministrator } from '../../platform/accounts.ts'
 import type { PeerAccount } from '../../platform/native/ffi.ts'
@@ -43,10 +38,7 @@ export class AuditAccessPolicy {
     if (question === builtinQueries.audit.name && !this.mayRead(socket))
       throw new ApiError(apiErrors.create('audit-restricted'))
     // Another client would take results away from the notifier, or hold up its checks.
-    if (
-      [CONTINUOUS_CHECKS_QUERY, EVALUATE_CHANGE_QUERY, EDIT_BASELINE_QUERY].includes(question) &&
-      !this.mayRead(socket)
-    )
+    if (INTERNAL_QUERIES.has(question) && !this.mayRead(socket))
       throw new ApiError(apiErrors.create('unknown-question', { question }))
   }
 }

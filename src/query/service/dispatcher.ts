@@ -6,7 +6,7 @@ import { ApiError } from '../../model/messages/errors.ts'
 import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import { formatWarnings, isNotFoundWarning } from '../../model/messages/query-warnings.ts'
 import type { QueryRequest } from '../../model/protocol/local-api.ts'
-import { builtinQueries, usesLiveModel } from '../../model/queries/specs.ts'
+import { requiresHistory, usesLiveModel } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
 import type { Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
@@ -64,9 +64,7 @@ export class QueryDispatcher {
       const request = await this.executor.resolveSnapshotNames(params)
       const around = parseAroundTime(request, now)
       const at = around === undefined ? now : (decodeCursor(request)?.at ?? around)
-      // The recent outages are in the store, so they can be listed while the history is unavailable.
-      const readsPast = queryClass === 'past' && request.question !== builtinQueries.outages.name
-      const query = { request, at, now, isHistorical: at !== now || readsPast }
+      const query = { request, at, now, isHistorical: at !== now || requiresHistory(request) }
       const { type, body, chunks, warnings, exit = 0 } = await this.execute(query, queryClass)
       const exitStatus = exit === 0 && warnings.some(isNotFoundWarning) ? EXIT_STATUS.negative : exit
       return {

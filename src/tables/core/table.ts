@@ -58,6 +58,8 @@ export interface QuerySpec {
   readonly restUsage?: string
   /** Defaults to `now`. Except in SQL, `around`, `changes`, `explain` and `against` imply `past`. */
   readonly queryClass?: QueryQueueClass
+  /** A query of the class `past` that answers from the store while the history is unavailable. */
+  readonly worksWithoutHistory?: true
 }
 
 /**

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { TOKEN_ACKNOWLEDGMENT_PATH } from '../../../src/model/protocol/alert-acknowledgment.ts'
-import { classifyQuery } from '../../../src/model/queries/specs.ts'
+import { requiresHistory } from '../../../src/model/queries/specs.ts'
 import { TOKEN_SCOPES } from '../../../src/model/settings/token-scopes.ts'
 import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
 import { getRestRoutes } from '../../../src/query/rest/routes.ts'
@@ -188,6 +188,12 @@ it('a token is limited to its scope and lifetime, and every server shows its las
 const maskCacheAge = (key, value) =>
   ['ageSeconds', 'trafficAgeSeconds'].includes(key) ? typeof value : value
 
+/** The default range of `show outages` ends at the millisecond of the query. */
+const fixedRange = {
+  query: '?between=2026-01-01T00:00:00Z&and=2026-01-02T00:00:00Z',
+  words: 'between 2026-01-01T00:00:00Z and 2026-01-02T00:00:00Z',
+}
+
 it('every query returns the same result over REST as from the CLI', async () => {
   const token = (await ts('ts01', 'add', 'api-token', 'same', 'scope', TOKEN_SCOPES.join())).out.trim()
   await until('every server accepts the token', async () => {
@@ -198,7 +204,7 @@ it('every query returns the same result over REST as from the CLI', async () => 
   await cluster.drain()
   const name = 'ts02'
   for (const [question, { line }] of getRestRoutes()) {
-    const { query = '', words = '' } = requiredArgs[question] ?? {}
+    const { query = '', words = '' } = (question === 'outages' ? fixedRange : requiredArgs[question]) ?? {}
     const fixed = line.usage.replace(/ all\|.*/, '').replace(/ [[(<].*/, '')
     await until(`${name} returns the same result for ${question}`, async () => {
       // Ages keep changing, so retry until both queries run within the same second.
@@ -206,7 +212,7 @@ it('every query returns the same result over REST as from the CLI', async () => 
       const { status, body } = await get(name, question + query, token)
       // Neither InfluxDB nor netq-history runs here.
       const needsInflux = /^(interface-(stats|rates)|(resource|dom)-series)$/.test(question)
-      if (classifyQuery({ question, args: {} }) === 'past' || needsInflux) {
+      if (requiresHistory({ question, args: {} }) || needsInflux) {
         const [output, { code, detail }] = [JSON.parse(typed.out), JSON.parse(body)]
         return status === 503 && output.code === code && output.sentence === detail
       }

@@ -6,7 +6,6 @@ import { dirname, join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { runEmbeddedCli } from '../../../../src/cli/console-cli.ts'
 import { READ_ONLY_USER_PREFIX } from '../../../../src/model/protocol/local-api.ts'
-import { CONTINUOUS_CHECKS_QUERY, EDIT_BASELINE_QUERY } from '../../../../src/model/queries/specs.ts'
 import { loadPeerAccountReader } from '../../../../src/platform/native/ffi.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { AuditAccessPolicy } from '../../../../src/query/service/audit-access.ts'
@@ -58,6 +57,6 @@ it("refuses show audit to a read-only user of the console's terminal", async () 
 
 it('a client that is not known to be a local administrator cannot run the internal queries', () => {
   const policy = new AuditAccessPolicy(resolvePaths('/nonexistent'), () => undefined)
-  for (const question of [CONTINUOUS_CHECKS_QUERY, EDIT_BASELINE_QUERY])
+  for (const question of ['continuous-checks', 'edit-baseline', 'evaluate-change', 'outage-cause'])
     expect(() => policy.requireAccess({ question, args: {} }, new Socket()), question).toThrow(question)
 })
