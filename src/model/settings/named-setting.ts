@@ -72,6 +72,8 @@ export interface NamedSettingDefinition<T extends NamedSettingRecord = NamedSett
   /** Adds records that are listed although they are not stored. */
   withBuiltins?(stored: readonly T[]): T[]
   toJson(record: T): object
+  /** Returns the key of the JSON list that has the record, if it is not `key`. */
+  selectJsonList?(record: T): string | undefined
   /** The text listing: one cell per header. */
   readonly columns: readonly { readonly header: string; cell(record: T, now: number): string }[]
   /** Printed instead of an empty listing. */

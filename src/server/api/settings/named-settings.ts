@@ -56,7 +56,13 @@ export function registerNamedSettingRoutes(server: FastifyInstance, deps: Settin
       const stored = await readNamedRecords(await openLocalStore(deps), setting)
       const records = setting.withBuiltins?.(stored) ?? stored
       return replyFromLocalStore(deps, reply, request.body, {
-        json: () => ({ [key]: records.map(setting.toJson) }),
+        json: () => {
+          const lists = Map.groupBy(records, (record) => setting.selectJsonList?.(record) ?? key)
+          return Object.fromEntries([
+            [key, []],
+            ...[...lists].map(([name, list]) => [name, list.map(setting.toJson)]),
+          ])
+        },
         text: () => formatRecords(setting, records, Date.now()),
       })
     })
