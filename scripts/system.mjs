@@ -111,6 +111,7 @@ const neededForMonitoring = [
 const neededForFabric = [
   ['vtysh', 'frr'],
   ['lldpd', 'lldpd'],
+  ['snmpd', 'snmpd'],
   ['fping', 'fping'],
   ['ping', 'iputils-ping'],
   ['traceroute', 'traceroute'],
@@ -324,7 +325,7 @@ apt() { apt-get -q -o DPkg::Lock::Timeout=300 -o Acquire::Retries=1 -o Acquire::
 [ "$0" = fresh ] || apt update
 apt install --yes --no-install-recommends "$@" || exit
 for package; do
-  case $package in redis-* | influxdb | frr | lldpd | prometheus*) systemctl disable "$package" 2>&1 || true ;; esac
+  case $package in redis-* | influxdb | frr | lldpd | snmpd | prometheus*) systemctl disable "$package" 2>&1 || true ;; esac
   case $package in docker.io) systemctl disable docker.service docker.socket containerd 2>&1 || true ;; esac
 done
 `

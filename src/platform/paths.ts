@@ -78,6 +78,8 @@ export function resolvePaths(root: string) {
     history: under('var/lib/cts/history/history.db'),
     /** cts-auth forwards history requests from peers to this socket. */
     historySocket: under('run/netq/netq-history.sock'),
+    /** cts-auth has devices tested through this socket. */
+    pollerSocket: under('run/netq/netq-poller.sock'),
     influxConfig: under('etc/netq/influxdb.conf'),
     influxData: under('var/lib/cts/influxdb'),
     /** In a directory that only the service user and root can enter. */

@@ -35,10 +35,12 @@ export const PROTOCOL_VERSIONS = {
   maintenance: 10,
   /** Release 0.3.0. Planned changes, and the token scope `change`. */
   changeGate: 11,
+  /** Release 0.3.0. Polled devices, their credentials, and the pollers. */
+  devices: 12,
 } as const
 
 /** The protocol version of this build. */
-export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.changeGate
+export const PROTOCOL_VERSION: number = PROTOCOL_VERSIONS.devices
 
 /**
  * Returns the protocol version of a server, a store or an agent.

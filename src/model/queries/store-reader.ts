@@ -1,5 +1,6 @@
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import type { Alert, AlertingStatus } from '../alerts/alert.ts'
+import type { PollStatus } from '../devices/poll-status.ts'
 import type { DeliveryRecord } from '../events/notifications.ts'
 import type { Silence } from '../events/silence.ts'
 import type { DeferredNewHostStats, QuotaViolation } from '../messages/quota-reasons.ts'
@@ -58,6 +59,10 @@ export interface AgentReportedInfo {
   readonly configWarnings?: number
   /** The labels in the node's netq.yml, if any. */
   readonly labels?: Readonly<Record<string, string>>
+  /** Present if the node has no agent, and a poller reads it. */
+  readonly device?: PollStatus
+  /** The names of the tables that this device does not provide. They are unknown, not empty. */
+  readonly notProvided?: readonly string[]
 }
 
 /** A table that an agent cannot collect, so its rows are stale. Times are epoch ms by the agent's clock. */

@@ -1,3 +1,4 @@
+import { pollStatusSchema } from '../../model/devices/poll-status.ts'
 import type { DeliveryRecord } from '../../model/events/notifications.ts'
 import { listSilenceEntries, type Silence, toSilence } from '../../model/events/silence.ts'
 import { listLabelSources, mergeLabels, parseReportedLabels } from '../../model/labels/stored-labels.ts'
@@ -223,6 +224,7 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
     ...(leftOut.length === 0 ? {} : { leftOut: Object.fromEntries(leftOut) as Record<string, number> }),
     ...(number('configWarnings') > 0 ? { configWarnings: number('configWarnings') } : {}),
     ...(labels && { labels }),
+    ...parseDeviceInfo(reported),
     ...(typeof reported.stats === 'boolean' ? { stats: reported.stats } : {}),
     ...(typeof reported.ntpSync === 'boolean' ? { ntpSync: reported.ntpSync } : {}),
   }
@@ -238,6 +240,15 @@ function parseAgentRecord(hostname: string, hash: Record<string, string>): Agent
     ...(hash.size === undefined ? {} : { bytes: Number(hash.size) }),
     ...parseQuotaState(hash.limited),
   }
+}
+
+function parseDeviceInfo(
+  reported: Record<string, unknown>,
+): Pick<AgentReportedInfo, 'device' | 'notProvided'> {
+  const device = reported.device === undefined ? undefined : pollStatusSchema.safeParse(reported.device).data
+  if (!device) return {}
+  const names: unknown[] = Array.isArray(reported.notProvided) ? reported.notProvided : []
+  return { device, notProvided: names.filter((name) => typeof name === 'string') }
 }
 
 /** Parses `<code> <limit> <since> <last>`, as written by lua/limits.lua. */

@@ -1,0 +1,40 @@
+import { z } from 'zod'
+import { safeNameSchema, safeTextSchema } from '../schemas.ts'
+
+/** Link and session state, and counters, are read at the first interval, and all tables at the second. */
+export const POLL_INTERVALS_MS = { state: 15_000, tables: 60_000 } as const
+
+/** A poller reports to the master every second. After this much silence, its devices move to the others. */
+export const POLLER_TIMEOUT_MS = 5000
+
+/** The store's owner of a polled device's hostname, in place of the digest of an agent's secret. */
+export const POLLED_OWNER = 'polled'
+
+/** What a poller adds to the heartbeat of a device. Times are epoch milliseconds by the poller's clock. */
+export const pollStatusSchema = z.object({
+  driver: safeNameSchema,
+  address: safeTextSchema,
+  /** The address of the server whose poller reads the device. */
+  poller: safeNameSchema,
+  /** A device is `unreachable` only after several polls in a row have failed. */
+  state: z.enum(['ok', 'unreachable', 'login-refused']),
+  /** The first poll with this outcome. It is kept when the device moves to another poller. */
+  since: z.number(),
+  /** Why the state is not `ok`: a lowercase clause without a final period. */
+  reason: safeTextSchema.optional(),
+  /** The last time that the device answered, if it ever did. */
+  answered: z.number().optional(),
+  /** While logins are refused: the next attempt. */
+  retry: z.number().optional(),
+  /** The name that the device gives itself, and by which its LLDP neighbors know it. */
+  systemName: safeTextSchema.optional(),
+  /** When the device or its credential was last added. A newer one resets what is remembered here. */
+  configured: z.number(),
+})
+export type PollStatus = Readonly<z.infer<typeof pollStatusSchema>>
+
+/** Which poller reads a device. `epoch` rises at each move, and the store accepts only the current one. */
+export interface DeviceAssignment {
+  readonly epoch: number
+  readonly server: string
+}

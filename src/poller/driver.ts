@@ -1,0 +1,56 @@
+/** The interface between the poller and a driver, which reads one kind of device. */
+
+import type { Login } from '../model/devices/credential.ts'
+import type { DeviceEndpoint } from '../model/devices/device.ts'
+import type { InterfaceCounter } from '../model/protocol/counter-increases.ts'
+import type { HardwareSample, SensorSample } from '../model/protocol/samples.ts'
+import type { Row, Table } from '../tables/core/table.ts'
+
+/** The device did not answer. The message is a lowercase clause that says what to check, without secrets. */
+export class DeviceUnreachableError extends Error {}
+
+/** The device answered, and refused the login. The message is like that of DeviceUnreachableError. */
+export class LoginRefusedError extends Error {}
+
+/** `state` is what changes fast and is cheap: links, sessions and counters. `tables` is all the rest. */
+export type PollScope = 'state' | 'tables'
+
+export type TableReading =
+  /** All of the table's rows, with exactly its fields. `leftOut` counts the entries that were malformed. */
+  | { readonly state: 'read'; readonly rows: readonly Row[]; readonly leftOut?: number }
+  /** The answer was slow, endless or malformed. `reason` is a lowercase clause. */
+  | { readonly state: 'unreadable'; readonly reason: string }
+  | { readonly state: 'not-provided' }
+
+/** An absent counter is 0. `speed_mbps` is absent if it is unknown. */
+export type PortCounters = Readonly<Partial<Record<InterfaceCounter | 'speed_mbps', bigint | number>>>
+
+export interface PollResult {
+  readonly systemName?: string | undefined
+  readonly description?: string | undefined
+  readonly uptimeMs?: number | undefined
+  /** Causes come before effects: links first. A table that neither scope has is not provided. */
+  readonly tables: ReadonlyMap<Table, TableReading>
+  /** Of the physical ports, by name. */
+  readonly counters?: ReadonlyMap<string, PortCounters> | undefined
+  readonly hardwareCounters?: ReadonlyMap<string, HardwareSample> | undefined
+  readonly sensors?: readonly SensorSample[] | undefined
+}
+
+/**
+ * One device. Each table belongs to one scope. The poller runs a `state` poll first, and then at most one poll
+ * of each scope at a time, so that a long table does not delay the state of the links.
+ */
+export interface DeviceSession {
+  /**
+   * Rejects with DeviceUnreachableError or LoginRefusedError if nothing can be read, and tries at most one
+   * login. A failure that concerns some tables makes those unreadable. Settles soon after `signal` aborts.
+   */
+  poll(scope: PollScope, signal: AbortSignal): Promise<PollResult>
+  close(): void
+}
+
+export interface DeviceDriver {
+  /** Sends nothing before the first poll. */
+  open(endpoint: DeviceEndpoint, login: Login): DeviceSession
+}
