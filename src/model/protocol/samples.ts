@@ -20,6 +20,12 @@ export interface InterfaceSample extends CounterValues {
   readonly speed_mbps?: number | undefined
 }
 
+/**
+ * True if the store accepts counters under this name (store/lua/batch-parse.lua): up to 128 printable ASCII
+ * characters, without a space at either end. One invalid name has its whole batch refused.
+ */
+export const isSampleInterfaceName = (name: string): boolean => /^(?! )[ -~]{1,128}(?<! )$/.test(name)
+
 /** Cumulative frame counters that only the driver has, under names that are the same for all drivers. */
 export const HARDWARE_COUNTERS = [
   'rx_broadcast',

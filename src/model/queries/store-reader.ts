@@ -25,6 +25,8 @@ export interface AgentRecord {
   readonly initialized: number
   /** The contents of the agent's last heartbeat. */
   readonly info: AgentReportedInfo
+  /** Set for a device that is assigned to a poller, until its first heartbeat brings `info.device`. */
+  readonly isAwaitingPoll?: true
   /** The Redis memory used by the host's rows, as last measured. */
   readonly bytes?: number
   /** The limit that the host reached most recently. */

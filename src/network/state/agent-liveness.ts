@@ -1,3 +1,4 @@
+import type { PollStatus } from '../../model/devices/poll-status.ts'
 import { computeHeartbeatTimeoutMs, isReplicaStale } from '../../model/protocol/heartbeat-timing.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { formatAge } from '../../text/format/duration.ts'
@@ -18,10 +19,39 @@ const RECENT_MASTER_HEARTBEATS = 5
 
 export type LivenessStatus = 'Fresh' | 'Waiting' | 'Rotten'
 
+/**
+ * The state of a polled device. `pending`: it has not been polled yet. `unknown`: the replica is stale, or the
+ * cluster could not accept the poller's reports.
+ */
+export type DeviceState = PollStatus['state'] | 'poller-down' | 'pending' | 'unknown'
+
 export interface AgentLiveness {
   readonly status: LivenessStatus
   /** One sentence with no final period. */
   readonly reason: string
+  /** Set only for a polled device. */
+  readonly deviceState?: DeviceState
+}
+
+export type DeviceLiveness = Required<AgentLiveness>
+
+const NOT_POLLED_YET: DeviceLiveness = { status: 'Waiting', reason: 'not polled yet', deviceState: 'pending' }
+
+/** True if the node has no agent, and a poller reads it. */
+export function isPolled({ info, isAwaitingPoll }: AgentRecord): boolean {
+  return info.device !== undefined || isAwaitingPoll === true
+}
+
+/**
+ * Returns the time up to which a node's data was current, in server time, or 0 if it never was. The heartbeats
+ * of a polled device go on while it does not answer.
+ */
+export function getLastContact(agent: AgentRecord): number {
+  const { device } = agent.info
+  if (!device) return agent.isAwaitingPoll ? 0 : agent.seen
+  if (device.answered !== undefined) return correctClockSkew(device.answered, agent)
+  // The history does not record each answer of a working device.
+  return device.state === 'ok' ? agent.seen : 0
 }
 
 /**
@@ -30,22 +60,53 @@ export interface AgentLiveness {
  * accept them, or the local replica is too stale to tell.
  * A stale replica is evaluated as of its last master heartbeat. Agents that were Rotten then stay Rotten, and
  * all others are Waiting.
+ * A polled device is Rotten as soon as its poller reports a failure, and Waiting while no poller reports.
  */
 export function evaluateLiveness(agent: AgentRecord, health: StoreHealth, now: number): AgentLiveness {
+  const evaluateAt = isPolled(agent) ? evaluatePolls : evaluateHeartbeats
   if (!isReplicaStale(health, now)) return evaluateAt(agent, health, now)
   const atLastSync = evaluateAt(agent, health, health.markerTime)
   if (atLastSync.status === 'Rotten')
-    return {
-      status: 'Rotten',
-      reason: `${atLastSync.reason}, as of the last update of this server's replica`,
-    }
+    return { ...atLastSync, reason: `${atLastSync.reason}, as of the last update of this server's replica` }
   return {
     status: 'Waiting',
     reason: "current state unknown: this server's replica is stale, or the cluster is not accepting writes",
+    ...(isPolled(agent) && { deviceState: 'unknown' }),
   }
 }
 
-function evaluateAt(agent: AgentRecord, health: StoreHealth, at: number): AgentLiveness {
+/**
+ * Classifies a device that an operator has added.
+ * @param agent the node of that name, if the store has one yet
+ */
+export function evaluateDevice(
+  agent: AgentRecord | undefined,
+  health: StoreHealth,
+  now: number,
+): DeviceLiveness {
+  const liveness = agent && evaluateLiveness(agent, health, now)
+  return liveness?.deviceState ? { ...liveness, deviceState: liveness.deviceState } : NOT_POLLED_YET
+}
+
+function evaluatePolls(agent: AgentRecord, health: StoreHealth, at: number): DeviceLiveness {
+  const { device } = agent.info
+  if (!device) return NOT_POLLED_YET
+  const heartbeats = evaluateHeartbeats(agent, health, at)
+  if (heartbeats.status === 'Waiting') return { ...heartbeats, deviceState: 'unknown' }
+  if (heartbeats.status === 'Rotten') {
+    const reason = `poller down: not polled for ${formatAge(at - agent.seen)}`
+    return { status: 'Waiting', reason, deviceState: 'poller-down' }
+  }
+  const answered = getLastContact(agent)
+  const age = formatAge(Math.max(0, at - answered))
+  if (device.state === 'ok') return { status: 'Fresh', reason: `last polled ${age} ago`, deviceState: 'ok' }
+  const failure = device.state === 'unreachable' ? 'unreachable' : 'login refused'
+  const summary = `${failure}, ${answered > 0 ? `last read ${age} ago` : 'never read'}`
+  const reason = device.reason ? `${summary}: ${device.reason}` : summary
+  return { status: 'Rotten', reason, deviceState: device.state }
+}
+
+function evaluateHeartbeats(agent: AgentRecord, health: StoreHealth, at: number): AgentLiveness {
   const { seen, info } = agent
   const { writableSince } = health
   const rottenAfterMs = computeHeartbeatTimeoutMs(info.heartbeatMs)

@@ -8,6 +8,7 @@ import { dropMisreadSamples } from '../../model/protocol/misread-counters.ts'
 import type { InterfaceFilter, InterfaceKey, SampleTimeRange } from '../sample-archive.ts'
 import type { InterfaceCounterDeltas, InterfaceSampleSeries } from '../store.ts'
 import type { InfluxClient, InfluxSeries } from './client.ts'
+import { decodeTagValue } from './line-protocol.ts'
 import { selectSeries } from './series-selection.ts'
 
 /** Up to this many samples are read individually: 5 minutes of 2,700 interfaces, or 4 hours of 54. */
@@ -101,7 +102,7 @@ function toUsage(
 
 const toKey = ({ tags }: InfluxSeries): InterfaceKey => ({
   hostname: tags?.hostname ?? '',
-  interface: tags?.interface ?? '',
+  interface: decodeTagValue(tags?.interface),
 })
 
 const seriesName = ({ tags }: InfluxSeries) => `${tags?.hostname} ${tags?.interface}`

@@ -7,8 +7,8 @@ import { SAMPLES_MEASUREMENT } from './names-and-ports.ts'
 const MAX_INT64 = 2n ** 63n - 1n
 
 /**
- * Converts an entry to line protocol. The store rejects anything that would need escaping. Counters stay
- * strings, because a JavaScript number loses precision above 2^53.
+ * Converts an entry to line protocol. Counters stay strings, because a JavaScript number loses precision above
+ * 2^53.
  */
 export function entryToLineProtocol({ host, time, lines }: StatsStreamEntry): string[] {
   if (lines === '') return []
@@ -16,7 +16,7 @@ export function entryToLineProtocol({ host, time, lines }: StatsStreamEntry): st
     const [name = '', counters = ''] = line.split('\t')
     const values = new Map([...counters.matchAll(/"(\w+)":(\d+)/g)].map(([, key, digits]) => [key, digits!]))
     const fields = INTERFACE_COUNTERS.map((counter) => clampToInt64(values.get(counter) ?? '0'))
-    return formatPoint(host, name, fields, time)
+    return formatPoint(host, encodeTagValue(name), fields, time)
   })
 }
 
@@ -29,6 +29,7 @@ export function csvToLineProtocol(csv: string): string[] {
   })
 }
 
+/** @param name encoded, so it holds no comma or space */
 function formatPoint(host: string, name: string, values: readonly string[], time: string): string {
   const fields = INTERFACE_COUNTERS.map((counter, i) => `${counter}=${values[i] || '0'}i`).join(',')
   return `${SAMPLES_MEASUREMENT},hostname=${host},interface=${name} ${fields} ${time}`

@@ -20,9 +20,12 @@ local function parse_other_line(payload, at, stop)
     if not tbl or #tbl > MAX_TABLE_NAME_BYTES or #key > MAX_KEY_BYTES then return nil, 'has an invalid table name or key' end
     return op, tbl, key
   elseif op == 'A' then
-    -- Allow only characters that need no escaping in InfluxDB's line protocol.
-    local key, row = match(line, '^A\tinterface%-stats\t([%w%._%-@+]+)\t({["%w_:,]*})$')
-    if not key or #key > 64 or #row > MAX_SAMPLE_BYTES or not is_json(row) then return nil, 'is not a valid sample' end
+    -- The rule for names must match isSampleInterfaceName in model/protocol/samples.ts.
+    local key, row = match(line, '^A\tinterface%-stats\t([!-~][ -~]*)\t({["%w_:,]*})$')
+    if not key or #key > 128 or byte(key, -1) == 32 or #row > MAX_SAMPLE_BYTES
+      or not is_json(row) then
+      return nil, 'is not a valid sample'
+    end
     return op, 'interface-stats', key, row
   elseif op == 'B' or op == 'E' then
     local tbl = match(line, '^%u\t([a-z][a-z0-9%-]*)$')

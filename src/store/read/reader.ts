@@ -30,6 +30,7 @@ import { readAlertingStatus, readAlertNotifications, readAlerts } from './alerts
 import { scanWithIndex } from './indexed-scan.ts'
 import type { KeyIndex } from './key-index.ts'
 import { assignLabelsCached, readStoredLabels } from './labels.ts'
+import { readAssignments } from './pollers.ts'
 import { BoundedRowBuffer } from './row-buffer.ts'
 import { createRowParsers } from './row-cache.ts'
 import { toRowPages } from './row-pages.ts'
@@ -58,14 +59,20 @@ export class LocalStoreReader implements StoreReader {
   async agents(matches: (hostname: string) => boolean = () => true): Promise<AgentRecord[]> {
     const handle = await this.getHandle()
     const { redis, keys } = handle
-    const [all, storedLabels] = await Promise.all([redis.smembers(keys.hosts), readStoredLabels(handle)])
+    const [all, storedLabels, devices] = await Promise.all([
+      redis.smembers(keys.hosts),
+      readStoredLabels(handle),
+      readAssignments(handle),
+    ])
     const assignment = assignLabelsCached(storedLabels, all)
     const hosts = all.filter(matches).sort()
     const records = await runPipelined<string, Record<string, string>>(redis, hosts, (pipeline, host) =>
       pipeline.hgetall(keys.agent(host)),
     )
     return hosts.map((host, i) => {
-      const agent = parseAgentRecord(host, records[i]!)
+      const record = parseAgentRecord(host, records[i]!)
+      const agent: AgentRecord =
+        devices.has(host) && !record.info.device ? { ...record, isAwaitingPoll: true } : record
       const labels = mergeLabels(listLabelSources(assignment, host, agent.info.labels))
       return labels ? { ...agent, labels } : agent
     })

@@ -1,3 +1,4 @@
+import type { PollStatus } from '../../../src/model/devices/poll-status.ts'
 import { NO_STORED_LABELS } from '../../../src/model/labels/stored-labels.ts'
 import { serverStatuses } from '../../../src/model/messages/server-status.ts'
 import type { BaselineRows } from '../../../src/model/protocol/baseline.ts'
@@ -55,6 +56,30 @@ export function agent(
     },
     ...overrides,
   }
+}
+
+/** A node that a poller reads. It last answered 10 s ago, unless `device` says otherwise. */
+export function polledDevice(
+  hostname: string,
+  device: Partial<PollStatus> = {},
+  overrides: Partial<AgentRecord> = {},
+  notProvided: readonly string[] = [],
+): AgentRecord {
+  const status: PollStatus = {
+    driver: 'snmp',
+    address: '192.0.2.7',
+    poller: '10.0.0.5',
+    state: 'ok',
+    since: NOW - HOUR,
+    answered: NOW - 10 * SECOND,
+    configured: NOW - 2 * HOUR,
+    ...device,
+  }
+  const { ntpSync: _, ...info } = agent(hostname).info
+  return agent(hostname, {
+    info: { ...info, heartbeatMs: 15_000, device: status, notProvided },
+    ...overrides,
+  })
 }
 
 export const healthy: StoreHealth = { markerTime: NOW - 500, writableSince: NOW - 24 * HOUR }

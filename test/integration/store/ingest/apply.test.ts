@@ -7,6 +7,7 @@ import {
   parseStoredRowText,
   type RawStreamEntry,
 } from '../../../../src/model/protocol/batch.ts'
+import { isSampleInterfaceName } from '../../../../src/model/protocol/samples.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { startStore } from '../../../support/redis.ts'
 
@@ -143,6 +144,21 @@ describe('netq_apply', () => {
     expect(await log()).toEqual([])
   })
 
+  test.each([
+    ...['Ethernet1/1', 'xe-0/0/0:1', 'Slot: 0 Port: 1', 'a,b=(c) "d" \\', 'x'.repeat(128)].map(
+      (name) => [name, true] as const,
+    ),
+    ...['', ' swp1', 'swp1 ', 'swp\r1', 'swp\u001b1', 'swp\u007f', 'swpé', 'x'.repeat(129)].map(
+      (name) => [name, false] as const,
+    ),
+  ])('agrees with isSampleInterfaceName that %j is %s', async (name, isValid) => {
+    const { host, apply } = await createAgent()
+    expect(isSampleInterfaceName(name)).toBe(isValid)
+    const applied = apply(0, 1, `A\tinterface-stats\t${name}\t{}`)
+    await (isValid ? applied : expect(applied).rejects.toThrow(/REFUSED .*not a valid sample/))
+    expect(await readHostStats(host)).toMatchObject(isValid ? [{ d: `${name}\t{}` }] : [])
+  })
+
   test('corrects sample times for a skew above 5 s, and ignores jitter in the skew', async () => {
     const { host, call } = await createAgent()
     const sample = 'A\tinterface-stats\tswp1\t{}'
@@ -204,7 +220,6 @@ describe('netq_apply', () => {
     ['a deletion with an oversized key', `D\tlink\t${'k'.repeat(2000)}`],
     ['thousands of empty lines', `${'\n'.repeat(2000)}D\tlink\tswp1`],
     ['a sample of another table', 'A\tlink\tswp1\t{"rx_bytes":1}'],
-    ['a sample of an interface with a space', 'A\tinterface-stats\tswp 1\t{"rx_bytes":1}'],
     ['a sample that would need an escape', 'A\tinterface-stats\tswp1\t{"a":"\\n"}'],
     ['a sample that is not JSON', 'A\tinterface-stats\tswp1\t{"rx_bytes":}'],
     ['an unknown change', 'X\tlink\tswp1\t{}'],

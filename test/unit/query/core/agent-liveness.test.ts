@@ -1,7 +1,11 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { evaluateLiveness } from '../../../../src/network/state/agent-liveness.ts'
-import { agent, HOUR, healthy, NOW, SECOND } from '../../../support/query/fake-reader.ts'
+import {
+  evaluateDevice,
+  evaluateLiveness,
+  getLastContact,
+} from '../../../../src/network/state/agent-liveness.ts'
+import { agent, HOUR, healthy, NOW, polledDevice, SECOND } from '../../../support/query/fake-reader.ts'
 
 const silentFor = (ms: number) => agent('leaf01', { seen: NOW - ms })
 
@@ -81,5 +85,49 @@ describe('agent liveness', () => {
       }),
       { numRuns: 1000 },
     )
+  })
+})
+
+describe('a polled device', () => {
+  const failure = { answered: NOW - 40 * SECOND, reason: 'check it' }
+
+  it('is Fresh while it answers', () => {
+    expect(evaluateDevice(polledDevice('fw1'), healthy, NOW)).toEqual({
+      status: 'Fresh',
+      reason: 'last polled 10s ago',
+      deviceState: 'ok',
+    })
+  })
+
+  it.each([
+    ['unreachable', 'unreachable, last read 40s ago: check it'],
+    ['login-refused', 'login refused, last read 40s ago: check it'],
+  ] as const)('is Rotten at once when it is %s, with the age of its last answer', (state, reason) => {
+    const device = polledDevice('fw1', { state, ...failure }, { seen: NOW })
+    expect(evaluateLiveness(device, healthy, NOW)).toEqual({ status: 'Rotten', reason, deviceState: state })
+    expect(getLastContact(device)).toBe(failure.answered)
+  })
+
+  it.each(['ok', 'unreachable'] as const)('is not blamed without a poller, though it was %s', (state) => {
+    const device = polledDevice('fw1', { state }, { seen: NOW - 90 * SECOND })
+    expect(evaluateLiveness(device, healthy, NOW)).toEqual({
+      status: 'Waiting',
+      reason: 'poller down: not polled for 1m:30s',
+      deviceState: 'poller-down',
+    })
+  })
+
+  it('is unknown after a write outage, and on a stale replica', () => {
+    const device = polledDevice('fw1', {}, { seen: NOW - HOUR })
+    expect(evaluateDevice(device, { ...healthy, writableSince: NOW - SECOND }, NOW).deviceState).toBe(
+      'unknown',
+    )
+    expect(evaluateDevice(device, { ...healthy, markerTime: NOW - HOUR }, NOW).deviceState).toBe('unknown')
+  })
+
+  it('is pending until its first poll', () => {
+    const pending = { status: 'Waiting', reason: 'not polled yet', deviceState: 'pending' }
+    expect(evaluateLiveness(agent('fw1', { seen: 0, isAwaitingPoll: true }), healthy, NOW)).toEqual(pending)
+    expect(evaluateDevice(undefined, healthy, NOW)).toEqual(pending)
   })
 })
