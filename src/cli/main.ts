@@ -44,7 +44,11 @@ export async function runCommandLine(
       const context: CommandContext = { io: output, targets, commands, ...(on && { on }) }
       if ('run' in command) return await command.run(args, context)
       const remote = await import('./core/remote-command.ts')
-      return await remote.runRemoteCommand(command, args, context)
+      return await remote.runRemoteCommand(
+        command,
+        { ...args, ...(await command.readInput?.(args)) },
+        context,
+      )
     }
     if (seconds === undefined)
       return await (isReadOnly(command) ? runWithPager(runOnce, io, env) : runOnce(io))

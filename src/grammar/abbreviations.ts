@@ -18,6 +18,7 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['change', { minChars: 3, after: /^$/ }],
   ['close', { minChars: 3 }],
   ['config', { minChars: 4, after: /\b(changes|retention|diff)\b/ }],
+  ['credentials', { minChars: 2 }],
   ['del', { minChars: 3, after: /^(?!config\b)/ }],
   ['dom', { minChars: 3 }],
   ['dom-series', { minChars: 4 }],

@@ -42,6 +42,8 @@ export interface PlaceholderHelp {
     | 'suppressions'
     | 'validations'
     | 'thresholds'
+    | 'credentials'
+    | 'devices'
     | 'enrolmentTokens'
     | 'asking'
     | 'integrations'

@@ -11,7 +11,9 @@ import { type QueryRequest, WARNING_HEADER } from '../../src/model/protocol/loca
 import { type DocumentKind, encodeSampleDocument, type SampleData } from '../../src/model/protocol/samples.ts'
 import { SETTING_WRITE_RPCS } from '../../src/model/protocol/setting-writes.ts'
 import { PROTOCOL_VERSION } from '../../src/model/protocol/version.ts'
+import { createLog } from '../../src/platform/log.ts'
 import { QueryExecutor } from '../../src/query/service/executor.ts'
+import { registerDeviceRoutes } from '../../src/server/api/devices/routes.ts'
 import { registerLabelRoutes } from '../../src/server/api/settings/labels.ts'
 import {
   registerNamedSettingRoutes,
@@ -25,9 +27,9 @@ import { startStore } from './redis.ts'
 const [REPLICA, MASTER] = ['10.0.0.5', '10.0.0.6']
 
 /**
- * Starts a real Redis, and serves the real CLI with the real routes of thresholds, labels and named settings,
- * and the real queries. The cluster around them is a fake: a replica that forwards each edit through the
- * peer schema to that same Redis.
+ * Starts a real Redis, and serves the real CLI with the real routes of thresholds, labels, devices and named
+ * settings, and the real queries. The cluster around them is a fake: a replica that forwards each edit
+ * through the peer schema to that same Redis.
  */
 export async function startThresholdStore() {
   const store = await startStore()
@@ -50,7 +52,7 @@ export async function startThresholdStore() {
         applySettingEdit(admin, 1, kind, SETTING_WRITE_RPCS[kind].request.parse(edit)),
     },
   } as unknown as SettingsDeps
-  const sockets = [paths.ctsAdminSocket, paths.netqdSocket]
+  const sockets = [paths.ctsAdminSocket, paths.ctsAuthSocket, paths.netqdSocket]
   for (const path of [paths.serviceSecrets, ...sockets]) mkdirSync(dirname(path), { recursive: true })
   writeServiceSecrets(paths, secrets)
   const executor = new QueryExecutor({ paths, address: REPLICA })
@@ -62,6 +64,7 @@ export async function startThresholdStore() {
     })
     registerThresholdRoutes(server, deps)
     registerLabelRoutes(server, deps)
+    registerDeviceRoutes(server, { ...deps, paths, log: createLog('test', 'error') })
     registerNamedSettingRoutes(server, deps)
     server.post<{ Body: QueryRequest }>('/v1/show', async ({ body: request }, reply) => {
       const now = Date.now()
@@ -124,7 +127,9 @@ export async function startThresholdStore() {
     /** Deletes all hosts, rules, labels and integrations. */
     async clear() {
       const data = await admin.keys(`${secrets.prefix}d:*`)
-      const named = ['thresholds', 'suppressions'].map((key) => keys.namedSetting({ key }))
+      const named = ['thresholds', 'suppressions', 'devices', 'credentials'].map((key) =>
+        keys.namedSetting({ key }),
+      )
       await admin.del(...data, ...named, keys.settings, keys.labels)
     },
     async stop() {

@@ -10,6 +10,7 @@ import { readCheckCoverage } from '../../query/checks/custom/coverage.ts'
 import { CustomCheckLoader } from '../../query/checks/custom/loader.ts'
 import { registerChangeGateRoutes } from '../../server/api/change-gate/routes.ts'
 import { writeSetting } from '../../server/api/core/forward-to-master.ts'
+import { registerDeviceRoutes } from '../../server/api/devices/routes.ts'
 import { createAdminApi } from '../../server/api/routes.ts'
 import { registerAcknowledgmentRoutes } from '../../server/api/settings/alert-acknowledgment.ts'
 import { registerAuditSyslogRoutes } from '../../server/api/settings/audit-syslog.ts'
@@ -125,6 +126,7 @@ function registerSettingsRoutes(
   registerNamedSettingRoutes(api, settingsDeps)
   registerThresholdRoutes(api, settingsDeps)
   registerLabelRoutes(api, settingsDeps)
+  registerDeviceRoutes(api, { ...settingsDeps, paths, log })
   const tokenUse = new TokenUseTracker(audit, (edit) => writeSetting(settingsDeps, 'tokenUse', edit))
   tokenUse.registerRoute(api)
   shutdownHooks.add('token use', () => tokenUse.flush())

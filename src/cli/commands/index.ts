@@ -18,6 +18,7 @@ import { certificateCommands } from './certificate.ts'
 import { changeGateCommands } from './change-gate.ts'
 import { clusterCommands } from './cluster.ts'
 import { settingCommands } from './cluster-settings.ts'
+import { deviceCommands } from './devices.ts'
 import { labelCommands } from './labels.ts'
 import { notifierCommands } from './notifier.ts'
 import { toQueryRequest } from './query-request.ts'
@@ -60,6 +61,7 @@ const buildDaemonCommands = (tables: readonly Table[]) => [
     settingCommands,
     labelCommands,
     thresholdCommands,
+    deviceCommands,
     certificateCommands,
     backupEncryptionCommands,
     notifierCommands,

@@ -47,6 +47,8 @@ export type CliCommand = CommandHelp &
         readonly readsFile?: true
         /** The optional part of `usage` that reads a file of the user. The console offers the rest. */
         readonly fileOption?: string
+        /** Reads more arguments from a prompt or a file, before the request. The console never calls it. */
+        readInput?(args: QueryArguments): Promise<QueryArguments>
         /** Overrides the default timeout for the first byte of the response. */
         readonly timeoutMs?: number
         /** Returns the output and exit status to use instead of an error if no daemon responds. */

@@ -17,6 +17,7 @@ import {
   joinAlternatives,
   quoteWordsForError,
 } from './match.ts'
+import { mayContainSecret } from './secret-words.ts'
 
 const DEMO_LINE = '  netq demo                           run three servers and an agent locally\n'
 
@@ -87,7 +88,8 @@ export async function printContextHelp(
   }
   await printCommands(matching, io)
   const hint = next.length > 0 ? `can be followed by ${joinAlternatives(next)}` : 'takes no further arguments'
-  return printResult(io, `\n${quoteWordsForError(words)} ${hint}.\n`)
+  const subject = mayContainSecret(words) ? 'The command' : quoteWordsForError(words)
+  return printResult(io, `\n${subject} ${hint}.\n`)
 }
 
 const printCommands = (commands: readonly CliCommand[], io: CommandIo) =>

@@ -15,6 +15,7 @@ import {
   mayMatchCommand,
 } from '../core/command.ts'
 import { containsAlias, spellWithAliases, toCanonicalArgs, toCanonicalCommand } from './aliases.ts'
+import { mayContainSecret } from './secret-words.ts'
 import { measureCommandEditDistance, suggestOmittedWords, suggestWord } from './suggest.ts'
 import { listVendorReadings } from './vendor-spellings.ts'
 
@@ -46,12 +47,31 @@ export function findCommand(commands: Commands, words: Words): CommandMatch {
   if (words[0] === 'resolve' && /^alerts?$/.test(words[1] ?? '')) return suggestAcceptance(words[2])
   const found = matchCommand(commands, words)
   if (found && 'command' in found) return found
-  return (
+  const fallback =
     matchVendorReading(commands, words) ??
     found ??
     matchLateKeywordAsName(commands, words) ??
     diagnoseUnknown(selectSpelling(commands, words), words)
-  )
+  return 'problem' in fallback && mayContainSecret(words) ? diagnoseWithoutQuoting(commands, words) : fallback
+}
+
+/** Locates the mistake by the number of its word. */
+function diagnoseWithoutQuoting(commands: Commands, words: Words): UsageProblem {
+  let valid = words.length
+  while (valid > 0 && findPartialMatches(commands, words.slice(0, valid), () => true).length === 0) valid--
+  const { matching, next } = findCommandContinuations(commands, words.slice(0, valid))
+  const mistake =
+    valid === words.length ? 'the command is incomplete' : `word ${valid + 1} after netq is not valid`
+  const expected = valid > 1 && next.length > 0 ? `: expected ${joinAlternatives(next)}` : ''
+  const isCredentialCommand = ({ usage }: CliCommand) => usage.startsWith('add credential ')
+  const related = new Set([
+    ...(matching.length < MAX_USAGE_LINES ? matching : []),
+    ...commands.filter(isCredentialCommand),
+  ])
+  return {
+    problem: `${mistake}${expected}. The words are not repeated, because one may be a secret. If a secret starts with a dash or is a keyword, omit it and netq asks for it.`,
+    usage: [...related].flatMap(formatUsageLines).slice(0, MAX_USAGE_LINES),
+  }
 }
 
 const suggestAcceptance = (id = ''): UsageProblem => ({

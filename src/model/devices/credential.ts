@@ -1,9 +1,8 @@
 import { z } from 'zod'
 import { namedRecordSchema } from '../settings/named-setting.ts'
+import { SNMP_AUTH_PROTOCOLS, SNMP_PRIVACY_PROTOCOLS } from './login-types.ts'
 
-export const SNMP_AUTH_PROTOCOLS = ['md5', 'sha', 'sha224', 'sha256', 'sha384', 'sha512'] as const
-/** `aes256` is net-snmp's key expansion, and `aes256c` Cisco's. Node's OpenSSL has no DES. */
-export const SNMP_PRIVACY_PROTOCOLS = ['aes', 'aes256', 'aes256c'] as const
+export const MAX_CREDENTIALS = 1000
 
 const secretSchema = z.string().min(1).max(255)
 /** RFC 3414 requires eight characters. */

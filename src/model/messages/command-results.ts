@@ -357,6 +357,21 @@ export const commandResults = defineCatalog({
     (f) => `The change applies to all ${f.servers} servers.`,
   ),
 
+  // Devices without an agent.
+  'credential-added': defineMessage(
+    named,
+    (f) => `Added credential ${f.name}. To use it: netq add device <address> credential ${f.name}`,
+  ),
+  'credential-replaced': defineMessage(
+    { ...named, devices: numberFactSchema },
+    (f) => `Replaced credential ${f.name}, which is used by ${pluralize(f.devices, 'device')}.`,
+  ),
+  'credential-deleted': defineMessage(named, (f) => `Deleted credential ${f.name}.`),
+  'device-deleted': defineMessage(
+    named,
+    (f) => `Deleted device ${f.name}. It leaves the current state within seconds, and its history is kept.`,
+  ),
+
   // Notifier service.
   'test-taken': defineMessage(named, (f) => `${f.name} accepted the test notification`),
   'proxy-ignored': defineMessage({ warning: safeTextSchema }, (f) => `Warning: ${f.warning}`),

@@ -77,6 +77,11 @@ const badRequest = {
     { problem: safeTextSchema },
     (f) => `Invalid syslog server: ${f.problem}. Nothing was changed.`,
   ),
+  'bad-credential': defineInvalidSetting('credential', `A credential name ${NAME_RULE}`),
+  'bad-device': defineMessage(
+    { problems: textListSchema },
+    (f) => `Cannot add the device: ${f.problems.join('; ')}. Nothing was changed.`,
+  ),
   'host-missing': fixedMessage('No hostname was given. Nothing was changed.'),
   'bad-agent-fingerprint': defineMessage(
     { fingerprint: safeTextSchema },
@@ -331,6 +336,15 @@ const forbidden = {
 }
 
 const notFound = {
+  'no-credential': defineMessage(
+    { name: safeTextSchema },
+    (f) =>
+      `Unknown credential ${f.name}. Nothing was changed. To list the credentials: netq show credentials`,
+  ),
+  'no-device': defineMessage(
+    { name: safeTextSchema },
+    (f) => `Unknown device ${f.name}. Nothing was changed. To list the devices: netq show devices`,
+  ),
   'no-alert': defineMessage(
     { id: safeNameSchema },
     (f) =>
@@ -522,6 +536,16 @@ const conflicts = {
   ),
   'large-labels': fixedMessage(
     'The labels would exceed the limit of four million characters. Nothing was changed. Import fewer hosts or keys.',
+  ),
+  'credential-in-use': defineMessage(
+    { name: safeTextSchema, devices: safeTextSchema },
+    (f) =>
+      `Credential ${f.name} is used by ${f.devices}. Nothing was changed. First delete those devices, or add them again with another credential.`,
+  ),
+  'many-credentials': defineMessage(
+    { limit: numberFactSchema },
+    (f) =>
+      `The limit of ${f.limit} credentials has been reached. Nothing was changed. To delete one: netq del credential <name>`,
   ),
   'labels-changed': fixedMessage(
     'The labels are being changed on another server, or this server lags behind the master. Nothing was changed. Try again, on the master.',

@@ -15,6 +15,7 @@ import {
 import { type CatalogValue, defineCatalog, defineMessage, fixedMessage, serverMessage } from './catalog.ts'
 import { changeBlockers } from './change-blockers.ts'
 import { controllerReasons } from './controller-reasons.ts'
+import { deviceSteps } from './device-steps.ts'
 import { apiErrors, noMasterMessage } from './errors.ts'
 import { unreachableReasons } from './unreachable-reasons.ts'
 
@@ -163,6 +164,11 @@ export const progressSteps = defineCatalog({
     hosts,
     (f) =>
       `${formatHosts(f)} ${inflect(f, 'is still reporting and cannot', 'are still reporting and cannot')} be decommissioned. Stop the agent (netq config stop agent), then wait until netq show agents lists it as Rotten.`,
+  ),
+  'hosts-polled': defineMessage(
+    hosts,
+    (f) =>
+      `${formatHosts(f)} ${inflect(f, 'is a polled device', 'are polled devices')}, which this command does not change. To remove a device: netq del device ${f.hosts.length + f.more === 1 ? f.hosts[0] : '<name>'}`,
   ),
   'heard-and-full': defineMessage(
     { hostname: safeTextSchema },
@@ -567,6 +573,8 @@ export const progressSteps = defineCatalog({
   'already-hardened': fixedMessage(
     'Enrollment, read access and clear text are already restricted. Nothing was changed. For other findings: netq config ts show security',
   ),
+
+  ...deviceSteps,
 })
 
 export type ProgressStep = CatalogValue<typeof progressSteps>

@@ -10,6 +10,7 @@ import type { ScalarSetting } from '../settings/scalar-setting.ts'
 import { SCALAR_SETTINGS, type ScalarSettingName } from '../settings/scalar-settings.ts'
 import { acknowledgmentEditSchema, acknowledgmentOutcomeSchema } from './alert-acknowledgment.ts'
 import { auditEditSchema, MAX_AUDIT_BODY_BYTES } from './audit.ts'
+import { deviceEditResultSchema, deviceEditSchema } from './device-edits.ts'
 import { MAX_HOSTS_PER_REQUEST } from './peer.ts'
 import { tokenReferenceSchema } from './token-use.ts'
 
@@ -78,6 +79,7 @@ const writes = {
     response: z.object({ outcome }),
     bodyLimit: 4 * MAX_STORED_LABEL_CHARS,
   },
+  devices: { path: '/v1/devices', request: deviceEditSchema, response: deviceEditResultSchema },
   limit: {
     path: '/v1/limit',
     request: z.object({

@@ -1,20 +1,15 @@
-import { PassThrough } from 'node:stream'
 import { type FastifyInstance, type FastifyReply, fastify } from 'fastify'
 import { validateServerList } from '../../config/server-list-validation.ts'
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
 import { isUnexpectedError, reportUnexpectedError } from '../../http/unexpected-error.ts'
 import { type ClusterHealth, formatClusterHealth } from '../../model/cluster/health.ts'
-import { formatJsonExitLine } from '../../model/messages/command-results.ts'
 import {
   errorToOperatorProblem,
   problemToExitStatus,
   validateRequest,
 } from '../../model/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
-import { EXIT_STATUS } from '../../model/messages/exit-status.ts'
 import { PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
-import { type EmitProgress, progressSteps } from '../../model/messages/progress.ts'
-import { explainWriteRejection } from '../../model/messages/write-errors.ts'
 import {
   type AcceptAgentRequest,
   type AddServersRequest,
@@ -22,7 +17,6 @@ import {
   type ConfirmableRequest,
   type DecommissionRequest,
   EXIT_LINE_PREFIX,
-  EXIT_NEEDS_CONFIRMATION,
   EXIT_STATUS_HEADER,
   type HardenRequest,
   type JsonFlagRequest,
@@ -31,11 +25,10 @@ import {
   type TrustServerRequest,
 } from '../../model/protocol/local-api.ts'
 import { peerRequestSchemas } from '../../model/protocol/peer.ts'
-import { errorMessage, type Logger } from '../../platform/log.ts'
+import type { Logger } from '../../platform/log.ts'
 import type { InstallPaths } from '../../platform/paths.ts'
 import { findNewestHistoryBackup } from '../../store/history-backup-layout.ts'
 import { toSafeJson } from '../../text/format/json.ts'
-import { noteProgressStep } from '../audit/response-outcome.ts'
 import { isListedBackup, listBackups, listPreRestoreCopies } from '../backup/files.ts'
 import { formatBackupListing, toBackupListingJson } from '../backup/listing.ts'
 import {
@@ -53,9 +46,9 @@ import { rotateClusterKey } from './cluster/rotate-key.ts'
 import { stepDownAsMaster } from './cluster/step-down.ts'
 import { parseTrustRequest, trustServer } from './cluster/trust-server.ts'
 import { pollCluster } from './core/cluster-poll.ts'
-import type { ClientConnectedCheck } from './core/deps.ts'
 import { replyFromLocalStore } from './core/forward-to-master.ts'
 import { formatPendingChanges, listPendingChanges, toPendingChangesJson } from './core/pending-changes.ts'
+import { type StreamingCommand, streamSteps } from './core/stream-steps.ts'
 import { hardenCluster } from './security/harden.ts'
 import { registerSecurityReportRoute } from './security/report.ts'
 import { decommissionHosts } from './settings/decommission.ts'
@@ -82,9 +75,6 @@ export interface AdminApiDeps extends ServerStatusDeps {
   /** Rereads the backup directories, so that `netq check cluster` sees a new backup at once. */
   refreshBackupStatus(): Promise<unknown>
 }
-
-/** Runs a command that reports its steps, and resolves to its exit status. */
-type StreamingCommand = (emit: EmitProgress, isClientConnected: ClientConnectedCheck) => Promise<number>
 
 /** Creates the HTTP API behind `netq config ts ...`, which cts-auth serves on its unix socket. */
 export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
@@ -217,48 +207,6 @@ export function createAdminApi(deps: AdminApiDeps): FastifyInstance {
     return typeof status === 'string' ? reply.type('text/plain').send(status) : status
   })
   return server
-}
-
-/**
- * Streams an operation's steps, one line each as text or JSON, followed by its exit status. An operation that
- * fails with anything but an ApiError may already have changed something.
- */
-function streamSteps(
-  log: Logger,
-  reply: FastifyReply,
-  run: StreamingCommand,
-  body: JsonFlagRequest,
-): FastifyReply {
-  const json = body.json === true
-  const stream = new PassThrough()
-  const writeLine = (text: string) => stream.writable && stream.write(`${text}\n`)
-  const emit: EmitProgress = (step) => {
-    noteProgressStep(reply, step)
-    writeLine(json ? toSafeJson(progressSteps.toMessage(step)) : progressSteps.format(step))
-  }
-  run(emit, () => !reply.raw.destroyed)
-    .catch((error: unknown) => {
-      if (error instanceof ApiError) {
-        if (error.cause !== undefined && isUnexpectedError(error.cause)) reportUnexpectedError(error, log)
-        emit(progressSteps.create('declined', { why: error.reason }))
-        return EXIT_STATUS.negative
-      }
-      // The status line has been sent, so a bug can only be reported as a failed step.
-      const problem = isUnexpectedError(error)
-        ? reportUnexpectedError(error, log).detail
-        : errorMessage(error)
-      const reason = explainWriteRejection(problem)
-      const explained = reason === undefined ? problem : `The master is rejecting writes: ${reason}`
-      emit(progressSteps.create('failed', { problem: explained }))
-      emit(progressSteps.create('not-known'))
-      return EXIT_STATUS.indeterminate
-    })
-    .then((exitStatus) => {
-      // A plan that needs confirmation is not final: the client prompts, and prints the exit line itself.
-      if (json && exitStatus !== EXIT_NEEDS_CONFIRMATION) writeLine(formatJsonExitLine(exitStatus))
-      stream.end(`${EXIT_LINE_PREFIX}${exitStatus}\n`)
-    })
-  return reply.type('text/plain').send(stream)
 }
 
 /** Validates a server list and, if no cluster is formed yet, saves it. If it throws, nothing was changed. */

@@ -11,7 +11,7 @@ const PUBLIC_KEYS: ReadonlySet<string> = new Set([
   ...['ip', 'mac', 'vrf', '1-4096', 'rule', 'output', 'before', 'after', 'integration', 'severity', 'tag'],
   ...['from', 'to', 'security', 'user', 'recipient', 'id', 'comment'],
   ...['eventId', 'tcaId', 'threshold', 'thresholdType', 'recovery', 'suppressSeconds'],
-  ...['channels', 'dropChannels', 'labels', 'keys', 'for', 'interface'],
+  ...['channels', 'dropChannels', 'labels', 'keys', 'for', 'interface', 'credential', 'group'],
   ...['nodes', 'silence', 'expect', 'ignore', 'settle', 'timeout', 'since'],
 ])
 

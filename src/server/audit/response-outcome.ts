@@ -12,12 +12,13 @@ import { parseJsonObject } from '../../platform/versioned-files.ts'
 import type { CommandOutcome } from './recorder.ts'
 
 /** These steps follow the one that says what went wrong. */
-const ADVICE_CODES: readonly ProgressStep['code'][] = ['not-known', 'goes-on']
+const ADVICE_CODES: readonly ProgressStep['code'][] = ['not-known', 'goes-on', 'device-force-hint']
 
 /** These steps prove that something was changed, even if the command then exits with status 1. */
 const CHANGE_CODES: readonly ProgressStep['code'][] = [
   'hosts-gone',
   'agents-accepted',
+  'device-imported',
   'history-not-imported',
   'configured',
   'forming',

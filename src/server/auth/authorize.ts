@@ -24,6 +24,7 @@ const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
   '/v1/check': () => true,
   '/v1/checks/show': () => true,
   '/v1/console': () => true,
+  '/v1/credentials/show': () => true,
   '/v1/history': () => true,
   '/v1/intent/show': () => true,
   '/v1/limits/show': () => true,
@@ -68,6 +69,11 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
   '/v1/change/end': 'netq change end',
   '/v1/change/delete': 'netq change delete',
   [TOKEN_CHANGE_GATE_PATH]: 'change by API token',
+  '/v1/credentials/add': 'netq add credential',
+  '/v1/credentials/delete': 'netq del credential',
+  '/v1/devices/add': 'netq add device',
+  '/v1/devices/delete': 'netq del device',
+  '/v1/devices/import': 'netq add devices',
   '/v1/decommission': 'netq decommission',
   '/v1/enrolment/accept': 'netq config ts accept agent',
   '/v1/harden': 'netq config ts harden',
@@ -119,7 +125,7 @@ export const AUDIT_LOG_NAME_BY_ROUTE: Readonly<Record<string, string>> = {
 }
 
 /** Routes that change nothing if the request has `dryRun`. On any other route, the flag proves nothing. */
-const DRY_RUN_ROUTES: readonly string[] = ['/v1/servers', '/v1/harden']
+const DRY_RUN_ROUTES: readonly string[] = ['/v1/servers', '/v1/harden', '/v1/devices/import']
 
 /** Routes that serve several commands, and the names that the request's `do` selects. */
 const COMMAND_BY_ROUTE_AND_VERB: Readonly<Record<string, (verb: string) => string | undefined>> = {

@@ -12,6 +12,7 @@ import batch from '../lua/batch.lua'
 import batchParse from '../lua/batch-parse.lua'
 import cluster from '../lua/cluster.lua'
 import decommission from '../lua/decommission.lua'
+import devices from '../lua/devices.lua'
 import enrollment from '../lua/enrollment.lua'
 import labels from '../lua/labels.lua'
 import limits from '../lua/limits.lua'
@@ -34,7 +35,7 @@ const LUA_MODULES = [
   ...[prelude, admission, limits, agents, samples, batchParse, tableState],
   ...[toBlock(batch), toBlock(cluster), migrateHostnames, audit, toBlock(restore), notifier],
   toBlock([baseline, labels, decommission, rename].join('\n')),
-  ...[alerts, settings, enrollment, probes].map(toBlock),
+  ...[alerts, settings, devices, enrollment, probes].map(toBlock),
 ]
 
 /** Builds the source of the Redis function library for a cluster's key prefix. */

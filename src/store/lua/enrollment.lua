@@ -4,9 +4,10 @@
 -- Assigns a hostname to the agent whose secret has this SHA-1 (at least its first 16 digits), whether it is
 -- pending now or connects later. The digest '-' selects a pending agent that has no secret. The previous
 -- writer loses its session, and batch numbering continues. Returns OK, or CHANGED if the digest is '-' and no
--- agent without a secret is pending.
+-- agent without a secret is pending, or if the host is a polled device.
 local function accept(_, args)
   local host, digest = args[1], args[2]
+  if call('HGET', OWNERS, host) == 'polled' then return 'CHANGED' end
   local key, entry = agent_key(host), read_pending(host)
   local fields = call('HMGET', key, 'id', 'seen')
   local is_match = entry and sub(entry.digest, 1, #digest) == digest

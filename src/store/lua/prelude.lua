@@ -84,6 +84,8 @@
 | CONTROL suppressions     | HASH   | <name>                | a suppression of check failures, as JSON
 | CONTROL validations      | HASH   | <name>                | a scheduled check, as JSON
 | CONTROL thresholds       | HASH   | <name>                | a threshold rule, as JSON
+| CONTROL devices          | HASH   | <host>                | a polled device, as JSON (model/devices/device.ts)
+| CONTROL credentials      | HASH   | <name>                | a device login with its secrets, as JSON
 | CONTROL checks           | HASH   | blueprint             | the expected cabling
 |                          |        | own <ip>              | that server's custom checks
 | CONTROL intent           | HASH   | rules                 | the declared intent (model/settings/intent.ts)

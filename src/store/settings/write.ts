@@ -1,7 +1,10 @@
 import type { Redis } from 'ioredis'
+import { MAX_CREDENTIALS } from '../../model/devices/credential.ts'
+import { MAX_DEVICES } from '../../model/devices/device.ts'
 import { MAX_AUDIT_ENTRIES } from '../../model/events/audit.ts'
 import { acknowledgmentOutcomeSchema } from '../../model/protocol/alert-acknowledgment.ts'
 import type { SpooledAuditEntry } from '../../model/protocol/audit.ts'
+import { deviceEditResultSchema } from '../../model/protocol/device-edits.ts'
 import type {
   SettingEdit,
   SettingEditOutcome,
@@ -51,6 +54,14 @@ const toAuditArguments = ({ sender, sequence, category, text }: SpooledAuditEntr
   text,
 ]
 
+function toDeviceEditCall(edit: SettingEdit<'devices'>): Parameters<FunctionCaller> {
+  if (edit.do === 'put-credential')
+    return ['netq_put_credential', JSON.stringify(edit.credential), MAX_CREDENTIALS]
+  if (edit.do === 'put-device')
+    return ['netq_put_device', JSON.stringify(edit.device), MAX_DEVICES, Number(edit.mayMove)]
+  return [edit.do === 'del-device' ? 'netq_del_device' : 'netq_del_credential', edit.name]
+}
+
 type Writers<Kinds extends SettingKind> = { readonly [K in Kinds]: SettingWriter<K> }
 
 const writers: Writers<Exclude<SettingKind, ScalarSettingName> | 'enrollment'> = {
@@ -84,6 +95,14 @@ const writers: Writers<Exclude<SettingKind, ScalarSettingName> | 'enrollment'> =
     write: async (call, edit) => ({
       outcome: await call('netq_labels', edit.previous, edit.revision, edit.text),
     }),
+  },
+  devices: {
+    noun: (edit) => (edit.do.endsWith('credential') ? 'credentials' : 'devices'),
+    showPrefix: 'netq show',
+    async write(call, edit) {
+      const [outcome, ...others] = (await call(...toDeviceEditCall(edit))) as unknown as string[]
+      return deviceEditResultSchema.parse({ outcome, others })
+    },
   },
   limit: {
     noun: () => 'limits',

@@ -12,6 +12,7 @@ import type { NotifierStatus } from '../../../src/notifier/status-file.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import type { InstallPaths } from '../../../src/platform/paths.ts'
 import { registerChangeGateRoutes } from '../../../src/server/api/change-gate/routes.ts'
+import { registerDeviceRoutes } from '../../../src/server/api/devices/routes.ts'
 import { createAdminApi } from '../../../src/server/api/routes.ts'
 import { registerAcknowledgmentRoutes } from '../../../src/server/api/settings/alert-acknowledgment.ts'
 import { registerAuditSyslogRoutes } from '../../../src/server/api/settings/audit-syslog.ts'
@@ -99,6 +100,7 @@ export function createSampleApi(paths: InstallPaths): FastifyInstance {
     registerSilenceRoutes,
     registerChangeGateRoutes,
     registerIntentRoutes,
+    registerDeviceRoutes,
     registerLimitRoutes,
     registerScalarSettingRoutes,
     registerAcknowledgmentRoutes,

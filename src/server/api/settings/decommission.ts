@@ -42,8 +42,12 @@ export async function decommissionHosts(
   const { ip: master, redis } = findWritableServer(await pollCluster(deps)) ?? {}
   if (master === undefined)
     return emitFinalSteps(emit, EXIT_STATUS.indeterminate, progressSteps.create('none-to-remove-at'))
-  const known = await findKnownHosts(deps, hostname)
-  if (known.length === 0)
+  const matching = await findKnownHosts(deps, hostname)
+  const devices = await readDeviceNames(deps)
+  const known = matching.filter((host) => !devices.has(host.hostname))
+  const polled = matching.map((host) => host.hostname).filter((name) => devices.has(name))
+  if (polled.length > 0) emit(progressSteps.create('hosts-polled', truncateHostList(polled)))
+  if (matching.length === 0)
     return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('no-such-host', { hostname }))
   const now = Date.now()
   const isAlive = ({ seen, info }: KnownHost) => now - seen < computeHeartbeatTimeoutMs(info.heartbeatMs)
@@ -69,7 +73,9 @@ export async function decommissionHosts(
   }
   if (revived.length > 0) emit(progressSteps.create('hosts-heard', truncateHostList(revived)))
   if (removedHosts.length > 0) emit(progressSteps.create('hosts-gone', truncateHostList(removedHosts)))
-  return revived.length > 0 || alive.length > 0 ? EXIT_STATUS.negative : EXIT_STATUS.success
+  return revived.length > 0 || alive.length > 0 || polled.length > 0
+    ? EXIT_STATUS.negative
+    : EXIT_STATUS.success
 }
 
 /** Removes hosts on this server, which must be the master. */
@@ -96,6 +102,11 @@ async function findKnownHosts(deps: LocalStoreDeps, hostname: string): Promise<K
     .filter((host) => matches(host) && !registered.has(host))
     .map((host) => ({ hostname: host, seen: 0, info: { heartbeatMs: 0 } }))
   return [...agents, ...expected].sort((a, b) => naturalCompare(a.hostname, b.hostname))
+}
+
+export async function readDeviceNames(deps: LocalStoreDeps): Promise<Set<string>> {
+  const { redis, keys } = await openLocalStore(deps)
+  return new Set(await redis.hkeys(keys.devices))
 }
 
 /** Returns the first few hosts and the number omitted. */

@@ -1,4 +1,5 @@
 import type { FastifyInstance } from 'fastify'
+import { POLLED_OWNER } from '../../../model/devices/poll-status.ts'
 import { listLabeledNodes } from '../../../model/labels/node-labels.ts'
 import { commandResults } from '../../../model/messages/command-results.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
@@ -34,7 +35,7 @@ import {
   writeSettingOnMaster,
 } from '../core/forward-to-master.ts'
 import { emitFinalSteps } from '../core/progress.ts'
-import { truncateHostList } from './decommission.ts'
+import { readDeviceNames, truncateHostList } from './decommission.ts'
 import {
   buildNamedRecord,
   type NamedSettingRoute,
@@ -75,9 +76,16 @@ export async function acceptAgents(
   // A pending agent has reported nothing, so only the labels that are set on the servers can select it.
   const { stored } = await readStoredLabels(await openLocalStore(deps))
   const matches = bindNodeMatcher(hostname, listLabeledNodes(stored, pending))
-  const matching = pending.filter(
-    (agent) => matches(agent.hostname) && (digest === undefined || agent.digest?.startsWith(digest)),
-  )
+  const devices = await readDeviceNames(deps)
+  const requested = selectsSeveral(hostname)
+    ? pending.map((agent) => agent.hostname).filter((name) => matches(name))
+    : [normalizeHostname(hostname)]
+  const polled = requested.filter((name) => devices.has(name))
+  if (polled.length > 0) emit(progressSteps.create('hosts-polled', truncateHostList(polled)))
+  if (polled.length > 0 && polled.length === requested.length) return EXIT_STATUS.negative
+  const matching = pending
+    .filter((agent) => matches(agent.hostname) && !devices.has(agent.hostname))
+    .filter((agent) => digest === undefined || agent.digest?.startsWith(digest))
   const agents = matching.map((agent) => ({ host: agent.hostname, digest: agent.digest ?? '-' }))
   // An agent identified by fingerprint need not be pending: another may have requested the name first, or it
   // may not have connected yet.
@@ -112,7 +120,7 @@ export async function acceptAgents(
   const accepted = agents.map(({ host }) => host).filter((host) => !changed.includes(host))
   if (changed.length > 0) emit(progressSteps.create('asker-changed', truncateHostList(changed)))
   if (accepted.length > 0) emit(progressSteps.create('agents-accepted', truncateHostList(accepted)))
-  return changed.length > 0 ? EXIT_STATUS.negative : EXIT_STATUS.success
+  return changed.length > 0 || polled.length > 0 ? EXIT_STATUS.negative : EXIT_STATUS.success
 }
 
 /** The maximum number of hostname takeovers that the plan lists individually. */
@@ -170,6 +178,7 @@ export async function readEnrollmentStatus(deps: LocalStoreDeps, now: number): P
   const known = new Set(agents)
   const pending = parsePendingAgents(pendingHash).filter(({ asked }) => now - asked < PENDING_AGENT_TTL_MS)
   const expected = Object.entries(owners)
+    .filter(([, digest]) => digest !== POLLED_OWNER)
     .filter(([hostname, digest]) => digest.length < SHA1_HEX_LENGTH || !known.has(hostname))
     .map(([hostname, digest]) => ({ hostname, digest }))
   return {

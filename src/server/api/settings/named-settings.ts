@@ -78,8 +78,13 @@ export async function listSettingNames(deps: LocalStoreDeps): Promise<Record<str
     names[setting.key] = records.map(({ name }) => name)
   }
   const rules = store ? await readThresholdRules(store).catch(() => []) : []
-  const changes = (await store?.redis.hkeys(store.keys.namedSetting(changeSetting)).catch(() => [])) ?? []
-  return { ...names, changes, thresholds: rules.map(({ name }) => name) }
+  for (const [list, key] of Object.entries({
+    changes: changeSetting.key,
+    credentials: 'credentials',
+    devices: 'devices',
+  }))
+    names[list] = (await store?.redis.hkeys(store.keys.namedSetting({ key })).catch(() => [])) ?? []
+  return { ...names, thresholds: rules.map(({ name }) => name) }
 }
 
 /** Sends a new token. As text, the body is only the token, for scripts, and the explanation is a warning. */

@@ -1,0 +1,88 @@
+import { LOGIN_TYPES, type LoginType } from '../../model/devices/login-types.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
+import type { AdminCommandSpecs } from '../core/command.ts'
+
+const CREDENTIAL_HELP = {
+  description: 'name of a credential, as listed by netq show credentials',
+  completeFrom: 'credentials',
+} as const
+
+function toCredentialCommand([type, login]: [string, LoginType]): [string, AdminCommandSpecs[string]] {
+  const values = Object.entries(login.values)
+  const help = values.map(([name, { description, choices, secret }]) => [
+    name,
+    {
+      description: secret
+        ? `${description}; if omitted, it is asked for or read from standard input`
+        : description,
+      ...(choices && { choices }),
+    },
+  ])
+  const readSecrets = async (args: QueryArguments) => {
+    const missing = values.filter(
+      ([name, { secret }]) =>
+        secret && !(name in args) && (secret.after === undefined || secret.after in args),
+    )
+    if (missing.length === 0) return {}
+    const { readSecretLines } = await import('../core/secret-input.ts')
+    const lines = await readSecretLines(missing.map(([, { secret }]) => `${secret!.prompt}: `))
+    return Object.fromEntries(missing.map(([name], i) => [name, lines[i] ?? '']))
+  }
+  return [
+    `add credential <name> ${type} ${login.usage}`,
+    {
+      summary: `Add or replace a credential for polling devices: ${login.summary}`,
+      values: { name: 'up to 64 letters, digits, dots, dashes or underscores', ...Object.fromEntries(help) },
+      examples: [`netq add credential campus ${type} ${login.example}`.trim()],
+      readInput: readSecrets,
+      path: '/v1/credentials/add',
+      body: (args) => ({
+        name: args.name,
+        type,
+        values: values.flatMap(([name]) => (name in args ? [[name, args[name]]] : [])),
+      }),
+    },
+  ]
+}
+
+/** The commands for devices without an agent. `show devices` is a query. */
+export const deviceCommands: AdminCommandSpecs = {
+  ...Object.fromEntries(Object.entries<LoginType>(LOGIN_TYPES).map(toCredentialCommand)),
+  'del credential <credential-name>': {
+    summary: 'Delete a credential that no device uses',
+    values: { 'credential-name': CREDENTIAL_HELP },
+    path: '/v1/credentials/delete',
+    body: (args) => ({ name: args['credential-name'] }),
+  },
+  'show credentials': {
+    summary: 'Show the credentials and the devices that use them, without their secrets',
+    mutates: false,
+    path: '/v1/credentials/show',
+  },
+  'add device <address> credential <credential-name> [name <device-name>] [port <1-65535>] [force]': {
+    summary: 'Test a device that has no agent, and poll it from now on. With force, also if the test fails',
+    values: {
+      address: 'IP address or DNS name of the device',
+      'credential-name': CREDENTIAL_HELP,
+      'device-name': "the device's hostname in netq (default: its system name)",
+      '1-65535': 'port (default: 161 for SNMP)',
+    },
+    examples: ['netq add device 10.0.0.21 credential campus'],
+    path: '/v1/devices/add',
+    body: (args) => ({
+      address: args.address,
+      credential: args['credential-name'],
+      name: args['device-name'],
+      port: args['1-65535'],
+      force: args.force,
+    }),
+  },
+  'del device <device-name>': {
+    summary: 'Stop polling a device, and remove it from the current state. Its history is kept',
+    values: {
+      'device-name': { description: 'name, as listed by netq show devices', completeFrom: 'devices' },
+    },
+    path: '/v1/devices/delete',
+    body: (args) => ({ name: args['device-name'] }),
+  },
+}

@@ -1,0 +1,26 @@
+import { LOGIN_TYPES } from '../../model/devices/login-types.ts'
+import { editDistance } from '../../text/parse/edit-distance.ts'
+
+const SECRET_KEYWORD_PATTERN = /^(community|snmp-?v?[123]c?)(=|$)/i
+
+/**
+ * Returns true if a command line may hold a device's secret, so that no message may quote it. The line need
+ * not be valid: in a mistyped one, any word can be the secret.
+ */
+export function mayContainSecret(words: readonly string[]): boolean {
+  const lowercased = words.map((word) => word.toLowerCase())
+  const isLike = (word: string, keyword: string) =>
+    (word !== '' && keyword.startsWith(word)) ||
+    editDistance(word.slice(0, 20), keyword) <= keyword.length / 3
+  // The keyword comes second, or fourth after `config ts`.
+  const noun = lowercased.findIndex(
+    (word, i) => isLike(word, 'credentials') && isLike(lowercased[i - 1] ?? '', 'add'),
+  )
+  if (noun >= 0 && words.length > noun + 2) return true
+  const isLoginKeyword = (word: string) =>
+    SECRET_KEYWORD_PATTERN.test(word) || Object.hasOwn(LOGIN_TYPES, word)
+  return (
+    lowercased.some((word) => word === 'add' || isLike(word, 'credentials')) &&
+    lowercased.some(isLoginKeyword)
+  )
+}

@@ -1,0 +1,58 @@
+import { z } from 'zod'
+import { isUnicastAddress } from '../../platform/net/unicast.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
+import { parseEndpoint } from '../../text/net/endpoint.ts'
+import { isDefaultHostname, normalizeHostname } from '../../text/net/hostname.ts'
+import { explainInvalidIp, parseTypedHostIp } from '../../text/net/typed-address.ts'
+import { DEVICE_NAME_PATTERN } from './device.ts'
+
+const text = z.string().max(1000).optional()
+
+/** A device as an operator wrote it, in a command or a file. */
+export const deviceEntrySchema = z.object({ address: text, name: text, port: text, credential: text })
+export type DeviceEntry = z.infer<typeof deviceEntrySchema>
+
+export interface ParsedDeviceEntry {
+  readonly address: string
+  readonly name?: string
+  readonly port?: number
+}
+
+const IP_LIKE_PATTERN = /^[\d./]+$|:/
+
+/** Returns the canonical spellings of an entry, or its mistakes as lowercase clauses. */
+export function parseDeviceEntry(entry: DeviceEntry): ParsedDeviceEntry | string[] {
+  const problems: string[] = []
+  const quote = (value: string) => `\`${truncatePrintable(value, 100)}\``
+  const typed = entry.address ?? ''
+  const endpoint = parseEndpoint(typed)
+  const host = endpoint?.host ?? typed
+  const ip = parseTypedHostIp(host)
+  const address = ip ?? normalizeHostname(host)
+  if (typed === '') problems.push('the address is missing')
+  else if (ip !== undefined && !isUnicastAddress(ip))
+    problems.push(`${quote(typed)} is not the address of one device`)
+  else if (ip === undefined && (IP_LIKE_PATTERN.test(host) || !z.hostname().safeParse(address).success)) {
+    const cause = explainInvalidIp(host)
+    problems.push(`${quote(typed)} is not an IP address or a DNS name${cause ? `: ${cause}` : ''}`)
+  }
+  const port = entry.port === undefined ? endpoint?.port : Number(entry.port)
+  if (entry.port !== undefined && !(/^\d+$/.test(entry.port) && port! >= 1 && port! <= 65_535))
+    problems.push(`the port ${quote(entry.port)} is not a number from 1 to 65535`)
+  else if (endpoint?.port !== undefined && endpoint.port !== port) problems.push('it has two different ports')
+  const name = entry.name === undefined ? undefined : normalizeHostname(entry.name)
+  if (name !== undefined && !DEVICE_NAME_PATTERN.test(name))
+    problems.push(
+      `the name ${quote(entry.name!)} is not a hostname of up to 100 letters, digits, dots, dashes or underscores`,
+    )
+  if (problems.length > 0) return problems
+  return { address, ...(name !== undefined && { name }), ...(port !== undefined && { port }) }
+}
+
+/** Turns a system name or a DNS name into a hostname. Returns undefined if it does not identify a device. */
+export function toDeviceName(systemName: string): string | undefined {
+  const plain = systemName.normalize('NFD').replace(/\p{M}/gu, '').toLowerCase()
+  const name = plain.replace(/[^a-z0-9._-]+/g, '-').replace(/^[._-]+|[.-]+$/g, '')
+  const isAddress = parseTypedHostIp(systemName) !== undefined
+  return DEVICE_NAME_PATTERN.test(name) && !isDefaultHostname(name) && !isAddress ? name : undefined
+}

@@ -1,0 +1,84 @@
+import type { DriverName } from './device.ts'
+
+// The CLI loads this file at every start, so it must not import zod.
+
+export const SNMP_AUTH_PROTOCOLS = ['md5', 'sha', 'sha224', 'sha256', 'sha384', 'sha512'] as const
+/** `aes256` is net-snmp's key expansion, and `aes256c` Cisco's. Node's OpenSSL has no DES. */
+export const SNMP_PRIVACY_PROTOCOLS = ['aes', 'aes256', 'aes256c'] as const
+
+/** The values of a login type's usage line, by name. */
+export type LoginValues = Readonly<Record<string, string | undefined>>
+
+interface LoginValue {
+  /** The help, and the rule that an invalid value is told. */
+  readonly description: string
+  readonly choices?: readonly string[]
+  /** The value's place in the stored login. */
+  readonly path: string
+  /** Marks a secret. The CLI asks for one that is omitted, unless the value `after` is omitted too. */
+  readonly secret?: { readonly prompt: string; readonly after?: string }
+}
+
+export interface LoginType {
+  /** The driver of the devices that use such a credential. */
+  readonly driver: DriverName
+  readonly summary: string
+  /** What follows `netq add credential <name> <type>`. */
+  readonly usage: string
+  readonly example: string
+  readonly values: Readonly<Record<string, LoginValue>>
+  /** Explains a mistake that the schema cannot. It must not quote a value, which may be a misplaced secret. */
+  findProblem?(values: LoginValues): string | undefined
+}
+
+/** The commands, their prompts and `show credentials` derive from this table. `loginSchema` validates. */
+export const LOGIN_TYPES = {
+  'snmp-v2c': {
+    driver: 'snmp',
+    summary: 'an SNMP v2c community',
+    usage: '[community [<secret>]]',
+    example: '',
+    values: {
+      secret: { description: '1 to 255 characters', path: 'community', secret: { prompt: 'Community' } },
+    },
+  },
+  'snmp-v3': {
+    driver: 'snmp',
+    summary: 'an SNMP v3 user',
+    usage:
+      'user <user> [auth <auth-protocol> [<auth-secret>]] [privacy <privacy-protocol> [<privacy-secret>]] [context <context-name>]',
+    example: 'user netq auth sha256 privacy aes',
+    values: {
+      user: { description: '1 to 32 characters', path: 'user' },
+      'auth-protocol': {
+        description: `one of ${SNMP_AUTH_PROTOCOLS.join(', ')}`,
+        choices: SNMP_AUTH_PROTOCOLS,
+        path: 'auth.protocol',
+      },
+      'auth-secret': {
+        description: '8 to 255 characters',
+        path: 'auth.passphrase',
+        secret: { prompt: 'Authentication passphrase', after: 'auth-protocol' },
+      },
+      'privacy-protocol': {
+        description: "aes (128 bits), aes256, or aes256c (Cisco's AES-256)",
+        choices: SNMP_PRIVACY_PROTOCOLS,
+        path: 'privacy.protocol',
+      },
+      'privacy-secret': {
+        description: '8 to 255 characters',
+        path: 'privacy.passphrase',
+        secret: { prompt: 'Privacy passphrase', after: 'privacy-protocol' },
+      },
+      'context-name': { description: 'up to 32 characters', path: 'context' },
+    },
+    findProblem({ 'auth-protocol': auth, 'privacy-protocol': privacy }) {
+      if (/^(3-?|cbc-?)?des(56)?$/i.test(privacy ?? ''))
+        return 'DES and 3DES are not supported. Configure AES on the device, and use: privacy aes'
+      return privacy !== undefined && auth === undefined ? 'SNMP v3 has no privacy without auth' : undefined
+    },
+  },
+} as const satisfies Readonly<Record<string, LoginType>>
+
+export const findLoginType = (name: string): LoginType | undefined =>
+  Object.hasOwn(LOGIN_TYPES, name) ? LOGIN_TYPES[name as keyof typeof LOGIN_TYPES] : undefined

@@ -1,0 +1,21 @@
+import { z } from 'zod'
+import { credentialSchema } from '../devices/credential.ts'
+import { deviceSchema } from '../devices/device.ts'
+import { safeNameSchema } from '../schemas.ts'
+
+export const deviceEditSchema = z.discriminatedUnion('do', [
+  z.object({ do: z.literal('put-credential'), credential: credentialSchema }),
+  // Without `mayMove`, a device of that name at another address is left as it is.
+  z.object({ do: z.literal('put-device'), device: deviceSchema, mayMove: z.boolean() }),
+  z.object({ do: z.enum(['del-credential', 'del-device']), name: z.string().max(253) }),
+])
+
+/** store/lua/devices.lua explains the outcomes. `others` names the devices that are in the way. */
+export const deviceEditResultSchema = z.object({
+  outcome: z.enum([
+    ...['ADDED', 'UPDATED', 'DELETED', 'UNKNOWN', 'FULL'],
+    ...['USED', 'NOCREDENTIAL', 'AGENT', 'ADDRESS', 'NAME'],
+  ] as const),
+  others: z.array(safeNameSchema),
+})
+export type DeviceEditResult = z.infer<typeof deviceEditResultSchema>

@@ -1,0 +1,47 @@
+import type { DeviceEntry } from '../../../model/devices/device-entry.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
+import { type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
+import { emitFinalSteps } from '../core/progress.ts'
+import type { StreamingCommand } from '../core/stream-steps.ts'
+import type { DeviceAdder, TestOutcome } from './device-adder.ts'
+
+/** Prepares `netq add device`. Throws ApiError if the entry is invalid. */
+export function prepareAddDevice(adder: DeviceAdder, entry: DeviceEntry, force: boolean): StreamingCommand {
+  const planned = adder.plan(entry)
+  if (Array.isArray(planned)) throw new ApiError(apiErrors.create('bad-device', { problems: planned }))
+  const { address } = planned
+  return async (emit, isClientConnected) => {
+    emit(progressSteps.create('device-testing', { address, credential: planned.credential.name }))
+    const test = await adder.test(planned)
+    if (test.state === 'ok') emit(describeFindings(test))
+    else {
+      emit(progressSteps.create('device-test-failed', { address, problem: test.problem }))
+      if (!force) return emitFinalSteps(emit, EXIT_STATUS.negative, progressSteps.create('device-force-hint'))
+    }
+    if (!isClientConnected()) return EXIT_STATUS.negative
+    const stored = await adder.store(planned, test)
+    if ('problem' in stored)
+      return emitFinalSteps(
+        emit,
+        EXIT_STATUS.negative,
+        progressSteps.create('device-refused', { address, ...stored }),
+      )
+    return emitFinalSteps(
+      emit,
+      EXIT_STATUS.success,
+      progressSteps.create('device-added', { address, ...stored }),
+    )
+  }
+}
+
+function describeFindings(test: Extract<TestOutcome, { state: 'ok' }>): ProgressStep {
+  const { systemName, description, rows, unreadable, notProvided } = test
+  return progressSteps.create('device-found', {
+    ...(systemName !== undefined && { systemName }),
+    ...(description !== undefined && { description }),
+    tables: Object.entries(rows).map(([table, count]) => ({ table, rows: count })),
+    unreadable: Object.entries(unreadable).map(([table, reason]) => ({ table, reason })),
+    notProvided,
+  })
+}

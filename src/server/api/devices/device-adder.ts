@@ -1,0 +1,172 @@
+import type { Credential } from '../../../model/devices/credential.ts'
+import {
+  type Device,
+  type DeviceEndpoint,
+  formatDeviceAddress,
+  MAX_DEVICES,
+  STANDARD_PORTS,
+} from '../../../model/devices/device.ts'
+import { type DeviceEntry, parseDeviceEntry, toDeviceName } from '../../../model/devices/device-entry.ts'
+import { LOGIN_TYPES } from '../../../model/devices/login-types.ts'
+import { POLLED_OWNER } from '../../../model/devices/poll-status.ts'
+import {
+  type DeviceTestResult,
+  deviceTestResultSchema,
+  TEST_DEVICE_PATH,
+  TEST_DEVICE_TIMEOUT_MS,
+} from '../../../model/devices/poller-api.ts'
+import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+import { errorMessage } from '../../../platform/log.ts'
+import { callDaemon } from '../../../platform/net/rpc-client.ts'
+import type { InstallPaths } from '../../../platform/paths.ts'
+import { readCredentials, readDevices } from '../../../store/settings/devices.ts'
+import { formatShortList } from '../../../text/format/short-list.ts'
+import { openLocalStore, writeSetting } from '../core/forward-to-master.ts'
+import { requireProtocol } from '../core/require-protocol.ts'
+import type { SettingsDeps } from '../settings/named-settings.ts'
+
+export interface DeviceDeps extends SettingsDeps {
+  readonly paths: Pick<InstallPaths, 'pollerSocket'>
+}
+
+/** A valid entry. Without a name, the device's system name is used. */
+export interface PlannedDevice {
+  readonly endpoint: DeviceEndpoint
+  /** The address, with the port unless it is the standard one. */
+  readonly address: string
+  readonly credential: Credential
+  readonly name?: string
+  /** The record that it replaces. */
+  readonly previous?: Device
+}
+
+/** In place of `unreachable` or `login-refused`, the state is `untested` if the poller did not answer. */
+export type TestOutcome =
+  | Extract<DeviceTestResult, { state: 'ok' }>
+  | { readonly state: 'unreachable' | 'login-refused' | 'untested'; readonly problem: string }
+
+interface StoredState {
+  readonly credentials: ReadonlyMap<string, Credential>
+  readonly byName: ReadonlyMap<string, Device>
+  readonly byAddress: ReadonlyMap<string, Device>
+  readonly agentHosts: ReadonlySet<string>
+}
+
+const POLLER_MARGIN_MS = 5000
+
+const describeAgentName = (name: string) =>
+  `${name} is the hostname of an agent. Give the device another name, or first stop that agent and run \`netq decommission ${name}\``
+const describeUsedAddress = (address: string, other: string) =>
+  `${address} is already the device ${other}. To rename it, first run \`netq del device ${other}\``
+
+/** Validates, tests and stores devices. Problems are lowercase clauses without a final period. */
+export class DeviceAdder {
+  private readonly deps: DeviceDeps
+  private readonly by: string
+  private readonly stored: StoredState
+
+  private constructor(deps: DeviceDeps, by: string, stored: StoredState) {
+    this.deps = deps
+    this.by = by
+    this.stored = stored
+  }
+
+  /** Throws ApiError if a server's release has no devices. */
+  static async open(deps: DeviceDeps, by: string): Promise<DeviceAdder> {
+    await requireProtocol(deps, PROTOCOL_VERSIONS.devices)
+    const store = await openLocalStore(deps)
+    const [credentials, devices, hosts, owners] = await Promise.all([
+      readCredentials(store),
+      readDevices(store),
+      store.redis.smembers(store.keys.hosts),
+      store.redis.hgetall(store.keys.owners),
+    ])
+    return new DeviceAdder(deps, by, {
+      credentials: new Map(credentials.map((credential) => [credential.name, credential])),
+      byName: new Map(devices.map((device) => [device.name, device])),
+      byAddress: new Map(devices.map((device) => [formatDeviceAddress(device), device])),
+      agentHosts: new Set([...hosts, ...Object.keys(owners)].filter((host) => owners[host] !== POLLED_OWNER)),
+    })
+  }
+
+  get freeSlots(): number {
+    return MAX_DEVICES - this.stored.byName.size
+  }
+
+  /** Finds the mistakes that need no test. The master checks again when it stores the device. */
+  plan(entry: DeviceEntry): PlannedDevice | string[] {
+    const { credentials, byName, byAddress, agentHosts } = this.stored
+    const parsed = parseDeviceEntry(entry)
+    const problems = Array.isArray(parsed) ? parsed : []
+    const credential = credentials.get(entry.credential ?? '')
+    if (!credential) problems.push(this.describeMissingCredential(entry))
+    if (!credential || Array.isArray(parsed)) return problems
+    const { driver } = LOGIN_TYPES[credential.login.type]
+    const { port = STANDARD_PORTS[driver] } = parsed
+    const endpoint = { driver, address: parsed.address, ...(port !== STANDARD_PORTS[driver] && { port }) }
+    const address = formatDeviceAddress(endpoint)
+    const sameAddress = byAddress.get(address)
+    const name = parsed.name ?? sameAddress?.name
+    if (name === undefined) return { endpoint, address, credential }
+    if (agentHosts.has(name)) return [describeAgentName(name)]
+    if (sameAddress && sameAddress.name !== name) return [describeUsedAddress(address, sameAddress.name)]
+    const previous = byName.get(name)
+    return { endpoint, address, credential, name, ...(previous && { previous }) }
+  }
+
+  /** Does not repeat the name, because a community in its place is a likely mistake. */
+  private describeMissingCredential({ credential }: DeviceEntry): string {
+    const names = [...this.stored.credentials.keys()]
+    const advice =
+      names.length > 0 ? `Use one of ${formatShortList(names)}` : 'Add one first, with `netq add credential`'
+    return `${credential === undefined ? 'no credential is given' : 'no credential has that name'}. ${advice}`
+  }
+
+  /** Has this server's poller read the device once. */
+  async test({ endpoint, credential: { login } }: PlannedDevice): Promise<TestOutcome> {
+    try {
+      const result = await callDaemon(
+        this.deps.paths.pollerSocket,
+        TEST_DEVICE_PATH,
+        { endpoint, login },
+        TEST_DEVICE_TIMEOUT_MS + POLLER_MARGIN_MS,
+        { schema: deviceTestResultSchema },
+      )
+      if (result.state === 'ok') return result
+      return { state: result.state, problem: `${result.state.replace('-', ' ')}: ${result.reason}` }
+    } catch (error) {
+      const problem = `netq-poller on this server did not test it (${errorMessage(error)}). Start that service, or run the command on another server`
+      return { state: 'untested', problem }
+    }
+  }
+
+  /** Stores a device on the master. Returns its name, or why it was refused. */
+  async store(
+    planned: PlannedDevice,
+    test: TestOutcome,
+  ): Promise<{ readonly name: string; readonly isUpdate: boolean } | { readonly problem: string }> {
+    const { endpoint, address, credential, previous } = planned
+    const systemName = test.state === 'ok' ? (test.systemName ?? '') : ''
+    const name = planned.name ?? toDeviceName(systemName) ?? toDeviceName(endpoint.address)
+    if (name === undefined) {
+      const cause = systemName
+        ? `its system name \`${systemName}\` does not identify it`
+        : 'its system name is unknown'
+      return { problem: `the device needs a name, because ${cause}. Give it one` }
+    }
+    // Pollers notice a change by a later time, and the servers' clocks may differ.
+    const created = Math.max(Date.now(), credential.created + 1, (previous?.created ?? 0) + 1)
+    const device = { name, created, by: this.by, ...endpoint, credential: credential.name }
+    // Two devices may have the same system name, so only a name from the operator moves a device.
+    const edit = { do: 'put-device', device, mayMove: planned.name !== undefined } as const
+    const { outcome, others } = await writeSetting(this.deps, 'devices', edit)
+    if (outcome === 'ADDED' || outcome === 'UPDATED') return { name, isUpdate: outcome === 'UPDATED' }
+    if (outcome === 'AGENT') return { problem: describeAgentName(name) }
+    if (outcome === 'ADDRESS') return { problem: describeUsedAddress(address, others[0] ?? '') }
+    if (outcome === 'FULL') return { problem: `the limit of ${MAX_DEVICES} devices has been reached` }
+    if (outcome === 'NOCREDENTIAL') return { problem: `the credential ${credential.name} has been deleted` }
+    return {
+      problem: `a device named ${name} exists at another address. Give this one another name, or give the name ${name} to change that device's address`,
+    }
+  }
+}

@@ -1,0 +1,134 @@
+import { z } from 'zod'
+import { formatDeviceAddress, MAX_DEVICES } from '../../../model/devices/device.ts'
+import { deviceEntrySchema } from '../../../model/devices/device-entry.ts'
+import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
+import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
+import { safeTextSchema } from '../../../model/schemas.ts'
+import { errorMessage } from '../../../platform/log.ts'
+import { pluralize } from '../../../text/format/plurals-and-periods.ts'
+import type { ClientConnectedCheck } from '../core/deps.ts'
+import { emitFinalSteps } from '../core/progress.ts'
+import type { DeviceAdder, PlannedDevice, TestOutcome } from './device-adder.ts'
+import { MAX_REFUSALS, scheduleTests } from './test-scheduler.ts'
+
+const MAX_SHOWN_MISTAKES = 100
+
+const mistakeSchema = z.object({ line: z.exactOptional(z.int()), problem: safeTextSchema })
+type Mistake = z.infer<typeof mistakeSchema>
+
+/** The CLI parses the file, and sends its mistakes along so that all are reported together. */
+export const importRequestSchema = z.object({
+  file: safeTextSchema,
+  entries: z.array(deviceEntrySchema.extend({ line: z.int() })),
+  mistakes: z.array(mistakeSchema),
+  /** For the entries that name none. */
+  credential: z.string().optional(),
+  dryRun: z.boolean().optional(),
+  force: z.boolean().optional(),
+})
+type ImportRequest = z.infer<typeof importRequestSchema>
+
+type ListedDevice = PlannedDevice & { readonly line: number }
+
+/** Runs `netq add devices`. A file with a mistake changes nothing; after that, each device stands alone. */
+export async function importDevices(
+  adder: DeviceAdder,
+  request: ImportRequest,
+  emit: EmitProgress,
+  isClientConnected: ClientConnectedCheck,
+): Promise<number> {
+  const { devices, mistakes } = planImport(adder, request)
+  if (mistakes.length > 0) {
+    const shown = mistakes.slice(0, MAX_SHOWN_MISTAKES)
+    for (const mistake of shown)
+      emit(progressSteps.create('device-file-mistake', { file: request.file, ...mistake }))
+    emit(progressSteps.create('device-file-refused', { mistakes: mistakes.length, shown: shown.length }))
+    return EXIT_STATUS.negative
+  }
+  const unchanged = devices.filter(isUnchanged)
+  for (const { name = '', address } of unchanged)
+    emit(progressSteps.create('device-unchanged', { name, address }))
+  const changed = devices.filter((device) => !isUnchanged(device))
+  if (request.dryRun) {
+    for (const { name, address, credential, previous } of changed) {
+      const facts = { ...(name && { name }), address, credential: credential.name, isUpdate: !!previous }
+      emit(progressSteps.create('device-planned', facts))
+    }
+    return emitFinalSteps(emit, EXIT_STATUS.success, progressSteps.create('dry-run'))
+  }
+  if (changed.length > 0) emit(progressSteps.create('devices-testing', { count: changed.length }))
+  const { stored, writeError } = await addAll(adder, changed, request.force === true, emit, isClientConnected)
+  const failed = changed.length - stored
+  emit(progressSteps.create('devices-imported', { stored, unchanged: unchanged.length, failed }))
+  if (writeError) return EXIT_STATUS.indeterminate
+  return failed > 0 ? EXIT_STATUS.negative : EXIT_STATUS.success
+}
+
+/** Adding a device again resets what its poller remembers, which a repeated import must not do. */
+const isUnchanged = ({ previous, address, credential }: PlannedDevice): boolean =>
+  previous?.credential === credential.name && formatDeviceAddress(previous) === address
+
+function planImport(adder: DeviceAdder, request: ImportRequest) {
+  const devices: ListedDevice[] = []
+  const mistakes: Mistake[] = [...request.mistakes]
+  const firstLines = new Map<string, number>()
+  for (const { line, credential = request.credential, ...entry } of request.entries) {
+    const planned = adder.plan({ ...entry, credential })
+    if (Array.isArray(planned)) {
+      mistakes.push(...planned.map((problem) => ({ line, problem })))
+      continue
+    }
+    const keys = [`the address ${planned.address}`, ...(planned.name ? [`the name ${planned.name}`] : [])]
+    const repeated = keys.find((key) => firstLines.has(key))
+    if (repeated) mistakes.push({ line, problem: `${repeated} is also on line ${firstLines.get(repeated)}` })
+    else for (const key of keys) firstLines.set(key, line)
+    devices.push({ ...planned, line })
+  }
+  const added = devices.filter(({ previous }) => !previous).length
+  if (added > adder.freeSlots)
+    mistakes.push({ problem: `${pluralize(added, 'new device')} would exceed the limit of ${MAX_DEVICES}` })
+  return { devices, mistakes: mistakes.sort((a, b) => (a.line ?? 0) - (b.line ?? 0)) }
+}
+
+/** Stops at the first write that fails, because the next ones would fail too. */
+async function addAll(
+  adder: DeviceAdder,
+  devices: readonly ListedDevice[],
+  force: boolean,
+  emit: EmitProgress,
+  isClientConnected: ClientConnectedCheck,
+): Promise<{ stored: number; writeError: boolean }> {
+  const totals = { stored: 0, writeError: false }
+  const add = async (device: ListedDevice, mayTest: boolean) => {
+    const { name, address, line, credential } = device
+    const skipped = `not tested, because the credential ${credential.name} was refused ${MAX_REFUSALS} times`
+    const test: TestOutcome = mayTest ? await adder.test(device) : { state: 'untested', problem: skipped }
+    const result =
+      test.state !== 'ok' && !force
+        ? { problem: test.problem }
+        : await adder.store(device, test).catch((error: unknown) => {
+            totals.writeError = true
+            return { problem: `the import stops here: ${errorMessage(error)}` }
+          })
+    if ('problem' in result)
+      emit(progressSteps.create('device-not-imported', { ...(name && { name }), address, line, ...result }))
+    else {
+      totals.stored++
+      emit(progressSteps.create('device-imported', { address, ...result, summary: summarizeTest(test) }))
+    }
+    return test.state
+  }
+  await scheduleTests(devices, add, () => isClientConnected() && !totals.writeError)
+  return totals
+}
+
+function summarizeTest(test: TestOutcome): string {
+  if (test.state !== 'ok') return `forced; ${test.problem}`
+  const counts = Object.values(test.rows)
+  const rows = pluralize(
+    counts.reduce((sum, count) => sum + count, 0),
+    'row',
+  )
+  const unreadable = Object.keys(test.unreadable).join(', ')
+  return `${rows} in ${pluralize(counts.length, 'table')}${unreadable && `; unreadable: ${unreadable}`}`
+}

@@ -1,0 +1,58 @@
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { z } from 'zod'
+import { deviceEntrySchema } from '../../../model/devices/device-entry.ts'
+import { commandResults } from '../../../model/messages/command-results.ts'
+import { validateRequest } from '../../../model/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+import type { Logger } from '../../../platform/log.ts'
+import { normalizeHostname } from '../../../text/net/hostname.ts'
+import { replyWithCommandResults, writeSetting } from '../core/forward-to-master.ts'
+import { requireProtocol } from '../core/require-protocol.ts'
+import { type StreamingCommand, streamSteps } from '../core/stream-steps.ts'
+import { type NamedSettingRoute, requireSettingName } from '../settings/named-settings.ts'
+import { prepareAddDevice } from './add-device.ts'
+import { registerCredentialRoutes } from './credentials.ts'
+import { DeviceAdder, type DeviceDeps } from './device-adder.ts'
+import { importDevices, importRequestSchema } from './import-devices.ts'
+
+/** Enough for the largest number of devices, with long names. */
+const MAX_IMPORT_BYTES = 4_000_000
+
+const addRequestSchema = deviceEntrySchema.extend({ force: z.boolean().optional() })
+
+/** Registers the commands that change devices and credentials. */
+export function registerDeviceRoutes(
+  server: FastifyInstance,
+  deps: DeviceDeps & { readonly log: Logger },
+): void {
+  const openAdder = ({ raw }: FastifyRequest) =>
+    DeviceAdder.open(deps, `${deps.resolveUser(raw)} on ${deps.self}`)
+  registerCredentialRoutes(server, deps)
+  server.post<NamedSettingRoute>('/v1/devices/add', async (request, reply) => {
+    const { force = false, ...entry } = validateRequest(addRequestSchema, request.body, 'invalid device')
+    return streamSteps(
+      deps.log,
+      reply,
+      prepareAddDevice(await openAdder(request), entry, force),
+      request.body,
+    )
+  })
+  server.post<NamedSettingRoute>(
+    '/v1/devices/import',
+    { bodyLimit: MAX_IMPORT_BYTES },
+    async (request, reply) => {
+      const parsed = validateRequest(importRequestSchema, request.body, 'invalid devices')
+      const adder = await openAdder(request)
+      const run: StreamingCommand = (emit, isConnected) => importDevices(adder, parsed, emit, isConnected)
+      return streamSteps(deps.log, reply, run, request.body)
+    },
+  )
+  server.post<NamedSettingRoute>('/v1/devices/delete', async ({ body }, reply) => {
+    const name = normalizeHostname(requireSettingName(body)).slice(0, 253)
+    await requireProtocol(deps, PROTOCOL_VERSIONS.devices)
+    const { outcome } = await writeSetting(deps, 'devices', { do: 'del-device', name })
+    if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create('no-device', { name }))
+    return replyWithCommandResults(reply, body, commandResults.create('device-deleted', { name }))
+  })
+}

@@ -1,0 +1,75 @@
+-- Devices without an agent, and their credentials. Called by cts-auth on the master. Each function returns
+-- a list: the outcome, then the names of the devices that are in the way.
+
+local DEVICES, CREDENTIALS, POLLED = CONTROL .. 'devices', CONTROL .. 'credentials', 'polled'
+
+-- Lists the devices whose field has this value. Searching the text is much cheaper than decoding 5,000 records.
+local function find_devices(field, value)
+  local found, text = {}, '"' .. field .. '":"' .. value .. '"'
+  for _, record in ipairs(call('HVALS', DEVICES)) do
+    if find(record, text, 1, true) then found[#found + 1] = decode(record) end
+  end
+  return found
+end
+
+local function put_record(hash, name, record, max_records)
+  if call('HEXISTS', hash, name) == 0 and call('HLEN', hash) >= tonumber(max_records) then return 'FULL' end
+  return call('HSET', hash, name, record) == 1 and 'ADDED' or 'UPDATED'
+end
+
+-- netq_put_credential record max-records
+-- Returns ADDED, UPDATED or FULL.
+local function put_credential(_, args)
+  return { put_record(CREDENTIALS, decode(args[1]).name, args[1], args[2]) }
+end
+
+-- netq_del_credential name
+-- Returns DELETED, UNKNOWN or USED.
+local function delete_credential(_, args)
+  local reply = { 'USED' }
+  for i, device in ipairs(find_devices('credential', args[1])) do reply[i + 1] = device.name end
+  if #reply > 1 then return reply end
+  return { call('HDEL', CREDENTIALS, args[1]) == 1 and 'DELETED' or 'UNKNOWN' }
+end
+
+-- netq_put_device record max-records may-move
+-- Stores a device and reserves its hostname. Returns ADDED, UPDATED, FULL, NOCREDENTIAL, AGENT (the name is
+-- an agent's), ADDRESS (another device has this address and port) or NAME (the device of this name has
+-- another address or port, and may-move is not 1).
+local function put_device(_, args)
+  local device = decode(args[1])
+  local name = device.name
+  if call('HEXISTS', CREDENTIALS, device.credential) == 0 then return { 'NOCREDENTIAL' } end
+  -- An agent of protocol 1 has no secret, so its host has no owner.
+  local owner = call('HGET', OWNERS, name)
+  if owner ~= POLLED and (owner or call('SISMEMBER', DATA .. 'hosts', name) == 1) then return { 'AGENT' } end
+  local is_in_place = false
+  for _, other in ipairs(find_devices('address', device.address)) do
+    if other.port == device.port then
+      if other.name ~= name then return { 'ADDRESS', other.name } end
+      is_in_place = true
+    end
+  end
+  if not is_in_place and args[3] ~= '1' and call('HEXISTS', DEVICES, name) == 1 then return { 'NAME' } end
+  local outcome = put_record(DEVICES, name, args[1], args[2])
+  if outcome ~= 'FULL' then call('HSET', OWNERS, name, POLLED) end
+  return { outcome }
+end
+
+-- netq_del_device name
+-- Deletes the record. The master's assigner then removes the node. Returns DELETED or UNKNOWN.
+local function delete_device(_, args)
+  local name = args[1]
+  if call('HDEL', DEVICES, name) == 0 then return { 'UNKNOWN' } end
+  -- The assigner does not know a device that it has never assigned.
+  if call('HEXISTS', DATA .. 'assignments', name) == 0 and call('SISMEMBER', DATA .. 'hosts', name) == 0
+    and call('HGET', OWNERS, name) == POLLED then
+    call('HDEL', OWNERS, name)
+  end
+  return { 'DELETED' }
+end
+
+register_for_servers('netq_put_credential', put_credential, 'allow-oom')
+register_for_servers('netq_del_credential', delete_credential, 'allow-oom')
+register_for_servers('netq_put_device', put_device, 'allow-oom')
+register_for_servers('netq_del_device', delete_device, 'allow-oom')
