@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { batchLineEncoders } from '../../model/protocol/batch.ts'
 import type { InterfaceSample } from '../../model/protocol/samples.ts'
-import { isKnownSpeed } from '../../tables/linux/link/port.ts'
+import { isKnownSpeed } from '../../tables/link/port.ts'
 import { readShortFile } from '../sources/sysctl.ts'
 
 const PROC_NET_DEV = '/proc/net/dev'

@@ -58,6 +58,17 @@ export const physicalPortTable: Table = {
   toEvent,
 }
 
+/** Some drivers report an unknown speed as -1 in an unsigned 16-bit or 32-bit field. */
+const UNKNOWN_SPEEDS = [2 ** 16 - 1, 2 ** 32 - 1]
+
+export const isKnownSpeed = (megabits: number): boolean => megabits > 0 && !UNKNOWN_SPEEDS.includes(megabits)
+
+/** @param megabits the speed in Mbit/s; -1 or NaN without a link */
+export function formatSpeed(megabits: number): string | null {
+  if (!isKnownSpeed(megabits)) return null
+  return megabits >= 1000 ? `${megabits / 1000}G` : `${megabits}M`
+}
+
 function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const name = createNameFilter(args, 'physical-port')
   const lower = (text: unknown) => (typeof text === 'string' ? text.toLowerCase() : undefined)

@@ -1,9 +1,9 @@
+import { dropFillerText } from '../../core/placeholders.ts'
 import { defineScriptSource, type TableSource } from '../../core/source-definitions.ts'
 import type { Table } from '../../core/table.ts'
 import * as inventory from '../../host/inventory.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable, type LinuxTableDefinition } from '../core/linux-table.ts'
-import { dropFillerText } from '../core/placeholders.ts'
 import { detectAsic, summarizePorts } from './asic.ts'
 
 /**

@@ -1,11 +1,11 @@
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { dropUnsetAddress } from '../../core/placeholders.ts'
 import { defineScriptSource, type JsonObject } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { clagTable } from '../../l2/clag.ts'
 import { parseJsonOutput, unexpectedOutputError } from '../core/json.ts'
 import { getObject, getString, isJsonObject } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
-import { dropUnsetAddress } from '../core/placeholders.ts'
 
 /**
  * Prints the clagd status, then bond members and LLDP neighbors. clagd knows its peer only by IP address, so

@@ -1,8 +1,9 @@
+import { mergeVlanRanges } from '../../../text/parse/number-ranges.ts'
 import type { Row } from '../../core/table.ts'
 import { vlanTable } from '../../l2/vlan.ts'
 import { getNumber } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
-import { bridgeVlanSource, mergeVlanRanges, type PortVlans, parsePortVlans } from '../link/bridge-vlans.ts'
+import { bridgeVlanSource, type PortVlans, parsePortVlans } from '../link/bridge-vlans.ts'
 import {
   createVlanAwareLookup,
   interfaceSource,

@@ -1,11 +1,11 @@
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { dropUnsetAddress } from '../../core/placeholders.ts'
 import { defineScriptSource } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { vxlanTable } from '../../l2/vxlan.ts'
 import { parseJsonObjects, unexpectedOutputError } from '../core/json.ts'
 import { getNumber, getObjectList, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
-import { dropUnsetAddress } from '../core/placeholders.ts'
 import { bridgeVlanSource, parsePortVlans } from '../link/bridge-vlans.ts'
 import {
   createVlanAwareLookup,

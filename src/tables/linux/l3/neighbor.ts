@@ -1,9 +1,9 @@
+import { dropUnsetAddress } from '../../core/placeholders.ts'
 import type { JsonObject, TableSource } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { neighborTable } from '../../l3/neighbor.ts'
 import { getString, getStringList } from '../core/json-getters.ts'
 import { defineIncrementalTable, type IncrementalTableSpec } from '../core/linux-table.ts'
-import { dropUnsetAddress } from '../core/placeholders.ts'
 import {
   createInterfaceVrfLookup,
   interfaceSource,

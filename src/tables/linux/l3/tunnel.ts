@@ -1,9 +1,9 @@
 import { parsePrefix } from '../../../text/net/ip.ts'
+import { dropUnsetAddress } from '../../core/placeholders.ts'
 import type { Row } from '../../core/table.ts'
 import { IP_TUNNEL_KINDS, tunnelTable } from '../../l3/tunnel.ts'
 import { getNumber, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
-import { dropUnsetAddress } from '../core/placeholders.ts'
 import { interfaceSource, type LinuxLink, parseInterfaces } from '../link/interface-source.ts'
 
 export const linuxTunnelTable = defineLinuxTable(tunnelTable, {

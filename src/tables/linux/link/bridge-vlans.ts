@@ -42,18 +42,3 @@ function parsePorts(output: string): JsonObject[] {
     throw unexpectedOutputError(bridgeVlanSource, 'expected a JSON array of objects')
   return ports
 }
-
-/** Sorts VLAN ranges and merges those that overlap or are adjacent. */
-export function mergeVlanRanges(vlans: readonly string[]): string[] {
-  const ranges = vlans
-    .map((text) => text.split('-').map(Number))
-    .map(([first = 0, last = first]) => ({ first, last }))
-    .sort((a, b) => a.first - b.first)
-  const merged: { first: number; last: number }[] = []
-  for (const { first, last } of ranges) {
-    const previous = merged.at(-1)
-    if (previous && first <= previous.last + 1) previous.last = Math.max(previous.last, last)
-    else merged.push({ first, last })
-  }
-  return merged.map(({ first, last }) => (first === last ? `${first}` : `${first}-${last}`))
-}

@@ -1,7 +1,7 @@
+import { dropUnsetAddress } from '../../core/placeholders.ts'
 import { defineExecSource, type JsonObject } from '../../core/source-definitions.ts'
 import { parseJsonObjects } from '../core/json.ts'
 import { getNumber, getObject, getObjectList, getString, getStringList } from '../core/json-getters.ts'
-import { dropUnsetAddress } from '../core/placeholders.ts'
 
 /** Lists interfaces and addresses. All tables share this source, which keeps them consistent. */
 export const interfaceSource = defineExecSource(['ip', '-d', '-j', 'addr', 'show'], {

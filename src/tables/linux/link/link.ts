@@ -1,10 +1,11 @@
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { dropUnsetAddress } from '../../core/placeholders.ts'
 import type { JsonObject } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
+import { isLacpInSync } from '../../link/lacp.ts'
 import { isPhysicalPortName, linkTable } from '../../link/link.ts'
 import { getNumber, getObject, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
-import { dropUnsetAddress } from '../core/placeholders.ts'
 import { bridgeVlanSource, type PortVlans, parsePortVlans } from './bridge-vlans.ts'
 import {
   createInterfaceVrfLookup,
@@ -13,7 +14,6 @@ import {
   type LinuxLink,
   parseInterfaces,
 } from './interface-source.ts'
-import { isLacpInSync } from './lacp.ts'
 import { getTeamLacpState, parseTeams, type TeamState, teamSource, toTeamFields } from './team.ts'
 
 /** Link kinds that are never treated as ports, whatever the interface is named. */

@@ -1,9 +1,9 @@
+import { dropFillerText } from '../../core/placeholders.ts'
 import { defineScriptSource } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
-import { physicalPortTable } from '../../link/port.ts'
+import { formatSpeed, physicalPortTable } from '../../link/port.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
-import { dropFillerText } from '../core/placeholders.ts'
 import { parseEachEntry } from '../core/skipped-entries.ts'
 
 /**
@@ -88,17 +88,6 @@ function parsePorts(links: string, modules: string): Row[] {
       ...reported,
     }
   })
-}
-
-/** Some drivers report an unknown speed as -1 in an unsigned 16-bit or 32-bit field. */
-const UNKNOWN_SPEEDS = [2 ** 16 - 1, 2 ** 32 - 1]
-
-export const isKnownSpeed = (megabits: number): boolean => megabits > 0 && !UNKNOWN_SPEEDS.includes(megabits)
-
-/** @param megabits the speed in Mbit/s; -1 or NaN without a link */
-function formatSpeed(megabits: number): string | null {
-  if (!isKnownSpeed(megabits)) return null
-  return megabits >= 1000 ? `${megabits / 1000}G` : `${megabits}M`
 }
 
 /** Parses the ethtool output per port. `silent` holds the error text if the cage did not respond. */

@@ -1,8 +1,8 @@
 import { defineScriptSource, type ExecSource, type JsonObject } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
+import { isLacpInSync } from '../../link/lacp.ts'
 import { getNumber, getObject, getString, isJsonObject } from '../core/json-getters.ts'
 import type { LinuxLink } from './interface-source.ts'
-import { isLacpInSync } from './lacp.ts'
 
 /** A port whose link has just come up is `expired` until its partner responds, for at most this long. */
 const LACP_SHORT_TIMEOUT_MS = 3000

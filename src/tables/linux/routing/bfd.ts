@@ -1,3 +1,4 @@
+import { dropUnsetAddress } from '../../core/placeholders.ts'
 import { defineVtySource, type JsonObject, POLL_AFTER_LINK_CHANGE } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { bfdTable } from '../../routing/bfd.ts'
@@ -5,7 +6,6 @@ import { parseFrrResponses } from '../core/frr.ts'
 import { toValidObject, unexpectedOutputError } from '../core/json.ts'
 import { getNumber, getString } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
-import { dropUnsetAddress } from '../core/placeholders.ts'
 import { parseEachEntry } from '../core/skipped-entries.ts'
 
 const source = defineVtySource('bfdd', 'show bfd peers json', POLL_AFTER_LINK_CHANGE)

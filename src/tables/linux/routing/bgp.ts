@@ -1,3 +1,4 @@
+import { dropUnsetAddress } from '../../core/placeholders.ts'
 import {
   defineVtySource,
   type JsonObject,
@@ -23,7 +24,6 @@ import {
   isJsonObject,
 } from '../core/json-getters.ts'
 import { type ChangeAges, defineLinuxTable } from '../core/linux-table.ts'
-import { dropUnsetAddress } from '../core/placeholders.ts'
 import {
   birdDetailsSource,
   birdSessionsSource,

@@ -1,9 +1,9 @@
 import { defineBirdSource, POLL_AFTER_LINK_CHANGE } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
+import { type OspfNeighbor, toOspfRow } from '../../routing/ospf-row.ts'
 import { type BirdResponse, splitBirdResponses } from '../core/bird.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import { matchInteger } from '../core/text-fields.ts'
-import { type OspfNeighbor, toOspfRow } from './ospf-row.ts'
 
 /** A BIRD without OSPF answers the last two with an error, which has no section and so no rows. */
 export const birdOspfSource = defineBirdSource(

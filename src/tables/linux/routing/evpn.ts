@@ -1,3 +1,4 @@
+import { dropUnsetAddress } from '../../core/placeholders.ts'
 import {
   defineVtySource,
   type JsonObject,
@@ -19,7 +20,6 @@ import {
   isJsonObject,
 } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
-import { dropUnsetAddress } from '../core/placeholders.ts'
 import { reportSkippedEntry } from '../core/skipped-entries.ts'
 import { parseUnresolvedNexthops, unresolvedNexthopSource } from './router-macs.ts'
 

@@ -1,4 +1,5 @@
 import { containsSubnet, parsePrefix } from '../../../text/net/ip.ts'
+import { dropUnsetAddress } from '../../core/placeholders.ts'
 import {
   defineVtySource,
   type JsonObject,
@@ -8,6 +9,7 @@ import {
 } from '../../core/source-definitions.ts'
 import type { Row } from '../../core/table.ts'
 import { ospfTable } from '../../routing/ospf.ts'
+import { type OspfInterface, type OspfNeighbor, toOspfRow } from '../../routing/ospf-row.ts'
 import { type FrrResponse, parseFrrResponses, parseOptionalFrrResponses } from '../core/frr.ts'
 import { unexpectedOutputError } from '../core/json.ts'
 import {
@@ -19,9 +21,7 @@ import {
   isJsonObject,
 } from '../core/json-getters.ts'
 import { defineLinuxTable } from '../core/linux-table.ts'
-import { dropUnsetAddress } from '../core/placeholders.ts'
 import { birdOspfSource, parseBirdOspf } from './bird-ospf.ts'
-import { type OspfInterface, type OspfNeighbor, toOspfRow } from './ospf-row.ts'
 
 const schedule = { ...POLL_AFTER_LINK_CHANGE, ...POLL_AFTER_CONFIG_CHANGE }
 

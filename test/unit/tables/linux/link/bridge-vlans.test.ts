@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest'
-import { mergeVlanRanges } from '../../../../../src/tables/linux/link/bridge-vlans.ts'
-import { isInRanges } from '../../../../../src/text/parse/number-ranges.ts'
+import { isInRanges, mergeVlanRanges } from '../../../../../src/text/parse/number-ranges.ts'
 
 it.each([
   [

@@ -1,4 +1,4 @@
-import type { Row } from '../../core/table.ts'
+import type { Row } from '../core/table.ts'
 
 export interface OspfNeighbor {
   /** The local daemon and interface, as `daemon interface`. */
