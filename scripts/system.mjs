@@ -105,6 +105,15 @@ const neededForMonitoring = [
 ]
 
 /**
+ * Optional: send traps to the poller, and replay a device for it. These packages have no service.
+ * @type {typeof needed}
+ */
+const neededForSnmp = [
+  ['snmptrap', 'snmp'],
+  ['snmpsimd', 'snmpsim'],
+]
+
+/**
  * Routing, LLDP and probes of the lab fabric.
  * @type {typeof needed}
  */
@@ -112,6 +121,7 @@ const neededForFabric = [
   ['vtysh', 'frr'],
   ['lldpd', 'lldpd'],
   ['snmpd', 'snmpd'],
+  ['bgpd_snmp.so', 'frr-snmp'],
   ['fping', 'fping'],
   ['ping', 'iputils-ping'],
   ['traceroute', 'traceroute'],
@@ -257,6 +267,7 @@ export async function ensureSystem({
   for (const one of neededForFilters) await ensureExtra(one, 'Packet filters cannot be tested.')
   for (const one of neededForOneTimeCodes) await ensureExtra(one, 'One-time codes cannot be tested.')
   for (const one of neededForMonitoring) await ensureExtra(one, `The tests that use ${one[0]} will fail.`)
+  for (const one of neededForSnmp) await ensureExtra(one, `The tests that use ${one[0]} will fail.`)
   for (const one of neededForFabric) await ensureExtra(one, 'The fabric tests cannot run.')
 }
 
@@ -331,12 +342,14 @@ done
 `
 
 /**
- * Also searches the sbin directories, and finds PAM modules.
+ * Also searches the sbin directories, and finds the modules of PAM and FRR.
  * @param {string} program
  */
 function isOnPath(program) {
-  if (program.startsWith('pam_'))
-    return readdirSync('/lib').some((folder) => existsSync(join('/lib', folder, 'security', program)))
+  if (program.endsWith('.so')) {
+    const modules = program.startsWith('pam_') ? 'security' : 'frr/modules'
+    return readdirSync('/lib').some((folder) => existsSync(join('/lib', folder, modules, program)))
+  }
   const folders = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin', '/sbin']
   return folders.some((folder) => {
     try {
