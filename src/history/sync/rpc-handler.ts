@@ -1,5 +1,5 @@
-import { createServer, type Server } from 'node:http'
-import { createProblem, PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
+import type { Server } from 'node:http'
+import { createJsonRpcServer } from '../../http/json-rpc-server.ts'
 import {
   corruptChunkReportSchema,
   HISTORY_STATS_PATH,
@@ -8,8 +8,7 @@ import {
 } from '../../model/protocol/history-stats.ts'
 import { type HistoryPeerResponse, peerRequestSchemas } from '../../model/protocol/peer.ts'
 import { parseJsonWithSchema } from '../../model/schemas.ts'
-import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../../platform/log.ts'
-import { readBodyText } from '../../platform/net/body.ts'
+import type { Logger } from '../../platform/log.ts'
 import { readSizeLimit, readUsedBytes } from '../maintenance/size-retention.ts'
 import { readRetentionCutoff } from '../maintenance/time-retention.ts'
 import type { HistoryDb } from '../storage/history-db.ts'
@@ -34,24 +33,7 @@ export function createHistoryRpcServer(
     onCorruptChunk(parseJsonWithSchema(corruptChunkReportSchema, text, 'invalid chunk ID').id)
     return {}
   }
-  return createServer(async (request, response) => {
-    try {
-      const text = (await readBodyText(request, MAX_REQUEST_BYTES)) ?? ''
-      const result = route(request.url, text)
-      response.setHeader('content-type', 'application/json')
-      response.end(JSON.stringify(result))
-    } catch (error) {
-      const isBug = isProgrammingError(error)
-      if (isBug) log.error(`internal error while handling a request: ${describeUnexpectedError(error)}`)
-      const message = errorMessage(error)
-      const problem = isBug
-        ? createProblem(500, 'internal-error', message)
-        : createProblem(503, 'unavailable', message)
-      response.statusCode = problem.status
-      response.setHeader('content-type', PROBLEM_CONTENT_TYPE)
-      response.end(JSON.stringify(problem))
-    }
-  })
+  return createJsonRpcServer(MAX_REQUEST_BYTES, log, route)
 }
 
 function readHistoryStats(db: HistoryDb, path: string): HistoryStats {
