@@ -1,5 +1,6 @@
 import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
 import { grantRenames } from '../server/hosts/renames.ts'
+import { DeviceAssigner } from '../server/pollers/assigner.ts'
 import { ProbeAssigner } from '../server/probes/assigner.ts'
 import { buildStoreKeys } from '../store/client/keys.ts'
 import { VERSION } from '../version.ts'
@@ -70,4 +71,6 @@ function startAgentLoops(deps: ClusterDaemonDeps, { local, controller }: Control
   startLoop(deps, 'host renames', async () => grantRenames(await openStore().catch(() => undefined)))
   const probeAssigner = new ProbeAssigner(openStore)
   startLoop(deps, 'probe assignment', () => probeAssigner.poll())
+  const deviceAssigner = new DeviceAssigner(openStore, deps.log)
+  startLoop(deps, 'device assignment', () => deviceAssigner.poll())
 }

@@ -18,6 +18,7 @@ import labels from '../lua/labels.lua'
 import limits from '../lua/limits.lua'
 import migrateHostnames from '../lua/migrate-hostnames.lua'
 import notifier from '../lua/notifier.lua'
+import pollers from '../lua/pollers.lua'
 import prelude from '../lua/prelude.lua'
 import probes from '../lua/probes.lua'
 import rename from '../lua/rename.lua'
@@ -35,7 +36,7 @@ const LUA_MODULES = [
   ...[prelude, admission, limits, agents, samples, batchParse, tableState],
   ...[toBlock(batch), toBlock(cluster), migrateHostnames, audit, toBlock(restore), notifier],
   toBlock([baseline, labels, decommission, rename].join('\n')),
-  ...[alerts, settings, devices, enrollment, probes].map(toBlock),
+  ...[alerts, settings, devices, enrollment, probes, pollers].map(toBlock),
 ]
 
 /** Builds the source of the Redis function library for a cluster's key prefix. */

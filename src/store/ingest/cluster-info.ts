@@ -57,7 +57,7 @@ export async function fetchClusterInfo({ redis, secure }: DialedConnection): Pro
 }
 
 /** Parses `<address> <fingerprint> <address> <fingerprint> ...`, skipping invalid pairs. */
-function parseCertificatePins(pins: string): ReadonlyMap<string, string> {
+export function parseCertificatePins(pins: string): ReadonlyMap<string, string> {
   const tokens = pins.split(' ')
   const pairs = tokens.flatMap((token, i) =>
     FINGERPRINT_PATTERN.test(token) ? [[tokens[i - 1] ?? '', token] as const] : [],

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { Redis } from 'ioredis'
+import type { DeviceAssignment } from '../../model/devices/poll-status.ts'
 import { parseQuotaReason, quotaReasons } from '../../model/messages/quota-reasons.ts'
 import { explainWriteRejection } from '../../model/messages/write-errors.ts'
 import { type Batch, MAX_BATCH_PAYLOAD_BYTES } from '../../model/protocol/batch.ts'
@@ -113,6 +114,16 @@ export class IngestSession {
       secret === undefined ? [] : [secret, this.redis.stream?.localAddress ?? '', token ?? '']
     const hello = ['netq_hello', this.host, this.agent, this.id, String(now), ...credentialArgs]
     if (secret !== undefined && formerNames.length > 0) hello.push(formerNames.join(' '))
+    return this.open(hello)
+  }
+
+  /** Like `hello`, for the poller to which the master has assigned this device. */
+  helloAsPoller(now: number, key: string, { epoch, server }: DeviceAssignment): Promise<ClusterInfo> {
+    const device = [this.host, String(epoch), this.agent]
+    return this.open(['netq_poller_hello', key, server, ...device, this.id, String(now)])
+  }
+
+  private async open(hello: string[]): Promise<ClusterInfo> {
     const [reply] = await this.runPipeline([hello])
     const parsed = parseFunctionReply(reply)
     const cluster = parseClusterInfoWithPins(parsed, this.secure)

@@ -13,6 +13,8 @@ local MIN_SILENCE_MS = 90000
 -- rejected one).
 local MAX_PENDING, EVICTABLE_MS, EXPIRY_MS, REFRESH_MS, SWEEP_INTERVAL_MS = 1000, 60000, 600000, 5000, 10000
 local PENDING, PENDING_COUNT, OWNERS = DATA .. 'asking', DATA .. 'asking-n', DATA .. 'owners'
+-- The owner of a polled device's hostname (model/devices/poll-status.ts). No digest starts with it.
+local POLLED_OWNER = 'polled'
 
 -- Returns the silence in ms after which an agent counts as dead (model/protocol/heartbeat-timing.ts).
 local function silence_threshold(heartbeat)
@@ -113,6 +115,10 @@ end
 -- previous: the agent that last wrote for this host, if any (id, seen, heartbeat).
 local function admit(host, identity, previous, now)
   local owner = call('HGET', OWNERS, host)
+  if owner == POLLED_OWNER then
+    return redis.error_reply('NAMEINUSE ' .. host .. ' is a polled device. To use this agent instead, run on a '
+      .. 'telemetry server: netq del device ' .. host)
+  end
   local reason = check_ownership(host, identity, previous, owner, now)
   if reason then
     record_pending(host, identity, now)

@@ -50,6 +50,17 @@ local function build_full_reply(last_seq, cluster)
   return reply
 end
 
+local function is_id(text)
+  return text and #text <= 100 and match(text, '^[%x%-]+$')
+end
+
+-- Makes `session` the only one that may write for a host. `shift` is the host's previous clock correction.
+local function open_session(host, id, session, now, agent_time, shift, cluster)
+  call('SADD', DATA .. 'hosts', host)
+  call('HSET', agent_key(host), 'id', id, 'session', session, 'seen', int(now), 'skew', int(now - agent_time),
+    'shift', int(clock_correction(shift, now - agent_time)), 'connected', int(now), 'heard', cluster[7] or '')
+end
+
 -- netq_hello host id session agent-time [secret [address [token [former-names]]]]
 -- Makes agent `id` the writer for its hostname, if permitted (admission.lua), and `session` its only valid
 -- session. Writes still in flight on earlier connections are rejected from now on, so the returned sequence
@@ -60,10 +71,8 @@ end
 local function hello(_, args)
   local host, id, session, agent_time = canonical_host(args[1]), args[2], args[3], parse_uint(args[4])
   if not host then return refused_error('invalid hostname') end
-  if not id or #id > 100 or not match(id, '^[%x%-]+$') then return refused_error('invalid agent ID') end
-  if not session or #session > 100 or not match(session, '^[%x%-]+$') then
-    return refused_error('invalid session ID')
-  end
+  if not is_id(id) then return refused_error('invalid agent ID') end
+  if not is_id(session) then return refused_error('invalid session ID') end
   if not agent_time then return refused_error('invalid agent time: expected milliseconds') end
   local identity, problem = parse_identity(id, args[5], args[6], args[7])
   if not identity then return refused_error(problem) end
@@ -83,9 +92,7 @@ local function hello(_, args)
   local admission_error = admit(host, identity, previous, now)
   if admission_error then return admission_error end
   if not fields[1] then count_new_host(cluster, now) end
-  call('SADD', DATA .. 'hosts', host)
-  call('HSET', key, 'id', id, 'session', session, 'seen', int(now), 'skew', int(now - agent_time),
-    'shift', int(clock_correction(fields[4], now - agent_time)), 'connected', int(now), 'heard', cluster[7] or '')
+  open_session(host, id, session, now, agent_time, fields[4], cluster)
   if identity.address ~= '-' then call('HSET', key, 'source', identity.address .. ' ' .. int(now)) end
   return build_full_reply(tonumber(fields[2] or 0), cluster)
 end

@@ -183,21 +183,22 @@ end
 
 -- Returns a LIMITED error if a new host must retry later, or nil. This stops a client from flooding the host
 -- list with fake names.
-local function check_new_host_limits(cluster, now)
+local function check_new_host_limits(cluster, now, is_device)
   check_clock_step(now)
   local quotas = parse_limits(cluster)
   local hosts = tonumber(call('HGET', TOTALS, 'hosts') or 0)
   local code = quotas.hosts and hosts >= quotas.hosts and 'hosts'
-    or quotas.arrivals and spend(arrivals_full_at, now, 60, quotas.arrivals) - now > BURST_MS and 'arrivals'
+    or not is_device and quotas.arrivals
+    and spend(arrivals_full_at, now, 60, quotas.arrivals) - now > BURST_MS and 'arrivals'
   if not code then return end
   counters.refused, counters.last_rejection = counters.refused + 1, code .. ' ' .. int(now)
   return redis.error_reply(format('LIMITED %s %d %d new hosts are not being accepted now', code, quotas[code], RETRY_MS))
 end
 
 -- Counts a newly admitted host. Agents that are pending approval do not count.
-local function count_new_host(cluster, now)
+local function count_new_host(cluster, now, is_device)
   local quotas = parse_limits(cluster)
-  if quotas.arrivals then arrivals_full_at = spend(arrivals_full_at, now, 60, quotas.arrivals) end
+  if quotas.arrivals and not is_device then arrivals_full_at = spend(arrivals_full_at, now, 60, quotas.arrivals) end
   call('HSET', TOTALS, 'hosts', int((call('HGET', TOTALS, 'hosts') or 0) + 1))
 end
 

@@ -39,6 +39,9 @@
 |                          |        | r                     | 1 if the batch was resent
 | DATA stats               | STREAM | h t d                 | host, time, and one line of counters per interface
 | DATA samples:<host>      | HASH   | <kind>...             | the host's latest samples (samples.lua)
+| DATA assignments         | HASH   | <host>                | a polled device's "<epoch> <server>" (pollers.lua)
+| DATA pollers             | HASH   | <server>              | when its poller was last heard
+| DATA triggers            | HASH   | <host>                | the server that has to poll it because of a trap
 | DATA totals              | HASH   | hosts                 | the number of hosts
 |                          |        | refused late          | rejections of new hosts, and the last code and time
 | DATA applied             | STRING |                       | the total number of batches applied
@@ -52,6 +55,8 @@
 |                          |        | marker-time           | the time of the last heartbeat
 |                          |        | writable-since        | the end of the last write outage
 |                          |        | flushed               | the markers that are on disk (netq_flushed)
+|                          |        | poller-epoch          | the epoch of the latest assignment of a device
+|                          |        | poller-key            | the SHA-1 of the pollers' key
 |                          |        | log-lost              | the newest log entry that may have been trimmed
 |                          |        | limits                | the limits in effect (netq_tend)
 |                          |        | staged staged-at      | the restore that is being staged, and its last step
@@ -90,6 +95,7 @@
 |                          |        | own <ip>              | that server's custom checks
 | CONTROL intent           | HASH   | rules                 | the declared intent (model/settings/intent.ts)
 | CONTROL labels           | HASH   | revision text         | the nodes' labels (model/labels/stored-labels.ts)
+| CONTROL poller-key       | HASH   | key servers           | the pollers' key, and the server list it was made for
 | CONTROL probes           | HASH   | <host>                | its assignment (model/protocol/probe-assignment.ts)
 | CONTROL enrolment        | HASH   | choice                | the enrollment mode: open (default), token or approve
 | CONTROL enrolment-tokens | HASH   | <SHA-1 of a token>    | an enrollment token's metadata, as JSON

@@ -9,15 +9,15 @@ export interface PollerRecord {
   readonly isAlive: boolean
 }
 
-/** Silence is counted in master heartbeats, so neither a write outage nor a clock step adds to it. */
+/** Silence ends at the master's last heartbeat, and starts no earlier than the end of a write outage. */
 export async function readPollers({ redis, keys }: StoreHandle): Promise<PollerRecord[]> {
-  const [marker, heard] = await Promise.all([
-    redis.hget(keys.cluster, 'marker-n'),
+  const [[markerTime, writableSince], heard] = await Promise.all([
+    redis.hmget(keys.cluster, 'marker-time', 'writable-since'),
     redis.hgetall(keys.pollers),
   ])
   return Object.entries(heard).map(([server, heardAt]) => {
-    // A restore can leave a count from another cluster.
-    const silentMs = 1000 * Math.abs(Number(marker) - Number(heardAt))
+    // After the master's clock is set back, a dead poller's last report is in the future.
+    const silentMs = Math.abs(Number(markerTime) - Math.max(Number(heardAt), Number(writableSince)))
     return { server, silentMs, isAlive: silentMs <= POLLER_TIMEOUT_MS }
   })
 }

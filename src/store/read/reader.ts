@@ -208,6 +208,15 @@ export function parsePendingAgents(hash: Readonly<Record<string, string>>): Pend
 
 const isBatchCount = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0
 
+/** Reads one host without its labels. Returns undefined before its first heartbeat. */
+export async function readAgentRecord(
+  { redis, keys }: StoreHandle,
+  host: string,
+): Promise<AgentRecord | undefined> {
+  const hash = await redis.hgetall(keys.agent(host))
+  return hash.info === undefined ? undefined : parseAgentRecord(host, hash)
+}
+
 function parseAgentRecord(hostname: string, hash: Record<string, string>): AgentRecord {
   const reported = parseUntrustedObject(hash.info ?? '{}') ?? {}
   const number = (name: keyof AgentReportedInfo) => (typeof reported[name] === 'number' ? reported[name] : 0)

@@ -225,6 +225,8 @@ test('Redis refuses every function except those of ingest', async () => {
       'netq_apply',
       'netq_beat',
       'netq_hello',
+      'netq_poller_beat',
+      'netq_poller_hello',
       'netq_push',
       'netq_sample',
       'netq_vouched',

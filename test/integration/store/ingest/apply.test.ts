@@ -376,7 +376,10 @@ describe('an unauthenticated network client', () => {
     const forAgents = ['netq_apply', 'netq_beat', 'netq_hello', 'netq_push', 'netq_sample', 'netq_vouched']
     const [library] = (await store.admin.call('FUNCTION', 'LIST')) as unknown[][]
     const functions = library![library!.indexOf('functions') + 1] as string[][]
-    const forServers = functions.map(([, name]) => name!).filter((name) => !forAgents.includes(name))
+    const forPollers = ['netq_poller_beat', 'netq_poller_hello']
+    const forServers = functions
+      .map(([, name]) => name!)
+      .filter((name) => !forAgents.includes(name) && !forPollers.includes(name))
     expect(forServers.length).toBeGreaterThan(12)
     const expected = () => Promise.all([store.admin.hgetall(keys.cluster), store.admin.hgetall(keys.limits)])
     const before = await expected()
@@ -386,6 +389,9 @@ describe('an unauthenticated network client', () => {
         await expect(network.call('FCALL', name, 0, ...args), name).rejects.toThrow(
           'only the servers may call',
         )
+    for (const name of forPollers)
+      for (const args of [[], ['x', '127.0.0.1']])
+        await expect(network.call('FCALL', name, 0, ...args), name).rejects.toThrow('invalid poller key')
     expect(await expected()).toEqual(before)
   })
 
