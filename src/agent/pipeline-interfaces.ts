@@ -66,6 +66,23 @@ export interface Sampler {
 /** Sees every poll of a table's source. `output` is undefined if it failed or is not installed. */
 export type SourceListener = (source: TableSource, output: string | undefined) => void
 
+/** Holds batches until the store has them: on disk for an agent, and in memory for a polled device. */
+export interface BatchQueue {
+  readonly spool: {
+    /** The sequence number of the newest batch. */
+    readonly last: number
+    readonly count: number
+    readonly bytes: number
+    readonly capBytes: number
+    readonly problem?: string | undefined
+    countAfter(seq: number): number
+  }
+  hasLostBatches: boolean
+  /** @param ageMs time since the change was observed */
+  append(payload: string, ageMs?: number): Batch
+  requestHeartbeat(): void
+}
+
 /** Feedback from the push stage. */
 export interface DeliveryListener {
   /** The master `ip` has applied all batches up to `seq` and, in a cluster, a replica has confirmed them. */

@@ -104,6 +104,16 @@ export const SERVICE_CATALOG = {
     stopTimeoutS: 10,
     watchdogS: 60,
   },
+  'netq-poller': {
+    package: 'netq-ts',
+    unit: 'netq-poller',
+    log: 'var/log/cts/netq-poller.log',
+    // As for cts-auth, with room for the answers of many devices.
+    nodeOptions: ['--max-semi-space-size=16'],
+    optional: true,
+    stopTimeoutS: 10,
+    watchdogS: 60,
+  },
   'netq-influxdb': {
     package: 'netq-ts',
     unit: 'netq-influxdb',

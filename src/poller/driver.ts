@@ -38,8 +38,8 @@ export interface PollResult {
 }
 
 /**
- * One device. Each table belongs to one scope. The poller runs a `state` poll first, and then at most one poll
- * of each scope at a time, so that a long table does not delay the state of the links.
+ * One device. Each table belongs to one scope. The poller runs a `state` poll first, and then at most one
+ * poll of each scope at a time, so that a long table does not delay the state of the links.
  */
 export interface DeviceSession {
   /**

@@ -6,8 +6,13 @@ import { getTableTitle } from '../../tables/index.ts'
 import type { ChangeAges } from '../../tables/linux/core/linux-table.ts'
 import { truncateToFitHeartbeat } from '../collect/collection-health.ts'
 import { NtpSyncState } from '../identity/clock-tracking.ts'
-import type { DeliveryListener, PipelineObserver, RowSink, RowSource } from '../pipeline-interfaces.ts'
-import type { BatchOutbox } from '../spool/batch-outbox.ts'
+import type {
+  BatchQueue,
+  DeliveryListener,
+  PipelineObserver,
+  RowSink,
+  RowSource,
+} from '../pipeline-interfaces.ts'
 import { ThrottledLog } from '../throttled-log.ts'
 import { RowDiffer } from './differ.ts'
 import { PacedUpdateBacklog } from './paced-update-backlog.ts'
@@ -17,7 +22,7 @@ const MAX_SPOOL_FRACTION_FOR_SAMPLES = 0.5
 
 /** The diff stage: turns collected rows into batches and appends them to the outbox. */
 export class BatchWriter implements RowSink, DeliveryListener {
-  private readonly outbox: BatchOutbox
+  private readonly outbox: BatchQueue
   private readonly log: ThrottledLog
   private readonly observer: PipelineObserver
   private readonly ntp = new NtpSyncState()
@@ -38,7 +43,7 @@ export class BatchWriter implements RowSink, DeliveryListener {
   private acknowledgedSeq = 0
   private source: RowSource | undefined
 
-  constructor(outbox: BatchOutbox, log: Logger, observer: PipelineObserver = {}) {
+  constructor(outbox: BatchQueue, log: Logger, observer: PipelineObserver = {}) {
     this.outbox = outbox
     this.log = new ThrottledLog(log)
     this.observer = observer

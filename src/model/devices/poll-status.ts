@@ -7,6 +7,9 @@ export const POLL_INTERVALS_MS = { state: 15_000, tables: 60_000 } as const
 /** A poller reports to the master every second. After this much silence, its devices move to the others. */
 export const POLLER_TIMEOUT_MS = 5000
 
+/** The UDP port for SNMP traps and informs. The poller has no privilege for port 162. */
+export const TRAP_PORT = 9162
+
 /** The store's owner of a polled device's hostname, in place of the digest of an agent's secret. */
 export const POLLED_OWNER = 'polled'
 

@@ -23,6 +23,7 @@ it('skips the statistics without InfluxDB, and runs only netqd and the agent on 
     'netqd',
     'netq-notifier',
     'netq-history',
+    'netq-poller',
     'netq-gui',
   ])
   expect(listContainerServices('agent')).toEqual(['netqd', 'netq-agent'])

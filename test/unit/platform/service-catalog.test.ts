@@ -97,6 +97,7 @@ test('stops supervisors first and dependencies last', () => {
       'netq-gui',
       'netq-stats-pushd',
       'netq-influxdb',
+      'netq-poller',
       'netq-history',
       'netq-notifier',
       'sentinel',

@@ -1,0 +1,63 @@
+import { requireServiceSecrets } from '../config/secrets.ts'
+import { Daemon, startLoop } from '../platform/daemon/daemon.ts'
+import { getBoundAddress } from '../platform/net/server-addresses.ts'
+import { listenOnGroupSocket } from '../platform/net/unix-listen.ts'
+import { createDeviceTestServer } from '../poller/device-test.ts'
+import { openDeviceSession } from '../poller/drivers.ts'
+import { MasterLink } from '../poller/master-link.ts'
+import { Poller } from '../poller/poller.ts'
+import { TrapRouter } from '../poller/trap-router.ts'
+import { listLocalAddresses } from '../server/peers/local-address.ts'
+import { createReaderConnection } from '../store/client/local-connection.ts'
+import { VERSION } from '../version.ts'
+
+const MASTER_CHECK_INTERVAL_MS = 500
+
+/** netq-poller: reads this server's share of the devices that have no agent, and pushes like an agent. */
+export class PollerDaemon extends Daemon {
+  async start(): Promise<void> {
+    const { deps } = this
+    const { paths, address, log, systemd, shutdownHooks } = deps
+    const local = createReaderConnection({
+      paths,
+      secrets: () => requireServiceSecrets(paths),
+      commandMs: 5000,
+    })
+    shutdownHooks.add('Redis connection', () => local.close())
+    const link = new MasterLink(paths, getBoundAddress(deps))
+    const traps = new TrapRouter(deps, log, (name) => poller.trigger(name))
+    shutdownHooks.add('trap port', () => traps.close())
+    const poller: Poller = new Poller({
+      local,
+      link,
+      log,
+      openSession: openDeviceSession,
+      findSelf: (servers) =>
+        address ?? listLocalAddresses().find((ip) => servers.includes(ip)) ?? '127.0.0.1',
+      onDevices(devices) {
+        traps.devices = devices
+      },
+    })
+    shutdownHooks.add('devices', () => poller.stop())
+    startLoop(
+      deps,
+      'polling',
+      () => poller.step(),
+      () => systemd.alive(),
+    )
+    startLoop(deps, 'master check', async () => {
+      // The polling loop reports an outage of Redis.
+      if (link.current) await local.read((store) => link.checkMaster(store)).catch(() => {})
+      return MASTER_CHECK_INTERVAL_MS
+    })
+    startLoop(deps, 'traps', () => traps.step())
+    const server = createDeviceTestServer(openDeviceSession, log)
+    await listenOnGroupSocket(server, paths.pollerSocket, undefined)
+    shutdownHooks.add('Unix socket', () => {
+      server.close()
+      server.closeAllConnections()
+    })
+    await systemd.ready()
+    log.info(`started, version ${VERSION}`)
+  }
+}

@@ -1,0 +1,87 @@
+import { POLL_INTERVALS_MS, type PollStatus } from '../model/devices/poll-status.ts'
+import { truncatePrintable } from '../text/format/table.ts'
+
+/** After a failure, polls start this far apart until the device answers or counts as unreachable. */
+const RETRY_INTERVAL_MS = 5000
+/** Three polls that time out take this long. A device that is merely busy answers one of them. */
+const UNREACHABLE_AFTER_MS = 12_000
+/** Long enough for the usual lockout policies, which count the failures of 5 to 15 minutes, to forget. */
+export const LOGIN_RETRY_INTERVAL_MS = 20 * 60_000
+const MAX_REASON_CHARS = 200
+
+type ContactStatus = Pick<PollStatus, 'state' | 'since' | 'reason' | 'answered' | 'retry'>
+
+/**
+ * Decides whether a device is `ok`, `unreachable` or `login-refused`, and when to contact it next.
+ *
+ * It is `unreachable` once polls have failed for 12 s. A refused login is tried once more, and then every 20
+ * minutes; only a successful login ends that. Either state lasts until all tables have been read again, so
+ * that old rows never pass for current ones.
+ */
+export class DeviceContact {
+  status: ContactStatus
+  /** The first of the current run of unanswered polls, in performance.now() time. */
+  private failingSince: number | undefined
+  /** Since the last successful login. */
+  private refusals: number
+
+  constructor(previous: ContactStatus = { state: 'ok', since: Date.now() }) {
+    const { state, since, reason, answered, retry } = previous
+    this.status = { state, since, reason, answered, retry }
+    this.refusals = state === 'login-refused' ? 2 : 0
+  }
+
+  /** False while polls fail. */
+  get isAnswering(): boolean {
+    return this.failingSince === undefined && this.refusals === 0
+  }
+
+  /** True while no login may be tried before the planned one. */
+  get isRefused(): boolean {
+    return this.refusals > 0
+  }
+
+  /** The time until the first poll that an inherited refusal allows. */
+  get initialDelayMs(): number {
+    return Math.min(LOGIN_RETRY_INTERVAL_MS, Math.max(0, (this.status.retry ?? 0) - Date.now()))
+  }
+
+  recordAnswer(): void {
+    this.failingSince = undefined
+    this.refusals = 0
+    if (this.status.state === 'ok') this.status = { ...this.status, answered: Date.now() }
+  }
+
+  /** Call when the device answers and both scopes have been polled. */
+  recordRecovery(): void {
+    if (this.status.state !== 'ok') this.status = { state: 'ok', since: Date.now(), answered: Date.now() }
+  }
+
+  /** Returns the time from the start of this poll to the next. `startedAt` is in performance.now() time. */
+  recordSilence(reason: string, startedAt: number): number {
+    this.failingSince ??= startedAt
+    const failingMs = performance.now() - this.failingSince
+    if (failingMs < UNREACHABLE_AFTER_MS && this.status.state === 'ok') return RETRY_INTERVAL_MS
+    this.enter('unreachable', reason, Date.now() - Math.round(failingMs))
+    return POLL_INTERVALS_MS.state
+  }
+
+  /** Returns the time until the next attempt. */
+  recordRefusal(reason: string): number {
+    this.failingSince = undefined
+    if (++this.refusals < 2) return RETRY_INTERVAL_MS
+    this.enter('login-refused', reason, Date.now(), Date.now() + LOGIN_RETRY_INTERVAL_MS)
+    return LOGIN_RETRY_INTERVAL_MS
+  }
+
+  private enter(state: PollStatus['state'], reason: string, since: number, retry?: number): void {
+    const { status } = this
+    this.status = {
+      state,
+      since: status.state === state ? status.since : since,
+      reason: truncatePrintable(reason, MAX_REASON_CHARS),
+      answered: status.answered,
+      retry,
+    }
+  }
+}

@@ -1,0 +1,66 @@
+import type { z } from 'zod'
+import { credentialSchema, type Login } from '../model/devices/credential.ts'
+import { type DeviceEndpoint, deviceSchema } from '../model/devices/device.ts'
+import type { DeviceAssignment } from '../model/devices/poll-status.ts'
+import type { StoreHandle } from '../store/client/local-connection.ts'
+import { readAssignments } from '../store/read/pollers.ts'
+
+export interface AssignedDevice {
+  readonly name: string
+  readonly endpoint: DeviceEndpoint
+  /** Undefined if the credential is missing, as after a restore, or of a later release. */
+  readonly login: Login | undefined
+  /** When the device or its credential was last added, in epoch milliseconds. */
+  readonly configured: number
+  readonly assignment: DeviceAssignment
+  /** Differs if anything above does. */
+  readonly revision: string
+}
+
+/** Parses the records of one hash, and only those whose text has changed. */
+class RecordCache<T> {
+  private readonly schema: z.ZodType<T>
+  private records: ReadonlyMap<string, T | undefined> = new Map()
+
+  constructor(schema: z.ZodType<T>) {
+    this.schema = schema
+  }
+
+  /** Omits the records that this release does not understand. */
+  parse(texts: readonly string[]): T[] {
+    const { records, schema } = this
+    this.records = new Map(
+      texts.map((text) => [text, records.get(text) ?? schema.safeParse(JSON.parse(text)).data]),
+    )
+    return [...this.records.values()].filter((record) => record !== undefined)
+  }
+}
+
+/** Reads all devices with their logins and assignments from the local replica. */
+export class DeviceDirectory {
+  private readonly devices = new RecordCache(deviceSchema)
+  private readonly credentials = new RecordCache(credentialSchema)
+
+  /** Omits the devices that are not assigned yet. */
+  async read(store: StoreHandle): Promise<AssignedDevice[]> {
+    const { redis, keys } = store
+    const [deviceTexts, credentialTexts, assignments] = await Promise.all([
+      redis.hvals(keys.devices),
+      redis.hvals(keys.credentials),
+      readAssignments(store),
+    ])
+    const credentials = new Map(this.credentials.parse(credentialTexts).map((one) => [one.name, one]))
+    return this.devices.parse(deviceTexts).flatMap((device) => {
+      const [assignment, credential] = [assignments.get(device.name), credentials.get(device.credential)]
+      if (!assignment) return []
+      return {
+        name: device.name,
+        endpoint: device,
+        login: credential?.login,
+        configured: Math.max(device.created, credential?.created ?? 0),
+        assignment,
+        revision: [assignment.epoch, assignment.server, device.created, credential?.created].join(),
+      }
+    })
+  }
+}

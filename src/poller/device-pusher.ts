@@ -1,0 +1,223 @@
+import { hash } from 'node:crypto'
+import { BatchWriter } from '../agent/diff/batch-writer.ts'
+import { withJitter } from '../agent/push/master-search.ts'
+import { PendingSamples } from '../agent/sample/pending-samples.ts'
+import { ThrottledLog } from '../agent/throttled-log.ts'
+import { POLL_INTERVALS_MS } from '../model/devices/poll-status.ts'
+import { batchLineEncoders } from '../model/protocol/batch.ts'
+import { PROTOCOL_VERSION } from '../model/protocol/version.ts'
+import type { AgentReportedInfo } from '../model/queries/store-reader.ts'
+import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
+import {
+  BatchRejectedError,
+  IngestSession,
+  RequestRefusedError,
+  RetryLaterError,
+} from '../store/ingest/session.ts'
+import { VERSION } from '../version.ts'
+import { toCounterLines } from './counter-lines.ts'
+import type { AssignedDevice } from './device-directory.ts'
+import { DeviceSource } from './device-source.ts'
+import type { DeviceSession, PollResult } from './driver.ts'
+import type { MasterHandle } from './master-link.ts'
+import { MemoryOutbox } from './memory-outbox.ts'
+
+const HEARTBEAT_INTERVAL_MS = POLL_INTERVALS_MS.state
+const RETRY_DELAY_MS = 500
+/** The device will probably send the same again. */
+const REJECTION_DELAY_MS = 60_000
+/** Counters are dropped while this much is unsent, or a long outage of the store would fill the memory. */
+const MAX_BACKLOG_BYTES_FOR_COUNTERS = 128 * 1024
+
+export interface DevicePusherDeps {
+  readonly log: Logger
+  readonly startDelayMs: number
+  getMaster(): MasterHandle | undefined
+  openSession(): DeviceSession
+  /** Reads the node's last heartbeat from the local replica. */
+  readPrevious(): Promise<AgentReportedInfo | undefined>
+}
+
+/** The stages from the device to the outbox. They share one numbering of batches. */
+interface Pipeline {
+  readonly source: DeviceSource
+  readonly writer: BatchWriter
+  readonly outbox: MemoryOutbox
+}
+
+/**
+ * Delivers one device to the master, for as long as one assignment lasts.
+ *
+ * Polling starts once the store has accepted the epoch, and goes on through a failover. If the outbox cannot
+ * continue from what the store has, the pipeline is rebuilt. A new pipeline sends every table in full, and
+ * the store logs only what differs, so neither that nor a move repeats a change.
+ */
+export class DevicePusher {
+  readonly device: AssignedDevice
+  private readonly deps: DevicePusherDeps
+  private readonly log: Logger
+  private readonly throttledLog: ThrottledLog
+  private readonly samples: PendingSamples
+  private readonly running: Promise<void>
+  private pipeline: Pipeline | undefined
+  /** Why the previous pipeline's unsent batches were dropped. */
+  private gapReason: string | undefined
+  private highestSentSeq = 0
+  private isStopped = false
+  private wake: () => void = () => {}
+
+  constructor(device: AssignedDevice, deps: DevicePusherDeps) {
+    this.device = device
+    this.deps = deps
+    this.log = { ...deps.log, warning: (message) => deps.log.warning(`${device.name}: ${message}`) }
+    this.throttledLog = new ThrottledLog(this.log)
+    this.samples = new PendingSamples(this.log)
+    this.running = this.run()
+  }
+
+  trigger(): void {
+    this.pipeline?.source.trigger()
+  }
+
+  /** Ends the polling at once. Resolves when a call to the master that is in progress has ended. */
+  stop(): Promise<void> {
+    this.isStopped = true
+    this.discardPipeline()
+    this.wake()
+    return this.running
+  }
+
+  private async run(): Promise<void> {
+    while (!this.isStopped) {
+      const master = this.deps.getMaster()
+      const delayMs = master
+        ? await this.runSession(master).catch((error: unknown) => this.handleError(error))
+        : RETRY_DELAY_MS
+      const until = performance.now() + withJitter(delayMs)
+      while (!this.isStopped && performance.now() < until) await this.waitUntil(until)
+    }
+  }
+
+  /** Returns the delay before the next session. The poller logs the loss of the master, once for all. */
+  private handleError(error: unknown): number {
+    if (isProgrammingError(error)) this.throttledLog.warn(describeUnexpectedError(error))
+    else if ([BatchRejectedError, RequestRefusedError, RetryLaterError].some((type) => error instanceof type))
+      this.throttledLog.warn(errorMessage(error))
+    if (!(error instanceof BatchRejectedError))
+      return error instanceof RetryLaterError ? Math.max(RETRY_DELAY_MS, error.waitMs) : RETRY_DELAY_MS
+    this.discardPipeline(`rejected: ${error.reason}`)
+    return REJECTION_DELAY_MS
+  }
+
+  /** Returns the delay before the next session. */
+  private async runSession({ ip, redis, key }: MasterHandle): Promise<number> {
+    const { name, assignment } = this.device
+    // A hello makes the node look alive, so the heartbeat that tells the truth must be ready to follow it.
+    const previous = await this.deps.readPrevious()
+    const session = new IngestSession(ip, redis, name, hash('sha1', name).slice(0, 32))
+    const { lastAppliedSeq } = await session.helloAsPoller(Date.now(), key, assignment)
+    if (this.isStopped) return 0
+    if (this.pipeline?.outbox.hasLostBatches) this.discardPipeline("the poller's queue was full")
+    if (this.pipeline?.outbox.acknowledge(lastAppliedSeq) === false)
+      this.discardPipeline('the store no longer has what it had acknowledged')
+    this.pipeline ??= this.createPipeline(lastAppliedSeq, previous)
+    const { pipeline } = this
+    const { outbox, writer } = pipeline
+    writer.onAcknowledged(lastAppliedSeq, ip)
+    let nextHeartbeat = 0
+    while (!this.isStopped && !outbox.hasLostBatches) {
+      // Rows go before the heartbeat that calls them current.
+      if (performance.now() >= nextHeartbeat || (outbox.isHeartbeatRequested && outbox.count === 0)) {
+        outbox.isHeartbeatRequested = false
+        nextHeartbeat = performance.now() + HEARTBEAT_INTERVAL_MS
+        await session.sendHeartbeat(Date.now(), this.getInfo(pipeline))
+      }
+      if (outbox.count > 0) {
+        await this.push(session, pipeline)
+        continue
+      }
+      writer.onCaughtUp()
+      const samples = this.samples.take()
+      if (samples.length > 0)
+        for (const reason of await session.sendSamples(samples)) this.throttledLog.warn(reason)
+      else if (!outbox.isHeartbeatRequested) await this.waitUntil(nextHeartbeat)
+    }
+    return 0
+  }
+
+  private async push(session: IngestSession, { outbox, writer }: Pipeline): Promise<void> {
+    const [batches, resentUpTo] = [outbox.peek(), this.highestSentSeq]
+    this.highestSentSeq = Math.max(resentUpTo, batches.at(-1)!.seq)
+    const { lastAppliedSeq } = await session.push(batches, resentUpTo).catch((error: unknown) => {
+      if (error instanceof RetryLaterError) this.highestSentSeq = resentUpTo
+      throw error
+    })
+    this.highestSentSeq = Math.max(resentUpTo, lastAppliedSeq)
+    if (!outbox.acknowledge(lastAppliedSeq)) throw new Error('the store has gone back')
+    if (!this.isStopped) writer.onAcknowledged(lastAppliedSeq, session.ip)
+  }
+
+  private createPipeline(lastAppliedSeq: number, previous: AgentReportedInfo | undefined): Pipeline {
+    const { name, endpoint, assignment, configured } = this.device
+    const outbox = new MemoryOutbox(lastAppliedSeq, () => this.wake())
+    if (this.gapReason) outbox.append(batchLineEncoders.gap(outbox.last + 1, outbox.last + 1, this.gapReason))
+    this.highestSentSeq = 0
+    const writer = new BatchWriter(outbox, this.log)
+    const source = new DeviceSource({
+      name,
+      session: this.deps.openSession(),
+      sink: writer,
+      log: this.deps.log,
+      identity: { driver: endpoint.driver, address: endpoint.address, poller: assignment.server, configured },
+      previous,
+      startDelayMs: this.deps.startDelayMs,
+      onSamples: (result) => this.writeSamples(result, outbox, writer),
+    })
+    writer.attach(source)
+    source.start()
+    return { source, writer, outbox }
+  }
+
+  private discardPipeline(gapReason?: string): void {
+    void this.pipeline?.source.stop()
+    // Ends the timer that paces a large table.
+    this.pipeline?.writer.flush()
+    this.pipeline = undefined
+    this.gapReason = gapReason
+  }
+
+  private writeSamples(result: PollResult, outbox: MemoryOutbox, writer: BatchWriter): void {
+    const { counters, hardwareCounters, sensors } = result
+    if (counters && outbox.bytes < MAX_BACKLOG_BYTES_FOR_COUNTERS)
+      writer.writeSample({ lines: () => toCounterLines(counters) })
+    if (hardwareCounters?.size) this.samples.put('hardware', hardwareCounters)
+    if (sensors?.length) this.samples.put('sensors', sensors)
+    this.wake()
+  }
+
+  private getInfo({ source, writer }: Pipeline): AgentReportedInfo {
+    return {
+      version: VERSION,
+      protocol: PROTOCOL_VERSION,
+      systemStart: source.bootTime,
+      // A move is not a restart.
+      agentStart: this.device.configured,
+      stats: true,
+      heartbeatMs: HEARTBEAT_INTERVAL_MS,
+      ...writer.getHealth(),
+      device: source.status,
+      notProvided: source.notProvided,
+    }
+  }
+
+  /** Resolves at `deadline`, in performance.now() time, or earlier if there is new work. */
+  private waitUntil(deadline: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, Math.max(0, deadline - performance.now()))
+      this.wake = () => {
+        clearTimeout(timer)
+        resolve()
+      }
+    })
+  }
+}

@@ -1,0 +1,104 @@
+import { CollectionHealth } from '../agent/collect/collection-health.ts'
+import type { RowSink } from '../agent/pipeline-interfaces.ts'
+import type { AgentReportedInfo } from '../model/queries/store-reader.ts'
+import type { Table } from '../tables/core/table.ts'
+import { getTableTitle, tables } from '../tables/index.ts'
+import type { PollScope, TableReading } from './driver.ts'
+
+const WITHDRAWN_REASON = 'the device no longer provides it. If that is intended, add the device again'
+
+export type TableSink = Pick<RowSink, 'onRows' | 'onHealthChange'>
+
+/** Passes a device's tables to the diff stage, and tracks which are current, unreadable or not provided. */
+export class DeviceTables {
+  readonly health: CollectionHealth
+  private readonly sink: TableSink
+  private readonly absent = new Set<Table>()
+  /** The tables for which the store may have rows. */
+  private readonly stored = new Set<Table>()
+  /** Those of them that must not turn into "not provided", which would hide the loss of their rows. */
+  private readonly expected = new Set<Table>()
+  private readonly tablesByScope = new Map<PollScope, readonly Table[]>()
+
+  constructor(sink: TableSink) {
+    this.sink = sink
+    this.health = new CollectionHealth(tables, () => sink.onHealthChange())
+  }
+
+  get notProvided(): string[] {
+    return tables.filter((table) => this.absent.has(table)).map(({ name }) => name)
+  }
+
+  /** Takes over the stored rows of a device that was added again, and expects none of them. */
+  replace({ notProvided = [] }: AgentReportedInfo): void {
+    for (const table of tables) if (!notProvided.includes(table.name)) this.stored.add(table)
+  }
+
+  /**
+   * Continues from the previous poller's last heartbeat, so that a move changes no table's state.
+   * @param staleReason given if the rows are too old to count as current
+   */
+  inherit(previous: AgentReportedInfo, answered: number, staleReason?: string): void {
+    this.replace(previous)
+    const { notProvided = [], unreadable = {}, leftOut = {} } = previous
+    // The previous poller never completed both scopes.
+    if (notProvided.length === 0) return
+    const toLocalTime = (time: number) => time - Date.now() + performance.now()
+    for (const table of tables) {
+      if (notProvided.includes(table.name)) {
+        this.markAbsent(table)
+        continue
+      }
+      const failure = unreadable[getTableTitle(table.name)]
+      const read = failure ? failure.read : answered
+      if (read !== undefined) {
+        this.expected.add(table)
+        this.health.recordSuccess(table, toLocalTime(read), leftOut[table.name])
+      }
+      if (staleReason !== undefined) this.health.recordFailure(table, performance.now(), staleReason)
+      else if (failure) this.health.recordFailure(table, toLocalTime(failure.since), failure.why)
+    }
+  }
+
+  /** @param startedAt the start of the poll, in performance.now() time */
+  record(scope: PollScope, readings: ReadonlyMap<Table, TableReading>, startedAt: number): void {
+    this.tablesByScope.set(scope, [...readings.keys()])
+    for (const [table, reading] of readings) this.recordTable(table, reading, startedAt)
+    if (this.tablesByScope.size < 2) return
+    const polled = new Set([...this.tablesByScope.values()].flat())
+    for (const table of tables)
+      if (!polled.has(table)) this.recordTable(table, { state: 'not-provided' }, startedAt)
+  }
+
+  /** Makes all tables of a scope unreadable. Until its first result, that is all but the other scope's. */
+  recordFailure(scope: PollScope, reason: string, startedAt: number): void {
+    const others = this.tablesByScope.get(scope === 'state' ? 'tables' : 'state') ?? []
+    for (const table of this.tablesByScope.get(scope) ?? tables.filter((one) => !others.includes(one)))
+      if (!this.absent.has(table)) this.health.recordFailure(table, startedAt, reason)
+  }
+
+  private recordTable(table: Table, reading: TableReading, startedAt: number): void {
+    if (reading.state === 'read') {
+      this.sink.onRows(table, reading.rows)
+      if (this.absent.delete(table)) this.sink.onHealthChange()
+      for (const set of [this.stored, this.expected])
+        if (reading.rows.length > 0) set.add(table)
+        else set.delete(table)
+      this.health.recordSuccess(table, startedAt, reading.leftOut)
+    } else if (reading.state === 'unreadable') {
+      // A failed search for a table is no evidence that the device has gained it.
+      if (!this.absent.has(table)) this.health.recordFailure(table, startedAt, reading.reason)
+    } else if (this.expected.has(table)) this.health.recordFailure(table, startedAt, WITHDRAWN_REASON)
+    else if (!this.absent.has(table)) {
+      if (this.stored.has(table)) this.sink.onRows(table, [])
+      this.markAbsent(table)
+    }
+  }
+
+  private markAbsent(table: Table): void {
+    this.absent.add(table)
+    this.stored.delete(table)
+    this.health.recordSuccess(table, performance.now())
+    this.sink.onHealthChange()
+  }
+}

@@ -1,0 +1,82 @@
+import { lookup } from 'node:dns/promises'
+import { isIP } from 'node:net'
+import type { Login } from '../model/devices/credential.ts'
+import { TRAP_PORT } from '../model/devices/poll-status.ts'
+import { errorMessage, type Logger } from '../platform/log.ts'
+import { listenOnServerAddress, type ServerAddresses } from '../platform/net/server-addresses.ts'
+import { normalizeServerAddress } from '../text/net/ip.ts'
+import type { AssignedDevice } from './device-directory.ts'
+import { TrapReceiver } from './snmp/trap-receiver.ts'
+
+const STEP_INTERVAL_MS = 1000
+/** Names are resolved again, and a port that was taken is tried again, after this time. */
+const REFRESH_INTERVAL_MS = 5 * 60_000
+
+/** Maps the sender of a trap to its devices. The port is open only while there is a device. */
+export class TrapRouter {
+  /** The devices of all pollers, because a device cannot know which one reads it. */
+  devices: readonly AssignedDevice[] = []
+  private readonly addresses: ServerAddresses
+  private readonly log: Logger
+  private readonly trigger: (name: string) => void
+  private receiver: TrapReceiver | undefined
+  private devicesByAddress: ReadonlyMap<string, readonly AssignedDevice[]> = new Map()
+  private applied = { version: '', at: 0 }
+
+  constructor(addresses: ServerAddresses, log: Logger, trigger: (name: string) => void) {
+    this.addresses = addresses
+    this.log = log
+    this.trigger = trigger
+  }
+
+  /** Returns the delay until the next step, in milliseconds. */
+  async step(): Promise<number> {
+    const senders = this.devices.filter(({ endpoint, login }) => endpoint.driver === 'snmp' && login)
+    const version = senders.map(({ name, configured }) => `${name} ${configured}`).join()
+    if (version === this.applied.version && performance.now() - this.applied.at < REFRESH_INTERVAL_MS)
+      return STEP_INTERVAL_MS
+    this.applied = { version, at: performance.now() }
+    if (senders.length === 0) this.close()
+    else await this.accept(senders)
+    return STEP_INTERVAL_MS
+  }
+
+  close(): void {
+    this.receiver?.close()
+    this.receiver = undefined
+  }
+
+  private async accept(senders: readonly AssignedDevice[]): Promise<void> {
+    const byAddress = new Map<string, AssignedDevice[]>()
+    // One at a time, which leaves the resolver's threads to the polls.
+    for (const device of senders)
+      for (const address of await resolveAddresses(device.endpoint.address))
+        byAddress.set(address, [...(byAddress.get(address) ?? []), device])
+    this.devicesByAddress = byAddress
+    if (!this.receiver)
+      await listenOnServerAddress(this.addresses, (address) => this.listen(address)).catch((error: unknown) =>
+        this.log.warning(
+          `cannot receive traps on UDP port ${TRAP_PORT}; polls go on: ${errorMessage(error)}`,
+        ),
+      )
+    const logins = new Map<string, Login>(
+      [...byAddress].map(([address, [first]]) => [address, first!.login!]),
+    )
+    this.receiver?.setSenders(logins)
+  }
+
+  private async listen(address: string): Promise<void> {
+    const onTrap = (source: string) => {
+      for (const { name } of this.devicesByAddress.get(source) ?? []) this.trigger(name)
+    }
+    const receiver = new TrapReceiver({ address, port: TRAP_PORT, log: this.log, onTrap })
+    await receiver.listen()
+    this.receiver = receiver
+  }
+}
+
+/** The poll reports a name that does not resolve. */
+async function resolveAddresses(host: string): Promise<string[]> {
+  const found = isIP(host) ? [{ address: host }] : await lookup(host, { all: true }).catch(() => [])
+  return found.map(({ address }) => normalizeServerAddress(address))
+}

@@ -1,0 +1,192 @@
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { DeviceSource } from '../../../src/poller/device-source.ts'
+import { DeviceUnreachableError, LoginRefusedError } from '../../../src/poller/driver.ts'
+import { FakeDevice } from '../../support/fake-device.ts'
+
+const SECOND = 1000
+const MINUTE = 60 * SECOND
+const log = { debug() {}, info() {}, warning() {}, error() {} }
+const advance = (ms: number) => vi.advanceTimersByTimeAsync(ms)
+const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms))
+
+let device: FakeDevice
+beforeEach(() => {
+  vi.useFakeTimers()
+  device = new FakeDevice()
+})
+afterEach(() => void vi.useRealTimers())
+
+function start(predecessor?: DeviceSource, configured = 1) {
+  const previous = predecessor && {
+    systemStart: 0,
+    device: predecessor.status,
+    notProvided: predecessor.notProvided,
+    unreadable: predecessor.unreadable,
+  }
+  void predecessor?.stop()
+  const emitted: string[] = []
+  const source = new DeviceSource({
+    name: 'sw1',
+    session: device.open(),
+    sink: { onRows: ({ name }, { length }) => emitted.push(`${name} ${length}`), onHealthChange() {} },
+    log,
+    identity: { driver: 'snmp', address: '192.0.2.1', poller: '192.0.2.5', configured },
+    previous,
+    startDelayMs: 0,
+    onSamples() {},
+  })
+  source.start()
+  onTestFinished(() => source.stop())
+  return Object.assign(source, { emitted })
+}
+
+const countPolls = (scope: string) => device.polls.filter((poll) => poll.scope === scope).length
+const timeOut = async () => {
+  await sleep(5 * SECOND)
+  throw new DeviceUnreachableError('no answer')
+}
+const refuse = () => {
+  throw new LoginRefusedError('wrong key')
+}
+
+test('a table is unreadable until it is polled, and then current or not provided', async () => {
+  const source = start()
+  expect(Object.keys(source.unreadable)).toEqual(expect.arrayContaining(['link', 'route', 'bgp']))
+  await advance(SECOND)
+  expect(source.unreadable).toEqual({})
+  expect(source.notProvided).toContain('bgp')
+  expect(source.notProvided).not.toContain('route')
+  expect(source.emitted).toEqual(['link 1', 'route 1'])
+  await advance(10 * MINUTE)
+  expect([countPolls('state'), countPolls('tables')]).toEqual([41, 11])
+})
+
+test('a table that never ends costs neither the link state nor the device', async () => {
+  device.intercept = (scope) => (scope === 'tables' ? new Promise(() => {}) : undefined)
+  const source = start()
+  await advance(5 * MINUTE + SECOND)
+  expect(countPolls('state')).toBe(21)
+  expect(source.status.state).toBe('ok')
+  expect(source.unreadable.route.why).toBe('the poll took more than 300 s')
+  expect(source.unreadable.link).toBeUndefined()
+})
+
+test('a change of link state has the routes read again soon', async () => {
+  start()
+  await advance(20 * SECOND)
+  device.links = { 'Ethernet1/1': 'down' }
+  await advance(18 * SECOND)
+  expect(countPolls('tables')).toBe(2)
+})
+
+test('a flood of traps causes one poll every two seconds', async () => {
+  const source = start()
+  await advance(3 * SECOND)
+  for (let i = 0; i < 200; i++) {
+    source.trigger()
+    await advance(100)
+  }
+  expect(countPolls('state')).toBe(12)
+})
+
+describe('a device that stops answering', () => {
+  test('is not unreachable after one lost poll, but its links are marked', async () => {
+    const source = start()
+    await advance(SECOND)
+    device.intercept = timeOut
+    source.trigger()
+    await advance(6 * SECOND - 1)
+    const seen: string[] = []
+    device.intercept = () => void seen.push(`${source.status.state} ${source.unreadable.link?.why}`)
+    await advance(SECOND)
+    expect(seen[0]).toBe('ok no answer')
+    expect(source.unreadable).toEqual({})
+  })
+
+  test('is unreachable within 30 s, and stays so until all its tables are read again', async () => {
+    const source = start()
+    await advance(SECOND)
+    device.intercept = timeOut
+    await advance(30 * SECOND)
+    expect(source.status).toMatchObject({ state: 'unreachable', reason: 'no answer' })
+    const tablePolls = countPolls('tables')
+    await advance(5 * MINUTE)
+    expect(countPolls('tables')).toBe(tablePolls)
+    device.intercept = (scope) => (scope === 'tables' ? sleep(MINUTE) : undefined)
+    await advance(30 * SECOND)
+    expect(source.status.state).toBe('unreachable')
+    await advance(MINUTE)
+    expect(source.status).toMatchObject({ state: 'ok' })
+    expect(source.status.reason).toBeUndefined()
+  })
+})
+
+describe('a refused login', () => {
+  test('is retried once, then slowly, whatever traps and moves happen', async () => {
+    device.intercept = refuse
+    let source = start()
+    await advance(10 * SECOND)
+    expect(source.status).toMatchObject({ state: 'login-refused', reason: 'wrong key' })
+    for (let minute = 0; minute < 19; minute++) {
+      source.trigger()
+      await advance(MINUTE)
+      source = start(source)
+    }
+    expect(device.polls).toHaveLength(2)
+    await advance(2 * MINUTE)
+    expect(device.polls).toHaveLength(3)
+    expect(source.status.state).toBe('login-refused')
+  })
+
+  test('is retried at once when the credential is replaced', async () => {
+    device.intercept = refuse
+    const refused = start()
+    await advance(10 * SECOND)
+    device.intercept = () => {}
+    const source = start(refused, 2)
+    await advance(SECOND)
+    expect([source.status.state, source.unreadable]).toEqual(['ok', {}])
+  })
+
+  test('for some tables only makes those unreadable, at the normal rate', async () => {
+    device.intercept = (scope) => (scope === 'tables' ? refuse() : undefined)
+    const source = start()
+    await advance(10 * MINUTE)
+    expect([source.status.state, source.unreadable.route.why]).toEqual(['ok', 'wrong key'])
+    expect(countPolls('tables')).toBe(11)
+  })
+})
+
+describe('after a move', () => {
+  test('no table changes its state', async () => {
+    const before = start()
+    await advance(20 * SECOND)
+    const after = start(before)
+    expect([after.unreadable, after.notProvided]).toEqual([{}, before.notProvided])
+    expect(after.status).toEqual(before.status)
+  })
+
+  test('rows that nobody has polled for minutes are not current', async () => {
+    const before = start()
+    await advance(SECOND)
+    await before.stop()
+    await advance(5 * MINUTE)
+    expect(Object.keys(start(before).unreadable)).toEqual(['link', 'route'])
+  })
+
+  test('a table that has vanished with its rows stays unreadable, until the device is added again', async () => {
+    let source = start()
+    await advance(SECOND)
+    device.routes = { state: 'not-provided' }
+    for (let moves = 0; moves < 3; moves++) {
+      await advance(2 * MINUTE)
+      expect(source.unreadable.route.why).toMatch(/^the device no longer provides it/)
+      expect(source.emitted).not.toContain('route 0')
+      source = start(source)
+    }
+    source = start(source, 2)
+    await advance(SECOND)
+    expect(source.emitted).toContain('route 0')
+    expect([source.unreadable, source.notProvided]).toEqual([{}, expect.arrayContaining(['route'])])
+  })
+})
