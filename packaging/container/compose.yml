@@ -19,6 +19,7 @@ services:
       - "26379-26380:26379-26380"
       - "9000-9003:9000-9003"
       - "9443:9443"
+      - "9162:9162/udp"
     volumes: ["${NETQ_DATA:-/var/lib/netq-server}:/data"]
     tmpfs: ["/run:mode=755"]
     # NET_ADMIN is optional. It lets the server rate-limit its clients, in the container's own network.

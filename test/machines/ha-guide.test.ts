@@ -134,6 +134,7 @@ function defineTests() {
       'cts-auth',
       'netqd',
       'netq-history',
+      'netq-poller',
       'netq-influxdb',
       'netq-stats-pushd',
       'netq-sentinel',
