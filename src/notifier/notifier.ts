@@ -59,6 +59,7 @@ export class Notifier {
   private readonly alerts: AlertEngine
   private readonly settings = new SettingsCache()
   private labelsByHost: ReadonlyMap<string, AgentRecord['labels']> = new Map()
+  private polledHosts: ReadonlySet<string> = new Set()
   private loops: readonly BackgroundLoop[] = []
   /** The time of the latest master heartbeat seen here, in milliseconds since the epoch. */
   private lastHeartbeatMs = 0
@@ -93,6 +94,7 @@ export class Notifier {
       refreshSettings,
       getSettings: () => this.settings.current,
       getLabels: (hostname) => this.labelsByHost.get(hostname),
+      isPolled: (hostname) => this.polledHosts.has(hostname),
       getTime: Date.now,
     })
   }
@@ -136,8 +138,11 @@ export class Notifier {
     const readAgents = () => (agents ??= reader.agents())
     // Also on a replica, whose first events as the master must not pass a silence.
     const settings = await this.settings.load(store, readAgents)
-    if (master)
-      this.labelsByHost = new Map((await readAgents()).map(({ hostname, labels }) => [hostname, labels]))
+    if (master) {
+      const nodes = await readAgents()
+      this.labelsByHost = new Map(nodes.map(({ hostname, labels }) => [hostname, labels]))
+      this.polledHosts = new Set(nodes.flatMap(({ hostname, info }) => (info.device ? hostname : [])))
+    }
     this.deps.logLevel(settings.logLevel)
     // If nothing evaluates alerts, the events are better than silence.
     const prefersAlerts =
@@ -151,8 +156,8 @@ export class Notifier {
     )
     if (!master) return
     const observed = await store.readObservations()
-    const [current, pendingAgents] = await Promise.all([readAgents(), reader.asking()])
-    const snapshot = { agents: current, asking: pendingAgents, health, view, now: Date.now() }
+    const [current, asking, pollers] = await Promise.all([readAgents(), reader.asking(), store.readPollers()])
+    const snapshot = { agents: current, asking, pollers, health, view, now: Date.now() }
     await store.writeObservations(this.observer.findChanges(snapshot, observed))
   }
 

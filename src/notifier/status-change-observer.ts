@@ -6,11 +6,17 @@ import { OUTAGE_SERIES } from '../model/outages/outage.ts'
 import type { ClusterView } from '../model/protocol/local-api.ts'
 import type { AgentRecord, StoreHealth } from '../model/queries/store-reader.ts'
 import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../model/settings/enrollment.ts'
+import type { PollerRecord } from '../store/read/pollers.ts'
 import { findTable } from '../tables/index.ts'
+import { observeDevice, PollerObserver } from './device-observer.ts'
 import type { ObservedStatusRow } from './store/notifier-store.ts'
 
 /** Returns an agent's status, such as Fresh or Rotten. See network/state/agent-liveness.ts. */
-export type AgentStatusGetter = (agent: AgentRecord, health: StoreHealth, now: number) => { status: string }
+export type AgentStatusGetter = (
+  agent: AgentRecord,
+  health: StoreHealth,
+  now: number,
+) => { status: string; deviceState?: string }
 
 /** Lists the tables that agents cannot read. `since` is server time, in milliseconds since the epoch. */
 export type UnreadableTableLister = (agents: readonly AgentRecord[]) => readonly {
@@ -26,6 +32,8 @@ export interface ObservedClusterState {
   readonly asking: readonly PendingAgent[]
   readonly health: StoreHealth
   readonly view: ClusterView
+  /** Undefined if there are no devices. */
+  readonly pollers?: readonly PollerRecord[] | undefined
   readonly now: number
 }
 
@@ -54,6 +62,7 @@ export const CLUSTER_PSEUDO_HOST = 'cluster'
 export class StatusChangeObserver {
   private readonly getAgentStatus: AgentStatusGetter
   private readonly listUnreadableTables: UnreadableTableLister
+  private readonly pollers = new PollerObserver(CLUSTER_PSEUDO_HOST)
   private previousServerRows = new Map<string, string>()
   /** The time at which each table reported as unreadable became readable again, keyed by `<host>\t<key>`. */
   private readonly readableSince = new Map<string, number>()
@@ -67,10 +76,15 @@ export class StatusChangeObserver {
     const desired = new Map<string, ObservedStatusRow>()
     const put = (table: string, host: string, key: string, row: object | undefined) =>
       desired.set(`${table}\t${host}\t${key}`, { table, host, key, row })
+    const getRow = (table: string, host: string, key: string) =>
+      parseObservedRow(observed, `${table}\t${host}\t${key}`)
+    const polled = this.pollers.observe(snapshot.pollers, snapshot.view, snapshot.now, getRow)
     for (const agent of snapshot.agents) {
-      const { status } = this.getAgentStatus(agent, snapshot.health, snapshot.now)
-      put('agent', agent.hostname, agent.hostname, { status })
+      const liveness = this.getAgentStatus(agent, snapshot.health, snapshot.now)
+      if (liveness.deviceState) polled.push(...observeDevice(agent, liveness, getRow))
+      else put('agent', agent.hostname, agent.hostname, { status: liveness.status })
     }
+    for (const { table, host, key, row } of polled) put(table, host, key, row)
     for (const { hostname, limited } of snapshot.agents) {
       const previous = parseObservedRow(observed, `agent\t${hostname}\t${LIMIT_REACHED_KEY}`)
       const row = toLimitRow(limited, snapshot.now, previous)
@@ -78,7 +92,7 @@ export class StatusChangeObserver {
     }
     for (const entry of this.findCollectionChanges(snapshot, observed))
       put('agent', entry.host, entry.key, entry.row)
-    const known = (host: string, key: string) => parseObservedRow(observed, `cluster\t${host}\t${key}`)
+    const known = (host: string, key: string) => getRow('cluster', host, key)
     for (const row of this.getStableServerRows(snapshot.view))
       put('cluster', row.server, `server ${row.server}`, row.row)
     for (const { server, room } of snapshot.view.servers) {

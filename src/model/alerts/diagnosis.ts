@@ -83,6 +83,10 @@ export interface Diagnosis {
   readonly isSeenByPeer?: true
   /** Set for a probe that gets no reply at all. The first reply ends it. */
   readonly isUnanswered?: true
+  /** Set for a silent device, whose poller has already waited for several polls to fail. */
+  readonly isUnreachable?: true
+  /** Set for a dead node if a polled device is among the neighbors that have lost it. */
+  readonly hasPolledWitness?: true
   /** Set if only large packets are lost. */
   readonly isSizeDependent?: true
   readonly vnis?: readonly string[]
@@ -110,3 +114,12 @@ export interface Wiring {
 export const NO_WIRING: Wiring = { links: [], routers: [], transitRouters: [], endHosts: [] }
 
 export const formatBgpObject = (vrf: string, peerName: string): string => `${vrf} ${peerName}`
+
+/** The object of a refused login. Such a device is running, so it explains no other failure. */
+export const LOGIN_OBJECT = 'login'
+
+export function diagnoseDeviceFailure(hostname: string, state: 'unreachable' | 'login-refused'): Diagnosis {
+  return state === 'unreachable'
+    ? { kind: 'silent', isUnreachable: true }
+    : { kind: 'other', object: LOGIN_OBJECT, title: `${hostname} refuses the poller's login` }
+}

@@ -12,6 +12,7 @@ import { parseMasterChangeCause } from '../messages/failover-causes.ts'
 import { decodeStatusCode, type ServerStatus, toStatusSeverity } from '../messages/server-status.ts'
 import { BASELINE_SERIES } from '../protocol/baseline.ts'
 import type { ValidationResult, ValidationStatus } from '../settings/scheduled-validation.ts'
+import { LOGIN_KEY, POLLERS_KEY, toLoginEvent, toPollerEvent, toReachabilityEvent } from './device-events.ts'
 
 /*
  * Derives events from the `agent` and `cluster` tables, which the servers write themselves. Except for the
@@ -84,6 +85,8 @@ const FORMER_NAME_KEY = 'former name'
  * | key | row |
  * |---|---|
  * | the hostname | {status: 'Fresh', 'Rotten' or 'Waiting', reason} |
+ * | the hostname of a polled device | {status, device: 'ok', 'unreachable' or 'login-refused', reason} |
+ * | `device login` | {state: 'refused', 'accepted' or 'unknown', reason} |
  * | `unreadable <table>` | {state: 'unreadable' or 'readable', why} |
  * | `former name` | {name, at: ms since the epoch} |
  * | `limit reached` | {state: 'limited' or 'free', why} |
@@ -92,6 +95,8 @@ export function toAgentEvent(change: KeyedRowChange): EventDraft | undefined {
   if (change.key.startsWith(UNREADABLE_TABLE_KEY_PREFIX)) return toCollectionEvent(change)
   if (change.key === FORMER_NAME_KEY) return toRenameEvent(change)
   if (change.key === LIMIT_REACHED_KEY) return toLimitEvent(change)
+  if (change.key === LOGIN_KEY) return toLoginEvent(change.hostname, change)
+  if ((change.after ?? change.before)?.device) return toReachabilityEvent(change.key, change)
   const name = truncatePrintable(change.key)
   const buildEvent = createEventBuilder('Agent', `AGENT: ${name}`, name)
   const oldStatus = formatFieldForEvent(change.before, 'status')
@@ -150,6 +155,7 @@ function toCollectionEvent({ hostname, key, before, after }: KeyedRowChange): Ev
  * | `names`, `enrolment` | {state: 'asked' or 'quiet', detail}: pending agents with known and new hostnames |
  * | `memory <ip>`, `disk <ip>` | {state: 'ok' or 'low', detail} |
  * | `held <ip>` | {state: 'held' or 'quiet', detail: the throttled addresses} |
+ * | `pollers`, `poller <ip>` | {state: 'down' or 'ok'} |
  * | `validation <name>` | ValidationResult (scheduled-validation.ts) |
  */
 export function clusterChangeToEvent(change: KeyedRowChange): EventDraft | undefined {
@@ -161,6 +167,7 @@ export function clusterChangeToEvent(change: KeyedRowChange): EventDraft | undef
   if (kind === 'server') return toServerEvent(buildEvent, ip, change)
   if (kind === 'writes') return toWritesEvent(buildEvent, change)
   if (kind === 'memory' || kind === 'disk') return toFreeSpaceEvent(buildEvent, kind, ip, change)
+  if (kind === POLLERS_KEY || kind === 'poller') return toPollerEvent(buildEvent, ip || undefined, change)
   if (kind === 'held') return toThrottlingEvent(buildEvent, ip, change)
   if (kind === 'names' || kind === 'enrolment') return toPendingAgentsEvent(buildEvent, kind, change)
   return undefined

@@ -6,8 +6,8 @@ import type { AlertRouter } from './alert-router.ts'
 import { splitIntoFaults } from './grouping.ts'
 import { assessImpact, type Impact } from './impact.ts'
 import { listConditions } from './listing.ts'
-import type { NetworkGraph } from './network-graph.ts'
 import { OUTAGE_WAIT_MS } from './pending-times.ts'
+import { listConfirmed, type PolledContext, TABLES_LAG_MS } from './polled-views.ts'
 import { listObjects } from './relations.ts'
 import { compareConditions, describeSubject, formatNames, formatTitle } from './titles.ts'
 import {
@@ -39,9 +39,7 @@ const AMBIGUOUS_KINDS: readonly FaultKind[] = [
   'probe',
 ]
 
-export interface RowContext {
-  readonly now: number
-  readonly graph: NetworkGraph
+export interface RowContext extends PolledContext {
   readonly areNotificationsOn: boolean
   /** False with `alert-severity fixed`. */
   readonly isSeverityByImpact: boolean
@@ -77,7 +75,7 @@ export function identifyFault(
     .map((name) => name + suffix)
 }
 
-/** Brings the row of an open alert up to date. Its subject is fixed once it fires. */
+/** Brings the row of an open alert up to date. Its subject is fixed once it fires, unless a poll corrects it. */
 export function describeAlert(
   { omitted: _, ...alert }: StoredAlert,
   members: readonly TrackedCondition[],
@@ -85,8 +83,8 @@ export function describeAlert(
 ): StoredAlert {
   const { now, graph } = context
   const isNew = alert.state === 'pending' || alert.firedAt === now
-  // A loss that passes while routing converges does not raise the severity.
-  const current = members.filter(
+  // A loss that passes while routing converges, or until the next poll, does not raise the severity.
+  const current = listConfirmed(members, context).filter(
     ({ detectedAt, clearedAt = now, condition }) =>
       now - clearedAt <= CONVERGENCE_MS &&
       (isNew ||
@@ -106,11 +104,19 @@ export function describeAlert(
   // A dead node reports no change, so the best one that `explain` finds is an effect on a neighbor.
   const isPlausible = cause && (faults[0]![0]!.scope !== 'node' || cause.hostname === hostname)
   const isUnsent = alert.notification?.silenced && !context.router.isCovered(faults, impact.fixedSeverity)
+  const isCorrected =
+    !alert.summary.startsWith(subject.title) &&
+    members.some(
+      (member) =>
+        member.isOriginal &&
+        member.detectedAt > alert.firedAt! &&
+        getDiagnosis(member.condition).hasPolledWitness,
+    )
   const described = {
     ...rest,
     hostname,
     severity: context.isSeverityByImpact ? impact.severity : impact.fixedSeverity,
-    ...((isNew || isUnsent) && {
+    ...((isNew || isUnsent || isCorrected) && {
       summary: formatTitle(subject.title, impact.affected, isFlapping(alert.recurrence)),
     }),
     ...(isPlausible && { cause }),
@@ -124,8 +130,9 @@ function withNotification(
   alert: StoredAlert,
   members: readonly TrackedCondition[],
   { endCount, affected, fixedSeverity }: Impact,
-  { now, areNotificationsOn, router, isAcknowledged }: RowContext,
+  context: RowContext,
 ): StoredAlert {
+  const { now, areNotificationsOn, router, isAcknowledged } = context
   const open = members
     .filter(isOpen)
     .map(({ condition }) => condition)
@@ -133,7 +140,9 @@ function withNotification(
   const { lostNodeCount: known = endCount } = alert
   const faults = listOwnFaults(members)
   const isRoute = ['loopback-gap', 'prefix-gap'].includes(getDiagnosis(faults[0]![0]!).kind)
-  const isOnset = now - alert.firedAt! <= (isRoute ? ROUTE_ONSET_MS : ONSET_MS)
+  const isLagging = open.some((condition) => getDiagnosis(condition).loss?.from.some(context.isPolled))
+  const onsetMs = (isRoute ? ROUTE_ONSET_MS : ONSET_MS) + (isLagging ? TABLES_LAG_MS : 0)
+  const isOnset = now - alert.firedAt! <= onsetMs
   const hasSpread = endCount > GROWTH_FACTOR * known && (known === 0 || !isOnset)
   const { recurrence } = alert
   const { lastingMs = LASTING_RETURN_MS } = recurrence ?? {}

@@ -4,7 +4,7 @@ import { RESOLVE_WAIT_MS } from '../../model/alerts/resolution-wait.ts'
 import { CutFinder, listFailedEdges } from './cuts.ts'
 import { inferDeadNodes } from './dead-nodes.ts'
 import { splitGap } from './gap-parts.ts'
-import type { NetworkGraph } from './network-graph.ts'
+import { type PolledContext, restsOnPolledTables, STATE_LAG_MS } from './polled-views.ts'
 import { compareConditions } from './titles.ts'
 import {
   formatConditionId,
@@ -23,9 +23,7 @@ const TAKEOVER_MS = 5000
 
 export type PolledSource = Pick<ConditionSource, 'name' | 'listActive' | 'isCleared'>
 
-export interface TableContext {
-  readonly now: number
-  readonly graph: NetworkGraph
+export interface TableContext extends PolledContext {
   hasAgent(hostname: string): boolean
   /** Returns true for a member of a firing alert, and for an accepted one. */
   isPlaced(member: TrackedCondition): boolean
@@ -91,32 +89,44 @@ export class ConditionTable {
       const key = getDiagnosis(condition).partOf
       return key === undefined ? isDerived(condition) : gaps.has(key) || isCleared({ ...condition, key })
     }
+    // A polled neighbor still reports a link as down after the node itself has reported the repair.
+    const repaired = this.list().flatMap(({ condition, clearedAt = Number.NEGATIVE_INFINITY }) =>
+      now - clearedAt < STATE_LAG_MS && context.isPolled(condition.peer ?? '') ? condition : [],
+    )
     const derived = [
-      ...inferDeadNodes(open, graph, context.hasAgent),
-      ...this.splitGaps([...gaps.values()], open),
+      ...inferDeadNodes(open, repaired, context, context.hasAgent),
+      ...this.splitGaps([...gaps.values()], open, context),
     ]
     this.follow(derived, hasEnded, context)
     this.holdMaskedFaults(this.cuts, now)
     return this.cuts
   }
 
-  private splitGaps(gaps: readonly AlertCondition[], open: readonly AlertCondition[]): AlertCondition[] {
+  private splitGaps(
+    gaps: readonly AlertCondition[],
+    open: readonly AlertCondition[],
+    { isPolled }: TableContext,
+  ): AlertCondition[] {
     const previous = Map.groupBy(open, (condition) => getDiagnosis(condition).gap?.target)
     for (const gap of gaps)
       if (!this.partsByGap.has(gap))
-        this.partsByGap.set(gap, splitGap(gap, previous.get(gap.diagnosis!.gap!.target) ?? [], this.cuts!))
+        this.partsByGap.set(
+          gap,
+          splitGap(gap, previous.get(gap.diagnosis!.gap!.target) ?? [], this.cuts!, isPolled),
+        )
     return gaps.flatMap((gap) => this.partsByGap.get(gap)!)
   }
 
   private follow(
     reported: readonly AlertCondition[],
     isCleared: (condition: AlertCondition) => boolean,
-    { now, isPlaced }: TableContext,
+    context: TableContext,
   ): void {
+    const { now, isPlaced } = context
     const active = new Map(reported.map((condition) => [formatConditionId(condition), condition]))
     for (const [id, member] of this.members) {
       const condition = active.get(id)
-      if (condition) this.renew(id, member, condition, now)
+      if (condition) this.renew(id, member, condition, context)
       else if (isOpen(member) && !member.isMasked && isCleared(member.condition)) {
         if (isPlaced(member)) this.members.set(id, { ...member, clearedAt: now })
         else this.members.delete(id)
@@ -136,7 +146,13 @@ export class ConditionTable {
   }
 
   /** An effect that returns may have another cause now, so it is deleted, to be grouped again. */
-  private renew(id: string, member: TrackedCondition, condition: AlertCondition, now: number): void {
+  private renew(
+    id: string,
+    member: TrackedCondition,
+    condition: AlertCondition,
+    context: TableContext,
+  ): void {
+    const { now } = context
     const { clearedAt, isMasked, ...open } = member
     const hasReturned = clearedAt !== undefined
     // Release 0.2.0 stored no diagnosis, so the effects of its conditions are only now being placed.
@@ -146,7 +162,12 @@ export class ConditionTable {
     else if (hasReturned && condition.forMs && now - condition.since < condition.forMs) return
     else if (member.isAccepted && isWorse(condition, member.condition)) this.members.delete(id)
     else if (isNew) this.members.set(id, { ...open, condition, detectedAt: now })
-    else if (!isSameCondition(condition, member.condition)) this.members.set(id, { ...open, condition })
+    else if (!isSameCondition(condition, member.condition)) {
+      const isRevised =
+        restsOnPolledTables(condition, context) &&
+        !isDeepStrictEqual(getDiagnosis(condition).loss, getDiagnosis(member.condition).loss)
+      this.members.set(id, { ...open, condition, ...(isRevised && { revisedAt: now }) })
+    }
   }
 
   /** A fault that vanishes because its packets are now lost earlier has not been seen to end. */

@@ -1,5 +1,6 @@
 import type { RouteGap } from '../../model/alerts/diagnosis.ts'
 import { formatEdge, type NetworkGraph } from './network-graph.ts'
+import { TABLES_LAG_MS } from './polled-views.ts'
 import { CONVERGENCE_MS, getDiagnosis, getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
 
 /** Two neighbors between which a link or a session has failed, or has only just recovered. */
@@ -10,6 +11,8 @@ export interface FailedEdge {
   readonly isOpen: boolean
   /** True while routing may still be converging on its failure or its repair. */
   readonly isFresh: boolean
+  /** True until the routes of polled devices must have followed. */
+  readonly isFreshForPolls: boolean
   /** True if every cable between the two is down. */
   readonly isSevered: boolean
   /** True if it is silenced or accepted. */
@@ -72,6 +75,7 @@ export function listFailedEdges(
       failedAt: Math.max(...own.map(({ detectedAt }) => detectedAt)),
       isOpen: own.some(isOpen),
       isFresh: own.some(isFresh),
+      isFreshForPolls: own.some(({ detectedAt }) => now - detectedAt <= CONVERGENCE_MS + TABLES_LAG_MS),
       isSevered: downPorts.length > 0 && !hasOtherCable,
       isQuiet: own.every(isQuiet),
     }

@@ -1,6 +1,6 @@
 import type { AlertCondition } from '../../model/alerts/condition.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
-import type { NetworkGraph } from './network-graph.ts'
+import type { PolledContext } from './polled-views.ts'
 import { getDiagnosis } from './tracked-condition.ts'
 
 /** One cable that only one end reports may be a slow agent. */
@@ -9,16 +9,21 @@ const MIN_LOST_CABLES = 2
 /**
  * Infers the nodes that are down, before their agents count as silent: most of their cables have lost the
  * carrier at the far end, and they have not said so themselves.
+ * @param repaired ended conditions that still count as a node's own report
  */
 export function inferDeadNodes(
   open: readonly AlertCondition[],
-  graph: NetworkGraph,
+  repaired: readonly AlertCondition[],
+  { graph, isPolled }: PolledContext,
   hasAgent: (hostname: string) => boolean,
 ): AlertCondition[] {
-  const links = open.filter((condition) => getDiagnosis(condition).kind === 'link-down' && condition.peer)
+  const isLink = (condition: AlertCondition) => getDiagnosis(condition).kind === 'link-down' && condition.peer
+  const links = open.filter(isLink)
   // A check also compares the ends from the side of a dead node's stale rows, and finds the far end down.
   const claims = new Set(
-    links.map(({ hostname, peer, source }) => source === 'event' && `${hostname} ${peer}`),
+    [...links, ...repaired.filter(isLink)].map(
+      ({ hostname, peer, source }) => source === 'event' && `${hostname} ${peer}`,
+    ),
   )
   const isUnreported = (condition: AlertCondition) => {
     const { isSeenByPeer, carriers, shutPort } = getDiagnosis(condition)
@@ -41,7 +46,10 @@ export function inferDeadNodes(
       hostname,
       message: `${hostname} appears to be down: ${pluralize(neighbors, 'neighbor')} lost it`,
       since: Math.max(...lost.map(({ since }) => since)),
-      diagnosis: { kind: 'node-down' },
+      diagnosis: {
+        kind: 'node-down',
+        ...(lost.some((view) => isPolled(view.hostname)) && { hasPolledWitness: true }),
+      },
     }
   })
 }

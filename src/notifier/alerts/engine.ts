@@ -41,6 +41,7 @@ export interface AlertEngineDeps {
   getSettings(): NotifierSettings | undefined
   refreshSettings?(store: AlertStore['notifier']): Promise<void>
   getLabels?(hostname: string): Labels | undefined
+  isPolled?(hostname: string): boolean
   getTime(): number
 }
 
@@ -161,6 +162,7 @@ export class AlertEngine {
       router: this.router,
       hasAgent,
       getLabels: (hostname) => this.deps.getLabels?.(hostname),
+      isPolled: (hostname) => this.deps.isPolled?.(hostname) === true,
       isAcknowledged: (id) => acknowledged.has(id),
       findCause: (id) => causes.getCause(id),
       isAccepted: (id) => acknowledged.get(id)?.isAcceptance === true,

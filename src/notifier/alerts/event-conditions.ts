@@ -1,6 +1,7 @@
 import { isCoveredByAlerts } from '../../model/alerts/alert-event.ts'
 import type { AlertCondition, ConditionScope } from '../../model/alerts/condition.ts'
-import { type Diagnosis, formatBgpObject } from '../../model/alerts/diagnosis.ts'
+import { type Diagnosis, diagnoseDeviceFailure, formatBgpObject } from '../../model/alerts/diagnosis.ts'
+import { LOGIN_KEY } from '../../model/events/device-events.ts'
 import {
   changeToEvent,
   type EventWithoutId,
@@ -77,11 +78,13 @@ export function toEventCondition(event: EventWithoutId, change: LoggedChange): A
 function diagnoseEvent(
   type: string,
   scope: ConditionScope,
-  { key, after }: LoggedChange,
+  { hostname, key, after }: LoggedChange,
   row: Row,
 ): Diagnosis {
   const getField = (field: string) => formatFieldForEvent(row, field)
-  if (scope === 'node') return { kind: 'silent' }
+  if (scope === 'node')
+    return row.device ? diagnoseDeviceFailure(hostname, 'unreachable') : { kind: 'silent' }
+  if (type === 'Agent' && key === LOGIN_KEY) return diagnoseDeviceFailure(hostname, 'login-refused')
   if (scope === 'local') return { kind: 'other' }
   switch (type) {
     case 'Link': {

@@ -13,6 +13,7 @@ export function splitGap(
   whole: AlertCondition,
   previous: readonly AlertCondition[],
   cuts: CutFinder,
+  isPolled: (hostname: string) => boolean,
 ): AlertCondition[] {
   const { gap, loss, kind } = whole.diagnosis as Required<Diagnosis>
   const earlier = new Map(
@@ -31,13 +32,14 @@ export function splitGap(
       const lasting = kept?.isQuiet ? cuts.withoutRepaired().findToOrigins(node, gap) : undefined
       const audible = lasting?.edges.find((edge) => !edge.isQuiet)
       if (kept) return (audible ?? kept).id
-      if (explainsNewLoss || earlier.get(node) !== undefined) return best.id
+      const isSeenLate = isPolled(node) && edges.some((edge) => edge.isFreshForPolls)
+      if (explainsNewLoss || isSeenLate || earlier.get(node) !== undefined) return best.id
     }
     return undefined
   })
   // If the route is also missing for another reason, a repair under a silence will not bring it back.
   if (byEdge.has(undefined) && cuts.edges.some((edge) => !edge.isOpen && edge.isQuiet))
-    return splitGap(whole, previous, cuts.withoutRepaired())
+    return splitGap(whole, previous, cuts.withoutRepaired(), isPolled)
   return [...byEdge].map(([cutBy, nodes]) => {
     const others = new Set(gap.nodes).difference(new Set(nodes))
     const from = loss.from.filter((source) => !others.has(source))

@@ -2,6 +2,13 @@ import type { AlertCondition } from '../../model/alerts/condition.ts'
 import type { FaultKind, TrafficLoss } from '../../model/alerts/diagnosis.ts'
 import { connect } from './connected-sets.ts'
 import type { CutFinder } from './cuts.ts'
+import {
+  isEarlierSign,
+  isSeenByPoll,
+  type PolledContext,
+  restsOnPolledTables,
+  TABLES_LAG_MS,
+} from './polled-views.ts'
 import { listObjects, type Relations, relate } from './relations.ts'
 import {
   CONVERGENCE_MS,
@@ -36,8 +43,7 @@ const BOOT_MS = 60_000
 /** The tests of one change report at different times, and a better explanation may still arrive. */
 const DOUBT_MS = 2000
 
-export interface GroupingContext {
-  readonly now: number
+export interface GroupingContext extends PolledContext {
   readonly cuts: CutFinder
   isSilenced(condition: AlertCondition): boolean
   isNodeSilenced(hostname: string): boolean
@@ -149,11 +155,26 @@ export class CauseGrouper {
       ({ group }) => group.alertId !== undefined,
     )
     if (firing) return this.join(fault, firing.group, firing.member.isOriginal ? undefined : firing.causes)
+    const sign = this.findEarlierSign(fault)
+    if (sign) return this.join(fault, sign.group)
     return this.join(fault, {
       isQuiet: fault.isSilenced,
       members: [],
       twins: twins.map(({ group }) => group),
     })
+  }
+
+  /** Finds the alert that paged for a fault before a poll revealed it. */
+  private findEarlierSign(fault: Fault): Placed | undefined {
+    const views = fault.members.map(({ condition }) => condition)
+    if (!isSeenByPoll(views, this.context)) return undefined
+    const breaks = fault.listKeys('breaks')
+    return this.find('paged', ['']).find(
+      ({ member, group }) =>
+        (!group.isQuiet || fault.isSilenced) &&
+        fault.detectedAt - member.detectedAt <= POLL_DELAY_MS &&
+        isEarlierSign(member.condition, views, breaks, this.context.cuts),
+    )
   }
 
   private listCertainCauses(fault: Fault): Placed[] {
@@ -199,9 +220,10 @@ export class CauseGrouper {
   }
 
   /** A repair counts too, because the network converges again. */
-  private beginsWith({ kind, detectedAt }: Fault, { member, group }: Placed): boolean {
+  private beginsWith({ kind, members, detectedAt }: Fault, { member, group }: Placed): boolean {
     if (group.alertId !== undefined && this.context.now - detectedAt < DOUBT_MS) return false
-    const delayMs = DETECTION_DELAYS_MS[kind] ?? POLL_DELAY_MS
+    const isLagging = members.some(({ condition }) => restsOnPolledTables(condition, this.context))
+    const delayMs = (DETECTION_DELAYS_MS[kind] ?? POLL_DELAY_MS) + (isLagging ? TABLES_LAG_MS : 0)
     return detectedAt - (member.clearedAt ?? member.detectedAt) <= delayMs
   }
 
@@ -274,12 +296,13 @@ export class CauseGrouper {
     if (getKind(member) !== 'probe') put('losses', getLoss(member)?.to)
     if (!isOriginal) return
     put('twins', twins)
+    if (placed.group.alertId !== undefined) put('paged', [''])
     // A fault that follows the loss of redundancy may be the outage, and pages under its own name.
     if (getKind(member) !== 'single-path') put('suspects', suspects)
     if (isSymptom(getKind(member))) put('symptoms', [''])
   }
 
-  private find(role: Role | 'losses' | 'symptoms', keys: readonly string[]): Placed[] {
+  private find(role: Role | 'losses' | 'symptoms' | 'paged', keys: readonly string[]): Placed[] {
     return keys.flatMap((key) => this.index.get(`${role} ${key}`) ?? [])
   }
 }

@@ -25,10 +25,11 @@ const OUTAGE_KINDS: readonly FaultKind[] = [
 /** Returns the time at which a condition has lasted long enough to page. */
 export function getPageTime(member: TrackedCondition): number {
   const { severity, source, lossId } = member.condition
-  const { kind } = getDiagnosis(member.condition)
+  const { kind, isUnreachable } = getDiagnosis(member.condition)
   if (kind === 'single-path') return getDueTime(member) + REDUNDANCY_WAIT_MS
   if (getSeverityRank(severity) < getSeverityRank('ERROR')) return getDueTime(member) + WARNING_WAIT_MS
   // Only an event or the baseline shows that a session was up. Any other may be waiting for its second end.
   const isLostSession = kind === 'session-down' && (source === 'event' || lossId !== undefined)
-  return getDueTime(member) + (OUTAGE_KINDS.includes(kind) || isLostSession ? OUTAGE_WAIT_MS : ERROR_WAIT_MS)
+  const isOutage = OUTAGE_KINDS.includes(kind) || isLostSession || isUnreachable
+  return getDueTime(member) + (isOutage ? OUTAGE_WAIT_MS : ERROR_WAIT_MS)
 }

@@ -1,5 +1,5 @@
 import type { AlertCondition } from '../../model/alerts/condition.ts'
-import type { Diagnosis, FaultKind } from '../../model/alerts/diagnosis.ts'
+import { type Diagnosis, type FaultKind, LOGIN_OBJECT } from '../../model/alerts/diagnosis.ts'
 import type { CutFinder } from './cuts.ts'
 import { formatEdge } from './network-graph.ts'
 import { getDiagnosis } from './tracked-condition.ts'
@@ -285,7 +285,8 @@ const RULES: Readonly<Record<FaultKind, (facts: Facts, cuts: CutFinder) => Relat
       bursts: ['single-path'],
     }
   },
-  other: ({ source, name, hostname, signatures = [], isSentAsEvent }) => {
+  other: ({ source, name, hostname, object, signatures = [], isSentAsEvent }) => {
+    if (object === LOGIN_OBJECT) return { bursts: [object] }
     if (isSentAsEvent) return { bursts: [`cluster ${name}`] }
     const family = source === 'threshold' ? `threshold ${name}` : (CHECK_BY_EVENT_TYPE[name] ?? name)
     return {

@@ -50,7 +50,7 @@ export function describeFault(views: Views, changedHost?: string): AlertSubject 
     alike.find((view) => view.hostname === changedHost) ??
     alike[0]!
   const { hostname, message, diagnosis } = lead
-  if (kind === 'silent') return { hostname, title: `${hostname} is not responding` }
+  if (kind === 'silent') return { hostname, title: `${hostname} is ${describeSilence(views)}` }
   if (diagnosis?.kind === 'link-down') return describeLink(lead, views)
   if (diagnosis?.kind !== 'session-down') return { hostname, title: diagnosis?.title ?? message }
   const own = views.filter((view) => view.hostname === hostname)
@@ -68,6 +68,9 @@ export function describeFault(views: Views, changedHost?: string): AlertSubject 
   ]
   return { hostname, title: words.filter(Boolean).join(' ') }
 }
+
+const describeSilence = (views: Views) =>
+  views.every((view) => getDiagnosis(view).isUnreachable) ? 'unreachable' : 'not responding'
 
 function describeLink(lead: AlertCondition, views: Views): AlertSubject {
   const diagnoses = views.map(getDiagnosis)
@@ -106,7 +109,7 @@ export function describeSubject(
   if (kind === 'silent' || kind === 'node-down')
     return {
       ...first,
-      title: `${formatNames(hostnames, 3)} ${kind === 'silent' ? 'are not responding' : 'appear to be down'}`,
+      title: `${formatNames(hostnames, 3)} ${kind === 'silent' ? `are ${describeSilence(alike.flat())}` : 'appear to be down'}`,
     }
   const ends = alike.map(
     (views) => new Set(views.flatMap(({ hostname, peer }) => [hostname, peer ?? hostname])),

@@ -9,6 +9,8 @@ export interface TrackedCondition {
   readonly alertId: string
   readonly detectedAt: number
   readonly clearedAt?: number
+  /** When its loss last changed, if that rests on the rows of a polled device. */
+  readonly revisedAt?: number
   /** Set if it shows the alert's own fault. The other members are effects. */
   readonly isOriginal?: true
   /** For an effect: the failed objects that explain it. */

@@ -8,6 +8,7 @@ import { addReturn, FaultMemory, type PastFault } from './flap-damping.ts'
 import { CauseGrouper, splitIntoFaults } from './grouping.ts'
 import { listConditions } from './listing.ts'
 import { getPageTime } from './pending-times.ts'
+import { findLastTopologyChange, getPollWaitEnd, isDeathUnconfirmed } from './polled-views.ts'
 import { listObjects } from './relations.ts'
 import {
   getDiagnosis,
@@ -68,6 +69,8 @@ export class AlertTracker {
   private readonly pastFaults: FaultMemory
   private loadedAt: number
   private steppedAt: number
+  /** The last change of a node, link or session. It outlives the alert that showed it. */
+  private changedAt = Number.NEGATIVE_INFINITY
   /** For each firing alert, the time by which its recent writes are paid off. */
   private readonly writeDebts = new Map<string, number>()
 
@@ -103,6 +106,7 @@ export class AlertTracker {
       isQuiet: (member) =>
         router.isSilenced(member.condition) || (this.isPlaced(member) && this.isQuiet(member.alertId)),
     })
+    this.changedAt = Math.min(now, Math.max(this.changedAt, findLastTopologyChange(this.conditions.list())))
     this.expireAcceptances(context)
     this.regroup(cuts, context)
     const members = Map.groupBy(this.conditions.list(), ({ alertId }) => alertId)
@@ -164,9 +168,11 @@ export class AlertTracker {
     const grouper = new CauseGrouper(explaining, {
       now,
       cuts,
+      graph: context.graph,
       isSilenced: (condition) => router.isSilenced(condition),
       isNodeSilenced: (hostname) => router.isNodeSilenced(hostname),
       isQuiet: (id) => !this.isFiring(id) || covered.has(id),
+      isPolled: context.isPolled,
       getRoutingKey: (condition) => router.getRoutingKey(condition),
     })
     const adopted = orphans.flatMap((member) => grouper.adopt(member) ?? [])
@@ -228,9 +234,12 @@ export class AlertTracker {
     if (members.length === 0) return void this.alerts.delete(alert.id)
     const { now, router } = context
     const due = members.filter((member) => this.isDue(member, now))
-    const overdueMs = now - Math.min(...due.map(getPageTime))
+    const getStart = (member: TrackedCondition) =>
+      Math.max(getPageTime(member), getPollWaitEnd(member, this.changedAt, context))
+    const overdueMs = now - Math.min(...due.map(getStart))
     const isFlooded = this.alerts.size > MAX_OPEN_ALERTS
     const isWaiting =
+      members.some((member) => isDeathUnconfirmed(member, context)) ||
       overdueMs < (isFlooded ? FLOOD_WAIT_MS : context.isAwaitingNews(alert.id) ? MAX_EXTRA_WAIT_MS : 0)
     if (isWaiting || (overdueMs < SPREAD_INTERVAL_MS && this.isSpreading(due[0]!, now)))
       return this.put(describeAlert(alert, members, context))

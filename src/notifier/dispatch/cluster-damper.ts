@@ -15,7 +15,8 @@ const getIncidentName = ({ subject }: Event) => /^Cluster \S+ (server|writes|hel
 /** The other states that no alert notification covers. They are not damped, but can outlast a silence. */
 const isUndampedState = ({ type, subject }: Event) =>
   type === 'Validation' ||
-  (type === 'Cluster' && ['disk', 'memory', 'names', 'enrolment'].includes(subject.split(' ')[2] ?? ''))
+  (type === 'Cluster' &&
+    ['disk', 'memory', 'names', 'enrolment', 'pollers', 'poller'].includes(subject.split(' ')[2] ?? ''))
 
 export const isTrackedByDamper = (event: Event): boolean =>
   getIncidentName(event) !== undefined || isUndampedState(event)

@@ -9,6 +9,7 @@ import type { InstallPaths } from '../../platform/paths.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { createNotifierConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
 import { readAlertingStatus, readAlertNotifications } from '../../store/read/alerts.ts'
+import { type PollerRecord, readPollers } from '../../store/read/pollers.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { readNamedRecords } from '../../store/settings/read.ts'
 import { parseCursor } from '../dispatch/cursor.ts'
@@ -153,6 +154,12 @@ export class NotifierStore {
   /** Returns the stored observations, keyed by `<table>\t<host>\t<key>`. */
   async readObservations(): Promise<Record<string, string>> {
     return this.redis.hgetall(this.keys.observed)
+  }
+
+  /** Returns undefined if there are no devices. */
+  async readPollers(): Promise<PollerRecord[] | undefined> {
+    const { redis, keys } = this
+    return (await redis.exists(keys.devices)) === 0 ? undefined : readPollers({ redis, keys })
   }
 
   /** Returns the validations that operators have scheduled. */

@@ -1,3 +1,4 @@
+import { diagnoseDeviceFailure } from '../../model/alerts/diagnosis.ts'
 import { checkSpecs } from '../../model/queries/check-specs.ts'
 import type { CheckDefinition } from '../engine/types.ts'
 
@@ -16,10 +17,16 @@ export const agentsCheck: CheckDefinition = {
       name: 'Agent Health',
       needs: [],
       createEvaluator: (snapshot) => (hostname) => {
-        const { status, reason } = snapshot.getLiveness(hostname)!
+        const { status, reason, deviceState } = snapshot.getLiveness(hostname)!
         const since = snapshot.getLastHeartbeat(hostname)
         const verdict = status === 'Rotten' ? 'failed' : 'unknown'
-        const finding = { verdict, about: { status }, reason, ...(since ? { since } : {}) } as const
+        // Each state of a device is an alert of its own.
+        const parts = (deviceState === 'unreachable' || deviceState === 'login-refused') && {
+          listParts: () => [
+            { subject: deviceState, diagnosis: diagnoseDeviceFailure(hostname, deviceState) },
+          ],
+        }
+        const finding = { verdict, about: { status }, reason, ...(since ? { since } : {}), ...parts } as const
         return { checked: 1, findings: status === 'Fresh' ? [] : [finding] }
       },
     },

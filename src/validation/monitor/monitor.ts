@@ -410,7 +410,10 @@ function toTestKind({ isLocal, isDeferred, selectRows, query }: CheckTest, agent
 }
 
 const listStatuses = (agents: readonly AgentRecord[], health: StoreHealth, at: number) =>
-  agents.map((agent) => evaluateLiveness(agent, health, at).status).join()
+  agents
+    .map((agent) => evaluateLiveness(agent, health, at))
+    .map(({ status, deviceState }) => deviceState ?? status)
+    .join()
 
 /** Lists the tests that `check all` runs on the nodes. Events cover the servers. */
 async function listTests(

@@ -1,6 +1,6 @@
 import type { AlertCondition, ExamplePath } from '../../model/alerts/condition.ts'
 import { formatConditionKey, formatTestId, type TestReport } from '../../model/alerts/continuous-checks.ts'
-import type { Diagnosis } from '../../model/alerts/diagnosis.ts'
+import { type Diagnosis, LOGIN_OBJECT } from '../../model/alerts/diagnosis.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import type { CheckFinding, CheckResult } from '../engine/evaluate.ts'
@@ -58,6 +58,7 @@ export function buildTestReport(
         conditions.set(key, {
           key,
           ...classification,
+          ...(part.diagnosis.object === LOGIN_OBJECT && { scope: 'local' }),
           ...describePart(check, finding, part, snapshot, peers),
         })
       }
@@ -65,6 +66,9 @@ export function buildTestReport(
   }
   // Some tests have no finding for a silent host, although they see none of its rows.
   const unknownHosts = new Set(snapshot.hostnames.filter((name) => !snapshot.isFresh(name)))
+  // A device that fails in one way is known not to fail in the other.
+  if (check === 'agents')
+    for (const { hostname, listParts } of failed) if (listParts) unknownHosts.delete(hostname)
   for (const finding of unknownByTest) {
     if (Object.keys(finding.about).length === 0) unknownHosts.add(finding.hostname)
     // A path that cannot be traced, such as one to a node without an agent, says nothing about the others.

@@ -1,5 +1,6 @@
 import { toAlertEvent } from '../../../src/model/alerts/alert-event.ts'
 import { NO_WIRING } from '../../../src/model/alerts/diagnosis.ts'
+import { evaluateLiveness } from '../../../src/network/state/agent-liveness.ts'
 import { AlertRouter } from '../../../src/notifier/alerts/alert-router.ts'
 import { EventSource } from '../../../src/notifier/alerts/event-source.ts'
 import { NetworkGraph } from '../../../src/notifier/alerts/network-graph.ts'
@@ -9,6 +10,7 @@ import { CheckConditions } from '../../../src/notifier/checks/check-conditions.t
 import { parseNotifierSections } from '../../../src/notifier/config/parse.ts'
 import { LossFeed, toBriefSource } from '../../../src/notifier/outages/loss-feed.ts'
 import { OutageRecorder } from '../../../src/notifier/outages/recorder.ts'
+import { StatusChangeObserver } from '../../../src/notifier/status-change-observer.ts'
 import { ALL_CHECKS } from '../../../src/query/checks/index.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { formatRowKey } from '../../../src/tables/core/table.ts'
@@ -16,7 +18,7 @@ import { findTable } from '../../../src/tables/index.ts'
 import { LiveModel } from '../../../src/validation/monitor/live-model.ts'
 import { CheckMonitor } from '../../../src/validation/monitor/monitor.ts'
 import type { FakeNetwork } from '../query/fake-network.ts'
-import { agent, HOUR, healthy, NOW } from '../query/fake-reader.ts'
+import { agent, HOUR, healthy, NOW, polledDevice } from '../query/fake-reader.ts'
 
 const TABLES = ['link', 'lldp', 'address', 'bgp', 'route', 'probe']
 const CHECKS = ALL_CHECKS.filter(({ line }) =>
@@ -24,6 +26,7 @@ const CHECKS = ALL_CHECKS.filter(({ line }) =>
 )
 const { settings: SETTINGS } = await parseNotifierSections('', 'netq.yml')
 const ROTTEN_AFTER_MS = 90_000
+const UNREACHABLE_AFTER_MS = 32_000
 
 /** The real model, checks, event source and tracker, over a fake store, change log and clock. */
 export class AlertPipeline {
@@ -32,6 +35,11 @@ export class AlertPipeline {
   readonly events = []
   readonly silenced = new Set<string>()
   readonly accepted = new Set<string>()
+  /** The polled devices, each with the time until its links and sessions are read. Its tables take longer. */
+  readonly pollDelaysMs = new Map<string, number>()
+  /** What their pollers report about living devices, unless it is `ok`. */
+  readonly deviceStates = new Map<string, 'unreachable' | 'login-refused'>()
+  private readonly observed: Record<string, string> = {}
   tracker = new AlertTracker(
     { nextId: 1, alerts: new Map(), conditions: new Map(), pastFaults: new Map() },
     NOW,
@@ -78,7 +86,10 @@ export class AlertPipeline {
       }
       this.deadSince.delete(host)
       for (const table of TABLES) {
-        const at = this.inFlight.get(`${host} ${table}`)?.at ?? this.now + getDelayMs(table)
+        const pollMs = this.pollDelaysMs.get(host)
+        const delayMs =
+          pollMs === undefined ? getDelayMs(table) : pollMs + (/link|bgp/.test(table) ? 0 : 45_000)
+        const at = this.inFlight.get(`${host} ${table}`)?.at ?? this.now + delayMs
         this.inFlight.set(`${host} ${table}`, { at, send: () => this.push(next, host, table) })
       }
     }
@@ -113,18 +124,43 @@ export class AlertPipeline {
     for (let i = 0; i < seconds; i++) {
       this.now += 1000
       for (const [key, { at, send }] of this.inFlight) if (at <= this.now && this.inFlight.delete(key)) send()
-      for (const [host, { seen }] of this.network.agents) {
+      for (const [host, { seen, info }] of this.network.agents) {
         const isRotten = this.now - (this.deadSince.get(host) ?? this.now) >= ROTTEN_AFTER_MS
         const dated = { seen: this.deadSince.get(host) ?? this.now }
-        const record = agent(host, this.isDated ? dated : isRotten ? { seen: NOW - HOUR } : {})
-        this.isChanged ||= record.seen !== seen
+        const record = this.pollDelaysMs.has(host)
+          ? this.pollDevice(host)
+          : agent(host, this.isDated ? dated : isRotten ? { seen: NOW - HOUR } : {})
+        this.isChanged ||= record.seen !== seen || record.info.device?.state !== info.device?.state
         this.network.agents.set(host, record)
       }
+      this.observeDevices()
       if (this.isChanged && !this.isStalled) await this.pollSources()
       this.stepTracker()
       afterStep()
     }
     return this
+  }
+
+  private pollDevice(host: string) {
+    const isDead = this.now - (this.deadSince.get(host) ?? this.now) >= UNREACHABLE_AFTER_MS
+    const state = isDead ? 'unreachable' : (this.deviceStates.get(host) ?? 'ok')
+    const times = this.isDated && { answered: this.deadSince.get(host) ?? this.now }
+    return polledDevice(host, { state, ...times }, this.isDated ? { seen: this.now } : {})
+  }
+
+  private observeDevices(): void {
+    if (this.pollDelaysMs.size === 0) return
+    const agents = [...this.network.agents.values()].filter(({ info }) => info.device)
+    const state = { agents, asking: [], health: healthy, view: { servers: [] }, now: NOW }
+    const observer = new StatusChangeObserver(evaluateLiveness, () => [])
+    for (const { table, host, key, row } of observer.findChanges(state, this.observed)) {
+      const [field, id] = [`${table}\t${host}\t${key}`, `${this.now}-${this.log.length + 1}`]
+      const text = row ? `P\t${table}\t${key}\t${JSON.stringify(row)}` : `D\t${table}\t${key}`
+      this.log.push({ id, host, prev: 0, seq: 0, changed: this.now, text, before: [this.observed[field]] })
+      if (row) this.observed[field] = JSON.stringify(row)
+      else delete this.observed[field]
+      this.isChanged = true
+    }
   }
 
   private push(next: FakeNetwork, host: string, table: string): void {
@@ -147,7 +183,10 @@ export class AlertPipeline {
       readLog: async (after, count) => this.log.slice(Number(after.split('-')[1])).slice(0, count),
       readHosts: async () => [...network.agents.keys()],
       readRows: async (rows) =>
-        rows.map(({ hostname, table, key }) => readTexts(network, hostname, table).get(key)),
+        rows.map(
+          ({ hostname, table, key }) =>
+            this.observed[`${table}\t${hostname}\t${key}`] ?? readTexts(network, hostname, table).get(key),
+        ),
       readRowKeys: async (table, host) => [...readTexts(network, host, table).keys()],
       readRestoreTime: async () => 0,
     }
@@ -197,6 +236,7 @@ export class AlertPipeline {
       areNotificationsOn: true,
       isSeverityByImpact: true,
       hasAgent: (hostname) => this.network.agents.has(hostname),
+      isPolled: (hostname) => this.pollDelaysMs.has(hostname),
       isAcknowledged: (id) => this.accepted.has(id),
       isAccepted: (id) => this.accepted.has(id),
       findCause: () => undefined,

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { changeToEvent } from '../../../src/model/events/events.ts'
 import { decodeServerStatus } from '../../../src/model/messages/server-status.ts'
 import type { ClusterView } from '../../../src/model/protocol/local-api.ts'
 import { evaluateLiveness } from '../../../src/network/state/agent-liveness.ts'
@@ -8,7 +9,7 @@ import {
   StatusChangeObserver,
 } from '../../../src/notifier/status-change-observer.ts'
 import { getWriteOutageReason, WriteOutageAlarm } from '../../../src/notifier/write-outage-alarm.ts'
-import { agent, healthy, NOW, SECOND } from '../../support/query/fake-reader.ts'
+import { agent, healthy, NOW, polledDevice, SECOND } from '../../support/query/fake-reader.ts'
 
 const room = { memoryUsed: 10, memoryMax: 100, diskFree: 50, diskTotal: 100 }
 const server = (ip: string, role: string, status = 'ok', overrides = {}) => ({
@@ -257,5 +258,72 @@ describe('write outage alarm', () => {
     const alarm = new WriteOutageAlarm({ since: NOW, reason: outageReason! })
     expect(alarm.evaluate(outageReason, NOW, NOW + 20_000)).toBeUndefined()
     expect(alarm.evaluate(undefined, NOW, NOW + 30_000)).toMatchObject({ recovers: true })
+  })
+})
+
+describe('polled devices', () => {
+  /** Returns a function that polls every 2 s for some time, and lists the events. */
+  function createWatcher() {
+    const observer = new StatusChangeObserver(evaluateLiveness, listUnreadableTables)
+    const observed: Record<string, string> = {}
+    let now = NOW
+    return (seconds: number, changed: Partial<ObservedClusterState>) => {
+      const events: string[] = []
+      for (const end = now + seconds * SECOND; now < end; now += 2 * SECOND) {
+        const state = snapshot({ now, health: { ...healthy, markerTime: now }, ...changed })
+        for (const { table, host, key, row } of observer.findChanges(state, observed)) {
+          const [field, after] = [`${table}\t${host}\t${key}`, row && JSON.stringify(row)]
+          const event = changeToEvent({ hostname: host, table, key, before: observed[field], after }, now)
+          if (event) events.push(`${event.recovers ? 'RECOVERY' : event.severity} ${event.message}`)
+          if (after) observed[field] = after
+          else delete observed[field]
+        }
+      }
+      return events
+    }
+  }
+  const pollers = (...alive: string[]) =>
+    good.servers.map(({ server }) => ({ server, silentMs: 0, isAlive: alive.includes(server.slice(-1)) }))
+
+  test('each state has its events, from the first poll on', () => {
+    const watch = createWatcher()
+    const report = (state, reason?) => watch(2, { agents: [polledDevice('fw1', { state, reason })] })
+    expect(watch(2, { agents: [agent('fw1', { seen: 0, isAwaitingPoll: true })] })).toEqual([])
+    expect(report('unreachable', 'no answer')).toEqual([
+      'ERROR DEVICE: fw1: is unreachable: no answer; the data shown for this device is stale. If it is gone for good: netq del device fw1',
+    ])
+    expect(report('unreachable', 'no route')).toEqual([])
+    expect(report('login-refused', 'unknown user')).toEqual([
+      'RECOVERY DEVICE: fw1: answers again',
+      expect.stringMatching(/^ERROR DEVICE: fw1: refuses the login: unknown user; .* Correct its credential/),
+    ])
+    expect(report('ok')).toEqual(['RECOVERY DEVICE: fw1: accepts the login again'])
+    report('unreachable')
+    expect(watch(2, {})).toEqual(['RECOVERY DEVICE: fw1: is not polled any more; it was unreachable'])
+  })
+
+  test('the loss of all pollers is one event, and none about a device', () => {
+    const watch = createWatcher()
+    const agents = [polledDevice('fw1'), polledDevice('fw2', { state: 'unreachable' })]
+    watch(2, { agents, pollers: pollers('5', '6', '7') })
+    expect(watch(28, { agents, pollers: pollers() })).toEqual([])
+    expect(watch(300, { agents, pollers: pollers() })).toEqual([
+      'ERROR CLUSTER: all pollers are down, so no device is monitored; check netq-poller on the servers',
+    ])
+    expect(watch(2, { agents, pollers: pollers('6') })).toEqual([
+      'RECOVERY CLUSTER: a poller is running again',
+    ])
+  })
+
+  test('one poller is reported after a minute, unless its server is down or there are no devices', () => {
+    const watch = createWatcher()
+    expect(watch(120, {})).toEqual([])
+    const degraded = view(...good.servers.slice(0, 2), server('10.0.0.7', 'replica', 'unreachable'))
+    expect(watch(120, { view: degraded, pollers: pollers('5', '6') }).join()).not.toContain('poller')
+    expect(watch(58, { pollers: pollers('5', '6') }).join()).not.toContain('poller')
+    expect(watch(10, { pollers: pollers('5', '6') })).toEqual([
+      expect.stringMatching(/^WARNING CLUSTER: the poller of server 10.0.0.7 is down/),
+    ])
+    expect(watch(2, {})).toEqual(['RECOVERY CLUSTER: the poller of server 10.0.0.7 is not needed any more'])
   })
 })

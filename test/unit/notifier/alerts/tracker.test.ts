@@ -104,6 +104,7 @@ class Simulation {
         areNotificationsOn: true,
         router: new AlertRouter(this.settings, this.now),
         hasAgent: (hostname) => hostname !== 'isp',
+        isPolled: () => false,
         isAcknowledged: () => false,
         findCause: () => undefined,
         isAwaitingNews: () => false,

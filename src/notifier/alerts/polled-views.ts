@@ -1,0 +1,116 @@
+/**
+ * The rules for polled devices, whose rows lag behind those of agents. One fault shows on them later, and until
+ * their next poll the checks compare old rows with new ones, and find losses that do not exist.
+ */
+
+import type { AlertCondition } from '../../model/alerts/condition.ts'
+import type { FaultKind } from '../../model/alerts/diagnosis.ts'
+import { POLL_INTERVALS_MS } from '../../model/devices/poll-status.ts'
+import type { CutFinder } from './cuts.ts'
+import type { NetworkGraph } from './network-graph.ts'
+import { getDiagnosis, getKind, type TrackedCondition } from './tracked-condition.ts'
+
+/** By this time after a change, every polled device has reported its links and sessions. */
+export const STATE_LAG_MS = POLL_INTERVALS_MS.state + 2000
+/** And by this time its other tables, which can take a while to read. */
+export const TABLES_LAG_MS = POLL_INTERVALS_MS.tables + 10_000
+
+const TOPOLOGY_KINDS: readonly FaultKind[] = ['node-down', 'link-down', 'session-down']
+
+export interface PolledContext {
+  readonly now: number
+  readonly graph: NetworkGraph
+  isPolled(hostname: string): boolean
+}
+
+/** True for a node, link or session that is down, as opposed to the traffic that it loses. */
+function isTopologyFault(condition: AlertCondition): boolean {
+  const { kind, loss } = getDiagnosis(condition)
+  return TOPOLOGY_KINDS.includes(kind) && !loss
+}
+
+/** Returns the last time that a node, link or session among these failed or recovered. */
+export function findLastTopologyChange(members: readonly TrackedCondition[]): number {
+  return members.reduce(
+    (last, { condition, detectedAt, clearedAt = detectedAt }) =>
+      isTopologyFault(condition) ? Math.max(last, clearedAt) : last,
+    Number.NEGATIVE_INFINITY,
+  )
+}
+
+/** True if a finding rests on a polled device's routes, neighbors or other slow tables. */
+export function restsOnPolledTables(condition: AlertCondition, { graph, isPolled }: PolledContext): boolean {
+  if (condition.source !== 'check' || condition.scope === 'local' || condition.scope === 'node') return false
+  const { kind, loss, gap } = getDiagnosis(condition)
+  if (kind === 'probe' || isTopologyFault(condition)) return false
+  if (!loss) return [condition.hostname, condition.peer ?? ''].some(isPolled)
+  if ((gap?.nodes ?? [condition.hostname]).every(isPolled)) return true
+  const isUser = (node: string) => !graph.transitRouters.has(node)
+  return loss.from.every((node) => isPolled(node) || !isUser(node)) && loss.from.some(isUser)
+}
+
+/**
+ * Returns the time before which a condition must not page, because the next poll may refute or explain it.
+ * @param changedAt the last change of a node, link or session anywhere
+ */
+export function getPollWaitEnd(member: TrackedCondition, changedAt: number, context: PolledContext): number {
+  const { condition, detectedAt } = member
+  const { graph, isPolled } = context
+  if (restsOnPolledTables(condition, context) && detectedAt - changedAt < TABLES_LAG_MS)
+    return Math.min(detectedAt, changedAt) + TABLES_LAG_MS
+  const { origins = [] } = getDiagnosis(condition).gap ?? {}
+  const mayBeCutOff = origins.some((node) => graph.listNeighbors(node).some(isPolled))
+  return mayBeCutOff ? detectedAt + STATE_LAG_MS : Number.NEGATIVE_INFINITY
+}
+
+/**
+ * Leaves out the effects that polls have yet to confirm. Agents can report a repair, such as a route that
+ * returns, before the polled link that it crosses is known to be up.
+ */
+export function listConfirmed(
+  members: readonly TrackedCondition[],
+  context: PolledContext,
+): TrackedCondition[] {
+  const settledAt = findLastTopologyChange(members) + TABLES_LAG_MS
+  return members.filter(({ condition, isOriginal, detectedAt, revisedAt = 0, clearedAt = context.now }) => {
+    if (!restsOnPolledTables(condition, context)) return true
+    if (isOriginal && settledAt === Number.NEGATIVE_INFINITY) return true
+    return clearedAt >= Math.max(settledAt, Math.max(detectedAt, revisedAt) + STATE_LAG_MS)
+  })
+}
+
+/** True while a device that seems dead has not had its turn to report that only its links are down. */
+export function isDeathUnconfirmed(member: TrackedCondition, { now, isPolled }: PolledContext): boolean {
+  const { condition, detectedAt } = member
+  return getKind(member) === 'node-down' && isPolled(condition.hostname) && now - detectedAt < STATE_LAG_MS
+}
+
+/** True for a failed node, link or session that only a poll has revealed. */
+export function isSeenByPoll(views: readonly AlertCondition[], { isPolled }: PolledContext): boolean {
+  const dead = views.find((view) => getDiagnosis(view).kind === 'node-down')
+  if (dead) return getDiagnosis(dead).hasPolledWitness === true
+  const events = views.filter((view) => view.source === 'event' && isTopologyFault(view))
+  return events.length > 0 && events.every(({ hostname }) => isPolled(hostname))
+}
+
+/**
+ * True if an earlier condition is another sign of a fault that a poll has revealed: a route that it took away,
+ * or another link or session of the same node.
+ * @param breaks the objects and edges that the fault takes down
+ */
+export function isEarlierSign(
+  earlier: AlertCondition,
+  views: readonly AlertCondition[],
+  breaks: readonly string[],
+  cuts: CutFinder,
+): boolean {
+  const { gap, isSeenByPeer } = getDiagnosis(earlier)
+  if (gap) return cuts.findToOrigins(gap.nodes[0]!, gap)?.edges.some(({ id }) => breaks.includes(id)) === true
+  const { peer } = earlier
+  if (peer === undefined || !isTopologyFault(earlier) || isSeenByPeer) return false
+  return views.some((view) =>
+    getDiagnosis(view).kind === 'node-down'
+      ? view.hostname === peer
+      : view.source === 'event' && view.peer === peer,
+  )
+}
