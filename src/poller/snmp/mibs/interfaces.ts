@@ -3,7 +3,7 @@
 import { isPhysicalPortName } from '../../../tables/link/link.ts'
 import { type Columns, defineColumns, MIB_2 } from './mib-reader.ts'
 import { type SystemInfo, VENDORS } from './system.ts'
-import { toInteger, toMac, toText } from './values.ts'
+import { createNameNumberer, toInteger, toMac, toText } from './values.ts'
 
 export const IF_ENTRY = `${MIB_2}.2.2.1`
 export const IF_X_ENTRY = `${MIB_2}.31.1.1.1`
@@ -100,20 +100,14 @@ const PHYSICAL_TYPES: readonly unknown[] = ['serial', 'fibre-channel', 'wireless
 /** A repeated name is numbered in the order of ifIndex, whose values may change at a boot. */
 function assignNames(indexes: ReadonlySet<string>, columns: Columns<typeof INTERFACE_COLUMNS>) {
   const names = new Map<string, string>()
-  const taken = new Set<string>()
-  const counts = new Map<string, number>()
+  const toUniqueName = createNameNumberer()
   for (const index of [...indexes].filter((text) => /^\d+$/.test(text)).sort((a, b) => +a - +b)) {
-    const given =
-      toText(columns.name.get(index), MAX_NAME_LENGTH) ||
-      toText(columns.description.get(index), MAX_NAME_LENGTH)
-    if (!given) continue
-    let name = given
-    while (taken.has(name)) {
-      counts.set(given, (counts.get(given) ?? 1) + 1)
-      name = `${given}#${counts.get(given)}`
-    }
-    taken.add(name)
-    names.set(index, name)
+    const texts = [columns.name, columns.description].map((column) =>
+      toText(column.get(index), MAX_NAME_LENGTH),
+    )
+    // A device may leave both texts empty, and know the interface only by its number.
+    if (texts.some((text) => text !== undefined))
+      names.set(index, toUniqueName(texts[0] || texts[1] || index))
   }
   return names
 }

@@ -55,6 +55,7 @@ export function toLinkReading({ byIndex, leftOut }: LinkStates, details: LinkDet
   const { bridge, bonds } = details
   const getLacp = ({ item, state }: LinkState) =>
     bonds.has(item.index) ? parseLacpState(details.lacp, item.index, state === 'up') : null
+  const isActive = (link: LinkState) => link.state === 'up' && (getLacp(link) ?? 'up') === 'up'
   const membersByBond = Map.groupBy(byIndex.values(), ({ item }) => bonds.get(item.index))
   const listNames = (links: readonly LinkState[]) => links.map(({ item }) => item.name).sort(naturalCompare)
   const rows = [...byIndex.values()].map((link) => {
@@ -76,9 +77,8 @@ export function toLinkReading({ byIndex, leftOut }: LinkStates, details: LinkDet
       pvid: port?.pvid,
       mode: members.some((member) => getLacp(member) !== null) ? '802.3ad' : null,
       lacp: getLacp(link),
-      active: listNames(
-        members.filter((member) => member.state === 'up' && (getLacp(member) ?? 'up') === 'up'),
-      ),
+      // A device may not tell the members of an aggregate.
+      active: item.type === 'bond' && members.length === 0 ? null : listNames(members.filter(isActive)),
     }
   })
   return toReading(linkTable, rows, leftOut)

@@ -18,6 +18,8 @@ const SKIPPED_WALKS = 4
 /** Keeps a response within one packet. */
 const MAX_OIDS_PER_GET = 24
 
+const TOO_SLOW = 'the device answered too slowly'
+
 /** Names the columns of one table. */
 export function defineColumns<Name extends string>(entry: string, numbers: Record<Name, number>) {
   const columns = Object.entries(numbers).map(([name, number]) => [name, `${entry}.${number}`])
@@ -33,16 +35,24 @@ export const createEmptyColumns = <List extends ObjectList>(list: List): Columns
 /** For each optional table: how many more walks are skipped, or `present` once it has had a row. */
 export type TablePresence = Map<ObjectList, number | 'present'>
 
+interface TimeLimits {
+  /** The end of the poll, by `performance.now()`. */
+  readonly deadline: number
+  readonly partMs: number
+}
+
 /** Reads objects by name, during one poll. */
 export class MibReader {
   private readonly reader: SnmpReader
   private readonly signal: AbortSignal
   private readonly presence: TablePresence
+  private readonly limits: TimeLimits
 
-  constructor(reader: SnmpReader, signal: AbortSignal, presence: TablePresence) {
+  constructor(reader: SnmpReader, signal: AbortSignal, presence: TablePresence, limits: TimeLimits) {
     this.reader = reader
     this.signal = signal
     this.presence = presence
+    this.limits = limits
   }
 
   async get<List extends ObjectList>(list: List): Promise<Scalars<List>> {
@@ -71,6 +81,12 @@ export class MibReader {
     return nameValues(list, (position) => columns[position])
   }
 
+  /** Tells whether a column has more than one row, without walking it. */
+  hasRows(column: string): Promise<boolean> {
+    const walk = async (mib: MibReader) => (await mib.walk({ column }, { maxRows: 1 })).column.size > 1
+    return this.attempt(walk, () => true)
+  }
+
   /** Walks a table that many devices lack. While it has never had a row, most walks are skipped. */
   async walkOptional<List extends ObjectList>(list: List): Promise<Columns<List>> {
     const known = this.presence.get(list) ?? 0
@@ -88,12 +104,18 @@ export class MibReader {
    * Runs a part of a poll, and returns `recover`'s result if only that part fails. An agent may stay silent
    * about one MIB, so a timeout ends the poll only if the device no longer tells its uptime either.
    */
-  async attempt<T>(read: () => Promise<T>, recover: (reason: string) => T): Promise<T> {
+  async attempt<T>(read: (mib: MibReader) => Promise<T>, recover: (reason: string) => T): Promise<T> {
+    const timeMs = Math.min(this.limits.partMs, this.limits.deadline - performance.now())
+    if (timeMs <= 0 || this.signal.aborted) return recover(TOO_SLOW)
+    const part = new AbortController()
+    const abort = () => part.abort()
+    const timer = setTimeout(abort, timeMs)
+    this.signal.addEventListener('abort', abort)
     try {
-      return await read()
+      return await read(new MibReader(this.reader, part.signal, this.presence, this.limits))
     } catch (error) {
       if (error instanceof LoginRefusedError || error instanceof DeviceLostError) throw error
-      if (this.signal.aborted) return recover('the device answered too slowly')
+      if (part.signal.aborted) return recover(TOO_SLOW)
       if (!(error instanceof DeviceUnreachableError))
         return recover(error instanceof Error ? error.message : String(error))
       await this.reader.get([SYS_UP_TIME], this.signal).catch((again: unknown) => {
@@ -101,6 +123,9 @@ export class MibReader {
         if (again instanceof LoginRefusedError) throw again
       })
       return recover('the device did not answer the request for this table')
+    } finally {
+      clearTimeout(timer)
+      this.signal.removeEventListener('abort', abort)
     }
   }
 }

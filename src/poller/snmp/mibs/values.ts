@@ -56,3 +56,17 @@ export function listSetBits(bytes: Buffer, first: number): number[] {
   }
   return positions
 }
+
+/** Returns a function that makes names unique: the second `lo0` becomes `lo0#2`. */
+export function createNameNumberer(): (given: string) => string {
+  const counts = new Map<string, number>()
+  return (given) => {
+    let name = given
+    while (counts.has(name)) {
+      counts.set(given, counts.get(given)! + 1)
+      name = `${given}#${counts.get(given)}`
+    }
+    counts.set(name, 1)
+    return name
+  }
+}

@@ -6,7 +6,7 @@ import type { TableReading } from '../../driver.ts'
 import type { SnmpColumn } from '../reader.ts'
 import { type InterfaceDirectory, MAX_VLAN } from './interfaces.ts'
 import { type Columns, defineColumns, ENTERPRISES, MIB_2, type MibReader } from './mib-reader.ts'
-import { NOT_PROVIDED, toReading } from './readings.ts'
+import { NOT_PROVIDED, type PartialRow, toReading } from './readings.ts'
 import { type SystemInfo, VENDORS } from './system.ts'
 import { listSetBits, type MaybeValue, toBytes, toInteger } from './values.ts'
 
@@ -162,14 +162,16 @@ async function readCiscoVlans(
   return { vlans, portVlans }
 }
 
-/** A switch has one bridge, which is not an interface and has no name. */
+/** A switch's bridge is not an interface, so each port and each VLAN interface has a row. */
 export function toVlanReading({ vlans, portVlans }: Bridge, { byIndex }: InterfaceDirectory): TableReading {
-  const interfaces = [...byIndex.values()]
-  const ports = interfaces.flatMap(({ index, name }) => {
+  if (![...portVlans.values()].some((port) => port.vlans.length > 0)) return NOT_PROVIDED
+  const existing = new Set(vlans)
+  const rows = [...byIndex.values()].flatMap(({ index, name, vlan }): PartialRow[] => {
+    if (vlan !== undefined && existing.has(vlan))
+      return [{ interface: name, vlans: [String(vlan)], svis: [String(vlan)], ports: [] }]
     const ranges = portVlans.get(index)?.vlans ?? []
-    return ranges.length > 0 ? [`${name} ${ranges.join(' ')}`] : []
+    const ports = [`${name} ${ranges.join(' ')}`]
+    return ranges.length > 0 ? [{ interface: name, vlans: ranges, svis: [], ports }] : []
   })
-  if (vlans.length === 0) return NOT_PROVIDED
-  const svis = interfaces.flatMap(({ vlan }) => (vlan !== undefined && vlans.includes(vlan) ? [vlan] : []))
-  return toReading(vlanTable, [{ interface: null, vlans: toRanges(vlans), svis: toRanges(svis), ports }])
+  return toReading(vlanTable, rows)
 }
