@@ -1,5 +1,6 @@
 import type { RemoteInfo } from 'node:dgram'
 import type { MessageListener } from 'net-snmp'
+import { isWellFramed } from './framing.ts'
 
 /**
  * Takes the place of net-snmp's UDP socket, so that netq owns the real one and decides what the library sees.
@@ -15,8 +16,9 @@ export class LibrarySocket {
     this.onSend = onSend
   }
 
-  /** Returns false if the library could not decode the message. */
+  /** Returns false if the message cannot be decoded. */
   deliver(message: Buffer, from: RemoteInfo): boolean {
+    if (!isWellFramed(message)) return false
     try {
       this.listener?.(message, from)
       return true

@@ -69,6 +69,7 @@ declare module 'net-snmp' {
     readonly SecurityLevel: Record<'noAuthNoPriv' | 'authNoPriv' | 'authPriv', number>
     readonly ResponseInvalidCode: Record<'EAuthFailure' | 'ENotInTimeWindow' | 'EUnexpectedReport', number>
     readonly ErrorStatus: Record<number, string>
+    readonly Encryption: { decryptPdu(...args: unknown[]): Buffer }
     readonly Authentication: {
       readonly algorithms: Record<number, { readonly CRYPTO_ALGORITHM: string }>
       passwordToKey(protocol: number, passphrase: string | Buffer, engineId: Buffer): Buffer
