@@ -13,7 +13,8 @@ if [ -e /etc/lab/snmpd.conf ]; then
   install -d -m 755 /var/agentx
   MIBS= /usr/sbin/snmpd -C -c /etc/lab/snmpd.conf,/var/lib/snmp/snmpd.conf -I -smux -LF w /var/log/snmpd.log \\
     -p /run/snmpd.pid udp:161,udp6:161 </dev/null >/dev/null 2>&1 || { cat /var/log/snmpd.log >&2; exit 1; }
-  sed -i -E 's/^((bgpd|ospfd)_options=")/\\1-M snmp /' /etc/frr/daemons
+  # Without the module in zebra, vtysh stops at the line that enables AgentX.
+  sed -i -E 's/^((zebra|bgpd|ospfd)_options=")/\\1-M snmp /' /etc/frr/daemons
 fi`
 
 /** Writes the node's snmpd configuration. Call it before `create`. */
