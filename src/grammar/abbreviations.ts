@@ -20,6 +20,8 @@ const LIMITS: readonly (readonly [keyword: string, limit: AbbreviationLimit])[] 
   ['config', { minChars: 4, after: /\b(changes|retention|diff)\b/ }],
   ['credentials', { minChars: 2 }],
   ['del', { minChars: 3, after: /^(?!config\b)/ }],
+  ['devices', { minChars: 2 }],
+  ['devices', { minChars: 7, after: /^add$/ }],
   ['dom', { minChars: 3 }],
   ['dom-series', { minChars: 4 }],
   ['exclude', { minChars: 2, after: /^diff\b/ }],

@@ -1,6 +1,8 @@
+import type { DeviceList } from '../../config/devices/device-list.ts'
 import { LOGIN_TYPES, type LoginType } from '../../model/devices/login-types.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
+import { readUserFile } from './cluster-settings.ts'
 
 const CREDENTIAL_HELP = {
   description: 'name of a credential, as listed by netq show credentials',
@@ -45,6 +47,34 @@ function toCredentialCommand([type, login]: [string, LoginType]): [string, Admin
   ]
 }
 
+const IMPORT_OPTIONS = '[credential <credential-name>] [dry-run] [force]'
+
+/** The parts of the commands that add many devices. Only the parsed list leaves this process. */
+const importDevices = (parse: (text: string, args: QueryArguments) => Promise<DeviceList>) => ({
+  readsFile: true as const,
+  readInput: async (args: QueryArguments) => ({
+    list: JSON.stringify(await parse(readUserFile(String(args.file)), args)),
+  }),
+  path: '/v1/devices/import',
+  body(args: QueryArguments) {
+    const list = JSON.parse(String(args.list ?? '{}')) as Partial<DeviceList>
+    // The audit log records the number of devices, and hides the list.
+    const audited = { file: args.file, group: args.pattern, amount: list.entries?.length }
+    return {
+      ...audited,
+      ...list,
+      credential: args['credential-name'],
+      dryRun: args['dry-run'],
+      force: args.force,
+    }
+  },
+})
+
+const DEFAULT_CREDENTIAL_HELP = {
+  ...CREDENTIAL_HELP,
+  description: 'credential of the devices that name none',
+}
+
 /** The commands for devices without an agent. `show devices` is a query. */
 export const deviceCommands: AdminCommandSpecs = {
   ...Object.fromEntries(Object.entries<LoginType>(LOGIN_TYPES).map(toCredentialCommand)),
@@ -75,6 +105,30 @@ export const deviceCommands: AdminCommandSpecs = {
       name: args['device-name'],
       port: args['1-65535'],
       force: args.force,
+    }),
+  },
+  [`add devices file <file> ${IMPORT_OPTIONS}`]: {
+    summary: 'Test and add the devices of a YAML or CSV file',
+    values: {
+      file: 'path of a file with address, and optionally name, port and credential, or /dev/stdin',
+      'credential-name': DEFAULT_CREDENTIAL_HELP,
+    },
+    examples: ['netq add devices file switches.csv credential campus dry-run'],
+    ...importDevices(async (text) =>
+      (await import('../../config/devices/device-file.ts')).parseDeviceFile(text),
+    ),
+  },
+  [`add devices inventory <file> [group <pattern>] ${IMPORT_OPTIONS}`]: {
+    summary: 'Test and add the network devices of an Ansible inventory',
+    values: {
+      file: 'path of an INI or YAML inventory, or of the output of ansible-inventory --list',
+      pattern: "groups or hosts: 'switches,!lab' (default: hosts with ansible_network_os or netq_credential)",
+      'credential-name': DEFAULT_CREDENTIAL_HELP,
+    },
+    examples: ['netq add devices inventory hosts.ini group switches credential campus'],
+    ...importDevices(async (text, { file, pattern }) => {
+      const { parseInventoryDevices } = await import('../../config/devices/inventory-devices.ts')
+      return parseInventoryDevices(String(file), text, pattern === undefined ? undefined : String(pattern))
     }),
   },
   'del device <device-name>': {

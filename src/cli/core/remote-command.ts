@@ -284,6 +284,8 @@ const VERIFY_COMMANDS: Readonly<Record<string, string>> = {
   'add credential': 'show credentials',
   'del credential': 'show credentials',
   'add device': 'show devices',
+  'add devices file': 'show devices',
+  'add devices inventory': 'show devices',
   'del device': 'show devices',
   'check all save': 'config ts show snapshot',
   'config ts accept agent': 'config ts show enrollment',

@@ -10,8 +10,14 @@ export interface YamlSyntax {
   readonly lines: LineCounter
 }
 
-/** Parses the single document of a file. */
-export function parseYamlSyntax(text: string): YamlSyntax & { problems: YamlProblem[] } {
+/**
+ * Parses the single document of a file.
+ * @param options `mayQuoteInput`: include the library's own messages, which can repeat a secret
+ */
+export function parseYamlSyntax(
+  text: string,
+  { mayQuoteInput = true } = {},
+): YamlSyntax & { problems: YamlProblem[] } {
   const { source, unquotedAt } = prepareSource(normalizeLineEnds(text))
   const lines = new yaml.LineCounter()
   const all = yaml.parseAllDocuments(source, { lineCounter: lines, prettyErrors: false })
@@ -25,7 +31,8 @@ export function parseYamlSyntax(text: string): YamlSyntax & { problems: YamlProb
     )
   if (unquotedAt !== undefined)
     return fail(unquotedAt, 'too many values have curly quotes or need quotes: put them in straight quotes')
-  if (document.errors.length > 0) return { ...syntax, problems: explainErrors(document.errors, source) }
+  if (document.errors.length > 0)
+    return { ...syntax, problems: explainErrors(document.errors, source, mayQuoteInput) }
   if (second)
     return fail(second.range[0], 'a second YAML document starts here: remove the `---`, or use two files')
   return { ...syntax, problems: [] }
@@ -52,14 +59,15 @@ export function hasContent({ contents }: Document.Parsed): boolean {
 }
 
 /** Reports one error per line. A tab is reported alone, because it causes errors in other lines. */
-function explainErrors(errors: readonly YAMLError[], source: string): YamlProblem[] {
+function explainErrors(errors: readonly YAMLError[], source: string, mayQuoteInput: boolean): YamlProblem[] {
   const tab = /^ *\t[ \t]*[^\s#]/m.exec(source)
   if (tab && !/^\s*[[{]/.test(source) && errors.some(({ code }) => code !== 'DUPLICATE_KEY'))
     return [{ offset: tab.index, message: 'not valid YAML (the line is indented with a tab): use spaces' }]
   const byLine = Map.groupBy(errors, ({ pos }) => source.lastIndexOf('\n', pos[0] - 1) + 1)
   return [...byLine].map(([lineStart, [error]]) => {
     const advice = suggestFix(error!, source.slice(lineStart).split('\n', 1)[0]!)
-    return { offset: error!.pos[0], message: `not valid YAML (${error!.message}): ${advice}` }
+    const detail = mayQuoteInput ? ` (${error!.message})` : ''
+    return { offset: error!.pos[0], message: `not valid YAML${detail}: ${advice}` }
   })
 }
 

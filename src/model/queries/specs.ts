@@ -19,6 +19,14 @@ export const builtinQueries = withNames({
     usage: 'show agents [around <text-time>] [count] [json]',
     summary: 'Show agents and their heartbeat status',
   },
+  devices: {
+    usage: 'show devices [count] [json]',
+    summary: 'Show the devices that are polled because they have no agent, and their state',
+  },
+  'device-candidates': {
+    usage: 'show devices candidates [count] [json]',
+    summary: 'Show the LLDP neighbors that have no agent and are not polled',
+  },
   labels: {
     usage: 'show labels [count] [json]',
     summary: 'Show the labels of the nodes, and the source of each',

@@ -1,4 +1,5 @@
 import type { PlannedChange } from '../../model/change-gate/change.ts'
+import type { Device } from '../../model/devices/device.ts'
 import type { AuditEntry } from '../../model/events/audit.ts'
 import type { StoredLabels } from '../../model/labels/stored-labels.ts'
 import { type QueryWarning, queryWarnings, warningsToJson } from '../../model/messages/query-warnings.ts'
@@ -50,6 +51,8 @@ export interface QueryDataSources extends CheckSources {
   readonly statistics: StatsStore
   readonly samples: SampleAccess
   storedLabels(): Promise<StoredLabels>
+  /** The polled devices, by name. Their credentials are not available to queries. */
+  devices(): Promise<readonly Device[]>
   snapshots(): Promise<readonly NamedSnapshot[]>
   /** Newest first. */
   plannedChanges(): Promise<readonly PlannedChange[]>

@@ -28,6 +28,7 @@ import { readOutageState } from '../../store/read/outages.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { createSampleAccess } from '../../store/read/sample-access.ts'
 import { readThresholdOverview } from '../../store/read/threshold-coverage.ts'
+import { readDevices } from '../../store/settings/devices.ts'
 import {
   readBlueprint,
   readCustomChecks,
@@ -129,6 +130,7 @@ export class QueryExecutor {
       audit: (from, isWanted) => this.read((handle) => readAuditLog(handle, from, isWanted)),
       thresholds: (...selection) => this.read((handle) => readThresholdOverview(handle, ...selection)),
       storedLabels: async () => (await this.read(readStoredLabels)).stored,
+      devices: () => this.read(readDevices),
       blueprint: () => this.read(readBlueprint),
       intent: () => this.read(readIntent),
       customChecks: () => this.read(readCustomChecks),

@@ -36,6 +36,8 @@ import { resourceUtilHandler } from '../samples/resource-util.ts'
 import { agentsHandler } from '../show/agents.ts'
 import { auditLogHandler } from '../show/audit.ts'
 import { completionHandler } from '../show/completion.ts'
+import { deviceCandidatesHandler } from '../show/device-candidates.ts'
+import { devicesHandler } from '../show/devices.ts'
 import { interfaceRatesHandler } from '../show/interface-rates.ts'
 import { interfaceStatsHandler } from '../show/interface-stats.ts'
 import { labelsHandler } from '../show/labels.ts'
@@ -55,6 +57,8 @@ import { traceHistoryHandler } from '../trace/history/handler.ts'
 /** Handlers for queries that are not tied to one table. The type requires one for every spec. */
 const builtinHandlers: Readonly<Record<keyof typeof builtinQueries, QueryHandler>> = {
   agents: agentsHandler,
+  devices: devicesHandler,
+  'device-candidates': deviceCandidatesHandler,
   labels: labelsHandler,
   alerts: alertsHandler,
   outages: outagesHandler,

@@ -79,6 +79,13 @@ local function record_pending(host, identity, now)
   call('HSET', PENDING, host, concat({ int(since), int(now), identity.id, identity.digest, identity.address }, ' '))
 end
 
+-- True if an agent has the hostname, or is approved for it. An agent of protocol 1 has no secret, so no owner.
+local function is_agent_name(host)
+  local owner = call('HGET', OWNERS, host)
+  if owner then return owner ~= 'polled' end
+  return call('SISMEMBER', DATA .. 'hosts', host) == 1
+end
+
 -- Returns the reason why a new host may not enroll, or nil if it may.
 local function check_enrollment(host, token)
   local mode = call('HGET', CONTROL .. 'enrolment', 'choice')

@@ -40,9 +40,7 @@ local function put_device(_, args)
   local device = decode(args[1])
   local name = device.name
   if call('HEXISTS', CREDENTIALS, device.credential) == 0 then return { 'NOCREDENTIAL' } end
-  -- An agent of protocol 1 has no secret, so its host has no owner.
-  local owner = call('HGET', OWNERS, name)
-  if owner ~= POLLED and (owner or call('SISMEMBER', DATA .. 'hosts', name) == 1) then return { 'AGENT' } end
+  if is_agent_name(name) then return { 'AGENT' } end
   local is_in_place = false
   for _, other in ipairs(find_devices('address', device.address)) do
     if other.port == device.port then

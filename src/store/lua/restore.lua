@@ -37,6 +37,25 @@ local function keep_alerts()
   call('UNLINK', STAGED .. 'c:alerting', STAGED .. 'c:alert-conditions')
 end
 
+-- Like other settings, the backup's devices are used only if the store has none. They then need their
+-- credentials, and must not take the hostname of a current agent. The poller key is never restored.
+local function prepare_devices()
+  local has_devices = call('EXISTS', CONTROL .. 'devices') == 1
+  local has_credentials = call('EXISTS', CONTROL .. 'credentials') == 1
+  local devices = STAGED .. 'c:devices'
+  call('UNLINK', STAGED .. 'c:poller-key', STAGED .. 'd:pollers', STAGED .. 'd:triggers')
+  for _, name in ipairs(call('HKEYS', devices)) do
+    if is_agent_name(name) then
+      call('HDEL', devices, name)
+      call('HDEL', STAGED .. 'd:assignments', name)
+    elseif has_credentials and not has_devices then
+      local credential = decode(call('HGET', devices, name)).credential
+      local record = call('HGET', STAGED .. 'c:credentials', credential)
+      if record then call('HSETNX', CONTROL .. 'credentials', credential, record) end
+    end
+  end
+end
+
 -- Replaces the agents' data and the servers' observations with the staged keys. Existing membership, failover
 -- history, settings and notifier cursors are kept; the backup's are used only where none exist. The same goes
 -- for the statistics, which the InfluxDBs have already consumed. Access control is never restored: tokens,
@@ -46,6 +65,7 @@ local function swap(id, name)
   local applied = tonumber(call('GET', DATA .. 'applied') or 0)
   local has_stats = call('EXISTS', DATA .. 'stats') == 1
   local hosts, owners = call('SMEMBERS', DATA .. 'hosts'), call('HGETALL', OWNERS)
+  prepare_devices()
   reset_usage()
   for _, key in ipairs(call('KEYS', DATA .. '*')) do
     if key ~= DATA .. 'stats' then call('UNLINK', key) end

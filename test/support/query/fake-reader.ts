@@ -266,6 +266,7 @@ export async function show(
       suppressions: async () => suppressions,
       servers,
       snapshots: async () => [{ name: 'before-upgrade', time: at, created: at, by: 'alice on ts01' }],
+      devices: async () => [],
       plannedChanges: async () => [buildSampleChange(at)],
       thresholds: async (isWanted, agents) => ({
         channels: [],

@@ -1,7 +1,8 @@
 import { execFileSync } from 'node:child_process'
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { parseInventoryDevices } from '../../../src/config/devices/inventory-devices.ts'
 import { LocalStoreReader } from '../../../src/store/read/reader.ts'
 import { formatLabels } from '../../../src/text/net/labels.ts'
 import { startThresholdStore, type ThresholdStore } from '../../support/threshold-store.ts'
@@ -103,3 +104,78 @@ test.each([
   expect(err).not.toContain(SECRET)
   expect(await readLabels()).toEqual(before)
 })
+
+const DEVICE_INVENTORIES = {
+  'hosts.ini': `
+edge1:2222 ansible_host="192.0.2.1" # a comment
+[leafs]
+leaf[08:12:2]-[a:b] ansible_password='${SECRET} #x' ansible_port=22
+192.0.2.7 netq_port=1161
+[spines]
+spine1 ansible_host=192.0.2.2
+spine2 netq_credential=own
+[fabric:children]
+spines
+leafs
+[fabric:vars]
+netq_credential = "fabric"
+netq_port=162
+[spines:vars]
+netq_credential=spines
+[all:vars]
+netq_credential=default
+`,
+  'hosts.yml': `
+all:
+  vars: &defaults { netq_credential: default }
+  hosts:
+    edge1:
+  children:
+    fabric:
+      vars: { <<: *defaults, netq_port: 162 }
+      children:
+        spines:
+          vars: { netq_credential: spines }
+          hosts:
+            spine[1:2]:
+              ansible_password: !vault |
+                $ANSIBLE_VAULT;1.1;AES256
+                3662
+    a_first:
+      vars: { ansible_group_priority: 5, netq_port: 163 }
+      hosts: { spine1: ~ }
+`,
+}
+
+test.each(Object.entries(DEVICE_INVENTORIES))(
+  'the devices of %s are those that Ansible finds',
+  async (name, text) => {
+    const root = join(store.paths.root, 'devices')
+    const files = {
+      [name]: text,
+      'group_vars/all.yml': 'netq_address: ""\n',
+      'group_vars/leafs/main.yml': 'netq_credential: leafs\n',
+      'host_vars/spine2': 'ansible_host: 192.0.2.3\n',
+    }
+    for (const [file, content] of Object.entries(files)) {
+      mkdirSync(dirname(join(root, file)), { recursive: true })
+      writeFileSync(join(root, file), content)
+    }
+    const env = { PATH: process.env.PATH, HOME: root, LC_ALL: 'C.UTF-8' }
+    const output = execFileSync('ansible-inventory', ['-i', name, '--list'], {
+      cwd: root,
+      env,
+      stdio: 'pipe',
+    })
+    const listDevices = async (content: string) => {
+      const { entries, mistakes } = await parseInventoryDevices(join(root, name), content)
+      expect(mistakes).toEqual([])
+      return entries
+        .map(({ address, name, port, credential }) => `${name} ${address} ${port} ${credential}`)
+        .sort()
+    }
+    const devices = await listDevices(text)
+    expect(devices).toContainEqual(expect.stringContaining('spine2 192.0.2.3 162'))
+    expect(devices).toEqual(await listDevices(String(output)))
+  },
+)

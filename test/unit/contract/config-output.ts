@@ -17,6 +17,7 @@ import { createSampleApi, writeSampleFiles } from './sample-server.ts'
 const OTHER_COMMANDS = [
   ...[A, B, C].map((ip) => `config ts show server ${ip}`),
   'config ts check',
+  'show credentials',
   'config ts notifier explain',
   // Its JSON lines have the form of every command that changes something.
   'config ts status notifier',

@@ -274,6 +274,8 @@ function createSampleStore(now: number): object {
       syslog: JSON.stringify({ protocol: 'tls', host: D, port: 6514 }),
       problem: 'timed out',
     },
+    [keys.credentials]: named('campus', { login: { type: 'snmp-v3', auth: { protocol: 'sha' } } }),
+    [keys.devices]: named('sw1', { credential: 'campus' }),
     [keys.owners]: { leaf04: digest },
   }
   const change = (why: string, last: string) => [`${now}-0`, ['from', B, 'to', A, 'why', why, 'last', last]]

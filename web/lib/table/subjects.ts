@@ -4,6 +4,8 @@ import { humanizeField } from './labels.ts'
 const QUERIES_BY_SUBJECT: Readonly<Record<string, readonly string[]>> = {
   Nodes: [
     'agents',
+    'devices',
+    'device-candidates',
     'labels',
     'services',
     'resource-util',

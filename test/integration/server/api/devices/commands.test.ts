@@ -1,3 +1,5 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { MAX_DEVICES } from '../../../../../src/model/devices/device.ts'
 import { PROTOCOL_VERSION, PROTOCOL_VERSIONS } from '../../../../../src/model/protocol/version.ts'
@@ -189,6 +191,39 @@ describe('the store', () => {
     await store.addAgent('sw1')
   })
 
+  test('restores devices only where there are none, with their credentials, and no poller key', async () => {
+    const { redis, keys } = store.handle
+    const restore = async () => {
+      const step = (name: string) => redis.call('FCALL', 'netq_restore', 0, name, 'id', 'backup')
+      await step('begin')
+      for (const name of ['old1', 'leaf01'])
+        await redis.hset(
+          `${keys.staged}c:devices`,
+          name,
+          JSON.stringify({ name, address: 'a', credential: 'old' }),
+        )
+      for (const name of ['old', 'campus', 'unused'])
+        await redis.hset(`${keys.staged}c:credentials`, name, JSON.stringify({ name }))
+      await redis.hset(`${keys.staged}c:poller-key`, 'key', 'old')
+      await step('ready')
+      await step('swap')
+    }
+    await store.addAgent('leaf01')
+    await put('sw1', '10.1.0.1')
+    await restore()
+    expect(await listDevices()).toEqual(['sw1 10.1.0.1'])
+    expect(await readCredentials(store.handle)).toHaveLength(1)
+    await netq('del device sw1')
+    await store.addAgent('leaf01')
+    await restore()
+    expect(await listDevices()).toEqual(['old1 a'])
+    expect(await readCredentials(store.handle)).toMatchObject([
+      { login: { community: SECRET } },
+      { name: 'old' },
+    ])
+    expect(await redis.exists(keys.pollerKey)).toBe(0)
+  })
+
   test('limits the number of devices, but still updates one', async () => {
     const { redis, keys } = store.handle
     await put('sw1', '10.1.0.1')
@@ -198,5 +233,144 @@ describe('the store', () => {
     )
     expect((await put('sw2', '10.1.0.2')).outcome).toBe('FULL')
     expect((await put('sw1', '10.1.0.2')).outcome).toBe('UPDATED')
+  })
+})
+
+describe('add devices', () => {
+  const importFile = (kind: string, text: string, options = '') => {
+    const path = join(store.paths.root, 'devices')
+    writeFileSync(path, text)
+    return netq(`add devices ${kind} ${path}${options}`)
+  }
+
+  test('reports the mistakes of the syntax and of the values together, and tests nothing', async () => {
+    const text = `credential: campus
+devices:
+  - { address: 10.1.0.1, name: sw1 }
+  - { address: 10.1.0.2, community: ${SECRET} }
+  - { address: 10.1.0.300, port: x }
+  - { address: 10.1.0.4, name: SW1 }
+  - { address: 10.1.0.5, credential: ${SECRET} }
+  - 10.1.0.1:161
+`
+    const { status, out } = await importFile('file', text)
+    expect(status).toBe(1)
+    expect(out.replace(/^\S+, /gm, '').split('\n')).toEqual([
+      expect.stringContaining('line 4: secrets do not belong in this file'),
+      'line 5: `10.1.0.300` is not an IP address or a DNS name',
+      'line 5: the port `x` is not a number from 1 to 65535',
+      'line 6: the name sw1 is also on line 3',
+      'line 7: no credential has that name. Use one of campus',
+      'line 8: the address 10.1.0.1 is also on line 3',
+      'Found 6 errors. Nothing was changed.',
+      '',
+    ])
+    expect([poller.requests, await listDevices()]).toEqual([[], []])
+  })
+
+  test('adds the devices that answer, and leaves them alone when it is repeated', async () => {
+    const text = '[switches]\nsw[1:2] ansible_host={{inventory_hostname}}.example.net\n[servers]\nweb1\n'
+    const run = (options = '') => importFile('inventory', text, ` group switches credential campus${options}`)
+    expect((await run(' dry-run')).out).toContain('would add sw2 at sw2.example.net with credential campus')
+    expect([poller.requests, await listDevices()]).toEqual([[], []])
+    poller.answer('sw1.example.net')
+    const { status, out } = await run()
+    expect(status).toBe(1)
+    expect(out).toContain('added sw1 at sw1.example.net: 54 rows in 2 tables; unreadable: routes')
+    expect(out).toContain('FAILED sw2 at sw2.example.net (line 2): unreachable: no answer within 6 s')
+    const [first] = await readDevices(store.handle)
+    expect(await run(' force')).toMatchObject({
+      status: 0,
+      out: expect.stringContaining('1 unchanged, 0 failed'),
+    })
+    expect(await readDevices(store.handle)).toMatchObject([first!, { name: 'sw2' }])
+  })
+
+  test('tries a refused credential three times, and goes on with the others', async () => {
+    await netq('add credential good snmp-v2c community good')
+    const addresses = Array.from({ length: 20 }, (_, i) => `10.1.0.${i + 1}`)
+    for (const address of addresses)
+      poller.results.set(address, { state: 'login-refused', reason: 'unknown user' })
+    poller.answer('10.2.0.1', 'sw1')
+    const text = `address,credential\n${addresses.join('\n')}\n10.2.0.1,good\n`
+    const { out } = await importFile('file', text, ' credential campus')
+    expect(poller.requests).toHaveLength(4)
+    expect(out.match(/not tested, because the credential campus was refused 3 times/g)).toHaveLength(17)
+    expect(await listDevices()).toEqual(['sw1 10.2.0.1'])
+  })
+})
+
+describe('show devices', () => {
+  test('has the state of each device, and trusts no poll from before its last change', async () => {
+    const now = Date.now()
+    const report = async (name: string, status: object) => {
+      // An agent's session stands in for the poller's.
+      const node = await store.addAgent(name)
+      const device = {
+        driver: 'snmp',
+        address: 'a',
+        poller: '10.0.0.6',
+        since: now - 60_000,
+        configured: 5,
+        ...status,
+      }
+      await node.report({ device })
+      return node
+    }
+    await report('ok', { state: 'ok', answered: now })
+    await report('dark', { state: 'unreachable', reason: 'no answer', answered: now - 90_000 })
+    await report('locked', { state: 'login-refused', reason: 'unknown user' })
+    await report('changed', { state: 'ok', answered: now, configured: 4 })
+    await (await report('orphan', { state: 'ok' })).setSeen(now - 600_000)
+    const { redis, keys } = store.handle
+    await redis.hdel(keys.agent('orphan'), 'heard')
+    await redis.hset(keys.cluster, 'writable-since', 0)
+    for (const name of ['ok', 'dark', 'locked', 'changed', 'orphan', 'new']) {
+      const device = {
+        name,
+        address: '10.1.0.1',
+        port: 1161,
+        driver: 'snmp',
+        credential: 'campus',
+        created: 5,
+      }
+      await redis.hset(keys.devices, name, JSON.stringify(device))
+    }
+    const { out } = await netq('show devices json')
+    expect(JSON.parse(out).devices).toMatchObject([
+      { hostname: 'changed', state: 'pending' },
+      { hostname: 'dark', state: 'unreachable', reason: 'no answer', since: (now - 60_000) / 1000 },
+      { hostname: 'locked', state: 'login-refused', lastAnswer: null },
+      { hostname: 'new', state: 'pending', poller: null, address: '10.1.0.1:1161' },
+      { hostname: 'ok', state: 'ok', reason: null, lastAnswer: now / 1000, poller: '10.0.0.6' },
+      { hostname: 'orphan', state: 'poller-down' },
+    ])
+    expect(out).not.toContain(SECRET)
+    expect((await netq('locked show devices')).out).toMatch(/^locked .* login refused .* unknown user/m)
+  })
+
+  test('candidates are the LLDP neighbors that no name or MAC address identifies', async () => {
+    const [leaf, server] = [await store.addAgent('leaf01'), await store.addAgent('server01')]
+    await server.put('link', 'eth0', { interface: 'eth0', macAddress: '02:00:00:00:00:01' })
+    await server.report({
+      device: {
+        driver: 's',
+        address: 'a',
+        poller: 'p',
+        state: 'ok',
+        since: 1,
+        configured: 1,
+        systemName: 'Own-Name',
+      },
+    })
+    await netq('add device 10.1.0.1 credential campus name sw1 force')
+    const peers = ['fw1', 'SERVER01.example.net', '02:00:00:00:00:01', 'sw1', 'own-name', 'fw1']
+    for (const [i, peerHostname] of peers.entries())
+      await leaf.put('lldp', `swp${i}`, { interface: `swp${i}`, peerHostname, peerInterface: 'e1' })
+    expect(JSON.parse((await netq('show devices candidates json')).out).candidates).toEqual([
+      { name: 'fw1', chassisId: null, seenOn: ['leaf01:swp0', 'leaf01:swp5'] },
+    ])
+    expect((await netq('show devices candidates')).out).toContain('run: netq add device <address>')
+    expect((await netq('server01 show devices candidates count')).out).toMatch(/: 0\n$/)
   })
 })

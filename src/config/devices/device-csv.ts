@@ -1,0 +1,91 @@
+import { editDistance } from '../../text/parse/edit-distance.ts'
+import { normalizeSpaces } from '../text-decoding.ts'
+import {
+  type DeviceField,
+  type DeviceList,
+  findDeviceField,
+  type ListedEntry,
+  refuseFile,
+} from './device-list.ts'
+
+interface CsvRow {
+  readonly line: number
+  readonly cells: readonly string[]
+}
+
+const DELIMITERS = [',', ';', '\t', '|']
+const NO_HEADER =
+  'expected a CSV header such as `address,name,credential`, one address per line, or YAML with `devices:`. For an Ansible inventory, use `netq add devices inventory`'
+
+/** Parses a table with a header, whose other columns are ignored, or a plain list of addresses. */
+export function parseDeviceCsv(written: string): DeviceList {
+  const text = normalizeSpaces(written)
+  for (const delimiter of DELIMITERS) {
+    const rows = splitRows(text, delimiter)
+    const start = rows.findIndex(({ cells }) => isHeader(cells))
+    if (start >= 0) return readTable(rows[start]!, rows.slice(start + 1))
+  }
+  const rows = splitRows(text.replace(/[ \t]+#.*/g, ''), ',')
+  // Another kind of file may hold secrets, which must not be quoted or looked up as names.
+  const other = rows.find(({ cells }) => cells.length > 1 || !/^[\w[\]-]*[.:][\w.:/[\]-]+$/.test(cells[0]!))
+  if (other) return refuseFile(NO_HEADER, other.line)
+  return { entries: rows.map(({ line, cells }) => ({ line, address: cells[0]! })), mistakes: [] }
+}
+
+/** Split at the wrong delimiter, `ip;address` would be one cell that reads as `ip address`. */
+const isHeader = (cells: readonly string[]) =>
+  cells.some((cell) => findDeviceField(cell) === 'address' && !/[,;\t|]./.test(cell))
+
+function readTable(header: CsvRow, rows: readonly CsvRow[]): DeviceList {
+  const fields = header.cells.map(findDeviceField)
+  const repeated = fields.find((field, i) => field && fields.indexOf(field) < i)
+  if (repeated) return refuseFile(`two columns give the ${repeated}. Remove or rename one`, header.line)
+  for (const [i, head] of header.cells.entries()) {
+    const intended = fields[i] ? undefined : findMistypedField(head, fields)
+    if (intended) return refuseFile(`unknown column \`${head}\`. Did you mean ${intended}?`, header.line)
+  }
+  const list: DeviceList = { entries: [], mistakes: [] }
+  // Files that were joined repeat the header.
+  for (const { line, cells } of rows.filter(({ cells }) => !isHeader(cells))) {
+    if (cells.length > fields.length || cells.some((cell) => cell.startsWith('"'))) {
+      list.mistakes.push({
+        line,
+        problem: 'the row does not fit the header. Check its delimiters and quotes',
+      })
+      continue
+    }
+    const entry: ListedEntry = { line }
+    for (const [i, field] of fields.entries())
+      if (field && cells[i]) entry[field] = field === 'port' ? cells[i].replace(/[.,]0{1,2}$/, '') : cells[i]
+    list.entries.push(entry)
+  }
+  return list
+}
+
+function findMistypedField(head: string, present: readonly (DeviceField | undefined)[]) {
+  const limits = { credential: 2, name: 1, port: 1 } as const
+  return (Object.keys(limits) as (keyof typeof limits)[]).find(
+    (field) =>
+      !present.includes(field) && editDistance(head.toLowerCase().slice(0, 20), field) <= limits[field],
+  )
+}
+
+/** Splits RFC 4180 text into trimmed cells, without comments, empty rows and empty cells at the end. */
+function splitRows(text: string, delimiter: string): CsvRow[] {
+  const cellPattern = new RegExp(` *(?:"((?:[^"]|"")*)" *|([^${delimiter}\\n]*))([${delimiter}]|\\n|$)`, 'y')
+  const rows: CsvRow[] = []
+  let [line, start] = [1, 1]
+  let cells: string[] = []
+  const source = `${text.replace(/^ *#.*/gm, '')}\n`
+  while (cellPattern.lastIndex < source.length) {
+    const [whole, quoted, plain = '', end] = cellPattern.exec(source)!
+    cells.push((quoted?.replaceAll('""', '"') ?? plain).trim())
+    line += whole.split('\n').length - 1
+    if (end === delimiter) continue
+    while (cells.at(-1) === '') cells.pop()
+    if (cells.length > 0) rows.push({ line: start, cells })
+    cells = []
+    start = line
+  }
+  return rows
+}

@@ -1,0 +1,31 @@
+/** The devices of a file, as written, and the mistakes in its syntax. */
+export interface DeviceList {
+  readonly entries: ListedEntry[]
+  readonly mistakes: FileMistake[]
+}
+
+export type DeviceField = 'address' | 'name' | 'port' | 'credential'
+export type ListedEntry = { readonly line: number } & { [Field in DeviceField]?: string }
+
+export interface FileMistake {
+  readonly line?: number
+  readonly problem: string
+}
+
+const SPELLINGS: Readonly<Record<DeviceField, RegExp>> = {
+  address: /^((primary|management|mgmt)?(ip(v[46])?(address|addr)?|address)|ansiblehost)$/,
+  name: /^(name|hostname|host|device|devicename)$/,
+  port: /^(snmp)?port$/,
+  credential: /^credentials?(name)?$/,
+}
+
+/** Returns the field that a key or a column head stands for: `IP Address` is `address`. */
+export function findDeviceField(key: string): DeviceField | undefined {
+  const plain = key.toLowerCase().replace(/[^a-z\d]/g, '')
+  return (Object.keys(SPELLINGS) as DeviceField[]).find((field) => SPELLINGS[field].test(plain))
+}
+
+export const refuseFile = (problem: string, line?: number): DeviceList => ({
+  entries: [],
+  mistakes: [{ ...(line !== undefined && { line }), problem }],
+})

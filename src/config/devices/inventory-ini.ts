@@ -1,0 +1,45 @@
+import { straightenCode } from '../text-decoding.ts'
+import { Inventory } from './inventory.ts'
+
+const SECTION_PATTERN = /^\[\s*([^:\]\s]+)\s*(?::\s*(\w+)\s*)?\]\s*(?:[#;].*)?$/
+/** A word as in a shell: quoted and plain parts without a space between them. */
+const WORD_PATTERN = /(?:"(?:[^"\\]|\\.)*"|'[^']*'|\\.|[^\s"'\\#])+|#.*|\S/g
+
+const unquote = (word: string) => word.replace(/"((?:[^"\\]|\\.)*)"|'([^']*)'|\\(.)/g, '$1$2$3')
+
+/** Parses an inventory in Ansible's INI format. */
+export function parseIniInventory(text: string): Inventory {
+  const inventory = new Inventory()
+  let [group, kind] = ['ungrouped', 'hosts']
+  for (const [index, written] of text.split('\n').entries()) {
+    const content = straightenCode(written).trim()
+    if (content === '' || /^[#;]/.test(content)) continue
+    const line = index + 1
+    const report = (problem: string) => inventory.mistakes.push({ line, problem })
+    const section = SECTION_PATTERN.exec(content)
+    if (section) {
+      group = section[1]!
+      kind = section[2] ?? 'hosts'
+      inventory.getGroup(group)
+      if (!['hosts', 'vars', 'children'].includes(kind))
+        report('expected [group], [group:vars] or [group:children]')
+    } else if (kind === 'vars') {
+      const [, key, value = ''] = /^([^\s=]+)\s*=\s*(.*)$/.exec(content) ?? []
+      if (key === undefined) report('expected `variable=value`')
+      else inventory.getGroup(group).variables[key] = unquote(value.replace(/\s+[#;].*/, ''))
+    } else if (kind === 'children') {
+      const [, child] = /^([^:\]\s]+)\s*(?:[#;].*)?$/.exec(content) ?? []
+      if (child === undefined) report('expected the name of one group')
+      else inventory.getGroup(child).parents.add(group)
+    } else if (kind === 'hosts') {
+      const [host = '', ...words] = (content.match(WORD_PATTERN) ?? []).filter(
+        (word) => !word.startsWith('#'),
+      )
+      const pairs = words.map((word) => /^([^=]+)=(.*)$/.exec(unquote(word))?.slice(1))
+      if (/[=,]|^-|:$/.test(host) || pairs.includes(undefined))
+        report('expected a host, then `variable=value` pairs without spaces around the `=`')
+      else inventory.addHosts(unquote(host), group, Object.fromEntries(pairs as string[][]), line)
+    }
+  }
+  return inventory
+}

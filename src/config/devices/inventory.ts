@@ -1,0 +1,88 @@
+import type { FileMistake } from './device-list.ts'
+
+export type Variables = Record<string, unknown>
+
+export interface InventoryHost {
+  /** Where it first appears. */
+  readonly line: number
+  readonly variables: Variables
+  readonly groups: Set<string>
+}
+
+interface InventoryGroup {
+  readonly variables: Variables
+  readonly parents: Set<string>
+}
+
+const MAX_HOSTS = 100_000
+const RANGE_PATTERN = /^(.*?)\[(\d*|[a-z]):(\d+|[a-z])(?::([1-9]\d*))?\](.*)$/i
+
+/** The hosts and groups of an Ansible inventory, which its parsers fill. */
+export class Inventory {
+  readonly hosts = new Map<string, InventoryHost>()
+  readonly groups = new Map<string, InventoryGroup>()
+  readonly mistakes: FileMistake[] = []
+
+  getGroup(name: string): InventoryGroup {
+    const group = this.groups.get(name) ?? { variables: {}, parents: new Set() }
+    this.groups.set(name, group)
+    return group
+  }
+
+  /** @param pattern a name, with optional ranges and an SSH port: `sw[01:20]:2222` */
+  addHosts(pattern: string, group: string, variables: Variables, line: number): void {
+    const [, name = pattern] = /^((?:[^:[\]]|\[[^\]]*\])+):\d+$/.exec(pattern) ?? []
+    const names = expandRanges(name.replace(/^\[(.*:.*:.*)\]$/, '$1'), MAX_HOSTS - this.hosts.size)
+    if (!names) this.mistakes.push({ line, problem: 'a range of hosts is reversed, malformed or too large' })
+    this.getGroup(group)
+    for (const expanded of names ?? []) {
+      const host = this.hosts.get(expanded) ?? { line, variables: {}, groups: new Set() }
+      this.hosts.set(expanded, host)
+      host.groups.add(group)
+      Object.assign(host.variables, variables)
+    }
+  }
+
+  /** Lists a host's groups and their ancestors in Ansible's order, in which a later one's variables win. */
+  listGroups({ groups }: InventoryHost): string[] {
+    const names = new Set(['all', ...groups])
+    // Iterating a Set also visits the entries added during the loop.
+    for (const name of names) for (const parent of this.getGroup(name).parents) names.add(parent)
+    if (names.size > 2) names.delete('ungrouped')
+    const priority = (name: string) => Number(this.getGroup(name).variables.ansible_group_priority ?? 1)
+    return [...names].sort(
+      (a, b) => this.measureDepth(a) - this.measureDepth(b) || priority(a) - priority(b) || (a < b ? -1 : 1),
+    )
+  }
+
+  private readonly depths = new Map([['all', 0]])
+
+  private measureDepth(name: string): number {
+    if (!this.depths.has(name)) {
+      // Set first, so that a cycle ends.
+      this.depths.set(name, 1)
+      const parents = [...this.getGroup(name).parents].map((parent) => this.measureDepth(parent))
+      this.depths.set(name, 1 + Math.max(0, ...parents))
+    }
+    return this.depths.get(name)!
+  }
+}
+
+/** Returns undefined if a range is invalid, or if there would be more than `limit` names. */
+function expandRanges(pattern: string, limit: number): string[] | undefined {
+  const [, head, first = '', last = '', step = '1', tail = ''] = RANGE_PATTERN.exec(pattern) ?? []
+  if (head === undefined) return /[[\]]/.test(pattern) ? undefined : [pattern]
+  const isLetters = /\D/.test(last)
+  const [from, to] = isLetters ? [first.charCodeAt(0), last.charCodeAt(0)] : [Number(first), Number(last)]
+  const count = Math.floor((to - from) / Number(step)) + 1
+  const tails =
+    count > 0 && count <= limit && isLetters === /\D/.test(first) && expandRanges(tail, limit / count)
+  if (!tails) return undefined
+  const format = (value: number) =>
+    isLetters
+      ? String.fromCharCode(value)
+      : String(value).padStart(first.startsWith('0') ? first.length : 0, '0')
+  return Array.from({ length: count }, (_, i) => format(from + i * Number(step))).flatMap((value) =>
+    tails.map((rest) => head + value + rest),
+  )
+}
