@@ -146,6 +146,12 @@ const SECTIONS: readonly Section[] = [
       [access control](../operations/access.md), [agents](../operations/agents.md) and [TLS](../operations/tls.md).`,
   },
   {
+    title: 'Polled devices',
+    pattern: /^((add|del) (credential|devices?)|show credentials) /,
+    intro:
+      'Run these commands on any telemetry server. See [Devices without an agent](../guides/devices.md).',
+  },
+  {
     title: 'Labels',
     pattern: /^config ts \w+ (imported-)?labels? /,
     intro: 'Run these commands on any telemetry server. See [Labels](../guides/labels.md).',

@@ -3,12 +3,19 @@ import { loadYaml, yaml } from '../yaml/library.ts'
 import { parseYamlSyntax } from '../yaml/parser.ts'
 import { YamlValueReader } from '../yaml/values.ts'
 import { parseDeviceCsv } from './device-csv.ts'
-import { type DeviceList, findDeviceField, type ListedEntry, refuseFile } from './device-list.ts'
+import {
+  type DeviceList,
+  findDeviceField,
+  type ListedEntry,
+  refuseFile,
+  stripCodeFences,
+} from './device-list.ts'
 
 const EXPECTED = 'expected `devices:` and a list of entries with address, name, port and credential'
 
 /** Parses a list of devices in YAML, JSON or CSV. The content decides which. */
-export async function parseDeviceFile(text: string): Promise<DeviceList> {
+export async function parseDeviceFile(written: string): Promise<DeviceList> {
+  const text = stripCodeFences(written)
   const isYaml = /^\s*(["']?(devices|address)["']?\s*:|-\s|\{|\[\s*["{])/im.test(text)
   const list = isYaml ? await parseDeviceYaml(text) : parseDeviceCsv(text)
   return list.entries.length + list.mistakes.length > 0 ? list : refuseFile('the file lists no devices')

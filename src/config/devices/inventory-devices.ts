@@ -5,7 +5,13 @@ import { formatShortList } from '../../text/format/short-list.ts'
 import { compileGlob } from '../../text/parse/glob.ts'
 import { readUserTextIfExists } from '../text-decoding.ts'
 import { loadYaml } from '../yaml/library.ts'
-import { type DeviceField, type DeviceList, type ListedEntry, refuseFile } from './device-list.ts'
+import {
+  type DeviceField,
+  type DeviceList,
+  type ListedEntry,
+  refuseFile,
+  stripCodeFences,
+} from './device-list.ts'
 import type { Inventory, Variables } from './inventory.ts'
 import { parseIniInventory } from './inventory-ini.ts'
 import { isMapping, parseAnsibleYaml, parseYamlInventory } from './inventory-yaml.ts'
@@ -31,10 +37,11 @@ interface ResolvedHost {
  */
 export async function parseInventoryDevices(
   path: string,
-  text: string,
+  written: string,
   pattern?: string,
 ): Promise<DeviceList> {
   await loadYaml()
+  const text = stripCodeFences(written)
   const isYaml = /^(---|\{|%YAML|["']?[\w.-]+["']?\s*:(\s|$))/.test(text.replace(/^\s*[#;].*/gm, '').trim())
   const inventory = isYaml ? parseYamlInventory(text) : parseIniInventory(text)
   // The output of `ansible-inventory --list` already has the values of the directories.

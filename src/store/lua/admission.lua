@@ -82,7 +82,7 @@ end
 -- True if an agent has the hostname, or is approved for it. An agent of protocol 1 has no secret, so no owner.
 local function is_agent_name(host)
   local owner = call('HGET', OWNERS, host)
-  if owner then return owner ~= 'polled' end
+  if owner then return owner ~= POLLED_OWNER end
   return call('SISMEMBER', DATA .. 'hosts', host) == 1
 end
 

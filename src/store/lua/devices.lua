@@ -1,7 +1,7 @@
 -- Devices without an agent, and their credentials. Called by cts-auth on the master. Each function returns
 -- a list: the outcome, then the names of the devices that are in the way.
 
-local DEVICES, CREDENTIALS, POLLED = CONTROL .. 'devices', CONTROL .. 'credentials', 'polled'
+local DEVICES, CREDENTIALS = CONTROL .. 'devices', CONTROL .. 'credentials'
 
 -- Lists the devices whose field has this value. Searching the text is much cheaper than decoding 5,000 records.
 local function find_devices(field, value)
@@ -50,7 +50,7 @@ local function put_device(_, args)
   end
   if not is_in_place and args[3] ~= '1' and call('HEXISTS', DEVICES, name) == 1 then return { 'NAME' } end
   local outcome = put_record(DEVICES, name, args[1], args[2])
-  if outcome ~= 'FULL' then call('HSET', OWNERS, name, POLLED) end
+  if outcome ~= 'FULL' then call('HSET', OWNERS, name, POLLED_OWNER) end
   return { outcome }
 end
 
@@ -61,7 +61,7 @@ local function delete_device(_, args)
   if call('HDEL', DEVICES, name) == 0 then return { 'UNKNOWN' } end
   -- The assigner does not know a device that it has never assigned.
   if call('HEXISTS', DATA .. 'assignments', name) == 0 and call('SISMEMBER', DATA .. 'hosts', name) == 0
-    and call('HGET', OWNERS, name) == POLLED then
+    and call('HGET', OWNERS, name) == POLLED_OWNER then
     call('HDEL', OWNERS, name)
   end
   return { 'DELETED' }

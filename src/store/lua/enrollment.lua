@@ -7,7 +7,7 @@
 -- agent without a secret is pending, or if the host is a polled device.
 local function accept(_, args)
   local host, digest = args[1], args[2]
-  if call('HGET', OWNERS, host) == 'polled' then return 'CHANGED' end
+  if call('HGET', OWNERS, host) == POLLED_OWNER then return 'CHANGED' end
   local key, entry = agent_key(host), read_pending(host)
   local fields = call('HMGET', key, 'id', 'seen')
   local is_match = entry and sub(entry.digest, 1, #digest) == digest

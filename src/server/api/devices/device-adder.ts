@@ -16,6 +16,7 @@ import {
   TEST_DEVICE_TIMEOUT_MS,
 } from '../../../model/devices/poller-api.ts'
 import { PROTOCOL_VERSIONS } from '../../../model/protocol/version.ts'
+import { formatServiceCommand } from '../../../platform/daemon/container.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { callDaemon } from '../../../platform/net/rpc-client.ts'
 import type { InstallPaths } from '../../../platform/paths.ts'
@@ -135,7 +136,8 @@ export class DeviceAdder {
       if (result.state === 'ok') return result
       return { state: result.state, problem: `${result.state.replace('-', ' ')}: ${result.reason}` }
     } catch (error) {
-      const problem = `netq-poller on this server did not test it (${errorMessage(error)}). Start that service, or run the command on another server`
+      const start = formatServiceCommand('start', 'netq-poller')
+      const problem = `netq-poller on this server did not test it (${errorMessage(error)}). Use another server, or run \`${start}\``
       return { state: 'untested', problem }
     }
   }

@@ -7,6 +7,7 @@ import {
   listNextKeywords,
   quoteWordsForError,
 } from '../../../../src/cli/parse/match.ts'
+import { mayContainSecret } from '../../../../src/cli/parse/secret-words.ts'
 import { tables } from '../../../../src/tables/index.ts'
 
 const commands = buildCommands(tables)
@@ -30,7 +31,7 @@ const anyLine = fc
     return [...words, ...rest]
   })
 
-test('any input either parses or yields a one-line error that quotes it', () => {
+test('any input either parses or yields a one-line error that quotes it, unless it may hold a secret', () => {
   const checkInput = (words: string[]) => {
     findCommandContinuations(commands, words)
     const found = findCommand(commands, words)
@@ -40,7 +41,7 @@ test('any input either parses or yields a one-line error that quotes it', () => 
     expect(
       named.some((text) => found.problem.includes(text)),
       found.problem,
-    ).toBe(true)
+    ).toBe(!mayContainSecret(words))
   }
   fc.assert(fc.property(anyLine, checkInput), { numRuns: 300, seed: 13 })
 })

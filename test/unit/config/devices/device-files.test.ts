@@ -12,6 +12,7 @@ test.each([
   'address,name,port\n10.1.0.1,007,1161\n',
   'sep=;\nSwitches;;\n\n"Host Name";Site;IP Address;SNMP Port\n007;"a;\n""b""";10.1.0.1;1161,0\n;;;\n',
   '# exported\nPort\tIP\tName\n1161\t 10.1.0.1 \t007',
+  '```csv\naddress,name,port\n10.1.0.1,007,1161\n```\n',
   'port: 1161\ndevices:\n  - IP: 10.1.0.1\n    name: 007\n',
   'base: &base { port: 1161 }\ndevices:\n  - { <<: *base, address: 10.1.0.1, name: "007" }\n',
   '[{"address": "10.1.0.1", "name": "007", "port": 1161, "credential": null}]',
