@@ -285,6 +285,15 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `INCOMPLETE: rows not collected on ${formatHosts(f, ({ table, rows }) => `${rows} in ${toPrintable(table)}`)}. The limit is \`rows_per_table\` in the node's netq.yml. The agent's log names any malformed or oversized rows.`,
   ),
+  /** `tables` are titles. */
+  'not-provided': defineMessage(
+    hostSample({ tables: textListSchema }),
+    (f) => `NOT PROVIDED: no data from ${formatHosts(f, ({ tables }) => tables.join(', '))}.`,
+  ),
+  'device-stale': defineMessage(
+    hostSample({ why: safeTextSchema }),
+    (f) => `NOT POLLED: ${formatHosts(f, ({ why }) => why)}; the data shown is stale.`,
+  ),
   'config-ignored': defineMessage(
     hostSample({}),
     (f) =>

@@ -59,7 +59,10 @@ export class Cabling {
     const owners = network.findPortsByMac(destinationMac).filter(isOther)
     // A bond shares its MAC address with its members, and a bridge with one of its ports.
     const top = owners.find((port) => network.links(port.hostname).get(port.interface)?.master === null)
-    return top && owners.every(({ hostname }) => hostname === top.hostname) ? [top] : []
+    if (!top || owners.some(({ hostname }) => hostname !== top.hostname)) return []
+    // The frame would skip a switch whose tables did not show the way.
+    const isBehindDevice = this.listPeersBelow(top).some(({ hostname }) => this.snapshot.isPolled(hostname))
+    return isBehindDevice ? [] : [top]
   }
 
   /** Lists the LLDP peers of the ports that carry an interface: itself, its parent, or a bond's members. */

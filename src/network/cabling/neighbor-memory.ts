@@ -58,8 +58,8 @@ export class NeighborMemory {
     if (before?.rows === rows) return
     const ports = new Set<string>()
     for (const { row } of snapshot.getLastKnownRows(lldpTable, hostname)) {
-      const [port, peerInterface] = [String(row.interface), String(row.peerInterface)]
-      const peer = snapshot.peers.resolveHost(row)
+      const [port, peer] = [String(row.interface), snapshot.peers.resolveHost(row)]
+      const peerInterface = snapshot.peers.namePeerPort(row, hostname)
       ports.add(port)
       this.remember(hostname, port, { peerHostname: peer ?? String(row.peerHostname), peerInterface })
       // After a failover, the last rows of a dead switch are the only record of its cables.

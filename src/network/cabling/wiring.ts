@@ -1,4 +1,5 @@
 import type { PortName, Wiring } from '../../model/alerts/diagnosis.ts'
+import { toListItems } from '../../tables/core/table.ts'
 import { addressTable } from '../../tables/l3/address.ts'
 import { isBondType, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
@@ -51,7 +52,11 @@ export const describeNode = memoizeByHost(WIRING_TABLES, (snapshot, hostname) =>
   const used = new Set([...subnets.keys(), ...routed, ...links.map(({ parent }) => parent)])
   const bonds = new Set<unknown>(links.flatMap((link) => (isBondType(link.type) ? link.interface : [])))
   const all = links.filter(({ type, vrf }) => ROUTED_TYPES.includes(type) && vrf !== 'mgmt')
-  const isUsed = (link: (typeof links)[number]) => link.master != null || used.has(link.interface)
+  const isPolled = snapshot.isPolled(hostname)
+  const isSwitched = (link: (typeof links)[number]) => isPolled && toListItems(link.vlans).length > 0
+  // A device does not report all that uses a port.
+  const isUsed = (link: (typeof links)[number]) =>
+    link.master != null || used.has(link.interface) || isSwitched(link) || (isPolled && link.state === 'up')
   const data = all.filter((link) => !isManagementPort(String(link.interface)) || bonds.has(link.master))
   const ports = (data.some(isUsed) ? data : all).map((link): [string, DataPort] => [
     String(link.interface),
@@ -62,8 +67,9 @@ export const describeNode = memoizeByHost(WIRING_TABLES, (snapshot, hostname) =>
       isUsed: isUsed(link),
     },
   ])
-  const hasSegments = links.some(({ type }) => type === 'vxlan' || type === 'bridge')
-  const isSwitch = links.some(({ type }) => type === 'swp')
+  const hasSegments =
+    links.some(({ type }) => type === 'vxlan' || type === 'bridge') || links.some(isSwitched)
+  const isSwitch = isPolled || links.some(({ type }) => type === 'swp')
   return { ports: new Map(ports), isRouter: memory.has(hostname), hasSegments, isSwitch }
 })
 

@@ -78,7 +78,7 @@ export function assessImpact(snapshot: CheckSnapshot, failure: Failure, onPair?:
 
 export function listStaleNodes(snapshot: CheckSnapshot, hostnames: readonly string[]): ImpactFinding[] {
   return hostnames.flatMap((hostname): ImpactFinding | [] => {
-    const reason = snapshot.explainUnknown(REQUIRED_TABLES, hostname)
+    const reason = snapshot.explainStale(REQUIRED_TABLES, hostname)
     return reason === undefined ? [] : { result: 'unknown', code: 'not-current', nodes: [hostname], reason }
   })
 }

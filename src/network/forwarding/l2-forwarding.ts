@@ -1,9 +1,10 @@
 import type { Row } from '../../tables/core/table.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import { isInRanges } from '../../text/parse/number-ranges.ts'
-import type { PortRef, TraceInterface } from '../cabling/ports.ts'
+import { isManagementPort, type PortRef, type TraceInterface } from '../cabling/ports.ts'
 import { findEgressDrop, findFloodingDrop, findPortStateDrop } from './bridge-ports.ts'
 import {
   appendHop,
@@ -19,6 +20,7 @@ import {
 import {
   addPathWarning,
   markDropped,
+  markNotProvided,
   markUntraceable,
   pathWarnings,
   untraceableReasons,
@@ -30,6 +32,8 @@ interface Frame {
   readonly mac: string
   /** The sender's MAC address, if it is known. */
   readonly source: string | null
+  /** The next hop that `mac` stands for, if the frame is routed. */
+  readonly ip?: string
   /** Set if the last bridge has not learned the destination, so the next node need not be its owner. */
   readonly isGuess?: boolean
   /**
@@ -80,6 +84,15 @@ export class L2Forwarder {
     else if ('end' in next) yield next
     else if (device.type === 'openvswitch' || device.type === 'team')
       yield markNotModeled(path, name, device.type)
+    else if (
+      device.type === 'vlan' &&
+      this.network.isPolled(hostname) &&
+      (device.parent === null || device.vlans.length === 0)
+    )
+      if (device.parent !== null && name.endsWith('.0'))
+        // Junos calls the untagged part of a port its unit 0.
+        yield* this.transmit(device.parent, null, frame, next)
+      else yield markNotProvided(path, hostname, `the VLAN or the ports of ${name}`)
     else if (device.type === 'vlan' && device.parent !== null)
       yield* this.transmit(device.parent, Number(device.vlans[0]), frame, next)
     else if (device.type === 'macvlan' && device.parent !== null)
@@ -114,13 +127,17 @@ export class L2Forwarder {
     frame.flooded?.add(visitKey)
     const next = markVisited(path, visitKey)
     const blocker = this.network.findBridgingBlocker(frame.mac, hostname)
+    const localInterface =
+      blocker && blocker.code !== 'not-provided'
+        ? undefined
+        : (this.network.findMacOwner(bridge, vlan, frame.mac, hostname) ??
+          this.network.findPolledOwner(bridge, vlan, frame.ip, hostname))
     if (!next) yield markDropped(path, 'bridging-loop', { hostname, bridge: bridge.name })
+    else if (localInterface !== undefined) yield { ...next, interface: localInterface }
     else if (blocker) yield markUntraceable(next, blocker)
     else {
-      const localInterface = this.network.findMacOwner(bridge, vlan, frame.mac, hostname)
       const learned = this.network.findFdbEntry(hostname, bridge, vlan, frame.mac)
-      if (localInterface !== undefined) yield { ...next, interface: localInterface }
-      else if (learned?.origin) yield this.deliverToBridge(bridge, vlan, next)
+      if (learned?.origin) yield this.deliverToBridge(bridge, vlan, next)
       else if (!learned || (learned.remote && typeof learned.vtep !== 'string'))
         yield* this.flood(bridge, vlan, frame, next, from)
       else yield* this.forwardToLearned(learned, vlan, { ...frame, isGuess: false }, next, from)
@@ -148,6 +165,8 @@ export class L2Forwarder {
     if (svi?.isUp) return { ...path, interface: svi.name }
     const location = { hostname, interface: (svi ?? bridge).name }
     if (svi) return markDropped(path, 'interface-down', location)
+    if (this.network.isPolled(hostname))
+      return markNotProvided(path, hostname, `an interface for VLAN ${vlan}`)
     return markDropped(path, 'vlan-missing', { ...location, vlan })
   }
 
@@ -197,6 +216,17 @@ export class L2Forwarder {
         if (!result) yield undefined
         else if ('interface' in result) reached.push(result)
         else if (result.clue || result.end.verdict === 'unknown') ended.push(result)
+    const unknown =
+      reached.length === 0 &&
+      this.network.isPolled(hostname) &&
+      [...links.values()].find(
+        (port) =>
+          port.isUp &&
+          port.name !== from &&
+          !isManagementPort(port.name) &&
+          this.network.hasUnknownRole(hostname, port),
+      )
+    if (unknown) ended.push(markNotProvided(path, hostname, `the VLANs of ${unknown.name}`))
     const likeliest =
       ended.find(({ clue }) => clue === 'owner') ??
       ended.find(({ end }) => end.verdict === 'unknown') ??
@@ -242,7 +272,10 @@ export class L2Forwarder {
     const findPeer = ({ name }: TraceInterface) =>
       this.network.cabling.listLldpPeers({ hostname, interface: name })[0]?.hostname
     const byPeer = Map.groupBy(members, findPeer)
-    if (byPeer.size === 0) yield markDropped(path, 'interface-down', { hostname, interface: bond.name })
+    // A bond that is up has an active member.
+    if (byPeer.size === 0 && this.network.isPolled(hostname))
+      yield markNotProvided(path, hostname, `the members of ${bond.name}`)
+    else if (byPeer.size === 0) yield markDropped(path, 'interface-down', { hostname, interface: bond.name })
     const next = this.network.listBondWarnings(hostname, bond).reduce(addPathWarning, path)
     for (const [peer, group] of byPeer) {
       // Without LLDP, it is not known which member leads to which switch.
@@ -261,7 +294,9 @@ export class L2Forwarder {
     if (peers.length > 1) return yield* this.transmitOnSegment(port, peers, vlan, frame, sent)
     const ends =
       peers.length > 0 ? peers : cabling.inferPeers(localPort, frame.isGuess ? undefined : frame.mac)
-    if (ends.length === 0)
+    if (ends.length === 0 && !this.network.provides(lldpTable, localPort.hostname))
+      yield markNotProvided(sent, localPort.hostname, `the neighbor on ${port.name}`)
+    else if (ends.length === 0)
       yield markUntraceable(sent, untraceableReasons.create('no-cable', { ...localPort, mac: frame.mac }))
     const next = peers.length > 0 ? sent : addPathWarning(sent, pathWarnings.create('no-lldp', localPort))
     for (const end of ends) yield* this.arrive(port, end, vlan, frame, next)
@@ -293,13 +328,19 @@ export class L2Forwarder {
     const peer = blocker ? undefined : this.network.findInterface(end)
     const remotePort = { hostname: end.hostname, interface: peer?.name ?? end.interface }
     if (blocker) yield markUntraceable(path, blocker)
+    else if (!peer && this.network.isPolled(end.hostname))
+      yield markNotProvided(path, end.hostname, `an interface by the name ${end.interface}`)
     else if (!peer) yield markUntraceable(path, untraceableReasons.create('no-interface', remotePort))
     else if (!peer.isUp) yield markDropped(path, 'interface-down', remotePort)
     else {
       const [mtu, peerMtu] = [port.mtu ?? 0, peer.mtu ?? 0]
       const localPort = { hostname: getLastHop(path).hostname, interface: port.name }
       const facts = { ...localPort, mtu, peerHostname: end.hostname, peerInterface: peer.name, peerMtu }
-      const next = mtu === peerMtu ? path : addPathWarning(path, pathWarnings.create('mtu-differs', facts))
+      const isUnknown =
+        (mtu === 0 || peerMtu === 0) &&
+        [localPort, end].some(({ hostname }) => this.network.isPolled(hostname))
+      const next =
+        mtu === peerMtu || isUnknown ? path : addPathWarning(path, pathWarnings.create('mtu-differs', facts))
       const hop = { hostname: remotePort.hostname, inPort: remotePort.interface, inVlan: vlan }
       yield* this.receive(peer, vlan, frame, lowerLastHopMtu(appendHop(next, hop), peer.mtu))
     }
@@ -317,12 +358,34 @@ export class L2Forwarder {
     else if (master?.type === 'bond') yield* this.receive(master, tag, toBondFrame(frame, port, master), path)
     else if (master?.type === 'bridge') yield* this.receiveOnBridge(master, port, tag, frame, path)
     else if (master && master.type !== 'vrf') yield markNotModeled(path, port.name, master.type)
+    else if (this.network.isPolled(hostname)) yield this.receiveOnPolledPort(port, tag, frame, path)
     else if (tag !== null) yield markDropped(path, 'vlan-missing', { ...location, vlan: tag })
     else {
       const localInterface = this.network.findMacOwner(port, null, frame.mac, hostname)
       if (localInterface !== undefined) yield { ...path, interface: localInterface }
       else yield markDropped(path, 'mac-elsewhere', { ...location, mac: frame.mac })
     }
+  }
+
+  /** A port that is in no known VLAN routes the frame, or switches it in a way that is not known. */
+  private receiveOnPolledPort(
+    port: TraceInterface,
+    tag: Tag,
+    frame: Frame,
+    path: PartialPath,
+  ): TracePath | L2DeliveredPath {
+    const { network } = this
+    const { hostname } = getLastHop(path)
+    const location = { hostname, interface: port.name }
+    // A router may use one MAC address on all its ports, and report it for only one interface.
+    const isOwnMac = [...network.links(hostname).values()].some(({ macAddress }) => macAddress === frame.mac)
+    const owner =
+      network.findPolledOwner(port, tag, frame.ip, hostname) ??
+      (isOwnMac && tag === null ? port.name : undefined)
+    if (owner !== undefined) return { ...path, interface: owner }
+    if (tag !== null || network.hasUnknownRole(hostname, port))
+      return markNotProvided(path, hostname, `the VLANs of ${port.name}`)
+    return markDropped(path, 'mac-elsewhere', { ...location, mac: frame.mac })
   }
 
   private *receiveOnBridge(

@@ -62,7 +62,12 @@ export class L3Forwarder {
     yield undefined
     const { hostname, vrf, ingress } = at
     const blocker = this.network.findRoutingBlocker(packet.destination, hostname)
-    if (blocker) return yield markUntraceable(path, blocker)
+    if (blocker) {
+      // A switch that provides no routes still takes the packets for its own addresses.
+      const owners = blocker.code === 'not-provided' ? this.network.findPortsByIp(packet.destination) : []
+      const own = owners.find((port) => port.hostname === hostname)
+      return yield own ? markDelivered(path, own.interface) : markUntraceable(path, blocker)
+    }
     const router = this.network.getRouter(hostname)
     const version = getIpVersion(packet.destination)
     // A packet may pass a node twice if rules send it through a firewall and back.

@@ -1,5 +1,6 @@
 import type { FieldValue, Row, StoredRow, Table } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
+import { getTableTitle } from '../../tables/index.ts'
 import { clagTable } from '../../tables/l2/clag.ts'
 import { macTable } from '../../tables/l2/mac.ts'
 import { stpTable } from '../../tables/l2/stp.ts'
@@ -18,8 +19,10 @@ import { isBondType, isUnknownTeam, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { isStandbyVrrpLink } from '../../tables/routing/vrrp.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { isLinkLocal } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
+import { IMPLICIT_BRIDGE, isNodeLoopback } from '../state/polled-links.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 import { NodeSettings } from './node-settings.ts'
 import {
@@ -91,22 +94,51 @@ export class NetworkTables {
   findBlocker(hostname: string, ...tables: readonly Table[]): UntraceableReason | undefined {
     if (!this.snapshot.hasAgent(hostname)) return untraceableReasons.create('no-agent', { hostname })
     if (!this.loadState.hasNode(hostname)) return untraceableReasons.create('not-read', { hostname })
-    const why = this.snapshot.explainUnknown(tables, hostname)
-    return why === undefined ? undefined : untraceableReasons.create('not-current', { hostname, why })
+    const why = this.snapshot.explainStale(tables, hostname)
+    if (why !== undefined) return untraceableReasons.create('not-current', { hostname, why })
+    const missing = this.isPolled(hostname) && tables.find((table) => !this.provides(table, hostname))
+    if (!missing) return undefined
+    return untraceableReasons.create('not-provided', {
+      hostname,
+      what: `table ${getTableTitle(missing.name)}`,
+    })
+  }
+
+  isPolled(hostname: string): boolean {
+    return this.snapshot.isPolled(hostname)
+  }
+
+  provides(table: Table, hostname: string): boolean {
+    return this.snapshot.provides([table], hostname)
+  }
+
+  /** Adds to the tables that a polled device must provide those that refine the result, if it has them. */
+  private listPolledTables(
+    hostname: string,
+    required: readonly Table[],
+    optional: readonly Table[],
+  ): Table[] {
+    return [...required, ...optional.filter((table) => this.provides(table, hostname))]
   }
 
   /** Like `findBlocker`, for the tables needed to route to an address. */
   findRoutingBlocker(ip: string, hostname: string): UntraceableReason | undefined {
     // Ask for the routes first, so that they load in the same round as the node's other tables.
     const isLoaded = !this.snapshot.hasAgent(hostname) || this.loadState.hasRoutes(hostname, ip)
-    const blocker = this.findBlocker(hostname, ...ROUTING_TABLES)
+    const tables = this.isPolled(hostname)
+      ? this.listPolledTables(hostname, [linkTable, routeTable, addressTable], ROUTING_TABLES)
+      : ROUTING_TABLES
+    const blocker = this.findBlocker(hostname, ...tables)
     return blocker ?? (isLoaded ? undefined : untraceableReasons.create('not-read', { hostname }))
   }
 
   /** Like `findBlocker`, for the tables needed to switch to a MAC address. */
   findBridgingBlocker(mac: string, hostname: string): UntraceableReason | undefined {
     const isLoaded = !this.snapshot.hasAgent(hostname) || this.loadState.hasFdbEntries(hostname, mac)
-    const blocker = this.findBlocker(hostname, linkTable, macTable, forwardingTable)
+    const blocker = this.findBlocker(
+      hostname,
+      ...this.listPolledTables(hostname, [linkTable, macTable], [forwardingTable]),
+    )
     return blocker ?? (isLoaded ? undefined : untraceableReasons.create('not-read', { hostname }))
   }
 
@@ -181,7 +213,9 @@ export class NetworkTables {
     vlan: number | null,
     mac: string,
   ): Row | undefined {
-    const rows = this.findRows(macTable, hostname, 'macAddress', mac).filter((row) => row.bridge === name)
+    const rows = this.findRows(macTable, hostname, 'macAddress', mac).filter(
+      (row) => row.bridge === name || name === IMPLICIT_BRIDGE,
+    )
     const fdbVlan = this.isVlanAware(hostname, name) ? vlan : null
     return rows.find((row) => row.vlan === fdbVlan) ?? rows.find((row) => row.vlan === null)
   }
@@ -206,6 +240,42 @@ export class NetworkTables {
       ({ type, parent }) => type === 'macvlan' && candidates.some(({ name }) => name === parent),
     )
     return [...macvlans, ...candidates].find(({ macAddress, isUp }) => isUp && macAddress === mac)?.name
+  }
+
+  /**
+   * Like `findMacOwner`, by the IP address that the frame is sent to. A device may answer with a MAC address
+   * that it does not report, and may not say which VLAN an interface is in.
+   */
+  findPolledOwner(
+    base: TraceInterface,
+    vlan: number | null,
+    ip: string | undefined,
+    hostname: string,
+  ): string | undefined {
+    if (ip === undefined || !this.isPolled(hostname)) return undefined
+    const receives = ({ name, parent, vlans, type, isUp }: TraceInterface) => {
+      if (!isUp || name === base.name) return isUp && vlan === null
+      if (parent === base.name) return vlans.length === 0 || vlans[0] === String(vlan)
+      // A VLAN interface, behind a port whose switching is not known.
+      const isOnPort = parent !== null && parent !== IMPLICIT_BRIDGE
+      return type === 'vlan' && !isOnPort && this.hasUnknownRole(hostname, base)
+    }
+    return this.rowsIfKnown(addressTable, hostname)
+      .filter(({ address }) => String(address).startsWith(`${ip}/`))
+      .flatMap((row) => this.links(hostname).get(String(row.interface)) ?? [])
+      .find(receives)?.name
+  }
+
+  /** True for a polled device's port that has no address, and is in no known VLAN or bond. */
+  hasUnknownRole(hostname: string, { name, master, type }: TraceInterface): boolean {
+    if (!this.isPolled(hostname) || master !== null || !['eth', 'swp', 'bond'].includes(type)) return false
+    return this.findRows(addressTable, hostname, 'interface', name).every(({ address }) =>
+      isLinkLocal(String(address)),
+    )
+  }
+
+  isLoopback(hostname: string, name: unknown): boolean {
+    return isNodeLoopback(this.snapshot, hostname, String(name))
   }
 
   /** Warns if a bond has inactive members or is singly attached in an MLAG pair. */

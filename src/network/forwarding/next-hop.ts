@@ -1,3 +1,4 @@
+import { addressTable } from '../../tables/l3/address.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import type { Nexthop } from '../../tables/l3/route.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
@@ -9,6 +10,7 @@ import {
   addPathWarning,
   markDelivered,
   markDropped,
+  markNotProvided,
   markUntraceable,
   pathWarnings,
   untraceableReasons,
@@ -21,7 +23,7 @@ type Neighbor = PortRef & { readonly ip: string }
 
 interface Frame {
   readonly mac: string
-  readonly source: string
+  readonly source: string | null
 }
 
 /** The drops of a frame that found no interface with its destination MAC address. */
@@ -30,6 +32,9 @@ const UNCLAIMED_CODES: readonly string[] = ['mac-elsewhere', 'mac-nowhere']
 const MAX_OWNER_MACS = 4
 /** With this `arp_ignore`, an interface answers no request. */
 const ARP_IGNORE_ALL = 8
+
+/** A polled device may report no MAC address for these. */
+const ETHERNET_TYPES: readonly string[] = ['eth', 'swp', 'bond', 'vlan']
 
 /** Carries a packet one L3 hop: resolves the next hop's MAC address, and switches the frame to its owner. */
 export class NextHopSender {
@@ -49,12 +54,22 @@ export class NextHopSender {
     const out = nextHop && this.network.links(hostname).get(nextHop.interface)
     const stopAt = (way: string) =>
       markUntraceable(path, untraceableReasons.create('not-followed', { hostname, way }))
-    if (!nextHop) yield stopAt('a next hop without an interface')
+    if (!out && this.network.isPolled(hostname))
+      yield markNotProvided(
+        path,
+        hostname,
+        `the interface toward ${nextHop?.gateway ?? nextHop?.interface ?? ip}`,
+      )
+    else if (!nextHop) yield stopAt('a next hop without an interface')
     else if (!out || nextHop.encap !== undefined)
       yield stopAt(`${nextHop.interface} ${nextHop.encap ?? ''}`.trim())
     else if (!out.isUp) yield markDropped(path, 'interface-down', { hostname, interface: out.name })
     else if (out.type === 'loopback') yield stopAt(out.name)
-    else if (out.macAddress === null) yield* this.tunnels.send(out, nextHop, ip, path)
+    else if (
+      out.macAddress === null &&
+      !(this.network.isPolled(hostname) && ETHERNET_TYPES.includes(out.type))
+    )
+      yield* this.tunnels.send(out, nextHop, ip, path)
     else {
       const neighbor = { hostname, interface: out.name, ip: nextHop.gateway ?? ip }
       yield* this.sendToNeighbor(neighbor, out.macAddress, lowerLastHopMtu(path, nextHop.mtu ?? null))
@@ -75,17 +90,20 @@ export class NextHopSender {
     yield* this.l2.receive(port, tag, { mac, source: null }, path)
   }
 
-  private *sendToNeighbor(neighbor: Neighbor, source: string, path: PartialPath): L2Stream {
+  private *sendToNeighbor(neighbor: Neighbor, source: string | null, path: PartialPath): L2Stream {
     const { hostname, interface: name, ip } = neighbor
     const entries = this.network.findRows(neighborTable, hostname, 'ipAddress', ip)
     const entry = entries.find((row) => row.interface === name)
     if (entry) return yield* this.sendToMac(neighbor, { mac: String(entry.macAddress), source }, path)
-    const unresolved = markUntraceable(path, untraceableReasons.create('no-neighbor', neighbor))
+    const hasNeighbors = this.network.provides(neighborTable, hostname)
+    const unresolved = hasNeighbors
+      ? markUntraceable(path, untraceableReasons.create('no-neighbor', neighbor))
+      : markNotProvided(path, hostname, `the MAC address of ${ip}`)
     const macs = this.listOwnerMacs(neighbor)
     if (macs.length === 0 || macs.length > MAX_OWNER_MACS) return yield unresolved
     if (this.network.settings.get(hostname, name).arp === false)
       return yield markDropped(path, 'arp-off', { hostname, interface: name })
-    const sent = addPathWarning(path, pathWarnings.create('not-asked', neighbor))
+    const sent = hasNeighbors ? addPathWarning(path, pathWarnings.create('not-asked', neighbor)) : path
     let hasArrived = false
     for (const mac of macs)
       for (const result of this.sendToOwner(neighbor, { mac, source }, sent)) {
@@ -115,10 +133,30 @@ export class NextHopSender {
   }
 
   private *sendToMac(neighbor: Neighbor, frame: Frame, path: PartialPath): L2Stream {
-    for (const result of this.l2.transmit(neighbor.interface, null, frame, path)) {
-      const isUnclaimed = result && 'end' in result && UNCLAIMED_CODES.includes(getDropCode(result))
+    for (const result of this.l2.transmit(neighbor.interface, null, { ...frame, ip: neighbor.ip }, path)) {
+      if (result && !('end' in result)) {
+        yield this.doubtVrf(result, neighbor.ip) ?? result
+        continue
+      }
+      const isUnclaimed = result && UNCLAIMED_CODES.includes(getDropCode(result))
       yield isUnclaimed ? this.explainUnclaimed(neighbor, frame.mac, path, result) : result
     }
+  }
+
+  /** A device may show only its default VRF. An interface in another one then seems to have no address. */
+  private doubtVrf(arrival: L2DeliveredPath, ip: string): TracePath | undefined {
+    const { network } = this
+    const { hostname } = getLastHop(arrival)
+    if (!network.isPolled(hostname) || isLinkLocal(ip) || network.findBlocker(hostname, addressTable))
+      return undefined
+    const isKnown = network
+      .rows(addressTable, hostname)
+      .some(
+        (row) =>
+          String(row.address).startsWith(`${ip}/`) ||
+          (row.interface === arrival.interface && !isLinkLocal(String(row.address))),
+      )
+    return isKnown ? undefined : markNotProvided(arrival, hostname, `the VRF of ${arrival.interface}`)
   }
 
   /** Returns a drop if the interface that a frame would reach does not answer the request for its address. */
@@ -141,6 +179,8 @@ export class NextHopSender {
     const macOwners = this.network.findPortsByMac(mac)
     if (
       owners.length > 0 &&
+      // A device does not report all its MAC addresses.
+      !owners.some(({ hostname }) => this.network.isPolled(hostname)) &&
       !owners.some(({ hostname }) => macOwners.some((port) => port.hostname === hostname))
     )
       return markDropped(start, 'wrong-neighbor', { ...neighbor, mac, owner: owners[0]!.hostname })

@@ -75,6 +75,8 @@ export class NodeSettings {
     outRouterIf,
     outPort,
   }: TraceHop): PathWarning | undefined {
+    if (!this.snapshot.provides([rulesetTable, packetFilterTable], hostname))
+      return pathWarnings.create('acl-unknown', { hostname })
     const names = [inPort, inRouterIf, outRouterIf, outPort]
     const chains = this.snapshot.rows(rulesetTable, hostname)
     const listing = this.snapshot.rows(packetFilterTable, hostname)

@@ -2,10 +2,13 @@
 
 import { type CatalogValue, defineCatalog, defineMessage } from '../../model/messages/catalog.ts'
 import { numberFactSchema, optionalField, safeNameSchema, safeTextSchema } from '../../model/schemas.ts'
+import { IMPLICIT_BRIDGE } from '../state/polled-links.ts'
 import type { PartialPath, PathStop, TracePath } from './path.ts'
 
 const node = { hostname: safeNameSchema }
 const bridge = { ...node, bridge: safeNameSchema }
+const formatBridge = (f: { readonly hostname: string; readonly bridge: string }) =>
+  f.bridge === IMPLICIT_BRIDGE ? f.hostname : `${f.hostname} ${f.bridge}`
 const router = { ...node, vrf: safeNameSchema }
 const formatRouter = (f: { readonly hostname: string; readonly vrf: string }) =>
   f.vrf === 'default' ? f.hostname : `${f.hostname} in VRF ${f.vrf}`
@@ -31,7 +34,7 @@ export const dropReasons = defineCatalog({
   ),
   'interface-down': defineMessage(port, (f) => `${f.hostname} ${f.interface} is down`),
   'routing-loop': defineMessage(router, (f) => `routing loop at ${formatRouter(f)}`),
-  'bridging-loop': defineMessage(bridge, (f) => `bridging loop at ${f.hostname} ${f.bridge}`),
+  'bridging-loop': defineMessage(bridge, (f) => `bridging loop at ${formatBridge(f)}`),
   'vlan-missing': defineMessage(
     { ...port, vlan: optionalField(numberFactSchema) },
     (f) =>
@@ -52,7 +55,7 @@ export const dropReasons = defineCatalog({
   ),
   'mac-nowhere': defineMessage(
     { ...bridge, mac: safeNameSchema },
-    (f) => `${f.hostname} ${f.bridge}: unknown MAC ${f.mac}; not found behind any flooded port or VTEP`,
+    (f) => `${formatBridge(f)}: unknown MAC ${f.mac}; not found behind any flooded port or VTEP`,
   ),
   'forwarding-off': defineMessage(
     { ...port, version: numberFactSchema },
@@ -156,6 +159,14 @@ export const untraceableReasons = defineCatalog({
   'not-current': defineMessage(
     { ...node, why: safeTextSchema },
     (f) => `no current data from ${f.hostname}: ${f.why}`,
+  ),
+  'not-provided': defineMessage(
+    { ...node, what: safeTextSchema },
+    (f) => `${f.hostname} is polled, and does not provide ${f.what}`,
+  ),
+  'not-sampled': defineMessage(
+    { ...node, drop: safeTextSchema },
+    (f) => `${f.drop}, but the network has just changed; waiting for the next poll of ${f.hostname}`,
   ),
   'no-history': defineMessage({ why: safeTextSchema }, (f) => `no history for this time: ${f.why}`),
   'not-replayed': defineMessage({}, () => 'not examined: the limit on changes or time was reached'),
@@ -287,7 +298,7 @@ export const pathWarnings = defineCatalog({
   ),
   flooded: defineMessage(
     { ...bridge, mac: safeNameSchema },
-    (f) => `${f.hostname} ${f.bridge}: unknown MAC ${f.mac}; the frame is flooded`,
+    (f) => `${formatBridge(f)}: unknown MAC ${f.mac}; the frame is flooded`,
   ),
   'bond-part': defineMessage(
     { ...port, idle: safeNameSchema },
@@ -315,6 +326,7 @@ export const pathWarnings = defineCatalog({
     (f) => `${f.hostname} has a rule that cannot be evaluated (${formatFilterRule(f)})`,
   ),
   'filter-unreadable': defineMessage(node, (f) => `the packet filter rules of ${f.hostname} are not known`),
+  'acl-unknown': defineMessage(node, (f) => `${f.hostname} is polled, and its access lists are not known`),
   translated: defineMessage(
     { ...filterRule, side: safeNameSchema, address: safeNameSchema },
     (f) => `${f.hostname} translates the ${f.side} to ${f.address} (${formatFilterRule(f)})`,
@@ -345,6 +357,7 @@ type DropReason = CatalogValue<typeof dropReasons>
 const UNVERIFIED_CODES: readonly string[] = [
   'filter-unverified',
   'filter-unreadable',
+  'acl-unknown',
   'filter-present',
   'filter-drops',
   'exceeds-mtu',
@@ -382,6 +395,10 @@ export function markDropped<C extends DropReason['code']>(
 export function markUntraceable(path: PartialPath, reason: UntraceableReason): TracePath {
   return { ...path, end: toUnknown(reason) }
 }
+
+/** @param what such as `its LLDP neighbors` */
+export const markNotProvided = (path: PartialPath, hostname: string, what: string): TracePath =>
+  markUntraceable(path, untraceableReasons.create('not-provided', { hostname, what }))
 
 export function addPathWarning(path: PartialPath, warning: PathWarning): PartialPath {
   const message = pathWarnings.toMessage(warning)

@@ -13,6 +13,7 @@ import {
   type RuleOutcome,
   selectsOn,
 } from './policy-rules.ts'
+import { UNKNOWN_ROUTES } from './polled-routes.ts'
 import type { ResolvedRoute, RouteConverter, RoutingTables } from './route-lookup.ts'
 import type { RouteAction } from './route-registry.ts'
 
@@ -56,6 +57,8 @@ export class Router {
     if (!this.isForwarding(at, version))
       return toDrop('forwarding-off', { hostname, interface: ingress, version })
     if (route?.action.type === 'unicast') return route
+    if (route?.action.type === UNKNOWN_ROUTES)
+      return toUnknown(untraceableReasons.create('not-provided', { hostname, what: 'its IPv6 routes' }))
     if (route)
       return toDrop('route-to-nowhere', { hostname, vrf, prefix: route.prefix.text, type: route.action.type })
     // `l3mdev unreachable` serves as the unreachable default route of every VRF.

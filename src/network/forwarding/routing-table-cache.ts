@@ -1,8 +1,10 @@
+import { addressTable } from '../../tables/l3/address.ts'
 import { parseRouteKeyPrefix, routeTable } from '../../tables/l3/route.ts'
 import { toStoredRows } from '../state/host-tables.ts'
 import type { HeldRows } from '../state/packed-rows.ts'
 import { PatchedRows } from '../state/patched-rows.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
+import { completePolledRoutes } from './polled-routes.ts'
 import { RoutingTables } from './route-lookup.ts'
 import { RouteRegistry } from './route-registry.ts'
 
@@ -13,6 +15,8 @@ const MAX_CHURN_ENTRIES = 50_000
 export class RoutingTableCache {
   registry = new RouteRegistry()
   private byRows = new WeakMap<object, RoutingTables>()
+  /** The routes of a polled device also follow from its addresses. */
+  private polled = new WeakMap<object, WeakMap<object, RoutingTables>>()
   private readonly parsedHosts = new Set<string>()
   /** The entries that the first parse of each host added to the registry. */
   private initialEntries = 0
@@ -23,6 +27,7 @@ export class RoutingTableCache {
     if (cache.registry.size > 2 * cache.initialEntries + MAX_CHURN_ENTRIES) {
       cache.registry = new RouteRegistry()
       cache.byRows = new WeakMap()
+      cache.polled = new WeakMap()
       cache.parsedHosts.clear()
       cache.initialEntries = 0
     }
@@ -33,12 +38,24 @@ export class RoutingTableCache {
   get(snapshot: CheckSnapshot, hostname: string): RoutingTables | undefined {
     const pages = snapshot.identifyRows(routeTable, hostname)
     const sizeBefore = this.registry.size
-    const tables = pages && this.parse(pages)
+    const tables =
+      pages && (snapshot.isPolled(hostname) ? this.parsePolled(snapshot, hostname, pages) : this.parse(pages))
     if (pages?.length && !this.parsedHosts.has(hostname)) {
       this.parsedHosts.add(hostname)
       this.initialEntries += this.registry.size - sizeBefore
     }
     return tables
+  }
+
+  private parsePolled(snapshot: CheckSnapshot, hostname: string, pages: readonly HeldRows[]) {
+    const addresses = snapshot.identifyRows(addressTable, hostname)
+    if (!addresses) return undefined
+    const byAddresses = this.polled.get(pages) ?? this.polled.set(pages, new WeakMap()).get(pages)!
+    if (!byAddresses.has(addresses)) {
+      const rows = completePolledRoutes(toStoredRows(pages), toStoredRows(addresses))
+      byAddresses.set(addresses, RoutingTables.parse(this.registry, rows))
+    }
+    return byAddresses.get(addresses)
   }
 
   private parse(pages: readonly HeldRows[]): RoutingTables {

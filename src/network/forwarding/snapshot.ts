@@ -2,6 +2,7 @@ import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { Cabling } from '../cabling/cabling.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
+import { LagJudge } from './lag-judge.ts'
 import { NetworkTables } from './network-tables.ts'
 import { NodeFilter, readRuleset } from './node-filter.ts'
 import type { RoutingTables } from './route-lookup.ts'
@@ -18,6 +19,11 @@ export class NetworkSnapshot extends NetworkTables {
     super(snapshot, loadState)
     this.routes = RoutingTableCache.of(snapshot)
     this.cabling = new Cabling(this, snapshot, loadState)
+  }
+
+  /** A judge is valid for one evaluation, because its results depend on the time of the snapshot. */
+  createLagJudge(snapshot = this.snapshot): LagJudge {
+    return new LagJudge(snapshot, this)
   }
 
   /** Returns undefined if they are not known. */

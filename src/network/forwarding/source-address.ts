@@ -25,7 +25,7 @@ export function listSourceAddresses(
   const nextHop = parsePrefix(nextHopIp ?? '')
   const onEgress = addresses.filter(({ name }) => name === out)
   const inSubnet = onEgress.filter(({ prefix }) => nextHop && containsSubnet(prefix, nextHop))
-  const onLoopback = addresses.filter(({ name }) => name === 'lo')
+  const onLoopback = addresses.filter(({ name }) => network.isLoopback(hostname, name))
   const preferred = [inSubnet, onEgress, onLoopback].find(({ length }) => length > 0) ?? addresses
   return [...new Set(preferred.map(({ ip }) => ip))].sort(naturalCompare)
 }

@@ -31,7 +31,8 @@ export function selectTargetAddress(
     const port = String(row.interface)
     if (isLinkLocal(ip) || getIpVersion(ip) !== (version ?? getIpVersion(ip))) return []
     if (row.vrf !== vrf && row.vrf !== 'default') return []
-    const drawbacks = [row.vrf !== vrf, port !== 'lo', port !== 'lo' && !isMonitored(port), ip.includes(':')]
+    const isPort = !network.isLoopback(hostname, port)
+    const drawbacks = [row.vrf !== vrf, isPort, isPort && !isMonitored(port), ip.includes(':')]
     return { ip, rank: drawbacks.map(Number).join('') }
   })
   const [best] = candidates.sort((a, b) => a.rank.localeCompare(b.rank) || naturalCompare(a.ip, b.ip))

@@ -5,6 +5,7 @@ import { type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../..
 import { createNodeMatcher } from '../../text/net/node-selector.ts'
 import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import { type FlowEndpoint, findEndpoints } from '../reachability/endpoints.ts'
+import { isNodeLoopback } from '../state/polled-links.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 import { SortedPrefixes } from './prefix-samples.ts'
 
@@ -117,7 +118,10 @@ export class NodeAddresses {
   }
 
   private selectMain(candidates: readonly NodeAddress[]): NodeAddress {
-    const primary = candidates.find((address) => address.interface === 'lo' && this.primaries.has(address.ip))
+    const primary = candidates.find(
+      (address) =>
+        this.primaries.has(address.ip) && isNodeLoopback(this.snapshot, address.hostname, address.interface),
+    )
     if (primary || candidates.length === 1) return primary ?? candidates[0]!
     const { network } = this
     const ranked = candidates.map((address) => {

@@ -1,6 +1,7 @@
 import { packetFilterTable } from '../../tables/l3/packet-filter.ts'
 import { rulesetTable } from '../../tables/l3/ruleset.ts'
 import { L3Forwarder } from '../forwarding/l3-forwarding.ts'
+import type { LagJudge } from '../forwarding/lag-judge.ts'
 import { type PathStop, startPath } from '../forwarding/path.ts'
 import { findUnverifiedWarning, isFilterDrop } from '../forwarding/path-outcomes.ts'
 import type { FlowEndpoint } from '../reachability/endpoints.ts'
@@ -76,6 +77,7 @@ class SenderGroup {
 export class RuleJudge {
   private readonly paths: NetworkPaths
   private readonly groups: Readonly<Record<4 | 6, SenderGroup>>
+  private readonly lag: LagJudge
   private readonly hasFilters: boolean
   private readonly hasTranslations: boolean
   private readonly deadlineMs = performance.now() + MAX_DURATION_MS
@@ -83,6 +85,7 @@ export class RuleJudge {
 
   constructor(snapshot: CheckSnapshot, paths: NetworkPaths, plans: readonly RulePlan[]) {
     this.paths = paths
+    this.lag = paths.network.createLagJudge(snapshot)
     const senders = plans.flatMap(({ rule, sources, destinations }) => [
       ...sources,
       ...(rule.kind === 'reach' ? destinations.flatMap(({ owner }) => owner ?? []) : []),
@@ -90,6 +93,7 @@ export class RuleJudge {
     this.groups = { 4: new SenderGroup(paths, senders, 4), 6: new SenderGroup(paths, senders, 6) }
     this.hasTranslations = snapshot.allRows(rulesetTable).some(({ row }) => row.type === 'nat')
     this.hasFilters =
+      snapshot.polledHostnames.length > 0 ||
       snapshot.allRows(rulesetTable).length > 0 ||
       snapshot.allRows(packetFilterTable).some(({ row }) => row.kind !== 'qdisc')
   }
@@ -156,7 +160,7 @@ export class RuleJudge {
     if (isOutside && LEAVING_CODES.includes(stop.reason.code)) return undefined
     if (prefix && isOutside && this.isUnusedPart(stop, prefix.length)) return undefined
     if (prefix && isOnSubnet(stop, ip)) return doubtWiderSubnet({ hostname, stop }, destination)
-    return toJudgment({ hostname, stop }, '')
+    return toJudgment({ hostname, stop: this.lag.doubt(hostname, stop, ip) }, '')
   }
 
   /** A router that announces an aggregate discards the unused rest of it. */
@@ -214,7 +218,10 @@ export class RuleJudge {
           continue
         }
         result.problems.push({
-          ...toJudgment({ hostname, stop }, 'on the return path, '),
+          ...toJudgment(
+            { hostname, stop: this.lag.doubt(hostname, stop, source.ip) },
+            'on the return path, ',
+          ),
           pairs: members.size,
           example: { source, destination: nodes.get(toKey(group.senders[first]!))! },
           listSources: () => [source],

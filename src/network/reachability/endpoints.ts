@@ -13,6 +13,7 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIp, type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
+import { isNodeLoopback } from '../state/polled-links.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 
 /** An address of a node, as the source or the destination of packets. */
@@ -164,7 +165,7 @@ const readNode = memoizeByHost(NODE_TABLES, (snapshot, hostname): NodeEndpoints 
     (readRows(table) ?? []).map(({ row }) => row.routerId),
   )
   const loopbacks = addresses
-    .filter((address) => address.interface === 'lo' && address.vrf === 'default')
+    .filter((address) => isNodeLoopback(snapshot, hostname, address.interface) && address.vrf === 'default')
     .sort((a, b) => Number(routerIds.includes(b.ip)) - Number(routerIds.includes(a.ip)) || compareByAge(a, b))
   // Container overlays such as those of Flannel and Calico have neither a bridge nor a flood list. Unrelated
   // clusters use the same VNI.
@@ -184,7 +185,10 @@ const readNode = memoizeByHost(NODE_TABLES, (snapshot, hostname): NodeEndpoints 
       ? { hostname, vrf: typeof vrf === 'string' ? vrf : 'default', ip, vnis: numbers }
       : []
   })
-  const isHost = ROUTING_PROTOCOL_TABLES.every((table) => readRows(table)?.length === 0) && vnis?.length === 0
+  const isHost =
+    !snapshot.isPolled(hostname) &&
+    ROUTING_PROTOCOL_TABLES.every((table) => readRows(table)?.length === 0) &&
+    vnis?.length === 0
   const isRouter = ROUTING_PROTOCOL_TABLES.some((table) => readRows(table)?.length) || vteps.length > 0
   const virtualIps = (readRows(vrrpTable) ?? []).flatMap(({ row }) => toListItems(row.addresses))
   return { hostname, addresses, virtualIps, loopbacks, vteps, isHost, isRouter }

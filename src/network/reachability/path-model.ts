@@ -101,7 +101,7 @@ class PathModel {
     this.outcomes.invalidate(changed.union(this.dropIdleSolvers()))
     const leadsElsewhere = ({ hostname, nextHop, fingerprint }: GatewayHop) =>
       !snapshot.rows(linkTable, hostname) ||
-      !snapshot.identifyRows(neighborTable, hostname) ||
+      snapshot.explainStale([neighborTable], hostname) !== undefined ||
       hops.resolveGateway(hostname, nextHop).fingerprint !== fingerprint
     const outdated = this.gateways.invalidate(changed)
     if (!changed.has(TOPOLOGY_INPUT) && !outdated.some(leadsElsewhere)) return paths
@@ -231,7 +231,7 @@ function describeRouting(snapshot: CheckSnapshot, network: NetworkSnapshot, host
   const vrfs = snapshot
     .findRows(linkTable, hostname, 'type', 'vrf')
     .map(({ row }) => [row.interface, row.tableId])
-  const rules = snapshot.rows(ipRuleTable, hostname)!.map(({ row }) => row)
+  const rules = snapshot.rows(ipRuleTable, hostname)?.map(({ row }) => row)
   const wireguard = new Set(snapshot.rows(wireguardTable, hostname)?.map(({ row }) => row.interface))
   return JSON.stringify([vrfs, rules, [...wireguard].sort(), network.settings.mayMarkPackets(hostname)])
 }

@@ -1,5 +1,6 @@
 import { formatIp, toNetworkAddress } from '../../text/net/ip.ts'
 import type { RoutingPoint } from '../forwarding/packet.ts'
+import { UNKNOWN_ROUTES } from '../forwarding/polled-routes.ts'
 import type { RoutingTables } from '../forwarding/route-lookup.ts'
 import type { RoutePrefix } from '../forwarding/route-registry.ts'
 import type { NetworkPaths } from './path-model.ts'
@@ -47,16 +48,20 @@ export class PrefixWalker {
 
   private decide(at: RoutingPoint): PrefixFate {
     const { paths, prefix, ip } = this
-    if (paths.network.findRoutingBlocker('', at.hostname)) return 'unknown'
+    const blocker = paths.network.findRoutingBlocker('', at.hostname)
+    // A device that provides no routes is where the monitored network ends.
+    if (blocker) return blocker.code === 'not-provided' ? 'routed' : 'unknown'
     const tables = paths.network.getRoutes(at.hostname)!
     if (isUsable(findExactRoute(tables, at.vrf, prefix)) || this.hasAllParts(tables, at.vrf)) return 'routed'
     const route = tables.lookUp(at.vrf, ip, prefix.length)
+    if (route?.action.type === UNKNOWN_ROUTES) return 'routed'
     if (!route || !isUsable(route.action)) return 'lost'
     const leaving = route.prefix.length === 0 || this.isInside ? 'default' : 'routed'
     const fates = route.action.nextHops.flatMap((nextHop) =>
       paths.hops.resolve(at, nextHop, ip).map((result): PrefixFate => {
         if (!('stop' in result)) return this.follow(result)
         if (result.stop.verdict === 'dropped') return 'lost'
+        if (result.stop.reason.code === 'not-provided') return 'routed'
         return result.stop.reason.code === 'not-current' ? 'unknown' : leaving
       }),
     )

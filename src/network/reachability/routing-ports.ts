@@ -43,6 +43,12 @@ function toPort(protocol: string, row: Row, neighbors: readonly RoutingNeighbor[
   return { protocol, interface: String(row.interface), neighbors, expects }
 }
 
+/** Lists the states of an OSPF interface's neighbors. Vendors spell the stable ones in several ways. */
+export const listNeighborStates = ({ neighborStates }: Row): string[] =>
+  toListItems(neighborStates).map((state) =>
+    /^full$/i.test(state) ? 'Full' : /^(2|two)[- ]?ways?$/i.test(state) ? '2-Way' : state,
+  )
+
 export const ospfAdjacencies: AdjacencySource = {
   table: ospfTable,
   protocols: ['OSPF', 'OSPFv3'],
@@ -50,7 +56,7 @@ export const ospfAdjacencies: AdjacencySource = {
     readRows(snapshot, ospfTable, hostname)
       .filter(isActive)
       .map((row) => {
-        const [states, addresses] = [toListItems(row.neighborStates), toListItems(row.neighborAddresses)]
+        const [states, addresses] = [listNeighborStates(row), toListItems(row.neighborAddresses)]
         // An election moves a neighbor between these two states.
         const neighbors = toListItems(row.neighbors).flatMap((id, i) =>
           states[i] === 'Full' || states[i] === '2-Way' ? { id, address: addresses[i] ?? '' } : [],

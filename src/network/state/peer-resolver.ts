@@ -14,6 +14,7 @@ interface RowReader {
   rows(table: Table, hostname: string): readonly StoredRow[] | undefined
   allRows(table: Table): readonly StoredRow[]
   findLink(hostname: string, name?: FieldValue): Row | undefined
+  isPolled(hostname: string): boolean
 }
 
 /** An interface of a host that has an agent. */
@@ -78,8 +79,17 @@ export class PeerResolver {
       (localHost === undefined
         ? undefined
         : this.findListener(hostname, `${localHost} ${neighbor.interface}`)) ??
-      this.findNamedPort(hostname, String(neighbor.peerInterface))
+      this.findNamedPort(hostname, String(neighbor.peerInterface)) ??
+      this.findPolledPort(hostname, neighbor, localHost)
     return port && { hostname, interface: String(port.interface) }
+  }
+
+  /** Returns the port that a neighbor advertises or, if the link has a polled end, that port's own name. */
+  namePeerPort(neighbor: Row, localHost: string): string {
+    const isPolled = [localHost, this.resolveHost(neighbor) ?? ''].some((host) =>
+      this.snapshot.isPolled(host),
+    )
+    return (isPolled && this.resolvePort(neighbor, localHost)?.interface) || String(neighbor.peerInterface)
   }
 
   /** Finds the link row of a port given by its name, an abbreviation of it or its MAC address. */
@@ -91,6 +101,20 @@ export class PeerResolver {
       .slice(0, MAX_CANDIDATES)
       .filter(({ row }) => isSamePortName(`${row.interface}`, name))
     return getOnly(matches)?.row
+  }
+
+  /** A device may send its ifIndex as the ID. That leaves the description, or the only cable between the two. */
+  private findPolledPort(hostname: string, neighbor: Row, localHost: string | undefined): Row | undefined {
+    const { snapshot } = this
+    if (!snapshot.isPolled(hostname)) return undefined
+    for (const name of [neighbor.peerPortId, neighbor.peerPortDescription]) {
+      const port = typeof name === 'string' ? this.findNamedPort(hostname, name) : undefined
+      if (port) return port
+    }
+    const findOnlyCable = (from: string, to: string) =>
+      getOnly((snapshot.rows(lldpTable, from) ?? []).filter(({ row }) => this.resolveHost(row) === to))?.row
+    const back = localHost && findOnlyCable(localHost, hostname) && findOnlyCable(hostname, localHost)
+    return back ? snapshot.findLink(hostname, back.interface) : undefined
   }
 
   /** The port ID comes first, because a description is free text. Bond members share one MAC address. */
@@ -112,7 +136,10 @@ export class PeerResolver {
       const neighbors = (this.snapshot.rows(lldpTable, hostname) ?? []).map(({ row }) => row)
       const toSender = (row: Row) => {
         const peer = this.resolveHost(row)
-        return peer === undefined ? '' : `${peer} ${this.findAdvertisedPort(peer, row)?.interface}`
+        if (peer === undefined) return ''
+        const abbreviated = () =>
+          this.snapshot.isPolled(peer) ? this.findNamedPort(peer, String(row.peerInterface)) : undefined
+        return `${peer} ${(this.findAdvertisedPort(peer, row) ?? abbreviated())?.interface}`
       }
       this.listeners.set(hostname, Map.groupBy(neighbors, toSender))
     }

@@ -12,8 +12,9 @@ import { getTableTitle } from '../../tables/index.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
+import { normalizeHostname } from '../../text/net/hostname.ts'
 import { HostResolver } from '../../text/net/neighbor-identity.ts'
-import { type AgentLiveness, evaluateLiveness } from './agent-liveness.ts'
+import { type AgentLiveness, evaluateLiveness, getLastContact, isPolled } from './agent-liveness.ts'
 import {
   type HostTable,
   type HostTables,
@@ -25,6 +26,7 @@ import {
 import type { HeldRows } from './packed-rows.ts'
 import { PatchedRows } from './patched-rows.ts'
 import { type AgentPort, PeerResolver } from './peer-resolver.ts'
+import { completePolledLinks } from './polled-links.ts'
 import { indexRows } from './row-index.ts'
 import { listUnreadableTables, type UnreadableTable } from './unreadable-tables.ts'
 
@@ -64,6 +66,7 @@ interface DerivedData {
   /** Tests look up rows about ten times per link. Keyed by table, then host. */
   readonly tables: Map<Table, Map<string, CachedTable>>
   hosts?: HostResolver
+  polled?: readonly string[]
 }
 
 /** A row before and after a change. It lacks one of them if it was added or deleted. */
@@ -89,7 +92,8 @@ const NO_BASELINE: BaselineRows = new Map()
 
 /**
  * The network state that checks and traces evaluate. It exposes only tables that a live agent can currently
- * read: stale rows are treated as unknown, however healthy they look.
+ * read: stale rows are treated as unknown, however healthy they look. So is a table that a polled device does
+ * not provide: see `provides`.
  */
 export class CheckSnapshot {
   private readonly data: SnapshotData
@@ -271,6 +275,25 @@ export class CheckSnapshot {
     return this.data.agents.size
   }
 
+  /** True for a device that a poller reads. In all other respects, it counts as having an agent. */
+  isPolled(hostname: string): boolean {
+    const agent = this.data.agents.get(hostname)
+    return agent !== undefined && isPolled(agent)
+  }
+
+  get polledHostnames(): readonly string[] {
+    this.data.derived.polled ??= this.hostnames.filter((hostname) => this.isPolled(hostname))
+    return this.data.derived.polled
+  }
+
+  /** False if a device lacks one of these tables for good. What needs that table does not apply to it. */
+  provides(tables: readonly Table[], hostname: string): boolean {
+    const missing = this.data.agents.get(hostname)?.info.notProvided
+    if (!missing) return true
+    for (const table of tables) this.noteRead(table, hostname)
+    return !tables.some(({ name }) => missing.includes(name))
+  }
+
   /** All hosts that have an agent. */
   get hostnames(): readonly string[] {
     return this.data.hostnames
@@ -301,7 +324,10 @@ export class CheckSnapshot {
     const agent = this.data.agents.get(hostname)!
     const { info, labels } = agent
     if (!agentTexts.has(agent))
-      agentTexts.set(agent, JSON.stringify([info.protocol, info.unreadable, info.leftOut, labels]))
+      agentTexts.set(
+        agent,
+        JSON.stringify([info.protocol, info.unreadable, info.leftOut, labels, ...describeDevice(info)]),
+      )
     return this.findLiveness(hostname)!.status + agentTexts.get(agent)
   }
 
@@ -317,8 +343,12 @@ export class CheckSnapshot {
     const known = tables.get(table)?.get(hostname)
     if (known) return known
     const pages = this.findCurrentPages(table, hostname)
+    const toRows = (held: readonly HeldRows[]) =>
+      table === linkTable && this.isPolled(hostname)
+        ? completePolledLinks(toStoredRows(held))
+        : toStoredRows(held)
     const cached = pages
-      ? (cachedTables.get(pages) ?? { rows: toStoredRows(pages), indexes: new Map() })
+      ? (cachedTables.get(pages) ?? { rows: toRows(pages), indexes: new Map() })
       : UNKNOWN_TABLE
     if (table.isLarge) return cached
     if (pages) cachedTables.set(pages, cached)
@@ -333,7 +363,8 @@ export class CheckSnapshot {
 
   private findCurrentPages(table: Table, hostname: string): readonly HeldRows[] | undefined {
     if (!this.isFresh(hostname)) return undefined
-    const { unreadable, leftOut } = this.data.agents.get(hostname)!.info
+    const { unreadable, leftOut, notProvided } = this.data.agents.get(hostname)!.info
+    if (notProvided?.includes(table.name)) return undefined
     const title = unreadable || leftOut ? getTableTitle(table.name) : ''
     if (unreadable?.[title] !== undefined || leftOut?.[title]) return undefined
     const pages = this.identifyHeldRows(table, hostname)
@@ -380,10 +411,11 @@ export class CheckSnapshot {
     return this.data.agents.get(hostname)?.labels ?? {}
   }
 
-  /** In ms since the epoch. */
+  /** In ms since the epoch, or 0. For a polled device, it is the last answer. */
   getLastHeartbeat(hostname: string): number | undefined {
     this.observer?.onClock()
-    return this.data.agents.get(hostname)?.seen
+    const agent = this.data.agents.get(hostname)
+    return agent && getLastContact(agent)
   }
 
   /** Undefined if the agent has not reported it, and in history from before 0.2.0. */
@@ -407,14 +439,28 @@ export class CheckSnapshot {
     if (!table) return undefined
     const liveness = this.getLiveness(hostname)
     if (!liveness) return `${hostname} has no agent`
-    if (liveness.status !== 'Fresh') return `agent is ${liveness.status}: ${liveness.reason}`
+    if (liveness.status !== 'Fresh') return this.describeLiveness(hostname)
     const name = getTableTitle(table.name)
+    if (!this.provides([table], hostname)) return `the device does not provide table ${name}`
     if (this.data.tables.get(table.name)?.get(hostname) === 'oversized')
       return `table ${name} has too many rows to check`
     const unreadable = this.listUnreadableTables(hostname).find((candidate) => candidate.table === name)
     const omitted = this.getOmittedRows(hostname)[name]
-    if (omitted && !unreadable) return `agent omitted ${pluralize(omitted, 'row')} of table ${name}`
+    if (omitted && !unreadable)
+      return `${this.isPolled(hostname) ? 'poller' : 'agent'} omitted ${pluralize(omitted, 'row')} of table ${name}`
     return `table ${name} cannot be read: ${unreadable?.reason ?? 'reason unknown'}`
+  }
+
+  /** Like `explainUnknown`, for a caller that can do without the tables that a device does not provide. */
+  explainStale(tables: readonly Table[], hostname: string): string | undefined {
+    const provided = this.isPolled(hostname) ? tables.filter((one) => this.provides([one], hostname)) : tables
+    return this.explainUnknown(provided, hostname)
+  }
+
+  /** For example `agent is Rotten: no heartbeat for 5m`. The host must be a node. */
+  describeLiveness(hostname: string): string {
+    const { status, reason } = this.getLiveness(hostname)!
+    return `${this.isPolled(hostname) ? 'device' : 'agent'} is ${status}: ${reason}`
   }
 
   /** Like `explainUnknown`, prefixed with the name of the peer. */
@@ -444,18 +490,25 @@ export class CheckSnapshot {
         .flatMap((pages) => (pages === 'oversized' ? [] : toStoredRows(pages)))
         .map(({ row }) => String(row.peerHostname))
     const { derived } = this.data
-    derived.hosts ??= new HostResolver(
-      this.hostnames,
-      listAdvertisedNames,
-      new Map(
-        this.data.agents
-          .values()
-          .flatMap(({ hostname, formerName }) => (formerName ? [[formerName, hostname] as const] : [])),
-      ),
-    )
+    derived.hosts ??= new HostResolver(this.hostnames, listAdvertisedNames, indexOtherNames(this.data.agents))
     this.peerResolver = new PeerResolver(this, derived.hosts)
     return this.peerResolver
   }
+}
+
+/** Returns what results depend on of a polled device's status. */
+export const describeDevice = ({ device, notProvided }: AgentRecord['info']): unknown[] =>
+  device ? [device.state, device.systemName, notProvided] : []
+
+/** Indexes the nodes by former name, and by the name that a device gives itself, unless others do too. */
+function indexOtherNames(agents: SnapshotData['agents']): ReadonlyMap<string, string> {
+  const names = new Map<string, string>()
+  for (const { hostname, formerName } of agents.values()) if (formerName) names.set(formerName, hostname)
+  for (const [name, [device, other]] of Map.groupBy(agents.values(), ({ info }) =>
+    normalizeHostname(info.device?.systemName ?? ''),
+  ))
+    if (name !== '' && !other) names.set(name, device!.hostname)
+  return names
 }
 
 const combineObservers = (outer: ReadObserver, inner: ReadObserver): ReadObserver => ({

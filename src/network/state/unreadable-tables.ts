@@ -13,6 +13,7 @@ export interface UnreadableTable {
   readonly reason: string
   /** True if there are no rows because the history for that time has been pruned. */
   readonly isPruned: boolean
+  readonly isPolled?: true
 }
 
 /** Lists the tables that the agents cannot collect, oldest failure first, optionally for one table only. */
@@ -26,6 +27,7 @@ export function listUnreadableTables(agents: readonly AgentRecord[], table?: str
         ...(read === undefined ? {} : { lastRead: correctClockSkew(read, agent) }),
         reason: forgotten ? why : truncatePrintable(why),
         isPruned: forgotten,
+        ...(agent.info.device && { isPolled: true as const }),
       })),
     )
     .filter((entry) => table === undefined || entry.table === table)

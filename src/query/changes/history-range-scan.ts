@@ -19,6 +19,7 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import {
   buildCollectionWarnings,
+  buildNotProvidedWarnings,
   buildPrunedHistoryWarnings,
   MissingRowTracker,
 } from '../core/collection-warnings.ts'
@@ -28,6 +29,7 @@ import {
   type QueryDataSources,
   type QueryParams,
 } from '../core/handler.ts'
+import { listPolledHosts } from '../core/result-table.ts'
 import { parseTimeRange } from '../core/time-range.ts'
 
 const DEFAULT_RANGE_MS = 3_600_000
@@ -45,6 +47,11 @@ export interface HistoryScanResult<T> {
   readonly warnings: readonly QueryWarning[]
 }
 
+export interface ChangeScanResult extends HistoryScanResult<ParsedChange> {
+  /** Their changes have the time of the poll that found them. */
+  readonly polledHosts: ReadonlySet<string>
+}
+
 /**
  * Reads the changes to the given tables in the query's time range, newest first.
  * @param filter returns the change, possibly narrowed, or undefined to skip it
@@ -56,7 +63,7 @@ export async function readChanges(
   now: number,
   filter: (change: ParsedChange, file: HistoryDb) => ParsedChange | undefined = (change) => change,
   options: ScanOptions = {},
-): Promise<HistoryScanResult<ParsedChange>> {
+): Promise<ChangeScanResult> {
   const missing = new MissingRowTracker()
   const select = (transition: RowTransition, file: HistoryDb) => {
     const change = parseTransition(transition)
@@ -64,7 +71,10 @@ export async function readChanges(
     return change && filter(change, file)
   }
   const scan = await scanHistory(tables, params, sources, now, select, options)
-  return { ...scan, warnings: [...scan.warnings, ...missing.warnings] }
+  const agents = await scan.range.store.agents(createHostFilter(params))
+  const notProvided = tables.length === 1 ? buildNotProvidedWarnings(agents, tables) : []
+  const warnings = [...scan.warnings, ...notProvided, ...missing.warnings]
+  return { ...scan, warnings, polledHosts: listPolledHosts(agents) }
 }
 
 interface ScanOptions {

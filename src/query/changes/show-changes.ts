@@ -5,6 +5,7 @@ import { formatAge } from '../../text/format/duration.ts'
 import { defineQuery, renderResultTable } from '../core/handler.ts'
 import { stringSchema, timestampSchema } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
+import { markSampled, sampledSchema } from '../core/result-table.ts'
 import { classifyLayer } from './causes/layers.ts'
 import { formatRowId, formatRowName, summarizeChange, TEXT_ACTIONS } from './change-summary.ts'
 import { readChanges } from './history-range-scan.ts'
@@ -29,7 +30,7 @@ export const CHANGE_SUMMARY_COLUMNS = defineColumns({
 const CHANGES_SCHEMA = {
   name: 'changes',
   columns: CHANGE_SUMMARY_COLUMNS,
-  fields: { ...changeSummaryFields, lastChanged: timestampSchema },
+  fields: { ...changeSummaryFields, lastChanged: timestampSchema, sampled: sampledSchema },
 }
 
 /** Handles `show changes`: recent changes across all tables, such as those that preceded an incident. */
@@ -38,14 +39,23 @@ export const showChangesHandler = defineQuery(
   CHANGES_SCHEMA,
   async (params, sources, now) => {
     const tables = selectTables(params.args)
-    const { items, count, isTruncated, warnings } = await readChanges(tables, params, sources, now)
+    const { items, count, isTruncated, warnings, polledHosts } = await readChanges(
+      tables,
+      params,
+      sources,
+      now,
+    )
     const resultTable = {
       name: 'changes',
       count,
       isTruncated,
       headers: toHeaders(CHANGE_SUMMARY_COLUMNS),
-      cells: () => formatChangeRows(items, now),
-      records: () => items.map(toChangeSummaryJson),
+      cells: () => formatChangeRows(items, polledHosts, now),
+      records: () =>
+        items.map((change) => ({
+          ...toChangeSummaryJson(change),
+          ...(polledHosts.has(change.hostname) && { sampled: true }),
+        })),
     }
     return renderResultTable(resultTable, params, warnings)
   },
@@ -95,8 +105,13 @@ export function groupSimilarChanges(
 }
 
 /** Formats changes from any table and host as rows under CHANGE_SUMMARY_COLUMNS. */
-function formatChangeRows(changes: readonly ParsedChange[], now: number): string[][] {
-  const formatWhen = ({ changed }: ParsedChange) => formatAge(now - changed)
+function formatChangeRows(
+  changes: readonly ParsedChange[],
+  polledHosts: ReadonlySet<string>,
+  now: number,
+): string[][] {
+  const formatWhen = ({ hostname, changed }: ParsedChange) =>
+    markSampled(formatAge(now - changed), polledHosts.has(hostname))
   return groupSimilarChanges(changes, formatWhen).map(({ first, subject, summary: change }) => [
     formatWhen(first),
     first.hostname,

@@ -11,10 +11,10 @@ import {
 import { createEnumSchema, type ResultSchema } from '../core/json-schema.ts'
 import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
-import { describeColumns, type ResultTable, renderCell } from '../core/result-table.ts'
+import { describeColumns, markSampled, type ResultTable, renderCell } from '../core/result-table.ts'
 import { describeTableFields } from '../core/row-schema.ts'
 import { formatFieldChanges, formatValueChange, isCompoundValue } from './field-diff.ts'
-import { type HistoryScanResult, readChanges } from './history-range-scan.ts'
+import { type ChangeScanResult, readChanges } from './history-range-scan.ts'
 
 const DB_STATES = ['Add', 'Update', 'Del'] as const
 
@@ -66,7 +66,7 @@ export function describeChangeColumns(table: Table, spec: TableQuerySpec): Resul
 function buildChangesTable(
   table: Table,
   spec: TableQuerySpec,
-  { items, count, isTruncated }: HistoryScanResult<ParsedChange>,
+  { items, count, isTruncated, polledHosts }: ChangeScanResult,
   now: number,
 ): ResultTable {
   const columns = listChangeColumns(spec)
@@ -86,9 +86,16 @@ function buildChangesTable(
         ...columns.map((column) => renderChangeCell(column, change, now)),
         ...(hasOtherColumn ? [otherChanges[i]!] : []),
         toDbStateLabel(change),
-        lastChangedColumn.cell((change.after ?? change.before)!, now),
+        markSampled(
+          lastChangedColumn.cell((change.after ?? change.before)!, now),
+          polledHosts.has(change.hostname),
+        ),
       ]),
-    records: () => items.map((change) => toChangeJson(change)),
+    records: () =>
+      items.map((change) => ({
+        ...toChangeJson(change),
+        ...(polledHosts.has(change.hostname) && { sampled: true }),
+      })),
   }
 }
 

@@ -14,12 +14,13 @@ export const applicableSchema: JsonSchema = {
 
 /**
  * Returns false if the selected nodes do not use the check's feature, as when none runs OSPF. A check that
- * could not evaluate something, for lack of nodes, data or tests, remains applicable.
+ * could not evaluate something, for lack of nodes, data or tests, remains applicable, unless all that it lacks
+ * is what polled devices do not provide.
  * @param mayHavePorts false only if the nodes are known to have no ports
  */
 export function isApplicable(check: CheckDefinition, result: CheckResult, mayHavePorts = true): boolean {
   if (check.target === 'servers' || check.tests.length === 0 || result.hostnames.length === 0) return true
-  if (check.appliesToEveryPort && mayHavePorts) return true
+  if (check.appliesToEveryPort && mayHavePorts && !result.lacksInput) return true
   return result.tests.some(({ judged, failed, unknown }) => judged + failed + unknown > 0)
 }
 

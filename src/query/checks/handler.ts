@@ -206,7 +206,8 @@ function toReportJson({ check, result, explanation, comparison, snapshot }: Chec
     unknownNodes: result.unknown.map(toRecord),
     summary: Object.fromEntries(check.summary.map(([, key, counter]) => [key, result.counts[counter]])),
     tests: result.tests,
-    ...(listed && { [check.listing!.name]: listed.rows }),
+    ...(listed &&
+      !(check.listing!.isOptional && listed.total === 0) && { [check.listing!.name]: listed.rows }),
     truncatedResult: listed !== undefined && listed.rows.length < listed.total,
   }
 }

@@ -11,7 +11,7 @@ import { type CheckResult, evaluateCheck, isAdvisory } from '../../validation/en
 import { SuppressionFilter } from '../../validation/engine/suppression.ts'
 import type { CheckDefinition } from '../../validation/engine/types.ts'
 import { AcceptedFailures } from '../../validation/monitor/accepted-failures.ts'
-import { MissingRowTracker } from '../core/collection-warnings.ts'
+import { buildNotProvidedWarnings, MissingRowTracker } from '../core/collection-warnings.ts'
 import {
   buildUnknownHostWarnings,
   createHostFilter,
@@ -126,6 +126,12 @@ export async function runChecks(
     ...extraWarnings,
     ...checks.flatMap((check, i) => buildUncountedWarnings(check, results[i]!)),
     ...(checks.length === 1 ? (checks[0]!.listWarnings?.(health, snapshot, results[0]!.failed) ?? []) : []),
+    ...(checks.length === 1
+      ? buildNotProvidedWarnings(
+          matchingAgents.filter(({ hostname, info }) => info.device && nodes.includes(hostname)),
+          tests.flatMap(({ needs }) => needs),
+        )
+      : []),
     ...filters.flatMap((filter, i) => filter.buildWarnings(isUnscoped(params) ? results[i] : undefined)),
   ]
   return { snapshot, results, warnings }

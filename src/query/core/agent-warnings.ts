@@ -3,7 +3,12 @@ import { QUOTA_VIOLATION_TTL_MS, quotaReasons } from '../../model/messages/quota
 import { isReplicaStale } from '../../model/protocol/heartbeat-timing.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../../model/settings/enrollment.ts'
-import { evaluateLiveness, hasClockSkew, type LivenessStatus } from '../../network/state/agent-liveness.ts'
+import {
+  evaluateLiveness,
+  hasClockSkew,
+  isPolled,
+  type LivenessStatus,
+} from '../../network/state/agent-liveness.ts'
 import { formatAgentFingerprint } from '../../text/net/fingerprint.ts'
 import { type JsonSchema, messageJsonSchema, nullableStringSchema, timestampSchema } from './json-schema.ts'
 
@@ -131,7 +136,7 @@ export function buildAgentWarnings(
   const result: QueryWarning[] = []
   const filterByStatus = (status: LivenessStatus) =>
     reportedStatuses.includes(status)
-      ? agents.filter((agent) => evaluateLiveness(agent, health, now).status === status)
+      ? agents.filter((agent) => !isPolled(agent) && evaluateLiveness(agent, health, now).status === status)
       : []
   const rotten = filterByStatus('Rotten')
   if (rotten.length > 0)
@@ -145,6 +150,20 @@ export function buildAgentWarnings(
         ...summarizeHostsForWarning(waiting, toSilenceDetails),
         writableSeconds,
       }),
+    )
+  const devices = agents.flatMap((agent) => {
+    const liveness = isPolled(agent) ? evaluateLiveness(agent, health, now) : undefined
+    const isCovered = liveness?.status === 'Waiting' && isReplicaStale(health, now)
+    return liveness && reportedStatuses.includes(liveness.status) && !isCovered
+      ? { hostname: agent.hostname, why: liveness.reason }
+      : []
+  })
+  if (devices.length > 0)
+    result.push(
+      queryWarnings.create(
+        'device-stale',
+        summarizeHostsForWarning(devices, (device) => device),
+      ),
     )
   const skewed = agents.filter(hasClockSkew)
   const skew = ({ hostname, skew }: AgentRecord) => ({ hostname, behindSeconds: skew / 1000 })

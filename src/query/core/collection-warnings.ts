@@ -1,6 +1,8 @@
 import { type QueryWarning, queryWarnings } from '../../model/messages/query-warnings.ts'
 import type { AgentRecord, MissingRowsCallback, StoreHealth } from '../../model/queries/store-reader.ts'
 import type { UnreadableTable } from '../../network/state/unreadable-tables.ts'
+import type { Table } from '../../tables/core/table.ts'
+import { getTableTitle } from '../../tables/index.ts'
 import { buildAgentWarnings, summarizeHostsForWarning } from './agent-warnings.ts'
 import { type JsonSchema, nullableTimestampSchema, stringSchema, timestampSchema } from './json-schema.ts'
 
@@ -22,6 +24,23 @@ export function buildCollectionWarnings(
   ]
 }
 
+/** Names the polled devices that do not provide some of these tables, which are unknown there, not empty. */
+export function buildNotProvidedWarnings(
+  agents: readonly AgentRecord[],
+  tables: readonly Table[],
+): QueryWarning[] {
+  const devices = agents.flatMap(({ hostname, info: { notProvided } }) => {
+    const missing = notProvided ? tables.filter(({ name }) => notProvided.includes(name)) : []
+    const titles = missing.flatMap(({ name, shows }) => (shows.length > 0 ? getTableTitle(name) : []))
+    // A joined table has its parent's title, and the parent may well be provided.
+    const joined = missing.filter(({ name }) => !titles.includes(getTableTitle(name)))
+    const names = [...titles, ...joined.map(({ name }) => name)]
+    return names.length > 0 ? { hostname, tables: [...new Set(names)] } : []
+  })
+  const details = summarizeHostsForWarning(devices, (device) => device)
+  return devices.length === 0 ? [] : [queryWarnings.create('not-provided', details)]
+}
+
 /** Builds one warning per table and failure reason, listing the hosts and durations. */
 export function buildUnreadableTableWarnings(
   tables: readonly UnreadableTable[],
@@ -31,10 +50,10 @@ export function buildUnreadableTableWarnings(
   const groups = [...Map.groupBy(unreadable, ({ table, reason }) => `${table}\t${reason}`).values()]
   const listed = groups.slice(0, MAX_LISTED_WARNINGS).map((group) => {
     const { table, reason } = group[0]!
-    const toDetails = ({ hostname, since, lastRead }: UnreadableTable) => ({
+    const toDetails = ({ hostname, since, lastRead, isPolled }: UnreadableTable) => ({
       hostname,
       seconds: (now - since) / 1000,
-      read: lastRead !== undefined,
+      read: lastRead !== undefined || isPolled === true,
     })
     return queryWarnings.create('unreadable', {
       table,

@@ -32,6 +32,17 @@ export interface RowRenderer extends Pick<ResultTable, 'name' | 'headers'> {
   readonly toRecord: (stored: StoredRow) => Record<string, unknown>
 }
 
+/** Marks the age of a change that a poll has found, and which happened at some time since the poll before. */
+export const markSampled = (age: string, isSampled: boolean): string => (isSampled ? `~${age}` : age)
+
+export const sampledSchema = {
+  ...booleanSchema,
+  description: 'true if lastChanged is the time of the poll that found the change; omitted otherwise',
+}
+
+export const listPolledHosts = (agents: readonly AgentRecord[]): ReadonlySet<string> =>
+  new Set(agents.flatMap(({ hostname, info }) => (info.device ? hostname : [])))
+
 /** A row that may be stale ends with `?` in text output and has `current: false` in JSON. */
 export function createRowRenderer(
   table: Table,
@@ -45,16 +56,22 @@ export function createRowRenderer(
       .filter((agent) => !isTableCurrent(agent, getTableTitle(table.name), health, now))
       .map(({ hostname }) => hostname),
   )
-  const extra = listDerivedColumns(table, spec)
+  const [extra, polledHosts] = [listDerivedColumns(table, spec), listPolledHosts(agents)]
   return {
     name: table.title ?? table.name,
     headers: spec.columns.map(({ header }) => header),
     toCells: (stored) => {
-      const cells = spec.columns.map((column) => renderCell(column, stored, now))
+      const cells = spec.columns.map((column) =>
+        markSampled(
+          renderCell(column, stored, now),
+          column.header === lastChangedColumn.header && polledHosts.has(stored.hostname),
+        ),
+      )
       return staleHosts.has(stored.hostname) ? [...cells.slice(0, -1), `${cells.at(-1)} ?`] : cells
     },
     toRecord: (stored) => {
       const record = toRowJson(stored, extra, now)
+      if (polledHosts.has(stored.hostname)) record.sampled = true
       return staleHosts.has(stored.hostname) ? { ...record, current: false } : record
     },
   }
@@ -107,6 +124,7 @@ export function buildResultSchema(table: Table, spec: TableQuerySpec): ResultSch
       ...describeTableFields([table]),
       ...computed,
       lastChanged: timestampSchema,
+      sampled: sampledSchema,
       current: { ...booleanSchema, description: 'false if the row may be stale; omitted otherwise' },
     },
     columns: describeColumns(table, spec),

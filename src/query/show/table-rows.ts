@@ -4,7 +4,11 @@ import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { buildCollectionWarnings, MissingRowTracker } from '../core/collection-warnings.ts'
+import {
+  buildCollectionWarnings,
+  buildNotProvidedWarnings,
+  MissingRowTracker,
+} from '../core/collection-warnings.ts'
 import {
   buildResultJson,
   getJsonIndent,
@@ -41,13 +45,10 @@ export async function queryTableRows(
   const hostnames = agents.map(({ hostname }) => hostname)
   const title = getTableTitle(table.name)
   const freshness = { health, at, unreadable: listUnreadableTables(agents, title) }
-  const collectionWarnings = buildCollectionWarnings(
-    agents,
-    health,
-    at,
-    new Set([title]),
-    freshness.unreadable,
-  )
+  const collectionWarnings = [
+    ...buildCollectionWarnings(agents, health, at, new Set([title]), freshness.unreadable),
+    ...buildNotProvidedWarnings(agents, [table]),
+  ]
   const selector = new RowSelector(store, { ...target, args, hostnames })
   const renderer = createRowRenderer(table, spec, agents, health, at)
   const missing = new MissingRowTracker()

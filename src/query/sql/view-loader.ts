@@ -14,7 +14,11 @@ import { formatIsoMillis } from '../../text/parse/time.ts'
 import { buildAlertingWarnings } from '../alerts/warnings.ts'
 import { resolveChangeRange } from '../changes/history-range-scan.ts'
 import { toDbStateLabel } from '../changes/table-changes.ts'
-import { buildCollectionWarnings, MissingRowTracker } from '../core/collection-warnings.ts'
+import {
+  buildCollectionWarnings,
+  buildNotProvidedWarnings,
+  MissingRowTracker,
+} from '../core/collection-warnings.ts'
 import {
   createHostFilter,
   type QueryDataSources,
@@ -97,6 +101,10 @@ export class SqlViewLoader {
     const warnings = [
       ...hostWarnings,
       ...collectionWarnings,
+      ...buildNotProvidedWarnings(
+        agents,
+        needed.flatMap(({ table }) => table ?? []),
+      ),
       ...alertingWarnings,
       ...this.rangeWarnings,
       ...this.missing.warnings,

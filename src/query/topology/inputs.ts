@@ -86,6 +86,7 @@ export async function readTopologyState(
     const row = {
       ...stored.row,
       peerHostname: snapshot.peers.resolveHost(stored.row) ?? stored.row.peerHostname!,
+      peerInterface: snapshot.peers.namePeerPort(stored.row, stored.hostname),
     }
     return toFlatRow({ ...stored, row }, LLDP_FIELDS, isCurrent(lldpTable, stored))
   })

@@ -1,7 +1,8 @@
 import { type QueryWarning, warningsToJson } from '../../model/messages/query-warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
-import { EMPTY_HOP, getPathMtu, type TracePath } from '../../network/forwarding/path.ts'
+import { EMPTY_HOP, getLastHop, getPathMtu, type TracePath } from '../../network/forwarding/path.ts'
 import { findUnverifiedWarning } from '../../network/forwarding/path-outcomes.ts'
+import type { NetworkSnapshot } from '../../network/forwarding/snapshot.ts'
 import { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import {
@@ -37,7 +38,10 @@ export const traceHandler: QueryHandler = {
     const [agents, health] = await Promise.all([store.agents(), store.health()])
     const loader = new SnapshotLoader(await CheckSnapshot.load([], store, agents, health, at), store)
     const matches = createHostFilter(params)
-    const traced = await loader.run(createTracer(params, () => params.args.bidir === true))
+    const trace = createTracer(params, () => params.args.bidir === true)
+    const traced = await loader.run(async (network) =>
+      (await trace(network)).map((result) => doubtLaggingDrops(network, result)),
+    )
     // The counters are those of the present.
     const results = health.past ? traced : await addLinkErrors(traced, samples, at)
     const matchingAgents = agents.filter(({ hostname }) => matches(hostname))
@@ -47,6 +51,17 @@ export const traceHandler: QueryHandler = {
     if (params.args.json === true) return { json: toTraceJson(results, warnings, at), ...outcome }
     return { text: formatResults(results, params), ...outcome }
   },
+}
+
+function doubtLaggingDrops(network: NetworkSnapshot, result: TraceResult): TraceResult {
+  const [judge, ip] = [network.createLagJudge(), 'ip' in result.to ? result.to.ip : undefined]
+  const paths = result.paths.map((path) => {
+    const isPolled = path.hops.some(({ hostname }) => network.isPolled(hostname))
+    return isPolled && path.end.verdict === 'dropped'
+      ? { ...path, end: judge.doubt(getLastHop(path).hostname, path.end, ip) }
+      : path
+  })
+  return { ...result, paths }
 }
 
 function formatResults([forward, back]: readonly TraceResult[], { args }: QueryParams): string {

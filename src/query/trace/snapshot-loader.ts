@@ -1,6 +1,7 @@
 import type { ParsedChange } from '../../history/read/parsed-change.ts'
 import type { AgentRecord, StoreReader } from '../../model/queries/store-reader.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
+import { findRecursiveGateway, MAX_RECURSION_DEPTH } from '../../network/forwarding/polled-routes.ts'
 import { NetworkSnapshot } from '../../network/forwarding/snapshot.ts'
 import type { SnapshotLoadState } from '../../network/state/load-state.ts'
 import { createRouteFilter } from '../../network/state/route-filter.ts'
@@ -8,6 +9,7 @@ import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { formatRowKey, toListItems } from '../../tables/core/table.ts'
 import { macTable } from '../../tables/l2/mac.ts'
+import { addressTable } from '../../tables/l3/address.ts'
 import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { parseNexthop, routeTable } from '../../tables/l3/route.ts'
 import { MAX_TRACE_CPU_MS, MAX_TRACE_WALL_MS, readThreadCpuMs } from './trace.ts'
@@ -51,7 +53,7 @@ export interface LoadedChange extends ParsedChange {
 }
 
 const listGateways = ({ row }: StoredRow) =>
-  toListItems(row.nexthops).map((text) => parseNexthop(text)?.gateway ?? '')
+  toListItems(row.nexthops).map((text) => parseNexthop(text)?.gateway ?? findRecursiveGateway(text) ?? '')
 
 const toSearchKey = ({ table, field, value }: Search) => `${table.name} ${field} ${value}`
 
@@ -183,7 +185,13 @@ export class SnapshotLoader {
     // A frame keeps its destination across a tunnel, so a new node gets its FDB entries in the same pass.
     const fdbHosts = this.macs.size > 0 ? [...new Set([...bridges, ...nodes])] : []
     await this.loadMore(PER_NODE_TABLES, [...nodes])
-    await this.loadMore([routeTable], [...routers], createRouteFilter(this.ips))
+    const isPolled = (hostname: string) => this.snapshot.isPolled(hostname)
+    await this.loadMore(
+      [routeTable],
+      [...routers].filter((name) => !isPolled(name)),
+      createRouteFilter(this.ips),
+    )
+    await this.loadPolledRoutes([...routers].filter(isPolled))
     const nextHopIps = this.listNextHopIps(routers)
     await this.loadMore([neighborTable], [...routers], createKeyFilter(nextHopIps))
     await this.loadMore([macTable], fdbHosts, createKeyFilter(this.macs))
@@ -209,6 +217,22 @@ export class SnapshotLoader {
     const hosts = hostnames ?? this.snapshot.hostnames
     this.snapshot = await this.snapshot.loadMore(tables, hosts, this.store, { isWanted })
     this.onLoad?.({ tables, hostnames, isWanted })
+  }
+
+  /** Adds the routes to recursive gateways, and to a device's own addresses, which show its IP versions. */
+  private async loadPolledRoutes(devices: readonly string[]): Promise<void> {
+    const readRows = (table: Table) => devices.flatMap((name) => this.snapshot.getLastKnownRows(table, name))
+    const ips = new Set([
+      ...this.ips,
+      ...readRows(addressTable).map(({ row }) => String(row.address).split('/')[0]!),
+    ])
+    for (let depth = 0, loaded = -1; depth <= MAX_RECURSION_DEPTH && ips.size > loaded; depth++) {
+      loaded = ips.size
+      await this.loadMore([routeTable], devices, createRouteFilter(ips))
+      for (const { row } of readRows(routeTable))
+        for (const ip of toListItems(row.nexthops).flatMap((text) => findRecursiveGateway(text) ?? []))
+          ips.add(ip)
+    }
   }
 
   /** Lists the gateways of the loaded routes, and the destinations, which may be directly connected. */

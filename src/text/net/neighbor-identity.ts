@@ -36,7 +36,7 @@ export class HostResolver {
 
   /**
    * @param listAdvertisedNames returns the system names of all LLDP neighbors; called only if needed
-   * @param renamed hostnames by former name. Neighbors repeat that until their LLDP entry or session renews.
+   * @param renamed hostnames by another name that neighbors use: a former one, or a device's system name
    */
   constructor(
     hostnames: Iterable<string>,

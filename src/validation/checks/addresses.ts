@@ -9,7 +9,7 @@ import { isBondType, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { isCabledPort } from '../engine/link-pairs.ts'
-import { evaluateRows } from '../engine/row-tests.ts'
+import { evaluateRows, NOT_PROVIDED } from '../engine/row-tests.ts'
 import {
   type AddressRole,
   classifyAddress,
@@ -47,7 +47,13 @@ function isHostAttachment(snapshot: CheckSnapshot, hostname: string, link: Row, 
     snapshot.findRows(linkTable, hostname, 'type', 'vxlan').length > 0 &&
     link.type !== 'eth' &&
     !isBondType(link.type)
-  if (isSwitch || link.type === 'macvlan' || snapshot.rows(clagTable, hostname)?.length) return false
+  if (
+    isSwitch ||
+    snapshot.isPolled(hostname) ||
+    link.type === 'macvlan' ||
+    snapshot.rows(clagTable, hostname)?.length
+  )
+    return false
   const isAttached = (port: Row | undefined, depth: number): boolean => {
     if (!port || depth > MAX_DEPTH) return false
     const [neighbor] = snapshot.findRows(lldpTable, hostname, 'interface', port.interface)
@@ -70,6 +76,22 @@ function areKnownNonPeers(snapshot: CheckSnapshot, ...hostnames: [string, string
   const [first, second] = hostnames.map((hostname) => snapshot.rows(clagTable, hostname)?.[0]?.row.sysMac)
   return first !== undefined && second !== undefined && first !== second
 }
+
+/**
+ * A device does not report the virtual MAC address of a gateway, nor what a loopback address is for, and it
+ * lists the addresses that join its own cards, which are alike on all devices of a make.
+ */
+function mayShareByDesign(snapshot: CheckSnapshot, ...owners: [StoredRow, StoredRow]): boolean {
+  if (!owners.some(({ hostname }) => snapshot.isPolled(hostname))) return false
+  return owners.every(({ hostname, row }) => {
+    const link = snapshot.findLink(hostname, row.interface) ?? {}
+    if (snapshot.isPolled(hostname) && INTERNAL_INTERFACE.test(String(row.interface))) return true
+    return !isCabledPort(link) && !isCabledPort(snapshot.findLink(hostname, link.parent) ?? {})
+  })
+}
+
+/** Of Junos. */
+const INTERNAL_INTERFACE = /^(bme\d|em\d|fxp[12]|jsrv)(\.|$)/
 
 type Owner = StoredRow & { readonly key: string; readonly anycastKey: string | undefined }
 
@@ -147,10 +169,13 @@ function createDuplicateTest(
           anycastKey !== undefined &&
           owner.anycastKey === anycastKey &&
           !(anycastKey === TUNNEL && areKnownNonPeers(snapshot, hostname, owner.hostname))
+        const conflicts = (owner: Owner) =>
+          owner.hostname !== hostname && !isAnycast(owner) && !isByDesign(self, owner)
         const other = owners
           .get(key)!
-          .find((owner) => owner.hostname !== hostname && !isAnycast(owner) && !isByDesign(self, owner))
-        if (!other || isDeclaredAnycast(row)) return undefined
+          .find((owner) => conflicts(owner) && !mayShareByDesign(snapshot, self, owner))
+        if (isDeclaredAnycast(row)) return undefined
+        if (!other) return owners.get(key)!.some(conflicts) ? NOT_PROVIDED : undefined
         return `duplicate address: also on ${other.hostname} ${other.row.interface}`
       }
       return (hostname) => evaluateRows(listOwn(hostname), toSubject, findProblem)

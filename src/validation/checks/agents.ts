@@ -2,7 +2,7 @@ import { diagnoseDeviceFailure } from '../../model/alerts/diagnosis.ts'
 import { checkSpecs } from '../../model/queries/check-specs.ts'
 import type { CheckDefinition } from '../engine/types.ts'
 
-/** `Rotten` fails. `Waiting` is unknown, because the servers could not receive heartbeats. */
+/** `Rotten` fails. `Waiting` is unknown: the servers could not receive heartbeats, or no poller runs. */
 export const agentsCheck: CheckDefinition = {
   line: checkSpecs.agents,
   reads: [],

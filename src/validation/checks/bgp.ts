@@ -15,7 +15,15 @@ import {
 import { formatShortList } from '../../text/format/short-list.ts'
 import { containsSubnet, parsePrefix } from '../../text/net/ip.ts'
 import { subtractList } from '../../text/parse/subtract-list.ts'
-import { createRowTest, createUniquenessTest, evaluateRows, type RowProblem } from '../engine/row-tests.ts'
+import {
+  createRowTest,
+  createUniquenessTest,
+  doubtMismatch,
+  evaluateRows,
+  findPeerProblem,
+  lacksFields,
+  type RowProblem,
+} from '../engine/row-tests.ts'
 import { type CheckDefinition, type CheckTest, SESSION_SUMMARY_COUNTERS } from '../engine/types.ts'
 import {
   createLostAdjacencyTest,
@@ -52,8 +60,7 @@ function indexRemoteEnds(snapshot: CheckSnapshot): (row: Row) => StoredRow | und
 function findUnknownPeer({ hostname, row }: StoredRow, needs: readonly Table[], snapshot: CheckSnapshot) {
   const [session] = findSessions(snapshot.rows(table, hostname), `${row.vrf} ${row.peerName}`)
   const peer = snapshot.resolveHost(String(session?.row.peerHostname ?? ''))
-  const unknown = peer && snapshot.explainUnknownPeer(needs, peer)
-  return unknown ? { unknown } : undefined
+  return peer === undefined ? undefined : findPeerProblem(snapshot, needs, peer)
 }
 
 /** Parses entries such as `ipv4Unicast: 360`, keyed by address family. */
@@ -83,7 +90,13 @@ function createPeerComparisonTest(
           const remoteEnd = findRemoteEnd(localEnd.row)
           const differences = remoteEnd && findDifferences(localEnd, remoteEnd, snapshot)
           const problem = differences
-            ? formatShortList(differences)
+            ? differences.length === 0
+              ? ''
+              : doubtMismatch(
+                  snapshot,
+                  formatShortList(differences),
+                  ...listInputs(localEnd, remoteEnd, snapshot),
+                )
             : findUnknownPeer(localEnd, needs, snapshot)
           if (problem !== undefined) problems.set(localEnd, problem === '' ? undefined : problem)
         }
@@ -92,6 +105,18 @@ function createPeerComparisonTest(
     },
   }
 }
+
+/** Lists the rows that a comparison of two ends may rest on. */
+const listInputs = (localEnd: StoredRow, remoteEnd: StoredRow, snapshot: CheckSnapshot) =>
+  [localEnd, remoteEnd].flatMap((end) => [
+    end,
+    ...snapshot.findRows(
+      linkTable,
+      end.hostname,
+      'interface',
+      findSessionInterface(end, snapshot)?.interface,
+    ),
+  ])
 
 /** Returns the link row of the interface that faces the peer; undefined for a multihop session. */
 export function findSessionInterface({ hostname, row }: StoredRow, snapshot: CheckSnapshot): Row | undefined {
@@ -141,23 +166,35 @@ export const bgpCheck: CheckDefinition = {
   tests: [
     establishmentTest,
     // A family that only one side offers carries no routes, although the session is up.
-    createRowTest('Address Families', DETAILS, ({ sentFamilies: sent, receivedFamilies: received }) => {
-      if (!Array.isArray(sent) || !Array.isArray(received)) return undefined
-      const oneSided = [
-        ...subtractList(sent, received).map((family) => `${family} (local only)`),
-        ...subtractList(received, sent).map((family) => `${family} (peer only)`),
-      ]
-      return oneSided.length === 0 ? undefined : `address family mismatch: ${oneSided.join(', ')}`
-    }),
-    createRowTest('Hold Time', DETAILS, ({ holdTime: negotiated, configuredHoldTime: configured }) => {
-      if (typeof negotiated !== 'number' || typeof configured !== 'number') return undefined
-      return negotiated === configured ? undefined : `Hold time mismatch (${configured}, ${negotiated})`
-    }),
-    createUniquenessTest('Router ID', DETAILS, ({ routerId, vrf }) =>
+    createRowTest(
+      'Address Families',
+      { ...DETAILS, fields: ['sentFamilies', 'receivedFamilies'] },
+      ({ sentFamilies: sent, receivedFamilies: received }) => {
+        if (!Array.isArray(sent) || !Array.isArray(received)) return undefined
+        const oneSided = [
+          ...subtractList(sent, received).map((family) => `${family} (local only)`),
+          ...subtractList(received, sent).map((family) => `${family} (peer only)`),
+        ]
+        return oneSided.length === 0 ? undefined : `address family mismatch: ${oneSided.join(', ')}`
+      },
+    ),
+    createRowTest(
+      'Hold Time',
+      { ...DETAILS, fields: ['holdTime', 'configuredHoldTime'] },
+      ({ holdTime: negotiated, configuredHoldTime: configured }) => {
+        if (typeof negotiated !== 'number' || typeof configured !== 'number') return undefined
+        return negotiated === configured ? undefined : `Hold time mismatch (${configured}, ${negotiated})`
+      },
+    ),
+    createUniquenessTest('Router ID', { ...DETAILS, fields: ['routerId'] }, ({ routerId, vrf }) =>
       routerId === null ? undefined : `${routerId} (VRF ${vrf})`,
     ),
     // If one end drops stale routes of a graceful restart earlier, traffic flows in one direction only.
-    createPeerComparisonTest('Stale-path Time', [], (localEnd, remoteEnd) => {
+    createPeerComparisonTest('Stale-path Time', [], (localEnd, remoteEnd, snapshot) => {
+      if (
+        [localEnd, remoteEnd].some((end) => lacksFields(snapshot, end.hostname, end.row, ['stalePathTimes']))
+      )
+        return undefined
       const remote = parseStalePathTimes(remoteEnd.row)
       return [...parseStalePathTimes(localEnd.row)].flatMap(([family, time]) => {
         const remoteTime = remote.get(family) ?? time
@@ -171,12 +208,16 @@ export const bgpCheck: CheckDefinition = {
       return local === remote ? [] : [`MTU mismatch (${local}, ${remote})`]
     }),
     // RFC 8212: the session is established, but FRR discards every route.
-    createRowTest('Policy', DETAILS, ({ missingPolicies, receivedFamilies }) => {
-      const negotiated = new Set(toListItems(receivedFamilies))
-      const missing = toListItems(missingPolicies).filter((entry) => negotiated.has(entry.split(' ')[0]!))
-      if (missing.length === 0) return undefined
-      return `eBGP discards all routes for lack of a policy: ${formatShortList(missing)}`
-    }),
+    createRowTest(
+      'Policy',
+      { ...DETAILS, fields: ['missingPolicies'] },
+      ({ missingPolicies, receivedFamilies }) => {
+        const negotiated = new Set(toListItems(receivedFamilies))
+        const missing = toListItems(missingPolicies).filter((entry) => negotiated.has(entry.split(' ')[0]!))
+        if (missing.length === 0) return undefined
+        return `eBGP discards all routes for lack of a policy: ${formatShortList(missing)}`
+      },
+    ),
     bgpLossTest,
   ],
   listWarnings: (_health, _snapshot, failed) => listLossWarnings(failed),

@@ -11,7 +11,7 @@ import { evpnTable } from '../../tables/routing/evpn.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import { expandVlanRanges, isRangeCovered } from '../../text/parse/number-ranges.ts'
 import { subtractList } from '../../text/parse/subtract-list.ts'
-import { createRowTest, createUniquenessTest } from '../engine/row-tests.ts'
+import { createRowTest, createUniquenessTest, findPeerProblem, NOT_PROVIDED } from '../engine/row-tests.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
 
 const toSubject = (row: Row) => ({ peer: String(row.peer ?? '-'), sysMac: String(row.sysMac) })
@@ -20,6 +20,7 @@ const PAIRS = { table, toSubject }
 
 /** The state that one switch of an MLAG pair reports. */
 const viewSwitch = (snapshot: CheckSnapshot, hostname: string) => ({
+  isPolled: snapshot.isPolled(hostname),
   pair: snapshot.rows(table, hostname)?.[0]?.row,
   findLink: (name?: FieldValue) => snapshot.findLink(hostname, name),
   listLinks: (type: string) => snapshot.findRows(linkTable, hostname, 'type', type).map(({ row }) => row),
@@ -35,15 +36,16 @@ const OWN_PAIR = { ...PAIRS, extraTables: [linkTable], where }
 function createPairTest(
   name: string,
   otherTables: readonly Table[],
-  findDifferences: (self: MlagSwitch, peer: MlagSwitch) => readonly string[],
+  findDifferences: (self: MlagSwitch, peer: MlagSwitch) => readonly string[] | typeof NOT_PROVIDED,
 ): CheckTest {
   const extraTables = [linkTable, ...otherTables]
   return createRowTest(name, { ...OWN_PAIR, extraTables }, (row, snapshot, hostname) => {
     const peer = snapshot.resolveHost(String(row.peer))
     if (peer === undefined) return { unknown: snapshot.peers.explainUnresolved(`${row.peer ?? 'the peer'}`) }
-    const unknown = snapshot.explainUnknownPeer([table, ...extraTables], peer)
-    if (unknown) return { unknown }
+    const problem = findPeerProblem(snapshot, [table, ...extraTables], peer)
+    if (problem) return problem
     const differences = findDifferences(viewSwitch(snapshot, hostname), viewSwitch(snapshot, peer))
+    if (differences === NOT_PROVIDED) return differences
     return differences.length === 0 ? undefined : formatShortList(differences)
   })
 }
@@ -138,23 +140,29 @@ export const clagCheck: CheckDefinition = {
   ],
   tests: [
     createRowTest('Peering', PAIRS, ({ state }) => (state === 'up' ? undefined : 'the peer is not alive')),
-    createRowTest('Backup IP', PAIRS, ({ backup, backupIp }) => {
+    createRowTest('Backup IP', { ...PAIRS, fields: ['backup'] }, ({ backup, backupIp }) => {
       if (backup === null) return 'no backup IP is configured'
       return backup === 'up' ? undefined : `backup IP ${backupIp} is unreachable`
     }),
-    createRowTest('Bonds', PAIRS, ({ down }) =>
-      Array.isArray(down) && down.length > 0 ? `held down by clagd: ${down.join(', ')}` : undefined,
+    createRowTest('Bonds', { ...PAIRS, fields: ['down'] }, ({ down }, snapshot, hostname) =>
+      Array.isArray(down) && down.length > 0
+        ? `held down${snapshot.isPolled(hostname) ? '' : ' by clagd'}: ${down.join(', ')}`
+        : undefined,
     ),
-    createUniquenessTest('System MAC', PAIRS, ({ sysMac }) => String(sysMac), 2),
+    createUniquenessTest('System MAC', { ...PAIRS, fields: ['sysMac'] }, ({ sysMac }) => String(sysMac), 2),
     createRowTest('Peerlink VLANs', OWN_PAIR, findUncarriedVlans),
     createPairTest('Anycast Address', [], (self, peer) =>
-      findMismatches({ 'Anycast address': 'anycastIp' }, self.pair, peer.pair),
+      [self, peer].some(({ isPolled, pair }) => isPolled && !pair?.anycastIp)
+        ? NOT_PROVIDED
+        : findMismatches({ 'Anycast address': 'anycastIp' }, self.pair, peer.pair),
     ),
-    // clagd does not report which bonds form a pair, so they are matched by name.
+    // clagd does not report which bonds form a pair, so they are matched by name. Vendors pair them by an ID.
     createPairTest('Dual Bonds', [], (self, peer) =>
-      toListItems(self.pair?.dual).flatMap((name) =>
-        findMismatches(BOND_FIELDS, self.findLink(name), peer.findLink(name), `${name}: `),
-      ),
+      self.isPolled || peer.isPolled
+        ? NOT_PROVIDED
+        : toListItems(self.pair?.dual).flatMap((name) =>
+            findMismatches(BOND_FIELDS, self.findLink(name), peer.findLink(name), `${name}: `),
+          ),
     ),
     createPairTest('VLAN Interfaces', [], (self, peer) => {
       const peerSvis = indexSvis(peer)
@@ -176,7 +184,7 @@ export const clagCheck: CheckDefinition = {
     createPairTest('Release', [osTable], (self, peer) =>
       findMismatches({ Release: 'version' }, self.listRows(osTable)[0], peer.listRows(osTable)[0]),
     ),
-    createRowTest('Singly Attached Bonds', PAIRS, ({ single }) =>
+    createRowTest('Singly Attached Bonds', { ...PAIRS, fields: ['single'] }, ({ single }) =>
       toListItems(single).length > 0 ? `singly attached: ${formatShortList(toListItems(single))}` : undefined,
     ),
     createRowTest('Peerlink Bridge', OWN_PAIR, findBridgesWithoutPeerlink),

@@ -8,12 +8,12 @@ import type { ClusterView } from '../../model/protocol/local-api.ts'
 import { checkSpecs } from '../../model/queries/check-specs.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import { type RowProblem, toFinding } from '../engine/row-tests.ts'
+import { type ReportedProblem, toFinding } from '../engine/row-tests.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
 
 type Server = ClusterView['servers'][number]
 type Backups = NonNullable<Server['backups']>
-type Problem = NonNullable<RowProblem>
+type Problem = ReportedProblem
 
 const CERTIFICATE_WARNING_MS = 30 * 86_400_000
 /** A larger skew makes displayed timestamps unreliable. */

@@ -8,13 +8,15 @@ import { bgpDetailsTable, bgpTable } from '../../tables/routing/bgp.ts'
 import { evpnTable } from '../../tables/routing/evpn.ts'
 import { findRouteTargetFaults } from './evpn-route-targets.ts'
 
-export const EVPN_FAMILY = 'l2VpnEvpn'
+/** FRR calls the family `l2VpnEvpn`, and vendors `evpn` or `l2vpn-evpn`. */
+export const hasEvpnFamily = (families: Row[string] | undefined): boolean =>
+  toListItems(families).some((family) => /evpn$/i.test(family))
 export const NO_EVPN_SESSION = 'no BGP session with EVPN is established'
 export const NOT_ADVERTISED = 'not advertised: advertise-all-vni is off'
 
 /** True if the host has an established session on which neither end is known to omit the EVPN family. */
 export function hasEvpnSession(snapshot: CheckSnapshot, hostname: string): boolean {
-  const lacksEvpn = (families: unknown) => Array.isArray(families) && !families.includes(EVPN_FAMILY)
+  const lacksEvpn = (families: Row[string] | undefined) => Array.isArray(families) && !hasEvpnFamily(families)
   const details = snapshot.rows(bgpDetailsTable, hostname) ?? []
   const nonEvpn = details.filter(({ row }) => lacksEvpn(row.sentFamilies) || lacksEvpn(row.receivedFamilies))
   const nonEvpnKeys = new Set(nonEvpn.map(({ row }) => formatRowKey(bgpTable, row)))
@@ -22,7 +24,7 @@ export function hasEvpnSession(snapshot: CheckSnapshot, hostname: string): boole
   return established.some(({ row }) => !nonEvpnKeys.has(formatRowKey(bgpTable, row)))
 }
 
-const findByEvpnFamily = createRowIndex((row) => toListItems(row.sentFamilies).includes(EVPN_FAMILY))
+const findByEvpnFamily = createRowIndex((row) => hasEvpnFamily(row.sentFamilies))
 
 /** True if the host offers the EVPN family to any BGP peer. */
 export const speaksEvpn = (snapshot: CheckSnapshot, hostname: string) =>
@@ -36,6 +38,7 @@ export const speaksEvpn = (snapshot: CheckSnapshot, hostname: string) =>
 export function requireKnownToFrr(snapshot: CheckSnapshot) {
   let evpnVnis: ReadonlySet<unknown> | undefined
   return (row: Row, hostname: string): string | undefined => {
+    if (snapshot.isPolled(hostname)) return
     if (row.protocol !== 'EVPN' || snapshot.findRows(evpnTable, hostname, 'inKernel', true).length > 0) return
     if (!snapshot.rows(evpnTable, hostname) || toListItems(row.replicationList).length > 0) return
     if (snapshot.findRows(evpnTable, hostname, 'vni', row.vni).length > 0) return

@@ -26,7 +26,7 @@ import {
 
 const toSubject = ({ vni }: Row) => ({ vni: String(vni) })
 const VNIS = { table, toSubject }
-const VNIS_WITH_LINKS = { ...VNIS, extraTables: [linkTable] }
+const VNIS_WITH_LINKS = { ...VNIS, extraTables: [linkTable], fields: ['advertiseAll'] }
 const L3_VNIS = { ...VNIS, where: ({ type }: Row) => type === 'L3' }
 const toVni = ({ vni }: Row) => String(vni)
 const toL3Vni = (row: Row) => (row.type === 'L3' ? toVni(row) : undefined)
@@ -42,9 +42,10 @@ export const evpnCheck: CheckDefinition = {
     ['Failed VNIs', 'failedVnisCount', 'failedItems'],
   ],
   tests: [
-    createRowTest('Kernel and Duplicates', VNIS, (row) => {
+    createRowTest('Kernel and Duplicates', { ...VNIS, fields: ['duplicates'] }, (row, snapshot, host) => {
       // Without `advertise-all-vni`, FRR ignores the kernel's interfaces. The next test reports that.
-      if (row.inKernel === false && row.advertiseAll !== false) return 'VNI has no kernel interface'
+      if (row.inKernel === false && row.advertiseAll !== false)
+        return `VNI has no ${snapshot.isPolled(host) ? '' : 'kernel '}interface`
       const duplicates = toListItems(row.duplicates)
       return duplicates.length === 0 ? undefined : `duplicate address detected: ${duplicates.join(', ')}`
     }),
@@ -88,17 +89,21 @@ export const evpnCheck: CheckDefinition = {
         }
       },
     },
-    createIndexedRowTest('Route Targets', VNIS, (snapshot) => {
+    createIndexedRowTest('Route Targets', { ...VNIS, fields: ['importRt', 'exportRt'] }, (snapshot) => {
       const faults = findRouteTargetFaults(snapshot)
       return (row) => faults.get(row)
     }),
-    createRowTest('VTEP Address', { ...VNIS, extraTables: [addressTable] }, findMissingVtepAddress),
-    createRowTest('L3 VNI State', L3_VNIS, ({ state, inKernel, svi }) => {
+    createRowTest(
+      'VTEP Address',
+      { ...VNIS, extraTables: [addressTable], fields: ['vtepIp'] },
+      findMissingVtepAddress,
+    ),
+    createRowTest('L3 VNI State', { ...L3_VNIS, fields: ['state'] }, ({ state, inKernel, svi }) => {
       if (state !== 'down' || inKernel === false) return undefined
       return svi === null ? 'L3 VNI is down: it has no SVI' : 'L3 VNI is down'
     }),
     // The routes stay installed, but the kernel cannot address the inner frame.
-    createRowTest('Router MACs', L3_VNIS, ({ missingRouterMacs }) => {
+    createRowTest('Router MACs', { ...L3_VNIS, fields: ['missingRouterMacs'] }, ({ missingRouterMacs }) => {
       const vteps = toListItems(missingRouterMacs)
       if (vteps.length === 0) return undefined
       return { reason: `no router MAC for remote VTEP ${formatShortList(vteps)}`, remoteVteps: vteps }

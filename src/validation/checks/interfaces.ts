@@ -1,9 +1,13 @@
 import { PROTOCOL_VERSIONS } from '../../model/protocol/version.ts'
 import { checkSpecs } from '../../model/queries/check-specs.ts'
-import type { Table } from '../../tables/core/table.ts'
-import { isUnknownTeam, linkTable } from '../../tables/link/link.ts'
+import { LinkMemory } from '../../network/cabling/link-memory.ts'
+import { NeighborMemory } from '../../network/cabling/neighbor-memory.ts'
+import type { Row, Table } from '../../tables/core/table.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { isBondType, isUnknownTeam, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { physicalPortTable } from '../../tables/link/port.ts'
+import { isLinkLocal } from '../../text/net/ip.ts'
 import {
   compareLinkEndField,
   createLinkPairTest,
@@ -11,7 +15,7 @@ import {
   LINK_FAILURE_COLUMNS,
   toInterfaceSubject,
 } from '../engine/link-pairs.ts'
-import { createRowTest } from '../engine/row-tests.ts'
+import { createIndexedRowTest, createRowTest, UNDECIDED } from '../engine/row-tests.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
 import { linkFlapTest } from './link-flaps.ts'
 import { oneWayLldpTest } from './lldp-gaps.ts'
@@ -23,9 +27,36 @@ function createMatchTest(name: string, table: Table, field: string): CheckTest {
 
 const PORTS = { table: linkTable, toSubject: toInterfaceSubject, where: isCabledPort }
 
+/**
+ * LLDP drops the neighbor of a cut cable, so the link comparisons never see that port. Most devices enable
+ * their empty ports, so there a port counts only if it has had a link, or is configured for one. The
+ * address of a management port may be reached through the others.
+ */
+const carrierTest: CheckTest = {
+  ...createIndexedRowTest('Carrier', { ...PORTS, fields: ['adminState', 'state'] }, (snapshot) => {
+    const memory =
+      snapshot.polledHostnames.length > 0
+        ? { links: LinkMemory.of(snapshot), neighbors: NeighborMemory.of(snapshot.unobserved) }
+        : undefined
+    const isInUse = ({ interface: name, master }: Row, hostname: string) =>
+      memory!.links.hasBeenUp(hostname, String(name)) ||
+      memory!.neighbors.getNeighbors(hostname).has(String(name)) ||
+      isBondType(snapshot.findLink(hostname, master)?.type) ||
+      (!/^(management|mgmt)/i.test(String(name)) &&
+        snapshot
+          .findRows(addressTable, hostname, 'interface', name)
+          .some(({ row }) => !isLinkLocal(`${row.address}`)))
+    return (row, hostname) => {
+      if (row.adminState !== 'up' || row.state !== 'down') return undefined
+      return snapshot.isPolled(hostname) && !isInUse(row, hostname) ? UNDECIDED : 'no carrier'
+    }
+  }),
+  isLocal: true,
+}
+
 export const interfacesCheck: CheckDefinition = {
   line: checkSpecs.interfaces,
-  reads: [lldpTable, linkTable, physicalPortTable],
+  reads: [lldpTable, linkTable, physicalPortTable, addressTable],
   columns: LINK_FAILURE_COLUMNS,
   appliesToEveryPort: true,
   summary: [
@@ -41,12 +72,9 @@ export const interfacesCheck: CheckDefinition = {
     createMatchTest('Speed', physicalPortTable, 'speed'),
     createMatchTest('Autoneg', physicalPortTable, 'autoneg'),
     linkFlapTest,
-    // LLDP drops the neighbor of a cut cable, so the link comparisons never see that port.
-    createRowTest('Carrier', PORTS, ({ adminState, state }) =>
-      adminState === 'up' && state === 'down' ? 'no carrier' : undefined,
-    ),
+    carrierTest,
     // A member cabled to the wrong switch is up, and the other members keep its bond up.
-    createRowTest('LACP', PORTS, ({ state, lacp, master }, snapshot, hostname) => {
+    createRowTest('LACP', { ...PORTS, fields: ['lacp'] }, ({ state, lacp, master }, snapshot, hostname) => {
       if (state !== 'up' || typeof master !== 'string') return undefined
       if (typeof lacp === 'string') return lacp === 'up' ? undefined : `LACP on ${master}: ${lacp}`
       if (!isUnknownTeam(snapshot.findLink(hostname, master))) return undefined

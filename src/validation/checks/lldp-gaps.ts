@@ -1,17 +1,21 @@
 /** Tests of the links that LLDP sees from only one end, or not at all. */
 
 import { trackByHost } from '../../network/state/result-cache.ts'
+import { SAMPLING_LAG_MS } from '../../network/state/sampling.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
-import { toInterfaceSubject, toLinkSubject } from '../engine/link-pairs.ts'
-import { evaluateRows } from '../engine/row-tests.ts'
+import { isOutdatedNeighbor, toInterfaceSubject, toLinkSubject } from '../engine/link-pairs.ts'
+import { evaluateRows, NOT_PROVIDED, toPendingProblem } from '../engine/row-tests.ts'
 import type { CheckTest } from '../engine/types.ts'
 
 /** Two advertisements at the default interval, and a poll. The ends of a link appear in turn. */
 const DISCOVERY_MS = 90_000
+
+/** Vendors keep a neighbor for 120 s by default, and the table is then read only at the next poll. */
+const POLLED_DISCOVERY_MS = 120_000 + SAMPLING_LAG_MS
 
 const isLivePort = ({ type, state }: Row) => (type === 'swp' || type === 'eth') && state === 'up'
 const hasNeighbor = (snapshot: CheckSnapshot, hostname: string, name: Row[string] | undefined) =>
@@ -27,18 +31,28 @@ export const oneWayLldpTest: CheckTest = {
   createEvaluator(snapshot) {
     let transmitters: ReadonlySet<string | undefined> | undefined
     return (hostname) =>
-      evaluateRows(snapshot.rows(lldpTable, hostname) ?? [], toLinkSubject, ({ row, agentTime }) => {
+      evaluateRows(snapshot.rows(lldpTable, hostname) ?? [], toLinkSubject, (neighbor) => {
+        const { row, agentTime } = neighbor
         // The other tests report a peer that is unknown.
         const peer = snapshot.resolvePeerPort(row, hostname)
+        if (
+          isOutdatedNeighbor(snapshot, neighbor) ||
+          (peer && !snapshot.provides([lldpTable], peer.hostname))
+        )
+          return NOT_PROVIDED
         const peerNeighbors = peer && snapshot.rows(lldpTable, peer.hostname)
         if (!peerNeighbors || hasNeighbor(snapshot, peer.hostname, peer.interface)) return undefined
         const [link] = snapshot.findRows(linkTable, peer.hostname, 'interface', peer.interface)
         if (!link || hasNeighbor(snapshot, peer.hostname, link.row.master)) return undefined
-        if (Math.max(agentTime, link.agentTime) > snapshot.at - DISCOVERY_MS) return undefined
+        const ageMs = snapshot.at - Math.max(agentTime, link.agentTime)
+        if (ageMs < DISCOVERY_MS) return undefined
         transmitters ??= new Set(
           snapshot.allRows(lldpTable).map((other) => snapshot.peers.resolveHost(other.row)),
         )
         const reason = `one-way LLDP: ${peer.hostname} ${peer.interface} does not hear this port`
+        const device = [peer.hostname, hostname].find((name) => snapshot.isPolled(name))
+        if (device !== undefined && ageMs < POLLED_DISCOVERY_MS)
+          return { ...toPendingProblem(reason, device), isAdvisory: true }
         // This end may be set to only receive, and the peer may run a program other than lldpd.
         return transmitters.has(hostname) && peerNeighbors.length > 0
           ? reason

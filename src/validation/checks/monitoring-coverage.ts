@@ -1,10 +1,53 @@
 import { queryWarnings } from '../../model/messages/query-warnings.ts'
 import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { getTableTitle, queryableTables } from '../../tables/index.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { pluralize } from '../../text/format/plurals-and-periods.ts'
 import { toInterfaceSubject } from '../engine/link-pairs.ts'
 import { evaluateRows, toFinding } from '../engine/row-tests.ts'
-import type { CheckDefinition, TestFinding } from '../engine/types.ts'
+import type { CheckDefinition, CheckListing, TestFinding } from '../engine/types.ts'
+
+/** The tables that checks and traces read. A list of all that a device lacks would be mostly Linux's. */
+const MAIN_TABLES = [
+  'link',
+  'address',
+  'route',
+  'neighbor',
+  'mac',
+  'vlan',
+  'lldp',
+  'bgp',
+  'ospf',
+  'evpn',
+  'clag',
+]
+
+const deviceListing: CheckListing = {
+  name: 'polledDevices',
+  title: 'Polled devices',
+  columns: { hostname: 'Hostname', provided: 'Provided', notProvided: 'Not Provided' },
+  isOptional: true,
+  list(snapshot, hostnames) {
+    const rows = hostnames
+      .filter((hostname) => snapshot.isPolled(hostname))
+      .map((hostname) => {
+        const provided = queryableTables.filter((table) => snapshot.provides([table], hostname))
+        const missing = queryableTables.filter(
+          (one) => !provided.includes(one) && MAIN_TABLES.includes(one.name),
+        )
+        const format = (some: typeof provided) =>
+          [...new Set(some.map(({ name }) => getTableTitle(name)))].join(' ') || null
+        // Until a device has answered, it is not known what it provides.
+        const isKnown = Boolean(snapshot.getLastHeartbeat(hostname))
+        return {
+          hostname,
+          provided: isKnown ? format(provided) : null,
+          notProvided: isKnown ? format(missing) : null,
+        }
+      })
+    return { rows, total: rows.length }
+  },
+}
 
 /** Reports blind spots of the other checks: silent agents, unreadable tables, neighbors without agents. */
 export const monitoringCoverageCheck: CheckDefinition = {
@@ -17,15 +60,16 @@ export const monitoringCoverageCheck: CheckDefinition = {
     ['Gaps', 'gapCount', 'failedItems'],
   ],
   hasDisjointTests: true,
+  listing: deviceListing,
   listWarnings: ({ areProbesOff }) => (areProbesOff ? [queryWarnings.create('probes-off')] : []),
   tests: [
     {
       name: 'Agents Heard',
       needs: [],
       createEvaluator: (snapshot) => (hostname) => {
-        const { status, reason } = snapshot.getLiveness(hostname)!
+        const { status } = snapshot.getLiveness(hostname)!
         const since = snapshot.getLastHeartbeat(hostname)
-        const finding = { ...toFinding(`agent is ${status}: ${reason}`), ...(since ? { since } : {}) }
+        const finding = { ...toFinding(snapshot.describeLiveness(hostname)), ...(since ? { since } : {}) }
         return { checked: 1, findings: status === 'Fresh' ? [] : [finding] }
       },
     },

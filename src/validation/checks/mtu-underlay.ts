@@ -12,7 +12,7 @@ import { toInterfaceSubject } from '../engine/link-pairs.ts'
 import { evaluateRows } from '../engine/row-tests.ts'
 import type { CheckTest } from '../engine/types.ts'
 import { findSessionInterface } from './bgp.ts'
-import { EVPN_FAMILY, speaksEvpn } from './evpn-vtep-faults.ts'
+import { hasEvpnFamily, speaksEvpn } from './evpn-vtep-faults.ts'
 
 /** The inner Ethernet header, and the VXLAN, UDP and outer IP headers. */
 const OVERHEAD_BYTES = { ipv4: 50, ipv6: 70 }
@@ -128,8 +128,7 @@ function listUnderlayPorts(snapshot: CheckSnapshot, hostname: string) {
   for (const session of snapshot.findRows(bgpDetailsTable, hostname, 'vrf', 'default'))
     add(
       findSessionInterface(session, snapshot),
-      toListItems(session.row.receivedFamilies).includes(EVPN_FAMILY) &&
-        toListItems(session.row.sentFamilies).includes(EVPN_FAMILY),
+      hasEvpnFamily(session.row.receivedFamilies) && hasEvpnFamily(session.row.sentFamilies),
     )
   for (const { row } of snapshot.findRows(ospfTable, hostname, 'vrf', 'default'))
     if (toListItems(row.neighbors).length > 0) add(snapshot.findLink(hostname, row.interface), false)

@@ -13,7 +13,7 @@ import {
   pairSubinterfaces,
   toInterfaceSubject,
 } from '../engine/link-pairs.ts'
-import { createRowTest } from '../engine/row-tests.ts'
+import { createRowTest, lacksFields, NOT_PROVIDED } from '../engine/row-tests.ts'
 import type { CheckDefinition } from '../engine/types.ts'
 import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/untagged-subnets.ts'
 import { unidentifiedLinkTest } from './lldp-gaps.ts'
@@ -24,7 +24,7 @@ import { UNDERLAY_TABLES, underlayMtuTest } from './mtu-underlay.ts'
 const getMtu = (row: Row) => (typeof row.mtu === 'number' ? row.mtu : undefined)
 const isSubinterface = ({ type, parent }: Row, snapshot: CheckSnapshot, hostname: string) =>
   type === 'vlan' && snapshot.findLink(hostname, parent) !== undefined
-const LINKS = { table: linkTable, toSubject: toInterfaceSubject }
+const LINKS = { table: linkTable, toSubject: toInterfaceSubject, fields: ['mtu'] }
 const BRIDGES = { ...LINKS, where: ({ type }: Row) => type === 'bridge' }
 const compareMtus = compareLinkEndField('mtu', 'MTU Mismatch', 'number')
 
@@ -58,12 +58,15 @@ export const mtuCheck: CheckDefinition = {
     createLinkPairTest({
       name: 'Link MTU',
       table: linkTable,
+      fields: ['mtu'],
       spansSegment: shareSubnet,
       findMismatch: compareMtus,
     }),
     // A VLAN interface with a larger MTU than its parent sends frames that the parent drops.
     createRowTest('VLAN interface', { ...LINKS, where: isSubinterface }, (row, snapshot, hostname) => {
-      const [mtu, parentMtu] = [getMtu(row) ?? 0, getMtu(snapshot.findLink(hostname, row.parent)!) ?? 0]
+      const parent = snapshot.findLink(hostname, row.parent)!
+      if (lacksFields(snapshot, hostname, parent, ['mtu'])) return NOT_PROVIDED
+      const [mtu, parentMtu] = [getMtu(row) ?? 0, getMtu(parent) ?? 0]
       return mtu <= parentMtu ? undefined : `MTU ${mtu} exceeds that of parent ${row.parent} (${parentMtu})`
     }),
     createRowTest('Bridge MTU', { ...BRIDGES, extraTables: [addressTable] }, (row, snapshot, host) => {
@@ -77,6 +80,7 @@ export const mtuCheck: CheckDefinition = {
       name: 'Subinterface MTU',
       table: linkTable,
       useBond: true,
+      fields: ['mtu'],
       spansSegment: () => true,
       findMismatch(localPort, remotePort, snapshot, hosts) {
         const mismatches = pairSubinterfaces(localPort, remotePort, snapshot, hosts).flatMap(

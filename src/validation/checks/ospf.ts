@@ -1,6 +1,6 @@
 import { checkSpecs } from '../../model/queries/check-specs.ts'
 import { ADJACENCY_TABLES } from '../../network/reachability/adjacencies.ts'
-import { ospfAdjacencies } from '../../network/reachability/routing-ports.ts'
+import { listNeighborStates, ospfAdjacencies } from '../../network/reachability/routing-ports.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { toListItems } from '../../tables/core/table.ts'
 import { ospfTable as table } from '../../tables/routing/ospf.ts'
@@ -10,7 +10,7 @@ import {
   LINK_FAILURE_COLUMNS,
   toInterfaceSubject,
 } from '../engine/link-pairs.ts'
-import { createRowTest, createUniquenessTest } from '../engine/row-tests.ts'
+import { createRowTest, createUniquenessTest, lacksFields, UNDECIDED } from '../engine/row-tests.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 import {
   createLostAdjacencyTest,
@@ -29,6 +29,7 @@ function createMatchTest(name: string, field: string, isExempt?: (local: Row, re
   return createLinkPairTest({
     name,
     table,
+    fields: [field],
     spansSegment: () => true,
     matches: ({ daemon }) => !String(daemon).endsWith('ospf6d'),
     // A passive port sends no hello, so nothing has to match it.
@@ -48,6 +49,9 @@ const areAdjacent = (local: Row, remote: Row) =>
 export const ospfLossTest = createLostAdjacencyTest(ospfAdjacencies, {
   where: isActive,
   isReported: ({ hostname, interface: name, protocol }, snapshot) =>
+    !snapshot
+      .findRows(table, hostname, 'interface', name)
+      .some(({ row }) => lacksFields(snapshot, hostname, row, ['passive'])) &&
     !ospfAdjacencies
       .listPorts(snapshot, hostname)
       .some((port) => port.interface === name && port.protocol === protocol && port.neighbors.length > 0),
@@ -64,13 +68,15 @@ export const ospfCheck: CheckDefinition = {
     ['Failed Adjacencies', 'failedSessionCount', 'failedItems'],
   ],
   tests: [
-    createRowTest('Adjacency', { ...INTERFACES, where: isActive }, (row) => {
-      const states = toListItems(row.neighborStates)
+    createRowTest('Adjacency', { ...INTERFACES, where: isActive }, (row, snapshot, hostname) => {
+      const states = listNeighborStates(row)
+      // OSPF-MIB does not tell a passive interface. `Lost Neighbors` reports one that had a neighbor.
+      if (states.length === 0 && lacksFields(snapshot, hostname, row, ['passive'])) return UNDECIDED
       // Without a designated router, all neighbors stay at 2-Way and exchange no routes.
       const isUp = states.includes('Full') && states.every((state) => STABLE_STATES.includes(state))
       return isUp ? undefined : String(row.state)
     }),
-    createUniquenessTest('Router ID', INTERFACES, ({ routerId }) =>
+    createUniquenessTest('Router ID', { ...INTERFACES, fields: ['routerId'] }, ({ routerId }) =>
       routerId === null ? undefined : `${routerId}`,
     ),
     createMatchTest('Hello interval', 'helloInterval'),

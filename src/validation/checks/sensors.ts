@@ -1,7 +1,7 @@
 import { checkSpecs } from '../../model/queries/check-specs.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { sensorsTable as table } from '../../tables/host/sensors.ts'
-import { createRowTest } from '../engine/row-tests.ts'
+import { createRowTest, UNDECIDED } from '../engine/row-tests.ts'
 import { type CheckDefinition, NODE_SUMMARY_COUNTERS } from '../engine/types.ts'
 
 const toSubject = ({ name }: Row) => ({ sensor: String(name) })
@@ -9,9 +9,11 @@ const toSubject = ({ name }: Row) => ({ sensor: String(name) })
 const createSensorTest = (name: string, ...types: string[]) =>
   createRowTest(
     name,
-    { table, toSubject, where: (row) => types.includes(String(row.type)) },
-    ({ state, message }) => {
+    { table, toSubject, fields: ['state'], where: (row) => types.includes(String(row.type)) },
+    ({ state, message }, snapshot, hostname) => {
       if (state === 'ok') return undefined
+      // A chassis lists its empty slots too.
+      if (state === 'absent' && snapshot.isPolled(hostname)) return UNDECIDED
       const reason = `${state}${message === null ? '' : `: ${message}`}`
       return state === 'absent' ? { unknown: reason } : reason
     },

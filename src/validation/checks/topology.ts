@@ -1,5 +1,6 @@
 import { queryWarnings } from '../../model/messages/query-warnings.ts'
 import { checkSpecs } from '../../model/queries/check-specs.ts'
+import { mayLagBehind } from '../../network/state/sampling.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
@@ -14,8 +15,16 @@ import {
   stripDomain,
 } from '../../text/net/neighbor-identity.ts'
 import { LINK_FAILURE_COLUMNS, LINK_SUMMARY_COUNTERS } from '../engine/link-pairs.ts'
-import { toFinding } from '../engine/row-tests.ts'
+import {
+  evaluateItems,
+  type ItemResult,
+  NOT_PROVIDED,
+  toFinding,
+  toPendingProblem,
+} from '../engine/row-tests.ts'
 import type { CheckDefinition, CheckTest } from '../engine/types.ts'
+
+const LLDP_INTERVAL_MS = 30_000
 
 /** Compares the cabling seen by LLDP with the operator's blueprint. */
 export const cablingTopologyCheck: CheckDefinition = {
@@ -77,15 +86,13 @@ function createCablingTest(cables: readonly ExpectedCable[], listNames: NameList
           .find((host) => host !== undefined),
       )
       return (hostname) => {
-        const hostEnds = byHost.get(hostname) ?? []
-        const findings = hostEnds.flatMap((end) => checkCable(snapshot, hostname, end) ?? [])
-        return { checked: hostEnds.length, findings }
+        return evaluateItems(byHost.get(hostname) ?? [], (end) => checkCable(snapshot, hostname, end))
       }
     },
   }
 }
 
-function checkCable(snapshot: CheckSnapshot, hostname: string, end: ExpectedCable) {
+function checkCable(snapshot: CheckSnapshot, hostname: string, end: ExpectedCable): ItemResult {
   const [, port, peer, peerPort] = end
   const about = { interface: port, peerHostname: peer, peerInterface: peerPort }
   const byDescription = readCableOptions(end).match_type === 'portdescr'
@@ -101,6 +108,12 @@ function checkCable(snapshot: CheckSnapshot, hostname: string, end: ExpectedCabl
   const doubt = matches.find((match) => typeof match === 'string')
   if (doubt) return toFinding({ unknown: doubt }, about)
   const [actual] = neighbors
+  const [localLink] = snapshot.findRows(linkTable, hostname, 'interface', name)
+  // A device reports a new link before its neighbor.
+  const toProblem = (reason: string) =>
+    localLink?.row.state === 'up' && mayLagBehind(snapshot, hostname, localLink.agentTime + LLDP_INTERVAL_MS)
+      ? toPendingProblem(reason, hostname)
+      : reason
   // A switch that passes LLDP frames on often sends none of its own.
   if (host === undefined && new Set(neighbors.map(({ row }) => row.peerHostname)).size > 1)
     if (!neighbors.some(({ row }) => mayBeSameHost(String(row.peerHostname), peer)))
@@ -109,13 +122,16 @@ function checkCable(snapshot: CheckSnapshot, hostname: string, end: ExpectedCabl
     const description = byDescription ? getPortDescription(actual.row) : undefined
     const detail = description === undefined ? '' : ` (port description "${description}")`
     const reason = `miscabled: connected to ${actual.row.peerHostname} ${actual.row.peerInterface}${detail}`
-    return { ...toFinding(reason, about), since: actual.agentTime }
+    return { ...toFinding(toProblem(reason), about), since: actual.agentTime }
   }
   // A peer without an agent or without current data may still be connected.
-  const unknown = host === undefined ? 'no LLDP neighbor' : snapshot.explainUnknownPeer([lldpTable], host)
-  if (unknown) return toFinding({ unknown }, about)
-  const [localLink] = snapshot.findRows(linkTable, hostname, 'interface', name)
-  return { ...toFinding('no LLDP neighbor', about), ...(localLink && { since: localLink.agentTime }) }
+  const unknown = host === undefined ? 'no LLDP neighbor' : snapshot.explainStale([lldpTable], host)
+  if (unknown) return toFinding({ unknown: host === undefined ? unknown : `${host}: ${unknown}` }, about)
+  if (localLink?.row.state === 'up' && !snapshot.provides([lldpTable], host!)) return NOT_PROVIDED
+  return {
+    ...toFinding(toProblem('no LLDP neighbor'), about),
+    ...(localLink && { since: localLink.agentTime }),
+  }
 }
 
 /** Returns undefined if the agent's release reports the description only in place of a port name. */
@@ -186,6 +202,9 @@ function matchNeighbor(
   if (actualPort)
     return mac !== undefined && snapshot.findLink(actual!, actualPort.interface)?.macAddress === mac
   // A MAC address or a free-text description neither confirms nor refutes a port name.
+  // Nor does the ifIndex that a device may send.
+  if (actual !== undefined && snapshot.isPolled(actual) && /^\d+$/.test(portName))
+    return `${name} identifies its port only as ${portName}`
   const isName =
     !parseMacAddress(portName) && (row.peerPortId === portName || splitPortName(portName).number !== '')
   const isComparable = mac ? ids.some(parseMacAddress) : isName

@@ -24,6 +24,7 @@ export const vlanCheck: CheckDefinition = {
   tests: [
     createLinkPairTest({
       name: 'Link VLANs',
+      fields: ['vlans'],
       ...BONDED,
       findMismatch(localRow, remoteRow) {
         const [local, remote] = [toListItems(localRow.vlans), toListItems(remoteRow.vlans)]
@@ -34,6 +35,7 @@ export const vlanCheck: CheckDefinition = {
     }),
     createLinkPairTest({
       name: 'Link PVID',
+      fields: ['pvid'],
       ...BONDED,
       findMismatch: compareLinkEndField('pvid', 'PVID mismatch', 'number'),
     }),

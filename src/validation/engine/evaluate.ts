@@ -65,6 +65,10 @@ export interface CheckResult {
   readonly unknown: readonly CheckFinding[]
   /** Like `unknown`, but with one entry per test instead of deduplicated. */
   readonly unknownByTest: readonly CheckFinding[]
+  /** True if a polled device did not provide the input for some node or item. */
+  readonly lacksInput: boolean
+  /** See `HostTestOutcome`. */
+  readonly undecided: readonly CheckFinding[]
   readonly tests: readonly TestResult[]
 }
 
@@ -90,15 +94,28 @@ export function evaluateCheck(
   const suppressed: SuppressedFailure[] = []
   const accepted: AcceptedFailure[] = []
   const unknownByTest: CheckFinding[] = []
+  const undecided: CheckFinding[] = []
   const skippedHosts = new Set<string>()
+  const selected = check.tests.filter((_, number) => isSelected(number))
+  for (const hostname of hostnames)
+    if (selected.length > 0 && selected.every(({ needs }) => !snapshot.provides(needs, hostname)))
+      skippedHosts.add(hostname)
+  let lacksInput = false
   const tests = check.tests.map((test, number): TestResult => {
     const counts = { judged: 0, failed: 0, unknown: 0 }
     if (!isSelected(number)) return { number, name: test.name, verdict: 'skipped', ...counts }
     const evaluateHost = createCachingEvaluator(test, snapshot, hostnames)
     for (const hostname of hostnames) {
+      if (!snapshot.provides(test.needs, hostname)) {
+        lacksInput = true
+        continue
+      }
       const reason = snapshot.hasHost(hostname) ? snapshot.explainUnknown(test.needs, hostname) : NO_AGENT
       if (reason !== undefined) skippedHosts.add(hostname)
       const outcome = reason === undefined ? evaluateHost(hostname) : toUnknownOutcome(reason)
+      lacksInput ||= outcome.notApplicable !== undefined
+      for (const about of outcome.undecided ?? [])
+        undecided.push(toCheckFinding(check, test, hostname, { verdict: 'unknown', about, reason: '' }))
       counts.judged += outcome.checked - outcome.findings.filter(isAdvisory).length
       for (const testFinding of outcome.findings) {
         const finding = toCheckFinding(check, test, hostname, testFinding)
@@ -129,7 +146,19 @@ export function evaluateCheck(
     unknownItems: countSubjects(unknown.filter(({ about }) => Object.keys(about).length > 0)),
   }
   const verdict = toVerdict(checked, failed.length, !unknownByTest.every(isAdvisory))
-  return { verdict, hostnames, counts, failed, suppressed, accepted, unknown, unknownByTest, tests }
+  return {
+    verdict,
+    hostnames,
+    counts,
+    failed,
+    suppressed,
+    accepted,
+    unknown,
+    unknownByTest,
+    lacksInput,
+    undecided,
+    tests,
+  }
 }
 
 /** Like the test's own `createEvaluator`, but reuses the outcomes that no change has touched. */

@@ -2,7 +2,7 @@ import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
 import { isBondType, linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
-import { toFinding } from './row-tests.ts'
+import { doubtMismatch, evaluateItems, type ItemResult, NOT_PROVIDED, toFinding } from './row-tests.ts'
 import type { CheckDefinition, CheckTest } from './types.ts'
 
 export const LINK_FAILURE_COLUMNS = {
@@ -42,6 +42,8 @@ interface LinkComparison {
   readonly extraTables?: readonly Table[]
   /** If only the local end reports this field, the link is unknown. */
   readonly requiredField?: string
+  /** The comparison does not apply if a polled end has no value for one of these. */
+  readonly fields?: readonly string[]
   /**
    * Returns true if two ports must agree even with a switch between them that passes LLDP on. By default,
    * only the two ends of a cable are compared.
@@ -81,26 +83,39 @@ export function createLinkPairTest(comparison: LinkComparison): CheckTest {
     isLocal: true,
     createEvaluator: (snapshot) => (hostname) => {
       const neighbors = (snapshot.rows(lldpTable, hostname) ?? []).filter(
-        ({ row }) => findLinkEnd(snapshot, comparison, hostname, String(row.interface)) !== NO_ROW,
+        (neighbor) =>
+          findLinkEnd(snapshot, comparison, hostname, String(neighbor.row.interface)) !== NO_ROW &&
+          !isOutdatedNeighbor(snapshot, neighbor),
       )
-      const findings = neighbors.flatMap((neighbor) => evaluateLink(snapshot, comparison, neighbor) ?? [])
-      return { checked: neighbors.length, findings }
+      return evaluateItems(neighbors, (neighbor) => evaluateLink(snapshot, comparison, neighbor))
     },
   }
 }
 
 const listTables = ({ table, extraTables = [] }: LinkComparison) => [linkTable, table, ...extraTables]
 
-function evaluateLink(snapshot: CheckSnapshot, comparison: LinkComparison, { hostname, row }: StoredRow) {
+/** A device's LLDP table is read less often than its links, and may keep a neighbor until that expires. */
+export const isOutdatedNeighbor = (snapshot: CheckSnapshot, { hostname, row }: StoredRow): boolean =>
+  snapshot.isPolled(hostname) && snapshot.findLink(hostname, row.interface)?.state === 'down'
+
+const isBlank = (value: unknown) => (value ?? null) === null || (Array.isArray(value) && value.length === 0)
+
+function evaluateLink(snapshot: CheckSnapshot, comparison: LinkComparison, neighbor: StoredRow): ItemResult {
+  const { hostname, row } = neighbor
   const about = toLinkSubject(row)
   const unknown = (reason: string) => toFinding({ unknown: reason }, about)
   const peer = snapshot.peers.resolveHost(row)
   if (peer === undefined) return unknown(snapshot.peers.explainUnresolved(about.peerHostname))
+  if (!snapshot.provides(listTables(comparison), peer)) return NOT_PROVIDED
   const peerProblem = snapshot.explainUnknownPeer(listTables(comparison), peer)
   if (peerProblem) return unknown(peerProblem)
   const local = findLinkEnd(snapshot, comparison, hostname, about.interface)
   const peerPort = snapshot.resolvePeerPort(row, hostname)
   const remote = peerPort && findLinkEnd(snapshot, comparison, peer, peerPort.interface)
+  const { requiredField, fields = requiredField === undefined ? [] : [requiredField] } = comparison
+  const lacksInput = (host: string, end: LinkEnd | undefined) =>
+    snapshot.isPolled(host) && (!end || fields.some((field) => isBlank(end.row[field])))
+  if (lacksInput(hostname, local) || lacksInput(peer, remote)) return NOT_PROVIDED
   if (!local) return unknown(`${hostname} has no interface ${about.interface}`)
   if (!remote) return unknown(`${peer} has no interface ${about.peerInterface}`)
   const isShared =
@@ -108,14 +123,16 @@ function evaluateLink(snapshot: CheckSnapshot, comparison: LinkComparison, { hos
     hasSeveralNeighbors(snapshot, peer, peerPort.interface)
   if (isShared && !comparison.spansSegment?.(local.row, remote.row, snapshot, [hostname, peer]))
     return undefined
-  const { requiredField } = comparison
   const isReported = ({ row }: LinkEnd) =>
     requiredField !== undefined && typeof row[requiredField] === 'string'
   if (isReported(local) && !isReported(remote))
-    return unknown(`${peer} reports no ${requiredField} for ${about.peerInterface}`)
+    return snapshot.isPolled(hostname)
+      ? NOT_PROVIDED
+      : unknown(`${peer} reports no ${requiredField} for ${about.peerInterface}`)
   const reason = comparison.findMismatch(local.row, remote.row, snapshot, [hostname, peer])
   if (reason === undefined) return undefined
-  return { ...toFinding(reason, about), since: Math.max(local.agentTime, remote.agentTime) }
+  const problem = doubtMismatch(snapshot, reason, { ...local, hostname }, { ...remote, hostname: peer })
+  return { ...toFinding(problem, about), since: Math.max(local.agentTime, remote.agentTime) }
 }
 
 /** A NIC's firmware may advertise the same port as its host does, so neighbors are counted by agent. */

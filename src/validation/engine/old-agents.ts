@@ -5,7 +5,7 @@ import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 const MAX_LISTED_HOSTS = 5
 
 export const hasOldAgent = (snapshot: CheckSnapshot, hostname: string): boolean =>
-  (snapshot.getAgentProtocol(hostname) ?? 0) < PROTOCOL_VERSIONS.baseline
+  !snapshot.isPolled(hostname) && (snapshot.getAgentProtocol(hostname) ?? 0) < PROTOCOL_VERSIONS.baseline
 
 /** Names the agents from before 0.3.0. The tables that they do not collect look empty. */
 export function listOldAgentWarnings(snapshot: CheckSnapshot): QueryWarning[] {

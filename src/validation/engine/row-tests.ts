@@ -1,14 +1,22 @@
+import { mayLagBehind } from '../../network/state/sampling.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
 import { formatShortList } from '../../text/format/short-list.ts'
 import type { CheckTest, HostTestOutcome, TestFinding } from './types.ts'
 
+/** The item is not counted, because a polled device does not provide what the test needs. */
+export const NOT_PROVIDED = Symbol('not provided')
+/** Like `NOT_PROVIDED`, for an item that looks broken, but may be meant to be so. */
+export const UNDECIDED = Symbol('undecided')
+export const NOT_APPLICABLE_OUTCOME: HostTestOutcome = { checked: 0, findings: [], notApplicable: 1 }
+
 /** A string is the reason for a failure; undefined means that the row passes. */
-export type RowProblem =
+export type RowProblem = ReportedProblem | typeof NOT_PROVIDED | typeof UNDECIDED | undefined
+
+export type ReportedProblem =
   | string
   | Required<Pick<TestFinding, 'reason' | 'remoteVteps'>>
-  | { readonly unknown: string; readonly isAdvisory?: true }
-  | undefined
+  | { readonly unknown: string; readonly isAdvisory?: true; readonly isPending?: true }
 
 /** The rows that a test evaluates on each node. */
 interface RowScope {
@@ -16,24 +24,77 @@ interface RowScope {
   toSubject(row: Row): TestFinding['about']
   /** Further tables that must be current on the node. */
   readonly extraTables?: readonly Table[]
+  /** The test does not apply to a polled device's row in which one of these is null. */
+  readonly fields?: readonly string[]
   where?(row: Row, snapshot: CheckSnapshot, hostname: string): boolean
 }
+
+/** From an agent, null means that there is no value. From a polled device, it means that none is known. */
+export const lacksFields = (snapshot: CheckSnapshot, hostname: string, row: Row, fields: readonly string[]) =>
+  snapshot.isPolled(hostname) && fields.some((field) => (row[field] ?? null) === null)
+
+/** Returns the problem of an item whose other end lacks one of these tables, for now or for good. */
+export function findPeerProblem(snapshot: CheckSnapshot, tables: readonly Table[], peer: string): RowProblem {
+  if (!snapshot.provides(tables, peer)) return NOT_PROVIDED
+  const unknown = snapshot.explainUnknownPeer(tables, peer)
+  return unknown === undefined ? undefined : { unknown }
+}
+
+/** Stands for a failure that a polled device's next poll may end. */
+export const toPendingProblem = (reason: string, device: string) =>
+  ({ unknown: `${reason}; waiting for the next poll of ${device}`, isPending: true }) as const
+
+/** Returns a mismatch between two rows as pending if one is polled, and the other has only just changed. */
+export function doubtMismatch(snapshot: CheckSnapshot, reason: string, ...ends: readonly RowOrigin[]) {
+  const behind = ends.find((end) =>
+    ends.some(
+      (other) => other.hostname !== end.hostname && mayLagBehind(snapshot, end.hostname, other.agentTime),
+    ),
+  )
+  return behind ? toPendingProblem(reason, behind.hostname) : reason
+}
+
+type RowOrigin = Pick<StoredRow, 'hostname' | 'agentTime'>
 
 export function evaluateRows<T extends StoredRow>(
   rows: readonly T[],
   toSubject: RowScope['toSubject'],
   findProblem: (stored: T) => RowProblem,
 ): HostTestOutcome {
-  const findings: TestFinding[] = []
-  for (const stored of rows) {
+  return evaluateItems(rows, (stored) => {
     const problem = findProblem(stored)
-    if (problem !== undefined)
-      findings.push({ ...toFinding(problem, toSubject(stored.row)), since: stored.agentTime })
-  }
-  return { checked: rows.length, findings }
+    if (problem === undefined || problem === NOT_PROVIDED) return problem
+    const about = toSubject(stored.row)
+    return problem === UNDECIDED
+      ? { undecided: about }
+      : { ...toFinding(problem, about), since: stored.agentTime }
+  })
 }
 
-export function toFinding(problem: NonNullable<RowProblem>, about: TestFinding['about'] = {}): TestFinding {
+/** Undefined means that the item passes. */
+export type ItemResult =
+  | TestFinding
+  | typeof NOT_PROVIDED
+  | { readonly undecided: TestFinding['about'] }
+  | undefined
+
+export function evaluateItems<T>(items: readonly T[], evaluate: (item: T) => ItemResult): HostTestOutcome {
+  const [findings, undecided]: [TestFinding[], TestFinding['about'][]] = [[], []]
+  let notApplicable = 0
+  for (const item of items) {
+    const result = evaluate(item)
+    if (result === undefined) continue
+    if (result !== NOT_PROVIDED && 'verdict' in result) findings.push(result)
+    else {
+      notApplicable++
+      if (result !== NOT_PROVIDED) undecided.push(result.undecided)
+    }
+  }
+  const checked = items.length - notApplicable
+  return notApplicable === 0 ? { checked, findings } : { checked, findings, notApplicable, undecided }
+}
+
+export function toFinding(problem: ReportedProblem, about: TestFinding['about'] = {}): TestFinding {
   if (typeof problem === 'string') return { verdict: 'failed', about, reason: problem }
   if ('reason' in problem) return { verdict: 'failed', about, ...problem }
   return {
@@ -41,10 +102,14 @@ export function toFinding(problem: NonNullable<RowProblem>, about: TestFinding['
     about,
     reason: problem.unknown,
     ...(problem.isAdvisory && { isAdvisory: true }),
+    ...(problem.isPending && { isPending: true }),
   }
 }
 
-export const toUnknownOutcome = (unknown: string) => ({ checked: 0, findings: [toFinding({ unknown })] })
+export const toUnknownOutcome = (unknown: string): HostTestOutcome => ({
+  checked: 0,
+  findings: [toFinding({ unknown })],
+})
 
 /** Creates a test that evaluates each row on its own. */
 export const createRowTest = (
@@ -59,7 +124,7 @@ export const createRowTest = (
 /** Creates a test that compares each row with network-wide data, which `prepare` computes once. */
 export function createIndexedRowTest(
   name: string,
-  { table, toSubject, extraTables = [], where = () => true }: RowScope,
+  { table, toSubject, extraTables = [], fields = [], where = () => true }: RowScope,
   prepare: (snapshot: CheckSnapshot) => (row: Row, hostname: string) => RowProblem,
 ): CheckTest {
   return {
@@ -69,7 +134,9 @@ export function createIndexedRowTest(
       const findProblem = prepare(snapshot)
       return (hostname) => {
         const rows = snapshot.rows(table, hostname)?.filter(({ row }) => where(row, snapshot, hostname)) ?? []
-        return evaluateRows(rows, toSubject, ({ row }) => findProblem(row, hostname))
+        return evaluateRows(rows, toSubject, ({ row }) =>
+          lacksFields(snapshot, hostname, row, fields) ? NOT_PROVIDED : findProblem(row, hostname),
+        )
       }
     },
   }
@@ -95,7 +162,7 @@ export function createUniquenessTest(name: string, scope: RowScope, toKey: ToKey
 /** Returns a rule that a field is equal on all nodes. Nodes that differ from the majority fail. */
 export function requireMajorityValue(rows: readonly StoredRow[], toKey: ToKey, field: string, label: string) {
   const majority = aggregateRows(rows, toKey, (group) => findMostCommonValue(group, field))
-  return (row: Row): RowProblem => {
+  return (row: Row): string | undefined => {
     const [actual, expected] = [row[field] ?? null, majority.get(toKey(row))]
     if (toKey(row) === undefined || actual === null || actual === expected) return undefined
     return `${label} ${actual} (other nodes: ${expected})`

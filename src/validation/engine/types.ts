@@ -24,6 +24,8 @@ export interface TestFinding {
    * It is listed as not checked, with a warning, but leaves the verdict of the check to the other items.
    */
   readonly isAdvisory?: true
+  /** Set on an unknown item that waits for the next poll of a device. The monitor then runs the test again. */
+  readonly isPending?: true
   /** Identifies the item, keyed like the check's columns. */
   readonly about: Readonly<Record<string, string>>
   /** A short phrase without a final period. Suppressions can match it: see legacy-reasons.ts. */
@@ -61,12 +63,16 @@ export interface HostTestOutcome {
   /** The number of items, including unknown ones. */
   readonly checked: number
   readonly findings: readonly TestFinding[]
+  /** The number of further items, for which a polled device does not provide the input. */
+  readonly notApplicable?: number
+  /** Those of them that may be failing. They are not shown, but their alerts stay as they are. */
+  readonly undecided?: readonly TestFinding['about'][]
 }
 
 export interface CheckTest {
   /** For example `Session Establishment`. It is a key in the `numbered` JSON output. */
   readonly name: string
-  /** Tables that must be current on a node for the test to run there. */
+  /** Tables that must be current on a node. The test does not apply to a device that does not provide one. */
   readonly needs: readonly Table[]
   /** Tables that the test reads on only some nodes. They are also in the check's `reads`. */
   readonly reads?: readonly Table[]
@@ -109,6 +115,8 @@ export interface CheckListing {
   readonly title: string
   /** The headers, by the key in each row. */
   readonly columns: Readonly<Record<string, string>>
+  /** JSON omits it while it is empty. */
+  readonly isOptional?: true
   list(
     snapshot: CheckSnapshot,
     hostnames: readonly string[],

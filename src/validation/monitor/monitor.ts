@@ -12,7 +12,7 @@ import { WIRING_TABLES } from '../../network/cabling/wiring.ts'
 import { selectReachabilityRows } from '../../network/reachability/load-rows.ts'
 import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
 import type { NetworkModel } from '../../network/state/network-model.ts'
-import type { CheckSnapshot } from '../../network/state/snapshot.ts'
+import { type CheckSnapshot, describeDevice } from '../../network/state/snapshot.ts'
 import { interfacesCheck } from '../checks/interfaces.ts'
 import { linkFlapTest, recentLinkFlapTest } from '../checks/link-flaps.ts'
 import {
@@ -248,6 +248,7 @@ export class CheckMonitor {
       info.protocol,
       Object.keys(info.unreadable ?? {}),
       Object.keys(info.leftOut ?? {}),
+      ...describeDevice(info),
     ]
     const active = suppressions.filter((rule) => isSuppressionActive(rule, at))
     const signature = JSON.stringify([
@@ -358,7 +359,8 @@ export class CheckMonitor {
       ? result.verdict !== 'passed'
       : test.selectRows && result.failed.length > 0
     const usualRefreshMs = isSql || report.isPartial ? SHORT_REFRESH_MS : REFRESH_MS
-    const refreshMs = isRepeated ? FAILING_REFRESH_MS : usualRefreshMs
+    const isPending = result.unknownByTest.some((finding) => finding.isPending)
+    const refreshMs = isRepeated || isPending ? FAILING_REFRESH_MS : usualRefreshMs
     const costMs = this.clock.cost(isSql) - costBefore
     this.schedule.recordRun(
       id,
@@ -366,7 +368,7 @@ export class CheckMonitor {
       now,
     )
     if (!findsLosses({ name, check, test })) return report
-    this.paths.recordRun(report, snapshot, inputs)
+    this.paths.recordRun(report, snapshot, inputs, isPending)
     if (test === forwardingTest) this.paths.recordUnknownHosts(report, snapshot)
     return { ...report, changedAt: journal?.changedAt ?? { time: snapshot.at }, missed }
   }

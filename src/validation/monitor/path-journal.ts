@@ -1,6 +1,8 @@
+import { POLL_INTERVALS_MS } from '../../model/devices/poll-status.ts'
 import { type Boundary, MIN_OUTAGE_MS, type RecordingGap } from '../../model/outages/outage.ts'
-import { getUncertaintyMs } from '../../model/outages/uncertainty.ts'
+import { EVENT_UNCERTAINTY_MS, getUncertaintyMs } from '../../model/outages/uncertainty.ts'
 import { PER_NODE_TABLES } from '../../network/forwarding/network-tables.ts'
+import { getSamplingIntervalMs, SAMPLING_LAG_MS } from '../../network/state/sampling.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
 import type { Table } from '../../tables/core/table.ts'
@@ -41,8 +43,15 @@ export class PathJournal {
   private readonly inputs: ReadonlySet<string>
   private readonly changes: LoggedChange[] = []
 
-  /** @param snapshot the state that the run has seen */
-  constructor(snapshot: CheckSnapshot, inputs: ReadonlySet<string>) {
+  /** How long a failure may have been held back. */
+  private readonly waitMs: number
+
+  /**
+   * @param snapshot the state that the run has seen
+   * @param isPending true if the run has left a drop undecided until a device is polled again
+   */
+  constructor(snapshot: CheckSnapshot, inputs: ReadonlySet<string>, isPending = false) {
+    this.waitMs = isPending ? SAMPLING_LAG_MS + POLL_INTERVALS_MS.state : 0
     this.snapshot = snapshot
     this.inputs = inputs
   }
@@ -65,7 +74,11 @@ export class PathJournal {
     const { changes } = this
     // Only time has passed, or a setting has changed.
     if (changes.length === 0)
-      return { missed: [], changedAt: { time: at, uncertaintyMs: CONVERGENCE_TIME_MS } }
+      return {
+        missed: [],
+        changedAt: { time: at, uncertaintyMs: Math.max(CONVERGENCE_TIME_MS, this.waitMs) },
+      }
+    const toBoundary = (some: readonly LoggedChange[]) => findBoundary(some, this.snapshot, this.waitMs)
     const steps = splitAtMissedStates(changes)
     const [start, end] = [changes[0]!.taken, changes.at(-1)!.taken]
     const hasOverflowed = changes.length > MAX_CHANGES && end - start >= MIN_OUTAGE_MS
@@ -94,16 +107,22 @@ function splitAtMissedStates(changes: readonly LoggedChange[]): LoggedChange[][]
 }
 
 /** Any of the changes may have decided the result. */
-function toBoundary(all: readonly LoggedChange[]): Boundary {
+function findBoundary(all: readonly LoggedChange[], snapshot: CheckSnapshot, waitMs: number): Boundary {
   const changes = all.some(isDeciding) ? all.filter(isDeciding) : all
   const times = [...new Set(changes.map(({ changed }) => changed))].sort((a, b) => a - b)
   const time = times[times.length >> 1]!
   const getDistanceMs = (change: LoggedChange) => {
     // A row of a large table says nothing about how it is collected, and there may be thousands.
     const after = findTable(change.table)!.isLarge ? undefined : toRowEdit(change).after?.row
-    return Math.abs(change.changed - time) + getUncertaintyMs(change.table, after && { after })
+    const uncertaintyMs = snapshot.isPolled(change.hostname)
+      ? getSamplingIntervalMs(findTable(change.table)!) + EVENT_UNCERTAINTY_MS
+      : getUncertaintyMs(change.table, after && { after })
+    return Math.abs(change.changed - time) + uncertaintyMs
   }
-  return { time, uncertaintyMs: changes.reduce((most, change) => Math.max(most, getDistanceMs(change)), 0) }
+  return {
+    time,
+    uncertaintyMs: changes.reduce((most, change) => Math.max(most, getDistanceMs(change)), waitMs),
+  }
 }
 
 function toRowEdit({ hostname, table, key, row, taken, changed }: LoggedChange) {

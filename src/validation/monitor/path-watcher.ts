@@ -1,7 +1,9 @@
 import type { TestReport } from '../../model/alerts/continuous-checks.ts'
+import { POLL_INTERVALS_MS } from '../../model/devices/poll-status.ts'
 import { toNodeList } from '../../model/outages/node-list.ts'
 import type { PathCoverage, RecordingGap } from '../../model/outages/outage.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
+import { getLastContact } from '../../network/state/agent-liveness.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { copyText } from '../../text/text-cache.ts'
 import type { LoggedChange } from './live-model.ts'
@@ -27,7 +29,8 @@ export class PathWatcher {
     // A slice would keep its whole log entry in memory.
     const copy = { ...change, key: copyText(key), row: row && copyText(row) }
     for (const journal of readers) journal.add(copy)
-    if (isDeciding(change) && taken - changed > LATE_CHANGE_MS)
+    const isPolled = this.agents.get(hostname)?.info.device !== undefined
+    if (isDeciding(change) && taken - changed > LATE_CHANGE_MS + (isPolled ? POLL_INTERVALS_MS.tables : 0))
       this.addGap({ start: changed, end: taken, reason: 'late-data', nodes: toNodeList([hostname]) })
   }
 
@@ -36,7 +39,13 @@ export class PathWatcher {
     const unknown = new Map(this.unknownHosts)
     for (const { hostname, info } of agents) {
       const previous = this.agents.get(hostname)
-      if (previous?.info.agentStart && info.agentStart > previous.info.agentStart && !unknown.has(hostname))
+      // A device that moves to another poller misses no more than between two polls.
+      if (
+        !info.device &&
+        previous?.info.agentStart &&
+        info.agentStart > previous.info.agentStart &&
+        !unknown.has(hostname)
+      )
         this.addGap({ start: previous.seen, end: at, reason: 'agent-restart', nodes: toNodeList([hostname]) })
     }
     this.agents = new Map(agents.map((agent) => [agent.hostname, agent]))
@@ -55,17 +64,25 @@ export class PathWatcher {
     return summary
   }
 
-  recordRun({ id, isPartial }: TestReport, snapshot: CheckSnapshot, inputs: ReadonlySet<string>): void {
+  recordRun(
+    { id, isPartial }: TestReport,
+    snapshot: CheckSnapshot,
+    inputs: ReadonlySet<string>,
+    isPending = false,
+  ): void {
     if (isPartial) this.journals.delete(id)
-    else this.journals.set(id, new PathJournal(snapshot, inputs))
+    else this.journals.set(id, new PathJournal(snapshot, inputs, isPending))
   }
 
   /** @param report of the test that follows all pairs */
   recordUnknownHosts(report: TestReport, snapshot: CheckSnapshot): void {
     const reported = new Set(report.unknownHosts)
-    this.unknownHosts = [...this.agents.values()].flatMap(({ hostname, seen, info }) => {
+    this.unknownHosts = [...this.agents.values()].flatMap((agent) => {
+      const [{ hostname, info }, seen] = [agent, getLastContact(agent)]
       const failures = DECIDING_TABLES.flatMap((table) =>
-        snapshot.identifyRows(table, hostname) ? [] : (info.unreadable?.[table.name]?.since ?? snapshot.at),
+        snapshot.identifyRows(table, hostname) || !snapshot.provides([table], hostname)
+          ? []
+          : (info.unreadable?.[table.name]?.since ?? snapshot.at),
       )
       if (failures.length === 0 && !reported.has(hostname)) return []
       return [[hostname, Math.min(seen || snapshot.at, ...failures)] as const]

@@ -26,7 +26,7 @@ interface Item {
 export function buildTestReport(
   check: string,
   test: string,
-  { failed, unknownByTest }: CheckResult,
+  { failed, unknownByTest, undecided: doubtful }: CheckResult,
   snapshot: CheckSnapshot,
   peers: FindingLocator,
 ): { report: TestReport; findings: ReadonlyMap<string, CheckFinding> } {
@@ -34,7 +34,7 @@ export function buildTestReport(
   const toItem = (finding: CheckFinding) => identifyItem(check, finding)
   const findings = new Map<string, CheckFinding>()
   const conditions = new Map<string, AlertCondition>()
-  const undecided: Item[] = []
+  const undecided: Item[] = doubtful.map(toItem)
   for (const finding of failed.toSorted((a, b) => (b.since ?? 0) - (a.since ?? 0))) {
     const classification = classifyFailure(check, finding)
     if (!classification) continue
@@ -70,7 +70,9 @@ export function buildTestReport(
   if (check === 'agents')
     for (const { hostname, listParts } of failed) if (listParts) unknownHosts.delete(hostname)
   for (const finding of unknownByTest) {
-    if (Object.keys(finding.about).length === 0) unknownHosts.add(finding.hostname)
+    // A drop that waits for a poll may be one that already has an alert.
+    if (Object.keys(finding.about).length === 0 || (finding.isPending && finding.examplePath))
+      unknownHosts.add(finding.hostname)
     // A path that cannot be traced, such as one to a node without an agent, says nothing about the others.
     else if (!finding.pathStop) undecided.push(toItem(finding))
   }
@@ -117,7 +119,7 @@ function describePart(
     ...Object.fromEntries(Object.entries(location).map(([field, name]) => [field, truncatePrintable(name)])),
     ...(examplePath && { examplePath: toPrintablePath(examplePath) }),
     ...(lossId !== undefined && { lossId }),
-    message: truncatePrintable(formatMessage(check, finding), MAX_MESSAGE_CHARS),
+    message: truncatePrintable(formatMessage(check, finding, snapshot), MAX_MESSAGE_CHARS),
     since: Math.min(since, snapshot.at),
     // The ports of a bridge that was shut down seem to be disabled.
     diagnosis: {
@@ -148,10 +150,15 @@ const toPrintablePath = ({ from, to, vrf }: ExamplePath): ExamplePath => ({
 })
 
 /** For example `leaf01 swp51: BGP session to spine01: not established`. */
-function formatMessage(check: string, { hostname, test, about, reason }: CheckFinding): string {
+function formatMessage(
+  check: string,
+  { hostname, test, about, reason }: CheckFinding,
+  snapshot: CheckSnapshot,
+): string {
   const { interface: port, peerHostname, peerInterface, peerName, vrf, pairs, example } = about
   const inVrf = vrf === undefined || vrf === 'default' ? '' : ` (VRF ${vrf})`
-  if (check === 'agents') return `${hostname}: agent is ${about.status}: ${reason}`
+  if (check === 'agents')
+    return `${hostname}: ${snapshot.isPolled(hostname) ? 'device' : 'agent'} is ${about.status}: ${reason}`
   if (check === 'bgp')
     return `${hostname} ${peerName}${inVrf}: BGP session${peerHostname === '-' ? '' : ` to ${peerHostname}`}: ${reason}`
   if ((check === 'reachability' || check === 'redundancy') && pairs !== undefined)

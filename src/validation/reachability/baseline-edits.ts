@@ -44,9 +44,9 @@ function observeNetwork(snapshot: CheckSnapshot): NetworkObservation | undefined
     missingHosts: new Set(listMissingHosts(snapshot, paths.network, baseline).map(({ key }) => key)),
     mislearned,
     oldAgents: new Set(snapshot.hostnames.filter((hostname) => hasOldAgent(snapshot, hostname))),
-    hasKnownRules: (hostname) => snapshot.rows(rulesetTable, hostname) !== undefined,
+    hasKnownRules: (hostname) => snapshot.explainStale([rulesetTable], hostname) === undefined,
     hasAgent: (hostname) => snapshot.hasAgent(hostname),
-    isKnown: (hostname) => snapshot.explainUnknown(DEFINING_TABLES, hostname) === undefined,
+    isKnown: (hostname) => snapshot.explainStale(DEFINING_TABLES, hostname) === undefined,
   }
 }
 

@@ -1,8 +1,10 @@
+import type { LagJudge } from '../../network/forwarding/lag-judge.ts'
 import type { PathStop } from '../../network/forwarding/path.ts'
 import { toUnknown, untraceableReasons } from '../../network/forwarding/path-outcomes.ts'
 import { formatLossId, type Loss } from '../../network/reachability/baseline.ts'
 import { type FlowEndpoint, findEndpoints } from '../../network/reachability/endpoints.ts'
 import type { FlowStop } from '../../network/reachability/hop-cache.ts'
+import { findPaths } from '../../network/reachability/path-model.ts'
 import { type SourceNames, SourceSet } from '../../network/reachability/source-set.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import { formatVrfSuffix } from '../../tables/core/event-builder.ts'
@@ -43,6 +45,9 @@ export class CulpritTally {
   private readonly vteps: ReadonlyMap<string, FlowEndpoint>
   private readonly flows: FailedFlow[] = []
   private readonly checked = new Map<string, number>()
+  /** The pairs that cross a device which does not provide the way. They are not counted. */
+  private readonly untraced: FailedFlow[] = []
+  private lag: LagJudge | undefined
   /** False if some destinations were skipped for lack of time. */
   isComplete = true
 
@@ -57,7 +62,18 @@ export class CulpritTally {
   }
 
   add(flow: FailedFlow): void {
-    if (flow.members.findFirst() !== undefined) this.flows.push(flow)
+    const { snapshot } = this
+    const { hostname, stop } = flow.end
+    if (flow.members.findFirst() === undefined) return
+    if (stop.reason.code === 'not-provided') this.untraced.push(flow)
+    else if (snapshot.polledHostnames.length === 0) this.flows.push(flow)
+    else {
+      this.lag ??= findPaths(snapshot).network.createLagJudge(snapshot)
+      this.flows.push({
+        ...flow,
+        end: { hostname, stop: this.lag.doubt(hostname, stop, flow.destination.ip) },
+      })
+    }
   }
 
   addPair(end: FlowStop, source: FlowEndpoint, destination: FlowEndpoint): void {
@@ -91,10 +107,15 @@ export class CulpritTally {
       return { hostname, finding: { ...describe(flows), listParts } }
     })
     const byHost = Map.groupBy(findings, ({ hostname }) => hostname)
-    return (hostname) => ({
-      checked: this.checked.get(hostname) ?? 0,
-      findings: (byHost.get(hostname) ?? []).map(({ finding }) => finding),
-    })
+    const untraced = Map.groupBy(this.untraced, ({ destination }) => destination.hostname)
+    return (hostname) => {
+      const notApplicable = countPairs(untraced.get(hostname) ?? [])
+      return {
+        checked: Math.max(0, (this.checked.get(hostname) ?? 0) - notApplicable),
+        findings: (byHost.get(hostname) ?? []).map(({ finding }) => finding),
+        ...(notApplicable > 0 && { notApplicable }),
+      }
+    }
   }
 
   /** Returns one finding per destination, as if it were the only one, and the nodes that it involves. */
@@ -197,12 +218,17 @@ function describeStops(flows: readonly FailedFlow[], snapshot: CheckSnapshot): s
   return others.length > 0 ? `${first} (and similar)` : first!
 }
 
-function toFinding(flows: readonly FailedFlow[], reason: string, key: string): TestFinding {
+function countPairs(flows: readonly FailedFlow[]): number {
   let pairs = 0
   // With ECMP, one pair can die at several ports of the same node.
   for (const bySources of Map.groupBy(flows, ({ sources }) => sources).values())
     for (const [first, ...others] of Map.groupBy(bySources, ({ destination }) => destination.ip).values())
       pairs += others.reduce((all, { members }) => all.addAll(members), first!.members.clone()).size
+  return pairs
+}
+
+function toFinding(flows: readonly FailedFlow[], reason: string, key: string): TestFinding {
+  const pairs = countPairs(flows)
   const { sources, members, destination, end } = flows[0]!
   const source = sources[members.findFirst()!]!
   const example = `${source.hostname} to ${destination.ip}${formatVrfSuffix(source.vrf)}`
@@ -210,6 +236,8 @@ function toFinding(flows: readonly FailedFlow[], reason: string, key: string): T
   const pathStop = { code: end.stop.reason.code }
   const examplePath = { from: source.hostname, to: destination.ip, vrf: source.vrf }
   const about = { pairs: String(pairs), example }
+  if (pathStop.code === 'not-sampled')
+    return { verdict, about, reason, pathStop, examplePath, isPending: true }
   // Missing data is not a loss. Accepting it would forget pairs that may well work.
   const memories = ['not-current', 'not-read'].includes(pathStop.code)
     ? []

@@ -1,3 +1,4 @@
+import type { LagJudge } from '../../network/forwarding/lag-judge.ts'
 import { ROUTING_TABLES } from '../../network/forwarding/network-tables.ts'
 import { Baseline, formatLossId, type Loss } from '../../network/reachability/baseline.ts'
 import { findEndpoints, hasTooManyRoutes } from '../../network/reachability/endpoints.ts'
@@ -45,20 +46,33 @@ export const expectedRoutesTest: CheckTest = {
       ...routes.flatMap((route) => listPathProblems(route, follower)),
       ...listNewDiscards(snapshot, paths, baseline).map((discard) => toDiscardProblem(discard, paths)),
     ]
-    const findings = groupProblems(problems, new Set(hostnames), snapshot)
+    const lag = paths.network.createLagJudge(snapshot)
+    const findings = groupProblems(
+      problems.map((problem) => doubtLagging(problem, lag)),
+      new Set(hostnames),
+      snapshot,
+    )
     const groups = [...Map.groupBy(routes, ({ sources }) => sources)]
     return (hostname) => {
       const checked = groups.reduce(
         (sum, [sources, { length }]) => sum + (sources.has(hostname) ? length : 0),
         0,
       )
-      const unknown = checked > 0 ? snapshot.explainUnknown(ROUTING_TABLES, hostname) : undefined
+      const unknown = checked > 0 ? snapshot.explainStale(ROUTING_TABLES, hostname) : undefined
       const own = findings.get(hostname) ?? []
       return unknown === undefined
         ? { checked, findings: own }
         : { checked: 0, findings: [...own, toFinding({ unknown })] }
     }
   },
+}
+
+function doubtLagging(problem: RouteProblem, lag: LagJudge): RouteProblem {
+  const { stop, culprit, prefix } = problem
+  const judged = stop && lag.doubt(culprit, stop, getExampleAddress(prefix))
+  return judged === stop
+    ? problem
+    : { ...problem, code: 'unknown', reason: judged!.reason.sentence, stop: judged }
 }
 
 const describePrefix = ({ vrf, prefix }: VrfPrefix) =>
@@ -156,6 +170,7 @@ function groupProblems(
 
 function toRouteFinding(problems: readonly RouteProblem[]): TestFinding {
   const { code, vrf, prefix, nodes, reason } = problems[0]!
+  const isPending = problems.some(({ stop }) => stop?.reason.code === 'not-sampled')
   const isSingle = problems.length === 1
   const to = getExampleAddress(prefix)
   const about = {
@@ -169,7 +184,7 @@ function toRouteFinding(problems: readonly RouteProblem[]): TestFinding {
       : `${reason} (and ${pluralize(problems.length - 1, 'more prefix', 'more prefixes')})`,
     examplePath: { from: nodes[0]!, to, vrf },
   }
-  if (code === 'unknown') return { verdict: 'unknown', about, ...finding }
+  if (code === 'unknown') return { verdict: 'unknown', about, ...finding, ...(isPending && { isPending }) }
   // The ID covers the prefixes and nodes, so that it cannot accept a loss that the operator has not seen.
   const lossId = formatLossId(`${code} ${problems.map((problem) => `${problem.key} ${problem.nodes}`)}`)
   const toSources = (hostname: string) =>

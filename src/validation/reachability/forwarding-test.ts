@@ -31,8 +31,8 @@ export const forwardingTest: CheckTest = {
     const missing = listMissingHosts(snapshot, findPaths(snapshot).network, Baseline.of(snapshot.baseline))
     const byHost = Map.groupBy(missing, ({ hostname }) => hostname)
     return (hostname) => {
-      const { checked, findings } = evaluatePaths(hostname)
-      return { checked, findings: [...findings, ...(byHost.get(hostname) ?? []).map(toMissingHostFinding)] }
+      const { findings, ...counts } = evaluatePaths(hostname)
+      return { ...counts, findings: [...findings, ...(byHost.get(hostname) ?? []).map(toMissingHostFinding)] }
     }
   },
 }

@@ -181,6 +181,7 @@ function toRuleFinding(
     about,
     reason: `rule ${name}: ${claim}: ${reason}${more}`,
     examplePath: { from: source.hostname, to: destination.ip, vrf: source.vrf },
+    ...(problems.some((one) => one.stop?.reason.code === 'not-sampled') && { isPending: true }),
     // Without it, an unknown finding keeps the rule's condition open.
     ...(stop && verdict === 'failed' && { pathStop: { code: stop.reason.code } }),
     listParts: () => problems.map((problem) => toRulePart(rule, problem, snapshot)),

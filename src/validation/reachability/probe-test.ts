@@ -39,7 +39,7 @@ export const probeTest: CheckTest = {
       // Without any row or collection failure, probes are off.
       const isOn =
         rows.length > 0 || snapshot.listUnreadableTables(hostname).some(({ table }) => table === 'probe')
-      const unknown = isOn ? snapshot.explainUnknown([probeTable], hostname) : undefined
+      const unknown = isOn ? snapshot.explainStale([probeTable], hostname) : undefined
       return { checked, findings: unknown === undefined ? [] : [toFinding({ unknown })] }
     }
   },

@@ -6,7 +6,7 @@ import { findTable } from '../../../tables/index.ts'
 import { pluralize } from '../../../text/format/plurals-and-periods.ts'
 import { compileHostMatcher, isLabelSelector } from '../../../text/net/node-selector.ts'
 import { formatConditionValue } from '../../../text/parse/filter-condition.ts'
-import { toFinding, toUnknownOutcome } from '../../../validation/engine/row-tests.ts'
+import { NOT_APPLICABLE_OUTCOME, toFinding, toUnknownOutcome } from '../../../validation/engine/row-tests.ts'
 import {
   type CheckDefinition,
   type CheckTest,
@@ -69,15 +69,24 @@ function createTableTest({ name, hosts, where, must, atLeast, message }: CustomT
         // Any host may be one that has lost its label.
         if (!matchers.some((matches) => matches(hostname)))
           return unmatched ? toUnknownOutcome(`no node matches ${unmatched}`) : { checked: 0, findings: [] }
+        if (!snapshot.provides([table], hostname)) return NOT_APPLICABLE_OUTCOME
         const unknownReason = snapshot.explainUnknown([table], hostname)
         if (unknownReason) return toUnknownOutcome(unknownReason)
-        const rows = snapshot.rows(table, hostname)!.filter(({ row }) => evaluateWhere(row).verdict === true)
+        // The model adds to the links of a polled device, whose rows are current here.
+        const isPolled = snapshot.isPolled(hostname)
+        const reported = isPolled
+          ? snapshot.getLastKnownRows(table, hostname)
+          : snapshot.rows(table, hostname)!
+        const matching = reported.filter(({ row }) => evaluateWhere(row).verdict === true)
+        const rows = isPolled
+          ? matching.filter(({ row }) => evaluateMust(row).verdict !== undefined)
+          : matching
         const rowFindings = rows.flatMap(checkRow)
         const isListed = listedRows + rowFindings.length <= MAX_LISTED_ROWS
         if (isListed) listedRows += rowFindings.length
         const findings = isListed ? rowFindings : summarizeFindings(rowFindings, message)
-        if (rows.length >= atLeast) return { checked: rows.length, findings }
-        findings.push(toFinding(`${message} (${rows.length} of ${atLeast})`))
+        if (matching.length >= atLeast) return { checked: rows.length, findings }
+        findings.push(toFinding(`${message} (${matching.length} of ${atLeast})`))
         return { checked: rows.length + 1, findings }
       }
     },

@@ -5,7 +5,7 @@ import { errorMessage } from '../../../platform/log.ts'
 import type { Table } from '../../../tables/core/table.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { subtractList } from '../../../text/parse/subtract-list.ts'
-import { toFinding, toUnknownOutcome } from '../../../validation/engine/row-tests.ts'
+import { NOT_APPLICABLE_OUTCOME, toFinding, toUnknownOutcome } from '../../../validation/engine/row-tests.ts'
 import type { CheckTest } from '../../../validation/engine/types.ts'
 import type { QueryDataSources } from '../../core/handler.ts'
 import { runSqlInSandbox, type SqlResult } from '../../sql/engine-client.ts'
@@ -34,6 +34,7 @@ export function createSqlTest({ name, query, message }: CustomSqlCheck): CheckTe
     load: runTestQueries,
     createEvaluator: (snapshot) => (hostname) => {
       const { tables = [], rows, unknownReason } = snapshot.getLoaded(runTestQueries).get(query)!
+      if (!snapshot.provides(tables, hostname)) return NOT_APPLICABLE_OUTCOME
       const tableProblem = snapshot.explainUnknown(tables, hostname)
       if (tableProblem) return toUnknownOutcome(tableProblem)
       const subjects = rows?.get(hostname) ?? []
@@ -77,7 +78,7 @@ async function runTestQuery(
   if (result.isTruncated) return { unknownReason: 'query exceeded the row limit' }
   const historyWarning = summary.warnings.find(({ code }) => HISTORY_GAP_CODES.includes(code))
   const historyProblem = historyWarning && queryWarnings.format(historyWarning)
-  const unknownHost = snapshot.hostnames.find((hostname) => snapshot.explainUnknown(tables, hostname))
+  const unknownHost = snapshot.hostnames.find((hostname) => snapshot.explainStale(tables, hostname))
   if (result.comparesRows && historyProblem) return { unknownReason: historyProblem }
   if (result.comparesRows && unknownHost)
     return { unknownReason: `query compares rows, but there is no current data from ${unknownHost}` }

@@ -7,10 +7,12 @@ import {
 } from '../../../history/ingest/agent-status-recorder.ts'
 import type { RowTransition } from '../../../history/read/change-scan.ts'
 import type { AvailableHistoryRange } from '../../../history/read/history-access.ts'
+import type { ParsedChange } from '../../../history/read/parsed-change.ts'
 import { EVENT_UNCERTAINTY_MS } from '../../../model/outages/uncertainty.ts'
 import { computeHeartbeatTimeoutMs } from '../../../model/protocol/heartbeat-timing.ts'
 import type { AgentRecord } from '../../../model/queries/store-reader.ts'
 import { hasClockSkew } from '../../../network/state/agent-liveness.ts'
+import { getSamplingIntervalMs } from '../../../network/state/sampling.ts'
 import { getTableTitle } from '../../../tables/index.ts'
 
 /** A change that took longer to arrive was spooled. A shorter delay only adds to its uncertainty. */
@@ -35,6 +37,15 @@ interface StatusRecord {
   /** Undefined once the agent is removed. */
   readonly status: RecordedAgentStatus | undefined
 }
+
+const PLACEHOLDER_POLL_STATUS = {
+  driver: '',
+  address: '',
+  poller: '',
+  state: 'ok',
+  since: 0,
+  configured: 0,
+} as const
 
 const LATE = 'its changes arrived late'
 
@@ -96,6 +107,8 @@ export class BlindSpots {
     }
     if (status.info.agentStart === 0)
       return [{ from: ms, until: findSyncEnd(ms), why: 'its agent was starting' }]
+    // A device that moves to another poller misses no more than between two polls.
+    if (status.info.device) return []
     const old = previous?.status
     // A step of the node's clock moves the start too, but causes no full sync.
     const hasSynced = (next?.status ?? status).initialized !== old?.initialized
@@ -143,6 +156,15 @@ export class BlindSpots {
     return Math.max(0, at - changed - (!status || hasClockSkew(status) ? 0 : Math.max(0, status.skew)))
   }
 
+  /** Returns how long before its recorded time a change may have happened, if a poll found it. */
+  getSamplingMs({
+    hostname,
+    at,
+    table,
+  }: Pick<ParsedChange, 'hostname' | 'table'> & Pick<RowTransition, 'at'>): number {
+    return this.findStatus(hostname, at)?.info.device ? getSamplingIntervalMs(table) : 0
+  }
+
   /** Says why none of a node's data is current, if so. */
   explain(hostname: string, at: number): string | undefined {
     return this.listSpots(hostname, at).find(({ table }) => table === undefined)?.why
@@ -165,6 +187,14 @@ export class BlindSpots {
       info: {
         ...PLACEHOLDER_AGENT_STATUS.info,
         ...(info.protocol !== undefined && { protocol: info.protocol }),
+        ...(info.notProvided && { notProvided: info.notProvided }),
+        // The blind spots say when a device did not answer.
+        ...(info.device && {
+          device: {
+            ...PLACEHOLDER_POLL_STATUS,
+            ...(info.device.systemName && { systemName: info.device.systemName }),
+          },
+        }),
         ...(failures.length > 0 && { unreadable: Object.fromEntries(failures) }),
       },
     }
@@ -187,8 +217,20 @@ function listReportedSpots(records: readonly StatusRecord[], index: number): Bli
     return [{ from: ms, until, why: 'its status changed too often; narrow the range' }]
   if (!status) return []
   const { seen, skew, info } = status
+  const { device } = info
   return [
-    ...(seen === undefined ? [] : [{ from: seen, until, why: 'its agent was silent' }]),
+    ...(seen === undefined
+      ? []
+      : [{ from: seen, until, why: device ? 'it was not polled' : 'its agent was silent' }]),
+    ...(device && device.state !== 'ok'
+      ? [
+          {
+            from: Math.min(ms, (device.answered ?? device.since) + skew),
+            until,
+            why: 'it did not answer its poller',
+          },
+        ]
+      : []),
     ...Object.entries(info.unreadable ?? {}).map(([table, { since, why }]) => ({
       from: Math.min(ms, since + skew),
       until,

@@ -141,7 +141,10 @@ class Replayer {
       for (const change of changes) this.pending.changes.push(change)
       const read = changes
         .filter((change) => this.observer.noteChange(change))
-        .map((change) => ({ ...change, delayMs: this.blindSpots.getDelayMs(change) }))
+        .map((change) => ({
+          ...change,
+          delayMs: this.blindSpots.getDelayMs(change) + this.blindSpots.getSamplingMs(change),
+        }))
       const edge = this.updateAgents(hosts, at) ? 'agent' : isGapEdge ? 'history' : step?.edge
       if (!step && !edge && read.length === 0) continue
       for (const change of changes) rows.add(toRowId(change))

@@ -1,0 +1,93 @@
+/** Completes the routes of a polled device, which reports neither local routes nor every outgoing interface. */
+
+import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
+import { isLinkLocal, parsePrefix } from '../../text/net/ip.ts'
+import { RoutingTables } from './route-lookup.ts'
+import { RouteRegistry } from './route-registry.ts'
+
+/** The type of the default route that stands for the IPv6 routes of a device that reports none. */
+export const UNKNOWN_ROUTES = 'not-provided'
+/** The longest chain of routes through which a gateway is resolved. */
+export const MAX_RECURSION_DEPTH = 4
+const MAX_NEXT_HOPS = 128
+
+/** Returns the gateway of a next hop that names no interface: `via 10.0.0.1`. */
+export const findRecursiveGateway = (text: string): string | undefined => /^via (\S+)$/.exec(text)?.[1]
+
+export function completePolledRoutes(
+  routes: readonly StoredRow[],
+  addresses: readonly StoredRow[],
+): StoredRow[] {
+  const own = addresses.flatMap((stored) => {
+    const text = String(stored.row.address)
+    const subnet = isLinkLocal(text) ? undefined : parsePrefix(text)
+    return subnet ? { stored, subnet, ip: text.split('/')[0]! } : []
+  })
+  const local = own.map(({ stored, subnet, ip }) =>
+    toRoute(stored, `${ip}/${subnet.version === 4 ? 32 : 128}`, 'local'),
+  )
+  // Such a next hop is held with its gateway in place of the interface, until it is resolved.
+  const parsable = routes.map((stored) => editRecursiveHops(stored, (gateway) => [gateway]))
+  const resolve = createResolver(parsable, own)
+  const resolved = routes.map((stored) =>
+    editRecursiveHops(stored, (gateway) => resolve(String(stored.row.vrf), gateway)),
+  )
+  const [sample] = [...routes.slice(0, 1), ...addresses]
+  const hasIpv6 = routes.some(({ row }) => String(row.prefix).includes(':'))
+  const ipv6 =
+    sample && !hasIpv6 ? [toRoute({ ...sample, row: { vrf: 'default' } }, '::/0', UNKNOWN_ROUTES)] : []
+  return [...resolved, ...local, ...ipv6]
+}
+
+function editRecursiveHops(stored: StoredRow, edit: (gateway: string) => readonly string[]): StoredRow {
+  const texts = toListItems(stored.row.nexthops)
+  if (!texts.some(findRecursiveGateway)) return stored
+  const nexthops = texts.flatMap((text) => {
+    const gateway = findRecursiveGateway(text)
+    return gateway === undefined ? text : edit(gateway)
+  })
+  return { ...stored, row: { ...stored.row, nexthops: [...new Set(nexthops)] } }
+}
+
+function toRoute(address: StoredRow, prefix: string, type: string): StoredRow {
+  const { vrf = 'default', interface: name } = address.row
+  const nexthops = name === undefined ? [] : [String(name)]
+  const row: Row = {
+    vrf,
+    prefix,
+    type,
+    metric: 0,
+    origin: true,
+    protocol: null,
+    nexthops,
+  }
+  return { ...address, row }
+}
+
+/** Returns a function from a gateway to the next hops that lead to it, or to itself if there are none. */
+function createResolver(routes: readonly StoredRow[], own: readonly { readonly ip: string }[]) {
+  let tables: RoutingTables | undefined
+  const ownIps = new Set(own.map(({ ip }) => ip))
+  const cache = new Map<string, readonly string[]>()
+  const resolve = (vrf: string, gateway: string, depth: number): readonly string[] => {
+    const key = `${vrf} ${gateway} ${depth}`
+    if (cache.has(key)) return cache.get(key)!
+    tables ??= RoutingTables.parse(new RouteRegistry(), routes)
+    const route = depth < MAX_RECURSION_DEPTH ? tables.lookUp(vrf, gateway) : undefined
+    // Routers do not resolve a gateway by the default route, unless told to.
+    const hops = route && route.prefix.length > 0 ? route.action.nextHops : []
+    const found = hops.flatMap((hop) => {
+      if (!hop) return []
+      if (hop.gateway !== undefined) return `${hop.gateway}: ${hop.interface}`
+      if (parsePrefix(hop.interface)) return resolve(vrf, hop.interface, depth + 1)
+      // Some devices give their own address as the gateway of a connected route.
+      return ownIps.has(gateway) ? hop.interface : `${gateway}: ${hop.interface}`
+    })
+    cache.set(key, [...new Set(found)].slice(0, MAX_NEXT_HOPS))
+    return cache.get(key)!
+  }
+  return (vrf: string, gateway: string): readonly string[] => {
+    const hops = resolve(vrf, gateway, 0)
+    return hops.length > 0 ? hops : [gateway]
+  }
+}
