@@ -116,6 +116,8 @@ function createHopParser(
     if (!isDirect) return { ...hop, nexthop: port ? `${entry.gateway}: ${port}` : `via ${entry.gateway}` }
     const isLocalProtocol = !isLinux && entry.protocol === LOCAL_PROTOCOL && entry.type === ROUTE_TYPES.local
     const isConnected = protocol === undefined && (networks.has(prefix) || (isLocalProtocol && !isHost))
+    // Linux lists a route that discards as a direct one without an interface.
+    if (isLinux && entry.ifIndex === 0 && !port && !isConnected) return { ...hop, type: 'blackhole' }
     return { ...hop, ...(isConnected && origin), nexthop: port ?? 'interface not reported' }
   }
 }
