@@ -24,6 +24,7 @@ import { reconnect } from './reconnect.ts'
 import { relay } from './relay.ts'
 import { type Bench, type BenchOptions, BenchReport } from './report.ts'
 import { scale } from './scale.ts'
+import { runFakeSwitch, snmp } from './snmp.ts'
 import { runThresholdSource, thresholds } from './thresholds.ts'
 import { tls } from './tls.ts'
 import { topology } from './topology.ts'
@@ -59,6 +60,7 @@ const benches: Record<string, Bench> = {
   'large-analysis': largeAnalysis,
   console: consoles,
   prometheus,
+  snmp,
 }
 
 const usage = `Usage: npm run bench -- <benchmark> [part...] [trials] [--minutes N] [--agents N]
@@ -69,9 +71,10 @@ ${Object.values(benches)
 
 async function main(args: readonly string[]): Promise<number> {
   const [name = '', ...rest] = args
-  // The entry points of the child processes of bench/agents.ts and bench/thresholds.ts.
+  // The entry points of the child processes of bench/agents.ts, bench/thresholds.ts and bench/snmp.ts.
   if (name === 'synthetic-nodes') return runSyntheticNodes(rest[0]!)
   if (name === 'threshold-source') return runThresholdSource(rest[0]!)
+  if (name === 'fake-switch') return runFakeSwitch()
   const bench = Object.hasOwn(benches, name) ? benches[name] : undefined
   const options = parseOptions(rest)
   if (!bench || !options) {
