@@ -107,7 +107,7 @@ export class FakeSnmpAgent {
     const [id, , repetitions, list] = open(pdu)
     const oids = open(list).map((varbind) => decodeOid(open(varbind)[0]!))
     const request = { oids, repetitions: pdu.tag === GET_BULK ? decodeInteger(repetitions!) : 0, scope }
-    const right = { varbinds: this.lookUp(request) }
+    const right: FakeAnswer = { varbinds: this.lookUp(request) }
     for (const answer of this.misbehavior?.(request, right) ?? [right]) {
       const isRaw = Buffer.isBuffer(answer)
       const bytes = isRaw ? answer : wrap(encodePdu(RESPONSE, decodeInteger(id!), answer), answer)
