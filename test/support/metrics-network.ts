@@ -3,6 +3,7 @@ import { HARDWARE_COUNTERS } from '../../src/model/protocol/samples.ts'
 import type { StoreHandle } from '../../src/store/client/local-connection.ts'
 import { formatRowKey, type Row } from '../../src/tables/core/table.ts'
 import { findTable } from '../../src/tables/index.ts'
+import { polledDevice } from './query/fake-reader.ts'
 
 const session = { vrf: 'default', peerName: 'swp1' }
 const port = { type: 'swp', adminState: 'up', vrf: 'default', mtu: 9216, master: null }
@@ -95,6 +96,11 @@ export class MetricsNetwork {
     for (const [table, rows] of Object.entries(TABLES))
       for (const row of rows) await this.putRow(hostname, table, row)
     await this.putSamples(hostname)
+  }
+
+  async addDevice(hostname: string, state = 'ok'): Promise<void> {
+    await this.store.redis.sadd(this.store.keys.hosts, hostname)
+    await this.setAgent(hostname, { device: { ...polledDevice(hostname).info.device, state } })
   }
 
   async setAgent(hostname: string, info: object = {}, fields: object = {}): Promise<void> {

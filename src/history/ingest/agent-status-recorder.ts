@@ -1,3 +1,4 @@
+import type { PollStatus } from '../../model/devices/poll-status.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import { computeHeartbeatTimeoutMs } from '../../model/protocol/heartbeat-timing.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
@@ -70,7 +71,7 @@ export async function recordAgentStatuses(store: StoreReader, db: HistoryDb, now
 }
 
 function toStoredAgent(
-  { seen, skew, initialized, info, labels, formerName }: AgentRecord,
+  { seen, skew, initialized, info, labels, formerName, isAwaitingPoll }: AgentRecord,
   now: number,
 ): RecordedAgentStatus {
   // Record silence at half the Rotten threshold, so that queries for later times report Rotten on time.
@@ -80,9 +81,24 @@ function toStoredAgent(
   return {
     skew: Math.round(skew / SKEW_STEP_MS) * SKEW_STEP_MS,
     initialized,
-    info: { ...lasting, spooledBatches: 0, spooledBytes: 0 },
+    info: {
+      ...lasting,
+      spooledBatches: 0,
+      spooledBytes: 0,
+      ...(info.device && { device: toStoredDevice(info.device) }),
+    },
+    ...(isAwaitingPoll && { isAwaitingPoll }),
     ...(labels && { labels }),
     ...(formerName && { formerName }),
     ...(isSilent ? { seen } : {}),
   }
 }
+
+/** Leaves out the times that change with every poll. The last answer before a failure does not. */
+function toStoredDevice({ answered, retry: _, ...lasting }: PollStatus): PollStatus {
+  return lasting.state === 'ok' || answered === undefined ? lasting : { ...lasting, answered }
+}
+
+/** True if the notifier has logged the state of a polled device: it is new, or its state has changed. */
+export const isDeviceStateEntry = ({ seq, host, text }: StoredLogEntry): boolean =>
+  seq === 0 && text.startsWith(`P\tagent\t${host}\t`) && text.includes('"device":')

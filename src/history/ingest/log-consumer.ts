@@ -10,7 +10,12 @@ import { LocalStoreReader } from '../../store/read/reader.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { type CorruptRange, type HistoryCheckpoint, OPEN_RANGE_END } from '../storage/coverage-metadata.ts'
 import { ClusterMismatchError, type HistoryDb, type StoredLogEntry } from '../storage/history-db.ts'
-import { AGENT_POLL_INTERVAL_MS, recordAgentStatuses, recordHostMembership } from './agent-status-recorder.ts'
+import {
+  AGENT_POLL_INTERVAL_MS,
+  isDeviceStateEntry,
+  recordAgentStatuses,
+  recordHostMembership,
+} from './agent-status-recorder.ts'
 import { readBaselineRows } from './baseline-reader.ts'
 import { ClockStepDetector } from './clock-step.ts'
 import { COMPACTION_DELAY_MS, compactHostLog, compactLogBatch, RECORDED_TABLE_LIST } from './compactor.ts'
@@ -79,6 +84,7 @@ export class ChangeLogConsumer {
     if (newEntries === 'fork') return this.rewind(handle, checkpoint)
     const until = isLastPage ? Math.max(checkpoint.until, now) : checkpoint.until
     this.storeEntries(newEntries, { ...checkpoint, store, replid: page.replid, until })
+    if (newEntries.some(isDeviceStateEntry)) this.lastAgentPollMs = Number.NEGATIVE_INFINITY
     if (!isLastPage) return 0
     // Rebaseline only after catching up, or the intact tables would lose the rest of the log.
     if (metadata.readCorruptRanges().some((range) => range.until === OPEN_RANGE_END))

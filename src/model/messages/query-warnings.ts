@@ -519,6 +519,10 @@ export const queryWarnings = defineCatalog({
     (f) =>
       `INCOMPLETE: no sample from ${formatHostnames(f)}. An agent needs up to a minute after it starts, and a master of this release. Its log reports a source that it cannot read.`,
   ),
+  'samples-not-provided': defineMessage(
+    hostSample({}),
+    (f) => `NOT PROVIDED: polling has returned no such sample from ${formatHostnames(f)}.`,
+  ),
   'no-optics': fixedMessage(
     'No module on the selected hosts reports this measurement. Passive cables have no diagnostics, and the agent needs ethtool.',
   ),

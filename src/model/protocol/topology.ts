@@ -1,5 +1,7 @@
 /* The JSON result of `show topology`. Times are in epoch seconds. */
 
+import type { DeviceState } from '../devices/device-state.ts'
+
 /**
  * Ordered from best to worst.
  *
@@ -59,6 +61,8 @@ export interface TopologyNode {
   readonly hostname: string
   /** Null for a node without an agent, which is known only from its neighbors. */
   readonly agentStatus: 'Fresh' | 'Waiting' | 'Rotten' | null
+  /** Only for a polled device. */
+  readonly deviceState?: DeviceState
   /** 0 for servers, 1 for leaves, 2 for spines and so on. Null if unconnected, or a management switch. */
   readonly tier: number | null
   /** Absent if the node has none. */

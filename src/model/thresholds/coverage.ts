@@ -19,6 +19,8 @@ export interface RuleCoverage {
   matches: number
   /** The first of those, such as `leaf01 swp1`. */
   readonly examples: string[]
+  /** The polled devices that do not provide the event's data. */
+  readonly exemptHosts?: ReadonlySet<string>
   /** For suggestions: all hosts, and some of the objects outside the scope. */
   readonly knownHosts: readonly string[]
   readonly otherObjects: Set<string>
@@ -47,7 +49,9 @@ export function buildCoverageWarnings(coverage: RuleCoverage): QueryWarning[] {
   if (!event || matches === 0)
     return [queryWarnings.create('tca-without-data', { name, reason: explainMissingData(coverage) })]
   const { data, hint = '', isUniversal } = FEED_HELP[event.feed]
-  const missing = hosts.filter((hostname) => !reportingHosts.has(hostname))
+  const missing = hosts.filter(
+    (hostname) => !reportingHosts.has(hostname) && !coverage.exemptHosts?.has(hostname),
+  )
   if (!isUniversal || missing.length === 0) return []
   const facts = { name, count: missing.length, hosts: missing.slice(0, MAX_LISTED_HOSTS), data, hint }
   return [queryWarnings.create('tca-partial-data', facts)]
@@ -59,6 +63,8 @@ function explainMissingData(coverage: RuleCoverage): string {
   if (hosts.length === 0)
     return `no host matches ${rule.hostname}${formatGlobSuggestion(rule.hostname, coverage.knownHosts)}`
   const { data, hint } = FEED_HELP[event.feed]
+  if (hosts.every((hostname) => coverage.exemptHosts?.has(hostname)))
+    return `the polled devices in its scope provide no ${data}`
   if (reportingHosts.size === 0) return `no host in its scope has current ${data}${hint ? `. ${hint}` : ''}`
   const { noun } = OBJECT_KINDS[event.object]
   if (objects > 0 && objectsInScope === 0)

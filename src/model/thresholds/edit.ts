@@ -67,6 +67,7 @@ export function createRule(
   base: NamedSettingRecord,
   event: ThresholdEvent,
   request: ThresholdRequest,
+  hasDevices: boolean,
 ): ThresholdRule {
   if (!SETTING_NAME_PATTERN.test(base.name))
     rejectRule(
@@ -84,11 +85,19 @@ export function createRule(
     channels: [],
     ...(threshold === undefined ? {} : { threshold }),
   }
-  return changeRule(initial, { thresholdType: 'user_set', ...request }, base.created)
+  return changeRule(initial, { thresholdType: 'user_set', ...request }, base.created, hasDevices)
 }
 
-/** Applies the options of a request to a rule. Throws ApiError if the result is invalid. */
-export function changeRule(rule: ThresholdRule, request: ThresholdRequest, now: number): ThresholdRule {
+/**
+ * Applies the options of a request to a rule. Throws ApiError if the result is invalid.
+ * @param hasDevices true if there are polled devices, whose ports can have almost any name
+ */
+export function changeRule(
+  rule: ThresholdRule,
+  request: ThresholdRequest,
+  now: number,
+  hasDevices: boolean,
+): ThresholdRule {
   const event = requireThresholdEvent(rule.eventId)
   const { isDefault, threshold, recovery, suppressedUntil, ...kept } = rule
   const { severity = rule.severity, isActive = rule.isActive, forMs = rule.durationMs } = request
@@ -96,7 +105,7 @@ export function changeRule(rule: ThresholdRule, request: ThresholdRequest, now: 
   const until = request.suppressSeconds === undefined ? suppressedUntil : now + request.suppressSeconds * 1000
   return {
     ...kept,
-    ...(request.scope === undefined ? {} : parseScope(request.scope, event)),
+    ...(request.scope === undefined ? {} : parseScope(request.scope, event, hasDevices)),
     severity,
     isActive,
     durationMs: forMs,
@@ -111,13 +120,15 @@ export const splitScope = (scope: string): string[] =>
   scope.split(',').map((pattern) => pattern.replace(/^'(.*)'$/, '$1'))
 
 /** Lists the hostname and, unless the event is about the whole host, the object. */
-function parseScope(scope: string, { object: kind, id }: ThresholdEvent) {
-  const patterns = splitScope(scope)
+function parseScope(scope: string, { object: kind, id }: ThresholdEvent, hasDevices: boolean) {
+  const isAnyName = hasDevices && kind === 'interface'
+  const [first = '', ...rest] = splitScope(scope)
+  const patterns = isAnyName && rest.length > 1 ? [first, rest.join(',')] : [first, ...rest]
   const [hostname = '', object = '*'] = patterns
   const { noun, example } = OBJECT_KINDS[kind]
   const glob = approximateRegex(hostname)
   if (!isNodePattern(hostname) && isNodePattern(glob)) rejectRegex(hostname)
-  requirePossibleObject(object, kind)
+  requirePossibleObject(object, kind, isAnyName)
   const isValid =
     patterns.length <= (kind === 'host' ? 1 : 2) &&
     patterns.every((pattern) => pattern.length <= MAX_SCOPE_PATTERN_CHARS) &&
@@ -136,13 +147,14 @@ function rejectRegex(pattern: string): never {
 }
 
 /** An object that merely does not exist yet is allowed. The name of a sensor is free text. */
-function requirePossibleObject(object: string, kind: ObjectKind): void {
-  if (/^\^|\$$|\\[dw]|[.\]]\+$/.test(object) || (kind !== 'sensor' && /[|({]/.test(object)))
+function requirePossibleObject(object: string, kind: ObjectKind, isAnyName: boolean): void {
+  const operators = isAnyName ? /\|/ : /[|({]/
+  if (/^\^|\$$|\\[dw]|[.\]]\+$/.test(object) || (kind !== 'sensor' && operators.test(object)))
     rejectRegex(object)
   const written = truncatePrintable(object)
   if (kind === 'service' && object.endsWith('.service'))
     rejectRule(`${written} can never match: write '${written.replace(/\.service$/, '')}'`)
-  if (kind === 'interface' && /[ /:;]/.test(object))
+  if (kind === 'interface' && !isAnyName && /[ /:;]/.test(object))
     rejectRule(`${written} can never match: give one Linux interface name or pattern, such as 'swp[1-4]'`)
 }
 

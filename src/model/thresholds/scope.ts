@@ -28,7 +28,7 @@ export function compileScope(
   const matches = compileGlob(fold(object))
   return {
     matchesHost: bindNodeMatcher(hostname, nodes),
-    matchesObject: ({ name, alias }) => alias === object || matches(fold(name)),
+    matchesObject: ({ name, alias }) => alias === object || name === object || matches(fold(name)),
   }
 }
 

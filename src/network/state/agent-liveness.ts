@@ -1,4 +1,4 @@
-import type { PollStatus } from '../../model/devices/poll-status.ts'
+import type { DeviceState } from '../../model/devices/device-state.ts'
 import { computeHeartbeatTimeoutMs, isReplicaStale } from '../../model/protocol/heartbeat-timing.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { formatAge } from '../../text/format/duration.ts'
@@ -19,11 +19,7 @@ const RECENT_MASTER_HEARTBEATS = 5
 
 export type LivenessStatus = 'Fresh' | 'Waiting' | 'Rotten'
 
-/**
- * The state of a polled device. `pending`: it has not been polled yet. `unknown`: the replica is stale, or the
- * cluster could not accept the poller's reports.
- */
-export type DeviceState = PollStatus['state'] | 'poller-down' | 'pending' | 'unknown'
+export type { DeviceState }
 
 export interface AgentLiveness {
   readonly status: LivenessStatus

@@ -154,7 +154,9 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
     for (const [hostname, group] of Map.groupBy(conditions, (condition) => condition.hostname)) {
       const needsLldp = group.some((condition) => condition.interface !== undefined)
       const neighbors = new Map(
-        (needsLldp ? await store.readRowKeys(lldpTable.name, hostname) : []).map(parseLldpKey),
+        (needsLldp ? await store.readRowKeys(lldpTable.name, hostname) : []).map((key) =>
+          parseLldpKey(key, this.hosts),
+        ),
       )
       for (const { peer: named, ...condition } of group) {
         const port = condition.interface ?? ''
@@ -171,7 +173,7 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
   }
 
   private rememberNeighbor(hostname: string, key: string): void {
-    this.lostNeighbors.remember(hostname, ...parseLldpKey(key))
+    this.lostNeighbors.remember(hostname, ...parseLldpKey(key, this.hosts))
   }
 
   private put(condition: AlertCondition): void {
@@ -190,7 +192,14 @@ export class EventSource implements Pick<ConditionSource, 'name' | 'listActive' 
   }
 }
 
-function parseLldpKey(key: string): [port: string, neighbor: KnownNeighbor] {
-  const [port = '', peerHostname = '', peerInterface = ''] = key.split(' ')
-  return [port, { peerHostname, peerInterface: truncatePrintable(peerInterface) }]
+/** The ports of a polled device may have spaces in their names. The neighbor's name then divides the key. */
+function parseLldpKey(key: string, hosts: ReadonlySet<string>): [port: string, neighbor: KnownNeighbor] {
+  const words = key.split(' ')
+  const isHost = (name: string) => hosts.has(name) || hosts.has(name.split('.')[0]!)
+  const at = Math.max(
+    1,
+    words.findIndex((word, i) => i > 0 && i < words.length - 1 && isHost(word.toLowerCase())),
+  )
+  const [port, peerInterface] = [words.slice(0, at).join(' '), words.slice(at + 1).join(' ')]
+  return [port, { peerHostname: words[at] ?? '', peerInterface: truncatePrintable(peerInterface) }]
 }

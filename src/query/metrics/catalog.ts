@@ -8,6 +8,7 @@ import {
 } from './alert-metrics.ts'
 import {
   agentInfoMetrics,
+  deviceMetrics,
   hostLabelMetrics,
   hostMetrics,
   stateMetrics,
@@ -31,7 +32,7 @@ export function listNetworkMetrics(): NetworkMetric[] {
     )
   return [
     ...describe(undefined, stateMetrics, sampleStatusMetrics),
-    ...describe('hosts', hostMetrics, agentInfoMetrics, hostLabelMetrics, tableProblemMetrics),
+    ...describe('hosts', hostMetrics, agentInfoMetrics, deviceMetrics, hostLabelMetrics, tableProblemMetrics),
     ...tableMetricSets.flatMap((set) => describe(set.collector, set)),
     ...describe('checks', checkMetrics, validationMetrics),
     ...describe('alerts', alertingMetrics, alertCountMetrics, openAlertMetrics),

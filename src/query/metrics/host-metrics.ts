@@ -1,6 +1,7 @@
+import type { DeviceState } from '../../model/devices/device-state.ts'
 import { isReplicaStale } from '../../model/protocol/heartbeat-timing.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
-import { correctClockSkew } from '../../network/state/agent-liveness.ts'
+import { correctClockSkew, getLastContact } from '../../network/state/agent-liveness.ts'
 import { defineGauge, type MetricSet, toTimestampSeconds } from './metric-set.ts'
 
 export const stateMetrics: MetricSet<{ readonly health: StoreHealth; readonly now: number }> = {
@@ -29,11 +30,13 @@ export const hostMetrics: MetricSet<HostStatus> = {
   metrics: [
     defineGauge(
       'host_stale',
-      'Whether the agent is silent, or a quota rejects its updates. The state and samples of the host are then omitted.',
+      'Whether the agent or the polled device is silent, or a quota rejects its updates. The state and samples of the host are then omitted.',
       ({ isStale }) => isStale,
     ),
-    defineGauge('host_heartbeat_timestamp_seconds', 'Time of the last contact with the agent.', ({ agent }) =>
-      toTimestampSeconds(agent.seen),
+    defineGauge(
+      'host_heartbeat_timestamp_seconds',
+      'Time of the last contact with the agent or the polled device.',
+      ({ agent }) => toTimestampSeconds(getLastContact(agent)),
     ),
     defineGauge('host_boot_timestamp_seconds', 'Time at which the host booted.', ({ agent, isStale }) =>
       isStale || !agent.info.systemStart ? undefined : correctClockSkew(agent.info.systemStart, agent) / 1000,
@@ -44,6 +47,21 @@ export const hostMetrics: MetricSet<HostStatus> = {
 export const agentInfoMetrics: MetricSet<AgentRecord> = {
   labels: { hostname: ({ hostname }) => hostname, version: ({ info }) => info.version },
   metrics: [defineGauge('host_info', 'Always 1; the version label holds the version of the agent.', () => 1)],
+}
+
+export const deviceMetrics: MetricSet<{
+  readonly hostname: string
+  readonly state: DeviceState
+  readonly isCurrent: boolean
+}> = {
+  labels: { hostname: ({ hostname }) => hostname, state: ({ state }) => state },
+  metrics: [
+    defineGauge(
+      'device_state',
+      'For a polled device, 1 for its state and 0 for the others: ok, unreachable, login-refused, poller-down, pending or unknown.',
+      ({ isCurrent }) => isCurrent,
+    ),
+  ],
 }
 
 /** One series per label, so that nodes cannot add label names to the metric. */

@@ -1,11 +1,12 @@
 import { ALERT_STATES, type AlertingStatus, MAX_ALERTING_STATUS_AGE_MS } from '../../model/alerts/alert.ts'
+import { DEVICE_STATES } from '../../model/devices/device-state.ts'
 import { SEVERITIES } from '../../model/events/notifications.ts'
 import { listAgentLabels } from '../../model/labels/node-labels.ts'
 import { requireSelectedHosts } from '../../model/labels/selectors.ts'
 import { isReplicaStale } from '../../model/protocol/heartbeat-timing.ts'
 import { isSampleStale, type SampleKind } from '../../model/protocol/samples.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
-import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
+import { evaluateDevice, evaluateLiveness, isPolled } from '../../network/state/agent-liveness.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readAlertingStatus, readAlerts } from '../../store/read/alerts.ts'
 import { LatestSampleReader } from '../../store/read/latest-samples.ts'
@@ -26,6 +27,7 @@ import {
 import { Exposition } from './exposition.ts'
 import {
   agentInfoMetrics,
+  deviceMetrics,
   hostLabelMetrics,
   hostMetrics,
   stateMetrics,
@@ -176,12 +178,22 @@ class NetworkScrape {
   }
 
   private collectHosts(agents: readonly AgentRecord[], current: ReadonlySet<AgentRecord>): void {
-    const { exposition } = this.context
+    const { exposition, health, now } = this.context
     exposition.add(
       hostMetrics,
       agents.map((agent) => ({ agent, isStale: !current.has(agent) })),
     )
-    exposition.add(agentInfoMetrics, agents)
+    exposition.add(
+      agentInfoMetrics,
+      agents.filter((agent) => !isPolled(agent)),
+    )
+    for (const agent of agents.filter(isPolled)) {
+      const [{ hostname }, { deviceState }] = [agent, evaluateDevice(agent, health, now)]
+      exposition.add(
+        deviceMetrics,
+        DEVICE_STATES.map((state) => ({ hostname, state, isCurrent: state === deviceState })),
+      )
+    }
     exposition.add(hostLabelMetrics, agents.flatMap(listAgentLabels))
     for (const { hostname, info } of current) {
       const unreadable = new Set(Object.keys(info.unreadable ?? {}))

@@ -222,6 +222,7 @@ function buildMissingWarnings(
   isPast: boolean,
 ): QueryWarning[] {
   const byCause = Map.groupBy(agents, ({ info }) => {
+    if (info.device) return 'samples-not-provided'
     if (isPast || info.protocol === undefined) return 'samples-missing'
     if (kind !== 'interfaces' && info.protocol < PROTOCOL_VERSIONS.alerts) return 'samples-unsupported'
     return OPTIONAL_SAMPLE_KINDS.includes(kind) && info.stats !== true ? 'samples-off' : 'samples-missing'
@@ -230,7 +231,7 @@ function buildMissingWarnings(
 }
 
 function warnAbout(
-  code: 'samples-missing' | 'samples-unsupported' | 'samples-off' | 'no-room',
+  code: 'samples-missing' | 'samples-not-provided' | 'samples-unsupported' | 'samples-off' | 'no-room',
   agents: readonly AgentRecord[],
 ): QueryWarning[] {
   const facts = summarizeHostsForWarning(agents, ({ hostname }) => ({ hostname }))

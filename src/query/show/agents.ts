@@ -1,8 +1,15 @@
+import { DEVICE_STATES } from '../../model/devices/device-state.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { PENDING_AGENT_TTL_MS, type PendingAgent } from '../../model/settings/enrollment.ts'
-import { correctClockSkew, evaluateLiveness } from '../../network/state/agent-liveness.ts'
+import {
+  correctClockSkew,
+  evaluateLiveness,
+  getLastContact,
+  isPolled,
+} from '../../network/state/agent-liveness.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
+import { findTable, getTableTitle } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import {
@@ -26,6 +33,7 @@ import {
   createEnumSchema,
   labelsSchema,
   nullableNumberSchema,
+  nullableStringSchema,
   nullableTimestampSchema,
   numberSchema,
   stringSchema,
@@ -74,6 +82,17 @@ const AGENTS_SCHEMA = {
     asking: pendingAgentJsonSchema,
     limit: quotaViolationJsonSchema,
     labels: labelsSchema,
+    device: {
+      type: 'object',
+      description: 'only for a polled device',
+      properties: {
+        state: createEnumSchema(...DEVICE_STATES),
+        driver: nullableStringSchema,
+        address: nullableStringSchema,
+        poller: nullableStringSchema,
+        notProvided: { type: 'array', items: stringSchema },
+      },
+    },
     lastChanged: nullableTimestampSchema,
   },
 }
@@ -81,6 +100,7 @@ const AGENTS_SCHEMA = {
 /**
  * Handles `show agents`. `Last Changed` is the last heartbeat. The uptimes of an unresponsive agent are
  * frozen at that heartbeat, because the node may be down. In JSON, all are timestamps in epoch seconds.
+ * A polled device has no agent to describe, and its `Last Changed` is its last answer.
  */
 export const agentsHandler = defineQuery(
   builtinQueries.agents,
@@ -112,17 +132,18 @@ export const agentsHandler = defineQuery(
 
 function formatAgentRow(agent: AgentRecord, health: StoreHealth, now: number): string[] {
   const { status } = evaluateLiveness(agent, health, now)
-  const lastKnownAt = status === 'Fresh' ? now : agent.seen
+  const { version, agentStart, initialized, seen } = describeReporter(agent)
+  const lastKnownAt = status === 'Fresh' ? now : seen
   const formatUptimeCell = (time: number, at: number) => (time > 0 ? formatUptime(at - time) : '-')
   return [
     agent.hostname,
     status,
     formatNtpSync(agent),
-    agent.info.version || '-',
+    version || '-',
     formatUptimeCell(correctStartTime(agent.info.systemStart, agent), lastKnownAt),
-    formatUptimeCell(correctStartTime(agent.info.agentStart, agent), lastKnownAt),
-    formatUptimeCell(agent.initialized, lastKnownAt),
-    agent.seen > 0 ? formatAge(now - agent.seen) : '-',
+    formatUptimeCell(agentStart, lastKnownAt),
+    formatUptimeCell(initialized, lastKnownAt),
+    seen > 0 ? formatAge(now - seen) : '-',
   ]
 }
 
@@ -135,18 +156,19 @@ function toAgentJson(
   health: StoreHealth,
   now: number,
 ): Record<string, unknown> {
-  const { status, reason } = evaluateLiveness(agent, health, now)
+  const { status, reason, deviceState } = evaluateLiveness(agent, health, now)
+  const { version, agentStart, initialized, seen } = describeReporter(agent)
   const toSeconds = (time: number) => (time > 0 ? time / 1000 : null)
   return {
     hostname: agent.hostname,
     status,
     reason,
     ntpSync: formatNtpSync(agent),
-    version: agent.info.version,
+    version,
     protocol: agent.info.protocol ?? null,
     sysUptime: toSeconds(correctStartTime(agent.info.systemStart, agent)),
-    agentUptime: toSeconds(correctStartTime(agent.info.agentStart, agent)),
-    reinitializeTime: toSeconds(agent.initialized),
+    agentUptime: toSeconds(agentStart),
+    reinitializeTime: toSeconds(initialized),
     skewSeconds: agent.skew / 1000,
     // Legacy key from the first build of 0.1.0.
     skew: agent.skew / 1000,
@@ -159,8 +181,23 @@ function toAgentJson(
     asking: pending && now - pending.asked < PENDING_AGENT_TTL_MS ? toPendingAgentJson(pending) : null,
     limit: toQuotaViolationJson(agent, now),
     labels: agent.labels ?? {},
-    lastChanged: toSeconds(agent.seen),
+    ...(deviceState && { device: { state: deviceState, ...toDeviceJson(agent) } }),
+    lastChanged: toSeconds(seen),
   }
+}
+
+function describeReporter(agent: AgentRecord) {
+  const { info, initialized, seen } = agent
+  if (isPolled(agent))
+    return { version: 'polled', agentStart: 0, initialized: 0, seen: getLastContact(agent) }
+  return { version: info.version, agentStart: correctStartTime(info.agentStart, agent), initialized, seen }
+}
+
+function toDeviceJson({ info: { device, notProvided = [] } }: AgentRecord): Record<string, unknown> {
+  // A joined table has the title of its parent, which may well be provided.
+  const shown = notProvided.filter((name) => findTable(name)?.shows.length)
+  const { driver = null, address = null, poller = null } = device ?? {}
+  return { driver, address, poller, notProvided: [...new Set(shown.map(getTableTitle))].sort() }
 }
 
 /** Converts to server time, preserving 0, which means not yet reported. */

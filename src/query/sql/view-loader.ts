@@ -4,7 +4,7 @@ import { type Alert, involvesHost } from '../../model/alerts/alert.ts'
 import { listAgentLabels } from '../../model/labels/node-labels.ts'
 import type { QueryWarning } from '../../model/messages/query-warnings.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
-import { evaluateLiveness } from '../../network/state/agent-liveness.ts'
+import { evaluateLiveness, getLastContact, isPolled } from '../../network/state/agent-liveness.ts'
 import { listUnreadableTables, type UnreadableTable } from '../../network/state/unreadable-tables.ts'
 import { buildStalenessWarnings } from '../../store/read/replica-staleness.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
@@ -254,9 +254,10 @@ const projectRecords = (records: readonly Readonly<Record<string, unknown>>[], f
   records.map((record) => fields.map((field) => record[field] ?? null))
 
 function toAgentRow(agent: AgentRecord, health: StoreHealth, at: number): Record<string, unknown> {
-  const { hostname, info, seen } = agent
+  const { hostname, info } = agent
   const { status } = evaluateLiveness(agent, health, at)
-  return { hostname, status, version: info.version, lastHeard: toSqlTime(seen) }
+  const version = isPolled(agent) ? 'polled' : info.version
+  return { hostname, status, version, lastHeard: toSqlTime(getLastContact(agent)) }
 }
 
 function toAlertRow(alert: Alert): Record<string, unknown> {

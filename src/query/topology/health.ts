@@ -70,16 +70,20 @@ export function assessTopology(
   for (const [hostname, probes] of lossByHost) placer.add(toLossFinding(hostname, probes), [])
 
   const tiers = inferTiers(graph)
+  const deviceStates = new Map(
+    state.agents.map((row) => [row.hostname, row.deviceState as TopologyNode['deviceState']]),
+  )
   const getRates = (hostname: string, port: string) => current.get(hostname)?.get(port)
   return {
     nodes: [...graph.nodes.values()].map((node) => {
       const { name: hostname, agentStatus = null } = node
       const problems = selectProblems([...placer.list(hostname), ...listSessionFindings(node, placer)])
       const probes = lossByHost.get(hostname)
-      const labels = state.labels.get(hostname)
+      const [labels, deviceState] = [state.labels.get(hostname), deviceStates.get(hostname)]
       return {
         hostname,
         agentStatus,
+        ...(deviceState && { deviceState }),
         tier: findTierOfRole(labels?.role) ?? tiers.get(hostname) ?? null,
         ...(labels && { labels }),
         level: toLevel(node, problems),

@@ -99,6 +99,7 @@ export async function readTopologyState(
       hostname,
       formerName,
       status: snapshot.getLiveness(hostname)!.status,
+      deviceState: snapshot.getLiveness(hostname)!.deviceState,
     })),
     lldp,
     down: flatten(linkTable, ['interface', 'adminState'], ({ state }) => state === 'down'),

@@ -1,3 +1,4 @@
+import { DEVICE_STATES } from '../../model/devices/device-state.ts'
 import {
   CABLE_STATES,
   NODE_LEVELS,
@@ -80,6 +81,7 @@ export const TOPOLOGY_SCHEMA: ResultSchema = {
       {
         hostname: stringSchema,
         agentStatus: describe(nullableStringSchema, 'Fresh, Waiting or Rotten; null without an agent'),
+        deviceState: describe(createEnumSchema(...DEVICE_STATES), 'Only for a polled device'),
         tier,
         labels: describe(labelsSchema, 'Absent if the node has none'),
         level: createEnumSchema(...NODE_LEVELS),

@@ -1,3 +1,4 @@
+import { DEVICE_STATE_LABELS } from '../../model/devices/device-state.ts'
 import {
   findWorstState,
   type GroupLink,
@@ -91,7 +92,8 @@ function toGroup(members: readonly TopologyNode[]): NodeGroup {
 }
 
 /** Returns a node's worst problem, or an empty string. */
-export function describeNode({ hostname, agentStatus, problems }: TopologyNode): string {
+export function describeNode({ hostname, agentStatus, deviceState = 'ok', problems }: TopologyNode): string {
+  if (deviceState !== 'ok') return `${hostname}: ${DEVICE_STATE_LABELS[deviceState]}`
   if (agentStatus === 'Rotten' || agentStatus === 'Waiting') return `${hostname}: agent is ${agentStatus}`
   return problems[0]?.message ?? (agentStatus === null ? `${hostname} has no agent` : '')
 }

@@ -60,6 +60,8 @@ export class ProbeAssigner {
     const reader = new LocalStoreReader({ get: async () => store })
     const nodes = await readNodes(store, reader)
     const endpoints = await selectEndpoints(nodes, servers, now)
+    // A polled device cannot probe, and often drops or limits packets for its own addresses.
+    for (const hostname of await store.redis.hkeys(store.keys.devices)) endpoints.delete(hostname)
     const probers = new Set(nodes.filter((node) => node.agentAddress).map((node) => node.hostname))
     const wantedByHost = await pairEndpoints(endpoints, probers)
     const stored = new Map(Object.entries(await store.redis.hgetall(store.keys.probes)))

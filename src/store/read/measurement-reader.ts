@@ -50,8 +50,15 @@ const TABLE_FEEDS: Readonly<Record<TableFeed, Required<FeedDefinition<[]>>>> = {
 
 export const isSampleFeed = (feed: MeasurementFeed): feed is SampleFeed => feed in SAMPLE_FEEDS
 
+/** The heartbeats of a polled device go on while it does not answer. */
 export const isAgentSilent = ({ seen, info }: AgentRecord, now: number): boolean =>
-  now - seen >= computeHeartbeatTimeoutMs(info.heartbeatMs)
+  now - seen >= computeHeartbeatTimeoutMs(info.heartbeatMs) || (info.device?.state ?? 'ok') !== 'ok'
+
+/** False for a polled device that lacks the feed for good. */
+export function providesFeed({ info }: AgentRecord, feed: MeasurementFeed): boolean {
+  if (isSampleFeed(feed)) return !info.device || feed !== 'resources'
+  return !TABLE_FEEDS[feed].tables.some((table) => info.notProvided?.includes(table))
+}
 
 /** A host's data in one feed, before its rows are read. */
 interface FeedUpdate extends Omit<HostMeasurements, 'objects'> {
@@ -119,7 +126,7 @@ export class MeasurementReader {
 function listTables(feed: TableFeed, agents: readonly AgentRecord[]): FeedUpdate[] {
   const { tables, measure } = TABLE_FEEDS[feed]
   return agents.map((agent) => {
-    const isUnreadable = tables.some((table) => agent.info.unreadable?.[table])
+    const isUnreadable = tables.some((table) => agent.info.unreadable?.[table]) || !providesFeed(agent, feed)
     const isStale = (now: number) => isUnreadable || isAgentSilent(agent, now)
     return { hostname: agent.hostname, time: agent.seen, isStale, measure }
   })

@@ -6,7 +6,7 @@ import type { ThresholdRule } from '../../model/thresholds/rule.ts'
 import { compileScope, type ScopeMatcher } from '../../model/thresholds/scope.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { readIntegrationNames, readThresholdRules } from '../settings/read.ts'
-import { MeasurementReader } from './measurement-reader.ts'
+import { MeasurementReader, providesFeed } from './measurement-reader.ts'
 
 /** Bounds the samples in memory. */
 const HOSTS_PER_READER = 100
@@ -43,7 +43,11 @@ export async function readCoverage(
     const hosts = knownHosts.filter(scope.matchesHost)
     const counts = { reportingHosts: new Set<string>(), objects: 0, objectsInScope: 0, matches: 0 }
     const names = { examples: [], knownHosts, otherObjects: new Set<string>() }
-    return { scope, coverage: { rule, event: findThresholdEvent(rule.eventId), hosts, ...counts, ...names } }
+    const event = findThresholdEvent(rule.eventId)
+    const exemptHosts = new Set(
+      agents.flatMap((agent) => (event && !providesFeed(agent, event.feed) ? agent.hostname : [])),
+    )
+    return { scope, coverage: { rule, event, hosts, exemptHosts, ...counts, ...names } }
   })
   for (const [feed, group] of Map.groupBy(entries, ({ coverage }) => coverage.event?.feed)) {
     if (feed === undefined) continue

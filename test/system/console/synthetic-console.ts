@@ -8,6 +8,7 @@ import { createConsoleListener } from '../../../src/console/handler.ts'
 import { StaticFiles } from '../../../src/console/static-files.ts'
 import { CLUSTER_STATUS_PSEUDO_HOST } from '../../../src/history/ingest/agent-status-recorder.ts'
 import { ResponseMemoryBudget } from '../../../src/http/response-memory-budget.ts'
+import type { PollStatus } from '../../../src/model/devices/poll-status.ts'
 import type {
   ConsoleClusterStatus,
   ConsoleMasterChanges,
@@ -26,7 +27,7 @@ import type { Row } from '../../../src/tables/core/table.ts'
 import { findTable } from '../../../src/tables/index.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { FakeNetwork, linkLocal } from '../../support/query/fake-network.ts'
-import { HOUR, NOW, SECOND, show } from '../../support/query/fake-reader.ts'
+import { HOUR, NOW, polledDevice, SECOND, show } from '../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../support/query/history-fixture.ts'
 
 /** The history stands in for the live store, but these queries read other sources for the past. */
@@ -256,6 +257,12 @@ export class SyntheticFabric {
       if ([local, remote].every(({ role }) => role !== 'server'))
         this.fixture.add(at + SECOND, local.name, { bgp: sessionRow(name, local, remote, 'failed') })
     }
+  }
+
+  /** Makes a node a polled device. */
+  poll(at: number, hostname: string, status: Partial<PollStatus>, notProvided: readonly string[]): void {
+    const { info } = polledDevice(hostname, status, {}, notProvided)
+    this.fixture.file.agents.add(hostname, at, JSON.stringify({ skew: 0, initialized: BEGIN, info }))
   }
 
   /** Stops the heartbeats of an agent. */

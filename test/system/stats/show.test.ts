@@ -4,6 +4,7 @@ import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { executeQuery } from '../../../src/query/service/registry.ts'
 import { entryToLineProtocol } from '../../../src/stats/influx/line-protocol.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
+import { createNameFilter } from '../../../src/tables/core/filters.ts'
 import { formatSiUnits } from '../../../src/text/format/units.ts'
 import { hasInflux, needsInflux, TestInflux } from '../../support/influx.ts'
 import { agent, FakeReader, stored } from '../../support/query/fake-reader.ts'
@@ -279,3 +280,23 @@ describe('with a host that has too many interfaces to query', () => {
     await expect(run('interface-rates', between, 'big01')).rejects.toThrow(/samples from 200 interfaces/)
   })
 })
+
+it.each(['Ethernet1/1', 'xe-0/0/0:1', 'Slot: 0 Port: 1', 'a,b=(c) [1] "100%" \\'])(
+  'keeps the port name %s of a polled device, also on the way to another server',
+  async (port) => {
+    needsInflux()
+    await database.ensureDatabase(30)
+    const time = now - 10 * 24 * 3_600_000
+    const range = { from: time - 1000, to: time + 1000 }
+    const lines = `${port}\t{"rx_bytes":5}`
+    expect(await database.writeEntries([{ id: '', host: 'fw1', time: `${time}`, lines }])).toBeUndefined()
+    const filter = {
+      hostnames: ['fw1'],
+      matchesInterface: createNameFilter({ interface: port }, 'interface'),
+    }
+    expect(await database.readSamples(range, filter)).toMatchObject([{ interface: port }])
+    expect(await database.readPoints(range)).toContain(
+      entryToLineProtocol({ id: '', host: 'fw1', time: `${time}`, lines })[0],
+    )
+  },
+)

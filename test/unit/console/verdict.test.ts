@@ -177,3 +177,20 @@ test('accepted failures are named, and only a rotten agent that nobody accepted 
   expect(evaluate({ ...accepting('agents'), agents: pollAgents('Fresh', 'Rotten') }).level).toBe('unknown')
   expect(evaluate({ ...accepting('agents'), agents: pollAgents('Rotten', 'Rotten') }).level).toBe('bad')
 })
+
+test.each([
+  ['good', 'Fresh', 'ok', '1 device polled'],
+  ['bad', 'Rotten', 'unreachable', '1 device unreachable: fw1'],
+  ['bad', 'Rotten', 'login-refused', '1 device refusing the login: fw1'],
+  ['unknown', 'Waiting', 'poller-down', '1 device without a poller: fw1'],
+] as const)(
+  'the verdict is %s with a %s device that is %s, and says what polls miss',
+  (level, status, state, finding) => {
+    const device = { hostname: 'fw1', status, lastChanged: 1, device: { state } }
+    const verdict = evaluate({
+      agents: { data: { agents: [...pollAgents('Fresh').data.agents, device] }, ageMs: 0 },
+    })
+    expect(verdict).toMatchObject({ level, doubts: [expect.stringContaining('do not provide')] })
+    expect(verdict.findings.filter((text) => /fw1|device/.test(text))).toEqual([finding])
+  },
+)

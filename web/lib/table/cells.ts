@@ -62,7 +62,9 @@ function buildCell(fields: FieldSchemas, field: string, row: ApiRow, times: Time
   const text = formatValue(value, schema, row, times)
   if (typeof value === 'number') {
     const isTime = TIME_FORMATS.includes(getFormat(schema)) && isDate(value)
-    return { text, sortKey: value, ...(isTime && { time: value * 1000 }) }
+    // A poll found the change, which happened at some time since the poll before.
+    const mark = field === 'lastChanged' && row.sampled === true ? '~' : ''
+    return { text: mark + text, sortKey: value, ...(isTime && { time: value * 1000 }) }
   }
   const [level, link] = [findLevel(row, field), findLink(field, schema, row)]
   const isHost = HOST_FIELDS.includes(field) && isSingleName(value)

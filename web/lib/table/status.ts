@@ -17,11 +17,12 @@ const STATE_LEVELS = toLevels({
   warning: [
     ...['waiting', 'warning', 'lossy', 'high', 'absent', 'dormant', 'testing', 'restarting', 'partial'],
     ...['init', 'initializing', 'attempt', 'exstart', 'exchange', 'loading', 'no neighbor'],
-    ...['pending', 'acknowledged', 'high warning', 'low warning', 'degraded'],
+    ...['pending', 'acknowledged', 'high warning', 'low warning', 'degraded', 'poller-down'],
   ],
   bad: [
     ...['rotten', 'failed', 'down', 'error', 'fail', 'crit', 'bad', 'missing', 'invalid', 'dead', 'dropped'],
     ...['failing', 'fault', 'firing', 'refused', 'denied', 'high alarm', 'low alarm'],
+    ...['unreachable', 'login-refused'],
   ],
   unknown: ['unknown'],
   unused: ['shut down', 'shutdown', 'skipped', 'silenced', 'stopped', 'exited'],

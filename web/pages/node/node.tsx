@@ -6,6 +6,7 @@ import { LiveIndicator, RequestFailure } from '../../components/poll-status.tsx'
 import { type ApiRow, getResponseRows } from '../../lib/api-rows.ts'
 import { buildUrl, useLocation } from '../../lib/router.ts'
 import { isOutdated } from '../alerts/alert-data.ts'
+import { formatDeviceBadge, getDevice } from './device.tsx'
 import { PastAlerts } from './past-alerts.tsx'
 import { QueryProblems } from './query-problems.tsx'
 import { NodeLinks, NodeRecords } from './records.tsx'
@@ -32,10 +33,11 @@ function Node({ name }: { readonly name: string }) {
     getResponseRows(agents.data, 'agents').find((row) => row.hostname === normalizeHostname(name))
   const hostname = agent ? String(agent.hostname) : name
   const isLost = isOutdated(agents)
+  const device = agent && getDevice(agent)
   const title = (
     <div class="title node-title">
       <h1>{hostname}</h1>
-      {agent && <AgentBadge status={isLost ? undefined : String(agent.status)} />}
+      {agent && <AgentBadge agent={agent} isLost={isLost} />}
       {agent && (agent.status === 'Fresh' || isLost) && <LiveIndicator poll={agents} isOutdated={isLost} />}
       <PageLink to={buildUrl('/topology', { find: hostname })}>Show in topology</PageLink>
       {agent && <PageLink to={buildUrl('/impact', { hostname })}>What if it fails?</PageLink>}
@@ -71,25 +73,51 @@ function Node({ name }: { readonly name: string }) {
             <NodeStatus hostname={hostname} agent={agent} />
             <SystemInformation hostname={hostname} agent={agent} />
           </div>
-          <NodeStatistics hostname={hostname} isCurrent={agent.status === 'Fresh' && !isLost} />
+          <NodeStatistics
+            isPolled={device !== undefined}
+            hostname={hostname}
+            isCurrent={agent.status === 'Fresh' && !isLost}
+          />
           <NodeLinks hostname={hostname} />
+          {device?.notProvided.includes('lldp') && (
+            <p class="muted">This device does not provide LLDP, so only its neighbors report its links.</p>
+          )}
           <PastAlerts hostname={hostname} />
-          <NodeRecords hostname={hostname} isCurrent={agent.status === 'Fresh' && !isLost} />
+          <NodeRecords
+            notProvided={device?.notProvided ?? []}
+            hostname={hostname}
+            isCurrent={agent.status === 'Fresh' && !isLost}
+          />
         </>
       )}
     </>
   )
 }
 
-function AgentBadge({ status = 'unknown' }: { readonly status: string | undefined }) {
+function AgentBadge({ agent, isLost }: { readonly agent: ApiRow; readonly isLost: boolean }) {
+  const [status, device] = [isLost ? 'unknown' : String(agent.status), getDevice(agent)]
   const level = ({ Fresh: 'good', Waiting: 'warning', Rotten: 'bad' } as const)[status] ?? 'unknown'
-  return <StatusBadge level={level}>Agent {status.toLowerCase()}</StatusBadge>
+  const label = device && formatDeviceBadge(isLost ? { ...device, state: 'unknown' } : device)
+  return <StatusBadge level={level}>{label ?? `Agent ${status.toLowerCase()}`}</StatusBadge>
 }
 
-function SilenceNotice({ agent: { status, reason, lastChanged } }: { readonly agent: ApiRow }) {
+function SilenceNotice({ agent }: { readonly agent: ApiRow }) {
+  const { status, reason, lastChanged } = agent
   if (status === 'Fresh') return null
+  const style = `warnings ${status === 'Rotten' ? 'bad' : 'warning'}`
+  if (getDevice(agent))
+    return (
+      <p class={style}>
+        <strong>
+          {lastChanged === null
+            ? 'This device has never been read.'
+            : 'The data below is from the last successful poll, and the state since is unknown.'}
+        </strong>{' '}
+        Status: {String(reason)}.
+      </p>
+    )
   return (
-    <p class={`warnings ${status === 'Rotten' ? 'bad' : 'warning'}`}>
+    <p class={style}>
       <strong>
         This node last reported <Age time={1000 * Number(lastChanged)} />.
       </strong>{' '}

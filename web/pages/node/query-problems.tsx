@@ -5,6 +5,7 @@ import { type ApiResponse, getResponseWarnings } from '../../lib/api-rows.ts'
 const SHOWN_CODES = [
   'rotten',
   'waiting',
+  'device-stale',
   'samples-stale',
   'no-recorded-samples',
   'no-optics',

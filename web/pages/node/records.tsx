@@ -10,6 +10,7 @@ import { useReferenceTime } from '../../lib/time.ts'
 import { LinkTable } from '../topology/link-table.tsx'
 import { listCaveats } from '../topology/problems.ts'
 import { useTopology } from '../topology/use-topology.ts'
+import { NotProvidedSection } from './device.tsx'
 import { QueryProblems } from './query-problems.tsx'
 import { useNodeQuery } from './use-node-query.ts'
 
@@ -59,12 +60,19 @@ interface NodeRecordsProps {
 }
 
 /** Shows a node's sessions, and its recent events and changes. */
-export function NodeRecords(props: NodeRecordsProps) {
+export function NodeRecords({
+  notProvided,
+  ...props
+}: NodeRecordsProps & { readonly notProvided: readonly string[] }) {
   return (
     <>
-      {Object.entries({ ...SESSION_QUERIES, ...HISTORY_QUERIES }).map(([queryName, title]) => (
-        <QuerySection key={queryName} title={title} queryName={queryName} {...props} />
-      ))}
+      {Object.entries({ ...SESSION_QUERIES, ...HISTORY_QUERIES }).map(([queryName, title]) =>
+        notProvided.includes(queryName) ? (
+          <NotProvidedSection key={queryName} title={title} />
+        ) : (
+          <QuerySection key={queryName} title={title} queryName={queryName} {...props} />
+        ),
+      )}
     </>
   )
 }

@@ -7,6 +7,7 @@ import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
 import { useReferenceTime, useTimeZone } from '../../lib/time.ts'
 import { formatZone } from '../../lib/time-text.ts'
 import { ChartCard, SampleValue } from './chart-card.tsx'
+import { NotProvidedSection } from './device.tsx'
 import { PortSection } from './port-charts.tsx'
 import { QueryProblems } from './query-problems.tsx'
 import {
@@ -24,7 +25,11 @@ import { type ChartScope, useNodeQuery, useSeriesQuery } from './use-node-query.
 const UNAVAILABLE_STATUS = 503
 
 /** Shows the charts of a node, or its latest samples if this server has no InfluxDB. */
-export function NodeStatistics({ hostname, isCurrent }: Pick<ChartScope, 'hostname' | 'isCurrent'>) {
+export function NodeStatistics({
+  hostname,
+  isCurrent,
+  isPolled,
+}: Pick<ChartScope, 'hostname' | 'isCurrent'> & { readonly isPolled: boolean }) {
   const { search } = useLocation()
   const typed = search.get('range') ?? DEFAULT_RANGE.name
   const range = RANGES.find(({ name }) => name === typed) ?? DEFAULT_RANGE
@@ -49,7 +54,11 @@ export function NodeStatistics({ hostname, isCurrent }: Pick<ChartScope, 'hostna
         />
       )}
       <PortSection scope={scope}>{hasDatabase && <RangePicker range={range} />}</PortSection>
-      <ResourceSection scope={scope} series={hasDatabase ? series : undefined} />
+      {isPolled ? (
+        <NotProvidedSection title="Resources" />
+      ) : (
+        <ResourceSection scope={scope} series={hasDatabase ? series : undefined} />
+      )}
     </>
   )
 }

@@ -11,6 +11,7 @@ import { useReferenceTime } from '../../lib/time.ts'
 import { involvesHost, isFullyEvaluated, isOpen, isOutdated, listDoubts } from '../alerts/alert-data.ts'
 import { AlertList, describeNoAlerts } from '../alerts/alert-list.tsx'
 import { useAlerts } from '../alerts/use-alerts.tsx'
+import { describePolling, getDevice } from './device.tsx'
 import { useNodeQuery } from './use-node-query.ts'
 
 const INITIAL_ALERTS = 4
@@ -129,16 +130,17 @@ export function SystemInformation({ hostname, agent }: StatusProps & { readonly 
   const [system = {}] = inventory.data ? getResponseRows(inventory.data, 'inventory') : []
   // A silent node may be powered off.
   const isFresh = agent.status === 'Fresh'
+  const device = getDevice(agent)
   const details: Readonly<Record<string, unknown>> = {
     Model: system.switch,
     OS: system.os,
     CPU: system.cpu,
     ASIC: system.asic,
     Ports: system.ports,
-    Agent: agent.version,
+    Agent: device ? undefined : agent.version,
     Uptime:
       isFresh && typeof agent.sysUptime === 'number' ? formatAge(now - agent.sysUptime * 1000) : 'unknown',
-    'NTP sync': isFresh ? agent.ntpSync : 'unknown',
+    ...(device ? describePolling(device) : { 'NTP sync': isFresh ? agent.ntpSync : 'unknown' }),
   }
   return (
     <div class="card">

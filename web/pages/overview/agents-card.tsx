@@ -1,3 +1,4 @@
+import { DEVICE_STATE_LABELS } from '../../../src/model/devices/device-state.ts'
 import { Age } from '../../components/age.tsx'
 import { HostLink, StatusBadge, type StatusLevel } from '../../components/common.tsx'
 import { OverviewCard } from './overview-card.tsx'
@@ -21,7 +22,11 @@ export function AgentsCard({ agents, isCurrent }: AgentsCardProps) {
     .filter(({ status }) => status !== 'Fresh')
     .sort((a, b) => (b.lastChanged ?? 0) - (a.lastChanged ?? 0))
   return (
-    <OverviewCard title="Agents" to="/network/agents" linkText="All agents">
+    <OverviewCard
+      title={agents?.some(({ device }) => device) ? 'Agents and devices' : 'Agents'}
+      to="/network/agents"
+      linkText="All agents"
+    >
       {agents ? (
         <ul class="overview-counts" aria-label="Agent counts">
           {Object.entries(LEVELS).map(([status, level]) => {
@@ -41,11 +46,12 @@ export function AgentsCard({ agents, isCurrent }: AgentsCardProps) {
       )}
       {silent.length > 0 && (
         <ul class="overview-rows" aria-label="Agents that are not fresh">
-          {silent.slice(0, MAX_LISTED).map(({ hostname, status, lastChanged }) => (
+          {silent.slice(0, MAX_LISTED).map(({ hostname, status, device, lastChanged }) => (
             <li key={hostname}>
               <HostLink name={hostname} />
               <span class="muted">
-                {status.toLowerCase()}, {lastChanged === null ? 'never heard' : 'heard '}
+                {device ? DEVICE_STATE_LABELS[device.state] : status.toLowerCase()},{' '}
+                {lastChanged === null ? 'never heard' : 'heard '}
                 {lastChanged !== null && <Age time={1000 * lastChanged} />}
               </span>
             </li>

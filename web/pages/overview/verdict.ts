@@ -1,3 +1,8 @@
+import {
+  DEVICE_STATE_LABELS,
+  DEVICE_STATES,
+  type DeviceState,
+} from '../../../src/model/devices/device-state.ts'
 import type { ConsoleClusterStatus } from '../../../src/model/protocol/console-api.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { pluralize } from '../../../src/text/format/plurals-and-periods.ts'
@@ -22,6 +27,7 @@ export interface AgentsResponse extends ApiResponse {
     readonly status: 'Fresh' | 'Waiting' | 'Rotten'
     /** The last heartbeat, in epoch seconds. */
     readonly lastChanged: number | null
+    readonly device?: { readonly state: DeviceState }
   }[]
 }
 
@@ -48,6 +54,12 @@ export interface NetworkVerdict {
 }
 
 const MAX_NAMES = 4
+const DEVICE_FINDINGS: Partial<Record<DeviceState, string>> = {
+  'login-refused': 'refusing the login',
+  'poller-down': 'without a poller',
+}
+const POLLED_DOUBT =
+  'The data of polled devices is sampled and up to a minute old, and checks skip the tables that they do not provide.'
 const PROBES_OFF_DOUBT =
   'Probes are off, so this verdict rests on the model alone: no packets verify it. To turn them on, run: netq config ts set probes on'
 
@@ -67,13 +79,21 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
   const checks = selectCheckResults(inputs) ?? []
   const listChecks = (verdict: string) => checks.flatMap((one) => (one.verdict === verdict ? one.check : []))
   const listAgents = (status: string) =>
-    agents.data?.agents.flatMap((one) => (one.status === status ? one.hostname : [])) ?? []
+    agents.data?.agents.flatMap((one) => (one.status === status && !one.device ? one.hostname : [])) ?? []
+  const devices = agents.data?.agents.filter(({ device }) => device) ?? []
+  const listDevices = (state: DeviceState) =>
+    devices.flatMap(({ hostname, device }) => (device!.state === state ? hostname : []))
   const [failed, undecided] = [listChecks('failed'), listChecks('unknown')]
   const [rotten, waiting] = [listAgents('Rotten'), listAgents('Waiting')]
   const findings = [
     ...describeAlerts(open),
     ...describeNames(failed, 'check', 'failed'),
     ...describeNames(rotten, 'agent', 'rotten'),
+    ...DEVICE_STATES.flatMap((state) =>
+      state === 'ok'
+        ? []
+        : describeNames(listDevices(state), 'device', DEVICE_FINDINGS[state] ?? DEVICE_STATE_LABELS[state]),
+    ),
     ...describeNames(waiting, 'agent', 'waiting'),
     ...describeNames(undecided, 'check', 'with unknown results'),
   ]
@@ -99,6 +119,7 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
   const doubts = [
     ...blockers,
     ...gaps.map(({ sentence }) => sentence),
+    ...(devices.length > 0 ? [POLLED_DOUBT] : []),
     ...(isModelOnly ? [PROBES_OFF_DOUBT] : []),
   ]
   const [has, is, need] = pastChecks ? ['had', 'was', 'needed'] : ['has', 'is', 'need']
@@ -113,7 +134,7 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
   const acceptedAgents = checks.find(({ check }) => check === 'agents')?.accepted ?? 0
   if (
     hasSevereAlert ||
-    rotten.length > acceptedAgents ||
+    agents.data.agents.filter(({ status }) => status === 'Rotten').length > acceptedAgents ||
     failed.some((check) => !isMinorFailure(check, open))
   )
     return toVerdict('bad', `The network ${has} faults`)
@@ -135,7 +156,8 @@ export function evaluateNetwork(inputs: VerdictInputs): NetworkVerdict {
         'with accepted failures',
       ),
       ...describeNames(unverified, 'check', 'with unverified ports'),
-      `${pluralize(agents.data.agents.length, 'agent')} fresh`,
+      `${pluralize(agents.data.agents.length - devices.length, 'agent')} fresh`,
+      ...(devices.length > 0 ? [`${pluralize(devices.length, 'device')} polled`] : []),
     ],
   }
 }
@@ -165,8 +187,8 @@ function describeNames(names: readonly string[], noun: string, state: string): s
   return [`${pluralize(names.length, noun)} ${state}: ${names.slice(0, MAX_NAMES).join(', ')}${more}`]
 }
 
-/** The findings name these agents already. */
-const AGENT_STATUS_CODES = ['rotten', 'waiting']
+/** The findings name these agents and devices already, and POLLED_DOUBT says what devices lack. */
+const AGENT_STATUS_CODES = ['rotten', 'waiting', 'device-stale', 'not-provided']
 
 /** These concern single hosts, so the results for the rest of the network hold. */
 const HOST_WARNING_CODES = [

@@ -1,4 +1,5 @@
 import { useMemo, useRef, useState } from 'preact/hooks'
+import { DEVICE_STATE_LABELS } from '../../../src/model/devices/device-state.ts'
 import { formatLabels } from '../../../src/text/net/labels.ts'
 import { PageLink, StatusIcon } from '../../components/common.tsx'
 import { buildUrl } from '../../lib/router.ts'
@@ -85,11 +86,13 @@ export function Diagram({ nodes, bundles, found, find }: Subgraph & { readonly f
 }
 
 /** Returns the word or two that fit beside a node's name. */
-function toStatusLabel({ agentStatus, lossPercent, problems: [worst] }: MapNode): string {
+function toStatusLabel({ agentStatus, deviceState, lossPercent, problems: [worst] }: MapNode): string {
   if (agentStatus === undefined) return 'no agent'
-  if (agentStatus !== 'Fresh') return agentStatus.toLowerCase()
+  if (agentStatus !== 'Fresh')
+    return deviceState ? DEVICE_STATE_LABELS[deviceState] : agentStatus.toLowerCase()
   if (lossPercent !== null) return `${lossPercent}% loss`
-  return worst === undefined ? '' : worst.source === 'threshold' ? 'threshold' : worst.name.toLowerCase()
+  if (worst === undefined) return deviceState ? 'polled' : ''
+  return worst.source === 'threshold' ? 'threshold' : worst.name.toLowerCase()
 }
 
 interface NodeBoxProps {
@@ -108,6 +111,7 @@ function NodeBox({ node, layout, isFound, hasTroubledLink, silenceLabel, onPoint
   const { x, y } = layout.positions.get(hostname)!
   const details = [
     `${hostname} ${label}`.trim(),
+    ...(node.deviceState ? ['Polled device: its state is sampled'] : []),
     ...(node.labels ? [formatLabels(node.labels)] : []),
     ...problems.map(({ message }) => message),
     ...(utilization === null ? [] : [`Busiest port: ${formatUtilization(utilization)}`]),
@@ -123,7 +127,7 @@ function NodeBox({ node, layout, isFound, hasTroubledLink, silenceLabel, onPoint
     >
       <PageLink
         to={buildUrl('/topology', { find: hostname })}
-        class={`node level-${level} ${agentStatus === undefined ? 'agentless' : ''} ${isFound ? 'found' : ''} ${hasTroubledLink ? 'topology-end' : ''}`}
+        class={`node level-${level} ${agentStatus === undefined ? 'agentless' : node.deviceState ? 'polled' : ''} ${isFound ? 'found' : ''} ${hasTroubledLink ? 'topology-end' : ''}`}
         title={details.join('\n')}
       >
         <span class="name">{hostname}</span>

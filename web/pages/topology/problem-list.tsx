@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
+import { DEVICE_STATE_LABELS } from '../../../src/model/devices/device-state.ts'
 import type { LossyPath } from '../../../src/model/protocol/topology.ts'
 import { HostLink, PageLink, StatusBadge } from '../../components/common.tsx'
 import { buildUrl } from '../../lib/router.ts'
@@ -49,7 +50,7 @@ export function TroubledNodes({ nodes }: { readonly nodes: readonly MapNode[] })
     <section aria-label="Node problems">
       <h2>Node problems</h2>
       <ul class="topology-list">
-        {shown.map(({ hostname, level, agentStatus, problems }) => (
+        {shown.map(({ hostname, level, agentStatus, deviceState, problems }) => (
           <li key={hostname}>
             <StatusBadge level={level}>
               <HostLink name={hostname} />
@@ -57,7 +58,9 @@ export function TroubledNodes({ nodes }: { readonly nodes: readonly MapNode[] })
             <div>
               {agentStatus !== 'Fresh' && agentStatus && !problems.some(({ name }) => name === 'agents') && (
                 <p>
-                  The agent is {agentStatus}.{' '}
+                  {deviceState
+                    ? `Polled device: ${DEVICE_STATE_LABELS[deviceState]}.`
+                    : `The agent is ${agentStatus}.`}{' '}
                   <DestinationLinks destinations={[{ label: 'check agents', path: '/validation/agents' }]} />
                 </p>
               )}

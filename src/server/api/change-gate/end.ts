@@ -112,7 +112,11 @@ async function describeSilentAgents(
   now: number,
 ): Promise<string | undefined> {
   const names = (await readAgents(deps))
-    .filter(({ seen, info }) => seen < since && now - seen <= computeHeartbeatTimeoutMs(info.heartbeatMs))
+    .filter(({ seen, info }) => now - seen <= computeHeartbeatTimeoutMs(info.heartbeatMs))
+    // The heartbeats of a polled device go on while its polls fail.
+    .filter(({ seen, info: { device } }) =>
+      device ? device.state === 'ok' && (device.answered ?? 0) < since : seen < since,
+    )
     .map(({ hostname }) => hostname)
   return names.length > 0 ? `no heartbeat yet from ${formatShortList(names.sort(naturalCompare))}` : undefined
 }

@@ -24,6 +24,7 @@ import { truncatePrintable } from '../../../text/format/table.ts'
 import { openLocalStore, replyWithCommandResults, writeSetting } from '../core/forward-to-master.ts'
 import { checkHostPatterns, readAgents } from '../core/host-patterns.ts'
 import { requireProtocol } from '../core/require-protocol.ts'
+import { readDeviceNames } from './decommission.ts'
 import { type NamedSettingRoute, requireSettingName, type SettingsDeps } from './named-settings.ts'
 
 /** Registers `netq add tca` and `netq del tca`. netqd answers `netq show tca`. */
@@ -64,6 +65,8 @@ export function registerThresholdRoutes(server: FastifyInstance, deps: SettingsD
   })
 }
 
+const hasDevices = async (deps: SettingsDeps) => (await readDeviceNames(deps)).size > 0
+
 function requireChannels(channels: readonly string[], integrations: readonly string[]): void {
   const name = channels.find((channel) => !integrations.includes(channel))
   if (name !== undefined)
@@ -83,7 +86,7 @@ async function addRule(
   // Another server may take the next number first.
   for (let number = Math.max(0, ...numbers) + 1; ; number++) {
     const name = request.name ?? `${event.id}_${number}`
-    const rule = createRule({ name, created: Date.now(), by }, event, request)
+    const rule = createRule({ name, created: Date.now(), by }, event, request, await hasDevices(deps))
     const { outcome } = findDefaultRule(name)
       ? { outcome: 'TAKEN' }
       : await writeSetting(deps, 'named', buildAddEdit(thresholdSetting, rule))
@@ -106,7 +109,7 @@ async function replaceRule(
   const { tcaId, json, ...options } = request
   if (Object.keys(options).length === 0) rejectRule('Give an option to change, such as: threshold <value>')
   const now = Date.now()
-  const rule = changeRule(previous ?? { ...current, created: now, by }, options, now)
+  const rule = changeRule(previous ?? { ...current, created: now, by }, options, now, await hasDevices(deps))
   const { outcome } = await writeSetting(deps, 'named', buildReplaceEdit(thresholdSetting, rule, previous))
   if (outcome !== 'OK') throw new ApiError(apiErrors.create('tca-changed', { name }))
   return rule

@@ -18,6 +18,7 @@ import { batchLineEncoders } from '../../../../src/model/protocol/batch.ts'
 import { parseEntryTime } from '../../../../src/model/protocol/entry-id.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { corruptChunk } from '../../../support/history/backfill.ts'
+import { polledDevice } from '../../../support/query/fake-reader.ts'
 import { startStore } from '../../../support/redis.ts'
 import { mountSmallDisk } from '../../../support/small-disk.ts'
 
@@ -297,4 +298,18 @@ test('on a full disk, fails without corrupting the history and catches up once t
   expect(await readMtusAt(startMs)).toEqual(['leaf01 swp1 1500'])
   expect(await readMtusAt(changed)).toHaveLength(400)
   expect((await new PointInTimeReader(db, changed).health()).markerTime).toBe(changed)
+})
+
+test('records the state of a polled device as soon as the notifier logs it', async () => {
+  await (await registerAgent('leaf01'))(put(1500))
+  const consumer = new ChangeLogConsumer({ get: async () => ({ redis: store.admin, keys }) }, db, log)
+  await catchUp(consumer)
+  const { info } = polledDevice('leaf01', { state: 'unreachable' }, {}, ['bgp'])
+  await network.call('FCALL', 'netq_beat', 0, 'leaf01', 'bb', Date.now(), JSON.stringify(info))
+  const row = '{"status":"Rotten","device":"unreachable"}'
+  await store.admin.call('FCALL', 'netq_observe', 0, 'agent', 'leaf01', 'leaf01', row)
+  await catchUp(consumer)
+  expect(await new PointInTimeReader(db, Date.now()).agents()).toMatchObject([
+    { info: { device: { state: 'unreachable' }, notProvided: ['bgp'] } },
+  ])
 })

@@ -108,6 +108,7 @@ describe('metrics', () => {
       leftOut: { route: 5 },
       labels: { role: 'leaf' },
     })
+    await network.addDevice('fw1')
     const catalog = listNetworkMetrics()
     expect(toNames(await scrape(/./, ALL_COLLECTORS))).toEqual(catalog.map(({ name }) => name).sort())
     const defaults = catalog.filter(({ collector }) => collector !== 'details' && collector !== 'hardware')
@@ -146,6 +147,16 @@ describe('metrics', () => {
       ]),
     )
     expect(await scrape(/speed.*swp2/)).toEqual([])
+  })
+
+  it('give the state of a polled device, and no version of an agent', async () => {
+    await network.addDevice('fw1', 'login-refused')
+    const lines = await scrape(/_(device_state|host_stale|host_info).*fw1/)
+    expect(lines.filter((line) => line.endsWith(' 1'))).toEqual([
+      'netq_host_stale{hostname="fw1"} 1',
+      'netq_device_state{hostname="fw1",state="login-refused"} 1',
+    ])
+    expect(lines).toContain('netq_device_state{hostname="fw1",state="ok"} 0')
   })
 
   it('lose a deleted interface at once, although the latest samples still have it', async () => {

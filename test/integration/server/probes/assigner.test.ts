@@ -92,3 +92,13 @@ test('an agent cannot turn probes on or assign targets', async () => {
   await expect(network.call('FCALL', 'netq_probes', 0, 'on')).rejects.toThrow('NOPERM')
   await expect(network.call('FCALL', 'netq_assign_probes', 0, 'h1', 'x []')).rejects.toThrow('NOPERM')
 })
+
+test('neither assigns probes to a polled device nor aims any at it', async () => {
+  const [host, device] = [await connectHost(1), await connectHost(2, false)]
+  await connectHost(3)
+  await store.admin.hset(buildStoreKeys(store.secrets.prefix).devices, 'h2', '{}')
+  await setProbes(true)
+  await assigner.poll()
+  expect(await host.listTargets()).toEqual(['10.0.0.3'])
+  expect(await device.beat()).toBeUndefined()
+})

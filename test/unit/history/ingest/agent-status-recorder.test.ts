@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { recordAgentStatuses } from '../../../../src/history/ingest/agent-status-recorder.ts'
-import { agent, FakeReader, HOUR, NOW } from '../../../support/query/fake-reader.ts'
+import { agent, FakeReader, HOUR, NOW, polledDevice, SECOND } from '../../../support/query/fake-reader.ts'
 import { HistoryFixture } from '../../../support/query/history-fixture.ts'
 
 it('does not record the backlog of an agent, which is unknown at an earlier time', async () => {
@@ -12,4 +12,31 @@ it('does not record the backlog of an agent, which is unknown at an earlier time
   const readBacklog = async (store) => JSON.parse((await history.query(request, store)).body).agents
   expect(await readBacklog(reader)).toMatchObject([{ unacknowledgedBatches: 5 }])
   expect(await readBacklog(history.history.openAt(NOW, NOW))).toMatchObject([{ unacknowledgedBatches: null }])
+})
+
+it('records the state of a polled device at each change, and not at each poll', async () => {
+  const history = new HistoryFixture(NOW - HOUR)
+  onTestFinished(() => history.close())
+  const record = (secondsAgo: number, status: object) => {
+    const seen = NOW - secondsAgo * SECOND
+    const device = polledDevice('fw1', { answered: seen, ...status }, { seen }, ['bgp', 'bgp-details'])
+    return recordAgentStatuses(new FakeReader([device]), history.file, seen)
+  }
+  for (const secondsAgo of [600, 585, 570]) await record(secondsAgo, {})
+  for (const secondsAgo of [300, 285, 270])
+    await record(secondsAgo, { state: 'login-refused', answered: NOW - 315 * SECOND, retry: secondsAgo })
+  expect(history.file.agents.readBetween('fw1', 0, NOW, 100)).toHaveLength(2)
+  const readAt = async (secondsAgo: number) => {
+    const store = history.history.openAt(NOW - secondsAgo * SECOND, NOW)
+    return JSON.parse((await history.query({ question: 'agents', args: { json: true } }, store)).body).agents
+  }
+  expect(await readAt(400)).toMatchObject([{ version: 'polled', device: { notProvided: ['bgp'] } }])
+  expect(await readAt(0)).toMatchObject([
+    {
+      status: 'Rotten',
+      device: { state: 'login-refused' },
+      agentUptime: null,
+      lastChanged: NOW / 1000 - 315,
+    },
+  ])
 })
