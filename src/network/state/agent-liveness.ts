@@ -19,8 +19,6 @@ const RECENT_MASTER_HEARTBEATS = 5
 
 export type LivenessStatus = 'Fresh' | 'Waiting' | 'Rotten'
 
-export type { DeviceState }
-
 export interface AgentLiveness {
   readonly status: LivenessStatus
   /** One sentence with no final period. */

@@ -1,12 +1,8 @@
 import { type Device, formatDeviceAddress } from '../../model/devices/device.ts'
+import { DEVICE_STATE_LABELS, DEVICE_STATES } from '../../model/devices/device-state.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
-import {
-  correctClockSkew,
-  type DeviceState,
-  evaluateDevice,
-  getLastContact,
-} from '../../network/state/agent-liveness.ts'
+import { correctClockSkew, evaluateDevice, getLastContact } from '../../network/state/agent-liveness.ts'
 import { buildReplicaWarnings } from '../../store/read/replica-staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import {
@@ -22,15 +18,6 @@ import {
   stringSchema,
 } from '../core/json-schema.ts'
 import { defineColumns, toHeaders } from '../core/result-columns.ts'
-
-const STATE_TEXTS: Readonly<Record<DeviceState, string>> = {
-  ok: 'ok',
-  unreachable: 'unreachable',
-  'login-refused': 'login refused',
-  'poller-down': 'poller down',
-  pending: 'not polled yet',
-  unknown: 'unknown',
-}
 
 const COLUMNS = defineColumns({
   hostname: 'Hostname',
@@ -48,7 +35,7 @@ const FIELDS = {
   address: { ...stringSchema, description: "with the port, unless it is the driver's standard one" },
   driver: stringSchema,
   credential: { ...stringSchema, description: 'the name of the credential' },
-  state: createEnumSchema(...Object.keys(STATE_TEXTS)),
+  state: createEnumSchema(...DEVICE_STATES),
   since: nullableTimestampSchema,
   poller: { ...nullableStringSchema, description: 'the server that polled the device last' },
   lastAnswer: nullableTimestampSchema,
@@ -70,7 +57,7 @@ export const devicesHandler = defineQuery(
       seconds === null ? '-' : `${formatAge(Math.max(0, at - 1000 * seconds))} ago`
     const cells = () =>
       records.map(({ hostname, address, driver, state, since, poller, lastAnswer, reason }) => [
-        ...[hostname, address, driver, STATE_TEXTS[state], formatTime(since)],
+        ...[hostname, address, driver, DEVICE_STATE_LABELS[state], formatTime(since)],
         ...[poller ?? '-', formatTime(lastAnswer), reason ?? '-'],
       ])
     const warnings = [
