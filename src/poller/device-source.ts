@@ -53,6 +53,8 @@ export class DeviceSource implements RowSource {
   private systemName: string | undefined
   private followUpUntil = 0
   private wereTablesRefused = false
+  /** True if the last `tables` poll got no answer, and no `state` poll has failed since. */
+  private wereTablesUnanswered = false
   /** The states of all links and sessions in the last poll. Undefined before the first answer. */
   private stateDigest: string | undefined
   /** In epoch milliseconds, or 0 if unknown. */
@@ -123,6 +125,7 @@ export class DeviceSource implements RowSource {
       if (scope === 'state') this.onState(result, startedAt)
       else {
         this.wereTablesRefused = false
+        this.wereTablesUnanswered = false
         this.onTables(startedAt + POLL_INTERVALS_MS.tables)
       }
     } catch (error) {
@@ -179,6 +182,10 @@ export class DeviceSource implements RowSource {
   private onFailure(scope: PollScope, error: unknown, startedAt: number): void {
     const { contact, stateTimer, tablesTimer } = this
     const reason = errorMessage(error)
+    if (error instanceof DeviceUnreachableError) {
+      this.onSilence(scope, reason, startedAt)
+      return
+    }
     this.tables.recordFailure(scope, reason, startedAt)
     const isRefused = error instanceof LoginRefusedError
     // Refused again after a login that worked: the account lacks the right to some table.
@@ -190,9 +197,26 @@ export class DeviceSource implements RowSource {
       stateTimer.runBy(performance.now() + contact.recordRefusal(reason))
     } else if (scope === 'tables')
       this.onTables(startedAt + POLL_INTERVALS_MS[isRefused ? 'tables' : 'state'])
-    else if (error instanceof DeviceUnreachableError) {
-      tablesTimer.cancel()
-      stateTimer.runBy(startedAt + contact.recordSilence(reason, startedAt))
-    } else this.onState({ tables: new Map() }, startedAt)
+    else this.onState({ tables: new Map() }, startedAt)
+  }
+
+  /**
+   * Tables stay readable until it is known whether the whole device is silent. Otherwise a dead device would
+   * page for its tables first, and so would one that is only busy.
+   */
+  private onSilence(scope: PollScope, reason: string, startedAt: number): void {
+    const { contact, tables } = this
+    if (scope === 'tables') {
+      if (this.wereTablesUnanswered) tables.recordFailure(scope, reason, startedAt)
+      // Learn which it is before the next attempt.
+      if (contact.isAnswering) this.stateTimer.runBy(performance.now())
+      this.wereTablesUnanswered = contact.isAnswering
+      this.onTables(startedAt + POLL_INTERVALS_MS.state)
+      return
+    }
+    this.wereTablesUnanswered = false
+    this.tablesTimer.cancel()
+    this.stateTimer.runBy(startedAt + contact.recordSilence(reason, startedAt))
+    if (contact.status.state !== 'ok') tables.recordFailure(scope, reason, startedAt)
   }
 }

@@ -90,7 +90,7 @@ test('a flood of traps causes one poll every two seconds', async () => {
 })
 
 describe('a device that stops answering', () => {
-  test('is not unreachable after one lost poll, but its links are marked', async () => {
+  test('is not unreachable after one lost poll, and its tables stay readable', async () => {
     const source = start()
     await advance(SECOND)
     device.intercept = timeOut
@@ -99,8 +99,30 @@ describe('a device that stops answering', () => {
     const seen: string[] = []
     device.intercept = () => void seen.push(`${source.status.state} ${source.unreadable.link?.why}`)
     await advance(SECOND)
-    expect(seen[0]).toBe('ok no answer')
+    expect(seen[0]).toBe('ok undefined')
     expect(source.unreadable).toEqual({})
+  })
+
+  test.each([1, 20, 40, 50, 59])(
+    'has no unreadable table before it is unreachable, from second %i',
+    async (second) => {
+      const source = start()
+      await advance(second * SECOND)
+      device.intercept = timeOut
+      for (let i = 0; i < 30; i++) {
+        expect(source.status.state === 'ok' && source.unreadable).toBeOneOf([false, {}])
+        await advance(SECOND)
+      }
+      expect(source.unreadable.link.why).toBe('no answer')
+    },
+  )
+
+  test('only for some tables has those unreadable', async () => {
+    const source = start()
+    await advance(SECOND)
+    device.intercept = (scope) => (scope === 'tables' ? timeOut() : undefined)
+    await advance(90 * SECOND)
+    expect([source.status.state, Object.keys(source.unreadable)]).toEqual(['ok', ['route']])
   })
 
   test('is unreachable within 30 s, and stays so until all its tables are read again', async () => {
