@@ -1,4 +1,5 @@
 import { computeFreeSpaceFractions, LOW_FREE_SPACE_FRACTION } from '../model/cluster/cluster-view-schema.ts'
+import { AWAITING_FIRST_POLL } from '../model/devices/poll-status.ts'
 import { LIMIT_REACHED_KEY, UNREADABLE_TABLE_KEY_PREFIX } from '../model/events/system-events.ts'
 import { QUOTA_VIOLATION_TTL_MS, type QuotaViolation, quotaReasons } from '../model/messages/quota-reasons.ts'
 import { serverStatuses, stripVolatileFacts } from '../model/messages/server-status.ts'
@@ -134,7 +135,9 @@ export class StatusChangeObserver {
     // Skip unresponsive hosts, which are already reported as such.
     const failures = unreadable
       .filter(({ table, hostname }) => findTable(table) && fresh.has(hostname))
-      .filter(({ since }) => snapshot.now - since >= UNREADABLE_HOLD_MS)
+      .filter(
+        ({ since, reason }) => snapshot.now - since >= UNREADABLE_HOLD_MS && reason !== AWAITING_FIRST_POLL,
+      )
       .map(({ hostname, table, reason }) => {
         return { host: hostname, key: toKey(table), row: { state: 'unreadable', why: reason } }
       })

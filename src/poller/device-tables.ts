@@ -1,5 +1,6 @@
 import { CollectionHealth } from '../agent/collect/collection-health.ts'
 import type { RowSink } from '../agent/pipeline-interfaces.ts'
+import { AWAITING_FIRST_POLL } from '../model/devices/poll-status.ts'
 import type { AgentReportedInfo } from '../model/queries/store-reader.ts'
 import type { Table } from '../tables/core/table.ts'
 import { getTableTitle, tables } from '../tables/index.ts'
@@ -22,7 +23,7 @@ export class DeviceTables {
 
   constructor(sink: TableSink) {
     this.sink = sink
-    this.health = new CollectionHealth(tables, () => sink.onHealthChange())
+    this.health = new CollectionHealth(tables, () => sink.onHealthChange(), AWAITING_FIRST_POLL)
   }
 
   get notProvided(): string[] {

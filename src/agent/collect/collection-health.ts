@@ -31,11 +31,13 @@ export class CollectionHealth {
   private readonly startedAt = performance.now()
   private readonly tables: ReadonlyMap<string, TableHealth>
   private readonly onChange: () => void
+  private readonly initialReason: string
   /** Wall-clock time at performance.now() = 0. Updated on clock steps, not on drift. */
   private wallClockOffset = Date.now() - performance.now()
 
   /** @param onChange called when the set of unreadable tables or one of the reasons changes */
-  constructor(tables: readonly Table[], onChange: () => void) {
+  constructor(tables: readonly Table[], onChange: () => void, initialReason = NOT_COLLECTED_YET) {
+    this.initialReason = initialReason
     this.tables = new Map(tables.map(({ name }) => [name, {}]))
     this.onChange = onChange
   }
@@ -82,7 +84,7 @@ export class CollectionHealth {
       unreadable[getTableTitle(name)] ??= {
         since: Math.round(this.wallClockOffset + since),
         ...(lastSuccessAt === undefined ? {} : { read: Math.round(this.wallClockOffset + lastSuccessAt) }),
-        why: failing?.reason ?? NOT_COLLECTED_YET,
+        why: failing?.reason ?? this.initialReason,
       }
     }
     return truncateToFitHeartbeat(unreadable)

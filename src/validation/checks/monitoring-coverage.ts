@@ -1,3 +1,4 @@
+import { AWAITING_FIRST_POLL } from '../../model/devices/poll-status.ts'
 import { queryWarnings } from '../../model/messages/query-warnings.ts'
 import { checkSpecs } from '../../model/queries/check-specs.ts'
 import { getTableTitle, queryableTables } from '../../tables/index.ts'
@@ -78,11 +79,15 @@ export const monitoringCoverageCheck: CheckDefinition = {
       needs: [],
       createEvaluator: (snapshot) => (hostname) => {
         const findings: TestFinding[] = []
-        for (const { table, reason, since } of snapshot.listUnreadableTables(hostname))
-          findings.push({ ...toFinding(`cannot be read: ${reason}`, { table }), since })
+        const isFresh = snapshot.getLiveness(hostname)!.status === 'Fresh'
+        // The first test reports a device that cannot be polled at all.
+        if (!isFresh && snapshot.isPolled(hostname)) return { checked: 0, findings }
+        for (const { table, reason, since } of snapshot.listUnreadableTables(hostname)) {
+          const problem = reason === AWAITING_FIRST_POLL ? { unknown: reason } : `cannot be read: ${reason}`
+          findings.push({ ...toFinding(problem, { table }), since })
+        }
         for (const [table, rows] of Object.entries(snapshot.getOmittedRows(hostname)))
           findings.push(toFinding(`${pluralize(rows, 'row')} not collected`, { table }))
-        const isFresh = snapshot.getLiveness(hostname)!.status === 'Fresh'
         return { checked: Math.max(Number(isFresh), findings.length), findings }
       },
     },

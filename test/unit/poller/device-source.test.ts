@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { AWAITING_FIRST_POLL } from '../../../src/model/devices/poll-status.ts'
 import { DeviceSource } from '../../../src/poller/device-source.ts'
 import { DeviceUnreachableError, LoginRefusedError } from '../../../src/poller/driver.ts'
 import { FakeDevice } from '../../support/fake-device.ts'
@@ -52,6 +53,7 @@ const refuse = () => {
 test('a table is unreadable until it is polled, and then current or not provided', async () => {
   const source = start()
   expect(Object.keys(source.unreadable)).toEqual(expect.arrayContaining(['link', 'route', 'bgp']))
+  expect(source.unreadable.route.why).toBe(AWAITING_FIRST_POLL)
   await advance(SECOND)
   expect(source.unreadable).toEqual({})
   expect(source.notProvided).toContain('bgp')

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { AWAITING_FIRST_POLL } from '../../../../src/model/devices/poll-status.ts'
 import { NetworkModel } from '../../../../src/network/state/network-model.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { inventoryBriefTable, osTable } from '../../../../src/tables/host/inventory.ts'
@@ -176,6 +177,22 @@ describe('a device that does not answer', () => {
     ]
     expect(texts).toEqual(Array(3).fill(expect.stringMatching(/login/)))
     expect(texts.join()).not.toMatch(/agent|heartbeat/)
+  })
+})
+
+describe('a table that a device has not delivered', () => {
+  async function judge(why: string, status = {}) {
+    const network = poll(leafSpine(), 'spine01', undefined, status)
+    Object.assign(network.agents.get('spine01')!.info, {
+      unreadable: { route: { since: NOW - 30_000, why } },
+    })
+    return (await query(network, 'check-coverage')).tests.map(({ verdict }: Row) => verdict).slice(0, 2)
+  }
+
+  it('fails check coverage only if a poll of a working device has failed', async () => {
+    expect(await judge('the answer does not end')).toEqual(['passed', 'failed'])
+    expect(await judge(AWAITING_FIRST_POLL)).toEqual(['passed', 'unknown'])
+    expect(await judge('no answer', { state: 'unreachable' })).toEqual(['failed', 'passed'])
   })
 })
 
