@@ -11,7 +11,6 @@ export class FakeSnmpReader implements SnmpReader {
   readonly faults = new Map<string, Error | 'hang'>()
   /** The OIDs and columns that were asked for. */
   readonly requested: string[] = []
-  valuesSent = 0
   isClosed = false
 
   constructor(objects: SnmpObjects) {
@@ -28,7 +27,6 @@ export class FakeSnmpReader implements SnmpReader {
 
   async get(oids: readonly string[], signal: AbortSignal): Promise<(SnmpValue | undefined)[]> {
     await this.receive(oids, signal)
-    this.valuesSent += oids.length
     return oids.map((oid) => this.objects.get(oid))
   }
 
@@ -45,7 +43,6 @@ export class FakeSnmpReader implements SnmpReader {
       for (const [oid, value] of objects)
         if (oid.startsWith(prefix)) values.set(oid.slice(prefix.length), value)
       if (values.size > maxRows) throw new Error(`the device has more than ${maxRows} entries in ${column}`)
-      this.valuesSent += values.size
       return values
     })
   }

@@ -274,11 +274,11 @@ class DevicePoll {
       memory.addresses.refresh(() => readAddresses(mib, directory)),
     )
     if (addresses) this.tables.set(addressTable, toAddressReading(addresses))
-    const scalars = await this.readPart([forwardingTable, neighborTable], (mib) => mib.get(IP_SCALARS))
-    if (scalars) {
-      this.tables.set(forwardingTable, toForwardingReading(scalars, directory))
-      await this.readTable(neighborTable, (mib) => readNeighbors(mib, directory, scalars))
-    }
+    await this.readTable(forwardingTable, async (mib) =>
+      toForwardingReading(await mib.get(IP_SCALARS), directory),
+    )
+    const hasIpMib = memory.addresses.value?.isListed ?? true
+    await this.readTable(neighborTable, (mib) => readNeighbors(mib, directory, hasIpMib))
     if (!addresses) return
     await this.readTable(routeTable, async (mib) => {
       const entries = await readRouteEntries(mib)

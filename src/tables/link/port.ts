@@ -61,7 +61,8 @@ export const physicalPortTable: Table = {
 /** Some drivers report an unknown speed as -1 in an unsigned 16-bit or 32-bit field. */
 const UNKNOWN_SPEEDS = [2 ** 16 - 1, 2 ** 32 - 1]
 
-export const isKnownSpeed = (megabits: number): boolean => megabits > 0 && !UNKNOWN_SPEEDS.includes(megabits)
+export const isKnownSpeed = (megabits: number): boolean =>
+  Number.isFinite(megabits) && megabits > 0 && !UNKNOWN_SPEEDS.includes(megabits)
 
 /** @param megabits the speed in Mbit/s; -1 or NaN without a link */
 export function formatSpeed(megabits: number): string | null {

@@ -20,7 +20,7 @@ import { DEFAULT_VRF, NOT_PROVIDED, toReading } from './readings.ts'
 import { type MaybeValue, toInteger, toIpv4 } from './values.ts'
 
 export const IP_SCALARS = { ipv4Forwarding: `${MIB_2}.4.1.0`, ipv6Forwarding: `${MIB_2}.4.25.0` } as const
-export type IpScalars = Scalars<typeof IP_SCALARS>
+type IpScalars = Scalars<typeof IP_SCALARS>
 
 const OLD_COLUMNS = defineColumns(`${MIB_2}.4.20.1`, { ifIndex: 2, mask: 3 })
 const COLUMNS = defineColumns(`${MIB_2}.4.34.1`, { ifIndex: 3, type: 4, prefix: 5 })

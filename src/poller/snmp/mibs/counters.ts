@@ -32,7 +32,7 @@ const MAX_NARROW_MBPS = 1000
 /** An ifHighSpeed this large is in bit/s by mistake. */
 const MIN_MISTAKEN_MBPS = 10_000_000
 
-/** In Mbit/s, by ifIndex. Unknown speeds are absent. */
+/** In Mbit/s, by ifIndex. Unknown speeds are absent, and one above the limit of ifSpeed is infinite. */
 export type PortSpeeds = ReadonlyMap<string, number>
 
 export async function readSpeeds(mib: MibReader): Promise<PortSpeeds> {
@@ -42,7 +42,8 @@ export async function readSpeeds(mib: MibReader): Promise<PortSpeeds> {
   for (const [index, value] of isHigh ? megabits : (await mib.walk(SPEED_COLUMNS)).bits) {
     const number = toUnsigned(value) ?? 0
     const speed = isHigh && number < MIN_MISTAKEN_MBPS ? number : number / 1e6
-    if (number !== MAX_IF_SPEED && isKnownSpeed(speed)) speeds.set(index, speed)
+    if (number === MAX_IF_SPEED) speeds.set(index, Number.POSITIVE_INFINITY)
+    else if (isKnownSpeed(speed)) speeds.set(index, speed)
   }
   return speeds
 }
@@ -60,10 +61,11 @@ export async function readCounters(
   const narrow = isWide ? createEmptyColumns(NARROW_COUNTER_COLUMNS) : await mib.walk(NARROW_COUNTER_COLUMNS)
   const counters = new Map<string, PortCounters>()
   for (const { index, name } of ports) {
-    const speed = speeds.get(index)
-    if (!wide.inOctets.has(index) && (speed ?? 0) > MAX_NARROW_MBPS) continue
+    const speed = speeds.get(index) ?? Number.NaN
+    if (!wide.inOctets.has(index) && speed > MAX_NARROW_MBPS) continue
     const values = parseCounters(index, wide, narrow)
-    if (values) counters.set(name, speed && isUp(index) ? { ...values, speed_mbps: speed } : values)
+    if (values)
+      counters.set(name, Number.isFinite(speed) && isUp(index) ? { ...values, speed_mbps: speed } : values)
   }
   return counters
 }

@@ -134,13 +134,14 @@ function getType(name: string, ifType: number | undefined, parent: string | null
 
 const ETHERNET_HEADER_BYTES = 14
 const VLAN_TAG_BYTES = 4
+const DEFAULT_MTU = 1500
 
 const countsEthernetHeader = ({ vendor, description = '' }: SystemInfo): boolean =>
   vendor === VENDORS.juniper || vendor === VENDORS.nokia || description.includes('IOS XR')
 
 /**
- * The MTU of a Junos unit has no header, unless it repeats that of its port. The port's may include one or two
- * VLAN tags, which only its units reveal. IOS XR counts the header and the tag on a subinterface.
+ * The MTU of a Junos unit has no header, unless it repeats that of its port. The port's may include one or
+ * two VLAN tags, which its units or the default reveal. IOS XR counts header and tag on a subinterface.
  */
 function removeEthernetHeaders(
   interfaces: readonly DeviceInterface[],
@@ -151,7 +152,8 @@ function removeEthernetHeaders(
   const isFramed = ({ type }: DeviceInterface) => isPortType(type) || type === 'bond'
   const countHeaderBytes = (item: DeviceInterface, mtu: number): number => {
     if (isFramed(item)) {
-      const differences = (units.get(item.name) ?? []).map((unit) => mtu - (unit.mtu ?? 0))
+      const unitMtus = [...(units.get(item.name) ?? []).map((unit) => unit.mtu ?? 0), DEFAULT_MTU]
+      const differences = unitMtus.map((unitMtu) => mtu - unitMtu)
       const tagged = [1, 2].map((tags) => ETHERNET_HEADER_BYTES + tags * VLAN_TAG_BYTES)
       return tagged.find((bytes) => differences.includes(bytes)) ?? ETHERNET_HEADER_BYTES
     }

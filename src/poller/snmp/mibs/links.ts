@@ -35,13 +35,16 @@ export function parseLinkStates(
   directory: InterfaceDirectory,
 ): LinkStates {
   const byIndex = new Map<string, LinkState>()
+  let leftOut = 0
   for (const [index, value] of oper) {
     const item = directory.byIndex.get(index)
     const state = OPER_STATES[toInteger(value) ?? 0]
     const adminState = ADMIN_STATES[toInteger(admin.get(index)) ?? 0]
     if (item && state) byIndex.set(index, { item, state, adminState })
+    // Any other was removed before its name could be read.
+    else if (directory.indexes.has(index)) leftOut++
   }
-  return { byIndex, leftOut: oper.size - byIndex.size }
+  return { byIndex, leftOut }
 }
 
 export interface LinkDetails {

@@ -40,14 +40,16 @@ async function readEntries(
   directory: InterfaceDirectory,
   bridge: Bridge,
 ): Promise<MacEntry[] | undefined> {
-  if (bridge.ports.size === 0 && !bridge.isPerVlan) return undefined
+  if (bridge.ports.size === 0 && !bridge.isPerVlan) return bridge.isKnown ? [] : undefined
   const columns = await mib.walk(Q_COLUMNS)
   const { ports, vlanByDatabase } = bridge
   // Without a list of the databases, most devices number them like the VLANs.
   const getVlan = (id: number | undefined) =>
     vlanByDatabase.size === 0 && isVlanId(id) ? id : vlanByDatabase.get(id ?? -1)
   if (columns.port.size > 0) return parseEntries(columns, ports, directory, getVlan)
-  if (bridge.isPerVlan) return readEachVlan(mib, directory, bridge.vlans)
+  // A device logs each request for a context that it lacks as a failed login.
+  if (bridge.isPerVlan)
+    return mib.readOptional(VLAN_COLUMNS, () => readEachVlan(mib, directory, bridge.vlans))
   return parseEntries(await mib.walk(COLUMNS), ports, directory, () => null)
 }
 

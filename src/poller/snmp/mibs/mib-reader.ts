@@ -87,17 +87,25 @@ export class MibReader {
     return this.attempt(walk, () => true)
   }
 
-  /** Walks a table that many devices lack. While it has never had a row, most walks are skipped. */
+  /** Walks a table that many devices lack. */
   async walkOptional<List extends ObjectList>(list: List): Promise<Columns<List>> {
+    const walk = async () => {
+      const columns = await this.walk(list)
+      return Object.values<SnmpColumn>(columns).some(({ size }) => size > 0) ? columns : undefined
+    }
+    return (await this.readOptional(list, walk)) ?? createEmptyColumns(list)
+  }
+
+  /** Skips most calls of `read` while it has never found anything. */
+  async readOptional<T>(list: ObjectList, read: () => Promise<T | undefined>): Promise<T | undefined> {
     const known = this.presence.get(list) ?? 0
     if (known !== 'present' && known > 0) {
       this.presence.set(list, known - 1)
-      return createEmptyColumns(list)
+      return undefined
     }
-    const columns = await this.walk(list)
-    const hasRows = Object.values<SnmpColumn>(columns).some(({ size }) => size > 0)
-    this.presence.set(list, hasRows || known === 'present' ? 'present' : SKIPPED_WALKS)
-    return columns
+    const result = await read()
+    this.presence.set(list, result !== undefined || known === 'present' ? 'present' : SKIPPED_WALKS)
+    return result
   }
 
   /**

@@ -2,7 +2,6 @@
 
 import { neighborTable } from '../../../tables/l3/neighbor.ts'
 import type { TableReading } from '../../driver.ts'
-import type { IpScalars } from './addresses.ts'
 import type { InterfaceDirectory } from './interfaces.ts'
 import {
   formatAddress,
@@ -21,17 +20,17 @@ const OLD_COLUMNS = defineColumns(`${MIB_2}.4.22.1`, { macAddress: 2, type: 4 })
 const INVALID_TYPE = 2
 const BROADCAST_MAC = 'ff:ff:ff:ff:ff:ff'
 
+/** @param hasIpMib whether the device shows other parts of IP-MIB, so that no entries mean no neighbors */
 export async function readNeighbors(
   mib: MibReader,
   directory: InterfaceDirectory,
-  scalars: IpScalars,
+  hasIpMib: boolean,
 ): Promise<TableReading> {
   const tables = [{ columns: await mib.walk(COLUMNS), parseAddress: parseIndexAddress }]
   // Some agents have only IPv6 in the newer table.
   if (![...tables[0]!.columns.macAddress.keys()].some((index) => /^\d+\.1\./.test(index)))
     tables.push({ columns: await mib.walk(OLD_COLUMNS), parseAddress: parseOldIndexAddress })
-  if (scalars.ipv4Forwarding === undefined && tables.every(({ columns }) => columns.macAddress.size === 0))
-    return NOT_PROVIDED
+  if (!hasIpMib && tables.every(({ columns }) => columns.macAddress.size === 0)) return NOT_PROVIDED
   const entries = tables.flatMap(({ columns, parseAddress }) =>
     parseNeighbors(columns, parseAddress, directory),
   )

@@ -54,7 +54,7 @@ function parseIndex(index: string): { readonly address: string; readonly ifIndex
 
 export function toOspfReading(
   { routerId, states, neighbors, settings }: OspfObjects,
-  { byIndex }: InterfaceDirectory,
+  { byIndex, isLinux }: InterfaceDirectory,
   addresses: DeviceAddresses,
 ): TableReading {
   let leftOut = 0
@@ -106,7 +106,9 @@ export function toOspfReading(
       hello: toInteger(settings.hello.get(index)) ?? null,
       dead: toInteger(settings.dead.get(index)) ?? null,
     })
-    return { ...row, passive: null }
+    // FRR reports the type of the medium, not the configured one.
+    const isTypeKnown = isLoopback || (!isLinux && row.type !== 'unknown')
+    return { ...row, type: isTypeKnown ? row.type : null, passive: null }
   })
   return toReading(ospfTable, rows, leftOut)
 }

@@ -10,7 +10,7 @@ import { getHostLength, isIpv6, isLoopback, isMulticastOrBroadcast, isUnspecifie
 import { DEFAULT_VRF, NOT_PROVIDED, toReading } from './readings.ts'
 import type { RouteEntry } from './route-entries.ts'
 
-const ROUTE_TYPES = { reject: 2, local: 3, blackhole: 5 } as const
+const ROUTE_TYPES = { reject: 2, local: 3, remote: 4, blackhole: 5 } as const
 const LOCAL_PROTOCOL = 2
 /** By IANAipRouteProtocol. */
 const PROTOCOLS: Readonly<Record<number, string>> = {
@@ -70,11 +70,12 @@ function listConnectedNetworks({ list }: DeviceAddresses): Map<string, boolean> 
 function hidesRoutes(
   entries: readonly RouteEntry[],
   networks: ReadonlyMap<string, boolean>,
-  { isListed }: DeviceAddresses,
+  { isListed, leftOut }: DeviceAddresses,
 ): boolean {
-  const live = new Set([...networks.keys()].filter((net) => networks.get(net) && !/:|\/32$/.test(net)))
-  if (live.size === 0) return entries.length === 0 && !(isListed && networks.size === 0)
-  return !entries.some(({ network, length }) => live.has(`${network}/${length}`))
+  const up = [...networks.keys()].filter((network) => networks.get(network))
+  if (entries.length === 0) return !isListed || leftOut > 0 || up.some((network) => !isIpv6(network))
+  const live = new Set(up.filter((network) => !isIpv6(network) && !network.endsWith('/32')))
+  return live.size > 0 && !entries.some(({ network, length }) => live.has(`${network}/${length}`))
 }
 
 /** The parser returns undefined for the routes that the table excludes. */
@@ -110,10 +111,15 @@ function createHopParser(
     if (entry.type === ROUTE_TYPES.blackhole || NULL_INTERFACE_NAME.test(listedPort ?? ''))
       return { ...hop, type: 'blackhole' }
     if (entry.type === ROUTE_TYPES.reject) return { ...hop, type: 'unreachable' }
+    // snmpd does not tell the kinds of discarding routes apart.
+    if (isLinux && isDirect && entry.ifIndex === 0) return { ...hop, type: 'blackhole' }
 
     // A hop without an interface is worded so that a trace stops there, as unknown.
     const port = listedPort ?? (isDirect ? owners.get(entry.gateway) : findPort(entry.gateway))
     if (!isDirect) return { ...hop, nexthop: port ? `${entry.gateway}: ${port}` : `via ${entry.gateway}` }
+    // Nor does it show the IPv6 gateway of an IPv4 route.
+    if (isLinux && entry.type === ROUTE_TYPES.remote && !networks.has(prefix))
+      return { ...hop, nexthop: `unreported gateway on ${port}` }
     const isLocalProtocol = !isLinux && entry.protocol === LOCAL_PROTOCOL && entry.type === ROUTE_TYPES.local
     const isConnected = protocol === undefined && (networks.has(prefix) || (isLocalProtocol && !isHost))
     // Linux lists a route that discards as a direct one without an interface.

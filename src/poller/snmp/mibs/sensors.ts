@@ -6,6 +6,7 @@ import { sensorsTable } from '../../../tables/host/sensors.ts'
 import type { TableReading } from '../../driver.ts'
 import type { CachedValue } from './cached-value.ts'
 import { readEntitySensors, type SensorCatalog, type SensorReadings } from './entity-sensors.ts'
+import { ENTITY_ENTRY } from './inventory.ts'
 import { type Columns, defineColumns, ENTERPRISES, type MibReader } from './mib-reader.ts'
 import { NOT_PROVIDED, type PartialRow, toReading } from './readings.ts'
 import { type SystemInfo, VENDORS } from './system.ts'
@@ -33,6 +34,17 @@ const TEMPERATURE_STATES: Readonly<Record<string, string>> = {
   shutdown: 'crit',
 }
 
+/** NX-OS and IOS XE have these instead. The index is that of the entity. */
+const FRU_COLUMNS = {
+  ...defineColumns(`${ENTERPRISES}.9.9.117.1.1.2.1`, { psu: 2 }),
+  ...defineColumns(`${ENTERPRISES}.9.9.117.1.4.1.1`, { fan: 1 }),
+}
+const FRU_ENTITY_COLUMNS = defineColumns(ENTITY_ENTRY, { class: 5, name: 7 })
+const POWER_SUPPLY_CLASS = 6
+/** `on` for a supply, and `up` for a fan. */
+const FRU_OK = 2
+const FAN_UNKNOWN = 1
+
 /** The first arc of an index is the kind of component. */
 const JUNIPER_COLUMNS = defineColumns(`${ENTERPRISES}.2636.3.1.13.1`, { name: 5, state: 6, celsius: 7 })
 const JUNIPER_TYPES: Readonly<Record<string, string>> = { 2: 'psu', 4: 'fan' }
@@ -44,7 +56,10 @@ export async function readSensors(
   cache: CachedValue<SensorCatalog>,
 ): Promise<{ readonly reading: TableReading; readonly samples?: readonly SensorSample[] }> {
   const parts = [await readEntitySensors(mib, system, cache)]
-  if (system.vendor === VENDORS.cisco) parts.push(parseEnvMon(await mib.walkOptional(ENVMON_COLUMNS)))
+  if (system.vendor === VENDORS.cisco) {
+    const envMon = parseEnvMon(await mib.walkOptional(ENVMON_COLUMNS))
+    parts.push(envMon.rows.length > 0 ? envMon : { rows: await readReplaceableUnits(mib), samples: [] })
+  }
   if (system.vendor === VENDORS.juniper) parts.push(parseJuniper(await mib.walkOptional(JUNIPER_COLUMNS)))
   const [rows, samples] = [parts.flatMap((part) => part.rows), parts.flatMap((part) => part.samples)]
   return {
@@ -78,6 +93,23 @@ function parseEnvMon(columns: Columns<typeof ENVMON_COLUMNS>): SensorReadings {
     rows,
     samples: [...columns.celsius].flatMap(([index, value]) => toTemperatures(`temp${index}`, value)),
   }
+}
+
+async function readReplaceableUnits(mib: MibReader): Promise<PartialRow[]> {
+  const states = await mib.walkOptional(FRU_COLUMNS)
+  const entities = await mib.getRows(FRU_ENTITY_COLUMNS, [...states.psu.keys(), ...states.fan.keys()])
+  const toUniqueName = createNameNumberer()
+  return (['psu', 'fan'] as const).flatMap((type) =>
+    [...states[type]].flatMap(([index, state]): PartialRow[] => {
+      // Line cards have a power state too.
+      if (type === 'psu' && entities.class.get(index) !== POWER_SUPPLY_CLASS) return []
+      const row = { type, name: toUniqueName(toText(entities.name.get(index), 100) || `${type}${index}`) }
+      if (state === FRU_OK) return [{ ...row, state: 'ok' }]
+      if (toInteger(state) === undefined || (type === 'fan' && state === FAN_UNKNOWN))
+        return [{ ...row, state: 'absent', message: 'its state is unknown' }]
+      return [{ ...row, state: 'bad', message: 'it is off, or reports a fault' }]
+    }),
+  )
 }
 
 /** Temperatures have no state here, so they are only samples. */

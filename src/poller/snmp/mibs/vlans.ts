@@ -10,6 +10,7 @@ import { NOT_PROVIDED, type PartialRow, toReading } from './readings.ts'
 import { type SystemInfo, VENDORS } from './system.ts'
 import { listSetBits, type MaybeValue, toBytes, toInteger } from './values.ts'
 
+const SCALARS = { portCount: `${MIB_2}.17.1.2.0` } as const
 export const BRIDGE_PORT_COLUMNS = defineColumns(`${MIB_2}.17.1.4.1`, { ifIndex: 2 })
 const Q_BRIDGE_COLUMNS = {
   ...defineColumns(`${MIB_2}.17.7.1.4.2.1`, { database: 3, currentPorts: 4 }),
@@ -51,6 +52,8 @@ export interface Bridge {
   readonly vlanByDatabase: ReadonlyMap<number, number | null>
   /** True if each VLAN has a BRIDGE-MIB of its own. */
   readonly isPerVlan: boolean
+  /** True if the device tells which VLANs each port has, or that it has no bridge port. */
+  readonly isKnown: boolean
 }
 
 export const NO_BRIDGE: Bridge = {
@@ -59,6 +62,7 @@ export const NO_BRIDGE: Bridge = {
   vlans: [],
   vlanByDatabase: new Map(),
   isPerVlan: false,
+  isKnown: false,
 }
 
 export const isVlanId = (id: number | undefined): id is number =>
@@ -70,9 +74,12 @@ export async function readBridge(mib: MibReader, system: SystemInfo): Promise<Br
   const ports = parseBridgePorts((await mib.walkOptional(BRIDGE_PORT_COLUMNS)).ifIndex)
   if (system.vendor === VENDORS.cisco) {
     const { state } = await mib.walkOptional(CISCO_VLAN_COLUMNS)
-    if (state.size > 0) return { ...NO_BRIDGE, ports, ...(await readCiscoVlans(mib, state)), isPerVlan: true }
+    if (state.size > 0) {
+      const { vlans, portVlans } = await readCiscoVlans(mib, state)
+      return { ...NO_BRIDGE, ports, vlans, portVlans, isPerVlan: true, isKnown: true }
+    }
   }
-  if (ports.size === 0) return NO_BRIDGE
+  if (ports.size === 0) return { ...NO_BRIDGE, isKnown: (await mib.get(SCALARS)).portCount === 0 }
   const juniper = system.vendor === VENDORS.juniper ? await mib.walk(JUNIPER_VLAN_COLUMNS) : undefined
   return parseQBridge(ports, await mib.walk(Q_BRIDGE_COLUMNS), (await mib.walk(PVID_COLUMNS)).pvid, juniper)
 }
@@ -122,7 +129,8 @@ function parseQBridge(
     if (id === undefined || !isVlanId(vlan)) continue
     vlanByDatabase.set(id, vlanByDatabase.has(id) && vlanByDatabase.get(id) !== vlan ? null : vlan)
   }
-  return { ports, portVlans: new Map(portVlans), vlans, vlanByDatabase, isPerVlan: false }
+  const isKnown = hasLists && vlans.length > 0
+  return { ports, portVlans: new Map(portVlans), vlans, vlanByDatabase, isPerVlan: false, isKnown }
 }
 
 /** A PortList is a bitmap, but Junos by default sends the numbers as text. */
@@ -163,8 +171,9 @@ async function readCiscoVlans(
 }
 
 /** A switch's bridge is not an interface, so each port and each VLAN interface has a row. */
-export function toVlanReading({ vlans, portVlans }: Bridge, { byIndex }: InterfaceDirectory): TableReading {
-  if (![...portVlans.values()].some((port) => port.vlans.length > 0)) return NOT_PROVIDED
+export function toVlanReading(bridge: Bridge, { byIndex }: InterfaceDirectory): TableReading {
+  const { vlans, portVlans, isKnown } = bridge
+  if (!isKnown) return NOT_PROVIDED
   const existing = new Set(vlans)
   const rows = [...byIndex.values()].flatMap(({ index, name, vlan }): PartialRow[] => {
     if (vlan !== undefined && existing.has(vlan))
