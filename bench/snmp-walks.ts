@@ -1,7 +1,7 @@
 /**
  * Scores the SNMP parsers on recorded walks: `node bench/snmp-walks.ts <directory>`. The directory has
- * `walks/NAME.json.gz`, with rows `[oid, tag, value]` as in snmpsim's files, and `expected/walks.json.gz`, with
- * `{NAME: {tables, counts}}`. A long table of expectations is a sample, and `counts` has its full size.
+ * `walks/NAME.json.gz`, with rows `[oid, tag, value]` as in snmpsim's files, and `expected/walks.json.gz`,
+ * with `{NAME: {tables, counts}}`. A long expected table is a sample, and `counts` has its full size.
  */
 
 import { readFileSync } from 'node:fs'

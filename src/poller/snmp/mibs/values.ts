@@ -1,4 +1,4 @@
-/** Converts SNMP values. Each function returns undefined for a missing value and for one of the wrong type. */
+/** Converts SNMP values. A missing value, or one of the wrong type, becomes undefined. */
 
 import { isIPv4 } from 'node:net'
 import { truncatePrintable } from '../../../text/format/table.ts'
