@@ -290,6 +290,11 @@ export const queryWarnings = defineCatalog({
     hostSample({ tables: textListSchema }),
     (f) => `NOT PROVIDED: no data from ${formatHosts(f, ({ tables }) => tables.join(', '))}.`,
   ),
+  'device-left-out': defineMessage(
+    hostSample({ table: safeNameSchema, rows: numberFactSchema }),
+    (f) =>
+      `INCOMPLETE: malformed entries were skipped on ${formatHosts(f, ({ table, rows }) => `${rows} in ${toPrintable(table)}`)}.`,
+  ),
   'device-stale': defineMessage(
     hostSample({ why: safeTextSchema }),
     (f) => `NOT POLLED: ${formatHosts(f, ({ why }) => why)}; the data shown is stale.`,

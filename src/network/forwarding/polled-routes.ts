@@ -1,4 +1,4 @@
-/** Completes the routes of a polled device, which reports neither local routes nor every outgoing interface. */
+/** Completes the routes of a polled device, which may lack local routes and outgoing interfaces. */
 
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
 import { isLinkLocal, parsePrefix } from '../../text/net/ip.ts'

@@ -103,7 +103,7 @@ export class PeerResolver {
     return getOnly(matches)?.row
   }
 
-  /** A device may send its ifIndex as the ID. That leaves the description, or the only cable between the two. */
+  /** A device may send its ifIndex as the ID. That leaves the description, or the only cable to it. */
   private findPolledPort(hostname: string, neighbor: Row, localHost: string | undefined): Row | undefined {
     const { snapshot } = this
     if (!snapshot.isPolled(hostname)) return undefined

@@ -36,7 +36,7 @@ export function completePolledLinks(links: readonly StoredRow[]): readonly Store
   return [...completed, { ...port, agentTime: 0, row }]
 }
 
-/** The addresses that stand for a node are on `lo` or, on a polled device, on any loopback but Junos's internal ones. */
+/** A node's own addresses are on `lo` or, if it is polled, on any loopback but Junos's internal ones. */
 export function isNodeLoopback(snapshot: CheckSnapshot, hostname: string, name: string): boolean {
   if (name === 'lo' || !snapshot.isPolled(hostname)) return name === 'lo'
   return snapshot.findLink(hostname, name)?.type === 'loopback' && !/\.1638\d$/.test(name)

@@ -14,8 +14,8 @@ export const applicableSchema: JsonSchema = {
 
 /**
  * Returns false if the selected nodes do not use the check's feature, as when none runs OSPF. A check that
- * could not evaluate something, for lack of nodes, data or tests, remains applicable, unless all that it lacks
- * is what polled devices do not provide.
+ * could not evaluate something, for lack of nodes, data or tests, remains applicable, unless it lacks only
+ * what polled devices do not provide.
  * @param mayHavePorts false only if the nodes are known to have no ports
  */
 export function isApplicable(check: CheckDefinition, result: CheckResult, mayHavePorts = true): boolean {

@@ -81,13 +81,17 @@ export function buildPrunedHistoryWarnings(reasons: readonly string[]): QueryWar
 
 /** Warns about agents that do not collect all rows of the given table, or of any table. */
 export function buildExcludedRowWarnings(agents: readonly AgentRecord[], table?: string): QueryWarning[] {
-  const excluded = agents.flatMap(({ hostname, info }) =>
-    Object.entries(info.leftOut ?? {})
-      .filter(([name]) => table === undefined || name === table)
-      .map(([name, rows]) => ({ hostname, table: name, rows })),
-  )
-  const details = summarizeHostsForWarning(excluded, (entry) => entry)
-  return excluded.length === 0 ? [] : [queryWarnings.create('left-out', details)]
+  return (['left-out', 'device-left-out'] as const).flatMap((code) => {
+    const excluded = agents
+      .filter(({ info }) => info.leftOut && (info.device === undefined) === (code === 'left-out'))
+      .flatMap(({ hostname, info }) =>
+        Object.entries(info.leftOut!)
+          .filter(([name]) => table === undefined || name === table)
+          .map(([name, rows]) => ({ hostname, table: name, rows })),
+      )
+    const details = summarizeHostsForWarning(excluded, (entry) => entry)
+    return excluded.length === 0 ? [] : queryWarnings.create(code, details)
+  })
 }
 
 /** Warns about agents that ignore a configuration file or a YAML tag. */

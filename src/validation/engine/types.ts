@@ -24,7 +24,7 @@ export interface TestFinding {
    * It is listed as not checked, with a warning, but leaves the verdict of the check to the other items.
    */
   readonly isAdvisory?: true
-  /** Set on an unknown item that waits for the next poll of a device. The monitor then runs the test again. */
+  /** Set on an unknown item that waits for the next poll of a device. The monitor repeats the test. */
   readonly isPending?: true
   /** Identifies the item, keyed like the check's columns. */
   readonly about: Readonly<Record<string, string>>

@@ -11,6 +11,7 @@ import { centralGateway, leafSpine } from '../../unit/query/trace/helpers.ts'
 import { type FakeNetwork, linkLocal } from './fake-network.ts'
 import { agent, FakeReader, HOUR, NOW } from './fake-reader.ts'
 import { toChainRow } from './fake-rulesets.ts'
+import { poll } from './polled-network.ts'
 import { twoSites } from './tunnel-network.ts'
 
 const TABLES = [
@@ -98,12 +99,19 @@ export async function compareAfterRandomChanges(
   seed: number,
   count: number,
   hasTunnels = false,
+  polledHosts: readonly string[] = [],
 ): Promise<Set<string>> {
   const random = new Random(seed)
-  const network = await (hasTunnels
+  const network = hasTunnels
     ? twoSites(seed % 2 === 0 ? 'wireguard' : 'gre', seed % 3 > 0)
     : createNetwork(seed % 2 === 0)
-  ).learn()
+  for (const hostname of polledHosts) poll(network, hostname)
+  await network.learn()
+  // On a polled device, this test depends on what the model has seen before.
+  const checks = CHECKS.map((check) => ({
+    ...check,
+    tests: check.tests.filter(({ name }) => polledHosts.length === 0 || name !== 'Carrier'),
+  }))
   const tables = hasTunnels ? TUNNEL_TABLES : [...TABLES, 'vrrp']
   const toKey = (table: string, hostname: string, row: Row) =>
     `${hostname}\t${formatRowKey(findTable(table)!, row)}`
@@ -145,6 +153,12 @@ export async function compareAfterRandomChanges(
   const pickRow = (table: string): StoredRow | undefined => random.pick([...state.get(table)!.values()])
   const injectFault = (): (() => unknown) => {
     const [kind, node] = [random.between(0, 19), random.pick(hostnames)]
+    if (kind < 5 && polledHosts.includes(node)) {
+      const before = network.agents.get(node)!
+      const notProvided = [...before.info.notProvided!, random.pick(TABLES)]
+      network.agents.set(node, { ...before, info: { ...before.info, notProvided } })
+      return () => network.agents.set(node, before)
+    }
     if (kind < 2) {
       const unreadable = { [random.pick(['route', 'link', 'lldp', 'mac'])]: { since: 1, why: 'broken' } }
       network.silent(node, kind === 0 ? undefined : unreadable)
@@ -186,7 +200,7 @@ export async function compareAfterRandomChanges(
       suppressions: async () => [],
       ...(model && { model }),
     } as unknown as QueryDataSources
-    const { results } = await runChecks(CHECKS, { args: {} }, sources, NOW)
+    const { results } = await runChecks(checks, { args: {} }, sources, NOW)
     return results.map(({ tests, failed, unknown }) => ({
       tests,
       findings: [...failed, ...unknown]

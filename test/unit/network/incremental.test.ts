@@ -9,3 +9,8 @@ test.for([5, 6])('incremental and full evaluation agree after random changes, wi
 test.for([1, 2, 6])('they also agree with tunnels, with seed %i', async (seed) => {
   expect((await compareAfterRandomChanges(seed, 60, true)).size).toBeGreaterThan(2)
 })
+
+test.for([3, 4])('they also agree with polled devices, with seed %i', async (seed) => {
+  const polledHosts = seed % 2 === 0 ? ['spine01', 'spine02'] : ['spine01', 'leaf02']
+  expect((await compareAfterRandomChanges(seed, 40, false, polledHosts)).size).toBeGreaterThan(0)
+})

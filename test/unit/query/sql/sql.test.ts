@@ -309,3 +309,11 @@ it('reports the time limit when the engine is killed in the middle of a result l
   const pending = runSqlInSandbox(query, async () => void setImmediate(block), { seconds: 1, memory: 512 })
   await expect(pending).rejects.toMatchObject({ reason: { code: 'takes-long', facts: { limit: '1 s' } } })
 })
+
+it('names the devices that do not provide a table of the query', async () => {
+  const store = new FakeReader([agent('leaf01'), agent('core', {}, { notProvided: ['bgp', 'ospf'] })], {})
+  const { warnings } = await show({ question: 'query', args: { sql: 'select * from bgp' } }, store, NOW)
+  expect(warnings).toEqual([
+    { code: 'not-provided', facts: { hosts: [{ hostname: 'core', tables: ['bgp'] }], more: 0 } },
+  ])
+})

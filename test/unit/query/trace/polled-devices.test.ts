@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import type { StoredRow } from '../../../../src/tables/core/table.ts'
+import { BEGIN, RecordedNetwork } from '../../../support/history/recorded-network.ts'
 import { listFindings } from '../../../support/query/check-findings.ts'
 import { FakeNetwork } from '../../../support/query/fake-network.ts'
 import { poll, touch } from '../../../support/query/polled-network.ts'
@@ -161,5 +162,52 @@ describe('a polled spine', () => {
     const findings = await listFindings(touch(network, 'link', 'leaf02', 5), 'reachability')
     expect(findings.filter((finding) => !finding.startsWith('?'))).toEqual([])
     expect(findings).not.toEqual([])
+  })
+})
+
+describe('the history of a polled router', () => {
+  function record() {
+    const network = createRouter()
+    const recorded = new RecordedNetwork(network)
+    onTestFinished(() => recorded.close())
+    const { info } = network.agents.get('sw')!
+    const { answered: _, ...device } = info.device!
+    recorded.setStatus(BEGIN, 'sw', {}, { ...info, device })
+    recorded.remove(
+      BEGIN + 600_000,
+      'sw',
+      'route',
+      network.rows('route').find(isRoute('sw', '10.1.2.0/24'))!.row,
+    )
+    const failing = {
+      ...device,
+      state: 'unreachable',
+      since: BEGIN + 920_000,
+      answered: BEGIN + 900_000,
+    } as const
+    recorded.setStatus(BEGIN + 950_000, 'sw', {}, { ...info, device: failing })
+    return async (question: string, args = {}) =>
+      JSON.parse(
+        (
+          await recorded.query({
+            question,
+            args: { json: true, 'text-time': '1h', 'text-endtime': 'now', ...args },
+          })
+        ).body,
+      )
+  }
+
+  it('dates a drop within the poll interval, and is unknown from the last answer on', async () => {
+    const { intervals } = await record()('trace-history', { ip: '10.1.2.2', source: 'a' })
+    expect(intervals).toMatchObject([
+      { state: 'delivered' },
+      { state: 'dropped', startUncertaintySeconds: 61 },
+      { state: 'unknown', start: (BEGIN + 900_000) / 1000 },
+    ])
+  })
+
+  it('marks its changes as sampled', async () => {
+    const { changes } = await record()('changes', { 'text-time': '55m' })
+    expect(changes).toMatchObject([{ hostname: 'sw', dbState: 'Del', sampled: true }])
   })
 })
