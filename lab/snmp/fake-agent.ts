@@ -33,6 +33,8 @@ export interface FakeAnswer {
   readonly isFromOtherAddress?: boolean
   /** Only in SNMPv3. */
   readonly forgery?: 'unsigned' | 'wrong-digest'
+  /** Makes it an SNMPv3 report of this usmStats counter, without the engine's boots and time. */
+  readonly report?: number
 }
 
 /** Returns what to send in place of the right answer. A buffer is sent as it is. */
@@ -40,7 +42,7 @@ export type Misbehavior = (request: FakeRequest, right: FakeAnswer) => readonly 
 
 const [GET_BULK, RESPONSE, REPORT] = [0xa5, 0xa2, 0xa8]
 const [NO_SUCH_OBJECT, END_OF_MIB] = [encodeElement(0x80), encodeElement(0x82)]
-const UNKNOWN_ENGINE_IDS = '1.3.6.1.6.3.15.1.1.4.0'
+const UNKNOWN_ENGINE_IDS = 4
 const ENGINE_ID = Buffer.from('800000000466616b65', 'hex')
 const [BOOTS, DIGEST_BYTES] = [1, 24]
 
@@ -79,22 +81,21 @@ export class FakeSnmpAgent {
       return
     }
     const messageId = decodeInteger(open(parts[0])[0]!)
-    const [engineId, , time, , , salt] = open(open(parts[1])[0])
+    const [engineId, boots, time, , , salt] = open(open(parts[1])[0])
     if (engineId!.contents.length === 0) {
-      const report = encodePdu(REPORT, messageId, {
-        varbinds: [[UNKNOWN_ENGINE_IDS, encodeInteger(1, 0x41)]],
-      })
-      this.sockets[0].send(this.wrapV3(messageId, report, 'unsigned'), from.port, from.address)
+      this.sockets[0].send(this.encodeReport(messageId, UNKNOWN_ENGINE_IDS), from.port, from.address)
       return
     }
     const decipher = createDecipheriv(
       'aes-128-cfb',
       this.privacyKey,
-      toIv(decodeInteger(time!), salt!.contents),
+      toIv(decodeInteger(boots!), decodeInteger(time!), salt!.contents),
     )
     const [, context, pdu] = open(decodeElements(decipher.update(parts[2]!.contents))[0])
-    this.answer(pdu!, `${context!.contents}`, from, (reply, { forgery, hasWrongId }) =>
-      this.wrapV3(messageId + (hasWrongId ? 1 : 0), reply, forgery),
+    this.answer(pdu!, `${context!.contents}`, from, (reply, { forgery, hasWrongId, report }) =>
+      report
+        ? this.encodeReport(messageId, report)
+        : this.wrapV3(messageId + (hasWrongId ? 1 : 0), reply, forgery),
     )
   }
 
@@ -138,15 +139,23 @@ export class FakeSnmpAgent {
     return low
   }
 
+  private encodeReport(messageId: number, counter: number): Buffer {
+    const varbinds = [[`1.3.6.1.6.3.15.1.1.${counter}.0`, encodeInteger(1, 0x41)] as const]
+    return this.wrapV3(messageId, encodePdu(REPORT, messageId, { varbinds }), 'unsigned')
+  }
+
   private wrapV3(messageId: number, pdu: Buffer, forgery: FakeAnswer['forgery']): Buffer {
     const [time, salt, isSigned] = [1 + Math.floor(process.uptime()), randomBytes(8), forgery !== 'unsigned']
     const scoped = encodeSequence(encodeString(ENGINE_ID), encodeString(''), pdu)
-    const cipher = createCipheriv('aes-128-cfb', this.privacyKey, toIv(time, salt))
+    const cipher = createCipheriv('aes-128-cfb', this.privacyKey, toIv(BOOTS, time, salt))
     const body = isSigned ? encodeString(cipher.update(scoped)) : scoped
     const flags = encodeString(Buffer.from([isSigned ? 3 : 0]))
     const header = encodeSequence(encodeInteger(messageId), encodeInteger(65_507), flags, encodeInteger(3))
     const encode = (digest: Buffer) => {
-      const engine = [encodeString(ENGINE_ID), encodeInteger(BOOTS), encodeInteger(time)]
+      const engine = [
+        encodeString(ENGINE_ID),
+        ...(isSigned ? [BOOTS, time] : [0, 0]).map((one) => encodeInteger(one)),
+      ]
       const user = (isSigned ? [V3_LOGIN.user, digest, salt] : ['', '', '']).map(encodeString)
       return encodeSequence(encodeInteger(3), header, encodeString(encodeSequence(...engine, ...user)), body)
     }
@@ -175,9 +184,9 @@ function deriveKey(passphrase: string): Buffer {
   return createHash('sha256').update(key).update(ENGINE_ID).update(key).digest()
 }
 
-function toIv(time: number, salt: Buffer): Buffer {
+function toIv(boots: number, time: number, salt: Buffer): Buffer {
   const iv = Buffer.concat([Buffer.alloc(8), salt])
-  iv.writeUInt32BE(BOOTS, 0)
+  iv.writeUInt32BE(boots, 0)
   iv.writeUInt32BE(time, 4)
   return iv
 }

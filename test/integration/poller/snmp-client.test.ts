@@ -8,7 +8,7 @@ import {
 } from '../../../lab/snmp/fake-agent.ts'
 import { V2C_LOGIN, V3_LOGIN } from '../../../lab/snmp/snmpd-config.ts'
 import type { Login } from '../../../src/model/devices/credential.ts'
-import { DeviceUnreachableError } from '../../../src/poller/driver.ts'
+import { DeviceUnreachableError, LoginRefusedError } from '../../../src/poller/driver.ts'
 import { type ClientLimits, SnmpClient } from '../../../src/poller/snmp/client.ts'
 
 const UPTIME = '1.3.6.1.2.1.1.3.0'
@@ -196,6 +196,21 @@ describe.each<Login>([V2C_LOGIN, V3_LOGIN])('the client against a fake agent, wi
       expect(await unsigned.client.get([UPTIME], signal)).toEqual([7])
       const { client } = await connect(() => [{ varbinds: forged, forgery: 'wrong-digest' }])
       await expectTableError(client.get([UPTIME], signal), /undecodable/)
+    })
+
+  if (login.type === 'snmp-v3')
+    it.each([
+      [3, /does not know/, 1],
+      [5, /authentication protocol/, 1],
+      [6, /privacy protocol/, 1],
+      [2, /its own SNMPv3 engine ID or time/, 9],
+    ])('gives up if the agent always sends report %i without its time', async (report, text, maxRequests) => {
+      const noRetransmission = { waitsMs: { ...waitsMs, request: [3_600_000] } }
+      const { client, requests } = await connect(() => [{ varbinds: [], report }], RECORDS, noRetransmission)
+      const error = await client.get([UPTIME], signal).catch((thrown) => thrown)
+      expect(error).toBeInstanceOf(LoginRefusedError)
+      expect(error.message).toMatch(text)
+      expect(requests.length).toBeLessThanOrEqual(maxRequests)
     })
 
   it('fails all waiting calls when the device is dead, with two requests in flight', async () => {

@@ -42,25 +42,24 @@ interface Exchange {
   readonly signs: Signs
   readonly finish: (outcome: Outcome) => void
   sent?: Envelope | undefined
+  received?: Envelope
+  messages: number
   timer?: NodeJS.Timeout
 }
 
-/** By the library's text, because it gives all of these reports one code. */
-const REPORTS: Readonly<Record<string, Outcome>> = {
-  'Unknown User Name': { kind: 'refused', reason: 'the device does not know the SNMPv3 user' },
-  'Wrong Digest (incorrect password, community or key)': {
-    kind: 'refused',
-    reason: 'the device refused the authentication protocol or passphrase',
-  },
-  'Decryption Error': { kind: 'refused', reason: 'the device refused the privacy protocol or passphrase' },
-  'Unsupported Security Level': {
-    kind: 'refused',
-    reason: "the device refused the security level; check the user's authentication and privacy",
-  },
-  'Not In Time Window': { kind: 'out-of-sync' },
-  'Unknown Engine ID': { kind: 'out-of-sync' },
+/** By the number of the usmStats counter. */
+const REFUSALS: Readonly<Record<number, string>> = {
+  1: "the device refused the security level; check the user's authentication and privacy",
+  3: 'the device does not know the SNMPv3 user',
+  5: 'the device refused the authentication protocol or passphrase',
+  6: 'the device refused the privacy protocol or passphrase',
 }
+const CONTEXT_REFUSAL = 'the device refused the SNMPv3 request; check the context'
+/** Not in the time window, and unknown engine ID. */
+const OUT_OF_SYNC_REPORTS: readonly (number | undefined)[] = [2, 4]
 
+/** Discovery, learning the time, and the request. The library would answer reports without a time forever. */
+const MAX_MESSAGES_PER_EXCHANGE = 3
 const CANCELED = new Error('canceled')
 /** The channel times requests itself. */
 const LIBRARY_TIMEOUT_MS = 3_600_000
@@ -107,7 +106,7 @@ export class SnmpChannel {
           this.unansweredIds = [exchange.sent?.id, ...this.unansweredIds].slice(0, REMEMBERED_IDS)
         resolve(outcome)
       }
-      const exchange: Exchange = { to, waitsMs, signs: {}, finish }
+      const exchange: Exchange = { to, waitsMs, signs: {}, finish, messages: 0 }
       this.current = exchange
       signal.addEventListener('abort', onAbort)
       const { oids, repetitions } = request
@@ -164,6 +163,11 @@ export class SnmpChannel {
   private onLibrarySend(message: Buffer): void {
     const exchange = this.current
     if (!exchange) return
+    if (++exchange.messages > MAX_MESSAGES_PER_EXCHANGE) {
+      // The library registers its request after this call, and only then can it be canceled.
+      queueMicrotask(() => exchange.finish({ kind: 'out-of-sync' }))
+      return
+    }
     exchange.sent = readEnvelope(message)
     clearTimeout(exchange.timer)
     this.transmit(exchange, message, 0)
@@ -207,15 +211,25 @@ export class SnmpChannel {
     }
     // A report has no data, and cannot be authenticated if it says that the key is wrong.
     if (envelope.pdu !== PDU.report && envelope.security !== security) return
+    this.accept(exchange, envelope, message, from)
+  }
+
+  private accept(exchange: Exchange, envelope: Envelope, message: Buffer, from: RemoteInfo): void {
+    const { sent, signs, finish } = exchange
     const deliver = () => {
       if (this.current !== exchange || exchange.sent !== sent) return
-      if (!this.librarySocket.deliver(message, from)) exchange.finish({ kind: 'undecodable' })
+      exchange.received = envelope
+      if (!this.librarySocket.deliver(message, from)) finish({ kind: 'undecodable' })
     }
-    if (sent.usm?.engineId.length !== 0) deliver()
-    else if (envelope.usm?.engineId.length) {
-      exchange.signs.isDiscovered = true
-      void waitForKeyTurn().then(deliver)
-    } else exchange.finish({ kind: 'undecodable' })
+    const [isDiscovery, isReport] = [sent?.usm?.engineId.length === 0, envelope.pdu === PDU.report]
+    if (isDiscovery) {
+      signs.isDiscovered = isReport && Boolean(envelope.usm?.engineId.length)
+      if (signs.isDiscovered) void waitForKeyTurn().then(deliver)
+      else finish({ kind: 'undecodable' })
+    } else if (isReport && !OUT_OF_SYNC_REPORTS.includes(envelope.report))
+      // The library would send the refused login again.
+      finish({ kind: 'refused', reason: REFUSALS[envelope.report ?? 0] ?? CONTEXT_REFUSAL })
+    else deliver()
   }
 
   private classify(error: LibraryError): Outcome {
@@ -226,11 +240,9 @@ export class SnmpChannel {
       this.resetSession()
       return { kind: 'out-of-sync' }
     }
-    if (error.code === codes.EUnexpectedReport)
-      return { kind: 'refused', reason: 'the device refused the SNMPv3 request; check the context' }
-    const outcome = error.code === codes.EAuthFailure ? REPORTS[error.message] : undefined
-    // An old session would send a refused login twice.
-    if (outcome?.kind === 'refused') this.resetSession()
-    return outcome ?? { kind: 'undecodable' }
+    if (error.code === codes.EUnexpectedReport) return { kind: 'refused', reason: CONTEXT_REFUSAL }
+    return {
+      kind: OUT_OF_SYNC_REPORTS.includes(this.current?.received?.report) ? 'out-of-sync' : 'undecodable',
+    }
   }
 }

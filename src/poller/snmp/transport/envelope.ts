@@ -14,8 +14,11 @@ export const SECURITY = { auth: 1, privacy: 2 } as const
 
 const INTEGER = 0x02
 const OCTET_STRING = 0x04
+const OID = 0x06
 const SEQUENCE = 0x30
 const MAX_ENGINE_ID_BYTES = 32
+/** 1.3.6.1.6.3.15.1.1 */
+const USM_STATS = Buffer.from('2b060106030f0101', 'hex')
 
 export interface Envelope {
   readonly version: number
@@ -26,6 +29,8 @@ export interface Envelope {
   readonly security: number
   /** Undefined if the PDU is encrypted. */
   readonly pdu: number | undefined
+  /** The number of the usmStats counter with which a report names its cause. */
+  readonly report?: number | undefined
   /** `digest` is a view of the message. */
   readonly usm?: { readonly engineId: Buffer; readonly digest: Buffer }
 }
@@ -69,7 +74,17 @@ function readUsmHeader(reader: HeaderReader): Envelope | undefined {
     reader.skip(OCTET_STRING) // context
     pdu = reader.peek()
   }
-  return { version: VERSION.v3, id, principal, security, pdu, usm: { engineId, digest } }
+  const report = pdu === PDU.report ? readReport(reader) : undefined
+  return { version: VERSION.v3, id, principal, security, pdu, report, usm: { engineId, digest } }
+}
+
+function readReport(reader: HeaderReader): number | undefined {
+  reader.enter(PDU.report)
+  for (let i = 0; i < 3; i++) reader.skip(INTEGER) // ID, error status and error index
+  if (reader.enter(SEQUENCE) === 0) return undefined
+  reader.enter(SEQUENCE)
+  const oid = reader.readString(OID)
+  return oid.subarray(0, USM_STATS.length).equals(USM_STATS) ? oid[USM_STATS.length] : undefined
 }
 
 /** A BER reader that notes an error in place of throwing it, which would make garbage expensive. */
@@ -106,8 +121,8 @@ class HeaderReader {
     return length
   }
 
-  readString(): Buffer {
-    const length = this.skip(OCTET_STRING)
+  readString(tag = OCTET_STRING): Buffer {
+    const length = this.skip(tag)
     return this.bytes.subarray(this.offset - length, this.offset)
   }
 

@@ -67,7 +67,7 @@ declare module 'net-snmp' {
     readonly AuthProtocols: Record<'md5' | 'sha' | 'sha224' | 'sha256' | 'sha384' | 'sha512', number>
     readonly PrivProtocols: Record<'aes' | 'aes256b' | 'aes256r', number>
     readonly SecurityLevel: Record<'noAuthNoPriv' | 'authNoPriv' | 'authPriv', number>
-    readonly ResponseInvalidCode: Record<'EAuthFailure' | 'ENotInTimeWindow' | 'EUnexpectedReport', number>
+    readonly ResponseInvalidCode: Record<'ENotInTimeWindow' | 'EUnexpectedReport', number>
     readonly ErrorStatus: Record<number, string>
     readonly Encryption: { decryptPdu(...args: unknown[]): Buffer }
     readonly Authentication: {

@@ -154,6 +154,7 @@ export class SnmpRequester {
       this.throwIfEnded(signal)
       if (outcome.kind === 'answer') this.answeredAt = performance.now()
       if (outcome.kind !== 'out-of-sync') return outcome
+      if (resyncs > 0) channel.resetSession()
     }
     return {
       kind: 'refused',
