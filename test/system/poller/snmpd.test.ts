@@ -2,11 +2,8 @@ import { execFileSync } from 'node:child_process'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { LabSnmpd } from '../../../lab/snmp/snmpd.ts'
 import { toLoginArguments, V2C_LOGIN, V3_LOGIN } from '../../../lab/snmp/snmpd-config.ts'
-import {
-  type Login,
-  SNMP_AUTH_PROTOCOLS,
-  SNMP_PRIVACY_PROTOCOLS,
-} from '../../../src/model/devices/credential.ts'
+import type { Login } from '../../../src/model/devices/credential.ts'
+import { SNMP_AUTH_PROTOCOLS, SNMP_PRIVACY_PROTOCOLS } from '../../../src/model/devices/login-types.ts'
 import { DeviceUnreachableError, LoginRefusedError } from '../../../src/poller/driver.ts'
 import { SnmpClient } from '../../../src/poller/snmp/client.ts'
 
