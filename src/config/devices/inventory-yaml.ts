@@ -23,8 +23,8 @@ interface AnsibleYaml {
 }
 
 /**
- * Parses YAML as Ansible does, with every scalar as text. netq's own loader would repair tags such as `!vault`,
- * and the library's messages may quote a secret.
+ * Parses YAML as Ansible does, with every scalar as text. netq's own loader would repair tags such as
+ * `!vault`, and the library's messages may quote a secret.
  */
 export function parseAnsibleYaml(text: string): AnsibleYaml {
   const lineCounter = new yaml.LineCounter()

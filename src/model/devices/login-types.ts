@@ -27,7 +27,7 @@ export interface LoginType {
   readonly usage: string
   readonly example: string
   readonly values: Readonly<Record<string, LoginValue>>
-  /** Explains a mistake that the schema cannot. It must not quote a value, which may be a misplaced secret. */
+  /** Explains a mistake that the schema cannot. It must not quote a value, which may be a secret. */
   findProblem?(values: LoginValues): string | undefined
 }
 

@@ -18,4 +18,3 @@ export const deviceEditResultSchema = z.object({
   ] as const),
   others: z.array(safeNameSchema),
 })
-export type DeviceEditResult = z.infer<typeof deviceEditResultSchema>

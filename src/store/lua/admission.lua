@@ -79,7 +79,7 @@ local function record_pending(host, identity, now)
   call('HSET', PENDING, host, concat({ int(since), int(now), identity.id, identity.digest, identity.address }, ' '))
 end
 
--- True if an agent has the hostname, or is approved for it. An agent of protocol 1 has no secret, so no owner.
+-- True if an agent has the hostname, or is approved for it. Hosts of protocol 1 have no owner.
 local function is_agent_name(host)
   local owner = call('HGET', OWNERS, host)
   if owner then return owner ~= POLLED_OWNER end

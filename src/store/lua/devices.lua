@@ -3,7 +3,7 @@
 
 local DEVICES, CREDENTIALS = CONTROL .. 'devices', CONTROL .. 'credentials'
 
--- Lists the devices whose field has this value. Searching the text is much cheaper than decoding 5,000 records.
+-- Lists the devices whose field has this value. Searching the text is cheaper than decoding it.
 local function find_devices(field, value)
   local found, text = {}, '"' .. field .. '":"' .. value .. '"'
   for _, record in ipairs(call('HVALS', DEVICES)) do

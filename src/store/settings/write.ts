@@ -97,7 +97,7 @@ const writers: Writers<Exclude<SettingKind, ScalarSettingName> | 'enrollment'> =
     }),
   },
   devices: {
-    noun: (edit) => (edit.do.endsWith('credential') ? 'credentials' : 'devices'),
+    noun: (edit) => (edit.do === 'put-device' || edit.do === 'del-device' ? 'devices' : 'credentials'),
     showPrefix: 'netq show',
     async write(call, edit) {
       const [outcome, ...others] = (await call(...toDeviceEditCall(edit))) as unknown as string[]

@@ -266,7 +266,16 @@ export async function show(
       suppressions: async () => suppressions,
       servers,
       snapshots: async () => [{ name: 'before-upgrade', time: at, created: at, by: 'alice on ts01' }],
-      devices: async () => [],
+      devices: async () => [
+        {
+          name: 'edge1',
+          driver: 'snmp',
+          address: '10.0.0.21',
+          credential: 'campus',
+          created: at,
+          by: 'alice on ts01',
+        },
+      ],
       plannedChanges: async () => [buildSampleChange(at)],
       thresholds: async (isWanted, agents) => ({
         channels: [],

@@ -1,10 +1,10 @@
-import type { DeviceEntry } from '../../../model/devices/device-entry.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
 import { type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import { emitFinalSteps } from '../core/progress.ts'
 import type { StreamingCommand } from '../core/stream-steps.ts'
 import type { DeviceAdder, TestOutcome } from './device-adder.ts'
+import type { DeviceEntry } from './device-entry.ts'
 
 /** Prepares `netq add device`. Throws ApiError if the entry is invalid. */
 export function prepareAddDevice(adder: DeviceAdder, entry: DeviceEntry, force: boolean): StreamingCommand {

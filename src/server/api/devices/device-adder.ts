@@ -6,7 +6,6 @@ import {
   MAX_DEVICES,
   STANDARD_PORTS,
 } from '../../../model/devices/device.ts'
-import { type DeviceEntry, parseDeviceEntry, toDeviceName } from '../../../model/devices/device-entry.ts'
 import { LOGIN_TYPES } from '../../../model/devices/login-types.ts'
 import { POLLED_OWNER } from '../../../model/devices/poll-status.ts'
 import {
@@ -25,6 +24,7 @@ import { formatShortList } from '../../../text/format/short-list.ts'
 import { openLocalStore, writeSetting } from '../core/forward-to-master.ts'
 import { requireProtocol } from '../core/require-protocol.ts'
 import type { SettingsDeps } from '../settings/named-settings.ts'
+import { type DeviceEntry, parseDeviceEntry, toDeviceName } from './device-entry.ts'
 
 export interface DeviceDeps extends SettingsDeps {
   readonly paths: Pick<InstallPaths, 'pollerSocket'>

@@ -1,6 +1,5 @@
 import { z } from 'zod'
 import { formatDeviceAddress, MAX_DEVICES } from '../../../model/devices/device.ts'
-import { deviceEntrySchema } from '../../../model/devices/device-entry.ts'
 import { EXIT_STATUS } from '../../../model/messages/exit-status.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { safeTextSchema } from '../../../model/schemas.ts'
@@ -9,6 +8,7 @@ import { pluralize } from '../../../text/format/plurals-and-periods.ts'
 import type { ClientConnectedCheck } from '../core/deps.ts'
 import { emitFinalSteps } from '../core/progress.ts'
 import type { DeviceAdder, PlannedDevice, TestOutcome } from './device-adder.ts'
+import { deviceEntrySchema } from './device-entry.ts'
 import { MAX_REFUSALS, scheduleTests } from './test-scheduler.ts'
 
 const MAX_SHOWN_MISTAKES = 100

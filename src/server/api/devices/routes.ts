@@ -1,6 +1,5 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { z } from 'zod'
-import { deviceEntrySchema } from '../../../model/devices/device-entry.ts'
 import { commandResults } from '../../../model/messages/command-results.ts'
 import { validateRequest } from '../../../model/messages/error-http.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
@@ -14,6 +13,7 @@ import { type NamedSettingRoute, requireSettingName } from '../settings/named-se
 import { prepareAddDevice } from './add-device.ts'
 import { registerCredentialRoutes } from './credentials.ts'
 import { DeviceAdder, type DeviceDeps } from './device-adder.ts'
+import { deviceEntrySchema } from './device-entry.ts'
 import { importDevices, importRequestSchema } from './import-devices.ts'
 
 /** Enough for the largest number of devices, with long names. */

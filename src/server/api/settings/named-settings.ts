@@ -83,7 +83,7 @@ export async function listSettingNames(deps: LocalStoreDeps): Promise<Record<str
     credentials: 'credentials',
     devices: 'devices',
   }))
-    names[list] = (await store?.redis.hkeys(store.keys.namedSetting({ key })).catch(() => [])) ?? []
+    names[list] = (await store?.redis.hkeys(store.keys.namedSetting({ key })).catch(() => []))?.sort() ?? []
   return { ...names, thresholds: rules.map(({ name }) => name) }
 }
 

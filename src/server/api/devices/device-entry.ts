@@ -1,10 +1,10 @@
 import { z } from 'zod'
-import { isUnicastAddress } from '../../platform/net/unicast.ts'
-import { truncatePrintable } from '../../text/format/table.ts'
-import { parseEndpoint } from '../../text/net/endpoint.ts'
-import { isDefaultHostname, normalizeHostname } from '../../text/net/hostname.ts'
-import { explainInvalidIp, parseTypedHostIp } from '../../text/net/typed-address.ts'
-import { DEVICE_NAME_PATTERN } from './device.ts'
+import { DEVICE_NAME_PATTERN } from '../../../model/devices/device.ts'
+import { isUnicastAddress } from '../../../platform/net/unicast.ts'
+import { truncatePrintable } from '../../../text/format/table.ts'
+import { parseEndpoint } from '../../../text/net/endpoint.ts'
+import { isDefaultHostname, normalizeHostname } from '../../../text/net/hostname.ts'
+import { explainInvalidIp, parseTypedHostIp } from '../../../text/net/typed-address.ts'
 
 const text = z.string().max(1000).optional()
 
