@@ -19,7 +19,8 @@ fi`
 
 /** Writes the node's snmpd configuration. Call it before `create`. */
 export function prepareSnmpNode(node: LabNode, options: SnmpdOptions = {}): void {
-  const lines = ['master agentx', 'agentXPerms 777 755', ...(options.lines ?? [])]
+  // After the default timeout of 1 s, snmpd would drop a busy daemon for 15 s.
+  const lines = ['master agentx', 'agentXTimeout 20', 'agentXPerms 777 755', ...(options.lines ?? [])]
   node.write('etc/lab/snmpd.conf', formatSnmpdConfig({ ...options, lines }))
   // The node must not inherit this machine's engine ID and users.
   node.write('var/lib/snmp/snmpd.conf', '')

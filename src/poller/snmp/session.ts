@@ -247,6 +247,7 @@ class DevicePoll {
       addresses.expire()
     }
     const settings = await ospfSettings.get(() => mib.walk(OSPF_SETTING_COLUMNS))
+    await mib.confirm(OSPF_SCALARS.routerId)
     const known = await addresses.get(() => readAddresses(mib, directory))
     return toOspfReading({ routerId, states, neighbors, settings }, directory, known)
   }

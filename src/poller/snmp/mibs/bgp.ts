@@ -62,6 +62,12 @@ const AS_TRANS = 23_456
 
 export async function readBgp(mib: MibReader, system: SystemInfo): Promise<TableReading> {
   const { localAs } = await mib.get(SCALARS)
+  const reading = await readPeers(mib, system, localAs)
+  if (localAs !== undefined) await mib.confirm(SCALARS.localAs)
+  return reading
+}
+
+async function readPeers(mib: MibReader, system: SystemInfo, localAs: MaybeValue): Promise<TableReading> {
   const vendorTable = VENDOR_TABLES[system.vendor ?? 0]
   for (const table of [vendorTable ?? FRR_TABLE, STANDARD_TABLE]) {
     // Where BGP runs, a skipped walk could hide the first session.

@@ -61,6 +61,14 @@ export class MibReader {
     return nameValues(list, (position) => values[position])
   }
 
+  /**
+   * Rejects if a scalar has vanished. A daemon that leaves the agent during a walk, as one does after an AgentX
+   * timeout, looks like the end of its table.
+   */
+  async confirm(oid: string): Promise<void> {
+    if ((await this.get({ oid })).oid === undefined) throw new Error('it vanished during the poll')
+  }
+
   /** Reads a few rows of a table that is too large to walk for them. */
   async getRows<List extends ObjectList>(list: List, indexes: readonly string[]): Promise<Columns<List>> {
     const oids = Object.values(list).flatMap((column) => indexes.map((index) => `${column}.${index}`))

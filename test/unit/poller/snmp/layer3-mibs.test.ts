@@ -252,3 +252,22 @@ describe('OSPF', () => {
     expect(device.rows('ospf')[1]).toMatchObject({ interface: 'p2', state: 'No neighbor', helloInterval: 10 })
   })
 })
+
+it.each([
+  ['bgp', `${M}.15`, { [`${M}.15.2.0`]: 65001, ...table(`${M}.15.3.1`, { '10.0.0.2': { 2: 6 } }) }],
+  ['ospf', `${M}.14`, { [`${M}.14.1.1.0`]: 1, ...table(`${M}.14.7.1`, { '10.0.0.1.0': { 12: 4 } }) }],
+])(
+  'a daemon that leaves the agent during a poll makes %s unreadable, not empty',
+  async (name, mib, objects) => {
+    const device = await pollDevice(ROUTER, objects)
+    expect(device.readings[name]).toMatchObject({ state: 'read', rows: [{}] })
+    const { reader } = device
+    const walk = reader.walk.bind(reader)
+    reader.walk = (columns, ...rest) => {
+      if (columns[0]!.startsWith(`${mib}.`)) reader.delete(mib)
+      return walk(columns, ...rest)
+    }
+    await device.poll('state')
+    expect(device.readings[name]).toEqual({ state: 'unreadable', reason: 'it vanished during the poll' })
+  },
+)
