@@ -133,9 +133,8 @@ export class DeviceSource implements RowSource {
       if (isProgrammingError(error)) log.error(`cannot poll ${name}: ${describeUnexpectedError(error)}`)
       this.onFailure(scope, error, startedAt)
     }
-    const { state, reason, retry, answered } = this.contact.status
-    if (state !== before.state || retry !== before.retry || !answered !== !before.answered)
-      sink.onHealthChange()
+    const { state, reason, retry } = this.contact.status
+    if (state !== before.state || retry !== before.retry) sink.onHealthChange()
     if (state === before.state) return
     if (state === 'ok') log.info(`${name} is polled again`)
     else log.warning(`cannot poll ${name}: ${reason}`)
@@ -158,6 +157,8 @@ export class DeviceSource implements RowSource {
     else if (digest !== this.stateDigest) this.pollTablesSoon()
     this.stateDigest = digest
     this.contact.recordAnswer()
+    // After a move, the last heartbeat has the previous poller's last answer.
+    if (isFirst) this.options.sink.onHealthChange()
     // Devices that arrived together would otherwise be polled together for ever.
     const intervalMs = POLL_INTERVALS_MS.state * (isFirst ? 0.3 + 0.7 * Math.random() : 1)
     this.stateTimer.runBy(startedAt + (now < this.followUpUntil ? TRAP_POLL_INTERVAL_MS : intervalMs))

@@ -26,10 +26,14 @@ function start(predecessor?: DeviceSource, configured = 1) {
   }
   void predecessor?.stop()
   const emitted: string[] = []
-  const source = new DeviceSource({
+  const answers: (number | undefined)[] = []
+  const source: DeviceSource = new DeviceSource({
     name: 'sw1',
     session: device.open(),
-    sink: { onRows: ({ name }, { length }) => emitted.push(`${name} ${length}`), onHealthChange() {} },
+    sink: {
+      onRows: ({ name }, { length }) => emitted.push(`${name} ${length}`),
+      onHealthChange: () => queueMicrotask(() => answers.push(source.status.answered)),
+    },
     log,
     identity: { driver: 'snmp', address: '192.0.2.1', poller: '192.0.2.5', configured },
     previous,
@@ -38,7 +42,7 @@ function start(predecessor?: DeviceSource, configured = 1) {
   })
   source.start()
   onTestFinished(() => source.stop())
-  return Object.assign(source, { emitted })
+  return Object.assign(source, { emitted, answers })
 }
 
 const countPolls = (scope: string) => device.polls.filter((poll) => poll.scope === scope).length
@@ -188,6 +192,14 @@ describe('after a move', () => {
     const after = start(before)
     expect([after.unreadable, after.notProvided]).toEqual([{}, before.notProvided])
     expect(after.status).toEqual(before.status)
+  })
+
+  test('the first answer is reported at once', async () => {
+    const before = start()
+    await advance(20 * SECOND)
+    const [after, movedAt] = [start(before), Date.now()]
+    await advance(SECOND)
+    expect(after.answers).toContain(movedAt)
   })
 
   test('rows that nobody has polled for minutes are not current', async () => {
