@@ -27,7 +27,7 @@ const NEIGHBOR_STATES = [
   ...[undefined, 'Down', 'Attempt', 'Init', '2-Way'],
   ...['ExStart', 'Exchange', 'Loading', 'Full'],
 ]
-const INTERFACE_STATES = { down: 1, loopback: 2, pointToPoint: 4 } as const
+const INTERFACE_STATES = { down: 1, loopback: 2 } as const
 const ADMIN_DISABLED = 2
 
 export interface OspfObjects {
@@ -94,9 +94,7 @@ export function toOspfReading(
     const row = toOspfRow(DAEMON, name, adjacent.get(name) ?? [], {
       vrf: DEFAULT_VRF,
       area: toIpv4(settings.area.get(index)) ?? null,
-      type: isLoopback
-        ? 'Loopback'
-        : toNetworkType(settings.type.get(index), state, adjacent.get(name)?.length ?? 0),
+      type: isLoopback ? 'Loopback' : (NETWORK_TYPES[toInteger(settings.type.get(index)) ?? 0] ?? 'unknown'),
       up: state !== INTERFACE_STATES.down,
       passive: false,
       routerId: toAddress(toIpv4(routerId)),
@@ -106,18 +104,11 @@ export function toOspfReading(
       hello: toInteger(settings.hello.get(index)) ?? null,
       dead: toInteger(settings.dead.get(index)) ?? null,
     })
-    // FRR reports the type of the medium, not the configured one.
+    // FRR reports the type of the medium, and its state is the same for point-to-point and multipoint.
     const isTypeKnown = isLoopback || (!isLinux && row.type !== 'unknown')
     return { ...row, type: isTypeKnown ? row.type : null, passive: null }
   })
   return toReading(ospfTable, rows, leftOut)
-}
-
-/** FRR gives the type of the hardware, whatever is configured. The interface's state tells the difference. */
-function toNetworkType(value: MaybeValue, state: MaybeValue, neighbors: number): string {
-  const type = NETWORK_TYPES[toInteger(value) ?? 0] ?? 'unknown'
-  if (type !== 'Broadcast' || state !== INTERFACE_STATES.pointToPoint) return type
-  return neighbors > 1 ? 'Point-to-multipoint' : 'Point-to-point'
 }
 
 const toAddress = (text: string | undefined) => (text === undefined || isUnspecified(text) ? null : text)

@@ -122,8 +122,6 @@ function createHopParser(
       return { ...hop, nexthop: `unreported gateway on ${port}` }
     const isLocalProtocol = !isLinux && entry.protocol === LOCAL_PROTOCOL && entry.type === ROUTE_TYPES.local
     const isConnected = protocol === undefined && (networks.has(prefix) || (isLocalProtocol && !isHost))
-    // Linux lists a route that discards as a direct one without an interface.
-    if (isLinux && entry.ifIndex === 0 && !port && !isConnected) return { ...hop, type: 'blackhole' }
     return { ...hop, ...(isConnected && origin), nexthop: port ?? 'interface not reported' }
   }
 }

@@ -28,6 +28,7 @@ const ENVMON_STATES = [
   'not present',
   'not functioning',
 ]
+const ENVMON_NOT_PRESENT = 5
 const TEMPERATURE_STATES: Readonly<Record<string, string>> = {
   warning: 'high',
   critical: 'crit',
@@ -82,7 +83,7 @@ function parseEnvMon(columns: Columns<typeof ENVMON_COLUMNS>): SensorReadings {
     [...columns[type]].flatMap(([index, value]): PartialRow[] => {
       const reported = ENVMON_STATES[toInteger(value) ?? 0]
       const row = { type, name: `${type}${index}`, description: toText(columns[`${type}Text`].get(index)) }
-      if (reported === 'not present') return []
+      if (value === ENVMON_NOT_PRESENT) return []
       if (reported === 'normal') return [{ ...row, state: 'ok' }]
       if (reported === undefined) return [{ ...row, state: 'absent', message: 'its state is unknown' }]
       const state = (type === 'temp' && TEMPERATURE_STATES[reported]) || 'bad'
