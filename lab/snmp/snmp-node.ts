@@ -5,8 +5,8 @@ import { formatSnmpdConfig, type SnmpdOptions } from './snmpd-config.ts'
 export const FRR_AGENTX_LINE = 'agentx'
 
 /**
- * Starts snmpd on port 161 of a node that `prepareSnmpNode` has prepared, and loads FRR's SNMP modules. Run it
- * before FRR and before `lldpd -x`, which would otherwise connect only after 15 s. On other nodes it does nothing.
+ * Starts snmpd on port 161 of a node that `prepareSnmpNode` has prepared, and loads FRR's SNMP modules.
+ * Run it before FRR and `lldpd -x`, which would otherwise connect late. On other nodes it does nothing.
  */
 export const START_SNMPD_SCRIPT = `
 if [ -e /etc/lab/snmpd.conf ]; then

@@ -67,7 +67,7 @@ echo 'watchfrr_options="--restart-timeout=300"' >>/etc/frr/daemons
 mkdir -p /run/lldpd
 lldpd ${n === 1 ? '-x' : ''} >/dev/null 2>&1`
 
-/** Lists the rows that only one side has, and the fields that SNMP fills with another value than the agent. */
+/** Lists the rows that only one side has, and the fields that SNMP fills with a different value. */
 function listDifferences({ agent, snmp, error }: Readings): string[] {
   if (error) return [error]
   return TABLES.flatMap((name) => {

@@ -9,7 +9,7 @@ export type UsmLogin = Extract<Login, { type: 'snmp-v3' }>
 
 const PRIVACY_PROTOCOLS = { aes: 'aes', aes256: 'aes256b', aes256c: 'aes256r' } as const
 const STRETCHED_PASSPHRASE_BYTES = 1024 * 1024
-/** A credential needs two. With `aes256c` and a short hash, each device needs two more. */
+/** A device needs up to three. */
 const MAX_CACHED_KEYS = 30_000
 
 /** Returns the SECURITY bits that the login's messages have. */
@@ -27,18 +27,29 @@ export function toLibraryUser({ user: name, auth, privacy }: UsmLogin): User {
 }
 
 const masterKeys = new Map<string, Buffer>()
+/** Separate, so that a flood of engine IDs cannot displace the expensive keys. */
+const localKeys = new Map<string, Buffer>()
+
+function recall(keys: Map<string, Buffer>, name: string, derive: () => Buffer): Buffer {
+  let key = keys.get(name)
+  if (!key) {
+    if (keys.size >= MAX_CACHED_KEYS) keys.clear()
+    key = derive()
+    keys.set(name, key)
+  }
+  return key
+}
 
 function localizeKey(protocol: number, passphrase: string | Buffer, engineId: Buffer): Buffer {
   const hash = snmp.Authentication.algorithms[protocol]!.CRYPTO_ALGORITHM
   const name =
     typeof passphrase === 'string' ? `${hash} ${passphrase}` : `${hash}:${passphrase.toString('hex')}`
-  let key = masterKeys.get(name)
-  if (!key) {
-    if (masterKeys.size >= MAX_CACHED_KEYS) masterKeys.delete(masterKeys.keys().next().value!)
-    key = createHash(hash).update(Buffer.alloc(STRETCHED_PASSPHRASE_BYTES, passphrase)).digest()
-    masterKeys.set(name, key)
-  }
-  return createHash(hash).update(key).update(engineId).update(key).digest()
+  return recall(localKeys, `${engineId.toString('hex')} ${name}`, () => {
+    const key = recall(masterKeys, name, () =>
+      createHash(hash).update(Buffer.alloc(STRETCHED_PASSPHRASE_BYTES, passphrase)).digest(),
+    )
+    return createHash(hash).update(key).update(engineId).update(key).digest()
+  })
 }
 
 // The library hashes a megabyte for each engine ID and keeps the result forever. The sender of a trap chooses
