@@ -501,7 +501,7 @@ export const describeDevice = ({ device, notProvided }: AgentRecord['info']): un
   device ? [device.state, device.systemName, notProvided] : []
 
 /** Indexes the nodes by former name, and by the name that a device gives itself, unless others do too. */
-function indexOtherNames(agents: SnapshotData['agents']): ReadonlyMap<string, string> {
+export function indexOtherNames(agents: SnapshotData['agents']): ReadonlyMap<string, string> {
   const names = new Map<string, string>()
   for (const { hostname, formerName } of agents.values()) if (formerName) names.set(formerName, hostname)
   for (const [name, [device, other]] of Map.groupBy(agents.values(), ({ info }) =>

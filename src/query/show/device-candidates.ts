@@ -1,6 +1,7 @@
 import { builtinQueries } from '../../model/queries/specs.ts'
 import type { AgentRecord, StoreReader } from '../../model/queries/store-reader.ts'
 import { PeerResolver } from '../../network/state/peer-resolver.ts'
+import { indexOtherNames } from '../../network/state/snapshot.ts'
 import { listUnreadableTables } from '../../network/state/unreadable-tables.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
@@ -76,13 +77,9 @@ async function selectUnmonitored(
   deviceNames: readonly string[],
 ): Promise<StoredRow[]> {
   const hostnames = nodes.map(({ hostname }) => hostname)
-  const otherNames = nodes.flatMap(({ hostname, formerName, info }) =>
-    [formerName, info.device?.systemName?.toLowerCase()].flatMap((name) =>
-      name ? [[name, hostname] as const] : [],
-    ),
-  )
+  const otherNames = indexOtherNames(new Map(nodes.map((node) => [node.hostname, node])))
   const listAdvertised = () => neighbors.map(({ row }) => String(row.peerHostname))
-  const hosts = new HostResolver([...hostnames, ...deviceNames], listAdvertised, new Map(otherNames))
+  const hosts = new HostResolver([...hostnames, ...deviceNames], listAdvertised, otherNames)
   const unnamed = neighbors.filter(({ row }) => hosts.resolve(String(row.peerHostname)) === undefined)
   // The interfaces of all nodes are read only if a MAC address can still identify a neighbor.
   const mayBeKnown = (name: string) =>
