@@ -242,6 +242,7 @@ export interface NetworkLayout {
   readonly ipv6?: boolean
   /** The NAT in front of each of the three servers. */
   readonly nat?: readonly NatKind[]
+  readonly moreHosts?: readonly Host[]
 }
 
 /** Returns the address that a host of the lab network has in this layout. */
@@ -271,6 +272,7 @@ export function createNamespacedCluster(
     { name: 'ts04', address: SPARE_ADDRESS },
     { name: 'agents', address: AGENTS_ADDRESS },
     { name: 'rogue', address: ROGUE_ADDRESS },
+    ...(layout.moreHosts ?? []),
   ].map((host) => ({ ...host, address: toLayoutAddress(host.address, layout) }))
   const network = new LabNetwork(prefix, hosts)
   const addresses = hosts.slice(0, servers.length).map(({ address }) => address)

@@ -13,9 +13,16 @@ export class LabSnmpd {
   private readonly folder = mkdtempSync(join(tmpdir(), 'snmpd-'))
   private readonly options: SnmpdOptions
   private readonly addresses: readonly string[]
+  private readonly inside: readonly string[]
   private child: ChildProcess | undefined
 
-  constructor(options: SnmpdOptions = {}, addresses: readonly string[] = ['127.0.0.1']) {
+  /** @param inside command prefix that enters another network namespace */
+  constructor(
+    options: SnmpdOptions = {},
+    addresses: readonly string[] = ['127.0.0.1'],
+    inside: readonly string[] = [],
+  ) {
+    this.inside = inside
     this.options = options
     this.addresses = addresses
   }
@@ -28,8 +35,9 @@ export class LabSnmpd {
     const listen = this.addresses.map((one) => `${one.includes(':') ? `udp6:[${one}]` : one}:${this.port}`)
     const files = `${config},${join(state, 'snmpd.conf')}`
     const argv = ['-f', '-Le', '-r', '-C', '-c', files, '-I', '-smux', listen.join(',')]
-    const child = spawn('/usr/sbin/snmpd', argv, {
-      env: { MIBS: '', SNMP_PERSISTENT_DIR: state },
+    const [program = '', ...words] = [...this.inside, '/usr/sbin/snmpd', ...argv]
+    const child = spawn(program, words, {
+      env: { PATH: process.env.PATH, MIBS: '', SNMP_PERSISTENT_DIR: state },
       stdio: ['ignore', 'ignore', 'pipe'],
     })
     this.child = child
