@@ -47,7 +47,7 @@ const demoCommand = (options?: string) => formatDemoCommand(process.env, options
 
 const usage = `Usage: ${demoCommand()} [${inCheckout ? '-- ' : ''}--check | --fabric | --fresh | --start <server>]
   (default)  run three telemetry servers and an agent on this machine until Ctrl-C
-  --fabric   monitor an eleven-node leaf-spine network instead of this host (needs root)
+  --fabric   monitor a 13-node leaf-spine network instead of this host (needs root)
   --fresh    delete the data of an earlier demo first
   --check    self-test: form a cluster, kill the master under load, back up, restore, count lost writes
   --start    restart a killed server of the running demo, for example: --start ts01
@@ -129,7 +129,9 @@ async function runInteractive(
   const consoleHints = hasConsole
     ? createConsoleLogin(cluster, ADDRESSES)
     : `The web console is disabled: ${consoleBlocker}.\n`
-  const extras: ServiceName[] = ['netq-notifier', 'netq-history', ...statistics]
+  const extras: ServiceName[] = ['netq-history', 'netq-poller', ...statistics]
+  // A network that is still starting has real faults, such as OSPF without a neighbor.
+  if (!fabric) extras.push('netq-notifier')
   for (const server of cluster.servers) server.extras = hasConsole ? [...extras, 'netq-gui'] : extras
   await progress.step(`three telemetry servers start on ${cluster.addresses.join(', ')}`, async () => {
     await cluster.start()
@@ -139,6 +141,7 @@ async function runInteractive(
   const hints = fabric
     ? formatFabricHints(await fabric.start(progress))
     : await startOnHost(cluster, progress)
+  if (fabric) await Promise.all(cluster.servers.map(({ services }) => services.start('netq-notifier')))
   // The demo is usable even if these steps fail, for example on a nearly full disk.
   const warn = (error: unknown) => process.stdout.write(`${errorMessage(error)}\n`)
   await progress.step('netq config ts backup, on each server', () => createFirstBackups(cluster)).catch(warn)
@@ -186,6 +189,7 @@ function formatFabricHints(commands: { on: string; fault: string }): string {
     formatHints('Look around:', [
       [`${netq} check all`, 'validate the network and the servers'],
       [`${netq} show bgp`, 'state collected by the agents'],
+      [`${netq} show devices`, 'the switch that has no agent'],
       [`${on} leaf01 netq show lldp`, 'run a command on a switch; without one, open a shell'],
       [`${netq} help`, 'all commands'],
     ]),

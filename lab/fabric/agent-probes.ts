@@ -26,7 +26,8 @@ export async function readProbeRows(netq: NetqRunner): Promise<ProbeRow[]> {
 }
 
 /** Waits until the probe results have settled. A fault before a pair's first reply would leave it unknown. */
-export async function waitForProbes({ nodes }: Topology, netq: NetqRunner): Promise<void> {
+export async function waitForProbes(topology: Topology, netq: NetqRunner): Promise<void> {
+  const nodes = topology.nodes.filter(({ isPolled }) => !isPolled)
   let [previous, changedAt] = ['', 0]
   const hasSettled = async () => {
     const rows = await readProbeRows(netq)

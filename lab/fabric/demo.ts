@@ -7,6 +7,7 @@ import type { Progress } from '../demo/progress.ts'
 import { until } from '../util/until.ts'
 import { turnProbesOn, waitForProbes } from './agent-probes.ts'
 import { FabricNetwork } from './network.ts'
+import { addPolledNodes, withPolledEdge } from './polled-edge.ts'
 import { forwardPorts } from './port-forward.ts'
 import { withoutKernelNexthops } from './random-faults.ts'
 import { repairRouterMacsAfterHealing } from './router-mac-repair.ts'
@@ -37,7 +38,7 @@ export class FabricDemo {
     this.cluster = cluster
     this.network = network
     this.fabric = new FabricNetwork(
-      withoutKernelNexthops(scenarios[0]),
+      withoutKernelNexthops(withPolledEdge(scenarios[0])),
       DEFAULT_SIZES,
       join(this.folder, 'nodes'),
       {
@@ -57,18 +58,25 @@ export class FabricDemo {
   /** Creates the nodes and waits until their agents are Fresh. @returns the paths of the shell commands */
   async start(progress: Progress): Promise<{ on: string; fault: string }> {
     const { cluster, fabric } = this
-    const count = fabric.nodes.length
+    const count = fabric.topology.nodes.filter(({ isPolled }) => !isPolled).length
     const netq = (...words: string[]) => cluster.netq('ts01', ...words)
     await progress.step('netq config ts set probes on', () => turnProbesOn(netq))
-    await progress.step(`${count} nodes start, with FRR, lldpd and an agent each`, () => fabric.create())
+    await progress.step(
+      `${fabric.nodes.length} nodes start with FRR and lldpd, ${count} of them with an agent`,
+      () => fabric.create(),
+    )
     await progress.step('BGP is established and all agents report', async () => {
       await fabric.waitForConvergence()
       await until('all agents are fresh', async () => {
         const { out } = await netq('show', 'agents')
-        return out.match(/ Fresh /g)?.length === count
+        // An earlier demo may have added edge01.
+        return out.match(/^(?!edge01 )\S+ +Fresh /gm)?.length === count
       })
     })
-    await progress.step('netqd starts on every node', () => fabric.startQueryRelays())
+    await progress.step('netq add device: edge01 has no agent, and is polled by SNMP', () =>
+      addPolledNodes(fabric.topology, netq),
+    )
+    await progress.step('netqd starts beside every agent', () => fabric.startQueryRelays())
     await progress.step('the agents probe each other', () => waitForProbes(fabric.topology, netq))
     this.repair = repairRouterMacsAfterHealing(fabric, join(this.folder, HEALED_FILE))
     return installShellCommands(this.folder, this.checkout, fabric, { cluster, network: this.network })

@@ -64,7 +64,7 @@ async function run(
   const startServers = async () => {
     // `explain` reads the history.
     for (const server of cluster.servers)
-      server.extras = alerts ? ['netq-history', 'netq-notifier'] : ['netq-history']
+      server.extras = ['netq-history', 'netq-poller', ...(alerts ? (['netq-notifier'] as const) : [])]
     await progress.step('three telemetry servers start', () => cluster.start())
     await formCluster(cluster, progress)
     // A probe takes several seconds to recover from each failure.

@@ -3,12 +3,14 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { resolvePaths } from '../../src/platform/paths.ts'
 import { findNetworkBlocker, type LabNetwork } from '../cluster/netns.ts'
+import { sendTrapsTo } from '../snmp/link-traps.ts'
+import { prepareSnmpNode, START_SNMPD_SCRIPT } from '../snmp/snmp-node.ts'
 import { until } from '../util/until.ts'
 import { buildTimeClientScript, buildTimeServerCommand, unpackChrony } from './chrony.ts'
 import type { ConfiguredNode } from './faults.ts'
 import { LabNode } from './node.ts'
 import type { NodeConfiguration, Scenario } from './scenario.ts'
-import { FABRIC_MTU, type FabricSizes, listNeighbors, type Topology } from './topology.ts'
+import { FABRIC_MTU, type FabricSizes, listNeighbors, managementAddress, type Topology } from './topology.ts'
 
 /** The network over which the agents reach the telemetry servers. */
 export interface ManagementNetwork {
@@ -22,8 +24,8 @@ export interface ManagementNetwork {
 }
 
 /**
- * Starts a node from the files in its /etc/lab: devices, chronyd, FRR (as Debian's service does), lldpd and
- * the agent.
+ * Starts a node from the files in its /etc/lab: devices, chronyd, FRR (as Debian's service does), lldpd, and
+ * the agent or snmpd.
  */
 const START_SCRIPT = `
 ip link set lo up
@@ -40,6 +42,7 @@ ip -batch /etc/lab/ip || exit
 # which reports a path MTU of 1450 to the sender.
 awk '/ type macvlan / { print "fdb add", $7, "dev", $5, "self local" }' /etc/lab/ip | bridge -batch - || exit
 [ ! -e /etc/lab/ntp ] || sh /etc/lab/ntp &
+${START_SNMPD_SCRIPT}
 if [ -e /etc/lab/frr.conf ]; then
   echo 1 >/proc/sys/net/ipv4/ip_forward
   echo 1 >/proc/sys/net/ipv6/conf/all/forwarding
@@ -55,7 +58,7 @@ if [ -e /etc/lab/frr.conf ]; then
   /usr/lib/frr/frrinit.sh start >/var/log/frr-start.log 2>&1 || { cat /var/log/frr-start.log >&2; exit 1; }
 fi
 mkdir -p /run/lldpd
-lldpd >/dev/null 2>&1
+lldpd $([ ! -e /etc/lab/snmpd.conf ] || echo -x) >/dev/null 2>&1
 # Wait for NTP, or the agent reports an unsynchronized clock.
 wait
 [ ! -e /etc/lab/agent ] || exec sh /etc/lab/agent`
@@ -67,10 +70,11 @@ setsid sh -c 'cat /proc/$$/stat >/run/netq/pids/netqd && exec "$@"' netqd "$@" <
 
 /** Returns why a fabric cannot run here, or undefined if it can. */
 export function findFabricBlocker(): string | undefined {
-  const missing = ['/usr/lib/frr/frrinit.sh', '/usr/sbin/lldpd', '/usr/bin/fping'].filter(
+  const missing = ['/usr/lib/frr/frrinit.sh', '/usr/sbin/lldpd', '/usr/sbin/snmpd', '/usr/bin/fping'].filter(
     (program) => !existsSync(program),
   )
-  if (missing.length > 0) return `a fabric needs ${missing.join(' and ')} (apt-get install frr lldpd fping)`
+  if (missing.length > 0)
+    return `a fabric needs ${missing.join(' and ')} (apt-get install frr frr-snmp lldpd snmpd fping)`
   return findNetworkBlocker()
 }
 
@@ -162,11 +166,13 @@ export class FabricNetwork {
     )
   }
 
-  /** Starts netqd on every node, as the agent package does, so that `netq show` works there. */
+  /** Starts netqd beside every agent, as the agent package does, so that `netq show` works there. */
   async startQueryRelays(): Promise<void> {
     const program = join(this.management!.checkout, 'dist/netqd.js')
     await Promise.all(
-      this.nodes.map(async (node) => {
+      this.topology.nodes.map(async ({ name, isPolled }) => {
+        if (isPolled) return
+        const node = this.getNode(name)
         await node.run('sh', '-c', NETQD_SCRIPT, 'sh', process.execPath, program)
         await until(`netqd listens on ${node.name}`, () => existsSync(resolvePaths(node.root).netqdSocket))
       }),
@@ -183,8 +189,8 @@ export class FabricNetwork {
     const { management, topology } = this
     const node = this.getNode(name)
     const { ip, frr } = this.configurations.get(name)!
-    const { id } = topology.nodes.find((one) => one.name === name)!
-    const eth0 = management ? [`addr add 10.99.1.${id + 20}/24 dev eth0`, 'link set eth0 up'] : []
+    const planned = topology.nodes.find((one) => one.name === name)!
+    const eth0 = management ? [`addr add ${managementAddress(planned)}/24 dev eth0`, 'link set eth0 up'] : []
     // With the default of 30 s, a neighbor can take a minute to appear.
     node.write('etc/lldpd.d/lab.conf', 'configure lldp tx-interval 5\n')
     node.write('etc/lab/ip', [...eth0, ...ip, ''].join('\n'))
@@ -192,7 +198,8 @@ export class FabricNetwork {
       node.write('etc/lab/frr.conf', frr.text)
       node.write('etc/lab/daemons', frr.daemons.map((daemon) => `s/^${daemon}=no/${daemon}=yes/\n`).join(''))
     }
-    if (management) {
+    if (planned.isPolled) prepareSnmpNode(node, sendTrapsTo(management?.servers ?? []))
+    else if (management) {
       const { servers, stats = false, checkout } = management
       const path = this.chrony ? `PATH=$PATH:${join(this.chrony, 'usr/bin')} ` : ''
       node.write('etc/netq/netq.yml', `netq-agent:\n  servers: [${servers}]\n  stats: ${stats}\n`)

@@ -1,4 +1,4 @@
-type Role = 'spine' | 'leaf' | 'exit' | 'server'
+type Role = 'spine' | 'leaf' | 'exit' | 'server' | 'edge' | 'branch'
 
 export interface Node {
   /** Hostname of at most 8 letters or digits. */
@@ -8,10 +8,13 @@ export interface Node {
   readonly number: number
   /** Unique in the fabric (1-250); the node's addresses derive from it. */
   readonly id: number
+  /** True if it runs snmpd in place of an agent. */
+  readonly isPolled?: boolean
 }
 
 export const loopback = ({ id }: Node) => `10.0.0.${id}`
 export const loopback6 = ({ id }: Node) => `fd00::${id}`
+export const managementAddress = ({ id }: Node) => `10.99.1.${id + 20}`
 
 interface LinkEnd {
   readonly node: string
