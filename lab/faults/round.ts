@@ -31,6 +31,7 @@ export interface RoundDeps {
 export async function runRound(deps: RoundDeps, plan: readonly Episode[]): Promise<RoundResult> {
   const { testbed, checker, liveness, print } = deps
   checker.begin()
+  testbed.deviceChecker?.toggleLinks()
   const done: string[] = []
   for (const { quietMs, injections } of plan) {
     await delay(quietMs)
@@ -69,6 +70,7 @@ export async function runRound(deps: RoundDeps, plan: readonly Episode[]): Promi
     PROPOSAL_TIMEOUT_MS,
   )
   const restored = done.some((kind) => findFault(deps, kind).restores)
+  problems.push(...((await testbed.deviceChecker?.findViolations(restored)) ?? []))
   const result = await checker.check(
     {
       ...(restored ? { restored: monotonicMs() } : {}),

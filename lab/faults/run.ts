@@ -6,6 +6,7 @@ import { RoundChecker } from './checkers/checker.ts'
 import { LivenessChecker } from './checkers/liveness.ts'
 import { attackFaults } from './kinds/attackers.ts'
 import { listFaults } from './kinds/index.ts'
+import { pollerFaults } from './kinds/pollers.ts'
 import { type FaultRunOptions, parseOptions } from './options.ts'
 import { planRound } from './plan.ts'
 import { runRound } from './round.ts'
@@ -22,7 +23,7 @@ const folder = dirname(programs)
 type Session = { testbed: Testbed; checker: RoundChecker; liveness: LivenessChecker } | undefined
 
 async function main(options: FaultRunOptions): Promise<number> {
-  const { seed } = options
+  const { seed, devices } = options
   const summary = new RunSummary(options)
   const interrupted = waitForStopSignal()
   let stopped = false
@@ -35,8 +36,11 @@ async function main(options: FaultRunOptions): Promise<number> {
   for (let round = options.round; round <= last && Date.now() < end && !stopped; round++) {
     const print = (line: string) => summary.print(round, line)
     try {
-      session ??= await openTestbed(round, print)
-      const faults = listFaults(session.testbed.clocks !== undefined)
+      session ??= await openTestbed(round, devices, print)
+      const faults = [
+        ...listFaults(session.testbed.clocks !== undefined),
+        ...(devices > 0 ? pollerFaults : []),
+      ]
       const plan = planRound(seed, round, faults, attackFaults)
       const run = runRound({ ...session, faults: [...faults, ...attackFaults], print }, plan)
       const result = await Promise.race([run, interrupted])
@@ -53,7 +57,11 @@ async function main(options: FaultRunOptions): Promise<number> {
 }
 
 /** Starts a new cluster with pushing agents. */
-async function openTestbed(round: number, print: (line: string) => void): Promise<NonNullable<Session>> {
+async function openTestbed(
+  round: number,
+  devices: number,
+  print: (line: string) => void,
+): Promise<NonNullable<Session>> {
   const directory = join(folder, 'field')
   rmSync(directory, { recursive: true, force: true })
   mkdirSync(directory)
@@ -62,6 +70,7 @@ async function openTestbed(round: number, print: (line: string) => void): Promis
     prefix: `nqt-${process.env.NETQ_TEST_RUN ?? 'faults'}-${process.pid}-${round}-`,
     programs,
     agents: { kind: 'agent', count: AGENTS, changesPerSecond: CHANGES_PER_SECOND },
+    devices,
   })
   if (!testbed.clocks)
     print('no clock jumps: this system has no libfaketime (Debian: apt-get install libfaketime)')

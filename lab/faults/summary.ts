@@ -59,7 +59,7 @@ export class RunSummary {
    * @returns the exit status
    */
   end(folder: string): number {
-    const { seed } = this.options
+    const { seed, devices } = this.options
     const minutes = ((Date.now() - this.startedAt) / 60_000).toFixed(0)
     this.out.write(
       `\nSeed ${seed}, ${minutes} min: ${this.rounds} rounds, ${this.faults} faults, ${this.violations} rounds with a violation.\n` +
@@ -68,7 +68,7 @@ export class RunSummary {
     )
     for (const round of this.failed)
       this.out.write(
-        `Round ${round} failed: journals, logs and data are in ${folder}/round-${round}. Rerun: npm run faults -- --seed ${seed} --round ${round} --rounds 1\n`,
+        `Round ${round} failed: journals, logs and data are in ${folder}/round-${round}. Rerun: npm run faults -- --seed ${seed} --round ${round} --rounds 1${devices > 0 ? ` --devices ${devices}` : ''}\n`,
       )
     return this.violations === 0 ? 0 : 1
   }

@@ -146,7 +146,10 @@ export class RoundChecker {
       'the replicas are in sync',
       async () => {
         dumps = await Promise.all(this.testbed.memberServers.map((server) => this.dumpServer(server)))
-        return dumps.every(({ applied }) => applied === dumps[0]!.applied)
+        if (!this.testbed.deviceChecker) return dumps.every(({ applied }) => applied === dumps[0]!.applied)
+        // The pollers and the notifier are not paused, and may have written during the dump.
+        const isWhole = ({ length, log }: StoreDump) => length === this.verifiedEntries + log.length
+        return dumps.every((dump) => isWhole(dump) && diffDumps(dumps[0]!, dump).length === 0)
       },
       DRAIN_TIMEOUT_MS,
     ).catch((error: unknown) => {
@@ -204,7 +207,8 @@ export class RoundChecker {
       )
     const hosts = new Set(dump.log.filter(({ seq }) => seq !== 0).map(({ host }) => host))
     for (const host of hosts)
-      if (!this.journals.has(host)) violations.push(`the log has changes of ${host}, which is not an agent`)
+      if (!this.journals.has(host) && !this.testbed.isDevice(host))
+        violations.push(`the log has changes of ${host}, which is not an agent`)
     this.verifiedEntries = dump.length
     this.verifiedId = dump.log.at(-1)?.id ?? this.verifiedId
     return violations

@@ -14,8 +14,10 @@ import {
 } from '../../cluster/netns.ts'
 import { type RunningCommand, spawnCommand } from '../../cluster/run-cli.ts'
 import { LabServer } from '../../cluster/server.ts'
+import { addDevices, LabDevice, listDeviceHosts } from '../../snmp/lab-device.ts'
 import { until } from '../../util/until.ts'
 import { type ConvergedState, checkConvergence, findMajorityMaster } from '../checkers/convergence.ts'
+import { DeviceChecker } from '../checkers/devices.ts'
 import type { Random } from '../random.ts'
 import { AgentProcess } from './agent-handle.ts'
 import type { AgentSettings } from './agent-settings.ts'
@@ -38,11 +40,13 @@ export interface TestbedOptions {
     /** Chooses the servers that an agent is configured with; default all. */
     readonly servers?: (members: readonly string[], index: number) => readonly string[]
   }
+  /** The number of polled devices. With any, the servers also run their pollers and notifiers. */
+  readonly devices?: number
 }
 
 /**
- * The system under fault injection: three servers and a spare, their network, disks and clocks, and the
- * agents.
+ * The system under fault injection: three servers and a spare, their network, disks and clocks, the
+ * agents and the polled devices.
  */
 export class Testbed {
   readonly cluster: LabCluster
@@ -51,8 +55,11 @@ export class Testbed {
   readonly tails: UnsyncedTails
   readonly clocks: FakeClocks | undefined
   readonly agents: readonly AgentProcess[]
+  /** Set once the devices are polled. */
+  deviceChecker: DeviceChecker | undefined
   /** Member addresses in configured order, as of the last convergence. */
   members: readonly string[]
+  private readonly devices: readonly LabDevice[]
   private readonly options: TestbedOptions
 
   constructor(options: TestbedOptions) {
@@ -66,12 +73,15 @@ export class Testbed {
       ...clocks?.environment(address),
       ...this.tails.environment(address),
     })
+    const deviceHosts = listDeviceHosts(options.devices ?? 0)
     const { cluster, network } = createNamespacedCluster(
       prefix,
       folder,
       join(programs, 'netq.cjs'),
       environment,
+      { moreHosts: deviceHosts },
     )
+    this.devices = deviceHosts.map((host) => new LabDevice(network, host))
     this.cluster = cluster
     this.network = network
     this.members = cluster.addresses
@@ -87,7 +97,8 @@ export class Testbed {
     cluster.add(
       new LabServer('ts04', SPARE_ADDRESS, spare, network.inside(SPARE_ADDRESS), environment(SPARE_ADDRESS)),
     )
-    for (const server of cluster.servers) server.extras = ['netq-history']
+    const forDevices = deviceHosts.length > 0 ? (['netq-poller', 'netq-notifier'] as const) : []
+    for (const server of cluster.servers) server.extras = ['netq-history', ...forDevices]
   }
 
   get servers(): readonly LabServer[] {
@@ -105,6 +116,14 @@ export class Testbed {
     // The query flood is only a load if it is answered.
     await this.cluster.openReadAccess()
     for (const agent of this.agents) agent.start()
+    if (this.devices.length === 0) return
+    await Promise.all(this.devices.map((device) => device.start()))
+    await addDevices((...words) => this.cluster.netq('ts01', ...words), this.devices)
+    this.deviceChecker = new DeviceChecker(this.cluster, this.devices)
+  }
+
+  isDevice(host: string): boolean {
+    return this.devices.some(({ name }) => name === host)
   }
 
   getServer(address: string): LabServer {
@@ -178,7 +197,7 @@ export class Testbed {
 
   /** Pauses or resumes all running processes of a server. */
   async signal(server: LabServer, signal: 'SIGSTOP' | 'SIGCONT'): Promise<void> {
-    for (const name of ['cts-auth', 'netqd', 'netq-history', 'sentinel', 'redis'] as const) {
+    for (const name of ['cts-auth', 'netqd', ...server.extras, 'sentinel', 'redis'] as const) {
       const running = await server.services.running(name)
       if (running) process.kill(running.pid, signal)
     }
@@ -229,6 +248,8 @@ export class Testbed {
   async end(saveTo?: string): Promise<void> {
     for (const server of this.servers) await this.signal(server, 'SIGCONT').catch(() => {})
     await Promise.all([
+      this.deviceChecker?.stop(),
+      ...this.devices.map(({ snmpd }) => snmpd.remove()),
       ...this.agents.map((agent) => agent.kill()),
       ...this.servers.map((server) => server.kill()),
     ])
