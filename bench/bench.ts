@@ -7,6 +7,7 @@ import { bgpLatency } from './bgp-latency.ts'
 import { checks } from './checks.ts'
 import { cli } from './cli.ts'
 import { consoles } from './console.ts'
+import { devices } from './devices.ts'
 import { failover, processLost, switchover } from './failover.ts'
 import { formation } from './formation.ts'
 import { fullTable } from './full-table.ts'
@@ -45,6 +46,7 @@ const benches: Record<string, Bench> = {
   agent,
   relay,
   probes,
+  devices,
   'full-table': fullTable,
   cli,
   tls,

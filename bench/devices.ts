@@ -1,0 +1,182 @@
+import { execFileSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { expectSuccess } from '../lab/cluster/form.ts'
+import { findNetworkBlocker } from '../lab/cluster/netns.ts'
+import { TAKEOVER_TARGET_MS } from '../lab/faults/checkers/devices.ts'
+import { losePoller, pollerLosses } from '../lab/faults/kinds/pollers.ts'
+import { Testbed } from '../lab/faults/testbed/testbed.ts'
+import { addLabCredential, LAB_CREDENTIAL, listSentAlerts } from '../lab/snmp/device-commands.ts'
+import { DeviceSite, type SiteDevice } from '../lab/snmp/device-site.ts'
+import { addDevices, type LabDevice } from '../lab/snmp/lab-device.ts'
+import { until } from '../lab/util/until.ts'
+import { POLL_INTERVALS_MS } from '../src/model/devices/poll-status.ts'
+import { connectToStore, withTempDirectory } from './clusters.ts'
+import { readPid, readUsage, startCpuMeter } from './process-usage.ts'
+import type { Bench, BenchOptions, BenchReport } from './report.ts'
+
+const PREFIX = `nqb-${process.pid}-`
+const TAKEOVER_DEVICES = 12
+const [TARGET_DEVICES, PORTS] = [500, 55]
+/** Each serves its share of the devices, at as many addresses. */
+const LOAD_SNMPDS = 10
+
+const ALERT_CASES = [
+  { name: 'link down until its alert', targetS: 25, pattern: /swp1/, inject: pullCable },
+  { name: 'the same with a trap', targetS: 10, pattern: /swp1/, inject: pullCable, sendsTraps: true },
+  {
+    name: 'silent device until its alert',
+    targetS: 45,
+    pattern: /unreachable/,
+    inject: (device: LabDevice, site: DeviceSite) => site.network.silence(device.address),
+  },
+]
+
+const parts: Record<string, Bench['run']> = {
+  takeover: measureTakeover,
+  alerts: measureAlerts,
+  cpu: measureCpu,
+}
+
+export const devices: Bench = {
+  usage: `  devices [part...] [trials] [--agents N] [--minutes N]   polled devices, with real snmpd (needs root):
+      takeover   until the devices of a server that loses power are polled again, 3 trials per role
+      alerts     until the alert for a lost link or a silent device, 5 trials each
+      cpu        the CPU of one poller for N devices of ${PORTS} ports (default: ${TARGET_DEVICES}, for 1 minute)`,
+  async run(options, report) {
+    const blocker = findNetworkBlocker()
+    if (blocker) throw new Error(`${blocker}; nothing was measured`)
+    for (const part of options.parts.length > 0 ? options.parts : Object.keys(parts)) {
+      if (!Object.hasOwn(parts, part))
+        throw new Error(`unknown part ${part}: ${Object.keys(parts).join(', ')}`)
+      await parts[part]!(options, report)
+    }
+  },
+}
+
+function measureTakeover({ trials = 3 }: BenchOptions, report: BenchReport): Promise<void> {
+  return withTempDirectory(async (folder) => {
+    const agents = { kind: 'agent', count: 0, changesPerSecond: 0 } as const
+    const programs = import.meta.dirname
+    const testbed = new Testbed({ folder, prefix: PREFIX, programs, agents, devices: TAKEOVER_DEVICES })
+    const names = { master: 'polled again, master lost', replica: 'polled again, replica lost' }
+    try {
+      await testbed.start()
+      for (let n = 0; n < 2 * trials; n++) {
+        const { master } = await testbed.waitForConvergence(60_000)
+        const role = n % 2 === 0 ? 'master' : 'replica'
+        const server = testbed.memberServers.find(
+          ({ address }) => (address === master) === (role === 'master'),
+        )!
+        const loss = pollerLosses['power loss of a server with devices']
+        const { takeoverMs, heal } = await losePoller(testbed, server, loss)
+        report.add(names[role], 's', takeoverMs / 1000)
+        await heal()
+      }
+      await testbed.waitForConvergence(60_000)
+      for (const violation of await testbed.deviceChecker!.findViolations()) report.fail(violation)
+    } finally {
+      await testbed.end()
+    }
+    for (const name of Object.values(names))
+      report.target(`${name}, maximum`, report.quantile(name, 1), TAKEOVER_TARGET_MS / 1000, 's')
+  })
+}
+
+function pullCable(device: LabDevice): void {
+  device.setCarrier(false)
+}
+
+/** Each trial has its own device. They run together, each at a random point of its polling cycle. */
+async function measureAlerts({ trials = 5 }: BenchOptions, report: BenchReport): Promise<void> {
+  const cases = ALERT_CASES.flatMap((one) => Array.from({ length: trials }, () => one))
+  await withSite(cases, async (site) => {
+    await site.start('netq-history', 'netq-notifier')
+    await addDevices(site.netq, site.devices)
+    // The first interval of a device is shorter.
+    await delay(POLL_INTERVALS_MS.state)
+    const runTrial = async ({ name, pattern, inject }: (typeof cases)[number], i: number) => {
+      const device = site.devices[i]!
+      await delay(Math.random() * POLL_INTERVALS_MS.state)
+      const startedAt = performance.now()
+      inject(device, site)
+      const hasAlert = async () => {
+        await delay(250)
+        return (await listSentAlerts(site.netq, device.name)).some(({ summary }) => pattern.test(summary))
+      }
+      await until(`${device.name} has an alert`, hasAlert, 120_000)
+      report.add(name, 's', (performance.now() - startedAt) / 1000)
+    }
+    await Promise.all(cases.map(runTrial))
+  })
+  for (const { name, targetS } of ALERT_CASES)
+    report.target(`${name}, maximum`, report.quantile(name, 1), targetS, 's')
+}
+
+async function measureCpu(
+  { agents: count = TARGET_DEVICES, minutes = 1 }: BenchOptions,
+  report: BenchReport,
+) {
+  const hosts = Array.from({ length: LOAD_SNMPDS }, () => ({ ports: PORTS }))
+  await withSite(hosts, async (site) => {
+    await site.start()
+    const names = await addAliases(site, count)
+    // By then every device has had its first full sync.
+    await delay(40_000)
+    const pid = readPid(site.server, 'netq-poller')
+    const before = await readBatchNumbers(site, names)
+    const stopMeter = startCpuMeter(new Map([['poller', pid]]))
+    await delay(minutes * 60_000)
+    const cores = stopMeter().get('poller')!
+    const after = await readBatchNumbers(site, names)
+    // A poller that falls behind would look cheap. Each poll of the state sends one batch, with the counters.
+    const polls = after.reduce((sum, seq, i) => sum + seq - before[i]!, 0)
+    const planned = (count * minutes * 60_000) / POLL_INTERVALS_MS.state
+    report.note(`${polls} batches for ${planned} planned polls`)
+    if (polls < 0.95 * planned) report.fail('the poller or snmpd did not keep up')
+    report.add(`CPU of the poller for ${count} devices`, 'cores', cores)
+    report.add('its peak memory', 'MB', readUsage(pid).peakResidentBytes / 2 ** 20)
+    report.target(`CPU for ${TARGET_DEVICES} devices`, (cores * TARGET_DEVICES) / count, 1, 'cores')
+    const coverage = await site.netq('check', 'coverage')
+    if (coverage.status !== 0) report.fail(`check coverage:\n${coverage.out.slice(0, 3000)}`)
+  })
+}
+
+/** Gives each snmpd a network of addresses, and adds this many of them as devices. Returns their names. */
+async function addAliases({ devices, network, server, netq }: DeviceSite, count: number): Promise<string[]> {
+  const runIp = (host: string, command: string) => {
+    const [program = '', ...argv] = network.inside(host)
+    execFileSync(program, [...argv, 'ip', ...command.split(' ')])
+  }
+  for (const [i, { address }] of devices.entries()) {
+    runIp(address, `route add local 10.98.${i}.0/24 dev lo`)
+    runIp(server.address, `route add 10.98.${i}.0/24 via ${address}`)
+  }
+  const names = Array.from({ length: count }, (_, i) => `device${i}`)
+  const lines = names.map(
+    (name, i) => `10.98.${i % devices.length}.${1 + Math.floor(i / devices.length)},${name}`,
+  )
+  const file = join(server.paths.root, 'devices.csv')
+  writeFileSync(file, ['address,name', ...lines, ''].join('\n'))
+  await addLabCredential(netq)
+  await expectSuccess(netq('add', 'devices', 'file', file, 'credential', LAB_CREDENTIAL))
+  return names
+}
+
+async function readBatchNumbers({ server }: DeviceSite, names: readonly string[]): Promise<number[]> {
+  const { redis, keys } = await connectToStore(server)
+  try {
+    return (await Promise.all(names.map((name) => redis.hget(keys.agent(name), 'mark')))).map(Number)
+  } finally {
+    redis.disconnect()
+  }
+}
+
+async function withSite(
+  devices: readonly SiteDevice[],
+  run: (site: DeviceSite) => Promise<void>,
+): Promise<void> {
+  const site = new DeviceSite(PREFIX, devices)
+  await run(site).finally(() => site.remove())
+}
