@@ -1,5 +1,6 @@
 /** The part of the `net-snmp` package that netq uses. */
 declare module 'net-snmp' {
+  import type { KeyObject } from 'node:crypto'
   import type { RemoteInfo } from 'node:dgram'
 
   export interface Varbind {
@@ -69,9 +70,26 @@ declare module 'net-snmp' {
     readonly SecurityLevel: Record<'noAuthNoPriv' | 'authNoPriv' | 'authPriv', number>
     readonly ResponseInvalidCode: Record<'ENotInTimeWindow' | 'EUnexpectedReport', number>
     readonly ErrorStatus: Record<number, string>
-    readonly Encryption: { decryptPdu(...args: unknown[]): Buffer }
+    readonly Encryption: {
+      readonly algorithms: Record<
+        number,
+        {
+          localizationAlgorithm(
+            algorithm: object,
+            authProtocol: number,
+            passphrase: string,
+            engineId: Buffer,
+          ): Buffer | KeyObject
+        }
+      >
+      decryptPdu(...args: unknown[]): Buffer
+    }
     readonly Authentication: {
-      readonly algorithms: Record<number, { readonly CRYPTO_ALGORITHM: string }>
+      readonly algorithms: Record<
+        number,
+        { readonly CRYPTO_ALGORITHM: string; readonly AUTHENTICATION_CODE_LENGTH: number }
+      >
+      calculateDigest(message: Buffer, protocol: number, passphrase: string, engineId: Buffer): Buffer
       passwordToKey(protocol: number, passphrase: string | Buffer, engineId: Buffer): Buffer
       isAuthentic(message: Buffer, protocol: number, key: string, engineId: Buffer, digest: Buffer): boolean
     }

@@ -1,6 +1,6 @@
 /** SNMPv3 users and keys (RFC 3414). */
 
-import { createHash } from 'node:crypto'
+import { createHash, createHmac, createSecretKey, type KeyObject } from 'node:crypto'
 import snmp, { type User } from 'net-snmp'
 import type { Login } from '../../../model/devices/credential.ts'
 import { SECURITY } from './envelope.ts'
@@ -9,7 +9,7 @@ export type UsmLogin = Extract<Login, { type: 'snmp-v3' }>
 
 const PRIVACY_PROTOCOLS = { aes: 'aes', aes256: 'aes256b', aes256c: 'aes256r' } as const
 const STRETCHED_PASSPHRASE_BYTES = 1024 * 1024
-/** A device needs up to three. */
+/** A device needs two. */
 const MAX_CACHED_KEYS = 30_000
 
 /** Returns the SECURITY bits that the login's messages have. */
@@ -28,9 +28,9 @@ export function toLibraryUser({ user: name, auth, privacy }: UsmLogin): User {
 
 const masterKeys = new Map<string, Buffer>()
 /** Separate, so that a flood of engine IDs cannot displace the expensive keys. */
-const localKeys = new Map<string, Buffer>()
+const localKeys = new Map<string, KeyObject>()
 
-function recall(keys: Map<string, Buffer>, name: string, derive: () => Buffer): Buffer {
+function recall<Key>(keys: Map<string, Key>, name: string, derive: () => Key): Key {
   let key = keys.get(name)
   if (!key) {
     if (keys.size >= MAX_CACHED_KEYS) keys.clear()
@@ -40,21 +40,34 @@ function recall(keys: Map<string, Buffer>, name: string, derive: () => Buffer): 
   return key
 }
 
-function localizeKey(protocol: number, passphrase: string | Buffer, engineId: Buffer): Buffer {
-  const hash = snmp.Authentication.algorithms[protocol]!.CRYPTO_ALGORITHM
-  const name =
-    typeof passphrase === 'string' ? `${hash} ${passphrase}` : `${hash}:${passphrase.toString('hex')}`
-  return recall(localKeys, `${engineId.toString('hex')} ${name}`, () => {
-    const key = recall(masterKeys, name, () =>
-      createHash(hash).update(Buffer.alloc(STRETCHED_PASSPHRASE_BYTES, passphrase)).digest(),
-    )
-    return createHash(hash).update(key).update(engineId).update(key).digest()
-  })
-}
+const { Authentication, Encryption } = snmp
 
 // The library hashes a megabyte for each engine ID and keeps the result forever. The sender of a trap chooses
 // that ID. Only the passphrase needs the long hash.
-snmp.Authentication.passwordToKey = localizeKey
+Authentication.passwordToKey = (protocol, passphrase, engineId) => {
+  const hash = Authentication.algorithms[protocol]!.CRYPTO_ALGORITHM
+  const key = recall(masterKeys, `${hash} ${Buffer.from(passphrase).toString('hex')}`, () =>
+    createHash(hash).update(Buffer.alloc(STRETCHED_PASSPHRASE_BYTES, passphrase)).digest(),
+  )
+  return createHash(hash).update(key).update(engineId).update(key).digest()
+}
+
+// The library passes keys as buffers, which Node takes longer to accept than to encrypt a message.
+Authentication.calculateDigest = (message, protocol, passphrase, engineId) => {
+  const { CRYPTO_ALGORITHM: hash, AUTHENTICATION_CODE_LENGTH: bytes } = Authentication.algorithms[protocol]!
+  const key = recall(localKeys, `auth ${protocol} ${engineId.toString('hex')} ${passphrase}`, () =>
+    createSecretKey(Authentication.passwordToKey(protocol, passphrase, engineId)),
+  )
+  return createHmac(hash, key).update(message).digest().subarray(0, bytes)
+}
+for (const name of Object.values(PRIVACY_PROTOCOLS)) {
+  const cipher = Encryption.algorithms[snmp.PrivProtocols[name]]!
+  const localize = cipher.localizationAlgorithm
+  cipher.localizationAlgorithm = (algorithm, protocol, passphrase, engineId) =>
+    recall(localKeys, `${name} ${protocol} ${engineId.toString('hex')} ${passphrase}`, () =>
+      createSecretKey(localize(algorithm, protocol, passphrase, engineId) as Buffer),
+    )
+}
 
 let lastTurn: Promise<void> = Promise.resolve()
 
