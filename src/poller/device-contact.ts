@@ -6,7 +6,7 @@ const RETRY_INTERVAL_MS = 5000
 /** Three polls that time out take this long. A device that is merely busy answers one of them. */
 const UNREACHABLE_AFTER_MS = 12_000
 /** Long enough for the usual lockout policies, which count the failures of 5 to 15 minutes, to forget. */
-export const LOGIN_RETRY_INTERVAL_MS = 20 * 60_000
+const LOGIN_RETRY_INTERVAL_MS = 20 * 60_000
 const MAX_REASON_CHARS = 200
 
 type ContactStatus = Pick<PollStatus, 'state' | 'since' | 'reason' | 'answered' | 'retry'>

@@ -14,6 +14,7 @@ import {
   RequestRefusedError,
   RetryLaterError,
 } from '../store/ingest/session.ts'
+import type { Row } from '../tables/core/table.ts'
 import { VERSION } from '../version.ts'
 import { toCounterLines } from './counter-lines.ts'
 import type { AssignedDevice } from './device-directory.ts'
@@ -36,6 +37,7 @@ export interface DevicePusherDeps {
   openSession(): DeviceSession
   /** Reads the node's last heartbeat from the local replica. */
   readPrevious(): Promise<AgentReportedInfo | undefined>
+  readStoredLinks(): Promise<readonly Row[]>
 }
 
 /** The stages from the device to the outbox. They share one numbering of batches. */
@@ -114,13 +116,14 @@ export class DevicePusher {
     const { name, assignment } = this.device
     // A hello makes the node look alive, so the heartbeat that tells the truth must be ready to follow it.
     const previous = await this.deps.readPrevious()
+    const storedLinks = await this.deps.readStoredLinks()
     const session = new IngestSession(ip, redis, name, hash('sha1', name).slice(0, 32))
     const { lastAppliedSeq } = await session.helloAsPoller(Date.now(), key, assignment)
     if (this.isStopped) return 0
     if (this.pipeline?.outbox.hasLostBatches) this.discardPipeline("the poller's queue was full")
     if (this.pipeline?.outbox.acknowledge(lastAppliedSeq) === false)
       this.discardPipeline('the store no longer has what it had acknowledged')
-    this.pipeline ??= this.createPipeline(lastAppliedSeq, previous)
+    this.pipeline ??= this.createPipeline(lastAppliedSeq, previous, storedLinks)
     const { pipeline } = this
     const { outbox, writer } = pipeline
     writer.onAcknowledged(lastAppliedSeq, ip)
@@ -157,7 +160,11 @@ export class DevicePusher {
     if (!this.isStopped) writer.onAcknowledged(lastAppliedSeq, session.ip)
   }
 
-  private createPipeline(lastAppliedSeq: number, previous: AgentReportedInfo | undefined): Pipeline {
+  private createPipeline(
+    lastAppliedSeq: number,
+    previous: AgentReportedInfo | undefined,
+    storedLinks: readonly Row[],
+  ): Pipeline {
     const { name, endpoint, assignment, configured } = this.device
     const outbox = new MemoryOutbox(lastAppliedSeq, () => this.wake())
     if (this.gapReason) outbox.append(batchLineEncoders.gap(outbox.last + 1, outbox.last + 1, this.gapReason))
@@ -170,6 +177,7 @@ export class DevicePusher {
       log: this.deps.log,
       identity: { driver: endpoint.driver, address: endpoint.address, poller: assignment.server, configured },
       previous,
+      storedLinks,
       startDelayMs: this.deps.startDelayMs,
       onSamples: (result) => this.writeSamples(result, outbox, writer),
     })

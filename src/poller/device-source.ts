@@ -2,6 +2,7 @@ import type { RowSource } from '../agent/pipeline-interfaces.ts'
 import { POLL_INTERVALS_MS, type PollStatus } from '../model/devices/poll-status.ts'
 import type { AgentReportedInfo } from '../model/queries/store-reader.ts'
 import { describeUnexpectedError, errorMessage, isProgrammingError, type Logger } from '../platform/log.ts'
+import type { Row } from '../tables/core/table.ts'
 import { truncatePrintable } from '../text/format/table.ts'
 import { POLL_TIMEOUTS_MS, runBoundedPoll } from './bounded-poll.ts'
 import { DeviceContact } from './device-contact.ts'
@@ -37,6 +38,7 @@ export interface DeviceSourceOptions {
   readonly identity: Pick<PollStatus, 'driver' | 'address' | 'poller' | 'configured'>
   /** The node's last heartbeat in the store. */
   readonly previous: AgentReportedInfo | undefined
+  readonly storedLinks: readonly Row[]
   /** Spreads out the first polls of devices that arrive together. */
   readonly startDelayMs: number
   onSamples(result: PollResult): void
@@ -63,14 +65,14 @@ export class DeviceSource implements RowSource {
   constructor(options: DeviceSourceOptions) {
     const { previous, identity, sink } = options
     this.options = options
-    this.tables = new DeviceTables(sink)
+    this.tables = new DeviceTables(sink, options.storedLinks)
     const status = previous?.device?.configured === identity.configured ? previous.device : undefined
     this.contact = new DeviceContact(status)
     this.systemName = previous?.device?.systemName
     this.bootTime = previous?.systemStart ?? 0
     if (previous && status?.answered !== undefined) {
       const isStale = Date.now() - status.answered > MAX_INHERITED_AGE_MS
-      this.tables.inherit(previous, status.answered, isStale ? 'it has not been polled lately' : undefined)
+      this.tables.inherit(previous, status.answered, isStale)
     } else if (previous) this.tables.replace(previous)
   }
 

@@ -2,9 +2,11 @@ import { CollectionHealth } from '../agent/collect/collection-health.ts'
 import type { RowSink } from '../agent/pipeline-interfaces.ts'
 import { AWAITING_FIRST_POLL } from '../model/devices/poll-status.ts'
 import type { AgentReportedInfo } from '../model/queries/store-reader.ts'
-import type { Table } from '../tables/core/table.ts'
+import type { Row, Table } from '../tables/core/table.ts'
 import { getTableTitle, tables } from '../tables/index.ts'
+import { linkTable } from '../tables/link/link.ts'
 import type { PollScope, TableReading } from './driver.ts'
+import { LinkKeeper } from './link-keeper.ts'
 
 const WITHDRAWN_REASON = 'the device no longer provides it. If that is intended, add the device again'
 
@@ -21,7 +23,10 @@ export class DeviceTables {
   private readonly expected = new Set<Table>()
   private readonly tablesByScope = new Map<PollScope, readonly Table[]>()
 
-  constructor(sink: TableSink) {
+  private readonly links: LinkKeeper
+
+  constructor(sink: TableSink, storedLinks: readonly Row[]) {
+    this.links = new LinkKeeper(storedLinks)
     this.sink = sink
     this.health = new CollectionHealth(tables, () => sink.onHealthChange(), AWAITING_FIRST_POLL)
   }
@@ -37,9 +42,9 @@ export class DeviceTables {
 
   /**
    * Continues from the previous poller's last heartbeat, so that a move changes no table's state.
-   * @param staleReason given if the rows are too old to count as current
+   * @param isStale true if the rows are too old to count as current
    */
-  inherit(previous: AgentReportedInfo, answered: number, staleReason?: string): void {
+  inherit(previous: AgentReportedInfo, answered: number, isStale: boolean): void {
     this.replace(previous)
     const { notProvided = [], unreadable = {}, leftOut = {} } = previous
     // The previous poller never completed both scopes.
@@ -54,10 +59,10 @@ export class DeviceTables {
       const read = failure ? failure.read : answered
       if (read !== undefined) {
         this.expected.add(table)
-        this.health.recordSuccess(table, toLocalTime(read), leftOut[table.name])
+        this.health.recordSuccess(table, toLocalTime(read), leftOut[getTableTitle(table.name)])
       }
-      if (staleReason !== undefined) this.health.recordFailure(table, performance.now(), staleReason)
-      else if (failure) this.health.recordFailure(table, toLocalTime(failure.since), failure.why)
+      if (failure) this.health.recordFailure(table, toLocalTime(failure.since), failure.why)
+      else if (isStale) this.health.recordFailure(table, performance.now(), AWAITING_FIRST_POLL)
     }
   }
 
@@ -80,7 +85,7 @@ export class DeviceTables {
 
   private recordTable(table: Table, reading: TableReading, startedAt: number): void {
     if (reading.state === 'read') {
-      this.sink.onRows(table, reading.rows)
+      this.sink.onRows(table, table === linkTable ? this.links.complete(reading) : reading.rows)
       if (this.absent.delete(table)) this.sink.onHealthChange()
       for (const set of [this.stored, this.expected])
         if (reading.rows.length > 0) set.add(table)

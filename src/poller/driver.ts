@@ -17,7 +17,13 @@ export type PollScope = 'state' | 'tables'
 
 export type TableReading =
   /** All of the table's rows, with exactly its fields. `leftOut` counts the entries that were malformed. */
-  | { readonly state: 'read'; readonly rows: readonly Row[]; readonly leftOut?: number }
+  | {
+      readonly state: 'read'
+      readonly rows: readonly Row[]
+      readonly leftOut?: number
+      /** Only for links: the fields that may be empty because a part of the poll failed. */
+      readonly unreadFields?: readonly string[]
+    }
   /** The answer was slow, endless or malformed. `reason` is a lowercase clause. */
   | { readonly state: 'unreadable'; readonly reason: string }
   | { readonly state: 'not-provided' }

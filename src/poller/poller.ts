@@ -2,7 +2,8 @@ import { z } from 'zod'
 import { isReplicaStale } from '../model/protocol/heartbeat-timing.ts'
 import type { Logger } from '../platform/log.ts'
 import type { LocalRedisConnection } from '../store/client/local-connection.ts'
-import { readAgentRecord } from '../store/read/reader.ts'
+import { LocalStoreReader, readAgentRecord } from '../store/read/reader.ts'
+import { linkTable } from '../tables/link/link.ts'
 import { type AssignedDevice, DeviceDirectory } from './device-directory.ts'
 import { DevicePusher } from './device-pusher.ts'
 import type { SessionOpener } from './drivers.ts'
@@ -111,6 +112,10 @@ export class Poller {
         getMaster: () => link.current,
         openSession: () => openSession(device.endpoint, device.login),
         readPrevious: async () => (await readAgentRecord(await local.get(), device.name))?.info,
+        readStoredLinks: async () =>
+          (await new LocalStoreReader(local).rows([linkTable.name], [device.name]))
+            .flat()
+            .map(({ row }) => row),
       })
       this.pushers.set(device.name, pusher)
     }

@@ -3,7 +3,7 @@ import type { Row, Table } from '../../src/tables/core/table.ts'
 import { routeTable } from '../../src/tables/l3/route.ts'
 import { linkTable } from '../../src/tables/link/link.ts'
 
-export const fillRow = (table: Table, values: Row): Row =>
+const fillRow = (table: Table, values: Row): Row =>
   Object.fromEntries(table.fields.map((field) => [field, values[field] ?? null]))
 
 /** A fake device behind a fake driver, with links in the `state` scope and routes in the `tables` scope. */

@@ -35,6 +35,7 @@ import { INTERFACE_COLUMNS, type InterfaceDirectory, parseInterfaces } from './m
 import { type Chassis, readChassis, toBoardReading, toBriefReading, toOsReading } from './mibs/inventory.ts'
 import { type BondMembers, LACP_COLUMNS, readBondMembers } from './mibs/lag.ts'
 import {
+  LINK_FIELDS,
   type LinkStates,
   parseLinkStates,
   STATUS_COLUMNS,
@@ -77,6 +78,8 @@ const TIME_LIMITS_MS: Readonly<Record<PollScope, { readonly poll: number; readon
 
 /** The chassis is read at every tenth `tables` poll, because ENTITY-MIB can have thousands of rows. */
 const CHASSIS_PERIOD = 10
+
+const UNREAD_BONDS: BondMembers = new Map()
 
 /** What rarely changes. A `tables` poll renews it, and a `state` poll reads only what is missing. */
 class DeviceMemory {
@@ -220,11 +223,17 @@ class DevicePoll {
   private async completeLinks(directory: InterfaceDirectory, states: LinkStates): Promise<void> {
     const { memory, system } = this
     const bridge = await this.recall(memory.bridge, NO_BRIDGE, (mib) => readBridge(mib, system))
-    const bonds = await this.recall(memory.bonds, new Map(), (mib) => readBondMembers(mib, directory))
-    const lacp =
-      (bonds.size > 0 && (await this.readPart([], (mib) => mib.getRows(LACP_COLUMNS, [...bonds.keys()])))) ||
-      createEmptyColumns(LACP_COLUMNS)
-    this.tables.set(linkTable, toLinkReading(states, { bridge, bonds, lacp }))
+    const bonds = await this.recall(memory.bonds, UNREAD_BONDS, (mib) => readBondMembers(mib, directory))
+    const lacp = await this.readPart([], (mib) => mib.getRows(LACP_COLUMNS, [...bonds.keys()]))
+    const unreadFields = [
+      ...(bridge === NO_BRIDGE ? LINK_FIELDS.bridge : []),
+      ...(bonds === UNREAD_BONDS ? LINK_FIELDS.bonds : lacp ? [] : LINK_FIELDS.lacp),
+    ]
+    const reading = toLinkReading(states, { bridge, bonds, lacp: lacp ?? createEmptyColumns(LACP_COLUMNS) })
+    this.tables.set(
+      linkTable,
+      reading.state === 'read' && unreadFields.length > 0 ? { ...reading, unreadFields } : reading,
+    )
   }
 
   /** After a failure, uses the former value or `fallback` until a `tables` poll succeeds. */

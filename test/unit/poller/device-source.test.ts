@@ -1,7 +1,9 @@
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { AWAITING_FIRST_POLL } from '../../../src/model/devices/poll-status.ts'
 import { DeviceSource } from '../../../src/poller/device-source.ts'
+import { DeviceTables } from '../../../src/poller/device-tables.ts'
 import { DeviceUnreachableError, LoginRefusedError } from '../../../src/poller/driver.ts'
+import { linkTable } from '../../../src/tables/link/link.ts'
 import { FakeDevice } from '../../support/fake-device.ts'
 
 const SECOND = 1000
@@ -37,6 +39,7 @@ function start(predecessor?: DeviceSource, configured = 1) {
     log,
     identity: { driver: 'snmp', address: '192.0.2.1', poller: '192.0.2.5', configured },
     previous,
+    storedLinks: [],
     startDelayMs: 0,
     onSamples() {},
   })
@@ -186,6 +189,22 @@ describe('a refused login', () => {
 })
 
 describe('after a move', () => {
+  test('the fields of a link that cannot be read keep their stored values for a while', async () => {
+    const emitted: unknown[] = []
+    const sink = { onRows: (_: unknown, rows: unknown) => emitted.push(rows), onHealthChange() {} }
+    const tables = new DeviceTables(sink, [{ interface: 'p1', state: 'up', pvid: 10 }])
+    const row = { interface: 'p1', state: 'down', pvid: null }
+    for (const wait of [0, MINUTE, 2 * MINUTE]) {
+      await advance(wait)
+      tables.record(
+        'state',
+        new Map([[linkTable, { state: 'read', rows: [row], unreadFields: ['pvid'] }]]),
+        0,
+      )
+    }
+    expect(emitted).toEqual([[{ ...row, pvid: 10 }], [{ ...row, pvid: 10 }], [row]])
+  })
+
   test('no table changes its state', async () => {
     const before = start()
     await advance(20 * SECOND)
@@ -207,7 +226,10 @@ describe('after a move', () => {
     await advance(SECOND)
     await before.stop()
     await advance(5 * MINUTE)
-    expect(Object.keys(start(before).unreadable)).toEqual(['link', 'route'])
+    const awaited = { why: AWAITING_FIRST_POLL }
+    const { unreadable } = start(before)
+    expect(Object.keys(unreadable)).toEqual(['link', 'route'])
+    expect(unreadable).toMatchObject({ link: awaited, route: awaited })
   })
 
   test('a table that has vanished with its rows stays unreadable, until the device is added again', async () => {

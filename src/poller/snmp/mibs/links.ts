@@ -53,6 +53,13 @@ export interface LinkDetails {
   readonly lacp: Columns<typeof LACP_COLUMNS>
 }
 
+/** The fields that depend on each of the details. */
+export const LINK_FIELDS = {
+  bridge: ['vlans', 'pvid'],
+  bonds: ['type', 'master', 'members', 'mode', 'lacp', 'active'],
+  lacp: ['mode', 'lacp', 'active'],
+} as const
+
 export function toLinkReading({ byIndex, leftOut }: LinkStates, details: LinkDetails): TableReading {
   if (byIndex.size + leftOut === 0) return NOT_PROVIDED
   const { bridge, bonds } = details

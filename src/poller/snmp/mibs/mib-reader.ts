@@ -62,8 +62,8 @@ export class MibReader {
   }
 
   /**
-   * Rejects if a scalar has vanished. A daemon that leaves the agent during a walk, as one does after an AgentX
-   * timeout, looks like the end of its table.
+   * Rejects if a scalar has vanished. A daemon that leaves the agent during a walk, as one does after an
+   * AgentX timeout, looks like the end of its table.
    */
   async confirm(oid: string): Promise<void> {
     if ((await this.get({ oid })).oid === undefined) throw new Error('it vanished during the poll')

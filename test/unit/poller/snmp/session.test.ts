@@ -184,6 +184,21 @@ describe('faults', () => {
     expect((await device.pollAll()).rows('link')).toEqual(links)
   })
 
+  it.each([
+    [`${M}.17`, 'vlans'],
+    [LAG, 'members'],
+    [`${LAG}.21`, 'lacp'],
+  ])('tells which fields of the links a fault in %s has left empty', async (prefix, field) => {
+    const device = new PolledDevice(SWITCH)
+    device.reader.faults.set(prefix, new Error('malformed'))
+    await device.poll('state')
+    expect(device.readings.link).toMatchObject({ unreadFields: expect.arrayContaining([field]) })
+    device.reader.faults.clear()
+    await device.poll('tables')
+    await device.poll('state')
+    expect(device.readings.link).not.toHaveProperty('unreadFields')
+  })
+
   it('gives up a table that hangs, and reads the next', async () => {
     vi.useFakeTimers()
     const device = new PolledDevice(SWITCH)
