@@ -14,6 +14,7 @@ import { findPaths, type NetworkPaths } from '../reachability/path-model.ts'
 import { getFirstAddress, RouteHoldings } from '../reachability/route-holdings.ts'
 import { followsAllPrefixes } from '../reachability/route-paths.ts'
 import { SourceNames, SourceSet } from '../reachability/source-set.ts'
+import { mayHideNextHops } from '../state/polled-links.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 import { EVPN_FAMILY, findSessionPeer, listSessions } from './bgp-sessions.ts'
 import { carriesData, formatPort, PortMap } from './port-map.ts'
@@ -102,7 +103,8 @@ class RedundancyModel {
     }
     if (this.ports !== ports) this.partial = new WeakMap()
     this.ports = ports
-    const solver = new SinglePointSolver(paths, ports)
+    const hiding = new Set(snapshot.polledHostnames.filter((name) => mayHideNextHops(snapshot, name)))
+    const solver = new SinglePointSolver(paths, ports, hiding)
     const assess = this.createAssessor(solver, paths, ports)
     const found = [
       ...([4, 6] as const).flatMap((version) => this.assessLoopbacks(paths, version, assess)),

@@ -18,6 +18,8 @@ interface PointWay {
 }
 
 const NONE: readonly SinglePoint[] = []
+const NO_NODES: ReadonlySet<string> = new Set()
+const hasPoints = (result: Dependence) => typeof result !== 'string' && result.length > 0
 /** No packet survives more routing decisions. */
 const MAX_TTL = 255
 
@@ -27,8 +29,11 @@ export class SinglePointSolver {
   private readonly ports: PortMap
   private readonly paths: NetworkPaths
   private readonly findVteps: ReturnType<typeof createVtepLookup>
+  private readonly hidingNodes: ReadonlySet<string>
 
-  constructor(paths: NetworkPaths, ports: PortMap) {
+  /** @param hidingNodes those that may have more next hops than they show */
+  constructor(paths: NetworkPaths, ports: PortMap, hidingNodes: ReadonlySet<string>) {
+    this.hidingNodes = hidingNodes
     this.paths = paths
     this.ports = ports
     this.findVteps = createVtepLookup(paths)
@@ -37,6 +42,22 @@ export class SinglePointSolver {
 
   /** @param owner the only node that has the address, which is then no single point */
   solve(sources: readonly PointState[], ip: string, owner?: string): Dependence[] {
+    const shown = this.follow(sources, ip, owner, NO_NODES)
+    if (this.hidingNodes.size === 0 || !shown.some(hasPoints)) return shown
+    // A point is certain only if it would remain, had those nodes any number of other paths.
+    const certain = this.follow(sources, ip, owner, this.hidingNodes)
+    return shown.map((result, i) =>
+      hasPoints(result) ? (hasPoints(certain[i]!) ? certain[i]! : 'unknown') : result,
+    )
+  }
+
+  /** @param redundantNodes those from which on nothing counts as a single point */
+  private follow(
+    sources: readonly PointState[],
+    ip: string,
+    owner: string | undefined,
+    redundantNodes: ReadonlySet<string>,
+  ): Dependence[] {
     const known = new Array<Dependence | undefined>(this.graph.size).fill(undefined)
     let depth = 0
     const visit = (state: PointState): Dependence => {
@@ -46,6 +67,7 @@ export class SinglePointSolver {
       depth++
       known[state.id] = intersectWays(state.decide(ip), visit, owner)
       depth--
+      if (hasPoints(known[state.id]!) && redundantNodes.has(state.hostname)) known[state.id] = NONE
       return known[state.id]!
     }
     return sources.map(visit)
@@ -53,7 +75,8 @@ export class SinglePointSolver {
 
   /** Follows a packet only as far as the next router. */
   solveFirstHop(source: PointState, ip: string): Dependence {
-    return intersectWays(source.decide(ip), () => NONE)
+    const result = intersectWays(source.decide(ip), () => NONE)
+    return hasPoints(result) && this.hidingNodes.has(source.hostname) ? 'unknown' : result
   }
 
   private compile({ hostname, nextHop, listWays }: GraphHop<readonly (readonly PointWay[])[]>): PointWay[] {

@@ -342,7 +342,10 @@ export class L2Forwarder {
       const next =
         mtu === peerMtu || isUnknown ? path : addPathWarning(path, pathWarnings.create('mtu-differs', facts))
       const hop = { hostname: remotePort.hostname, inPort: remotePort.interface, inVlan: vlan }
-      yield* this.receive(peer, vlan, frame, lowerLastHopMtu(appendHop(next, hop), peer.mtu))
+      const arrived = lowerLastHopMtu(appendHop(next, hop), peer.mtu)
+      if (this.network.mayBeHiddenMember(remotePort, localPort))
+        yield markNotProvided(arrived, end.hostname, `the bond of ${peer.name}`)
+      else yield* this.receive(peer, vlan, frame, arrived)
     }
   }
 

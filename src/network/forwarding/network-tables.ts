@@ -22,7 +22,7 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { isLinkLocal } from '../../text/net/ip.ts'
 import type { PortRef, TraceInterface } from '../cabling/ports.ts'
 import type { SnapshotLoadState } from '../state/load-state.ts'
-import { IMPLICIT_BRIDGE, isNodeLoopback } from '../state/polled-links.ts'
+import { IMPLICIT_BRIDGE, isNodeLoopback, mayBeHiddenMember } from '../state/polled-links.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 import { NodeSettings } from './node-settings.ts'
 import {
@@ -272,6 +272,10 @@ export class NetworkTables {
     return this.findRows(addressTable, hostname, 'interface', name).every(({ address }) =>
       isLinkLocal(String(address)),
     )
+  }
+
+  mayBeHiddenMember(port: PortRef, peer: PortRef): boolean {
+    return mayBeHiddenMember(this.snapshot, port, peer)
   }
 
   isLoopback(hostname: string, name: unknown): boolean {

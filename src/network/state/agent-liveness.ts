@@ -37,8 +37,8 @@ export function isPolled({ info, isAwaitingPoll }: AgentRecord): boolean {
 }
 
 /**
- * Returns the time up to which a node's data was current, in server time, or 0 if it never was. The heartbeats
- * of a polled device go on while it does not answer.
+ * Returns the time up to which a node's data was current, in server time, or 0 if it never was. The
+ * heartbeats of a polled device go on while it does not answer.
  */
 export function getLastContact(agent: AgentRecord): number {
   const { device } = agent.info

@@ -1,7 +1,9 @@
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
-import { isBondType } from '../../tables/link/link.ts'
+import { isBondType, linkTable } from '../../tables/link/link.ts'
 
 import type { CheckSnapshot } from './snapshot.ts'
+
+type NodePort = Readonly<Record<'hostname' | 'interface', string>>
 
 /** The name of the bridge that the model gives to a polled switch. Messages leave it out. */
 export const IMPLICIT_BRIDGE = '-'
@@ -21,10 +23,10 @@ export function completePolledLinks(links: readonly StoredRow[]): readonly Store
     ...(port && row.type === 'vlan' && !byName.has(row.parent!) && toListItems(row.vlans).length === 1
       ? { parent: IMPLICIT_BRIDGE }
       : {}),
-    ...(isBondType(row.type) &&
-      !Array.isArray(row.active) && {
-        active: toListItems(row.members).filter((name) => byName.get(name)?.state === 'up'),
-      }),
+    // The list may be older than the state of the members.
+    ...(isBondType(row.type) && {
+      active: toListItems(row.active ?? row.members).filter((name) => byName.get(name)?.state === 'up'),
+    }),
   })
   const completed = links.map((stored) => ({ ...stored, row: complete(stored.row) }))
   if (!port) return completed
@@ -41,3 +43,24 @@ export function isNodeLoopback(snapshot: CheckSnapshot, hostname: string, name: 
   if (name === 'lo' || !snapshot.isPolled(hostname)) return name === 'lo'
   return snapshot.findLink(hostname, name)?.type === 'loopback' && !/\.1638\d$/.test(name)
 }
+
+/**
+ * True if a device's port may belong to a bond whose members the device does not tell, because the other end
+ * of its cable is in a bond. The port's own settings then mean nothing.
+ */
+export function mayBeHiddenMember(snapshot: CheckSnapshot, port: NodePort, peer: NodePort): boolean {
+  const isMember = ({ hostname, interface: name }: NodePort) =>
+    isBondType(snapshot.findLink(hostname, snapshot.findLink(hostname, name)?.master)?.type)
+  return (
+    snapshot.isPolled(port.hostname) &&
+    !isMember(port) &&
+    isMember(peer) &&
+    snapshot
+      .findRows(linkTable, port.hostname, 'type', 'bond')
+      .some(({ row }) => row.state === 'up' && toListItems(row.members).length === 0)
+  )
+}
+
+/** True for a polled Linux host, whose snmpd shows only one next hop of each route. */
+export const mayHideNextHops = (snapshot: CheckSnapshot, hostname: string): boolean =>
+  snapshot.isPolled(hostname) && snapshot.findLink(hostname, 'lo')?.type === 'loopback'

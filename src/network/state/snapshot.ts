@@ -88,6 +88,12 @@ const cachedTables = new WeakMap<object, CachedTable>()
 const agentTexts = new WeakMap<AgentRecord, string>()
 const UNKNOWN_TABLE: CachedTable = { rows: undefined, indexes: new Map() }
 const NO_HISTORY: AgentLiveness = { status: 'Waiting', reason: 'no history for that time' }
+/**
+ * A device may have an entry that is never usable, which must not hide the faults in its other rows. In the
+ * remaining tables, such as routes, a missing row would look like a fault.
+ */
+const USABLE_IN_PART: readonly string[] = ['link', 'bgp', 'ospf', 'sensors', 'neighbor', 'mac']
+
 const NO_BASELINE: BaselineRows = new Map()
 
 /**
@@ -366,7 +372,8 @@ export class CheckSnapshot {
     const { unreadable, leftOut, notProvided } = this.data.agents.get(hostname)!.info
     if (notProvided?.includes(table.name)) return undefined
     const title = unreadable || leftOut ? getTableTitle(table.name) : ''
-    if (unreadable?.[title] !== undefined || leftOut?.[title]) return undefined
+    if (unreadable?.[title] !== undefined) return undefined
+    if (leftOut?.[title] && !(this.isPolled(hostname) && USABLE_IN_PART.includes(title))) return undefined
     const pages = this.identifyHeldRows(table, hostname)
     return pages === 'oversized' ? undefined : pages
   }
@@ -449,6 +456,14 @@ export class CheckSnapshot {
     if (omitted && !unreadable)
       return `${this.isPolled(hostname) ? 'poller' : 'agent'} omitted ${pluralize(omitted, 'row')} of table ${name}`
     return `table ${name} cannot be read: ${unreadable?.reason ?? 'reason unknown'}`
+  }
+
+  /** Returns what the poller has skipped in these tables, if their other rows are in use. */
+  explainIncomplete(tables: readonly Table[], hostname: string): string | undefined {
+    const { device, leftOut } = this.data.agents.get(hostname)?.info ?? {}
+    if (!device || !leftOut) return undefined
+    const name = tables.map((table) => getTableTitle(table.name)).find((title) => leftOut[title])
+    return name && `poller omitted ${pluralize(leftOut[name]!, 'row')} of table ${name}`
   }
 
   /** Like `explainUnknown`, for a caller that can do without the tables that a device does not provide. */

@@ -86,8 +86,11 @@ export const monitoringCoverageCheck: CheckDefinition = {
           const problem = reason === AWAITING_FIRST_POLL ? { unknown: reason } : `cannot be read: ${reason}`
           findings.push({ ...toFinding(problem, { table }), since })
         }
-        for (const [table, rows] of Object.entries(snapshot.getOmittedRows(hostname)))
-          findings.push(toFinding(`${pluralize(rows, 'row')} not collected`, { table }))
+        for (const [table, rows] of Object.entries(snapshot.getOmittedRows(hostname))) {
+          const gap = `${pluralize(rows, 'row')} not collected`
+          // An operator can raise an agent's limit, but cannot repair a vendor's entry.
+          findings.push(toFinding(snapshot.isPolled(hostname) ? { unknown: gap } : gap, { table }))
+        }
         return { checked: Math.max(Number(isFresh), findings.length), findings }
       },
     },

@@ -1,6 +1,6 @@
 import { ResultCache } from '../../network/state/result-cache.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
-import { toUnknownOutcome } from './row-tests.ts'
+import { toFinding, toUnknownOutcome } from './row-tests.ts'
 import type {
   CheckDefinition,
   CheckTest,
@@ -117,7 +117,9 @@ export function evaluateCheck(
       for (const about of outcome.undecided ?? [])
         undecided.push(toCheckFinding(check, test, hostname, { verdict: 'unknown', about, reason: '' }))
       counts.judged += outcome.checked - outcome.findings.filter(isAdvisory).length
-      for (const testFinding of outcome.findings) {
+      const gap = reason === undefined ? snapshot.explainIncomplete(test.needs, hostname) : undefined
+      const remainder = gap && ({ ...toFinding({ unknown: gap }), isRemainder: true } as const)
+      for (const testFinding of remainder ? [...outcome.findings, remainder] : outcome.findings) {
         const finding = toCheckFinding(check, test, hostname, testFinding)
         const isFailure = finding.verdict === 'failed'
         const suppressedBy = isFailure ? findSuppression(finding, number) : undefined

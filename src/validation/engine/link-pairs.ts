@@ -1,3 +1,4 @@
+import { mayBeHiddenMember } from '../../network/state/polled-links.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
 import { isBondType, linkTable } from '../../tables/link/link.ts'
@@ -118,6 +119,12 @@ function evaluateLink(snapshot: CheckSnapshot, comparison: LinkComparison, neigh
   if (lacksInput(hostname, local) || lacksInput(peer, remote)) return NOT_PROVIDED
   if (!local) return unknown(`${hostname} has no interface ${about.interface}`)
   if (!remote) return unknown(`${peer} has no interface ${about.peerInterface}`)
+  const port = { hostname, interface: about.interface }
+  if (
+    comparison.useBond &&
+    (mayBeHiddenMember(snapshot, port, peerPort) || mayBeHiddenMember(snapshot, peerPort, port))
+  )
+    return NOT_PROVIDED
   const isShared =
     hasSeveralNeighbors(snapshot, hostname, about.interface) ||
     hasSeveralNeighbors(snapshot, peer, peerPort.interface)

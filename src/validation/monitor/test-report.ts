@@ -70,6 +70,7 @@ export function buildTestReport(
   if (check === 'agents')
     for (const { hostname, listParts } of failed) if (listParts) unknownHosts.delete(hostname)
   for (const finding of unknownByTest) {
+    if (finding.isRemainder) continue
     // A drop that waits for a poll may be one that already has an alert.
     if (Object.keys(finding.about).length === 0 || (finding.isPending && finding.examplePath))
       unknownHosts.add(finding.hostname)

@@ -3,6 +3,7 @@ import { FakeFabric, getLoopback, LEAVES, listPeers, NODES } from '../../support
 import { FakeNetwork, linkLocal } from '../../support/query/fake-network.ts'
 import { HOUR, healthy, NOW, show } from '../../support/query/fake-reader.ts'
 import { putChain } from '../../support/query/fake-rulesets.ts'
+import { poll } from '../../support/query/polled-network.ts'
 import { centralGateway, getMac, leafSpine, overlay } from '../query/trace/helpers.ts'
 
 async function query(network: FakeNetwork, question: string, args = {}, hostname?: string) {
@@ -310,6 +311,23 @@ describe('check redundancy', () => {
     Object.assign(after, { baseline: (await before.learn()).baseline })
   const breakFabric = (...faults: string[]) =>
     change(createFabric().toNetwork(), createFabric(...faults).toNetwork())
+
+  it('blames nothing on the single next hop that snmpd shows of several', async () => {
+    const network = await change(withBgp(leafSpine()), poll(withBgp(leafSpine()), 'leaf01'))
+    for (const { hostname, row } of network.rows('route'))
+      if (hostname === 'leaf01') Object.assign(row, { nexthops: row.nexthops.slice(0, 1) })
+    const result = await check(network)
+    expect([result.verdict, result.failedNodes]).toEqual(['unknown', []])
+    expect(JSON.stringify(result.singlePoints)).not.toMatch(/"dependents":"[^"]*leaf01/)
+    expect((await showImpact(network, 'spine01')).result).toBe('reconvergence')
+  })
+
+  it('still fails for a lost path in front of such a device', async () => {
+    const network = await change(withBgp(leafSpine()), poll(withBgp(leafSpine()), 'spine01'))
+    for (const { hostname, row } of network.rows('route'))
+      if (hostname === 'leaf01') Object.assign(row, { nexthops: row.nexthops.slice(0, 1) })
+    expect(await listFailures(network)).toEqual(['leaf01 depends on one link, swp51 to spine01 swp1'])
+  })
 
   it('lists what never was redundant, and passes', async () => {
     const network = await withBgp(leafSpine()).learn()

@@ -114,6 +114,24 @@ describe('a polled switch', () => {
     expect(await follow(network, '10.1.1.3', 'a')).toEqual([expect.stringMatching(/^a: unknown/)])
   })
 
+  it('ends the trace at a bond whose members it does not tell', async () => {
+    const network = createSwitch().drop('mac', () => true)
+    network.link('sw', 'Po1', { type: 'bond', members: [], active: null, vlans: ['10'], pvid: 10 })
+    network.learned('sw', getMac(network, 'b', 'eth1'), 'Po1', { bridge: null })
+    expect(await follow(network, '10.1.1.3', 'a')).toEqual([
+      'a sw: unknown: sw is polled, and does not provide the members of Po1',
+    ])
+  })
+
+  it('does not take the VLANs of a possible member for those of such a bond', async () => {
+    const network = createSwitch().change('sw', 'Gi1', { vlans: ['1'], pvid: 1 })
+    network.link('a', 'bond0', { type: 'bond', members: ['eth1'], active: ['eth1'] })
+    for (const table of ['address', 'route']) network.drop(table, ({ hostname }) => hostname === 'a')
+    network.change('a', 'eth1', { master: 'bond0' }).address('a', 'bond0', '10.1.1.2/24')
+    network.link('sw', 'Po1', { type: 'bond', members: [], active: null, vlans: ['10'], pvid: 10 })
+    expect(await follow(network, '10.1.1.3', 'a')).toEqual([expect.stringMatching(/^a sw: unknown/)])
+  })
+
   it('is part of the paths that check reachability watches', async () => {
     const network = await createSwitch().learn()
     expect(await listFindings(network, 'reachability')).toEqual([])

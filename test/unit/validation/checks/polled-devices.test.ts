@@ -196,6 +196,43 @@ describe('a table that a device has not delivered', () => {
   })
 })
 
+describe('a table with an entry that the poller skips', () => {
+  function create(state: string) {
+    const network = poll(leafSpine(), 'spine01').put('bgp', 'spine01', { ...session, state })
+    Object.assign(network.agents.get('spine01')!.info, { leftOut: { bgp: 1 } })
+    return network
+  }
+
+  it('neither fails nor passes', async () => {
+    for (const check of ['check-coverage', 'check-bgp'])
+      expect((await query(create('established'), check)).verdict).toBe('unknown')
+  })
+
+  it('still fails for its other rows', async () => {
+    expect((await query(create('failed'), 'check-bgp')).verdict).toBe('failed')
+  })
+
+  it('is not used if a missing row would look like a fault', async () => {
+    const network = await poll(leafSpine(), 'spine01').learn()
+    network.drop('route', ({ hostname, row }) => hostname === 'spine01' && row.prefix === '10.1.2.0/24')
+    Object.assign(network.agents.get('spine01')!.info, { leftOut: { route: 1 } })
+    expect((await query(network, 'check-reachability')).verdict).toBe('unknown')
+  })
+})
+
+describe('a bond whose members a device does not tell', () => {
+  it('is not compared by way of a port that may be one of them', async () => {
+    const network = poll(leafSpine(), 'spine01')
+    network.link('leaf01', 'bond1', { type: 'bond', members: ['swp51'], vlans: ['10'], pvid: 10 })
+    network
+      .change('leaf01', 'swp51', { master: 'bond1' })
+      .change('spine01', 'swp1', { vlans: ['1'], pvid: 1 })
+    expect((await query(network, 'check-vlan')).verdict).toBe('failed')
+    network.link('spine01', 'Po1', { type: 'bond', members: [], active: null, vlans: ['10'], pvid: 10 })
+    expect((await query(network, 'check-vlan')).failedNodes).toEqual([])
+  })
+})
+
 describe('check os', () => {
   it('compares only devices of the same model', async () => {
     const network = leafSpine()
@@ -234,6 +271,12 @@ describe('the monitor', () => {
     const pollAt = startMonitor(touch(network, 'link', 'leaf01', 65), mtuCheck, 'Link MTU')
     expect((await pollAt(0))?.conditions).toEqual([])
     expect((await pollAt(16))?.conditions).toHaveLength(2)
+  })
+
+  it('clears the alerts of a table in which an entry is skipped', async () => {
+    const network = poll(leafSpine(), 'spine01')
+    Object.assign(network.agents.get('spine01')!.info, { leftOut: { link: 1 } })
+    expect(await startMonitor(network, interfacesCheck, 'Carrier')(0)).toMatchObject({ unknownHosts: [] })
   })
 
   it('does not clear the alert of a port that it has never seen up', async () => {
