@@ -3,7 +3,7 @@ import { formatEndpoint } from '../../text/net/endpoint.ts'
 import { namedRecordSchema, SETTING_NAME_PATTERN } from '../settings/named-setting.ts'
 
 /** The ways of reading a device. `poller/drivers.ts` has a driver for each. */
-export const DEVICE_DRIVERS = ['snmp'] as const
+const DEVICE_DRIVERS = ['snmp'] as const
 export type DriverName = (typeof DEVICE_DRIVERS)[number]
 export const STANDARD_PORTS: Readonly<Record<DriverName, number>> = { snmp: 161 }
 

@@ -13,7 +13,10 @@ export const TRAP_PORT = 9162
 /** The store's owner of a polled device's hostname, in place of the digest of an agent's secret. */
 export const POLLED_OWNER = 'polled'
 
-/** Why a table is unreadable until its first poll ends, which is no fault. Short, so that no heartbeat cuts it. */
+/**
+ * Why a table is unreadable until its first poll ends, which is no fault. Short, so that no heartbeat cuts
+ * it.
+ */
 export const AWAITING_FIRST_POLL = 'no poll yet'
 
 /** What a poller adds to the heartbeat of a device. Times are epoch milliseconds by the poller's clock. */

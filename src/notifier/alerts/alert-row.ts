@@ -7,7 +7,7 @@ import { splitIntoFaults } from './grouping.ts'
 import { assessImpact, type Impact } from './impact.ts'
 import { listConditions } from './listing.ts'
 import { OUTAGE_WAIT_MS } from './pending-times.ts'
-import { listConfirmed, type PolledContext, TABLES_LAG_MS } from './polled-views.ts'
+import { listConfirmed, type PolledContext } from './polled-views.ts'
 import { listObjects } from './relations.ts'
 import { compareConditions, describeSubject, formatNames, formatTitle } from './titles.ts'
 import {
@@ -15,6 +15,7 @@ import {
   getDiagnosis,
   getStartTime,
   isOpen,
+  TABLES_LAG_MS,
   type TrackedCondition,
 } from './tracked-condition.ts'
 
@@ -75,7 +76,9 @@ export function identifyFault(
     .map((name) => name + suffix)
 }
 
-/** Brings the row of an open alert up to date. Its subject is fixed once it fires, unless a poll corrects it. */
+/**
+ * Brings the row of an open alert up to date. Its subject is fixed once it fires, unless a poll corrects it.
+ */
 export function describeAlert(
   { omitted: _, ...alert }: StoredAlert,
   members: readonly TrackedCondition[],

@@ -1,7 +1,13 @@
 import type { RouteGap } from '../../model/alerts/diagnosis.ts'
 import { formatEdge, type NetworkGraph } from './network-graph.ts'
-import { TABLES_LAG_MS } from './polled-views.ts'
-import { CONVERGENCE_MS, getDiagnosis, getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
+import {
+  CONVERGENCE_MS,
+  getDiagnosis,
+  getKind,
+  isOpen,
+  TABLES_LAG_MS,
+  type TrackedCondition,
+} from './tracked-condition.ts'
 
 /** Two neighbors between which a link or a session has failed, or has only just recovered. */
 export interface FailedEdge {

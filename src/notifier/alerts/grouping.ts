@@ -2,13 +2,7 @@ import type { AlertCondition } from '../../model/alerts/condition.ts'
 import type { FaultKind, TrafficLoss } from '../../model/alerts/diagnosis.ts'
 import { connect } from './connected-sets.ts'
 import type { CutFinder } from './cuts.ts'
-import {
-  isEarlierSign,
-  isSeenByPoll,
-  type PolledContext,
-  restsOnPolledTables,
-  TABLES_LAG_MS,
-} from './polled-views.ts'
+import { isEarlierSign, isSeenByPoll, type PolledContext, restsOnPolledTables } from './polled-views.ts'
 import { listObjects, type Relations, relate } from './relations.ts'
 import {
   CONVERGENCE_MS,
@@ -19,6 +13,7 @@ import {
   isOpen,
   isWorse,
   PROBE_RECOVERY_MS,
+  TABLES_LAG_MS,
   type TrackedCondition,
 } from './tracked-condition.ts'
 

@@ -1,6 +1,6 @@
 /**
- * The rules for polled devices, whose rows lag behind those of agents. One fault shows on them later, and until
- * their next poll the checks compare old rows with new ones, and find losses that do not exist.
+ * The rules for polled devices, whose rows lag behind those of agents. One fault shows on them later, and
+ * until their next poll the checks compare old rows with new ones, and find losses that do not exist.
  */
 
 import type { AlertCondition } from '../../model/alerts/condition.ts'
@@ -8,12 +8,10 @@ import type { FaultKind } from '../../model/alerts/diagnosis.ts'
 import { POLL_INTERVALS_MS } from '../../model/devices/poll-status.ts'
 import type { CutFinder } from './cuts.ts'
 import type { NetworkGraph } from './network-graph.ts'
-import { getDiagnosis, getKind, type TrackedCondition } from './tracked-condition.ts'
+import { getDiagnosis, getKind, TABLES_LAG_MS, type TrackedCondition } from './tracked-condition.ts'
 
 /** By this time after a change, every polled device has reported its links and sessions. */
 export const STATE_LAG_MS = POLL_INTERVALS_MS.state + 2000
-/** And by this time its other tables, which can take a while to read. */
-export const TABLES_LAG_MS = POLL_INTERVALS_MS.tables + 10_000
 
 const TOPOLOGY_KINDS: readonly FaultKind[] = ['node-down', 'link-down', 'session-down']
 
@@ -94,8 +92,8 @@ export function isSeenByPoll(views: readonly AlertCondition[], { isPolled }: Pol
 }
 
 /**
- * True if an earlier condition is another sign of a fault that a poll has revealed: a route that it took away,
- * or another link or session of the same node.
+ * True if an earlier condition is another sign of a fault that a poll has revealed: a route that it took
+ * away, or another link or session of the same node.
  * @param breaks the objects and edges that the fault takes down
  */
 export function isEarlierSign(

@@ -1,5 +1,6 @@
 import type { AlertCondition, ConditionScope } from '../../model/alerts/condition.ts'
 import { type Diagnosis, FAULT_KINDS, type FaultKind } from '../../model/alerts/diagnosis.ts'
+import { POLL_INTERVALS_MS } from '../../model/devices/poll-status.ts'
 import { getSeverityRank } from '../../model/events/notifications.ts'
 
 /** A condition as a member of an alert. Times are in epoch milliseconds. */
@@ -63,6 +64,8 @@ export function getCausalRank(condition: AlertCondition): number {
 
 /** After a repair, sessions and routes take this long to return, and their lack is still its effect. */
 export const CONVERGENCE_MS = 30_000
+/** By this time after a change, a polled device has reported all its tables, which can take a while. */
+export const TABLES_LAG_MS = POLL_INTERVALS_MS.tables + 10_000
 
 /** Lists the open conditions of one source, under the keys by which it knows them. */
 export function listReported(members: Iterable<TrackedCondition>, source: string): AlertCondition[] {

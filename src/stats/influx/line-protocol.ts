@@ -7,8 +7,8 @@ import { SAMPLES_MEASUREMENT } from './names-and-ports.ts'
 const MAX_INT64 = 2n ** 63n - 1n
 
 /**
- * Converts an entry to line protocol. Counters stay strings, because a JavaScript number loses precision above
- * 2^53.
+ * Converts an entry to line protocol. Counters stay strings, because a JavaScript number loses precision
+ * above 2^53.
  */
 export function entryToLineProtocol({ host, time, lines }: StatsStreamEntry): string[] {
   if (lines === '') return []
