@@ -1,5 +1,5 @@
 import { computeFreeSpaceFractions, LOW_FREE_SPACE_FRACTION } from '../model/cluster/cluster-view-schema.ts'
-import { AWAITING_FIRST_POLL } from '../model/devices/poll-status.ts'
+import { AWAITING_FIRST_POLL, POLLER_TIMEOUT_MS } from '../model/devices/poll-status.ts'
 import { LIMIT_REACHED_KEY, UNREADABLE_TABLE_KEY_PREFIX } from '../model/events/system-events.ts'
 import { QUOTA_VIOLATION_TTL_MS, type QuotaViolation, quotaReasons } from '../model/messages/quota-reasons.ts'
 import { serverStatuses, stripVolatileFacts } from '../model/messages/server-status.ts'
@@ -79,7 +79,11 @@ export class StatusChangeObserver {
       desired.set(`${table}\t${host}\t${key}`, { table, host, key, row })
     const getRow = (table: string, host: string, key: string) =>
       parseObservedRow(observed, `${table}\t${host}\t${key}`)
-    const polled = this.pollers.observe(snapshot.pollers, snapshot.view, snapshot.now, getRow)
+    // Just after a write outage, every poller counts as alive.
+    const isSettled = snapshot.health.markerTime - snapshot.health.writableSince > POLLER_TIMEOUT_MS
+    const polled = isSettled
+      ? this.pollers.observe(snapshot.pollers, snapshot.view, snapshot.now, getRow)
+      : []
     for (const agent of snapshot.agents) {
       const liveness = this.getAgentStatus(agent, snapshot.health, snapshot.now)
       if (liveness.deviceState) polled.push(...observeDevice(agent, liveness, getRow))

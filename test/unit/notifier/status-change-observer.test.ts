@@ -310,6 +310,8 @@ describe('polled devices', () => {
     expect(watch(300, { agents, pollers: pollers() })).toEqual([
       'ERROR CLUSTER: all pollers are down, so no device is monitored; check netq-poller on the servers',
     ])
+    const resumed = { markerTime: NOW + 330 * SECOND, writableSince: NOW + 329 * SECOND }
+    expect(watch(2, { agents, health: resumed, pollers: pollers('5', '6', '7') })).toEqual([])
     expect(watch(2, { agents, pollers: pollers('6') })).toEqual([
       'RECOVERY CLUSTER: a poller is running again',
     ])

@@ -1,5 +1,5 @@
 import { useMemo, useRef, useState } from 'preact/hooks'
-import { DEVICE_STATE_LABELS } from '../../../src/model/devices/device-state.ts'
+import type { DeviceState } from '../../../src/model/devices/device-state.ts'
 import { formatLabels } from '../../../src/text/net/labels.ts'
 import { PageLink, StatusIcon } from '../../components/common.tsx'
 import { buildUrl } from '../../lib/router.ts'
@@ -85,11 +85,16 @@ export function Diagram({ nodes, bundles, found, find }: Subgraph & { readonly f
   )
 }
 
+const SHORT_DEVICE_LABELS: Partial<Record<DeviceState, string>> = {
+  'login-refused': 'no login',
+  'poller-down': 'no poller',
+}
+
 /** Returns the word or two that fit beside a node's name. */
 function toStatusLabel({ agentStatus, deviceState, lossPercent, problems: [worst] }: MapNode): string {
   if (agentStatus === undefined) return 'no agent'
   if (agentStatus !== 'Fresh')
-    return deviceState ? DEVICE_STATE_LABELS[deviceState] : agentStatus.toLowerCase()
+    return deviceState ? (SHORT_DEVICE_LABELS[deviceState] ?? deviceState) : agentStatus.toLowerCase()
   if (lossPercent !== null) return `${lossPercent}% loss`
   if (worst === undefined) return deviceState ? 'polled' : ''
   return worst.source === 'threshold' ? 'threshold' : worst.name.toLowerCase()
