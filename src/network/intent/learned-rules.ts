@@ -2,7 +2,12 @@ import type { IntentRule } from '../../model/settings/intent.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIp, parsePrefix } from '../../text/net/ip.ts'
 import { findSelectorProblem } from '../../text/net/node-selector.ts'
-import { type Baseline, parseDestinationKey, parseRouteName } from '../reachability/baseline.ts'
+import {
+  type Baseline,
+  parseDestinationKey,
+  parsePortName,
+  parseRouteName,
+} from '../reachability/baseline.ts'
 import { SetAlgebra } from '../reachability/set-algebra.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 import type { NodeAddress, NodeAddresses } from './node-addresses.ts'
@@ -18,7 +23,7 @@ export interface LearnedTarget {
 /** Names the baseline's destinations as a rule would. VTEPs as sources and discard routes have no rule. */
 export function listLearnedTargets({ expectations }: Baseline, nodes: NodeAddresses): LearnedTarget[] {
   const findHostAddress = (name: string) => {
-    const [hostname = '', port, subnetText] = name.split(' ')
+    const [hostname, port, subnetText] = parsePortName(name)
     const isSame = ({ interface: other, subnet }: NodeAddress) =>
       other === port && `${formatIp(subnet)}/${subnet.length}` === subnetText
     return [...nodes.listMain(hostname, 'default'), ...nodes.listAll(hostname)].find(isSame)

@@ -3,7 +3,13 @@ import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { bgpRangesTable } from '../../tables/routing/bgp.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
-import { type Baseline, formatDestinationKey, NO_SOURCES, parseDestinationKey } from './baseline.ts'
+import {
+  type Baseline,
+  formatDestinationKey,
+  NO_SOURCES,
+  parseDestinationKey,
+  parsePortName,
+} from './baseline.ts'
 import type { Observation } from './baseline-learner.ts'
 import {
   type AdjacencySource,
@@ -38,7 +44,8 @@ function listExpected(baseline: Baseline, hostname: string): readonly ExpectedAd
     const all = [...baseline.expectations].flatMap(([key, { origins }]) => {
       const { kind, name } = parseDestinationKey(key)
       if (kind !== 'adjacency') return []
-      const [protocol = '', host = '', port = '', id = ''] = name.split(' ')
+      const protocol = name.split(' ', 1)[0]!
+      const [host, port, id] = parsePortName(name.slice(protocol.length + 1))
       return { key, protocol, hostname: host, interface: port, id, peer: origins[0] }
     })
     expectedByBaseline.set(

@@ -30,6 +30,12 @@ export function parseRouteName(name: string): { vrf: string; prefix: string } {
   return { vrf: name.slice(0, split), prefix: name.slice(split + 1) }
 }
 
+/** Splits `<hostname> <interface> <subnet or neighbor>`. A polled device's interface may contain spaces. */
+export function parsePortName(name: string): [hostname: string, port: string, last: string] {
+  const [hostname = '', ...words] = name.split(' ')
+  return [hostname, words.slice(0, -1).join(' '), words.at(-1) ?? '']
+}
+
 export const getSourceHost = (name: string): string => name.split(' ', 1)[0]!
 
 /** What is expected of one destination. */

@@ -3,7 +3,7 @@ import { isLinkLocal } from '../../text/net/ip.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
-import { type Baseline, isAddressOrigin, parseDestinationKey } from './baseline.ts'
+import { type Baseline, isAddressOrigin, parseDestinationKey, parsePortName } from './baseline.ts'
 
 /** An interface of a host that has lost its address, and has no other of that IP version. */
 export interface MissingHost {
@@ -23,7 +23,7 @@ export function listMissingHosts(
   return [...expectations].flatMap(([key, { sources, origins }]) => {
     const ip = origins.find(isAddressOrigin)?.slice(1)
     if (ip === undefined || sources.size < 2) return []
-    const [hostname = '', port = ''] = parseDestinationKey(key).name.split(' ')
+    const [hostname, port] = parsePortName(parseDestinationKey(key).name)
     if (!snapshot.findLink(hostname, port) || !snapshot.rows(addressTable, hostname)) return []
     const hasAddress = snapshot
       .findRows(addressTable, hostname, 'interface', port)

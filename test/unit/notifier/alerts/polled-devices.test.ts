@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { Scenario } from '../../../support/notifier/scenario.ts'
+import { FakeNetwork } from '../../../support/query/fake-network.ts'
 
 /** Starts a fabric in which these nodes are polled, each so many seconds after a fault. */
 async function start(delays: Record<string, number>) {
@@ -46,6 +47,24 @@ describe('a fault that polls reveal late', () => {
     const scenario = await (await start(LEAVES)).keep(100, 'dead leaf03')
     expect(listPagedIds(scenario)).toHaveLength(1)
     expect(scenario.pages.map((page) => page.split(' ')[0])).toEqual(['ERROR', 'CRITICAL'])
+  })
+
+  test('both ends of a cable are found, although the name of a port has spaces', async () => {
+    const port = 'Slot: 0 Port: 1'
+    const build = (state: string) => {
+      const network = new FakeNetwork().node('sw1').node('leaf01')
+      network.link('sw1', port, { state })
+      network.link('leaf01', 'swp1', { state })
+      return state === 'up' ? network.cable('sw1', port, 'leaf01', 'swp1') : network
+    }
+    const scenario = new Scenario(build('up'))
+    scenario.pollDelaysMs.set('sw1', 14_000)
+    await (await scenario.run(2)).report(build('down')).run(20)
+    const ends = [...scenario.tracker.getState().conditions.values()].flatMap(({ condition }) =>
+      condition.source === 'event' ? `${condition.peer} ${condition.diagnosis.peerInterface}` : [],
+    )
+    expect(ends).toEqual([`sw1 ${port}`, 'leaf01 swp1'])
+    expect(scenario.pages).toHaveLength(1)
   })
 
   test('a lost route pages by itself if no link explains it', async () => {

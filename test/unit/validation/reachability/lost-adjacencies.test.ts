@@ -195,3 +195,12 @@ it.for([
   const event = table.toEvent!({ hostname: 'r1', before, after })
   expect(event && `${event.severity} ${event.message}`).toBe(text)
 })
+
+it('remembers a neighbor on a port whose name has spaces', async () => {
+  const name = 'Slot: 0 Port: 1'
+  const hear = (peers: readonly number[]) => ({ ...ROW_BUILDERS.ospf(peers), interface: name })
+  const network = new FakeNetwork()
+  network.node('r1').address('r1', name, '10.0.0.1/24').link('r1', name)
+  setRow(await setRow(network, 'ospf', hear([2, 3])).learn(), 'ospf', hear([3]))
+  expect(await listFindings(network, 'ospf')).toEqual([expect.stringContaining('lost the OSPF neighbor')])
+})
