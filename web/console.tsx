@@ -19,7 +19,6 @@ import { LiveAlertsProvider } from './pages/alerts/use-alerts.tsx'
 import { ClusterPage } from './pages/cluster/cluster.tsx'
 import { LoginPage } from './pages/login.tsx'
 import { OverviewPage } from './pages/overview/overview.tsx'
-import { SearchPage } from './pages/search/search.tsx'
 
 /** Renders a page once the query catalog has loaded, or shows why it could not be loaded. */
 const withQueryCatalog = (Page: FunctionComponent) =>
@@ -65,7 +64,7 @@ const PAGES = [
   { path: '/cluster', title: 'Cluster', Page: ClusterPage, isLive: true },
   { path: '/terminal', title: 'Terminal', Page: defer('TerminalPage') },
   { path: '/changes', title: 'Changes', Page: defer('ChangesPage'), isLive: true, isHidden: true },
-  { path: '/search', title: 'Search', Page: SearchPage, isHidden: true },
+  { path: '/search', title: 'Search', Page: defer('SearchPage'), isHidden: true },
   // Reached through hostname links.
   { path: '/node', title: 'Node', Page: withQueryCatalog(defer('NodePage')), isLive: true, isHidden: true },
   { path: '/impact', title: 'Impact', Page: defer('ImpactPage'), isHidden: true },
