@@ -41,6 +41,11 @@ export class DeviceContact {
     return this.refusals > 0
   }
 
+  /** The time between the attempts of a refused login. */
+  get refusalDelayMs(): number {
+    return this.refusals < 2 ? RETRY_INTERVAL_MS : LOGIN_RETRY_INTERVAL_MS
+  }
+
   /** The time until the first poll that an inherited refusal allows. */
   get initialDelayMs(): number {
     return Math.min(LOGIN_RETRY_INTERVAL_MS, Math.max(0, (this.status.retry ?? 0) - Date.now()))

@@ -167,8 +167,12 @@ export class DeviceSource implements RowSource {
   }
 
   private onTables(nextAt: number): void {
+    if (this.contact.isAnswering) this.contact.recordRecovery()
+    this.planTables(nextAt)
+  }
+
+  private planTables(nextAt: number): void {
     if (!this.contact.isAnswering) return
-    this.contact.recordRecovery()
     // A poll that takes most of its interval must not keep the device busy all the time.
     this.tablesTimer.runBy(Math.max(nextAt, performance.now() + MIN_TABLES_INTERVAL_MS))
   }
@@ -200,6 +204,8 @@ export class DeviceSource implements RowSource {
       stateTimer.runBy(performance.now() + contact.recordRefusal(reason))
     } else if (scope === 'tables')
       this.onTables(startedAt + POLL_INTERVALS_MS[isRefused ? 'tables' : 'state'])
+    // Such a failure does not show that the login works.
+    else if (contact.isRefused) stateTimer.runBy(startedAt + contact.refusalDelayMs)
     else this.onState({ tables: new Map() }, startedAt)
   }
 
@@ -210,11 +216,14 @@ export class DeviceSource implements RowSource {
   private onSilence(scope: PollScope, reason: string, startedAt: number): void {
     const { contact, tables } = this
     if (scope === 'tables') {
-      if (this.wereTablesUnanswered) tables.recordFailure(scope, reason, startedAt)
+      const isRepeated = this.wereTablesUnanswered
+      if (isRepeated) tables.recordFailure(scope, reason, startedAt)
       // Learn which it is before the next attempt.
       if (contact.isAnswering) this.stateTimer.runBy(performance.now())
       this.wereTablesUnanswered = contact.isAnswering
-      this.onTables(startedAt + POLL_INTERVALS_MS.state)
+      // The rows from before an outage would pass for current if this ended it.
+      if (isRepeated) this.onTables(startedAt + POLL_INTERVALS_MS.state)
+      else this.planTables(startedAt + POLL_INTERVALS_MS.state)
       return
     }
     this.wereTablesUnanswered = false

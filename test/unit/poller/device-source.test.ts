@@ -134,6 +134,19 @@ describe('a device that stops answering', () => {
     expect([source.status.state, Object.keys(source.unreadable)]).toEqual(['ok', ['route']])
   })
 
+  test('never has its old rows taken for current if it then answers only some polls', async () => {
+    const source = start()
+    await advance(SECOND)
+    device.intercept = timeOut
+    await advance(5 * MINUTE)
+    device.intercept = (scope) => (scope === 'tables' ? timeOut() : undefined)
+    for (let i = 0; i < 60; i++) {
+      await advance(SECOND)
+      expect(source.status.state !== 'ok' || 'route' in source.unreadable).toBe(true)
+    }
+    expect(source.status.state).toBe('ok')
+  })
+
   test('is unreachable within 30 s, and stays so until all its tables are read again', async () => {
     const source = start()
     await advance(SECOND)
@@ -167,6 +180,15 @@ describe('a refused login', () => {
     await advance(2 * MINUTE)
     expect(device.polls).toHaveLength(3)
     expect(source.status.state).toBe('login-refused')
+  })
+
+  test('is not forgotten because of a poll that fails in another way', async () => {
+    device.intercept = () => {
+      throw device.polls.length % 2 === 1 ? new LoginRefusedError('wrong key') : new Error('undecodable')
+    }
+    const source = start()
+    await advance(10 * MINUTE)
+    expect([source.status.state, device.polls.length]).toEqual(['login-refused', 3])
   })
 
   test('is retried at once when the credential is replaced', async () => {
