@@ -168,6 +168,13 @@ describe('the ports of a device', () => {
 })
 
 describe('a device that does not answer', () => {
+  it('is described by its state in the topology', async () => {
+    const network = poll(leafSpine(), 'spine01', undefined, { state: 'unreachable' })
+    const { body } = await show({ question: 'topology', args: {} }, network.reader(), NOW)
+    expect(body).toContain('spine01: unreachable')
+    expect(body).not.toContain('agent is')
+  })
+
   it('is not called an agent', async () => {
     const network = poll(leafSpine(), 'spine01', undefined, { state: 'login-refused', reason: 'wrong user' })
     const texts = [
