@@ -46,7 +46,7 @@ export async function runCommandLine(
       const remote = await import('./core/remote-command.ts')
       return await remote.runRemoteCommand(
         command,
-        { ...args, ...(await command.readInput?.(args)) },
+        { ...args, ...(await command.readInput?.(args, io)) },
         context,
       )
     }

@@ -2,6 +2,7 @@ import type { DeviceList } from '../../config/devices/device-list.ts'
 import { LOGIN_TYPES, type LoginType } from '../../model/devices/login-types.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import type { AdminCommandSpecs } from '../core/command.ts'
+import type { CommandIo } from '../core/io.ts'
 import { readUserFile } from './cluster-settings.ts'
 
 const CREDENTIAL_HELP = {
@@ -20,14 +21,13 @@ function toCredentialCommand([type, login]: [string, LoginType]): [string, Admin
       ...(choices && { choices }),
     },
   ])
-  const readSecrets = async (args: QueryArguments) => {
+  const readSecrets = async (args: QueryArguments, io: CommandIo) => {
     const missing = values.filter(
       ([name, { secret }]) =>
         secret && !(name in args) && (secret.after === undefined || secret.after in args),
     )
-    if (missing.length === 0) return {}
-    const { readSecretLines } = await import('../core/secret-input.ts')
-    const lines = await readSecretLines(missing.map(([, { secret }]) => `${secret!.prompt}: `))
+    if (missing.length === 0 || !io.readSecrets) return {}
+    const lines = await io.readSecrets(missing.map(([, { secret }]) => `${secret!.prompt}: `))
     return Object.fromEntries(missing.map(([name], i) => [name, lines[i] ?? '']))
   }
   return [

@@ -48,7 +48,7 @@ export type CliCommand = CommandHelp &
         /** The optional part of `usage` that reads a file of the user. The console offers the rest. */
         readonly fileOption?: string
         /** Reads more arguments from a prompt or a file, before the request. The console never calls it. */
-        readInput?(args: QueryArguments): Promise<QueryArguments>
+        readInput?(args: QueryArguments, io: CommandIo): Promise<QueryArguments>
         /** Overrides the default timeout for the first byte of the response. */
         readonly timeoutMs?: number
         /** Returns the output and exit status to use instead of an error if no daemon responds. */

@@ -60,6 +60,8 @@ export interface CommandIo {
   err(text: string): Promise<void>
   /** Prompts the user. Resolves to undefined if standard input is not a terminal. */
   confirm(prompt: string): Promise<boolean | undefined>
+  /** Reads a secret per prompt. Absent if the command does not own the process's standard input. */
+  readSecrets?(prompts: readonly string[]): Promise<string[]>
 }
 
 export function createProcessIo(): CommandIo {
@@ -75,6 +77,7 @@ export function createProcessIo(): CommandIo {
       writeError ??= createWriter(process.stderr)
       return writeError(text)
     },
+    readSecrets: async (prompts) => (await import('./secret-input.ts')).readSecretLines(prompts),
     confirm: async (prompt) => {
       if (!process.stdin.isTTY) return undefined
       await writeToStream(process.stdout, `${prompt} [y/N] `)
