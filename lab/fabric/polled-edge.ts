@@ -16,8 +16,8 @@ const EXIT = 'exit01'
 const isAdded = ({ role }: Node) => role === 'edge' || role === 'branch'
 
 /**
- * Extends the `evpn` scenario by a chain of two routers: exit01 - edge01 - branch01. edge01 has snmpd in place
- * of an agent, and every path to branch01 crosses it.
+ * Extends the `evpn` scenario by a chain of two routers: exit01 - edge01 - branch01. edge01 has snmpd in
+ * place of an agent, and every path to branch01 crosses it.
  */
 export function withPolledEdge(scenario: Scenario): Scenario {
   return {

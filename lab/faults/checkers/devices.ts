@@ -39,8 +39,8 @@ export function judgeSamples(before: DeviceSample, after: DeviceSample): string 
 }
 
 /**
- * Watches devices that always answer. Their only changes are those of `toggleLinks`, so any other link change,
- * repeated row or alert is a violation.
+ * Watches devices that always answer. Their only changes are those of `toggleLinks`, so any other link
+ * change, repeated row or alert is a violation.
  */
 export class DeviceChecker {
   private readonly cluster: LabCluster
@@ -103,7 +103,8 @@ export class DeviceChecker {
     const startedAt = performance.now()
     await inject()
     const others = this.cluster.servers.filter((one) => one !== server)
-    // The last batch of the old poller: the store refuses all later ones, and the new poller starts with none.
+    // The last batch of the old poller: the store refuses all later ones, and the new poller starts with
+    // none.
     const lastSeqs = new Map<string, number>()
     const isPolled = (name: string) =>
       others.some((other) => {

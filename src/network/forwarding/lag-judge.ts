@@ -9,12 +9,19 @@ import {
   parsePrefix,
   toNetworkAddress,
 } from '../../text/net/ip.ts'
+import type { Cabling } from '../cabling/cabling.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
 import { mayLagBehind, SAMPLING_LAG_MS } from '../state/sampling.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
+import type { NetworkTables } from './network-tables.ts'
 import type { PathStop } from './path.ts'
 import { toUnknown, untraceableReasons } from './path-outcomes.ts'
-import type { NetworkSnapshot } from './snapshot.ts'
+import type { RoutingTables } from './route-lookup.ts'
+
+interface CabledNetwork extends NetworkTables {
+  readonly cabling: Cabling
+  getRoutes(hostname: string): RoutingTables | undefined
+}
 
 /** The drops at a node to which a device's outdated route may have sent the packet. */
 const MISROUTED_CODES: readonly string[] = ['no-route', 'route-to-nowhere', 'routing-loop']
@@ -35,12 +42,12 @@ const listNewestRoutes = memoizeByHost([routeTable], (snapshot, hostname) => {
  */
 export class LagJudge {
   private readonly snapshot: CheckSnapshot
-  private readonly network: NetworkSnapshot
+  private readonly network: CabledNetwork
   private cables: ReadonlyMap<string, ReadonlySet<string>> | undefined
   /** By device: the prefixes that have just changed on its neighbors. */
   private readonly changedPrefixes = new Map<string, readonly IpPrefix[]>()
 
-  constructor(snapshot: CheckSnapshot, network: NetworkSnapshot) {
+  constructor(snapshot: CheckSnapshot, network: CabledNetwork) {
     this.snapshot = snapshot
     this.network = network
   }

@@ -5,7 +5,7 @@ import { type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../..
 import { createNodeMatcher } from '../../text/net/node-selector.ts'
 import type { NetworkSnapshot } from '../forwarding/snapshot.ts'
 import { type FlowEndpoint, findEndpoints } from '../reachability/endpoints.ts'
-import { isNodeLoopback } from '../state/polled-links.ts'
+import { isNodeLoopback } from '../state/polled-nodes.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 import { SortedPrefixes } from './prefix-samples.ts'
 

@@ -13,7 +13,7 @@ import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIp, type IpPrefix, isLinkLocal, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 import { getIpVersion } from '../forwarding/packet.ts'
 import { memoizeByHost } from '../state/host-memo.ts'
-import { isNodeLoopback } from '../state/polled-links.ts'
+import { isNodeLoopback } from '../state/polled-nodes.ts'
 import type { CheckSnapshot } from '../state/snapshot.ts'
 
 /** An address of a node, as the source or the destination of packets. */

@@ -1,9 +1,5 @@
 import { type Row, type StoredRow, toListItems } from '../../tables/core/table.ts'
-import { isBondType, linkTable } from '../../tables/link/link.ts'
-
-import type { CheckSnapshot } from './snapshot.ts'
-
-type NodePort = Readonly<Record<'hostname' | 'interface', string>>
+import { isBondType } from '../../tables/link/link.ts'
 
 /** The name of the bridge that the model gives to a polled switch. Messages leave it out. */
 export const IMPLICIT_BRIDGE = '-'
@@ -37,30 +33,3 @@ export function completePolledLinks(links: readonly StoredRow[]): readonly Store
   }
   return [...completed, { ...port, agentTime: 0, row }]
 }
-
-/** A node's own addresses are on `lo` or, if it is polled, on any loopback but Junos's internal ones. */
-export function isNodeLoopback(snapshot: CheckSnapshot, hostname: string, name: string): boolean {
-  if (name === 'lo' || !snapshot.isPolled(hostname)) return name === 'lo'
-  return snapshot.findLink(hostname, name)?.type === 'loopback' && !/\.1638\d$/.test(name)
-}
-
-/**
- * True if a device's port may belong to a bond whose members the device does not tell, because the other end
- * of its cable is in a bond. The port's own settings then mean nothing.
- */
-export function mayBeHiddenMember(snapshot: CheckSnapshot, port: NodePort, peer: NodePort): boolean {
-  const isMember = ({ hostname, interface: name }: NodePort) =>
-    isBondType(snapshot.findLink(hostname, snapshot.findLink(hostname, name)?.master)?.type)
-  return (
-    snapshot.isPolled(port.hostname) &&
-    !isMember(port) &&
-    isMember(peer) &&
-    snapshot
-      .findRows(linkTable, port.hostname, 'type', 'bond')
-      .some(({ row }) => row.state === 'up' && toListItems(row.members).length === 0)
-  )
-}
-
-/** True for a polled Linux host, whose snmpd shows only one next hop of each route. */
-export const mayHideNextHops = (snapshot: CheckSnapshot, hostname: string): boolean =>
-  snapshot.isPolled(hostname) && snapshot.findLink(hostname, 'lo')?.type === 'loopback'

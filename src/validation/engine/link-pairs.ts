@@ -1,4 +1,4 @@
-import { mayBeHiddenMember } from '../../network/state/polled-links.ts'
+import { mayBeHiddenMember } from '../../network/state/polled-nodes.ts'
 import type { CheckSnapshot } from '../../network/state/snapshot.ts'
 import type { Row, StoredRow, Table } from '../../tables/core/table.ts'
 import { isBondType, linkTable } from '../../tables/link/link.ts'
