@@ -19,6 +19,8 @@ import type { Bench, BenchOptions, BenchReport } from './report.ts'
 const PREFIX = `nqb-${process.pid}-`
 const TAKEOVER_DEVICES = 12
 const [TARGET_DEVICES, PORTS] = [500, 55]
+/** snmpd needs twice the poller's CPU time, so two cores cannot serve the target's number. */
+const LOAD_DEVICES = 50
 /** Each serves its share of the devices, at as many addresses. */
 const LOAD_SNMPDS = 10
 
@@ -43,7 +45,7 @@ export const devices: Bench = {
   usage: `  devices [part...] [trials] [--agents N] [--minutes N]   polled devices, with real snmpd (needs root):
       takeover   until the devices of a server that loses power are polled again, 3 trials per role
       alerts     until the alert for a lost link or a silent device, 5 trials each
-      cpu        the CPU of one poller for N devices of ${PORTS} ports (default: ${TARGET_DEVICES}, for 1 minute)`,
+      cpu        the CPU of one poller for N devices of ${PORTS} ports (default: ${LOAD_DEVICES}, for 1 minute)`,
   async run(options, report) {
     const blocker = findNetworkBlocker()
     if (blocker) throw new Error(`${blocker}; nothing was measured`)
@@ -114,10 +116,7 @@ async function measureAlerts({ trials = 5 }: BenchOptions, report: BenchReport):
     report.target(`${name}, maximum`, report.quantile(name, 1), targetS, 's')
 }
 
-async function measureCpu(
-  { agents: count = TARGET_DEVICES, minutes = 1 }: BenchOptions,
-  report: BenchReport,
-) {
+async function measureCpu({ agents: count = LOAD_DEVICES, minutes = 1 }: BenchOptions, report: BenchReport) {
   const hosts = Array.from({ length: LOAD_SNMPDS }, () => ({ ports: PORTS }))
   await withSite(hosts, async (site) => {
     await site.start()
