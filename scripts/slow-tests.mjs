@@ -44,6 +44,7 @@ export const SLOW_TESTS_BY_SOURCE = {
   'src/network/': [...CHECKS, 'system/network/', 'system/lab/fabric'],
   'src/notifier/': ['cluster/notifier/', 'system/notifier/', 'system/lab/alerts'],
   'src/platform/': ['system/platform/', 'system/server/redis-user', 'system/server/ipv6'],
+  'src/poller/': ['system/poller/', 'cluster/server/devices', 'system/lab/faults/devices'],
   'src/query/': QUERIES,
   'src/query/access/': ['cluster/server/read-access', 'cluster/server/anonymous-access'],
   'src/query/change-gate/': ['system/console/changes', 'system/lab/alerts'],

@@ -67,6 +67,7 @@ function startAgentLoops(deps: ClusterDaemonDeps, { local, controller }: Control
   const openStore = async () => ({
     redis: await local.redisWithLongTimeout(),
     keys: buildStoreKeys(controller.secrets.prefix),
+    prefix: controller.secrets.prefix,
   })
   startLoop(deps, 'host renames', async () => grantRenames(await openStore().catch(() => undefined)))
   const probeAssigner = new ProbeAssigner(openStore)

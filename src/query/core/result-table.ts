@@ -37,7 +37,8 @@ export const markSampled = (age: string, isSampled: boolean): string => (isSampl
 
 export const sampledSchema = {
   ...booleanSchema,
-  description: 'true if lastChanged is the time of the poll that found the change; omitted otherwise',
+  description:
+    'Only with a polled device: true, as lastChanged is the time of the poll that found the change',
 }
 
 export const listPolledHosts = (agents: readonly AgentRecord[]): ReadonlySet<string> =>

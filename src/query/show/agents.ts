@@ -84,7 +84,7 @@ const AGENTS_SCHEMA = {
     labels: labelsSchema,
     device: {
       type: 'object',
-      description: 'only for a polled device',
+      description: 'Only with a polled device',
       properties: {
         state: createEnumSchema(...DEVICE_STATES),
         driver: nullableStringSchema,

@@ -12,16 +12,18 @@ const SETTLE_MS = 10_000
 /** Bounds the time for which one call blocks the master. */
 const DEVICES_PER_WRITE = 200
 
+type MasterStore = StoreHandle & { readonly prefix: string }
+
 /**
  * Spreads the devices over the live pollers, and removes the nodes of deleted ones. Acts only on the master.
  */
 export class DeviceAssigner {
-  private readonly openStore: () => Promise<StoreHandle>
+  private readonly openStore: () => Promise<MasterStore>
   private readonly log: Logger
   /** In performance.now() time, by server. */
   private aliveSince: ReadonlyMap<string, number> = new Map()
 
-  constructor(openStore: () => Promise<StoreHandle>, log: Logger) {
+  constructor(openStore: () => Promise<MasterStore>, log: Logger) {
     this.openStore = openStore
     this.log = log
   }
@@ -78,12 +80,12 @@ async function writeAssignments(
 }
 
 /** The assignment goes last, so that an interrupted removal is repeated. */
-async function removeDevices(store: StoreHandle, names: readonly string[]): Promise<void> {
+async function removeDevices(store: MasterStore, names: readonly string[]): Promise<void> {
   if (names.length === 0) return
-  const { redis, keys } = store
+  const { redis, keys, prefix } = store
   const owners = await redis.hmget(keys.owners, ...names)
   const polled = names.filter((_, i) => owners[i] === POLLED_OWNER)
-  await removeHosts(redis, keys.prefix, 1, polled, { force: true })
+  await removeHosts(redis, prefix, 1, polled, { force: true })
   await writeAssignments(
     store,
     names.map((name) => [name, '']),

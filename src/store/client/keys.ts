@@ -27,7 +27,6 @@ export function requireSupportedStoreFormat(format: string | null | undefined): 
  */
 export function buildStoreKeys(prefix: string) {
   return {
-    prefix,
     hosts: `${prefix}d:hosts`,
     agent: (host: string) => `${prefix}d:agent:${host}`,
     state: (table: string, host: string) => `${prefix}d:s:${table}:${host}`,

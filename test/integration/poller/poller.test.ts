@@ -27,7 +27,7 @@ beforeEach(async () => {
   store = await startStore()
   handle = { redis: store.admin, keys: buildStoreKeys(store.secrets.prefix) }
   device = new FakeDevice()
-  assigner = new DeviceAssigner(async () => handle, log)
+  assigner = new DeviceAssigner(async () => ({ ...handle, prefix: store.secrets.prefix }), log)
   pollers = []
   const record = (name: string, rest: object) => JSON.stringify({ name, created: 1, by: 'root', ...rest })
   const login = { type: 'snmp-v2c', community: 'secret' }
@@ -120,7 +120,7 @@ test('a trap that reaches another server has the device polled', async () => {
   await handTo(owner, A)
   other.trigger('sw1')
   await other.step()
-  expect(await store.admin.hgetall(`${handle.keys.prefix}d:triggers`)).toEqual({ sw1: A })
+  expect(await store.admin.hgetall(`${store.secrets.prefix}d:triggers`)).toEqual({ sw1: A })
   const triggered: string[] = []
   owner.pushers.get('sw1').trigger = () => triggered.push('sw1')
   await owner.step()
