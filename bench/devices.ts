@@ -24,14 +24,29 @@ const LOAD_DEVICES = 50
 /** Each serves its share of the devices, at as many addresses. */
 const LOAD_SNMPDS = 10
 
-const ALERT_CASES = [
-  { name: 'link down until its alert', targetS: 25, pattern: /swp1/, inject: pullCable },
-  { name: 'the same with a trap', targetS: 10, pattern: /swp1/, inject: pullCable, sendsTraps: true },
+interface AlertCase extends SiteDevice {
+  readonly name: string
+  readonly targetS: number
+  /** What follows the device's name in the alert. */
+  readonly summary: string
+  setHealthy(device: LabDevice, site: DeviceSite, isHealthy: boolean): void
+}
+
+const LINK_DOWN: AlertCase = {
+  name: 'link down until its alert',
+  targetS: 25,
+  summary: 'swp1 is down',
+  setHealthy: (device, _, isHealthy) => device.setCarrier(isHealthy),
+}
+const ALERT_CASES: readonly AlertCase[] = [
+  LINK_DOWN,
+  { ...LINK_DOWN, name: 'the same with a trap', targetS: 10, sendsTraps: true },
   {
     name: 'silent device until its alert',
     targetS: 45,
-    pattern: /unreachable/,
-    inject: (device: LabDevice, site: DeviceSite) => site.network.silence(device.address),
+    summary: 'is unreachable',
+    setHealthy: ({ address }, { network }, isHealthy) =>
+      network[isHealthy ? 'reconnect' : 'silence'](address),
   },
 ]
 
@@ -86,31 +101,38 @@ function measureTakeover({ trials = 3 }: BenchOptions, report: BenchReport): Pro
   })
 }
 
-function pullCable(device: LabDevice): void {
-  device.setCarrier(false)
-}
-
-/** Each trial has its own device. They run together, each at a random point of its polling cycle. */
+/**
+ * Each trial has its own device, and starts at a random point of the polling cycle. The trials of one case run
+ * in turn, because devices that fail together share an alert.
+ */
 async function measureAlerts({ trials = 5 }: BenchOptions, report: BenchReport): Promise<void> {
-  const cases = ALERT_CASES.flatMap((one) => Array.from({ length: trials }, () => one))
-  await withSite(cases, async (site) => {
+  const plan = ALERT_CASES.flatMap((one) => Array.from({ length: trials }, () => one))
+  await withSite(plan, async (site) => {
     await site.start('netq-history', 'netq-notifier')
     await addDevices(site.netq, site.devices)
+    const runTrials = async (alertCase: AlertCase) => {
+      for (const device of site.devices.filter((_, i) => plan[i] === alertCase)) {
+        const waitFor = (state: string) =>
+          until(`the alert of ${device.name} is ${state}`, async () => {
+            const alerts = await listSentAlerts(site.netq, device.name)
+            return alerts.some(
+              (one) => one.state === state && one.summary === `${device.name} ${alertCase.summary}`,
+            )
+          })
+        await delay(Math.random() * POLL_INTERVALS_MS.state)
+        const startedAt = performance.now()
+        alertCase.setHealthy(device, site, false)
+        await waitFor('firing')
+        report.add(alertCase.name, 's', (performance.now() - startedAt) / 1000)
+        alertCase.setHealthy(device, site, true)
+        await waitFor('resolved')
+      }
+    }
     // The first interval of a device is shorter.
     await delay(POLL_INTERVALS_MS.state)
-    const runTrial = async ({ name, pattern, inject }: (typeof cases)[number], i: number) => {
-      const device = site.devices[i]!
-      await delay(Math.random() * POLL_INTERVALS_MS.state)
-      const startedAt = performance.now()
-      inject(device, site)
-      const hasAlert = async () => {
-        await delay(250)
-        return (await listSentAlerts(site.netq, device.name)).some(({ summary }) => pattern.test(summary))
-      }
-      await until(`${device.name} has an alert`, hasAlert, 120_000)
-      report.add(name, 's', (performance.now() - startedAt) / 1000)
-    }
-    await Promise.all(cases.map(runTrial))
+    await Promise.all(ALERT_CASES.map(runTrials))
+    const { length } = await listSentAlerts(site.netq)
+    if (length !== plan.length) report.fail(`${plan.length} faults gave ${length} alerts`)
   })
   for (const { name, targetS } of ALERT_CASES)
     report.target(`${name}, maximum`, report.quantile(name, 1), targetS, 's')
